@@ -7,7 +7,9 @@ import "weir/leaky"
 type store interface {
 	Take(check *leaky.Check, at int64) leaky.Result
 	Peek(check *leaky.Check, at int64) leaky.Result
-	Refund(check *leaky.Check, at int64)
+	Charge(check *leaky.Check, at int64) leaky.Result
+	Refund(check *leaky.Check, at int64) leaky.Result
+	Reset(check *leaky.Check, at int64) leaky.Result
 }
 
 // apply runs the action for the checks in order, and appends their results.
@@ -19,14 +21,12 @@ func apply(action leaky.Action, in store, checks []leaky.Check, results []leaky.
 		check := &checks[i]
 		var res leaky.Result
 		switch action {
-		case leaky.Refund, leaky.Reset:
-			refunded := *check
-			if action == leaky.Reset {
-				refunded.Cost = check.Rule.Limit()
-			}
-			in.Refund(&refunded, at)
-			refunded.Cost = 0
-			res = in.Peek(&refunded, at)
+		case leaky.Charge:
+			res = in.Charge(check, at)
+		case leaky.Refund:
+			res = in.Refund(check, at)
+		case leaky.Reset:
+			res = in.Reset(check, at)
 		case leaky.Peek:
 			res = peekAt(in, check, at)
 		default:

@@ -79,8 +79,8 @@ func (m *Memory) reset(groups [][]leaky.Check) []GroupResult {
 // long. After a pause of this node the first calls wait for up to 3.2 seconds, until
 // another node has confirmed that it still holds their partitions.
 //
-// A refund is never repeated: if a node fails that may have carried it out, the units may
-// stay spent. A reset is safe to repeat.
+// A charge or a refund is never repeated: if a node fails that may have carried it out, it may
+// be lost. A reset is safe to repeat.
 func (c *Cluster) Decide(ctx context.Context, groups [][]leaky.Check, opts Options) []GroupResult {
 	return c.DecideInto(ctx, new(Memory), groups, opts)
 }
@@ -219,7 +219,7 @@ func (c *Cluster) finish(ctx context.Context, g *group) (done bool) {
 		}
 		return true
 	}
-	if !g.maybeRefunded && c.moveOn(ctx, g) {
+	if !g.maybeApplied && c.moveOn(ctx, g) {
 		return false
 	}
 	c.giveUp(ctx, g)
@@ -245,7 +245,7 @@ func (c *Cluster) giveUp(ctx context.Context, g *group) {
 		c.countDegraded(g.reason, g)
 	}
 	g.output.Degraded, g.output.Unreached = true, true
-	if g.options.Unreachable == DecideAlone && !g.maybeRefunded { // else the units could be refunded twice
+	if g.options.Unreachable == DecideAlone && !g.maybeApplied { // else the units could be charged or refunded twice
 		c.decideAlone(g)
 		g.output.Results = g.results
 	}

@@ -25,9 +25,9 @@ type group struct {
 	ready  chan holder.Route // receives the route of a group that has waited
 	copied chan struct{}     // closed when the backup knows of a refund; nil if it does already
 
-	// maybeRefunded says that a node has failed after it may have refunded units. A retry
-	// could refund them twice.
-	maybeRefunded bool
+	// maybeApplied says that a node has failed after it may have applied a charge or a refund.
+	// A retry could apply it twice.
+	maybeApplied bool
 
 	// On the first node.
 	output *GroupResult // for the caller of Decide
@@ -70,11 +70,12 @@ func (g *group) culprit() string {
 	return g.path.To.Name
 }
 
-// mustNotRetry reports whether a retry could refund twice. Takes and resets are safe to
-// repeat, a refund is not: the second one would refund units of other callers.
+// mustNotRetry reports whether a retry could charge or refund twice. A second refund would return
+// units of other callers, and a second charge could lock the caller out for hours. Takes and resets
+// are safe to repeat.
 func (g *group) mustNotRetry(err error) bool {
 	var failure *rpc.Error
-	if g.options.Action != leaky.Refund || !errors.As(err, &failure) || !failure.Sent {
+	if action := g.options.Action; action != leaky.Charge && action != leaky.Refund || !errors.As(err, &failure) || !failure.Sent {
 		return false
 	}
 	return slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 })
@@ -111,7 +112,7 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 		c.noteError(p, err)
 		c.config.Log.Debug("a call to another node failed", "node", p.node.Name, "error", err)
 		for _, g := range groups {
-			g.maybeRefunded = g.mustNotRetry(err)
+			g.maybeApplied = g.mustNotRetry(err)
 		}
 		return err
 	}

@@ -71,7 +71,7 @@ func (c *Cluster) endStep(p *partition, out *holder.Out) {
 // groups can be decided at the same time. It returns false if the action needs the partition
 // for itself.
 func (p *partition) decideNow(action leaky.Action, checks []leaky.Check, results *[]leaky.Result, at int64, now func() int64) bool {
-	if action != leaky.Take && action != leaky.Peek {
+	if action == leaky.TakeAll || action.GivesBack() {
 		return false
 	}
 	p.mu.RLock()

@@ -67,7 +67,8 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 // answered after it.
 func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, sent, answered int64) {
 	// A lockout must count every failure, and a node without room may have some again at any time.
-	if res.Allowed || res.NoRoom || check.Rule.Kind() != leaky.Bucket {
+	// So may a meter, which gets refunds all the time. The wait of a ban does not shrink.
+	if res.Allowed || res.NoRoom || check.Rule.Kind() != leaky.Bucket || check.Rule.Bans() {
 		return
 	}
 	slot := r.slot(check.Fingerprint)

@@ -85,7 +85,7 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 			switch {
 			case err == nil && g.route.Action == holder.Decide:
 				continue
-			case g.maybeRefunded || code == rpc.CodeOverloaded || paused || tooMany || ctx.Err() != nil:
+			case g.maybeApplied || code == rpc.CodeOverloaded || paused || tooMany || ctx.Err() != nil:
 				// This node, its caller or the number of groups is the reason, not the other node.
 				g.route = holder.Route{Action: holder.Fail}
 				continue

@@ -58,7 +58,7 @@ func (h handler) decideRest(from int, at int64, req *rpc.DecideRequest, reply *r
 		ctx, cancel := context.WithTimeout(ctx, h.peers.MaxTimeout()) // the calling node does not wait longer
 		defer cancel()
 		h.complete(ctx, groups)
-		if slices.ContainsFunc(groups, func(g *group) bool { return g.maybeRefunded }) {
+		if slices.ContainsFunc(groups, func(g *group) bool { return g.maybeApplied }) {
 			return &rpc.Error{Code: rpc.CodeTimeout, Text: "another node may have decided"}
 		}
 		fill(reply.Groups[from:], groups)

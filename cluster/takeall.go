@@ -129,12 +129,12 @@ func (c *Cluster) conclude(ctx context.Context, m *takeAllMemory, results []Grou
 }
 
 // refused reports whether one of the results refuses the call. If no node has decided a group,
-// the options refuse it, unless it costs nothing. A cost above the limit is refused anyway.
+// the options refuse it, unless it costs nothing. An impossible check is refused anyway.
 func (o *Options) refused(groups [][]leaky.Check, results []GroupResult) bool {
 	for i, r := range results {
 		undecided := r.Unreached && len(r.Results) == 0
 		if undecided && slices.ContainsFunc(groups[i], func(c leaky.Check) bool {
-			return c.Cost > c.Rule.Limit() || c.Cost > 0 && o.Unreachable == Refuse
+			return c.Impossible() || c.Cost > 0 && !c.Shadow && o.Unreachable == Refuse
 		}) {
 			return true
 		}

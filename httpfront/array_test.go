@@ -18,7 +18,7 @@ func TestAnswersElementsLikeSingleBodies(t *testing.T) {
 	}{
 		{"/v1/check", `[{"checks":[{"key":"a","limit":5,"window":"5s","cost":4}]}, {}, {"checks":[{"key":"b","limit":5,"window":"5s"}]}]`,
 			[]string{allowed("1", "4"), wrong, allowed("4", "1")}},
-		{"/v1/refund", ` [{"checks":[{"key":"a","limit":5,"window":"5s","cost":3}]}]`, []string{allowed("4", "1")}},
+		{"/v1/check", ` [{"action":"refund","checks":[{"key":"a","limit":5,"window":"5s","cost":3}]}]`, []string{allowed("4", "1")}},
 		{"/v1/allowances/log_in", `[{"subject":{"email":"ann@example.com"}},{"subject":{"email":7}}]`, []string{
 			`{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[{"bucket":"log_in/address","allowed":true,"limit":5,"remaining":4,"retry_after":0,"reset_after":180}]}`,
 			`{"error":{"type":"about:blank","title":"Bad Request","status":400,"detail":"a string is wanted, not a number","field":"subject.email"}}`}},

@@ -50,7 +50,7 @@ func TestBlockedCaller(t *testing.T) {
 	one := hashOf(t, policy.Caller{Account: "1001"})
 	const (
 		ask    = `{"route":"GET /plain","caller":{"account":"1001"}}`
-		look   = `{"route":"GET /plain","caller":{"account":"1001"},"peek":true}`
+		look   = `{"route":"GET /plain","caller":{"account":"1001"},"action":"peek"}`
 		unused = `{"bucket":"global","allowed":true,"limit":5,"remaining":5,"retry_after":0,"reset_after":0},` +
 			`{"bucket":"plain","allowed":true,"limit":2,"remaining":2,"retry_after":0,"reset_after":0}`
 		used = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[` +
@@ -92,7 +92,7 @@ func TestBlockedCaller(t *testing.T) {
 func TestUnblock(t *testing.T) {
 	n := start(t, setup{rules: blockable, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Failed)}})
 	network := hashOf(t, policy.Caller{IP: "2001:db8::1"})
-	const ask = `{"route":"GET /plain","peek":true,"caller":{"ip":"2001:db8::7"}}`
+	const ask = `{"route":"GET /plain","action":"peek","caller":{"ip":"2001:db8::7"}}`
 	allowed := func() bool { return strings.HasPrefix(n.decide(ask), `{"allowed":true,`) }
 	same(t, "blocked by its hash", n.post("/v1/block", `{"caller_hash":"`+network+`","for":"30d"}`),
 		`200 {"caller_hash":"`+network+`","retry_after":2592000,"ends_at":"2026-01-31T00:00:00Z","reason":"","by":"127.0.0.1","unreached":1}`)

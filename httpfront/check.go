@@ -10,9 +10,11 @@ import (
 func (f *Front) check(r *server.Request) server.Answer {
 	c := f.checks.Get().(*limiter.Checks)
 	defer f.checks.Put(c)
-	if err := readChecks(r.Body, c); err != nil {
+	body, err := fastjson.ReadChecks(r.Body, c.Limits[:0])
+	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
+	c.Action, c.Limits, c.Each = body.Action, body.Limits, body.Each
 	if err := f.limiter.Check(r.Context, c); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -21,8 +23,8 @@ func (f *Front) check(r *server.Request) server.Answer {
 	return server.JSON(r.Scratch)
 }
 
-// recordChecks records one decision about all limits, or one about each. Peeks decide
-// nothing.
+// recordChecks records one decision about all limits, or one about each. Only takes
+// count as decisions.
 func (f *Front) recordChecks(r *server.Request, c *limiter.Checks) {
 	record := func(allowed, takes bool) {
 		r.Span.AddDecision(allowed, c.Degraded)
@@ -37,27 +39,6 @@ func (f *Front) recordChecks(r *server.Request, c *limiter.Checks) {
 	}
 	r.Span.AddRequests(len(c.Limits))
 	for i := range c.Limits {
-		record(c.Result(i).Allowed, c.Limits[i].Cost > 0)
+		record(c.Result(i).Allowed, c.Action.Takes() && c.Limits[i].Cost > 0)
 	}
-}
-
-// refund serves POST /v1/refund.
-func (f *Front) refund(r *server.Request) server.Answer {
-	c := f.checks.Get().(*limiter.Checks)
-	defer f.checks.Put(c)
-	if err := readChecks(r.Body, c); err != nil {
-		return server.BadRequest(err).Answer()
-	}
-	if err := f.limiter.Refund(r.Context, c); err != nil {
-		return server.BadRequest(err).Answer()
-	}
-	r.Span.AddRequests(1)
-	r.Span.AddDecision(true, c.Degraded)
-	r.Scratch = c.AppendJSON(r.Scratch[:0])
-	return server.JSON(r.Scratch)
-}
-
-func readChecks(body []byte, into *limiter.Checks) (err error) {
-	into.Limits, into.Each, err = fastjson.ReadChecks(body, into.Limits[:0])
-	return err
 }

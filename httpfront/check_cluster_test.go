@@ -31,22 +31,34 @@ func (n *node) key(owner string, number int) string {
 	})
 }
 
+// keyAt returns a key whose bucket has that owner and that backup.
+func (n *node) keyAt(owner, backup string) string {
+	return n.find(func(name string) bool {
+		check, err := n.keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
+		view := n.cluster.View()
+		first, _ := view.Owner(check.Partition)
+		second, _ := view.Backup(check.Partition)
+		return err == nil && view.Members()[first].Name == owner && view.Members()[second].Name == backup
+	})
+}
+
 // One of two buckets has lost its owner. The policy decides about the call, which takes from
 // the other bucket only if it is allowed.
 func TestChecksWithOneOwnerLost(t *testing.T) {
 	untouched, taken := oneChecked(true, 5, 5, "0", "0"), oneChecked(true, 5, 4, "0", "1")
 	twice, uncomputed := oneChecked(true, 5, 3, "0", "2"), oneChecked(false, 5, 0, "1", "1")
+	unknown := oneChecked(true, 5, 0, "0", "0")
 	degraded := func(allowed bool, checks ...string) string {
 		return strings.NewReplacer(`"degraded":false`, `"degraded":true`, `"reason":"bucket"`, `"reason":"unreachable"`).Replace(checked(allowed, checks...))
 	}
 	for _, c := range []struct {
 		onUnreachable         string
 		first, second, looked string
-		left                  string
+		left, reset           string
 	}{
-		{"deny", degraded(false, untouched, uncomputed), degraded(false, untouched, uncomputed), degraded(true, oneChecked(true, 5, 5, "0", "0")), untouched},
-		{"allow", degraded(true, taken, taken), degraded(true, twice, taken), degraded(true, untouched), twice},
-		{"local", degraded(true, taken, taken), degraded(true, twice, twice), degraded(true, twice), twice},
+		{"deny", degraded(false, untouched, uncomputed), degraded(false, untouched, uncomputed), degraded(true, oneChecked(true, 5, 5, "0", "0")), untouched, unknown},
+		{"allow", degraded(true, taken, taken), degraded(true, twice, taken), degraded(true, untouched), twice, unknown},
+		{"local", degraded(true, taken, taken), degraded(true, twice, twice), degraded(true, twice), twice, untouched},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
 			n := w.widowed(callerAndEmail(c.onUnreachable))
@@ -59,8 +71,8 @@ func TestChecksWithOneOwnerLost(t *testing.T) {
 				called{"check", `{"checks":[` + one(near, "1") + `,` + one(far, "1") + `]}`, c.second},
 				called{"check", `{"checks":[` + one(near, "0") + `]}`, checked(true, c.left)},
 				called{"check", `{"checks":[` + one(far, "0") + `]}`, c.looked},
-				called{"refund", `{"checks":[` + one(far, "1") + `]}`, degraded(true, oneChecked(true, 5, 0, "0", "0"))},
-				called{"reset", fmt.Sprintf(`{"keys":[{"key":%q,"window":"5s"},{"key":%q,"window":"5s"}]}`, near, far), `{"reset":1,"degraded":true}`},
+				called{"refund", `{"checks":[` + one(far, "1") + `]}`, degraded(true, unknown)},
+				called{"reset", `{"checks":[` + one(near, "1") + `,` + one(far, "1") + `]}`, degraded(true, untouched, c.reset)},
 			)
 		})
 	}
@@ -144,13 +156,7 @@ func TestRefundIsSentOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(backedUp(oneBucket), "n1", "n2", "n3")
 		n1, n3 := nodes[0], nodes[2]
-		key := n1.find(func(name string) bool {
-			check, err := n1.keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
-			view := n1.cluster.View()
-			owner, _ := view.Owner(check.Partition)
-			backup, _ := view.Backup(check.Partition)
-			return err == nil && view.Members()[owner].Name == "n2" && view.Members()[backup].Name == "n3"
-		})
+		key := n1.keyAt("n2", "n3")
 		body := func(cost int) string {
 			return fmt.Sprintf(`{"checks":[{"key":%q,"limit":1,"window":"8000h","cost":%d}]}`, key, cost)
 		}
@@ -167,6 +173,21 @@ func TestRefundIsSentOnce(t *testing.T) {
 		n1.calls(called{"refund", body(5), `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 1, 0, "0", "0") + `]}`})
 		other.Wait()
 		n3.calls(called{"check", body(1), checked(false, oneChecked(false, 1, 0, "28800000", "28800000"))})
+	})
+}
+
+// The holder applies a charge, but its answer is lost.
+func TestChargeIsSentOnce(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes := w.together(backedUp(oneBucket), "n1", "n2", "n3")
+		n1, n3 := nodes[0], nodes[2]
+		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":10,"window":"10h","cost":3}]}`, n1.keyAt("n2", "n3"))
+		n1.calls(called{"charge", body, checked(true, oneChecked(true, 10, 7, "0", "10800"))})
+		time.Sleep(holder.Beat)
+		time.AfterFunc(3*hop/2, func() { w.net.Cut("n1", "n2") })
+		defer w.net.Heal("n1", "n2")
+		n1.calls(called{"charge", body, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 10, 0, "0", "0") + `]}`})
+		n3.calls(called{"peek", body, checked(true, oneChecked(true, 10, 4, "0", "21600"))})
 	})
 }
 

@@ -3,6 +3,7 @@ package httpfront
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -24,42 +25,45 @@ func (m modelled) bucket() string { return fmt.Sprintf("%q %q %s", m.Key, m.Grou
 // model has the spent units of each bucket. That is enough while the clock stands still.
 type model map[string]int64
 
-func (m model) takes(c modelled, cost int64) bool { return m[c.bucket()]+cost <= c.Limit }
-
-func (m model) check(checks []modelled, each bool) (allowed []bool, left []int64) {
+// apply applies a call of mode all, and returns what each check answers.
+func (m model) apply(action string, checks []modelled) (allowed []bool, left []int64) {
 	costs := map[string]int64{}
 	for _, c := range checks {
 		costs[c.bucket()] += c.Cost
 	}
-	all := true
 	for _, c := range checks {
-		all = all && m.takes(c, costs[c.bucket()])
-	}
-	if each {
-		for _, c := range checks {
-			ok := m.takes(c, c.Cost)
-			if ok {
-				m[c.bucket()] += c.Cost
-			}
-			allowed, left = append(allowed, ok), append(left, c.Limit-m[c.bucket()])
-		}
-		return allowed, left
+		fits := costs[c.bucket()] == 0 || m[c.bucket()]+costs[c.bucket()] <= c.Limit
+		allowed = append(allowed, fits || action != "take" && action != "peek")
 	}
 	for _, c := range checks {
-		allowed = append(allowed, m.takes(c, costs[c.bucket()]))
-	}
-	if all {
-		for _, c := range checks {
-			m[c.bucket()] += c.Cost
+		switch b := c.bucket(); {
+		case action == "take" && !slices.Contains(allowed, false), action == "charge":
+			m[b] = min(m[b]+c.Cost, 11*c.Limit)
+		case action == "refund":
+			m[b] = max(m[b]-c.Cost, 0)
+		case action == "reset":
+			m[b] = 0
 		}
 	}
 	for _, c := range checks {
-		left = append(left, c.Limit-m[c.bucket()])
+		left = append(left, max(c.Limit-m[c.bucket()], 0))
 	}
 	return allowed, left
 }
 
-// Random checks in both modes, refunds and resets have the answers of the model.
+// call applies a call of either mode.
+func (m model) call(action, mode string, checks []modelled) (allowed []bool, left []int64) {
+	if mode == "all" {
+		return m.apply(action, checks)
+	}
+	for one := range slices.Chunk(checks, 1) {
+		ok, rest := m.apply(action, one)
+		allowed, left = append(allowed, ok...), append(left, rest...)
+	}
+	return allowed, left
+}
+
+// Random actions in both modes have the answers of the model.
 func TestChecksAgreeWithModel(t *testing.T) {
 	n := start(t, setup{rules: noRules})
 	run := 0
@@ -79,25 +83,13 @@ func TestChecksAgreeWithModel(t *testing.T) {
 		})
 		for range rapid.IntRange(1, 20).Draw(t, "calls") {
 			checks := rapid.SliceOfN(one, 1, 6).Draw(t, "checks")
-			path := rapid.SampledFrom([]string{"all", "all", "each", "refund"}).Draw(t, "call")
-			body, err := json.Marshal(map[string]any{"checks": checks, "mode": map[bool]string{true: "each"}[path == "each"]})
+			action := rapid.SampledFrom([]string{"take", "take", "charge", "peek", "refund", "reset"}).Draw(t, "action")
+			mode := rapid.SampledFrom([]string{"all", "all", "each"}).Draw(t, "mode")
+			body, err := json.Marshal(map[string]any{"action": action, "checks": checks, "mode": mode})
 			if err != nil {
 				t.Fatal(err)
 			}
-			var allowed []bool
-			var left []int64
-			handle := n.front.check
-			if path == "refund" {
-				handle = n.front.refund
-				for _, c := range checks {
-					m[c.bucket()] = max(0, m[c.bucket()]-c.Cost)
-				}
-				for _, c := range checks {
-					allowed, left = append(allowed, true), append(left, c.Limit-m[c.bucket()])
-				}
-			} else {
-				allowed, left = m.check(checks, path == "each")
-			}
+			allowed, left := m.call(action, mode, checks)
 			var answer struct {
 				Allowed, Degraded bool
 				Checks            []struct {
@@ -105,7 +97,7 @@ func TestChecksAgreeWithModel(t *testing.T) {
 					Remaining int64
 				}
 			}
-			a := handle(&server.Request{Context: t.Context(), Body: body})
+			a := n.front.check(&server.Request{Context: t.Context(), Body: body})
 			if err := json.Unmarshal(a.Body, &answer); err != nil || len(answer.Checks) != len(checks) {
 				t.Fatalf("%s: %s", body, a.Body)
 			}
@@ -113,11 +105,11 @@ func TestChecksAgreeWithModel(t *testing.T) {
 			for i, got := range answer.Checks {
 				all = all && allowed[i]
 				if got.Allowed != allowed[i] || got.Remaining != left[i] {
-					t.Fatalf("%s %s: %s\nwant %v, %v left", path, body, a.Body, allowed, left)
+					t.Fatalf("%s: %s\nwant %v, %v left", body, a.Body, allowed, left)
 				}
 			}
 			if answer.Allowed != all || answer.Degraded {
-				t.Fatalf("%s %s: %s\nwant %t", path, body, a.Body, all)
+				t.Fatalf("%s: %s\nwant %t", body, a.Body, all)
 			}
 		}
 	})

@@ -10,15 +10,18 @@ import (
 
 const noRules = "version: 1\n"
 
-// called is a call with the expected answer.
+// called is a call with the expected answer. An action in place of the path goes to /v1/check.
 type called struct{ path, body, want string }
 
 func (n *node) calls(calls ...called) {
 	n.t.Helper()
 	for _, c := range calls {
 		address := n.api
-		if c.path == "reset" || c.path == "inspect" {
+		switch c.path {
+		case "inspect":
 			address = n.admin
+		case "peek", "charge", "refund", "reset":
+			c.path, c.body = "check", `{"action":"`+c.path+`",`+c.body[1:]
 		}
 		r := n.sendAs("POST", address+"/v1/"+c.path, c.body, "Content-Type", "application/json")
 		same(n.t, c.path+" "+c.body, strings.TrimSpace(r.Body), c.want)
@@ -132,13 +135,13 @@ func TestRefundAndReset(t *testing.T) {
 		// A bucket cannot become more than empty.
 		called{"refund", `{"checks":[` + k + `,"cost":5}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
 		called{"check", `{"checks":[` + k + `,"cost":5}]}`, checked(true, oneChecked(true, 5, 0, "0", "5"))},
-		called{"refund", `{"checks":[` + k + `},` + k + `}],"mode":"each"}`, checked(true, oneChecked(true, 5, 2, "0", "3"), oneChecked(true, 5, 2, "0", "3"))},
+		called{"refund", `{"checks":[` + k + `},` + k + `}],"mode":"each"}`, checked(true, oneChecked(true, 5, 1, "0", "4"), oneChecked(true, 5, 2, "0", "3"))},
 		called{"refund", `{"checks":[` + k + `,"cost":0}]}`, checked(true, oneChecked(true, 5, 2, "0", "3"))},
 		called{"refund", `{"checks":[` + k + `,"cost":9223372036854775807}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
 		called{"check", `{"checks":[` + k + `,"cost":5},` + k + `,"cost":5,"group":"g"}]}`, checked(true, oneChecked(true, 5, 0, "0", "5"), oneChecked(true, 5, 0, "0", "5"))},
-		called{"reset", `{"keys":[{"key":"k","window":"5s"},{"key":"unknown","window":"1h"}]}`, `{"reset":2,"degraded":false}`},
+		called{"reset", `{"checks":[` + k + `},{"key":"unknown","limit":1,"window":"1h"}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"), oneChecked(true, 1, 1, "0", "0"))},
 		called{"check", `{"checks":[` + k + `,"cost":0},` + k + `,"cost":0,"group":"g"}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"), oneChecked(true, 5, 0, "0", "5"))},
-		called{"reset", `{"keys":[{"key":"k","window":"5s","group":"g"}]}`, `{"reset":1,"degraded":false}`},
+		called{"reset", `{"checks":[` + k + `,"cost":0,"group":"g"}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
 		called{"check", `{"checks":[` + k + `,"cost":0,"group":"g"}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
 	)
 	// The limit does not matter.
@@ -146,7 +149,7 @@ func TestRefundAndReset(t *testing.T) {
 		body := fmt.Sprintf(`{"checks":[{"key":"r","limit":%d,"window":"1h","cost":%d}]}`, limit, limit)
 		n.calls(
 			called{"check", body, checked(true, oneChecked(true, limit, 0, "0", "3600"))},
-			called{"reset", `{"keys":[{"key":"r","window":"1h"}]}`, `{"reset":1,"degraded":false}`},
+			called{"reset", `{"checks":[{"key":"r","limit":3,"window":"1h"}]}`, checked(true, oneChecked(true, 3, 3, "0", "0"))},
 		)
 	}
 }
@@ -173,10 +176,10 @@ func TestRefusesBadChecks(t *testing.T) {
 		{`{"key":"k","limit":5,"window":"5s","cost":9223372036854775808}`, "cost", "an integer is wanted, not 9223372036854775808"},
 		{`{"key":"k","limit":5,"window":"5s","cost":"1"}`, "cost", "an integer is wanted, not a string"},
 		{`{"key":"k","limit":5.0,"window":"5s"}`, "limit", "an integer is wanted, not 5.0"},
-		{`{"key":"k","window":"5s"}`, "limit", "0 is not between 1 and 1000000000"},
-		{`{"key":"k","limit":0,"window":"5s"}`, "limit", "0 is not between 1 and 1000000000"},
-		{`{"key":"k","limit":-1,"window":"5s"}`, "limit", "-1 is not between 1 and 1000000000"},
-		{`{"key":"k","limit":30000000000,"window":"366d"}`, "limit", "30000000000 is not between 1 and 1000000000"},
+		{`{"key":"k","window":"5s"}`, "limit", "missing; it is a number from 0 to 1000000000"},
+		{`{"key":"k","limit":null,"window":"5s"}`, "limit", "missing; it is a number from 0 to 1000000000"},
+		{`{"key":"k","limit":-1,"window":"5s"}`, "limit", "-1 is not between 0 and 1000000000"},
+		{`{"key":"k","limit":30000000000,"window":"366d"}`, "limit", "30000000000 is not between 0 and 1000000000"},
 		{`{"key":"k","limit":1001,"window":"1ms"}`, "limit", "1001 in 1ms is more than one each microsecond"},
 		{`{"key":"k","limit":5}`, "window", `"" is no duration between 1ms and 366d, such as 10s`},
 		{`{"key":"k","limit":5,"window":"-1s"}`, "window", `"-1s" is no duration between 1ms and 366d, such as 10s`},
@@ -187,7 +190,7 @@ func TestRefusesBadChecks(t *testing.T) {
 		{`{"key":"k","limit":5,"window":"5s","limit":5}`, "limit", "the member is given twice"},
 		{`{"key":"k","limit":6,"window":"5s"}`, "limit", "the same key has the limit 5 in this call"},
 	} {
-		for _, path := range []string{"check", "refund", "inspect"} {
+		for _, path := range []string{"check", "charge", "refund", "reset", "inspect"} {
 			for _, mode := range []string{"all", "each"} {
 				n.calls(called{path, `{"mode":"` + mode + `","checks":[` + good + `,` + c.check + `]}`, problem(400, "Bad Request", c.detail, "checks[1]."+c.field)})
 			}
@@ -203,10 +206,7 @@ func TestRefusesBadChecks(t *testing.T) {
 		called{"check", `{"checks":[` + good + `],"mode":"some"}`, problem(400, "Bad Request", `"some" is neither all nor each`, "mode")},
 		called{"check", `{"checks":[` + good + `],"more":1}`, problem(400, "Bad Request", "unknown member", "more")},
 		called{"check", `[]`, problem(400, "Bad Request", "an empty array asks nothing", "")},
-		called{"reset", `{"keys":[]}`, problem(400, "Bad Request", none, "keys")},
-		called{"reset", `{"keys":` + elements(1001, `{"key":"k","window":"5s"}`) + `}`, problem(413, "Request Entity Too Large", many, "keys")},
-		called{"reset", `{"keys":[{"key":"k"}]}`, problem(400, "Bad Request", `"" is no duration between 1ms and 366d, such as 10s`, "keys[0].window")},
-		called{"reset", `{"keys":[{"key":"k","window":"5s","limit":5}]}`, problem(400, "Bad Request", "unknown member", "keys[0].limit")},
+		called{"check", `{"action":"Take","checks":[` + good + `]}`, problem(400, "Bad Request", `unknown action "Take"; use one of take, peek, charge, refund, reset`, "action")},
 		called{"check", `{"checks":[` + good + `]}`, checked(true, oneChecked(true, 5, 4, "0", "1"))},
 		called{"check", `{"checks":` + elements(1000, `{"key":"many","limit":1000,"window":"1000s"}`) + `}`,
 			checked(true, strings.Split(strings.TrimSuffix(strings.Repeat(oneChecked(true, 1000, 0, "0", "1000")+" ", 1000), " "), " ")...)},
@@ -230,4 +230,14 @@ func TestChecksWithoutRoom(t *testing.T) {
 		untouched := oneChecked(true, 5, 5, "0", "0")
 		n.calls(called{"check", `{"checks":[` + check("b", 0) + `,` + check("c", 0) + `]}`, checked(true, untouched, untouched)})
 	}
+}
+
+func TestChargeWithoutRoomIsDegraded(t *testing.T) {
+	n := start(t, smallRoom("refuse", 2))
+	charged := checked(true, oneChecked(true, 5, 0, "3", "7"))
+	n.calls(
+		called{"charge", `{"checks":[{"key":"a","limit":5,"window":"5s","cost":7}]}`, charged},
+		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":7}]}`, strings.Replace(charged, `"degraded":false`, `"degraded":true`, 1)},
+		called{"peek", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":0}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
+	)
 }

@@ -81,7 +81,7 @@ func (f *Front) decideBatch(r *server.Request, b *limiter.Batch) {
 		}
 		d := &item.Decision
 		r.Span.AddDecision(d.Allowed(), d.Degraded)
-		if !item.Request.Peek {
+		if item.Takes() {
 			f.recent.Record(item.Caller(), d.Allowed(), d.Degraded)
 		}
 	}

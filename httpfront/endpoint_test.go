@@ -15,10 +15,9 @@ const oneBucket = "version: 1\nbuckets: {plain: {limit: 2, window: 10s}}\nroutes
 
 // served lists all endpoints: method, path, listeners, role.
 var served = []string{
-	"POST /v1/decide api decide",
+	"POST /v1/decide api+admin decide",
 	"POST /v1/allowances/{operation} api decide",
 	"POST /v1/check api decide",
-	"POST /v1/refund api decide",
 	"GET /healthz api+admin none",
 	"GET /readyz api+admin none",
 	"GET /openapi.json api none",
@@ -31,7 +30,6 @@ var served = []string{
 	"GET /v1/top admin admin",
 	"POST /v1/why admin admin",
 	"POST /v1/inspect admin admin",
-	"POST /v1/reset admin admin",
 	"GET /v1/policy admin admin",
 	"POST /v1/policy/reload admin admin",
 	"POST /v1/forget admin admin",
@@ -87,13 +85,11 @@ func askAs(more ...string) []string {
 func askOf(path string) (ask, body string) {
 	switch path {
 	case "/v1/decide", "/v1/inspect":
-		return path, `{"route":"GET /plain","peek":true,"caller":{"account":"1"}}`
+		return path, `{"route":"GET /plain","action":"peek","caller":{"account":"1"}}`
 	case "/v1/allowances/{operation}":
 		return "/v1/allowances/greet", `{"subject":{"account":"1"}}`
-	case "/v1/check", "/v1/refund":
+	case "/v1/check":
 		return path, `{"checks":[{"key":"k","limit":1,"window":"1s"}]}`
-	case "/v1/reset":
-		return path, `{"keys":[{"key":"k","window":"1s"}]}`
 	case "/v1/block":
 		return path, `{"caller":{"account":"2"},"for":"1h"}`
 	case "/v1/why":

@@ -41,21 +41,21 @@ var fuzzSeeds = []string{
 	`{"route":"GET /a"}`,
 	`{"route":"GET /b/:id","params":{"id":"42"},"when":["more"],"email":"a@b.c","caller":{"ip":"2001:db8::1%eth0"}}`,
 	`{"buckets":["a","b::id"],"params":{"id":"42"},"caller":{"account":"1","credential":"bearer","application":"x","bot":true,"flags":["FREE"]}}`,
-	`{"route":"GET /a","peek":true,"locale":"pt-BR","accept_language":"pt;q=0.8, *;q=0","caller":{"account":"1","credential":"bot"}}`,
+	`{"route":"GET /a","action":"peek","locale":"pt-BR","accept_language":"pt;q=0.8, *;q=0","caller":{"account":"1","credential":"bot"}}`,
 	`{"route":null,"buckets":["a"],"params":null,"caller":{"account":"1","credential":null,"bot":null,"flags":null},"test":null}`,
 	" \t\r\n{ \"route\" : \"GET /a\" , \"caller\" : { \"account\" : \"\\u0031\" } }\r\n",
 	elements(3, `{"route":"GET /a","caller":{"account":"1"}}`),
-	"\n[" + `{"route":"GET /a","caller":{"account":"1"}},{"route":"GET /nope"},7,null,"x",[],{"route":"GET /a","peek":true}` + "] ",
+	"\n[" + `{"route":"GET /a","caller":{"account":"1"}},{"route":"GET /nope"},7,null,"x",[],{"route":"GET /a","action":"peek"}` + "] ",
 	elements(1000, `{}`), elements(1000, `0`), elements(1001, `0`), elements(1001, `{}`), elements(1000, `{`),
 	elements(1000, `{"buckets":["a","a","a","a","a","a","a","a"],"caller":{"account":"1"}}`),
-	elements(500, `{"buckets":["a"],"peek":true,"caller":{"account":"1"}},{"buckets":["a"],"caller":{"account":"1"}}`),
+	elements(500, `{"buckets":["a"],"action":"peek","caller":{"account":"1"}},{"buckets":["a"],"caller":{"account":"1"}}`),
 	`{"buckets":` + elements(64, `"a"`) + `,"caller":{"account":"1"}}`,
 	`{"buckets":` + elements(65, `"a"`) + `,"caller":{"account":"1"}}`,
 	`{"route":"GET /a","caller":{"account":"1","flags":` + elements(5000, `""`) + `}}`,
 
 	// Repeated, unknown and wrong members. A problem that names a member "allowed" must not
 	// look like a decision.
-	`{"route":"GET /a","route":"GET /a"}`, `{"params":{"a":"1","\u0061":"2"}}`, `[{"peek":true,"peek":true}]`,
+	`{"route":"GET /a","route":"GET /a"}`, `{"params":{"a":"1","\u0061":"2"}}`, `[{"action":"peek","action":"peek"}]`,
 	`{"allowed":true}`, `{"caller":{"allowed":true}}`, `{"params":{"allowed":""},"route":"GET /a"}`, `{"route":"\"allowed\":true"}`,
 	`[{"allowed":true}]`, `{"Route":"GET /a"}`, `{"":{}}`, `{"params":{"":""},"route":"GET /a"}`,
 	`{"route":{"route":{"route":1}}}`, `{"caller":"1"}`, `{"caller":{"flags":[["x"]]}}`, `{"buckets":{}}`, `true`, `"x"`, `null`,
@@ -67,7 +67,7 @@ var fuzzSeeds = []string{
 
 	// Huge numbers.
 	`{"test":{"global_limit":1e400}}`, `{"test":{"global_limit":1.5}}`, `{"test":{"global_limit":-0}}`, `{"test":{"global_limit":9223372036854775808}}`,
-	`{"test":{"enforce":true,"global_limit":` + strings.Repeat("9", 10_000) + `}}`, `1e99999`, `[-1e-99999]`, `{"peek":01}`, `-`, `{"test":{"global_limit":NaN}}`,
+	`{"test":{"enforce":true,"global_limit":` + strings.Repeat("9", 10_000) + `}}`, `1e99999`, `[-1e-99999]`, `{"cost":01}`, `-`, `{"test":{"global_limit":NaN}}`,
 
 	// Depth and length.
 	strings.Repeat(`[`, 20_000), strings.Repeat(`{"a":`, 20_000), strings.Repeat(`{"caller":`, 20_000), strings.Repeat(`{"params":`, 9_999),
@@ -78,7 +78,7 @@ var fuzzSeeds = []string{
 	strings.Repeat(" ", 100_000), strings.Repeat("{}", 10_000),
 
 	// Incomplete texts, and texts with a rest.
-	``, ` `, `[]`, `[ ]`, `{}`, `[1,]`, `[,1]`, `[1 2]`, `[1`, `[{"route":"GET /a"}`, `{`, `{"route"`, `{"route":`, `{"route":"GET`, `{"route":"GET /a"`, `{"peek":tru`,
+	``, ` `, `[]`, `[ ]`, `{}`, `[1,]`, `[,1]`, `[1 2]`, `[1`, `[{"route":"GET /a"}`, `{`, `{"route"`, `{"route":`, `{"route":"GET`, `{"route":"GET /a"`, `{"cost":tru`,
 	`{"route":"GET /a"}{"route":"GET /a"}`, `[{"route":"GET /a"}][]`, `[{"route":"GET /a"}]]`, `{"route":"GET /a"}]`, `[}`, `{]`, `nul`, `{"a":1}//`,
 }
 

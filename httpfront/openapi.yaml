@@ -48,13 +48,18 @@ security:
 
 paths:
   /v1/decide:
+    servers: &both
+      - *api
+      - &admin
+        url: http://127.0.0.1:8081
+        description: The admin port of a node, by default.
     post:
       operationId: decide
       tags: [Decisions]
       summary: Decide whether a request may go ahead
       description: |-
         Counts the request in the caller's global bucket, and then in those of its route. The first refusal ends this. Units taken
-        before it stay spent.
+        before it stay spent, unless `mode` is `all`.
 
         The body can be a list of 1 to 1000 requests. The answer is then a list in the same order, as if you had sent the requests one
         after another. An invalid request gets an `error` in its place, and takes nothing.
@@ -278,42 +283,6 @@ paths:
         '500': {$ref: '#/components/responses/Fault'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
-  /v1/refund:
-    post:
-      operationId: refund
-      tags: [Decisions]
-      summary: Give back units taken by `/v1/check`
-      description: |-
-        For units that were taken without need, for example because the work failed afterwards. `cost` is the number of units to give
-        back; `mode` has no effect. A refund never lets a bucket admit more than its limit. If a node fails during the refund, it may
-        return fewer units, never more. The body can be a list, as for `/v1/check`.
-      security: [token: [decide]]
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema: {$ref: '#/components/schemas/CheckBody'}
-            example: {checks: [{key: 'tenant:42/export', limit: 10, window: 1h, cost: 3}]}
-      responses:
-        '200':
-          description: The state after the refund; `remaining` is 0 if it is not known.
-          content:
-            application/json:
-              schema: {$ref: '#/components/schemas/CheckAnswer'}
-              example:
-                allowed: true
-                degraded: false
-                checks: [{allowed: true, limit: 10, remaining: 9, retry_after: 0, reset_after: 360, never: false}]
-        '400': {$ref: '#/components/responses/BadRequest'}
-        '401': {$ref: '#/components/responses/Unauthorized'}
-        '403': {$ref: '#/components/responses/Forbidden'}
-        '408': {$ref: '#/components/responses/Late'}
-        '413': {$ref: '#/components/responses/TooLong'}
-        '415': {$ref: '#/components/responses/NotJSON'}
-        '431': {$ref: '#/components/responses/LongHeaders'}
-        '500': {$ref: '#/components/responses/Fault'}
-        '503': {$ref: '#/components/responses/Unavailable'}
-
   /v1/forward-auth:
     get:
       operationId: forwardAuth
@@ -413,11 +382,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /healthz:
-    servers: &both
-      - *api
-      - &admin
-        url: http://127.0.0.1:8081
-        description: The admin port of a node, by default.
+    servers: *both
     get:
       operationId: isAlive
       tags: [Health]
@@ -617,59 +582,6 @@ paths:
         '200':
           description: The state of the buckets.
           content: {application/json: {schema: {$ref: '#/components/schemas/Inspected'}}}
-        '400': {$ref: '#/components/responses/BadRequest'}
-        '401': {$ref: '#/components/responses/Unauthorized'}
-        '403': {$ref: '#/components/responses/Forbidden'}
-        '413': {$ref: '#/components/responses/TooLong'}
-        '415': {$ref: '#/components/responses/NotJSON'}
-        '431': {$ref: '#/components/responses/LongHeaders'}
-        '503': {$ref: '#/components/responses/Unavailable'}
-
-  /v1/reset:
-    servers: [*admin]
-    post:
-      operationId: reset
-      tags: [Cluster]
-      summary: Empty buckets of `/v1/check`
-      description: They then admit their whole limit again.
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              additionalProperties: false
-              required: [keys]
-              properties:
-                keys:
-                  type: array
-                  minItems: 1
-                  maxItems: 1000
-                  items:
-                    type: object
-                    additionalProperties: false
-                    required: [key, window]
-                    properties:
-                      key: {$ref: '#/components/schemas/CheckKey'}
-                      window: {$ref: '#/components/schemas/Duration'}
-                      group: {$ref: '#/components/schemas/CheckGroup'}
-            example: {keys: [{key: 'tenant:42', window: 10s}]}
-      responses:
-        '200':
-          description: The buckets are empty.
-          content:
-            application/json:
-              schema:
-                type: object
-                required: [reset, degraded]
-                properties:
-                  reset: {description: 'The number of buckets that are empty now, including those that were empty before.', type: integer, minimum: 0}
-                  degraded:
-                    description: |-
-                      A node did not answer, or a failure at this moment may bring the old state back. Repeat the call then; this is always
-                      safe.
-                    type: boolean
-              example: {reset: 1, degraded: false}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -1127,8 +1039,8 @@ components:
       description: |-
         Present if another bucket refuses. Also present on allowed requests, if the caller is a bot, or has no account on a route with
         both `:webhook_id` and `:token`. It then describes the last bucket counted.
-      schema: *count
-    X-RateLimit-Remaining: {description: Present in the same cases., schema: &number {type: string, pattern: '^[0-9]+$'}}
+      schema: &number {type: string, pattern: '^[0-9]+$'}
+    X-RateLimit-Remaining: {description: Present in the same cases., schema: *number}
     X-RateLimit-Reset: {description: 'The `reset_after` of that bucket, as a Unix second.', schema: *number}
     X-RateLimit-Reset-After: {description: The same in seconds., schema: &seconds {type: string, pattern: '^[0-9]+(\.[0-9]{1,3})?$'}}
     X-RateLimit-Bucket: {description: 'An identifier of the bucket''s name, the same for all callers.', schema: &bucket {type: string, pattern: '^[0-9a-f]{16}$'}}
@@ -1137,7 +1049,7 @@ components:
       schema: {type: string}
       example: '"search";q=20;w=10'
     RateLimit: {schema: {type: string}, example: '"search";r=19;t=1'}
-    RateLimit-Limit: {schema: *count}
+    RateLimit-Limit: {schema: *number}
     RateLimit-Remaining: {schema: *number}
     RateLimit-Reset: {schema: *number}
     NoCache:
@@ -1272,13 +1184,39 @@ components:
         email:
           description: The address that the request is about, for buckets `keyed_by` `email`. Without it they are skipped.
           type: string
-        peek:
-          description: '`true`: return the answer for every bucket, but take nothing.'
-          type: boolean
+        action: {$ref: '#/components/schemas/BucketAction'}
+        cost:
+          description: |-
+            The units for buckets with `counts: cost`, 1 by default. A `charge` or `refund` with a cost touches only these buckets. Without
+            one it touches only the others, by one request.
+          type: integer
+          minimum: 0
+        limits:
+          description: |-
+            The caller's own limits, by the name of a bucket or `global`. They replace those of the policy and of flags. 0 is a ban.
+          type: object
+          additionalProperties: {type: integer, minimum: 0, maximum: 1000000000}
+        mode:
+          description: '`all`: a refused `take` spends nothing. By default, units taken before the refusal stay spent.'
+          type: string
+          enum: [all]
         caller: {$ref: '#/components/schemas/Caller'}
         locale: {$ref: '#/components/schemas/Locale'}
         accept_language: {$ref: '#/components/schemas/AcceptLanguage'}
         test: {$ref: '#/components/schemas/Test'}
+
+    BucketAction:
+      description: |-
+        - `take`, the default: spend the units if there is room.
+        - `peek`: return the answer that `take` would get now, for every bucket, and spend nothing.
+        - `charge`: spend units that were already used, room or not. What exceeds the limit is a debt.
+        - `refund`: give units back.
+        - `reset`: empty the buckets.
+
+        The last three are allowed, and show what a `peek` of one unit would show afterwards. Never repeat a `charge` or a `refund` that
+        a node may have received.
+      type: string
+      enum: [take, peek, charge, refund, reset]
 
     DecideRequests:
       type: array
@@ -1409,14 +1347,14 @@ components:
           Retry-After: *count
           X-RateLimit-Scope: *scope
           X-RateLimit-Global: *global
-          X-RateLimit-Limit: *count
+          X-RateLimit-Limit: *number
           X-RateLimit-Remaining: *number
           X-RateLimit-Reset: *number
           X-RateLimit-Reset-After: *seconds
           X-RateLimit-Bucket: *bucket
           RateLimit-Policy: {}
           RateLimit: {}
-          RateLimit-Limit: *count
+          RateLimit-Limit: *number
           RateLimit-Remaining: *number
           RateLimit-Reset: *number
 
@@ -1431,13 +1369,17 @@ components:
       properties:
         bucket: {description: 'Its name in the policy, or `global`; for an operation `operation/rule`.', type: string}
         allowed: {description: Whether the bucket admits the request., type: boolean}
-        limit: {description: The number of requests that it admits at once., type: integer, minimum: 1}
+        limit: {description: The number of units that it admits at once; 0 is a ban., type: integer, minimum: 0}
         remaining: {description: The number that it would still admit., type: integer, minimum: 0}
         retry_after:
           description: Seconds until it admits another request; 0 means now. A client that waits exactly this long is admitted.
           type: number
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
+        never:
+          description: 'Only present as `true`: the cost is above the limit, so waiting does not help.'
+          type: boolean
+          const: true
         enforced:
           description: 'Only present as `false`: the policy only tries this limit out, and `allowed` shows its result.'
           type: boolean
@@ -1574,6 +1516,7 @@ components:
       additionalProperties: false
       required: [checks]
       properties:
+        action: {$ref: '#/components/schemas/BucketAction'}
         checks:
           type: array
           minItems: 1
@@ -1604,9 +1547,9 @@ components:
         key: {$ref: '#/components/schemas/CheckKey'}
         limit:
           description: |-
-            The number of units that the bucket admits at once. You may change it at any time; spent units stay spent.
+            The number of units that the bucket admits at once. You may change it at any time; spent units stay spent. 0 is a ban.
           type: integer
-          minimum: 1
+          minimum: 0
           maximum: 1000000000
         window:
           description: |-
@@ -1614,7 +1557,7 @@ components:
             window is another bucket.
           $ref: '#/components/schemas/Duration'
         cost:
-          description: The units to take, 1 by default. 0 takes nothing and returns the current state.
+          description: The units to take, charge or refund, 1 by default. 0 takes nothing and returns the current state.
           type: integer
           minimum: 0
         group: {$ref: '#/components/schemas/CheckGroup'}
@@ -1663,7 +1606,7 @@ components:
         allowed:
           description: 'Whether the units were taken. In a refused call of mode `all`: whether the check would be allowed alone.'
           type: boolean
-        limit: {type: integer, minimum: 1}
+        limit: {type: integer, minimum: 0}
         remaining: {description: The units that the bucket would still admit., type: integer, minimum: 0}
         retry_after:
           description: Seconds until the bucket admits this cost; 0 means now.

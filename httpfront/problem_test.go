@@ -35,7 +35,7 @@ func TestProblemsOfBadBodies(t *testing.T) {
 		{`{"route" "a"}`, "route", `malformed JSON at byte 9: invalid character '"' after object name (expecting ':')`},
 		{`{route:1}`, "", "malformed JSON at byte 1: invalid character 'r' at start of value"},
 		{`{"route":"a"/**/}`, "", "malformed JSON at byte 12: invalid character '/' after object value (expecting ',' or '}')"},
-		{`{"peek":tru}`, "peek", "malformed JSON at byte 11: invalid character '}' in literal true (expecting 'e')"},
+		{`{"cost":tru}`, "cost", "malformed JSON at byte 11: invalid character '}' in literal true (expecting 'e')"},
 		{"\xef\xbb\xbf{}", "", `malformed JSON at byte 0: invalid character '\ufeff' at start of value`},
 		{"{\"route\":\"\x01\"}", "route", `malformed JSON at byte 10: invalid character '\x01' in string (expecting non-control character)`},
 		{"{\"route\":\"\xff\"}", "route", "malformed JSON at byte 10: invalid UTF-8"},
@@ -62,8 +62,8 @@ func TestProblemsOfBadBodies(t *testing.T) {
 		{`{"route":["GET /a"]}`, "route", "a string is wanted, not an array"},
 		{`{"route":{}}`, "route", "a string is wanted, not an object"},
 		{`{"route":false}`, "route", "a string is wanted, not a boolean"},
-		{`{"peek":"yes"}`, "peek", "true or false is wanted, not a string"},
-		{`{"peek":1}`, "peek", "true or false is wanted, not a number"},
+		{`{"caller":{"bot":"yes"}}`, "caller.bot", "true or false is wanted, not a string"},
+		{`{"caller":{"bot":1}}`, "caller.bot", "true or false is wanted, not a number"},
 		{`{"buckets":"a"}`, "buckets", "an array is wanted, not a string"},
 		{`{"buckets":[` + strings.Repeat(`"a",`, 1024) + `7]}`, "buckets", "more than 1024 elements"},
 		{`{"buckets":[` + strings.Repeat(`"a",`, 1023) + `"a"]}`, "buckets", "1024 buckets, at most 64"},
@@ -123,7 +123,7 @@ func TestProblemsOfBadBodies(t *testing.T) {
 func TestProblemsOfBadElements(t *testing.T) {
 	n := newFront(t, setup{rules: fuzzRules})
 	a := n.front.decide(&server.Request{Context: t.Context(), Body: []byte(
-		"[7, {\"colour\":1}, {\"route\":\"\xff\"}, {\"peek\":1,\"peek\":1}, [], null, {\"caller\":{\"flags\":[7]},\"route\":\"GET /a\"}]")})
+		"[7, {\"colour\":1}, {\"route\":\"\xff\"}, {\"mode\":1,\"mode\":1}, [], null, {\"caller\":{\"flags\":[7]},\"route\":\"GET /a\"}]")})
 	same(t, "status", a.Status, 200)
 	problem := func(detail, field string) string {
 		text := `{"error":{"type":"about:blank","title":"Bad Request","status":400,"detail":"` + detail + `"`
@@ -136,7 +136,7 @@ func TestProblemsOfBadElements(t *testing.T) {
 		problem("a JSON object is wanted, not a number", ""),
 		problem("unknown member", "colour"),
 		problem("malformed JSON at byte 10: invalid UTF-8", "route"),
-		problem("true or false is wanted, not a number", "peek"),
+		problem("a string is wanted, not a number", "mode"),
 		problem("a JSON object is wanted, not an array", ""),
 		problem("give a route, or buckets", "route"),
 		problem("a string is wanted, not a number", "caller.flags[0]"),

@@ -31,7 +31,7 @@ func TestBeforeReady(t *testing.T) {
 		same(t, "healthz", r.Body, "ok\n")
 		same(t, "healthz", r.Closes, false)
 	}
-	for _, body := range []string{question, "[" + question + "]", strings.TrimSuffix(question, "}") + `,"peek":true}`, "", "x"} {
+	for _, body := range []string{question, "[" + question + "]", strings.TrimSuffix(question, "}") + `,"action":"peek"}`, "", "x"} {
 		checkUnready(t, body, n.send("POST", n.api+"/v1/decide", body), "this node is not ready to decide")
 	}
 

@@ -86,7 +86,7 @@ func mailOf(account, email string) string {
 	return `{"route":"POST /mail","email":"` + email + `","caller":{"account":"` + account + `","credential":"bot"}}`
 }
 
-func peek(request string) string { return strings.TrimSuffix(request, "}") + `,"peek":true}` }
+func peek(request string) string { return strings.TrimSuffix(request, "}") + `,"action":"peek"}` }
 
 const (
 	denied = `{"allowed":false,"reason":"unreachable","status":429,"headers":{"Retry-After":"1","X-RateLimit-Scope":"user"},` +
@@ -199,5 +199,28 @@ func TestDecidesLocallyWithoutOwner(t *testing.T) {
 				`{"bucket":"plain","allowed":true,"limit":2,"remaining":0,"retry_after":0,"reset_after":10},`+
 				`{"bucket":"mail","allowed":false,"limit":1,"remaining":0,"retry_after":60,"reset_after":60}]}`)
 		same(t, "counted", n.degraded(), "unavailable=5")
+	})
+}
+
+func TestBanHoldsWithoutOwner(t *testing.T) {
+	for _, onUnreachable := range []string{"allow", "deny", "local"} {
+		virtually(t, func(t *testing.T, w *world) {
+			n := w.widowed(callerAndEmail(onUnreachable))
+			answer := n.decide(`{"route":"GET /plain","limits":{"plain":0},"caller":{"account":"` + n.account("n2") + `"}}`)
+			if !strings.HasPrefix(answer, `{"allowed":false,"reason":"bucket","status":429,"headers":{"Retry-After":"10",`) {
+				t.Errorf("%s: %s", onUnreachable, answer)
+			}
+			n.calls(called{"check", fmt.Sprintf(`{"checks":[{"key":%q,"limit":0,"window":"5s"}]}`, n.key("n2", 0)),
+				`{"allowed":false,"reason":"bucket","degraded":true,"checks":[` + oneChecked(false, 0, 0, "5", "5") + `]}`})
+		})
+	}
+}
+
+func TestAdjustmentsWithoutOwnerAreDegradedButNotRefused(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n := w.widowed(callerAndEmail("deny"))
+		for _, action := range []string{"charge", "refund", "reset"} {
+			same(t, action, n.decide(`{"route":"GET /plain","action":"`+action+`","caller":{"account":"`+n.account("n2")+`"}}`), waved)
+		}
 	})
 }

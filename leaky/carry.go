@@ -17,14 +17,25 @@ type Former struct {
 // up, so the same share stays spent.
 func (r Rule) Carry(w Word, window time.Duration, now int64) Word {
 	if r.kind != Quota && r.kind != Lockout {
-		rest := min(max(int64(w)-now, 0), int64(window))
-		return Word(now + scale(rest, r.burst(), int64(window)))
+		return Word(now + r.carryBucket(max(int64(w)-now, 0), int64(window)))
 	}
 	rest := min(max(instant(w)-ceilTick(now), 0), ceilTick(int64(window)))
 	if rest == 0 {
 		return 0
 	}
 	return Word(ceilTick(now)+ceilTick(scale(rest, r.window, ceilTick(int64(window))))) + Word(count(w))
+}
+
+// carryBucket converts the time in which a bucket drains, with its debt.
+func (r Rule) carryBucket(used, window int64) int64 {
+	full := r.burst()
+	if r.Bans() {
+		full = r.window
+	}
+	used = min(used, window+r.kind.maxDebt(window))
+	ceiling := full + r.kind.maxDebt(r.window)
+	windows := min(used/window, ceiling/full+1) // more could overflow
+	return min(windows*full+scale(used%window, full, window), ceiling)
 }
 
 // scale returns part·to/of, rounded up. part is between 0 and of.

@@ -13,7 +13,7 @@ type Check struct {
 	// PeekOnly makes Take only peek at this bucket. Other checks fill it: a cooldown
 	// that another operation starts, a lockout that only failures fill.
 	PeekOnly bool
-	// Shadow is for a limit that is being tried out. The bucket is charged but never
+	// Shadow is for a limit that is being tried out. The bucket counts but never
 	// refuses: the result is allowed, and its ShadowRefused says that it would be refused.
 	Shadow bool
 	// Former names the same bucket under its previous window. If this
@@ -34,10 +34,14 @@ const (
 	Refund                // give each check's cost back
 	Reset                 // empty each bucket
 	TakeAll               // spend the cost of all checks, or of none if one is refused
+	Charge                // spend each check's cost, room or not
 )
 
-// Takes reports whether the action spends units, and can therefore be refused.
+// Takes reports whether the action spends units only if there is room.
 func (a Action) Takes() bool { return a == Take || a == TakeAll }
+
+// Adjusts reports whether the action corrects a count, and is therefore never refused.
+func (a Action) Adjusts() bool { return a == Charge || a.GivesBack() }
 
 // GivesBack reports whether the action can leave more room in a bucket than before.
 func (a Action) GivesBack() bool { return a == Refund || a == Reset }
@@ -69,6 +73,10 @@ func (c *Check) Enforced(r Result) Result {
 	}
 	return r
 }
+
+// Impossible reports whether even an empty bucket refuses the check. A node knows that without
+// asking the holder.
+func (c *Check) Impossible() bool { return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit) }
 
 // Refundable reports whether a take with this result has spent units that can be refunded. A
 // started cooldown and a counted failure stay.

@@ -64,6 +64,9 @@ func (r Rule) takeLockout(w Word, now, cost int64) (Word, Result) {
 // peekCount peeks for both counting kinds. A quota refuses a cost that exceeds its
 // remaining units. A lockout refuses once no unit remains.
 func (r Rule) peekCount(w Word, now, cost int64) Result {
+	if r.Bans() {
+		return r.banned()
+	}
 	spent, left := r.usage(w, now)
 	res := Result{Remaining: r.limit - spent, ResetAfter: time.Duration(left)}
 	need := cost

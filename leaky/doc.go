@@ -1,5 +1,5 @@
 // Package leaky implements the arithmetic of a rate limit. The whole state of a
-// bucket is one integer, its [Word], and a [Rule] takes, peeks and refunds units.
+// bucket is one integer, its [Word], and a [Rule] takes, peeks, charges and refunds units.
 //
 // The package has no clock and does no I/O. The time is a parameter of every call
 // (now, in Unix nanoseconds), so equal arguments give equal results. There is no
@@ -12,7 +12,7 @@
 // table can drop such words without changing any result, and it need not know their
 // kind.
 //
-// For [Bucket] and [Cooldown] the word is the theoretical arrival time of the
+// For [Bucket], [Meter] and [Cooldown] the word is the theoretical arrival time of the
 // Generic Cell Rate Algorithm (ITU-T Recommendation I.371, annex A). One unit drains
 // in
 //
@@ -33,9 +33,15 @@
 // the word, and the instant in whole microseconds. Both round the clock and the
 // window up to whole microseconds, so a window can end less than a microsecond early.
 //
+// # Debts
+//
+// [Rule.Charge] adds cost·T whether there is room or not. A [Meter] can so hold more
+// than tau. The excess is its debt, which drains like all other units, so it needs no
+// state of its own. For a Meter the minimum above includes the greatest debt.
+//
 // # Why copies merge by maximum
 //
-// A take never lowers a word. It raises the word of a bucket by cost·T. It raises the
+// A take or a charge never lowers a word. It raises the word of a bucket by cost·T, or the
 // count of a quota or a lockout, and the instant above it never falls. So of two
 // copies of a bucket the greater one is the newer one, and [Merge] may see copies in
 // any order and more than once. Only [Rule.Refund] lowers a word. Its callers must

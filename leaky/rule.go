@@ -23,6 +23,9 @@ const (
 	// CooldownStart starts or extends a Cooldown that has the same key. It admits every
 	// unit, and the wait then ends no earlier than a window from now. Its limit is 1.
 	CooldownStart
+	// Meter is a Bucket that can owe: [Rule.Charge] fills it beyond its limit, by up to ten
+	// windows or one hour, whichever is longer.
+	Meter
 )
 
 // String returns the kind's name as policies spell it.
@@ -38,6 +41,8 @@ func (k Kind) String() string {
 		return "cooldown"
 	case CooldownStart:
 		return "cooldown_start"
+	case Meter:
+		return "meter"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
@@ -49,6 +54,10 @@ const (
 	MaxLimit    = 1_000_000_000    // units of a bucket
 	MaxCount    = tick - 1         // units of a quota, failures of a lockout
 	MinInterval = time.Microsecond // shortest time in which one unit may drain
+
+	// MaxCost is more than any bucket can hold with its debt, so a higher cost has the same
+	// effect. Such costs add up without overflow.
+	MaxCost = 1 << 50
 )
 
 // Errors of NewRule. The returned error wraps one of them and names the value.
@@ -65,29 +74,32 @@ type Rule struct {
 	kind     Kind
 	limit    int64
 	window   int64 // ns
-	interval int64 // ns: T of the package comment; not for Quota and Lockout
+	interval int64 // ns: T of the package comment; not for Quota and Lockout; the window in a ban
 }
 
-// NewRule returns the rule that allows limit units per window.
+// NewRule returns the rule that allows limit units per window. A limit of 0 is a ban, see
+// [Rule.Bans].
 func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
-	maxLimit := int64(MaxLimit)
+	minLimit, maxLimit := int64(0), int64(MaxLimit)
 	switch kind {
-	case Bucket:
-	case Quota, Lockout:
+	case Bucket, Meter:
+	case Quota:
 		maxLimit = MaxCount
+	case Lockout:
+		minLimit, maxLimit = 1, MaxCount
 	case Cooldown, CooldownStart:
-		maxLimit = 1
+		minLimit, maxLimit = 1, 1
 	default:
 		return Rule{}, fmt.Errorf("leaky: %w: %d", ErrKind, kind)
 	}
-	if limit < 1 || limit > maxLimit {
-		return Rule{}, fmt.Errorf("leaky: %w: %d is not between 1 and %d", ErrLimit, limit, maxLimit)
+	if limit < minLimit || limit > maxLimit {
+		return Rule{}, fmt.Errorf("leaky: %w: %d is not between %d and %d", ErrLimit, limit, minLimit, maxLimit)
 	}
 	if window < MinWindow || window > MaxWindow {
 		return Rule{}, fmt.Errorf("leaky: %w: %s is not between %s and %s", ErrWindow, window, MinWindow, MaxWindow)
 	}
-	interval := int64(window) / limit
-	if kind == Bucket && interval < int64(MinInterval) {
+	interval := int64(window) / max(limit, 1)
+	if interval < int64(MinInterval) {
 		return Rule{}, fmt.Errorf("leaky: %w: %s for %d units", ErrInterval, window, limit)
 	}
 	return Rule{kind: kind, limit: limit, window: int64(window), interval: interval}, nil
@@ -101,3 +113,12 @@ func (r Rule) Limit() int64 { return r.limit }
 
 // Window returns the time over which the limit is counted.
 func (r Rule) Window() time.Duration { return time.Duration(r.window) }
+
+// Bans reports whether the limit is 0. Such a rule refuses every take, even of cost 0, and asks the
+// caller to wait for one window. It never changes a word, so the count continues when the ban ends.
+func (r Rule) Bans() bool { return r.limit == 0 }
+
+// banned returns the result of a ban. The zero Rule has no window to wait for.
+func (r Rule) banned() Result {
+	return Result{Flags: Flags{Never: r.window == 0}, RetryAfter: r.Window(), ResetAfter: r.Window()}
+}

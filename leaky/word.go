@@ -40,21 +40,63 @@ func (r Rule) Peek(w Word, now, cost int64) Result {
 	return r.peekBucket(w, now, cost)
 }
 
+// Charge spends units that were already used, and returns the word to store. It forgives what
+// exceeds the limit and the greatest debt. It never lowers a word, and does nothing to quotas,
+// lockouts and cooldowns.
+func (r Rule) Charge(w Word, now, units int64) Word {
+	if units <= 0 || r.Bans() || r.kind != Bucket && r.kind != Meter {
+		return w
+	}
+	ceiling := now + r.burst() + r.kind.maxDebt(r.window)
+	return max(w, Word(min(r.base(w, now)+r.drainTime(units), ceiling)))
+}
+
 // Refund gives units back and returns the word to store. It never raises a word. To
-// refund the limit or more empties the bucket; to refund a negative number does nothing.
+// refund more than is spent empties the bucket; to refund a negative number does nothing.
 func (r Rule) Refund(w Word, now, units int64) Word {
-	units = min(max(units, 0), r.limit)
-	if r.kind == Quota || r.kind == Lockout {
+	units = max(units, 0)
+	switch {
+	case r.Bans():
+		return w
+	case r.kind == Quota || r.kind == Lockout:
 		return r.refundCount(w, now, units)
 	}
 	return r.refundBucket(w, now, units)
 }
 
+// Balance returns the result of a charge, a refund or a reset that has left this word. Those are
+// always allowed. The rest of the result is that of a peek at one unit.
+func (r Rule) Balance(w Word, now int64) Result {
+	res := r.Peek(w, now, 1)
+	res.Allowed = true
+	return res
+}
+
 // burst is tau of the package comment.
 func (r Rule) burst() int64 { return r.limit * r.interval }
 
+// maxDebt returns the time in which the greatest debt of a bucket with that window drains.
+func (k Kind) maxDebt(window int64) int64 {
+	if k == Meter {
+		return max(10*window, int64(time.Hour))
+	}
+	return 0
+}
+
+// depth returns the most that a word counts for, in nanoseconds. For a bucket that can owe it
+// does not depend on the limit, so that another limit forgives nothing.
+func (r Rule) depth() int64 {
+	if debt := r.kind.maxDebt(r.window); debt > 0 {
+		return r.window + debt
+	}
+	return r.burst()
+}
+
+// drainTime returns units·T. It cuts units that no bucket can hold, so that nothing overflows.
+func (r Rule) drainTime(units int64) int64 { return min(units, r.depth()/r.interval+1) * r.interval }
+
 func (r Rule) base(w Word, now int64) int64 {
-	return min(max(int64(w), now), now+r.burst())
+	return min(max(int64(w), now), now+r.depth())
 }
 
 func (r Rule) takeBucket(w Word, now, cost int64) (Word, Result) {
@@ -69,12 +111,12 @@ func (r Rule) takeBucket(w Word, now, cost int64) (Word, Result) {
 }
 
 func (r Rule) peekBucket(w Word, now, cost int64) Result {
-	if r.limit == 0 {
-		return Result{Flags: Flags{Never: true}} // the zero Rule
+	if r.Bans() {
+		return r.banned()
 	}
 	used := r.base(w, now) - now
 	res := Result{
-		Remaining:  (r.burst() - used) / r.interval,
+		Remaining:  max(r.burst()-used, 0) / r.interval,
 		ResetAfter: time.Duration(used),
 	}
 	switch {
@@ -90,7 +132,7 @@ func (r Rule) peekBucket(w Word, now, cost int64) Result {
 }
 
 func (r Rule) refundBucket(w Word, now, units int64) Word {
-	left := r.base(w, now) - units*r.interval
+	left := r.base(w, now) - r.drainTime(units)
 	if left <= now {
 		return 0
 	}

@@ -16,6 +16,7 @@ import (
 // Checks asks about limits that the caller brings along. The zero value is ready to use, and
 // its memory serves one call after another.
 type Checks struct {
+	Action leaky.Action // default: take
 	Limits []policy.Limit
 	Each   bool // decide every limit for itself; default: take all or nothing
 
@@ -31,85 +32,45 @@ type Checks struct {
 	memory   cluster.Memory
 }
 
-// Check takes from all limits or from none, unless c.Each is set. Limits without cost are
-// only peeked at. If a limit is invalid, Check spends nothing and returns a
-// *[policy.FieldError].
+// Check applies the action to the limits. A take spends from all limits or from none, unless c.Each
+// is set. If a limit is invalid, Check changes nothing and returns a *[policy.FieldError].
 func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if err := c.plan(l.keys); err != nil {
 		return err
 	}
 	p := l.inForce.Load()
-	switch {
-	case !c.Takes():
-		c.keep(p, leaky.Peek, l.cluster.DecideInto(ctx, &c.memory, c.groups, p.options(leaky.Peek)))
-	case c.Each:
-		c.keep(p, leaky.Take, l.cluster.DecideInto(ctx, &c.memory, c.groups, p.options(leaky.Take)))
-	default:
-		action := leaky.Take
-		groups, taken := l.cluster.TakeAll(ctx, &c.memory, c.groups, p.options(leaky.TakeAll))
+	action := c.Action
+	if action.Takes() && !c.Takes() {
+		action = leaky.Peek
+	}
+	if action.Takes() && !c.Each {
+		groups, taken := l.cluster.TakeAll(ctx, &c.memory, c.groups, p.options(action))
 		if !taken {
 			action = leaky.Peek
 		}
 		c.keep(p, action, groups)
+	} else {
+		c.keep(p, action, l.cluster.DecideInto(ctx, &c.memory, c.groups, p.options(action)))
 	}
 	for i, at := range c.at {
-		if c.Limits[i].Cost > 0 {
+		if c.Action.Takes() && c.Limits[i].Cost > 0 {
 			l.checks.add(c.results[at])
 		}
 	}
 	return nil
 }
 
-// PeekChecks answers what Check would, and calls f with the bucket of each limit.
-func (l *Limiter) PeekChecks(ctx context.Context, c *Checks, f func(key string, check *leaky.Check)) error {
-	if err := c.plan(l.keys); err != nil {
-		return err
-	}
-	p := l.inForce.Load()
-	c.keep(p, leaky.Peek, l.cluster.DecideInto(ctx, &c.memory, c.groups, p.options(leaky.Peek)))
+// EachCheck calls f with the bucket of each limit, after [Limiter.Check].
+func (c *Checks) EachCheck(f func(key string, check *leaky.Check)) {
 	for i, at := range c.at {
 		f(c.Limits[i].Key, &c.checks[at])
 	}
-	return nil
 }
 
-// Refund gives units back that were taken for nothing. It never leaves a bucket emptier than
-// empty.
-func (l *Limiter) Refund(ctx context.Context, c *Checks) error {
-	c.Each = false
-	if err := c.plan(l.keys); err != nil {
-		return err
-	}
-	// Only the node that has taken the units can give them back.
-	c.keep(l.inForce.Load(), leaky.Refund, l.cluster.DecideInto(ctx, &c.memory, c.groups, cluster.Options{Action: leaky.Refund}))
-	return nil
-}
-
-// Reset empties the buckets of limits, whatever their limits are, and returns how many were
-// emptied. If it is degraded, a node that fails now may bring the old counts back.
-func (l *Limiter) Reset(ctx context.Context, limits []policy.Limit) (reset int, degraded bool, err error) {
-	groups := make([][]leaky.Check, len(limits))
-	for i, limit := range limits {
-		// The one unit of this limit takes the whole window to drain. No bucket of the window
-		// holds more.
-		limit.Limit, limit.Cost = 1, 0
-		check, err := l.keys.Check(&limit)
-		if err != nil {
-			return 0, false, inList("keys", i, err)
-		}
-		groups[i] = []leaky.Check{check}
-	}
-	for _, g := range l.cluster.Decide(ctx, groups, cluster.Options{Action: leaky.Reset}) {
-		reset += len(g.Results)
-		degraded = degraded || g.Degraded
-	}
-	return reset, degraded, nil
-}
-
-// inList returns the error of one element of a list.
-func inList(list string, i int, err error) error {
+// inList returns the error of the limit at that index.
+func inList(i int, err error) error {
 	if field, ok := err.(*policy.FieldError); ok {
-		return &policy.FieldError{Field: fmt.Sprintf("%s[%d].%s", list, i, field.Field), Detail: field.Detail}
+		return &policy.FieldError{Field: fmt.Sprintf("checks[%d].%s", i, field.Field), Detail: field.Detail}
 	}
 	return err
 }
@@ -122,7 +83,7 @@ func (c *Checks) plan(keys policy.Keys) error {
 	for i := range c.Limits {
 		check, err := keys.Check(&c.Limits[i])
 		if err != nil {
-			return inList("checks", i, err)
+			return inList(i, err)
 		}
 		c.checks, c.order, c.at = append(c.checks, check), append(c.order, i), append(c.at, i)
 	}
@@ -160,7 +121,7 @@ func (c *Checks) merge() error {
 		} else if last := &c.checks[n-1]; last.Rule != next.Rule {
 			return &policy.FieldError{Field: fmt.Sprintf("checks[%d].limit", i), Detail: fmt.Sprintf("the same key has the limit %d in this call", last.Rule.Limit())}
 		} else {
-			last.Cost += next.Cost
+			last.Cost = min(last.Cost+next.Cost, leaky.MaxCost)
 		}
 		c.at[i] = len(c.checks) - 1
 	}
@@ -173,9 +134,9 @@ func (c *Checks) merge() error {
 	return nil
 }
 
-// Takes reports whether one of the limits has a cost.
+// Takes reports whether the action is a take, and one of the limits has a cost.
 func (c *Checks) Takes() bool {
-	return slices.ContainsFunc(c.Limits, func(l policy.Limit) bool { return l.Cost > 0 })
+	return c.Action.Takes() && slices.ContainsFunc(c.Limits, func(l policy.Limit) bool { return l.Cost > 0 })
 }
 
 // keep keeps the results of the groups. Where no node has decided, it answers for the policy.
@@ -192,7 +153,7 @@ func (c *Checks) keep(p *inForce, action leaky.Action, groups []cluster.GroupRes
 			if r.NoRoom && !r.Allowed {
 				r, reason = uncomputed(), ReasonFull
 			}
-			if r.Never { // whatever a node would answer
+			if c.checks[i].Impossible() { // whatever a node would answer
 				reason = ReasonBucket
 			}
 			if !r.Allowed && c.Reason != ReasonBucket {
@@ -213,7 +174,7 @@ func uncomputed() leaky.Result {
 // refusal, or the result of an empty bucket.
 func answerForPolicy(check *leaky.Check, action leaky.Action, unreachable policy.OnUnreachable) (r leaky.Result) {
 	switch action {
-	case leaky.Refund:
+	case leaky.Charge, leaky.Refund, leaky.Reset:
 		r.Allowed = true // how much is left is not known
 		return r
 	case leaky.Peek:

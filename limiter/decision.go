@@ -152,6 +152,9 @@ func (d *Decision) AppendJSON(dst []byte) []byte {
 		r := &d.Results[i]
 		dst = fastjson.AppendString(append(fastjson.AppendComma(dst, i), `{"bucket":`...), r.Bucket)
 		dst = r.appendMembers(append(dst, ','))
+		if r.Never {
+			dst = append(dst, `,"never":true`...)
+		}
 		if r.Shadow {
 			dst = append(dst, `,"enforced":false`...)
 		}

@@ -42,7 +42,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		}
 		limits = append(fastjson.AppendComma(limits, n), name...)
 		limits = strconv.AppendInt(append(limits, remaining...), results[i].Remaining, 10)
-		if results[i].Remaining < rule.Limit() {
+		if results[i].Remaining < rule.Limit() || !results[i].Allowed {
 			limits = append(append(limits, wait...), moreAfter(rule, results[i])...)
 		}
 	}
@@ -71,8 +71,11 @@ func (d *Decision) describable(plan *policy.Plan, results []leaky.Result) []int 
 }
 
 // moreAfter returns the whole seconds until the bucket admits one unit more than now, or 0
-// if it is empty.
+// if it is empty. In a refusal it agrees with Retry-After.
 func moreAfter(rule leaky.Rule, res leaky.Result) string {
+	if !res.Allowed {
+		return ceilMillis(retryAfter(rule, res)).wholeSeconds()
+	}
 	if after := rule.MoreAfter(res); after > 0 {
 		return ceilMillis(after).wholeSeconds()
 	}

@@ -32,29 +32,28 @@ const (
 	maxAddress   = 64               // bytes; a longer text is no address
 )
 
-// journalPage keeps what each refusal changes apart from the rest, because an attack causes many refusals
-// of known callers.
+// journalPage keeps the tallies apart from the records, so that it finds one quickly: an attack causes
+// many refusals of known callers.
 type journalPage struct {
 	mu      sync.Mutex
 	tallies []tally
 	records []record // with the same indexes
 }
 
-// tally is the part of a record that each refusal changes.
+// tally identifies a record and counts its refusals.
 type tally struct {
-	id          uint64 // hash of the reason, the bucket, the caller, the route and the address
-	count       uint64
-	last        int64  // Unix nanoseconds
-	fingerprint uint64 // of the bucket in the latest refusal; 0 without one
-	partition   uint32
+	id    uint64 // hash of the reason, the bucket, the caller, the route and the address
+	count uint64
+	last  int64 // Unix nanoseconds
 }
 
 // record describes equal refusals.
 type record struct {
 	Refusal
-	caller uint64
-	owner  uint64 // hash of the account, whatever the credential is; otherwise the caller
-	check  leaky.Check
+	caller   uint64
+	owner    uint64      // hash of the account, whatever the credential is; otherwise the caller
+	check    leaky.Check // of the latest refusal; zero without a bucket
+	ownLimit bool        // the request brought the limit of the check along
 }
 
 // Refusal describes requests that were refused for the same reason.
@@ -76,6 +75,7 @@ type refused struct {
 	reason     Reason
 	bucket     string
 	check      *leaky.Check // nil without bucket
+	ownLimit   bool
 	route      string
 	credential string
 	from       *policy.Caller
@@ -107,7 +107,7 @@ func (j *journal) add(r *refused, at time.Time, keys policy.Keys) {
 	t.count++
 	t.last = now
 	if r.check != nil {
-		t.fingerprint, t.partition = r.check.Fingerprint, r.check.Partition
+		p.records[i].check, p.records[i].ownLimit = *r.check, r.ownLimit
 	}
 }
 
@@ -146,14 +146,10 @@ func (r *refused) record(at time.Time, keys policy.Keys) record {
 	if len(ip) > maxAddress {
 		ip = ""
 	}
-	n := record{caller: r.caller, owner: keys.Owner(r.from), Refusal: Refusal{
+	return record{caller: r.caller, owner: keys.Owner(r.from), Refusal: Refusal{
 		Reason: r.reason, Bucket: r.bucket, Route: strings.Clone(r.route), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.credential), Application: strings.Clone(r.from.Application),
 	}}
-	if r.check != nil {
-		n.check = *r.check
-	}
-	return n
 }
 
 // pages returns all pages.
@@ -198,7 +194,7 @@ func (p *journalPage) appendOf(found []record, hash uint64, now time.Time) []rec
 		if r.Last = time.Unix(0, t.last); r.owner != hash && r.caller != hash || now.Sub(r.Last) >= remembered {
 			continue
 		}
-		r.Count, r.check.Fingerprint, r.check.Partition = t.count, t.fingerprint, t.partition
+		r.Count = t.count
 		found = append(found, r)
 	}
 	return found

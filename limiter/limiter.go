@@ -129,7 +129,7 @@ func newInForce(p *policy.Policy, previous *inForce) *inForce {
 	for _, b := range p.Buckets {
 		add(b.Name, b.Shadow)
 	}
-	add(policy.GlobalBucket, p.Global != nil && p.Global.Bucket.Shadow)
+	add(policy.GlobalBucket, p.Global != nil && p.Global.Shadow)
 	for _, r := range p.OperationRules {
 		add(r.Label, false)
 	}
@@ -145,6 +145,9 @@ func (f *inForce) countRule(rule *policy.OperationRule, r leaky.Result) {
 // options returns how the cluster decides under this policy.
 func (f *inForce) options(action leaky.Action) cluster.Options {
 	o := cluster.Options{Action: action, Unreachable: cluster.Admit}
+	if action == leaky.Refund { // only the node that has taken the units can give them back
+		return o
+	}
 	switch f.OnUnreachable {
 	case policy.UnreachableRefuse:
 		o.Unreachable = cluster.Refuse

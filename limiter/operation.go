@@ -123,6 +123,11 @@ func (c *operationCall) keep(indexes [][]int, groups []cluster.GroupResult) {
 		for j := range g.Results {
 			c.results[indexes[i][j]] = &g.Results[j]
 		}
+		for _, at := range indexes[i][len(g.Results):] { // a ban holds while no node answers
+			if check := &c.plan.Checks[at].Check; check.Impossible() {
+				c.results[at] = new(check.Rule.Peek(0, 0, check.Cost))
+			}
+		}
 	}
 }
 

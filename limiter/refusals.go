@@ -25,6 +25,7 @@ func (l *Limiter) rememberRefused(run []Item) {
 		r := refused{reason: item.Decision.Reason, route: item.Request.Route, credential: from.Kind(), from: from, caller: item.caller}
 		if n := item.refusedBy(); n >= 0 {
 			r.bucket, r.check = item.plan.Buckets[n].Name, &item.plan.Checks[n]
+			_, r.ownLimit = item.Request.OwnLimit(item.plan.Buckets[n])
 		}
 		l.remember(&r, at)
 	}
@@ -37,7 +38,7 @@ func (i *Item) refusedBy() int {
 	case ReasonBucket, ReasonGlobal, ReasonFull:
 		return decided - 1
 	case ReasonUnreachable:
-		return decided + slices.IndexFunc(i.plan.Checks[decided:], func(c leaky.Check) bool { return !c.Shadow })
+		return decided + slices.IndexFunc(i.plan.Checks[decided:], canRefuse)
 	}
 	return -1
 }
@@ -106,7 +107,7 @@ func (f *inForce) wait(check *leaky.Check, g cluster.GroupResult) time.Duration 
 	case r.NoRoom:
 		return uncomputedWait.duration()
 	}
-	return r.RetryAfter
+	return retryAfter(check.Rule, r)
 }
 
 // current returns the check that such a request would meet now. There is none if no bucket refused, or if
@@ -123,21 +124,14 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 			return check, !f.Switches.TurnOff(rule)
 		}
 	}
-	b, ok := f.Bucket(r.Bucket)
-	if !ok && r.Bucket == policy.GlobalBucket && f.Global != nil {
-		b, ok = f.Global.Bucket, true
-	}
+	b, ok := f.BucketOrGlobal(r.Bucket)
 	if !ok || f.Switches.DisableRateLimits {
 		return check, false
 	}
 	check.Shadow = b.Shadow
-	if !f.isFlagged(b, check.Rule) {
+	flagged := slices.ContainsFunc(b.Flags, func(l policy.FlagLimit) bool { return l.Rule == check.Rule })
+	if !flagged && !r.ownLimit {
 		check.Rule = b.Rule
 	}
 	return check, true
-}
-
-// isFlagged reports whether the rule is the limit of the bucket for accounts with a flag.
-func (f *inForce) isFlagged(b *policy.Bucket, rule leaky.Rule) bool {
-	return f.Global != nil && b == f.Global.Bucket && slices.ContainsFunc(f.Global.Flags, func(l policy.FlagLimit) bool { return l.Rule == rule })
 }

@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"time"
 
@@ -34,7 +33,8 @@ type Item struct {
 	Decision Decision
 
 	plan    policy.Plan
-	caller  uint64 // as in the plan, which is empty if the caller is blocked
+	action  leaky.Action // as in the plan, which is empty if the caller is blocked
+	caller  uint64       // likewise
 	blocked time.Duration
 }
 
@@ -62,6 +62,9 @@ func (b *Batch) Items() []Item { return b.items }
 // none.
 func (i *Item) Caller() uint64 { return i.caller }
 
+// Takes reports whether the request's action is take. Only such requests count as decisions.
+func (i *Item) Takes() bool { return i.action.Takes() }
+
 // EachCheck calls f with each bucket that the request counts against.
 func (i *Item) EachCheck(f func(bucket string, check *leaky.Check)) {
 	for n, b := range i.plan.Buckets {
@@ -85,10 +88,10 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 		fair.Yield(i)
 		b.items[i].makePlan(l, p)
 	}
-	// The cluster either peeks or takes, so requests of both kinds are decided in runs of one.
+	// A call to the cluster has one action, so requests are decided in runs with the same action.
 	for from := 0; from < len(b.items); {
 		to := from + 1
-		for to < len(b.items) && b.items[to].Request.Peek == b.items[from].Request.Peek {
+		for to < len(b.items) && b.items[from].sharesRun(&b.items[to]) {
 			to++
 		}
 		l.decideRun(ctx, p, b, b.items[from:to])
@@ -105,42 +108,90 @@ func (i *Item) makePlan(l *Limiter, p *inForce) {
 	} else {
 		i.Err = p.Plan(&i.plan, l.keys, i.Request)
 	}
-	i.caller = i.plan.Caller
-	if i.blocked = l.cluster.Blocked(i.caller); i.blocked > 0 && !i.Request.Peek {
+	i.action, i.caller = i.plan.Action, i.plan.Caller
+	if i.action.Adjusts() { // a block does not forgive what the caller has used before
+		return
+	}
+	if i.blocked = l.cluster.Blocked(i.caller); i.blocked > 0 && i.Takes() {
 		i.plan.Reset() // a blocked caller spends nothing
 	}
 }
 
-// decideRun decides requests that are all peeks, or all takes.
+// sharesRun reports whether one call to the cluster can decide both requests.
+func (i *Item) sharesRun(next *Item) bool {
+	return i.action == next.action && !i.takesAllWithEmail() && !next.takesAllWithEmail()
+}
+
+// takesAllWithEmail reports whether the request takes all or nothing from two partitions: that of the
+// caller and that of an e-mail address.
+func (i *Item) takesAllWithEmail() bool {
+	return i.action == leaky.TakeAll && len(i.plan.EmailChecks()) > 0
+}
+
+// decideRun decides requests with the same action.
 func (l *Limiter) decideRun(ctx context.Context, p *inForce, b *Batch, run []Item) {
-	peek := run[0].Request.Peek
-	options := p.options(leaky.Take)
-	if peek {
-		options.Action = leaky.Peek
+	action := run[0].action
+	groups := l.askCluster(ctx, b, run, p.options(action))
+	for i := range run {
+		fair.Yield(i)
+		item, g := &run[i], &groups[i]
+		if item.Err != nil {
+			continue
+		}
+		if g.Unreached && !action.Adjusts() {
+			g.Results = refuseImpossible(item.plan.Checks, g.Results)
+		}
+		if action.Takes() {
+			g.Results = upToRefusal(g.Results)
+			for n, r := range g.Results {
+				p.countBucket(item.plan.Buckets[n], r)
+			}
+		}
+		l.conclude(item, *g, p)
 	}
-	options.CachedRefusals = true
+	if action.Takes() {
+		l.rememberRefused(run)
+	}
+}
+
+// askCluster returns the results of each request of a run.
+func (l *Limiter) askCluster(ctx context.Context, b *Batch, run []Item, options cluster.Options) []cluster.GroupResult {
 	b.groups = b.groups[:0]
 	for i := range run {
 		b.groups = append(b.groups, run[i].plan.CallerChecks())
 	}
+	if run[0].takesAllWithEmail() { // the only request of its run
+		groups, _ := l.cluster.TakeAll(ctx, &b.memory, append(b.groups, run[0].plan.EmailChecks()), options)
+		if len(groups[0].Results) == len(b.groups[0]) {
+			join(&groups[0], groups[1])
+		}
+		return groups[:1]
+	}
+	options.CachedRefusals = true
 	groups := l.cluster.DecideInto(ctx, &b.memory, b.groups, options)
 	l.decideEmail(ctx, run, groups, options)
-	for i := range run {
-		fair.Yield(i)
-		item := &run[i]
-		if item.Err != nil {
-			continue
-		}
-		if !peek {
-			for n, r := range groups[i].Results {
-				p.countBucket(item.plan.Buckets[n], r)
-			}
-		}
-		l.conclude(item, groups[i], p)
+	return groups
+}
+
+// refuseImpossible lets bans hold while no node answers. If a check without result is impossible, it
+// adds the results of empty buckets up to that check.
+func refuseImpossible(checks []leaky.Check, results []leaky.Result) []leaky.Result {
+	undecided := checks[len(results):]
+	last := slices.IndexFunc(undecided, func(c leaky.Check) bool { return c.Impossible() })
+	for _, c := range undecided[:last+1] {
+		results = append(results, c.Enforced(c.Rule.Peek(0, 0, c.Cost)))
 	}
-	if !peek {
-		l.rememberRefused(run)
+	return results
+}
+
+// upToRefusal drops the results after the first refusal.
+func upToRefusal(results []leaky.Result) []leaky.Result {
+	for i := range results {
+		if !results[i].Allowed {
+			return results[:i+1]
+		}
 	}
+	return results
 }
 
 // decideEmail decides the buckets keyed by an e-mail address, and adds their results. A
@@ -153,7 +204,7 @@ func (l *Limiter) decideEmail(ctx context.Context, run []Item, groups []cluster.
 		if len(checks) == 0 {
 			continue
 		}
-		noAnswer := g.Unreached && options.Unreachable != cluster.DecideAlone
+		noAnswer := g.Unreached && len(g.Results) == 0
 		refused := options.Action.Takes() && len(g.Results) > 0 && !g.Results[len(g.Results)-1].Allowed
 		if !noAnswer && !refused {
 			more, into = append(more, checks), append(into, g)
@@ -163,78 +214,13 @@ func (l *Limiter) decideEmail(ctx context.Context, run []Item, groups []cluster.
 		return
 	}
 	for i, g := range l.cluster.Decide(ctx, more, options) {
-		into[i].Results = append(into[i].Results, g.Results...)
-		into[i].Degraded = into[i].Degraded || g.Degraded
-		into[i].Unreached = into[i].Unreached || g.Unreached
+		join(into[i], g)
 	}
 }
 
-// conclude writes the decision that the results amount to.
-func (l *Limiter) conclude(item *Item, g cluster.GroupResult, p *inForce) {
-	d, plan := &item.Decision, &item.plan
-	text := func(key string) string {
-		return l.texts.in(item.Request.Locale, item.Request.AcceptLanguage).plain[key]
-	}
-	d.Degraded = g.Degraded
-	if plan.Forbidden {
-		d.Status, d.Reason = http.StatusForbidden, ReasonNoIdentity
-		d.Body = append(appendRefusal(d.Body, codeForbidden, text(messageForbidden)), '}')
-		return
-	}
-	for i, r := range g.Results {
-		d.add(plan.Buckets[i].Name, plan.Checks[i].Rule.Limit(), r).Shadow = plan.Buckets[i].Shadow
-	}
-	refused := slices.IndexFunc(g.Results, func(r leaky.Result) bool { return !r.Allowed })
-	remaining := plan.Checks[len(g.Results):]
-	switch {
-	case item.blocked > 0:
-		d.refuse(ReasonBlocked, text(messageRateLimited), ceilMillis(item.blocked))
-		if !item.Request.Peek {
-			l.blocked.Add(1)
-		}
-		return
-	case refused >= 0 && g.Results[refused].NoRoom:
-		d.refuse(ReasonFull, text(messageRateLimited), uncomputedWait)
-	case refused >= 0:
-		l.refuseByBucket(d, item, refused, text(messageRateLimited))
-	case p.OnUnreachable == policy.UnreachableRefuse && slices.ContainsFunc(remaining, func(c leaky.Check) bool { return !c.Shadow }):
-		d.refuse(ReasonUnreachable, text(messageRateLimited), uncomputedWait)
-	case plan.SuccessHeaders:
-		l.describeLastRouteBucket(d, plan)
-	}
-	d.appendFields(p.Fields, plan, g.Results)
-}
-
-// refuseByBucket writes the refusal of the bucket at that index of the plan.
-func (l *Limiter) refuseByBucket(d *Decision, item *Item, at int, message string) {
-	b, r := item.plan.Buckets[at], &d.Results[at]
-	wait := ceilMillis(r.RetryAfter)
-	global := b.Scope == policy.ScopeGlobal
-	d.Status, d.Reason = http.StatusTooManyRequests, ReasonBucket
-	d.Headers = append(d.Headers, Header{"Retry-After", wait.wholeSeconds()}, Header{"X-RateLimit-Scope", b.Scope.String()})
-	if global {
-		d.Reason = ReasonGlobal
-		d.Headers = append(d.Headers, Header{"X-RateLimit-Global", "true"})
-		if item.plan.RevokeSession && !item.Request.Peek {
-			d.Effects = []string{effectRevokeSession}
-		}
-	} else {
-		d.Headers = l.bucketHeaders(d.Headers, b, r)
-	}
-	d.Body = appendRateLimited(d.Body, codeRateLimited, message, global, wait)
-}
-
-// describeLastRouteBucket adds the headers of an allowed request. They describe the last
-// enforced route bucket, never one that is keyed by an e-mail address.
-func (l *Limiter) describeLastRouteBucket(d *Decision, plan *policy.Plan) {
-	for i := len(d.Results) - 1; i >= 0; i-- {
-		if b := plan.Buckets[i]; b.Scope != policy.ScopeGlobal && b.KeyedBy == policy.ByCaller && !b.Shadow {
-			d.Headers = l.bucketHeaders(d.Headers, b, &d.Results[i])
-			return
-		}
-	}
-}
-
-func (l *Limiter) bucketHeaders(dst []Header, b *policy.Bucket, r *Result) []Header {
-	return append(l.stateHeaders(dst, r), Header{"X-RateLimit-Bucket", b.ID})
+// join appends the results of another group.
+func join(into *cluster.GroupResult, g cluster.GroupResult) {
+	into.Results = append(into.Results, g.Results...)
+	into.Degraded = into.Degraded || g.Degraded
+	into.Unreached = into.Unreached || g.Unreached
 }

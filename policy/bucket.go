@@ -16,18 +16,28 @@ type Bucket struct {
 	ID               string // in X-RateLimit-Bucket
 	Quoted           string // the name in RateLimit fields; empty if the policy has none
 	Rule             leaky.Rule
-	Shadow           bool // counts, but refuses nothing: operators try a limit
+	Flags            []FlagLimit // other limits, for accounts with a flag
+	Shadow           bool        // counts, but refuses nothing: operators try a limit
 	ExemptFromGlobal bool
 	KeyedBy          KeyedBy
 	Scope            Scope
 	Placeholders     []string // parameter names, in the order of the name
 }
 
-// Limit returns how many requests an empty bucket admits at once.
+// Limit returns how many units an empty bucket admits at once.
 func (b *Bucket) Limit() int64 { return b.Rule.Limit() }
 
 // Window returns the time in which a full bucket drains.
 func (b *Bucket) Window() time.Duration { return b.Rule.Window() }
+
+// CountsCost reports whether the bucket counts the cost of each request, instead of requests.
+func (b *Bucket) CountsCost() bool { return b.Rule.Kind() == leaky.Meter }
+
+// FlagLimit is a bucket's limit for accounts with a flag. The window is the same.
+type FlagLimit struct {
+	Flag string
+	Rule leaky.Rule
+}
 
 // KeyedBy says what a bucket counts separately.
 type KeyedBy uint8
@@ -54,18 +64,6 @@ func (s Scope) String() string { return []string{"user", "shared", "global"}[s] 
 
 // GlobalBucket is the name of the global bucket. No other bucket has it.
 const GlobalBucket = "global"
-
-// Global is the limit of a caller over all routes.
-type Global struct {
-	Bucket *Bucket // its index follows the last of Policy.Buckets
-	Flags  []FlagLimit
-}
-
-// FlagLimit is the global limit of accounts with a flag. The window is the same.
-type FlagLimit struct {
-	Flag string
-	Rule leaky.Rule
-}
 
 const (
 	// MaxRouteBuckets is how many buckets a route can have. It bounds the work of a decision.

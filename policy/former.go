@@ -29,7 +29,7 @@ func (p *Policy) windows() map[string]time.Duration {
 		windows[b.Name] = b.Window()
 	}
 	if p.Global != nil {
-		windows[GlobalBucket] = p.Global.Bucket.Window()
+		windows[GlobalBucket] = p.Global.Window()
 	}
 	for _, rule := range p.OperationRules {
 		if rule.Window() != 0 {

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"encoding/binary"
-	"errors"
 
 	"weir/leaky"
 )
@@ -11,7 +10,7 @@ import (
 type Limit struct {
 	Key    string `json:"key"`    // 1 to 256 bytes
 	Group  string `json:"group"`  // optional; buckets of a group share a partition
-	Limit  int64  `json:"limit"`  // units per window
+	Limit  int64  `json:"limit"`  // units per window; 0 is a ban
 	Window string `json:"window"` // for [ParseWindow]
 	Cost   int64  `json:"cost"`   // units, 0 or more
 }
@@ -35,7 +34,7 @@ func (k Keys) Check(l *Limit) (leaky.Check, error) {
 		subject = len(key)
 	}
 	check := k.check(k.hashSubject(key[:subject]), binary.BigEndian.AppendUint64(key, uint64(rule.Window())), true, rule, 0)
-	check.Cost = min(l.Cost, l.Limit+1) // as impossible as higher costs, but sums cannot overflow
+	check.Cost = min(l.Cost, leaky.MaxCost)
 	return check, nil
 }
 
@@ -56,12 +55,9 @@ func (l *Limit) rule() (leaky.Rule, error) {
 	if err != nil {
 		return leaky.Rule{}, fieldErrorf("window", "%q is no duration between 1ms and 366d, such as 10s", l.Window)
 	}
-	rule, err := leaky.NewRule(leaky.Bucket, l.Limit, window)
-	switch {
-	case errors.Is(err, leaky.ErrInterval):
-		return leaky.Rule{}, fieldErrorf("limit", "%d in %s is more than one each microsecond", l.Limit, window)
-	case err != nil: // the window is within bounds
-		return leaky.Rule{}, fieldErrorf("limit", "%d is not between 1 and %d", l.Limit, leaky.MaxLimit)
+	rule, err := newRule(leaky.Meter, l.Limit, window)
+	if err != nil {
+		return leaky.Rule{}, fieldErrorf("limit", "%v", err)
 	}
 	return rule, nil
 }

@@ -61,7 +61,7 @@ func TestDifferentLimitsShareNoBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := New(Policy{
-		Global:  &Global{Bucket: &Bucket{Name: GlobalBucket, Rule: rule}},
+		Global:  &Bucket{Name: GlobalBucket, Rule: rule},
 		Buckets: []*Bucket{{Name: "a", Rule: rule}, {Name: "limit", Rule: rule}},
 	}, nil)
 	for _, caller := range []Caller{{Account: "a"}, {Account: "limit"}, {IP: "192.0.2.1"}} {

@@ -27,7 +27,7 @@ func (a Action) String() string {
 	return []string{"take", "peek", "succeed", "fail", "issue", "impose", "reset"}[a]
 }
 
-func parseAction(text string) (Action, error) {
+func parseOperationAction(text string) (Action, error) {
 	var words []string
 	for a := Take; a <= Reset; a++ {
 		if text == a.String() || text == "" {
@@ -71,7 +71,7 @@ type RuleCheck struct {
 // PlanOperation returns the checks that decide a request about an operation of the policy.
 // An error is of type *FieldError.
 func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (OperationPlan, error) {
-	action, err := parseAction(req.Action)
+	action, err := parseOperationAction(req.Action)
 	if err != nil {
 		return OperationPlan{}, err
 	}

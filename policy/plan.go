@@ -9,6 +9,7 @@ import (
 
 // Plan holds the checks that decide a request, and what the answer depends on besides.
 type Plan struct {
+	Action         leaky.Action  // for all checks
 	Forbidden      bool          // the answer is a 403, and there are no checks
 	Caller         uint64        // hash of the caller; 0 without checks
 	Checks         []leaky.Check // in order; without any, the request is allowed
@@ -34,11 +35,16 @@ func (p *Plan) Reset() {
 
 // Plan fills an empty plan with the checks that decide a request: those of the global bucket,
 // of the route's buckets, then of the buckets of the e-mail address. After an error, which is
-// of type *FieldError, the plan is empty.
+// of type *FieldError, the plan has no checks.
 func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 	if err := req.check(); err != nil {
 		return err
 	}
+	action, err := req.action()
+	if err != nil {
+		return err
+	}
+	plan.Action = action
 	return p.planOne(plan, keys, req)
 }
 
@@ -93,8 +99,7 @@ func (p *Policy) planOne(plan *Plan, keys Keys, req *Request) error {
 	if err != nil {
 		return err
 	}
-	global, err := p.globalRule(req)
-	if err != nil {
+	if err := p.checkLimits(req); err != nil {
 		return err
 	}
 	if p.isIgnored(req.Test) {
@@ -111,7 +116,7 @@ func (p *Policy) planOne(plan *Plan, keys Keys, req *Request) error {
 	isBot, hasAccount := req.Caller.isBot(), req.Caller.Account != ""
 	plan.RevokeSession = hasAccount && !isBot && req.Caller.credential() == CredentialSession
 	plan.SuccessHeaders = isBot || !hasAccount && isWebhook(route, req.Params)
-	p.addChecks(plan, keys, req, addr, route, buckets, global)
+	p.addChecks(plan, keys, req, addr, route, buckets)
 	return nil
 }
 
@@ -175,54 +180,28 @@ func (p *Policy) checkTest(test *Test) error {
 	return nil
 }
 
-// globalRule returns the caller's global limit: that of a test, or the highest of the
-// caller's flags, or the ordinary one.
-func (p *Policy) globalRule(req *Request) (leaky.Rule, error) {
-	if err := p.checkTest(req.Test); err != nil {
-		return leaky.Rule{}, err
-	}
-	tested := req.Test != nil && req.Test.GlobalLimit != nil
-	if p.Global == nil {
-		if tested {
-			return leaky.Rule{}, fieldErrorf("test.global_limit", "the policy has no global bucket")
-		}
-		return leaky.Rule{}, nil
-	}
-	rule, flagged := p.Global.Bucket.Rule, false
-	if tested {
-		rule, err := leaky.NewRule(leaky.Bucket, *req.Test.GlobalLimit, rule.Window())
-		if err != nil {
-			return rule, fieldErrorf("test.global_limit", "%v", err)
-		}
-		return rule, nil
-	}
-	for _, f := range p.Global.Flags {
-		if req.Caller.hasFlag(f.Flag) && (!flagged || f.Rule.Limit() > rule.Limit()) {
-			rule, flagged = f.Rule, true
-		}
-	}
-	return rule, nil
-}
-
 // addChecks adds a check for the global bucket, unless all buckets are exempt from it, and
-// one for each of the buckets.
-func (p *Policy) addChecks(plan *Plan, keys Keys, req *Request, addr netip.Addr, route *Route, buckets []*Bucket, global leaky.Rule) {
+// one for each of the buckets that the action touches.
+func (p *Policy) addChecks(plan *Plan, keys Keys, req *Request, addr netip.Addr, route *Route, buckets []*Bucket) {
 	var room [512]byte
 	subject := req.Caller.appendCaller(room[:0], addr)
 	hash, anonymous := keys.hashSubject(subject), req.Caller.Account == ""
 	plan.Caller = hash
-	add := func(b *Bucket, rule leaky.Rule) {
-		key := appendBucket(subject, b, rule.Window(), route, req.Params)
-		check := keys.check(hash, key, anonymous, rule, p.formers[b.Name])
-		check.Shadow = b.Shadow
+	add := func(b *Bucket) {
+		if !req.touches(b, plan.Action) {
+			return
+		}
+		key := appendBucket(subject, b, b.Window(), route, req.Params)
+		check := keys.check(hash, key, anonymous, b.ruleFor(req), p.formers[b.Name])
+		check.Cost, check.Shadow = req.units(b), b.Shadow
 		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
 	}
 	if p.Global != nil && !allExempt(buckets) {
-		add(p.Global.Bucket, global)
+		add(p.Global)
 	}
 	for _, b := range buckets {
 		if b.KeyedBy == ByCaller {
-			add(b, b.Rule)
+			add(b)
 		}
 	}
 	plan.byEmail = len(plan.Checks)
@@ -234,7 +213,7 @@ func (p *Policy) addChecks(plan *Plan, keys Keys, req *Request, addr netip.Addr,
 	hash, anonymous = keys.hashSubject(subject), true
 	for _, b := range buckets {
 		if b.KeyedBy == ByEmail {
-			add(b, b.Rule)
+			add(b)
 		}
 	}
 }

@@ -14,7 +14,7 @@ type Policy struct {
 	TestMode       bool
 	Switches       Switches
 	ClientIP       ClientIP
-	Global         *Global // nil if the policy has no global bucket
+	Global         *Bucket // limits a caller over all routes; may be nil. Its index follows the last of Buckets
 	BypassFlag     string  // account flag that exempts from all buckets below; may be empty
 	OnUnreachable  OnUnreachable
 	OnFull         OnFull
@@ -45,7 +45,7 @@ func New(p Policy, source []byte) *Policy {
 		p.bucketNamed[b.Name] = b
 	}
 	if p.Global != nil {
-		p.Global.Bucket.Index = len(p.Buckets)
+		p.Global.Index = len(p.Buckets)
 	}
 	if p.Fields != FieldsNone {
 		p.quoteNames()
@@ -86,7 +86,7 @@ func (p *Policy) quoteNames() {
 		}
 	}
 	if p.Global != nil {
-		p.Global.Bucket.Quoted = strconv.Quote(GlobalBucket)
+		p.Global.Quoted = strconv.Quote(GlobalBucket)
 	}
 }
 
@@ -107,6 +107,14 @@ func shortHash(data []byte) string {
 func (p *Policy) Bucket(name string) (*Bucket, bool) {
 	b, ok := p.bucketNamed[name]
 	return b, ok
+}
+
+// BucketOrGlobal is like [Policy.Bucket], but also finds the global bucket.
+func (p *Policy) BucketOrGlobal(name string) (*Bucket, bool) {
+	if name == GlobalBucket {
+		return p.Global, p.Global != nil
+	}
+	return p.Bucket(name)
 }
 
 // Route returns the route with that name, such as "GET /guilds/:guild_id".

@@ -15,7 +15,10 @@ type Request struct {
 	Params         map[string]string `json:"params"`
 	When           []string          `json:"when"` // conditions that hold
 	Email          string            `json:"email"`
-	Peek           bool              `json:"peek"`
+	Action         string            `json:"action"` // for [ParseAction]
+	Cost           *int64            `json:"cost"`   // for buckets that count cost; 1 if nil
+	Limits         map[string]int64  `json:"limits"` // the caller's own limits, by bucket
+	Mode           string            `json:"mode"`   // "all": a refused take spends nothing
 	Caller         Caller            `json:"caller"`
 	Locale         string            `json:"locale"`
 	AcceptLanguage string            `json:"accept_language"`
@@ -125,6 +128,8 @@ func (r *Request) check() error {
 		return fieldErrorf("buckets", "%d buckets, at most %d", len(r.Buckets), maxAsked)
 	case len(r.Params) > maxParams:
 		return fieldErrorf("params", "%d values, at most %d", len(r.Params), maxParams)
+	case r.Cost != nil && *r.Cost < 0:
+		return fieldErrorf("cost", "%d is below 0", *r.Cost)
 	}
 	if err := r.Caller.check(); err != nil {
 		return err
@@ -134,10 +139,15 @@ func (r *Request) check() error {
 			return fieldErrorf("buckets", "the bucket %.120q twice; a request counts once", name)
 		}
 	}
+	return firstError(r.Params, checkParam)
+}
+
+// firstError checks the members of an object. It returns the error of the first name in alphabetical
+// order, so that the same request always gets the same error.
+func firstError[V any](members map[string]V, check func(name string, value V) error) (err error) {
 	var first string
-	var err error
-	for name, value := range r.Params { // in random order; always return the same error
-		if e := checkParam(name, value); e != nil && (err == nil || name < first) {
+	for name, value := range members {
+		if e := check(name, value); e != nil && (err == nil || name < first) {
 			first, err = name, e
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // Protocol is the version of the frames in doc.go. Nodes of different versions refuse
 // each other. Raise it with every change of the frames, of what messages mean, or of
 // ring.Format.
-const Protocol = 5
+const Protocol = 6
 
 const maxHello = 4096 // bytes of a frame of the handshake
 

@@ -34,7 +34,7 @@ func TestRefusesClientOfOtherProtocol(t *testing.T) {
 				MustServe(t, n.Listen("b"), rpc.Config{Log: log.logger(), Keys: keyring(keys)}, echo)
 				peer := dialRaw(t, n)
 				peer.send(wire(t, hello)...)
-				const want = "the client has protocol 4, the server has 5: upgrade all nodes, see docs/operations.md"
+				const want = "the client has protocol 4, the server has 6: upgrade all nodes, see docs/operations.md"
 				if got := rpc.DecodeRefusal(peer.frame()); got != want {
 					t.Errorf("the client receives %q, want %q", got, want)
 				}
@@ -49,7 +49,7 @@ func TestRefusesClientOfOtherProtocol(t *testing.T) {
 }
 
 func TestIsRefusedByServerOfOtherProtocol(t *testing.T) {
-	for keys, hello := range map[string]string{"": "930105", "a": "930905"} {
+	for keys, hello := range map[string]string{"": "930106", "a": "930906"} {
 		synctest.Test(t, func(t *testing.T) {
 			n := fabric.New()
 			listener := n.Listen("b")
@@ -124,7 +124,7 @@ func TestRefusesMalformedHello(t *testing.T) {
 		{"4 GiB", "ffffffff", "bad frame length: 4294967295 is not between 1 and 4096"},
 		{"garbage", "00000005 ddffffffff", "frame: length 4294967295 is not between 1 and 64"},
 		{"request", "0000000a 97 03 cd012c 00 01 a0 00 90", "kind: unexpected kind of frame"},
-		{"no number", "00000003 92 01 05", "number: unexpected EOF"},
+		{"no number", "00000003 92 01 06", "number: unexpected EOF"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -150,7 +150,7 @@ type job struct {
 // request reads what follows the id.
 func (d *decoder) request(j *job) error {
 	j.request.Hop = uint8(d.uint("hop", math.MaxUint8))
-	j.request.Action = leaky.Action(d.uint("action", uint64(leaky.TakeAll)))
+	j.request.Action = leaky.Action(d.uint("action", uint64(leaky.Charge)))
 	j.request.Failed = d.node("failed")
 	n := d.array("groups", 0, MaxGroups, 1+minCheck)
 	j.request.Groups = grow(j.request.Groups, n)

@@ -60,7 +60,7 @@
 //     becomes moved, the next generation already has at least the same word. It has exactly
 //     the same word, because no decision has written there yet: it must have met moved
 //     first. When a slot becomes frozen, f had no word.
-//   - Takes and merges only raise a word (see package leaky). So if the word rises after the
+//   - Takes, charges and merges only raise a word. So if the word rises after the
 //     rebuild has copied it, the copy is too low, the compare-and-swap to moved fails, and
 //     the higher word is copied. Refund and Set can lower a word. They hold the mutex, so
 //     they never run between the two steps.

@@ -96,15 +96,24 @@ func (r *Room) peek(empty leaky.Result) leaky.Result {
 func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
 	res := r.peek(peeked)
 	if res.Allowed {
-		r.admitted.Add(1)
-		res = taken
-		res.NoRoom = true
-	} else {
-		r.refused.Add(1)
+		return r.admitUncounted(taken)
 	}
+	r.refused.Add(1)
+	r.signalFull()
+	return res
+}
+
+// admitUncounted returns the result for units that a table had no room to store.
+func (r *Room) admitUncounted(res leaky.Result) leaky.Result {
+	r.admitted.Add(1)
+	r.signalFull()
+	res.NoRoom = true
+	return res
+}
+
+func (r *Room) signalFull() {
 	select {
 	case r.full <- struct{}{}:
 	default: // the last value has not been received yet
 	}
-	return res
 }

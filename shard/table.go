@@ -68,7 +68,7 @@ const (
 type source uint8
 
 const (
-	decided source = iota // from a take: a new bucket needs room
+	decided source = iota // from a take or a charge: a new bucket needs room
 	copied                // from another node or bucket: a new bucket is counted even if there is no room
 	carried               // from an older generation: the bucket is already counted
 )
@@ -135,6 +135,31 @@ func (t *Table) Take(c *leaky.Check, now int64) leaky.Result {
 	}
 }
 
+// Charge adds the check's cost to its bucket, whatever the bucket holds. If the node has no room
+// for a new bucket, the charge is lost, and the result has the flag NoRoom.
+func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
+	fingerprint := valid(c.Fingerprint)
+	for {
+		p := t.first.Load().locate(fingerprint)
+		next := c.Rule.Charge(p.word, now, c.Cost)
+		res := c.Rule.Balance(next, now)
+		if next == p.word {
+			return res
+		}
+		switch t.store(p, fingerprint, next, decided) {
+		case storeDone:
+			return res
+		case storeNew:
+			t.help(now)
+			return res
+		case storeGrow:
+			t.grow(p.generation, now)
+		case storeFull:
+			return t.room.admitUncounted(res)
+		}
+	}
+}
+
 // Peek returns the result that Take would, and changes nothing.
 func (t *Table) Peek(c *leaky.Check, now int64) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
@@ -176,8 +201,15 @@ func (t *Table) Merge(fingerprint uint64, word leaky.Word, now int64) {
 }
 
 // Refund gives the check's cost back to its bucket.
-func (t *Table) Refund(c *leaky.Check, now int64) {
-	t.replace(c.Fingerprint, now, func(word leaky.Word) leaky.Word { return c.Rule.Refund(word, now, c.Cost) })
+func (t *Table) Refund(c *leaky.Check, now int64) leaky.Result {
+	left := t.replace(c.Fingerprint, now, func(word leaky.Word) leaky.Word { return c.Rule.Refund(word, now, c.Cost) })
+	return c.Rule.Balance(left, now)
+}
+
+// Reset empties the check's bucket.
+func (t *Table) Reset(c *leaky.Check, now int64) leaky.Result {
+	t.Set(c.Fingerprint, 0, now)
+	return c.Rule.Balance(0, now)
 }
 
 // Set replaces the bucket's word, even by a lower one. An expired word removes the bucket.
@@ -185,8 +217,8 @@ func (t *Table) Set(fingerprint uint64, word leaky.Word, now int64) {
 	t.replace(fingerprint, now, func(leaky.Word) leaky.Word { return word })
 }
 
-// replace stores f of the bucket's word.
-func (t *Table) replace(fingerprint uint64, now int64, f func(leaky.Word) leaky.Word) {
+// replace stores f of the bucket's word, and returns it.
+func (t *Table) replace(fingerprint uint64, now int64, f func(leaky.Word) leaky.Word) leaky.Word {
 	fingerprint = valid(fingerprint)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -197,11 +229,11 @@ func (t *Table) replace(fingerprint uint64, now int64, f func(leaky.Word) leaky.
 			next = 0
 		}
 		if next == p.word {
-			return
+			return next
 		}
 		switch t.store(p, fingerprint, next, copied) {
 		case storeDone, storeNew:
-			return
+			return next
 		case storeGrow:
 			t.open(p.generation, now)
 		}

@@ -27,13 +27,13 @@ func unitsOf(key string, number int, cost int64) limit {
 const keysOfChecks = 12 // enough for each of the three nodes to own some
 
 // limits posts checks to the next node, and returns what remains of each limit.
-func limits(c *nodetest.Cluster, path string, checks ...limit) (allowed bool, left []int64) {
+func limits(c *nodetest.Cluster, action string, checks ...limit) (allowed bool, left []int64) {
 	c.T.Helper()
-	body, err := json.Marshal(map[string]any{"checks": checks})
+	body, err := json.Marshal(map[string]any{"action": action, "checks": checks})
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	status, answer := c.Post(path, "application/json", string(body))
+	status, answer := c.Post("/v1/check", "application/json", string(body))
 	var a struct {
 		Allowed bool
 		Checks  []struct{ Remaining int64 }
@@ -63,16 +63,16 @@ func TestRefusedCheckSpendsNothingOnAnyNode(t *testing.T) {
 		for _, key := range keys {
 			if left[key] < 10 {
 				left[key] += 500
-				limits(c, "/v1/refund", unitsOf("k", key, 500))
+				limits(c, "refund", unitsOf("k", key, 500))
 			}
 			cost := 1 + random.Int64N(left[key]+left[key]/8) // one in nine exceeds what is left
 			want = want && cost <= left[key]
 			checks, peeks = append(checks, unitsOf("k", key, cost)), append(peeks, unitsOf("k", key, 0))
 		}
-		if allowed, _ := limits(c, "/v1/check", checks...); allowed != want {
+		if allowed, _ := limits(c, "take", checks...); allowed != want {
 			t.Fatalf("call %d: allowed %t, want %t: %+v of %v", call, allowed, want, checks, left)
 		}
-		_, rest := limits(c, "/v1/check", peeks...)
+		_, rest := limits(c, "take", peeks...)
 		for i, key := range keys {
 			if want {
 				left[key] -= checks[i].Cost
@@ -106,11 +106,11 @@ func TestConcurrentChecksSpendWhatIsKept(t *testing.T) {
 				for _, key := range keys {
 					checks = append(checks, unitsOf("wanted", key, 1+random.Int64N(200)))
 				}
-				if allowed, _ := limits(c, "/v1/check", checks...); !allowed {
+				if allowed, _ := limits(c, "take", checks...); !allowed {
 					continue
 				}
 				if admitted.Add(1)%20 != 0 {
-					limits(c, "/v1/refund", checks...)
+					limits(c, "refund", checks...)
 					continue
 				}
 				for i, key := range keys {
@@ -121,7 +121,7 @@ func TestConcurrentChecksSpendWhatIsKept(t *testing.T) {
 	}
 	callers.Wait()
 	for key := range kept {
-		if _, left := limits(c, "/v1/check", unitsOf("wanted", key, 0)); left[0] != 1000-kept[key].Load() {
+		if _, left := limits(c, "take", unitsOf("wanted", key, 0)); left[0] != 1000-kept[key].Load() {
 			t.Errorf("key %d has %d left, want %d", key, left[0], 1000-kept[key].Load())
 		}
 	}

@@ -132,3 +132,59 @@ func TestGoClientReadsEveryMember(t *testing.T) {
 	slow := nodetest.Parse[weir.Decision](t, cluster.Allowance("send_message", `{"action":"peek",`+message))
 	same(t, "slow mode", fmt.Sprint(slow.SlowModeLeft, slow.NextAllowedAt.Unix(), slow.CanBypass), fmt.Sprint("30s ", testclock.Epoch+30, " false"))
 }
+
+func TestGoClientSendsEveryActionForRoutes(t *testing.T) {
+	t.Parallel()
+	client := goClient(t, oneBy(t, "version: 1\nbuckets: {tokens: {limit: 100, window: 1h, counts: cost}}\nroutes: {GET /a: [tokens]}").Addresses()...)
+	for i, step := range []struct {
+		request weir.Request
+		want    string // allowed, remaining, retry after, never
+	}{
+		{weir.Request{Cost: new(40), Mode: weir.All}, "true 60 0s false"},
+		{weir.Request{Cost: new(101)}, "false 60 0s true"},
+		{weir.Request{Action: weir.Refund, Cost: new(10)}, "true 70 0s false"},
+		{weir.Request{Action: weir.Charge, Cost: new(220)}, "true 0 1h30m36s false"},
+		{weir.Request{Action: weir.Peek, Limits: map[string]int{"tokens": 600}}, "false 0 1h30m6s false"},
+		{weir.Request{Action: weir.Reset}, "true 100 0s false"},
+		{weir.Request{Cost: new(0)}, "true 100 0s false"},
+		{weir.Request{Limits: map[string]int{"tokens": 0}}, "false 0 1h0m0s false"},
+	} {
+		step.request.Route, step.request.Caller.Account = "GET /a", "1"
+		d, err := client.Decide(t.Context(), step.request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b := d.Buckets[0]
+		same(t, fmt.Sprint("step ", i), fmt.Sprint(d.Allowed, b.Remaining, b.RetryAfter, b.Never), step.want)
+	}
+}
+
+func TestGoClientSendsEveryActionForChecks(t *testing.T) {
+	t.Parallel()
+	client, ctx := goClient(t, three(t).Addresses()...), t.Context()
+	show := func(c weir.Checked, err error) string {
+		if err != nil {
+			return err.Error()
+		}
+		return fmt.Sprint(c.Allowed, c.Checks[0].Remaining, c.Checks[0].RetryAfter)
+	}
+	tokens := weir.Check{Key: "tokens", Limit: 100, Window: time.Hour}
+	requests := weir.Check{Key: "requests", Limit: 10, Window: time.Hour, Cost: new(1)}
+	for _, call := range []struct {
+		used int
+		want string
+	}{{30, "true 60 0s"}, {220, "true 30 0s"}, {0, "false 0 1h54m0s"}} {
+		result, reservation, err := client.ReserveChecks(ctx, 40, tokens, requests)
+		same(t, "reserve", show(result, err), call.want)
+		same(t, "settle", fmt.Sprint(reservation.Settle(ctx, call.used)), "<nil>")
+	}
+	same(t, "requests", show(client.Check(ctx, weir.All, requests)), "true 7 0s")
+	same(t, "peek", show(client.Peek(ctx, weir.All, tokens)), "false 0 1h30m36s")
+	same(t, "charge", show(client.Charge(ctx, tokens)), "true 0 1h31m12s")
+	same(t, "refund", show(client.Refund(ctx, tokens)), "true 0 1h30m36s")
+	same(t, "reset", show(client.Reset(ctx, tokens)), "true 100 0s")
+	same(t, "peek", show(client.Peek(ctx, weir.All, tokens)), "true 100 0s")
+	same(t, "take", show(client.Check(ctx, weir.All, tokens)), "true 99 0s")
+	tokens.Limit = 0
+	same(t, "ban", show(client.Check(ctx, weir.All, tokens)), "false 0 1h0m0s")
+}

@@ -163,7 +163,7 @@ func TestBypassingAccountSpendsNothing(t *testing.T) {
 	for range 3 {
 		same(t, "bypass", c.Decide(request), free)
 	}
-	same(t, "bypass, peek", c.Decide(strings.TrimSuffix(request, "}")+`,"peek":true}`), free)
+	same(t, "bypass, peek", c.Decide(strings.TrimSuffix(request, "}")+`,"action":"peek"}`), free)
 	same(t, "nothing consumed", c.Left(`{"route":"POST /donations/checkout","email":"b@example.org","caller":{"account":"b1","credential":"bot"}}`),
 		"global=50 donation:checkout=5 donation:checkout:email=10")
 	// Flags are ignored without an account.
@@ -288,7 +288,7 @@ func TestArrayAcrossOwnersKeepsItsOrder(t *testing.T) {
 	}
 	// A bad element is an error at its place and takes nothing.
 	mixed := `[{"route":"GET /experiments","caller":{"account":"x20"}},{"route":"GET /nope","caller":{"account":"x20"}},` +
-		`{"route":"GET /experiments","caller":{"account":"x20"},"colour":"red"},{"route":"GET /experiments","caller":{"account":"x20"},"peek":true},` +
+		`{"route":"GET /experiments","caller":{"account":"x20"},"colour":"red"},{"route":"GET /experiments","caller":{"account":"x20"},"action":"peek"},` +
 		`{"route":"GET /experiments","caller":{"account":"x20"}}]`
 	all := nodetest.Parse[[]nodetest.Decision](t, c.Decide(mixed))
 	if !all[0].Allowed || all[1].Error["field"] != "route" || all[2].Error["field"] != "colour" ||
@@ -301,7 +301,7 @@ func TestPeekShowsAllBucketsAndTakesNothing(t *testing.T) {
 	t.Parallel()
 	c := three(t)
 	request := `{"route":"GET /experiments","caller":{"account":"k1","credential":"bot"}}`
-	peek := strings.TrimSuffix(request, "}") + `,"peek":true}`
+	peek := strings.TrimSuffix(request, "}") + `,"action":"peek"}`
 	const empty = `{"allowed":true,"headers":{"X-RateLimit-Limit":"60","X-RateLimit-Remaining":"60","X-RateLimit-Reset":"1767225601",` +
 		`"X-RateLimit-Reset-After":"0","X-RateLimit-Bucket":"37a8eec1ce19687d"},"effects":[],"degraded":false,"buckets":[` +
 		`{"bucket":"global","allowed":true,"limit":50,"remaining":50,"retry_after":0,"reset_after":0},` +
@@ -312,7 +312,7 @@ func TestPeekShowsAllBucketsAndTakesNothing(t *testing.T) {
 	// A peek shows all buckets, also after a refusal, and revokes no session.
 	session := `{"route":"GET /experiments","caller":{"account":"k2"}}`
 	c.DecideMany(50, session)
-	same(t, "refused", c.Decide(strings.TrimSuffix(session, "}")+`,"peek":true}`),
+	same(t, "refused", c.Decide(strings.TrimSuffix(session, "}")+`,"action":"peek"}`),
 		`{"allowed":false,"reason":"global","status":429,"headers":{"Retry-After":"1","X-RateLimit-Scope":"global","X-RateLimit-Global":"true"},`+
 			`"body":{"code":"RATE_LIMITED","message":"`+english+`","global":true,"retry_after":0.02},"effects":[],"degraded":false,"buckets":[`+
 			`{"bucket":"global","allowed":false,"limit":50,"remaining":0,"retry_after":0.02,"reset_after":1},`+

@@ -192,7 +192,7 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 }
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {
-	for _, name := range []string{readme, apiPage, policyPage, allowancesPage, "../docs/migration.md", proxiesPage} {
+	for _, name := range []string{readme, apiPage, policyPage, allowancesPage, "../docs/migration.md", "../docs/llm.md", proxiesPage} {
 		_, blocks := nodetest.ReadPage(t, name)
 		policies := 0
 		for _, b := range blocks {
@@ -253,8 +253,11 @@ func members(of string, t reflect.Type) (list []string) {
 		if value.Kind() == reflect.Pointer {
 			value = value.Elem()
 		}
-		what := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "boolean", reflect.Int64: "integer",
-			reflect.Slice: "list of texts", reflect.Map: "object of texts"}[value.Kind()]
+		words := map[reflect.Kind]string{reflect.String: "text", reflect.Bool: "boolean", reflect.Int64: "integer", reflect.Slice: "list of texts"}
+		what := words[value.Kind()]
+		if value.Kind() == reflect.Map {
+			what = "object of " + words[value.Elem().Kind()] + "s"
+		}
 		if value.Kind() == reflect.Struct {
 			list = append(list, members(name+".", value)...)
 			continue
@@ -295,7 +298,7 @@ func pages(t *testing.T) (pages []string) {
 func TestAllPagesWithExamplesAreTested(t *testing.T) {
 	run := []string{
 		readme, apiPage, allowancesPage, proxiesPage, "../docs/asking.md", "../docs/migration.md",
-		"../docs/first-cluster.md", "../clients/go/README.md", "../clients/js/README.md",
+		"../docs/first-cluster.md", "../docs/llm.md", "../clients/go/README.md", "../clients/js/README.md",
 	}
 	var shown []string
 	for _, file := range pages(t) {

@@ -32,11 +32,11 @@ const slowBucket = "version: 1\nbuckets: {\"item::id\": {limit: 20, window: 10h,
 
 // decideItems requests decisions about 100 buckets of slowBucket from a protected node. It counts
 // the buckets by their remaining units.
-func decideItems(p *nodetest.Credentials, client *http.Client, n *node.Node, peek bool) map[int64]int {
+func decideItems(p *nodetest.Credentials, client *http.Client, n *node.Node, action string) map[int64]int {
 	p.T.Helper()
 	requests := make([]string, 100)
 	for i := range requests {
-		requests[i] = fmt.Sprintf(`{"route":"GET /items/:id","params":{"id":"%d"},"caller":{"account":"%d"},"peek":%t}`, i, i, peek)
+		requests[i] = fmt.Sprintf(`{"route":"GET /items/:id","params":{"id":"%d"},"caller":{"account":"%d"},"action":%q}`, i, i, action)
 	}
 	req, err := http.NewRequest(http.MethodPost, "https://"+n.Self().HTTP+"/v1/decide", strings.NewReader("["+strings.Join(requests, ",")+"]"))
 	if err != nil {
@@ -65,13 +65,13 @@ func TestNodesReplaceCredentialsWhileTheyRun(t *testing.T) {
 	p, next := nodetest.NewCredentials(t), nodetest.NewAuthority(t)
 	client := p.Client(p.CA, next)
 	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, slowBucket), nil, protected(p))
-	decideItems(p, client, c.Nodes[0], false)
+	decideItems(p, client, c.Nodes[0], "take")
 	reload := func(what string) {
 		t.Helper()
 		for _, n := range c.Nodes {
 			n.Reload()
 			for i, n := range c.Nodes {
-				same(t, fmt.Sprintf("%s: node %d", what, i), fmt.Sprint(decideItems(p, client, n, true)), "map[19:100]")
+				same(t, fmt.Sprintf("%s: node %d", what, i), fmt.Sprint(decideItems(p, client, n, "peek")), "map[19:100]")
 			}
 		}
 	}
@@ -99,7 +99,7 @@ func TestNodesReplaceCredentialsWhileTheyRun(t *testing.T) {
 	reload("refuse the old authority")
 
 	c.Add(protected(p)) // with the new credentials only
-	same(t, "a node that joins", fmt.Sprint(decideItems(p, client, c.Nodes[3], true)), "map[19:100]")
+	same(t, "a node that joins", fmt.Sprint(decideItems(p, client, c.Nodes[3], "peek")), "map[19:100]")
 }
 
 // Strangers have no TLS, an invalid certificate, or a node with another secret or label.
@@ -110,7 +110,7 @@ func TestRefusesStrangers(t *testing.T) {
 	c := nodetest.Start(t, 2, nodetest.ParsePolicy(t, slowBucket), nil, protected(p), func(c *program.Config) {
 		c.Log = slog.New(slog.NewTextHandler(log, nil))
 	})
-	decideItems(p, p.Client(p.CA), c.Nodes[0], false)
+	decideItems(p, p.Client(p.CA), c.Nodes[0], "take")
 	for _, address := range []string{c.Nodes[0].Self().HTTP, c.Nodes[0].Self().Admin} {
 		if status, answer := nodetest.Get(t, "http://"+address+"/healthz"); status == http.StatusOK {
 			t.Errorf("plain HTTP is answered with %s", answer)
@@ -191,7 +191,7 @@ func TestRefusesStrangers(t *testing.T) {
 			}
 		})
 	}
-	same(t, "afterwards", fmt.Sprint(decideItems(p, p.Client(p.CA), c.Nodes[1], true)), "map[19:100]")
+	same(t, "afterwards", fmt.Sprint(decideItems(p, p.Client(p.CA), c.Nodes[1], "peek")), "map[19:100]")
 	for _, message := range []string{
 		"closed a connection that did not begin like that of a node; let only nodes reach the --rpc port", "refused the calls of a node with another secret or protocol", "gossip of another cluster is refused; nodes of one cluster have the same label",
 		"gossip under another secret, or none, is refused; nodes of one cluster have the same secret",

@@ -38,7 +38,7 @@ func TestReloadKeepsTheUsedShareOfBuckets(t *testing.T) {
 	expect := func(when string) {
 		t.Helper()
 		for range c.Nodes { // each call goes to another node
-			requests := "[" + item("exhausted") + "," + strings.ReplaceAll(item("half")+","+item("idle"), "}}", `},"peek":true}`) + "]"
+			requests := "[" + item("exhausted") + "," + strings.ReplaceAll(item("half")+","+item("idle"), "}}", `},"action":"peek"}`) + "]"
 			got, limit := "", int64(0)
 			for _, a := range nodetest.Parse[[]nodetest.Decision](t, c.Decide(requests)) {
 				limit = a.Buckets[0].Limit

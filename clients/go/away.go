@@ -10,7 +10,8 @@ import (
 )
 
 // ErrAway means that no node answered. It is wrapped by the errors that [Config.OnAway]
-// receives, that all methods return with [Failing], and that [Client.Refund] returns always.
+// receives, that all methods return with [Failing], and that charges, refunds and resets of
+// buckets return always.
 var ErrAway = errors.New("no node answers")
 
 // reportAway calls OnAway if err is ErrAway.

@@ -15,12 +15,12 @@ type encoder interface{ appendJSON(to []byte) []byte }
 
 // do queues a request and waits until its answer has been read. It fails with a *Problem,
 // with the context's error, or with ErrAway.
-func (c *Client) do(ctx context.Context, path string, request encoder, answer answer) error {
+func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answer) error {
 	r, _ := c.spare.Get().(*queuedRequest)
 	if r == nil {
 		r = &queuedRequest{done: make(chan struct{}, 1)}
 	}
-	r.ctx, r.queuedAt, r.path, r.body, r.answer = ctx, time.Now(), path, request.appendJSON(r.body[:0]), answer
+	r.ctx, r.queuedAt, r.kind, r.body, r.answer = ctx, time.Now(), kind, request.appendJSON(r.body[:0]), answer
 	c.queue.add(r)
 	select {
 	case <-r.done:
@@ -43,7 +43,7 @@ func (c *Client) sendCalls() {
 		if len(batch) == 0 {
 			return
 		}
-		nodes, probing := c.nodes.order(time.Now())
+		nodes, probing := c.nodes.order(time.Now(), batch[0].kind.action.mustNotRepeat())
 		if probing { // the node may still hang, so risk only one request
 			c.queue.putBack(batch[1:])
 			batch = batch[:1]
@@ -52,10 +52,10 @@ func (c *Client) sendCalls() {
 	}
 }
 
-// send makes one call with requests of the same path, and wakes their callers.
+// send makes one call with requests of the same kind, and wakes their callers.
 func (c *Client) send(batch []*queuedRequest, nodes []*node) {
 	call := call{
-		path: batch[0].path, body: join(batch), isRefund: batch[0].path == refundPath,
+		path: batch[0].kind.path, body: join(batch), once: batch[0].kind.action.mustNotRepeat(),
 		requests: len(batch), waited: time.Since(batch[0].queuedAt),
 	}
 	for _, r := range batch {

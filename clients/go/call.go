@@ -24,7 +24,7 @@ type call struct {
 	size     int           // the number of API requests or checks in the body
 	requests int           // the number of queued requests in the body
 	waited   time.Duration // how long the oldest of them was queued
-	isRefund bool          // a second node must not receive it
+	once     bool          // at most one node may process it
 }
 
 // try sends a call to one node after another until one answers or the time is over. read
@@ -67,8 +67,8 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 			c.log.Warn("weir node failed; trying others", "node", n.url, "error", err)
 		}
 		reason = err
-		if call.isRefund && !neverProcessed(err) {
-			break // a second refund would admit more than the limit
+		if call.once && !neverProcessed(err) {
+			break
 		}
 	}
 	c.outage.add(c.log, c.whenAway, call.requests, reason)
@@ -125,7 +125,7 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 	if c.token != "" {
 		req.Header.Set("Authorization", "Bearer "+c.token)
 	}
-	if !call.isRefund {
+	if !call.once {
 		// This header is not sent. It makes net/http retry on a new connection if a node
 		// that restarted has closed the idle one.
 		req.Header["Idempotency-Key"] = nil

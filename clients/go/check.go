@@ -9,9 +9,9 @@ import (
 // evenly over Window. The same key with another window is another bucket.
 type Check struct {
 	Key    string        // names the bucket, such as tenant:42
-	Limit  int           // 1 to 1,000,000,000
+	Limit  int           // up to 1,000,000,000; 0 is a ban
 	Window time.Duration // 1 ms to 366 days
-	Cost   *int          // units to take: nil takes 1, new(0) takes none
+	Cost   *int          // units to take, charge or refund: nil is 1, new(0) is none
 	Group  string        // one node keeps all buckets of a group, so that a call needs only that node
 }
 
@@ -29,7 +29,8 @@ func (c *Check) appendJSON(to []byte) []byte {
 	return append(w, '}')
 }
 
-// Mode determines what happens to several checks if one of them is refused.
+// Mode determines what happens to several checks if one of them is refused. A [Request]
+// accepts only All.
 type Mode string
 
 const (
@@ -118,12 +119,51 @@ func (a *checkAnswer) read(from *reader) {
 
 // Check takes units from 1 to 1000 buckets. It fails as [Client.Decide] does.
 func (c *Client) Check(ctx context.Context, mode Mode, checks ...Check) (Checked, error) {
-	result, err := c.check(ctx, "/v1/check", mode, checks)
-	if !c.hasFallback(err) {
-		return result, err
+	return c.check(ctx, Take, mode, checks)
+}
+
+// Peek returns the result that Check would have now, and takes nothing.
+func (c *Client) Peek(ctx context.Context, mode Mode, checks ...Check) (Checked, error) {
+	return c.check(ctx, Peek, mode, checks)
+}
+
+// Charge spends units that were already used. What exceeds a limit is a debt: the bucket refuses
+// until it has drained.
+//
+// If no node answers, Charge returns ErrAway whatever WhenAway says. It does not try a second
+// node if the first may have processed the call. So after ErrAway the buckets may or may not
+// have changed; do not repeat the call.
+func (c *Client) Charge(ctx context.Context, checks ...Check) (Checked, error) {
+	return c.check(ctx, Charge, "", checks)
+}
+
+// Refund gives units back that Check took for work that was not done. It fails as
+// [Client.Charge] does.
+func (c *Client) Refund(ctx context.Context, checks ...Check) (Checked, error) {
+	return c.check(ctx, Refund, "", checks)
+}
+
+// Reset empties buckets. If no node answers, it returns ErrAway whatever WhenAway says.
+func (c *Client) Reset(ctx context.Context, checks ...Check) (Checked, error) {
+	return c.check(ctx, Reset, "", checks)
+}
+
+func (c *Client) check(ctx context.Context, action Action, mode Mode, checks []Check) (Checked, error) {
+	answer := &checkAnswer{count: len(checks)}
+	err := c.do(ctx, kind{path: "/v1/check", action: action}, checkRequest{checks, action, mode}, answer)
+	switch {
+	case c.hasFallback(err) && !action.needsNode():
+		return c.checkFallback(checks), nil
+	case err != nil:
+		return Checked{}, err
 	}
+	return answer.Checked, nil
+}
+
+// checkFallback returns the result while no node answers.
+func (c *Client) checkFallback(checks []Check) Checked {
 	open := c.whenAway == Open
-	result = Checked{Allowed: open, Degraded: true, Away: true, Checks: make([]Result, len(checks))}
+	result := Checked{Allowed: open, Degraded: true, Away: true, Checks: make([]Result, len(checks))}
 	if !open {
 		result.Reason = "unreachable"
 	}
@@ -133,30 +173,13 @@ func (c *Client) Check(ctx context.Context, mode Mode, checks ...Check) (Checked
 			result.Checks[i].RetryAfter = Delay{time.Second}
 		}
 	}
-	return result, nil
+	return result
 }
 
-const refundPath = "/v1/refund"
-
-// Refund gives units back that Check took for work that was not done. If no node answers, it
-// returns ErrAway whatever WhenAway says. It does not try a second node if the first may
-// have processed the refund, because a double refund would admit more than the limit. So after
-// ErrAway the units may or may not have been given back.
-func (c *Client) Refund(ctx context.Context, checks ...Check) (Checked, error) {
-	return c.check(ctx, refundPath, "", checks)
-}
-
-func (c *Client) check(ctx context.Context, path string, mode Mode, checks []Check) (Checked, error) {
-	answer := &checkAnswer{count: len(checks)}
-	if err := c.do(ctx, path, checkRequest{checks, mode}, answer); err != nil {
-		return Checked{}, err
-	}
-	return answer.Checked, nil
-}
-
-// checkRequest is the body of POST /v1/check and /v1/refund.
+// checkRequest is the body of POST /v1/check.
 type checkRequest struct {
 	checks []Check
+	action Action
 	mode   Mode
 }
 
@@ -169,6 +192,9 @@ func (r checkRequest) appendJSON(to []byte) []byte {
 		w = r.checks[i].appendJSON(w)
 	}
 	w = append(w, ']')
+	if r.action != Take { // the default
+		w.text("action", string(r.action))
+	}
 	w.text("mode", string(r.mode))
 	return append(w, '}')
 }

@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,21 +137,23 @@ func newHTTPClient() *http.Client {
 // Decide asks whether a request to the API may go ahead. If no node answers,
 // [Config.WhenAway] applies. Decide returns a [*Problem] if weir rejects the request as
 // invalid, and the context's error if that ends first.
+//
+// With the actions Charge, Refund and Reset, Decide fails as the methods of these names do.
 func (c *Client) Decide(ctx context.Context, request Request) (Decision, error) {
-	return c.decide(ctx, "/v1/decide", &request)
+	return c.decide(ctx, kind{"/v1/decide", cmp.Or(request.Action, Take), request.Mode}, &request)
 }
 
 // Allowance asks about an operation of the policy, which limits something inside a
 // handler. It fails as Decide does.
 func (c *Client) Allowance(ctx context.Context, operation string, request AllowanceRequest) (Decision, error) {
-	return c.decide(ctx, "/v1/allowances/"+url.PathEscape(operation), &request)
+	return c.decide(ctx, kind{path: "/v1/allowances/" + url.PathEscape(operation)}, &request)
 }
 
-func (c *Client) decide(ctx context.Context, path string, request encoder) (Decision, error) {
+func (c *Client) decide(ctx context.Context, kind kind, request encoder) (Decision, error) {
 	d := new(Decision)
-	err := c.do(ctx, path, request, d)
+	err := c.do(ctx, kind, request, d)
 	switch {
-	case c.hasFallback(err):
+	case c.hasFallback(err) && !kind.action.needsNode():
 		return c.fallback(), nil
 	case err != nil:
 		return Decision{}, err // if the context ended, a call may still write to d
@@ -160,18 +163,23 @@ func (c *Client) decide(ctx context.Context, path string, request encoder) (Deci
 
 // DecideAll asks about 1 to 1000 requests in one call. Weir decides them in order, as if
 // they were sent one after another. If it rejects one of them as invalid, that decision has
-// an Error, and the others are not affected.
+// an Error, and the others are not affected. If one of them is a charge, refund or reset, the
+// whole call fails as that action does.
 func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision, error) {
 	body := []byte{'['}
+	once, needsNode := false, false
 	for i := range requests {
 		if i > 0 {
 			body = append(body, ',')
 		}
 		body = requests[i].appendJSON(body)
+		once = once || requests[i].Action.mustNotRepeat()
+		needsNode = needsNode || requests[i].Action.needsNode()
 	}
 	var all []Decision
-	nodes, _ := c.nodes.order(time.Now())
-	err := c.try(ctx, call{path: "/v1/decide", body: append(body, ']'), size: max(1, len(requests)), requests: 1}, nodes, func(text []byte) bool {
+	nodes, _ := c.nodes.order(time.Now(), once)
+	call := call{path: "/v1/decide", body: append(body, ']'), size: max(1, len(requests)), requests: 1, once: once}
+	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		all = make([]Decision, 0, len(requests))
 		r := reader{text: text}
 		r.array(func() {
@@ -185,7 +193,7 @@ func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision,
 	})
 	c.reportAway(err)
 	switch {
-	case c.hasFallback(err):
+	case c.hasFallback(err) && !needsNode:
 		all = make([]Decision, len(requests))
 		for i := range all {
 			all[i] = c.fallback()

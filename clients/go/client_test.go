@@ -261,33 +261,6 @@ func TestRetriesAfterRequestTimeout(t *testing.T) {
 	})
 }
 
-// A refund goes to a second node only if the first cannot have processed it.
-func TestRefundIsProcessedOnce(t *testing.T) {
-	const refunded = `{"allowed":true,"degraded":false,"checks":[{"allowed":true,"limit":1,"remaining":1,"retry_after":0,"reset_after":0,"never":false}]}`
-	for name, c := range map[string]struct {
-		node   http.HandlerFunc // nil: nothing listens
-		second int64            // calls to the second node
-	}{
-		"absent":    {nil, 1},
-		"not ready": {respond(503, "text/plain", ""), 1},
-		"500":       {respond(500, "text/plain", ""), 0},
-		"hangs up":  {func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }, 0},
-		"hangs":     {hang, 0},
-	} {
-		simulate(t, func(t *testing.T, w *world) {
-			if c.node != nil {
-				w.serve("a", c.node)
-			}
-			b := w.serve("b", respond(200, "application/json", refunded))
-			answer, err := w.client(Config{}, "a", "b").Refund(t.Context(), Check{Key: "k", Limit: 1, Window: time.Second})
-			if processed := c.second == 1; answer.Allowed != processed || (err == nil) != processed {
-				t.Errorf("%s: %+v, %v", name, answer, err)
-			}
-			same(t, name, b.Load(), c.second)
-		})
-	}
-}
-
 func TestRejectsInvalidConfig(t *testing.T) {
 	for want, config := range map[string]Config{
 		"Config.Nodes is empty":                   {},

@@ -38,8 +38,8 @@ type Decision struct {
 }
 
 // RetryAfter returns how long to wait after a refusal. A client that waits that long is
-// admitted, unless another request takes the free units first. RetryAfter returns 0 for allowed
-// requests and for the few refusals that have no delay.
+// admitted, unless another request takes the free units first, the limit is 0, or a bucket has
+// Never set. RetryAfter returns 0 for allowed requests and for the few refusals without a delay.
 func (d *Decision) RetryAfter() time.Duration {
 	var body struct {
 		RetryAfter Delay `json:"retry_after"`
@@ -59,6 +59,7 @@ const RevokeSession = "revoke_session"
 type Bucket struct {
 	Bucket     string `json:"bucket"`
 	Allowed    bool   `json:"allowed"`
+	Never      bool   `json:"never"` // whether the cost is above the limit, so that waiting does not help
 	Limit      int    `json:"limit"`
 	Remaining  int    `json:"remaining"`
 	RetryAfter Delay  `json:"retry_after"` // until it admits another request
@@ -176,6 +177,8 @@ func (b *Bucket) read(from *reader) {
 			b.Bucket = from.string()
 		case "allowed":
 			b.Allowed = from.bool()
+		case "never":
+			b.Never = from.bool()
 		case "limit":
 			b.Limit = from.int()
 		case "remaining":

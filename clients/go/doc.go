@@ -3,7 +3,8 @@
 // [Client.Limit] is a middleware for a whole API. It calls [Client.Decide] for each
 // request and answers refused ones with [Decision.Refuse]. Call [Client.Allowance] for
 // limits inside a handler, such as log-ins per e-mail address, and [Client.Check] for
-// limits that are not in the policy.
+// limits that are not in the policy. Call [Client.Reserve] if the cost of a request is
+// known only afterwards.
 //
 // Concurrent requests share calls. An idle client sends a request to a node at once.
 // While two calls are under way, new requests wait and travel together in the next one.

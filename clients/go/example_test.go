@@ -211,6 +211,37 @@ func ExampleClient_Check() {
 	// true 6 <nil>
 }
 
+// Count the rows of an export against a customer's own limit.
+func ExampleOptions_cost() {
+	node, stop := startNode("version: 1\nbuckets: {rows: {limit: 100, window: 1d, counts: cost}}\nroutes: {GET /export: [rows]}")
+	defer stop()
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer limits.Close()
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /export", func(http.ResponseWriter, *http.Request) {})
+	limitsOf := func(*http.Request) map[string]int { return map[string]int{"rows": 5} }
+
+	api := limits.Limit(mux, weir.Options{
+		Prepare: func(r *http.Request, request *weir.Request) bool {
+			request.Cost = new(len(r.URL.Query()["id"]))
+			request.Limits = limitsOf(r) // from your database, such as {"rows": 5}
+			return true
+		},
+	})
+	for _, query := range []string{"id=1&id=2&id=3", "id=4&id=5&id=6", "id=4&id=5"} {
+		w := httptest.NewRecorder()
+		api.ServeHTTP(w, httptest.NewRequest("GET", "/export?"+query, nil))
+		fmt.Println(w.Code)
+	}
+	// Output:
+	// 200
+	// 429
+	// 200
+}
+
 // All Go code in README.md is part of the examples above, except the first program, which a test
 // in tests/system runs.
 func TestReadmeMatchesExamples(t *testing.T) {

@@ -19,7 +19,7 @@ func TestReaderMatchesStandardLibrary(t *testing.T) {
 				Bucket: text.Draw(t, "bucket"), Allowed: rapid.Bool().Draw(t, "allowed"),
 				Limit: rapid.Int().Draw(t, "limit"), Remaining: rapid.Int().Draw(t, "remaining"),
 				RetryAfter: delay.Draw(t, "retry after"), ResetAfter: delay.Draw(t, "reset after"),
-				Enforced: rapid.Ptr(rapid.Bool(), true).Draw(t, "enforced"),
+				Never: rapid.Bool().Draw(t, "never"), Enforced: rapid.Ptr(rapid.Bool(), true).Draw(t, "enforced"),
 			}
 		})
 		sent := Decision{

@@ -19,9 +19,9 @@ type Options struct {
 	// your own proxies have appended, are reliable.
 	Caller func(*http.Request) Caller
 
-	// Prepare may change the request to weir, for example to add When, Email or Locale.
-	// With a router other than http.ServeMux it must also set Route and Params. If it returns
-	// false, the request goes ahead without a decision.
+	// Prepare may change the request to weir, for example to add When, Email, a Cost or a
+	// customer's own Limits. With a router other than http.ServeMux it must also set Route and
+	// Params. If it returns false, the request goes ahead without a decision.
 	Prepare func(*http.Request, *Request) bool
 
 	// RevokeSession revokes the token of a request whose session far exceeded its limits.

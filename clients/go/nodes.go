@@ -35,19 +35,23 @@ type nodePool struct {
 // due for another try, then healthy nodes with the fewest calls first, then nodes that failed
 // lately. probing reports whether the first one is such a retry. If all nodes have timed out
 // repeatedly and another call is testing them, order returns none.
-func (p *nodePool) order(now time.Time) (nodes []*node, probing bool) {
+//
+// A call that can be sent only once would be lost at a node that still hangs, so it tests a
+// failed node only if no node is healthy.
+func (p *nodePool) order(now time.Time, once bool) (nodes []*node, probing bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	first := p.next
 	p.next = (first + 1) % len(p.all)
 	healthy := make([]*node, 0, len(p.all))
+	mayProbe := !once || !slices.ContainsFunc(p.all, func(n *node) bool { return !n.failed })
 	var probe, failed []*node
 	for i := range p.all {
 		n := p.all[(first+i)%len(p.all)]
 		switch {
 		case !n.failed:
 			healthy = append(healthy, n)
-		case probe == nil && !now.Before(n.skipUntil):
+		case mayProbe && probe == nil && !now.Before(n.skipUntil):
 			n.skipUntil = now.Add(skipTime) // other calls keep skipping it
 			probe = []*node{n}
 		case n.timeouts < maxTimeouts:

@@ -24,12 +24,20 @@ const (
 type queuedRequest struct {
 	ctx      context.Context // of the caller
 	queuedAt time.Time
-	path     string // of the API
+	kind     kind
 	body     []byte
 	answer   answer
 	alone    bool          // a node rejected a call that included this request, so it gets its own call
 	err      error         // set before done
 	done     chan struct{} // receives a value when answer or err is set
+}
+
+// kind is what all requests of a call have in common. Takes can then go to a second node
+// although charges cannot, and a node decides the whole call in one round.
+type kind struct {
+	path   string // of the API
+	action Action // empty for allowances
+	mode   Mode   // empty for allowances and checks
 }
 
 // answer is the result of one request, a decision or that of several checks.
@@ -88,7 +96,7 @@ func (q *queue) start() {
 }
 
 // next removes the requests for one call from the queue: the oldest one, and others with the
-// same path. If it returns none, the goroutine that called it must end. again reports
+// same kind. If it returns none, the goroutine that called it must end. again reports
 // whether that goroutine has made a call before. If so, it ends when there are more than
 // maxCalls.
 func (q *queue) next(again bool) []*queuedRequest {
@@ -106,7 +114,7 @@ func (q *queue) next(again bool) []*queuedRequest {
 		if r.ctx.Err() != nil {
 			continue // its caller no longer waits
 		}
-		fits := len(batch) == 0 || r.path == batch[0].path && !r.alone && !batch[0].alone &&
+		fits := len(batch) == 0 || r.kind == batch[0].kind && !r.alone && !batch[0].alone &&
 			size+r.answer.size() <= maxSize && text+len(r.body) <= maxText
 		if !fits {
 			rest = append(rest, r)

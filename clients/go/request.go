@@ -1,6 +1,10 @@
 package weir
 
-import "time"
+import (
+	"maps"
+	"slices"
+	"time"
+)
 
 // Request describes a request to the API. Set either Route or Buckets. docs/api.md explains
 // the members under POST /v1/decide.
@@ -10,11 +14,21 @@ type Request struct {
 	Params         map[string]string // the path's parameters; values must not be empty
 	When           []string          // conditions that are true, for buckets declared as name?condition
 	Email          string            // the address that the request concerns, for buckets keyed by e-mail
-	Peek           bool              // look at all buckets and take no units
+	Action         Action            // Take, Peek, Charge, Refund or Reset
+	Cost           *int              // units for buckets with counts: cost; without it, Charge and Refund change only the other buckets
+	Limits         map[string]int    // the caller's own limits by bucket name or "global"; 0 is a ban
+	Mode           Mode              // All: a refused request spends nothing; empty: units spent before the refusal stay spent
 	Caller         Caller
 	Locale         string // the account's language, used in the message of a refusal
 	AcceptLanguage string
 	Test           *Test
+}
+
+// clone returns a copy with its own maps and slices.
+func (r Request) clone() Request {
+	r.Params, r.Limits = maps.Clone(r.Params), maps.Clone(r.Limits)
+	r.Buckets, r.When, r.Caller.Flags = slices.Clone(r.Buckets), slices.Clone(r.When), slices.Clone(r.Caller.Flags)
+	return r
 }
 
 // MarshalJSON encodes the request for POST /v1/decide.
@@ -35,7 +49,10 @@ func (r *Request) appendJSON(to []byte) []byte {
 	}
 	w.texts("when", r.When)
 	w.text("email", r.Email)
-	w.flag("peek", r.Peek)
+	w.text("action", string(r.Action))
+	w.int("cost", r.Cost)
+	w.limits(r.Limits)
+	w.text("mode", string(r.Mode))
 	w.member("caller")
 	w = append(w, '{')
 	w.text("account", r.Caller.Account)
@@ -49,6 +66,18 @@ func (r *Request) appendJSON(to []byte) []byte {
 	w.text("accept_language", r.AcceptLanguage)
 	w.test(r.Test)
 	return append(w, '}')
+}
+
+func (w *writer) limits(limits map[string]int) {
+	if len(limits) == 0 {
+		return
+	}
+	w.member("limits")
+	*w = append(*w, '{')
+	for name, limit := range limits {
+		w.int(name, &limit)
+	}
+	*w = append(*w, '}')
 }
 
 func (w *writer) test(t *Test) {
@@ -133,19 +162,6 @@ func (r *AllowanceRequest) appendJSON(to []byte) []byte {
 	w.test(r.Test)
 	return append(w, '}')
 }
-
-// Action is what to do with an operation's limits.
-type Action string
-
-const (
-	Take    Action = "take"    // ask whether the operation may happen, and count it; the default
-	Peek    Action = "peek"    // ask without counting
-	Succeed Action = "succeed" // a code was right: forget earlier attempts
-	Fail    Action = "fail"    // a code was wrong: count a failure
-	Issue   Action = "issue"   // a code or ticket was sent: its waiting time begins
-	Impose  Action = "impose"  // another service, such as an SMS provider, demands a Delay
-	Reset   Action = "reset"   // forget everything counted so far
-)
 
 // Subject identifies what an operation concerns. Weir ignores fields that its rules do not
 // need.

@@ -1,6 +1,8 @@
 package holder
 
 import (
+	"math"
+
 	"weir/leaky"
 	"weir/shard"
 )
@@ -20,13 +22,43 @@ func (p *Partition) Take(check *leaky.Check, at int64) leaky.Result {
 // Peek returns the result that Take would.
 func (p *Partition) Peek(check *leaky.Check, at int64) leaky.Result { return p.table.Peek(check, at) }
 
+// Charge spends the check's cost, room or not. Like takes, charges may run at the same time.
+func (p *Partition) Charge(check *leaky.Check, at int64) leaky.Result {
+	res := p.table.Charge(check, at)
+	if check.Cost > 0 && !check.Rule.Bans() && !res.NoRoom {
+		p.changing.Lock()
+		p.change(check.Fingerprint, min(check.Cost, math.MaxUint32)) // so that the sum cannot overflow
+		p.changing.Unlock()
+	}
+	return res
+}
+
 // Refund gives the check's cost back. Its caller waits until the backup has the change, see
 // BackupHas.
-func (p *Partition) Refund(check *leaky.Check, at int64) {
+func (p *Partition) Refund(check *leaky.Check, at int64) leaky.Result {
 	before := p.table.Get(check.Fingerprint)
-	p.table.Refund(check, at)
+	res := p.table.Refund(check, at)
 	if p.table.Get(check.Fingerprint) != before { // otherwise callers could fill the backup's stream with invented keys
 		p.change(check.Fingerprint, 0)
+	}
+	return res
+}
+
+// Reset empties the check's bucket, and the one under its former window, whose share would
+// otherwise move in. Its caller waits like that of Refund.
+func (p *Partition) Reset(check *leaky.Check, at int64) leaky.Result {
+	p.empty(check.Fingerprint, at)
+	if check.Former.Window != 0 {
+		p.empty(check.Former.Fingerprint, at)
+	}
+	return check.Rule.Balance(0, at)
+}
+
+// empty removes a bucket, if there is one.
+func (p *Partition) empty(fingerprint uint64, at int64) {
+	if p.table.Get(fingerprint) != 0 {
+		p.table.Set(fingerprint, 0, at)
+		p.change(fingerprint, 0)
 	}
 }
 
@@ -44,9 +76,8 @@ func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	}
 	former := check.Former
 	p.table.Set(check.Fingerprint, check.Rule.Carry(p.table.Get(former.Fingerprint), former.Window, at), at)
-	p.table.Set(former.Fingerprint, 0, at)
 	p.change(check.Fingerprint, 0)
-	p.change(former.Fingerprint, 0)
+	p.empty(former.Fingerprint, at)
 }
 
 // change marks a changed bucket for sending to the backup.

@@ -55,7 +55,7 @@ guild:emojis:list::guild_id  no          60          0       0.167s          10s
 	expect(t, exitFailed, refused, "", append(emojis, "--peek")...) // the peek took nothing
 	expect(t, exitFailed, strings.NewReplacer("1140", "1139", " 0.05s", "0.051s").Replace(refused), "", emojis...)
 
-	expect(t, exitFailed, c.Decide(strings.TrimSuffix(guildEmojis, "}")+`,"peek":true}`)+"\n", "", append(emojis, "--peek", "--json")...)
+	expect(t, exitFailed, c.Decide(strings.TrimSuffix(guildEmojis, "}")+`,"action":"peek"}`)+"\n", "", append(emojis, "--peek", "--json")...)
 
 	session := `{"route":"GET /experiments","caller":{"account":"g1","ip":"192.0.2.1"}}`
 	c.DecideMany(50, session)
@@ -133,7 +133,7 @@ routes: {"GET /items/:id": ["item::id", "many?whole", "rest?late", "by:email"]}
 	} {
 		// After a call takes from the buckets, a peek by flags must show the same buckets.
 		taken := tt.on.Decide(tt.json)
-		peeked := tt.on.Decide(strings.TrimSuffix(tt.json, "}") + `,"peek":true}`)
+		peeked := tt.on.Decide(strings.TrimSuffix(tt.json, "}") + `,"action":"peek"}`)
 		status := exitOK
 		if !nodetest.Parse[nodetest.Decision](t, taken).Allowed {
 			status = exitFailed

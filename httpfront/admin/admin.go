@@ -71,7 +71,6 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		post("/v1/unblock", server.WhenReady(a.Ready, a.unblock)),
 		post("/v1/why", server.WhenReady(a.Ready, a.why)),
 		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
-		post("/v1/reset", server.WhenReady(a.Ready, a.reset)),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
 		post("/v1/policy/reload", a.reloadPolicy),
 		post("/v1/forget", a.forget),

@@ -67,7 +67,7 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 	if err := fastjson.Decode(r.Body, &request); err != nil {
 		return nil, "", err
 	}
-	request.Peek = true
+	request.Action = "peek"
 	var b limiter.Batch
 	item := b.Add(&request)
 	a.Limiter.DecideBatch(r.Context, &b)
@@ -104,13 +104,14 @@ func (a *Admin) inspectOperation(r *server.Request, members map[string]jsontext.
 }
 
 func (a *Admin) inspectChecks(r *server.Request, add addBucket) ([]byte, error) {
-	limits, each, err := fastjson.ReadChecks(r.Body, nil)
+	body, err := fastjson.ReadChecks(r.Body, nil)
 	if err != nil {
 		return nil, err
 	}
-	checks := limiter.Checks{Limits: limits, Each: each}
-	if err := a.Limiter.PeekChecks(r.Context, &checks, add); err != nil {
+	checks := limiter.Checks{Action: leaky.Peek, Limits: body.Limits, Each: body.Each}
+	if err := a.Limiter.Check(r.Context, &checks); err != nil {
 		return nil, err
 	}
+	checks.EachCheck(add)
 	return checks.AppendJSON(nil), nil
 }

@@ -7,49 +7,76 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/leaky"
 	"weir/policy"
 )
 
-// ReadChecks reads the body of POST /v1/check and POST /v1/refund. It appends the checks,
-// which refer to the body afterwards. each reports whether every check is decided on its own.
-func ReadChecks(body []byte, to []policy.Limit) (checks []policy.Limit, each bool, err error) {
-	checks, mode, ok := readChecksFast(unsafe.String(unsafe.SliceData(body), len(body)), to)
+// Checks is the body of POST /v1/check.
+type Checks struct {
+	Action leaky.Action
+	Limits []policy.Limit // they refer to the body
+	Each   bool           // every check is decided on its own
+}
+
+// rawChecks has the members of such a body before they are checked.
+type rawChecks struct {
+	action, mode string
+	limits       []policy.Limit
+}
+
+// ReadChecks reads the body of POST /v1/check. It appends the limits to the given list.
+func ReadChecks(body []byte, to []policy.Limit) (c Checks, err error) {
+	raw, ok := readChecksFast(unsafe.String(unsafe.SliceData(body), len(body)), to)
 	if !ok {
-		if checks, mode, err = readChecksStrictly(body, to); err != nil {
-			return checks, false, err
+		if raw, err = readChecksStrictly(body, to); err != nil {
+			return c, err
 		}
 	}
-	if mode != "" && mode != "all" && mode != "each" {
-		return checks, false, &policy.FieldError{Field: "mode", Detail: fmt.Sprintf("%q is neither all nor each", mode)}
+	if raw.mode != "" && raw.mode != "all" && raw.mode != "each" {
+		return c, &policy.FieldError{Field: "mode", Detail: fmt.Sprintf("%q is neither all nor each", raw.mode)}
 	}
-	return checks, mode == "each", CheckLength("checks", len(checks))
+	action, err := policy.ParseAction(raw.action)
+	if err != nil {
+		return c, err
+	}
+	return Checks{action, raw.limits, raw.mode == "each"}, CheckLength("checks", len(raw.limits))
 }
 
-func readChecksFast(text string, to []policy.Limit) (checks []policy.Limit, mode string, ok bool) {
+func readChecksFast(text string, to []policy.Limit) (raw rawChecks, ok bool) {
 	in := reader{text: text}
-	ok = in.checks(&to, &mode) && in.end()
-	return to, mode, ok
+	raw.limits = to
+	ok = in.checks(&raw) && in.end()
+	return raw, ok
 }
 
-func readChecksStrictly(body []byte, to []policy.Limit) (checks []policy.Limit, mode string, err error) {
+func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 	var b struct {
+		Action string `json:"action"`
 		Checks List[struct {
 			policy.Limit
-			Cost *int64 `json:"cost"` // default 1
+			Units *int64 `json:"limit"` // required, because 0 is a ban
+			Cost  *int64 `json:"cost"`  // default 1
 		}] `json:"checks"`
 		Mode string `json:"mode"`
 	}
 	if err := Decode(body, &b); err != nil {
-		return to, "", err
+		return rawChecks{}, err
 	}
-	for _, check := range b.Checks {
-		check.Limit.Cost = 1
-		if check.Cost != nil {
-			check.Limit.Cost = *check.Cost
+	if len(b.Checks) > MaxElements {
+		return rawChecks{}, CheckLength("checks", len(b.Checks))
+	}
+	for i, check := range b.Checks {
+		if check.Units == nil {
+			return rawChecks{}, &policy.FieldError{Field: fmt.Sprintf("checks[%d].limit", i), Detail: fmt.Sprintf("missing; it is a number from 0 to %d", leaky.MaxLimit)}
 		}
-		to = append(to, check.Limit)
+		limit := check.Limit
+		limit.Limit, limit.Cost = *check.Units, 1
+		if check.Cost != nil {
+			limit.Cost = *check.Cost
+		}
+		to = append(to, limit)
 	}
-	return to, b.Mode, nil
+	return rawChecks{b.Action, b.Mode, to}, nil
 }
 
 // List is a list that stops growing at MaxElements+1: a longer one is an error anyway, and

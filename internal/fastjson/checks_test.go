@@ -20,6 +20,7 @@ var checkSeeds = []string{
 	`{"checks":[{"key":"\u0061","limit":5,"window":"1s"}]}`, `{"checks":[{"key":"\ud800","limit":5,"window":"1s"}]}`, "{\"checks\":[{\"key\":\"\xff\"}]}",
 	`{"checks":[{"key":"a","limit":5.0,"window":"1s"}]}`, `{"checks":[{"key":"a","limit":1e1,"window":"1s"}]}`, `{"checks":[{"key":"a","limit":5,"window":"1s","cost":-1}]}`,
 	`{"checks":[{"key":"a","key":"b"}]}`, `{"checks":[],"checks":[]}`, `{"checks":[{"allowed":true}]}`, `{"allowed":true}`, `{"mode":"allowed"}`,
+	`{"action":"charge","checks":[{"key":"a","limit":0,"window":"1s"}]}`, `{"checks":[{"key":"a","window":"1s"}]}`,
 	`{"checks":null}`, `{"checks":{}}`, `{"checks":[null]}`, `{"checks":[[]]}`, `{"checks":"a"}`, `{"checks":[` + oneCheck + `]}x`, `{"checks":[` + oneCheck + `,]}`,
 	`{"checks":[` + oneCheck, `{"checks":[`, `{"checks":`, `{}`, `[]`, `null`, ``, strings.Repeat(`{"checks":[`, 10_000),
 }
@@ -30,10 +31,10 @@ func FuzzChecks(f *testing.F) {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if fast, mode, ok := readChecksFast(string(body), nil); ok {
-			strict, other, err := readChecksStrictly(body, nil)
-			if err != nil || mode != other || !reflect.DeepEqual(fast, strict) {
-				t.Fatalf("read as %q %+v, not as %q %+v, %v", mode, fast, other, strict, err)
+		if fast, ok := readChecksFast(string(body), nil); ok {
+			strict, err := readChecksStrictly(body, nil)
+			if err != nil || !reflect.DeepEqual(fast, strict) {
+				t.Fatalf("read as %+v, not as %+v, %v", fast, strict, err)
 			}
 		}
 	})

@@ -28,7 +28,8 @@ type member struct {
 func (r *reader) request(q *policy.Request) bool {
 	return r.object([]member{
 		{"route", &q.Route}, {"params", &q.Params}, {"caller", &q.Caller}, {"buckets", &q.Buckets}, {"when", &q.When},
-		{"email", &q.Email}, {"peek", &q.Peek}, {"locale", &q.Locale}, {"accept_language", &q.AcceptLanguage},
+		{"email", &q.Email}, {"locale", &q.Locale}, {"accept_language", &q.AcceptLanguage},
+		{"action", &q.Action}, {"cost", &q.Cost}, {"limits", &q.Limits}, {"mode", &q.Mode},
 	})
 }
 
@@ -55,18 +56,19 @@ func (r *reader) subject(s *policy.Subject) bool {
 }
 
 // checks reads into an empty list.
-func (r *reader) checks(list *[]policy.Limit, mode *string) bool {
-	return r.object([]member{{"checks", list}, {"mode", mode}})
+func (r *reader) checks(c *rawChecks) bool {
+	return r.object([]member{{"checks", &c.limits}, {"mode", &c.mode}, {"action", &c.action}})
 }
 
 func (r *reader) limits(list *[]policy.Limit) bool {
+	const missing = -1 // the reader reads no negative number
 	if !r.eat('[') {
 		return false
 	}
 	for len(*list) < MaxElements {
-		*list = append(*list, policy.Limit{Cost: 1})
+		*list = append(*list, policy.Limit{Limit: missing, Cost: 1})
 		l := &(*list)[len(*list)-1]
-		if !r.object([]member{{"key", &l.Key}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", &l.Group}}) {
+		if !r.object([]member{{"key", &l.Key}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", &l.Group}}) || l.Limit == missing {
 			return false
 		}
 		if !r.eat(',') {
@@ -133,7 +135,12 @@ func (r *reader) value(into any) bool {
 	case *[]string:
 		return r.list(into)
 	case *map[string]string:
-		return r.pairs(into)
+		clear(r.params)
+		*into = r.params
+		return readPairs(r, *into)
+	case *map[string]int64:
+		*into = make(map[string]int64)
+		return readPairs(r, *into)
 	case *policy.Caller:
 		return r.caller(into)
 	case *policy.Subject:
@@ -260,21 +267,21 @@ func (r *reader) list(into *[]string) bool {
 // maxPairs limits a map that is reused, because clearing it costs its size.
 const maxPairs = 32
 
-func (r *reader) pairs(into *map[string]string) bool {
+// readPairs reads an object with any names into an empty map.
+func readPairs[V string | int64](r *reader, into map[string]V) bool {
 	if !r.eat('{') {
 		return false
 	}
-	clear(r.params)
-	*into = r.params
 	for !r.eat('}') {
-		var name, value string
-		if len(r.params) > 0 && !r.eat(',') || !r.string(&name) || !r.eat(':') || !r.string(&value) {
+		var name string
+		var value V
+		if len(into) > 0 && !r.eat(',') || !r.string(&name) || !r.eat(':') || !r.value(&value) {
 			return false
 		}
-		if _, given := r.params[name]; given || len(r.params) == maxPairs {
+		if _, given := into[name]; given || len(into) == maxPairs {
 			return false
 		}
-		r.params[name] = value
+		into[name] = value
 	}
 	return true
 }

@@ -12,7 +12,7 @@ import (
 
 var usualTexts = []string{
 	`{"route":"GET /guilds/:guild_id","params":{"guild_id":"42"},"caller":{"account":"1001","credential":"bot","bot":true,"flags":["A","B"],"ip":"203.0.113.7"},"locale":"pt-BR","accept_language":"pt;q=0.8"}`,
-	` { "buckets" : [ "a" , "b" ] , "when" : [ ] , "email" : "a@b.c" , "peek" : false , "caller" : { "application" : "é" } } `,
+	` { "buckets" : [ "a" , "b" ] , "when" : [ ] , "email" : "a@b.c" , "action" : "charge" , "cost" : 0 , "mode" : "all" , "limits" : { "a" : 0 , "b" : 7 } , "caller" : { "application" : "é" } } `,
 	`{"buckets":[],"params":{},"caller":{"bot":false,"flags":[]}}`,
 	`{}`,
 	`{"action":"impose","subject":{"email":"e","ip":"i","account":"a","ticket":"t","channel":"c","guild":"g","message":"m","reporter":"r","phone":"p","code":"o","interval":30,"changed":false,"bot":true,"bypass":true,"guild_channel":false,"path":"x"},"delay":"45s","locale":"l","accept_language":"al"}`,
@@ -23,7 +23,8 @@ var usualTexts = []string{
 var unusualTexts = []string{
 	``, ` `, `{`, `}`, `[]`, `null`, `{"route":"a"} x`, `{"route":"a"}{}`, `{"route":"a",}`, `{,}`, `{"route" "a"}`, `{"route":}`,
 	`{"route":"a","route":"a"}`, `{"caller":{"ip":"a","ip":"a"}}`, `{"params":{"a":"1","a":"2"}}`, `{"Route":"a"}`, `{"x":1}`, `{"caller":{"x":1}}`,
-	`{"route":1}`, `{"route":null}`, `{"route":["a"]}`, `{"route":{}}`, `{"peek":"true"}`, `{"peek":truex}`, `{"peek":tru`, `{"buckets":"a"}`, `{"buckets":["a",]}`, `{"buckets":[1]}`, `{"buckets":["a"`,
+	`{"route":1}`, `{"route":null}`, `{"route":["a"]}`, `{"route":{}}`, `{"caller":{"bot":"true"}}`, `{"caller":{"bot":truex}}`, `{"caller":{"bot":tru`,
+	`{"limits":{"a":null}}`, `{"limits":{"a":1,"a":2}}`, `{"limits":{"a":"1"}}`, `{"buckets":"a"}`, `{"buckets":["a",]}`, `{"buckets":[1]}`, `{"buckets":["a"`,
 	"{\"route\":\"\xff\"}", "{\"\xff\":\"a\"}", "{\"params\":{\"\xc0\x80\":\"a\"}}", "{\"route\":\"a\x00\"}", "{\"route\":\"a\n\"}", `{"route":"\ud800"}`, `{"route":"\u0041"}`, `{"route":"a`,
 	`{"subject":{"interval":-1}}`, `{"subject":{"interval":01}}`, `{"subject":{"interval":1.0}}`, `{"subject":{"interval":1e1}}`, `{"subject":{"interval":9223372036854775808}}`, `{"subject":{"interval":}}`, `{"subject":{"interval":1`,
 	`{"subject":{"bot":null}}`, `{"subject":{"email":"a","email":"b"}}`, `{"test":{"enforce":true}}`,
@@ -31,9 +32,9 @@ var unusualTexts = []string{
 
 // arrays are bodies of several requests. Each is read like a body of its own.
 var arrays = []string{
-	`[{"route":"GET /a","caller":{"account":"1"}},{"buckets":["a"],"peek":true}]`, "\n[ {} , {\"params\":{\"id\":\"42\"}} ] ", `[{}]`, `[]`, `[{},]`, `[{}`, `[{}]]`, `[{}] x`,
-	`[{"route":"GET /a"},7,null,"x",[]]`, `[{"peek":true,"peek":true}]`, `[{"allowed":true}]`, "[{},{\"route\":\"\xff\"}]",
-	listOf(1000, `{}`), listOf(1001, `{}`), listOf(1000, `{`), listOf(500, `{"buckets":["a"],"peek":true},{"buckets":["a"]}`),
+	`[{"route":"GET /a","caller":{"account":"1"}},{"buckets":["a"],"action":"peek"}]`, "\n[ {} , {\"params\":{\"id\":\"42\"}} ] ", `[{}]`, `[]`, `[{},]`, `[{}`, `[{}]]`, `[{}] x`,
+	`[{"route":"GET /a"},7,null,"x",[]]`, `[{"action":"peek","action":"peek"}]`, `[{"allowed":true}]`, "[{},{\"route\":\"\xff\"}]",
+	listOf(1000, `{}`), listOf(1001, `{}`), listOf(1000, `{`), listOf(500, `{"buckets":["a"],"action":"peek"},{"buckets":["a"]}`),
 }
 
 // listOf returns an array with n copies of the text.
@@ -123,7 +124,7 @@ func agree(t *testing.T, text []byte, got, strict, standard any) {
 func TestBodiesDoNotMix(t *testing.T) {
 	var used Requests
 	for _, text := range []string{
-		`[{"buckets":["a"],"params":{"x":"1"},"when":["w"],"caller":{"credential":"bot","bot":true,"flags":["F"]}},{"peek":true}]`,
+		`[{"buckets":["a"],"params":{"x":"1"},"when":["w"],"caller":{"credential":"bot","bot":true,"flags":["F"]}},{"action":"peek"}]`,
 		`{"route":"r"}`,
 		`[{"route":"r"},{"buckets":[],"params":{"y":"2"},"caller":{"bot":false,"credential":"session"}}]`,
 		`[{},7]`,

@@ -16,7 +16,7 @@ import (
 // invalid UTF-8, and anything after the text are errors.
 func Decode(text []byte, into any) error {
 	err := json.Unmarshal(text, into, json.RejectUnknownMembers(true),
-		json.WithUnmarshalers(json.UnmarshalFromFunc(decodeStrings)))
+		json.WithUnmarshalers(json.JoinUnmarshalers(json.UnmarshalFromFunc(decodeStrings), json.UnmarshalFromFunc(decodeLimits))))
 	if err == nil {
 		return nil
 	}
@@ -73,6 +73,22 @@ func decodeStrings(dec *jsontext.Decoder, into *[]string) error {
 		return err
 	}
 	*into = list
+	return nil
+}
+
+// decodeLimits reads the limits of a request. It leaves out those that are null, as a database has it
+// for a customer without a limit of its own. The library would read 0, which is a ban.
+func decodeLimits(dec *jsontext.Decoder, into *map[string]int64) error {
+	var limits map[string]*int64
+	if err := json.UnmarshalDecode(dec, &limits); err != nil {
+		return err
+	}
+	*into = make(map[string]int64)
+	for name, limit := range limits {
+		if limit != nil {
+			(*into)[name] = *limit
+		}
+	}
 	return nil
 }
 

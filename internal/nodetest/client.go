@@ -93,6 +93,12 @@ func (c *Client) DecideMany(n int, request string) []Decision {
 	return Parse[[]Decision](c.T, c.Decide(Array(n, request)))
 }
 
+// Check is Decide for /v1/check.
+func (c *Client) Check(body string) string {
+	c.T.Helper()
+	return c.ask("/v1/check", body)
+}
+
 // Allowance is Decide for an operation.
 func (c *Client) Allowance(operation, body string) string {
 	c.T.Helper()
@@ -111,7 +117,7 @@ func (c *Client) ask(path, body string) string {
 // Left peeks at the buckets of a request, and returns "bucket=remaining" of each, in order.
 func (c *Client) Left(request string) string {
 	c.T.Helper()
-	peek := strings.TrimSuffix(request, "}") + `,"peek":true}`
+	peek := strings.TrimSuffix(request, "}") + `,"action":"peek"}`
 	var out []string
 	for _, b := range Parse[Decision](c.T, c.Decide(peek)).Buckets {
 		out = append(out, fmt.Sprintf("%s=%d", b.Bucket, b.Remaining))
@@ -140,6 +146,7 @@ type Decision struct {
 		Remaining  int64   `json:"remaining"`
 		RetryAfter float64 `json:"retry_after"`
 		ResetAfter float64 `json:"reset_after"`
+		Never      bool    `json:"never"`
 	} `json:"buckets"`
 	Error map[string]any `json:"error"`
 

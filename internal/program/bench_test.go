@@ -70,14 +70,15 @@ func limitOf(b *testing.B, n *node.Node, owner string) policy.Limit {
 	for i := range 1000 {
 		limit := policy.Limit{Key: fmt.Sprint("key ", i), Limit: leaky.MaxLimit, Window: "1h", Cost: 1}
 		found := false
-		err := n.Limiter().PeekChecks(b.Context(), &limiter.Checks{Limits: []policy.Limit{limit}}, func(_ string, check *leaky.Check) {
+		checks := &limiter.Checks{Action: leaky.Peek, Limits: []policy.Limit{limit}}
+		if err := n.Limiter().Check(b.Context(), checks); err != nil {
+			b.Fatal(err)
+		}
+		checks.EachCheck(func(_ string, check *leaky.Check) {
 			view := n.Cluster().View()
 			at, ok := view.Owner(check.Partition)
 			found = ok && view.Members()[at].Name == owner
 		})
-		if err != nil {
-			b.Fatal(err)
-		}
 		if found {
 			return limit
 		}

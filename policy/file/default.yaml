@@ -12,6 +12,9 @@
 #   caller has an own allowance. One colon separates the parts of a name, and two colons
 #   precede a placeholder for a path parameter: here each guild has an own allowance, too.
 #   Other fields and their defaults:
+#     flags: {}                  other limits for accounts with a flag, as in global; a
+#                                limit of 0 is a ban
+#     counts: requests           cost: count the cost of each request, such as tokens
 #     enforce: true              false: count, but refuse nothing, to try a limit
 #     exempt_from_global: false  true: requests that only count such buckets do not count
 #                                against global
@@ -81,7 +84,7 @@
 #   test_mode: false           true: only enforce limits if a request asks for it
 #
 # A window is a number with a unit, or several, from 1ms to 366d: ms, s, m, h, d, 1d12h.
-# A limit is a number from 1 to 1000000000, in plain digits.
+# A limit is a number from 0 to 1000000000, in plain digits.
 
 version: 1
 

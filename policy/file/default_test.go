@@ -117,9 +117,9 @@ func TestDefaultSettings(t *testing.T) {
 		t.Errorf("got %+v", p)
 	}
 	g := p.Global
-	if g.Bucket.Rule.Limit() != 50 || g.Bucket.Rule.Window().String() != "1s" || len(g.Flags) != 1 ||
+	if g.Rule.Limit() != 50 || g.Rule.Window().String() != "1s" || len(g.Flags) != 1 ||
 		g.Flags[0].Flag != "HIGH_GLOBAL_RATE_LIMIT" || g.Flags[0].Rule.Limit() != 1200 || g.Flags[0].Rule.Window().String() != "1s" ||
-		g.Bucket.Name != "global" || g.Bucket.Index != 290 {
+		g.Name != "global" || g.Index != 290 {
 		t.Errorf("global: got %+v", g)
 	}
 }

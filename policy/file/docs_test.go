@@ -134,7 +134,7 @@ func TestPageNamesTheBounds(t *testing.T) {
 | a path | %d bytes, %d segments |
 | any other name | %d bytes |
 `, MaxSource>>20, policy.MaxRouteBuckets, maxRules, maxKeyParts, maxPathBytes, policy.MaxSegments, maxNameBytes),
-		fmt.Sprintf("1 to %d for `quota` and `lockout`", leaky.MaxCount),
+		fmt.Sprintf("0 to %d for `quota`, 1 to %[1]d for `lockout`", leaky.MaxCount),
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("docs/policy.md does not say %s", want)

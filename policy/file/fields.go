@@ -89,16 +89,19 @@ func (r *reader) required(of *value, f fields, name, example string) *value {
 	return f[name]
 }
 
-// integer returns a number from 1 to most, or 0 without one. Libraries disagree about
+// noNumber stands for a number that is missing or invalid.
+const noNumber = -1
+
+// integer returns a number from least to most, or noNumber. Libraries disagree about
 // other spellings of numbers, such as 010 and 1_000.
-func (r *reader) integer(v *value, most int64) int64 {
+func (r *reader) integer(v *value, least, most int64) int64 {
 	if v == nil {
-		return 0
+		return noNumber
 	}
 	n, err := strconv.ParseInt(v.text, 10, 64)
-	if err != nil || n < 1 || n > most || v.kind != literal || v.text != strconv.FormatInt(n, 10) {
-		r.wrong(v, fmt.Sprintf("a number from 1 to %d, in plain digits", most))
-		return 0
+	if err != nil || n < least || n > most || v.kind != literal || v.text != strconv.FormatInt(n, 10) {
+		r.wrong(v, fmt.Sprintf("a number from %d to %d, in plain digits", least, most))
+		return noNumber
 	}
 	return n
 }
@@ -185,15 +188,15 @@ func (r *reader) window(v *value) time.Duration {
 }
 
 // rule reads the limit and the window of a bucket. It returns the zero rule after an error.
-func (r *reader) rule(of *value, f fields) leaky.Rule {
-	limit := r.integer(r.required(of, f, "limit", "60"), leaky.MaxLimit)
+func (r *reader) rule(of *value, f fields, kind leaky.Kind) leaky.Rule {
+	limit := r.integer(r.required(of, f, "limit", "60"), 0, leaky.MaxLimit)
 	window := r.window(r.required(of, f, "window", "10s"))
-	return r.newRule(of, leaky.Bucket, limit, window)
+	return r.newRule(of, kind, limit, window)
 }
 
 // newRule returns a rule, or the zero rule if its limit or its window is missing.
 func (r *reader) newRule(of *value, kind leaky.Kind, limit int64, window time.Duration) leaky.Rule {
-	if limit == 0 || window == 0 {
+	if limit == noNumber || window == 0 {
 		return leaky.Rule{}
 	}
 	rule, err := leaky.NewRule(kind, limit, window)

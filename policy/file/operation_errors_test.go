@@ -43,7 +43,7 @@ var operationErrorCases = []errorCase{
 	}},
 	{"limit and window", "version: 1\nallowances:\n  a:\n    r: {kind: cooldown, key: ip, limit: 2, window: 15m}\n    s: {kind: quota, key: ip, limit: 1000, window: 15m}\n    t: {kind: bucket, key: ip, limit: 1000000, window: 1ms}\n    u: {kind: imposed, key: ip, window: 1m}\n    v: {kind: quota, key: ip, limit: 2, window: interval}\n", []string{
 		`p.yaml:4: the limit of rule "a/r" is 2; write a number from 1 to 1, in plain digits`,
-		`p.yaml:5: the limit of rule "a/s" is 1000; write a number from 1 to 999, in plain digits`,
+		`p.yaml:5: the limit of rule "a/s" is 1000; write a number from 0 to 999, in plain digits`,
 		`p.yaml:6: rule "a/t" allows 1000000 per 1ms, more than one per microsecond; write a limit of at most 1000 or a window of at least 1s`,
 		`p.yaml:7: the window of rule "a/u" belongs to rules with another kind; leave it out`,
 		`p.yaml:8: the window of rule "a/v" is interval; write a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d`,

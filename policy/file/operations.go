@@ -160,11 +160,13 @@ func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
 	kind, limit, window := rule.Kind.Leaky(), int64(1), leaky.MaxWindow // no imposed delay is longer
 	switch kind {
 	case leaky.Bucket:
-		limit = r.integer(r.required(v, f, "limit", "5"), leaky.MaxLimit)
-	case leaky.Quota, leaky.Lockout:
-		limit = r.integer(r.required(v, f, "limit", "5"), leaky.MaxCount)
+		limit = r.integer(r.required(v, f, "limit", "5"), 0, leaky.MaxLimit)
+	case leaky.Quota:
+		limit = r.integer(r.required(v, f, "limit", "5"), 0, leaky.MaxCount)
+	case leaky.Lockout:
+		limit = r.integer(r.required(v, f, "limit", "5"), 1, leaky.MaxCount)
 	default:
-		r.integer(f["limit"], 1)
+		r.integer(f["limit"], 1, 1)
 	}
 	if rule.Kind == policy.Imposed {
 		r.forbid(f, "rules with another kind", "window")

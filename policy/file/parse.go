@@ -130,7 +130,7 @@ func (r *reader) clientIP(v *value) {
 	if name := r.text(f["header"], headerForm); name != "" {
 		c.Header = strings.ToLower(name)
 	}
-	if hops := r.integer(f["trusted_hops"], 1000); hops != 0 {
+	if hops := r.integer(f["trusted_hops"], 1, 1000); hops != noNumber {
 		c.TrustedHops = int(hops)
 	}
 }
@@ -184,16 +184,20 @@ func (r *reader) global(v *value) {
 	if v.kind != mapping {
 		return
 	}
-	rule := r.rule(v, f)
-	global := &policy.Global{
-		Bucket: &policy.Bucket{Name: policy.GlobalBucket, Rule: rule, Scope: policy.ScopeGlobal, Shadow: !r.boolean(f["enforce"], true)},
+	rule := r.rule(v, f, leaky.Bucket)
+	r.policy.Global = &policy.Bucket{
+		Name: policy.GlobalBucket, Rule: rule, Flags: r.flags(f["flags"], rule), Scope: policy.ScopeGlobal, Shadow: !r.boolean(f["enforce"], true),
 	}
-	for _, e := range r.entries(f["flags"], "flag", "SOME_FLAG: 1200") {
+}
+
+// flags reads the limits that replace that of a rule for accounts with a flag.
+func (r *reader) flags(v *value, rule leaky.Rule) (limits []policy.FlagLimit) {
+	for _, e := range r.entries(v, "flag", "SOME_FLAG: 1200") {
 		if !isFlag(e.key) {
 			r.add(e.line, "%s is malformed; write %s", e.name, flagForm.want)
 		}
-		limit := r.integer(e, leaky.MaxLimit)
-		global.Flags = append(global.Flags, policy.FlagLimit{Flag: e.key, Rule: r.newRule(e, leaky.Bucket, limit, rule.Window())})
+		limit := r.integer(e, 0, leaky.MaxLimit)
+		limits = append(limits, policy.FlagLimit{Flag: e.key, Rule: r.newRule(e, rule.Kind(), limit, rule.Window())})
 	}
-	r.policy.Global = global
+	return limits
 }

@@ -84,7 +84,7 @@ var errorCases = []errorCase{
 		"p.yaml:4: switches has an unknown field \"disable\"; it may have disable_rate_limits, relax_registration_rate_limits",
 		"p.yaml:5: client_ip has an unknown field \"requird\"; did you mean required?",
 		"p.yaml:6: global has an unknown field \"flag\"; did you mean flags?",
-		"p.yaml:7: bucket \"a\" has an unknown field \"name\"; it may have limit, window, enforce, exempt_from_global, keyed_by, scope, section",
+		"p.yaml:7: bucket \"a\" has an unknown field \"name\"; it may have limit, window, flags, counts, enforce, exempt_from_global, keyed_by, scope, section",
 	}},
 	{"fields twice", "version: 1\nglobal:\n  limit: 1\n  window: 1s\n  limit: 2\n  flags: {A: 1, B: 2, A: 3}\n'version': 1\nbuckets: {a: {limit: 1, window: 1s, limit: 1}}\n", []string{
 		`p.yaml:5: field "limit" appears twice, first in line 3; keep one`,
@@ -140,7 +140,7 @@ var errorCases = []errorCase{
 		`p.yaml:2: bypass_flag is "A B"; write a name without spaces and commas, such as SOME_FLAG`,
 		`p.yaml:3: flag "A,B" is malformed; write a name without spaces and commas, such as SOME_FLAG`,
 		`p.yaml:3: flag "C" allows 1001 per 1ms, more than one per microsecond; write a limit of at most 1000 or a window of at least 1.001ms`,
-		`p.yaml:3: flag "D" is none; write a number from 1 to 1000000000, in plain digits`,
+		`p.yaml:3: flag "D" is none; write a number from 0 to 1000000000, in plain digits`,
 	}},
 	{"client_ip", "version: 1\nclient_ip: {header: \"x: y\", trusted_hops: 0}\n", []string{
 		`p.yaml:2: client_ip.header is "x: y"; write the name of a header, such as x-forwarded-for`,
@@ -158,24 +158,24 @@ var errorCases = []errorCase{
 	{"limits", "version: 1\nbuckets:\n  a: {limit: 1.5, window: 1s}\n  b: {limit: 1e3, window: 1s}\n  c: {limit: 0x10, window: 1s}\n  d: {limit: 0o7, window: 1s}\n" +
 		"  e: {limit: 1_000, window: 1s}\n  f: {limit: +5, window: 1s}\n  g: {limit: \"5\", window: 1s}\n  h: {limit: -5, window: 1s}\n  i: {limit: 010, window: 1s}\n" +
 		"  j: {limit: , window: 1s}\n  k: {limit: [5], window: 1s}\n  l: {limit: .inf, window: 1s}\n  m: {limit: 5 000, window: 1s}\n", []string{
-		`p.yaml:3: the limit of bucket "a" is 1.5; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:4: the limit of bucket "b" is 1e3; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:5: the limit of bucket "c" is 0x10; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:6: the limit of bucket "d" is 0o7; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:7: the limit of bucket "e" is 1_000; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:8: the limit of bucket "f" is +5; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:9: the limit of bucket "g" is "5"; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:10: the limit of bucket "h" is -5; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:11: the limit of bucket "i" is 010; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:12: the limit of bucket "j" is empty; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:13: the limit of bucket "k" is a list; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:14: the limit of bucket "l" is .inf; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:15: the limit of bucket "m" is 5 000; write a number from 1 to 1000000000, in plain digits`,
+		`p.yaml:3: the limit of bucket "a" is 1.5; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:4: the limit of bucket "b" is 1e3; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:5: the limit of bucket "c" is 0x10; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:6: the limit of bucket "d" is 0o7; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:7: the limit of bucket "e" is 1_000; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:8: the limit of bucket "f" is +5; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:9: the limit of bucket "g" is "5"; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:10: the limit of bucket "h" is -5; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:11: the limit of bucket "i" is 010; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:12: the limit of bucket "j" is empty; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:13: the limit of bucket "k" is a list; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:14: the limit of bucket "l" is .inf; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:15: the limit of bucket "m" is 5 000; write a number from 0 to 1000000000, in plain digits`,
 	}},
-	{"limits out of range", "version: 1\nbuckets:\n  a: {limit: 0, window: 1s}\n  b: {limit: 1000000001, window: 366d}\n  c: {limit: 99999999999999999999, window: 1s}\n", []string{
-		`p.yaml:3: the limit of bucket "a" is 0; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:4: the limit of bucket "b" is 1000000001; write a number from 1 to 1000000000, in plain digits`,
-		`p.yaml:5: the limit of bucket "c" is 99999999999999999999; write a number from 1 to 1000000000, in plain digits`,
+	{"limits out of range", "version: 1\nbuckets:\n  a: {limit: -1, window: 1s}\n  b: {limit: 1000000001, window: 366d}\n  c: {limit: 99999999999999999999, window: 1s}\n", []string{
+		`p.yaml:3: the limit of bucket "a" is -1; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:4: the limit of bucket "b" is 1000000001; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:5: the limit of bucket "c" is 99999999999999999999; write a number from 0 to 1000000000, in plain digits`,
 	}},
 	{"windows", "version: 1\nbuckets:\n  a: {limit: 1, window: 60}\n  b: {limit: 1, window: 999us}\n  c: {limit: 1, window: 366d1ns}\n  d: {limit: 1, window: 1 s}\n" +
 		"  e: {limit: 1, window: -1s}\n  f: {limit: 1, window: 1w}\n  g: {limit: 1, window: ~}\n  h: {limit: 1, window: {s: 1}}\n  i: {limit: 1, window: 99999999999999999999h}\n", []string{
@@ -278,7 +278,7 @@ var errorCases = []errorCase{
 		`p.yaml:11: a bucket of route "GET /a" is "?x"; write the name of a declared bucket`,
 		`p.yaml:12: a bucket of route "GET /b" is global; write the name of a declared bucket`,
 	}},
-	{"a bucket with an error is declared all the same", "version: 1\nbuckets: {a: {limit: 0, window: 1s}}\nroutes: {GET /: [a]}\n", []string{`p.yaml:2: the limit of bucket "a" is 0; write a number from 1 to 1000000000, in plain digits`}},
+	{"a bucket with an error is declared all the same", "version: 1\nbuckets: {a: {limit: -1, window: 1s}}\nroutes: {GET /: [a]}\n", []string{`p.yaml:2: the limit of bucket "a" is -1; write a number from 0 to 1000000000, in plain digits`}},
 	{"conditions and repeats", "version: 1\nbuckets: {a: {limit: 1, window: 1s}, b: {limit: 1, window: 1s}}\nroutes:\n  GET /a: [a, b, a]\n  GET /b: [\"a?x\", a?y]\n  GET /c: [\"a?\"]\n  GET /d: [a?X, a?1, a?x-y, a?x?y, a?_x]\n", []string{
 		`p.yaml:4: route "GET /a" has the bucket "a" twice; keep one`,
 		`p.yaml:5: route "GET /b" has the bucket "a" twice; keep one`,

@@ -92,12 +92,12 @@ func TestParseCompilesEveryField(t *testing.T) {
 	equal("on_full", p.OnFull, policy.FullRefuse)
 
 	year := 366 * 24 * time.Hour
-	equal("global rule", p.Global.Bucket.Rule, rule(t, 1_000_000_000, year))
+	equal("global rule", p.Global.Rule, rule(t, 1_000_000_000, year))
 	equal("global flags", p.Global.Flags, []policy.FlagLimit{
 		{Flag: "PARTNER", Rule: rule(t, 7, year)},
 		{Flag: "Ünï", Rule: rule(t, 8, year)},
 	})
-	equal("global bucket", p.Global.Bucket, &policy.Bucket{Index: 5, Name: "global", Rule: rule(t, 1_000_000_000, year), Scope: policy.ScopeGlobal})
+	equal("global bucket", p.Global, &policy.Bucket{Index: 5, Name: "global", Rule: rule(t, 1_000_000_000, year), Flags: p.Global.Flags, Scope: policy.ScopeGlobal})
 
 	items := &policy.Bucket{Index: 0, Name: "items::shop_id", ID: "d6b424da9faaac25",
 		Rule: rule(t, 60, 10*time.Second), Placeholders: []string{"shop_id"}}
@@ -175,7 +175,7 @@ func TestParseDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if p.Global.Bucket.Rule.Limit() != 9 || p.Global.Bucket.Rule.Window() != 2*time.Second || p.Global.Flags != nil {
+	if p.Global.Rule.Limit() != 9 || p.Global.Rule.Window() != 2*time.Second || p.Global.Flags != nil {
 		t.Errorf("global: got %+v", p.Global)
 	}
 	b, _ := p.Bucket("b")
@@ -214,12 +214,12 @@ func TestErrorsAreCappedAtTwenty(t *testing.T) {
 	source := func(wrong int) string {
 		s := "version: 1\nbuckets:\n"
 		for i := range wrong {
-			s += fmt.Sprintf("  b%d: {limit: 0, window: 1s}\n", i)
+			s += fmt.Sprintf("  b%d: {limit: -1, window: 1s}\n", i)
 		}
 		return s
 	}
 	line := func(i int) string {
-		return fmt.Sprintf(`p.yaml:%d: the limit of bucket "b%d" is 0; write a number from 1 to 1000000000, in plain digits`, i+3, i)
+		return fmt.Sprintf(`p.yaml:%d: the limit of bucket "b%d" is -1; write a number from 0 to 1000000000, in plain digits`, i+3, i)
 	}
 	all := refused(t, source(20))
 	if len(all) != 20 || all[0] != line(0) || all[19] != line(19) {
@@ -251,7 +251,7 @@ func TestRefusesLongPaths(t *testing.T) {
 
 // Parse does not read the sections in the order of the file.
 func TestErrorsAreSortedByLine(t *testing.T) {
-	got := refused(t, "version: 1\nroutes:\n  GET /a: [nope]\nbuckets:\n  a: {limit: 0, window: 1s}\ntest_mode: 1\n")
+	got := refused(t, "version: 1\nroutes:\n  GET /a: [nope]\nbuckets:\n  a: {limit: -1, window: 1s}\ntest_mode: 1\n")
 	for i, want := range []string{"p.yaml:3: ", "p.yaml:5: ", "p.yaml:6: "} {
 		if len(got) != 3 || !strings.HasPrefix(got[i], want) {
 			t.Fatalf("got:\n%s", strings.Join(got, "\n"))

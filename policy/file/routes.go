@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -15,16 +16,35 @@ var (
 	placeholderPattern = regexp.MustCompile(`(?:^|:):([A-Za-z_]\w*)`)
 )
 
+// counting is a value of a bucket's field counts.
+type counting string
+
+const (
+	countsRequests counting = "requests"
+	countsCost     counting = "cost"
+)
+
+func (c counting) String() string { return string(c) }
+
+func (c counting) kind() leaky.Kind {
+	if c == countsCost {
+		return leaky.Meter
+	}
+	return leaky.Bucket
+}
+
 // bucket reads one bucket. It returns nil after an error.
 func (r *reader) bucket(v *value) *policy.Bucket {
 	errors := len(r.errors)
-	f := r.fields(v, "limit", "window", "enforce", "exempt_from_global", "keyed_by", "scope", "section")
+	f := r.fields(v, "limit", "window", "flags", "counts", "enforce", "exempt_from_global", "keyed_by", "scope", "section")
 	if v.kind != mapping {
 		return nil
 	}
+	rule := r.rule(v, f, choice(r, f["counts"], countsRequests, countsCost).kind())
 	b := &policy.Bucket{
 		Name:             v.key,
-		Rule:             r.rule(v, f),
+		Rule:             rule,
+		Flags:            r.flags(f["flags"], rule),
 		Shadow:           !r.boolean(f["enforce"], true),
 		ExemptFromGlobal: r.boolean(f["exempt_from_global"], false),
 		KeyedBy:          choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail),

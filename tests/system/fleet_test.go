@@ -179,10 +179,14 @@ func (f *fleet) ask(node int, peek bool, items ...int) ([]nodetest.Decision, err
 	if node == someNode {
 		node = f.choose()
 	}
+	action := "take"
+	if peek {
+		action = "peek"
+	}
 	var body bytes.Buffer
 	for i, item := range items {
-		fmt.Fprintf(&body, "%c{\"route\":\"GET /items/:id\",\"params\":{\"id\":\"%d\"},\"caller\":{\"account\":\"%d\"},\"peek\":%t}",
-			"[,"[min(i, 1)], item, item, peek)
+		fmt.Fprintf(&body, "%c{\"route\":\"GET /items/:id\",\"params\":{\"id\":\"%d\"},\"caller\":{\"account\":\"%d\"},\"action\":%q}",
+			"[,"[min(i, 1)], item, item, action)
 	}
 	body.WriteByte(']')
 	status, text := nodetest.ReadAnswer(f.send(http.MethodPost, f.net.At(node, 8080)+"/v1/decide", &body))

@@ -45,6 +45,7 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 		}
 	}
 	npm("run", "pretest")
+	t.Run("gateway", testJavaScriptGateway)
 	f := newFleet(t, 3, "--policy", "../../policy/file/default.yaml")
 	f.awaitAgreement(3, 1, 2, 3)
 	env = []string{

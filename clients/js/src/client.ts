@@ -1,9 +1,11 @@
 import { connect } from "#connect";
+import { mustNotRepeat, needsNode } from "./actions.js";
 import { AwayError, RequestError } from "./errors.js";
 import { connectBy } from "./fetch.js";
 import { Nodes } from "./nodes.js";
-import { Queue } from "./queue.js";
-import type { AllowanceDecision, AllowanceRequest, Check, CheckAnswer, DecideRequest, Decision, Problem } from "./types.js";
+import { type Kind, Queue } from "./queue.js";
+import { type Reservation, reserve } from "./reserve.js";
+import type { AllowanceDecision, AllowanceRequest, Check, CheckAnswer, CheckOptions, DecideRequest, Decision, Problem } from "./types.js";
 
 /** The options of a {@link Client}. */
 export interface ClientOptions {
@@ -36,6 +38,10 @@ export interface ClientOptions {
  * sends concurrent requests in shared calls.
  *
  * Every method throws a {@link RequestError} if weir rejects the request as invalid, whatever `whenAway` is.
+ *
+ * If no node answers, charges, refunds and resets of buckets always throw an {@link AwayError}. The client does not send a
+ * charge or refund to a second node if the first may have processed it. So the buckets may or may not have changed; do not
+ * repeat the call.
  */
 export class Client {
   readonly #nodes: Nodes;
@@ -53,53 +59,74 @@ export class Client {
 
   /** Asks whether a request to the API may go ahead. Call it once for each request, before any costly work. */
   decide(request: DecideRequest): Promise<Decision> {
-    return this.#request("v1/decide", request, () => this.#fallback());
+    const kind = { path: "v1/decide", action: request?.action ?? "take", mode: request?.mode };
+    return this.#request(kind, request, () => this.#fallback());
   }
 
   /**
    * Asks about 1 to 1000 requests in one call. Weir decides them in order, as if they were sent one after another. An invalid
-   * request has an `error` in its place and does not affect the others.
+   * request has an `error` in its place and does not affect the others. If one of them is a charge, refund or reset, the
+   * whole call fails as that action does.
    */
   async decideAll(requests: readonly DecideRequest[]): Promise<(Decision | { error: Problem })[]> {
     const bodies = requests.map((request) => JSON.stringify(request) ?? "null");
-    const answers = this.#nodes.call("v1/decide", bodies).catch((error) => this.#recover(error, () => requests.map(() => this.#fallback())));
+    const actions = requests.map((request) => request?.action);
+    const fallback = actions.some(needsNode) ? undefined : () => requests.map(() => this.#fallback());
+    const answers = this.#nodes.call("v1/decide", bodies, actions.some(mustNotRepeat)).catch((error) => this.#recover(error, fallback));
     return answers as Promise<(Decision | { error: Problem })[]>;
   }
 
   /** Asks about a limit inside a handler, such as log-ins per e-mail address, or slow mode. */
   allowance(operation: string, request: AllowanceRequest): Promise<AllowanceDecision> {
-    return this.#request(`v1/allowances/${encodeURIComponent(operation)}`, request, () => this.#fallback());
+    return this.#request({ path: `v1/allowances/${encodeURIComponent(operation)}` }, request, () => this.#fallback());
+  }
+
+  /** Takes units from buckets that are not in the policy, or applies another `action` to them. */
+  check(checks: readonly Check[], { action, mode = "all" }: CheckOptions = {}): Promise<CheckAnswer> {
+    return this.#request({ path: "v1/check", action: action ?? "take" }, { checks, action, mode }, () => this.#checkFallback(checks));
   }
 
   /**
-   * Takes units from buckets that are not in the policy.
+   * Takes an estimate for a request whose cost is known only afterwards. If the result is allowed, do the work and call its
+   * `settle`.
    *
-   * @param options - `mode`: with `all` (the default), no check takes units if one is refused; with `each`, the others
-   * still take theirs
+   * It sets the request's `action`, `cost` and `mode`; a refused reservation spends nothing. An estimate of 0 reserves one unit,
+   * because even a bucket in debt allows a cost of 0.
    */
-  check(checks: readonly Check[], { mode = "all" }: { mode?: "all" | "each" } = {}): Promise<CheckAnswer> {
-    return this.#request("v1/check", { checks, mode }, () => this.#checkFallback(checks));
+  async reserve(request: DecideRequest, estimate: number): Promise<Decision & Reservation> {
+    const copy: DecideRequest = JSON.parse(JSON.stringify(request)); // settle must send the same params, flags and limits
+    return reserve(
+      estimate,
+      (cost) => this.decide({ ...copy, action: "take", cost, mode: "all" }),
+      (action, cost) => this.decide({ ...copy, action, cost }),
+    );
   }
 
   /**
-   * Gives units back that `check` took for work that was not done. If no node answers, it throws an {@link AwayError}
-   * whatever `whenAway` is. It does not try a second node if the first may have processed the refund, because a double refund
-   * would admit more than the limit. So after an AwayError the units may or may not have been given back.
+   * Like `reserve`, for limits that are not in the policy. Checks without a `cost` take the estimate and are settled. The
+   * others take their `cost` and are not settled, so a check with a `cost` of 1 counts requests.
    */
-  async refund(checks: readonly Check[]): Promise<CheckAnswer> {
-    return throwProblem(await this.#queue.add("v1/refund", { checks })) as CheckAnswer;
+  async reserveChecks(checks: readonly Check[], estimate: number): Promise<CheckAnswer & Reservation> {
+    const estimated = checks.filter(({ cost }) => cost == null).map((check) => ({ ...check }));
+    return reserve(
+      estimate,
+      (cost) => this.check(checks.map((check) => ({ ...check, cost: check.cost ?? cost }))),
+      async (action, cost) => {
+        if (estimated.length > 0) await this.check(estimated.map((check) => ({ ...check, cost })), { action });
+      },
+    );
   }
 
-  async #request<T extends object>(path: string, request: unknown, fallback: () => T): Promise<T> {
-    const answer = await this.#queue.add(path, request).catch((error) => this.#recover(error, fallback));
+  async #request<T extends object>(kind: Kind, request: unknown, fallback: () => T): Promise<T> {
+    const answer = await this.#queue.add(kind, request).catch((error) => this.#recover(error, needsNode(kind.action) ? undefined : fallback));
     return throwProblem(answer) as T;
   }
 
-  /** Returns the fallback if no node answered and `whenAway` permits it. Throws the error otherwise. */
-  #recover<T>(error: unknown, fallback: () => T): T {
+  /** Returns the fallback if there is one, no node answered and `whenAway` permits it. Throws the error otherwise. */
+  #recover<T>(error: unknown, fallback?: () => T): T {
     if (!(error instanceof AwayError)) throw error;
     this.#onAway(error);
-    if (this.#whenAway === "throw") throw error;
+    if (this.#whenAway === "throw" || !fallback) throw error;
     return fallback();
   }
 

@@ -1,3 +1,4 @@
+import { checkUnits } from "./actions.js";
 import type { Client } from "./client.js";
 import type { Match } from "./routes.js";
 import type { Caller, Decision, Details } from "./types.js";
@@ -12,8 +13,9 @@ export interface LimitOptions<Context> {
    */
   caller?: (context: Context) => Caller | Promise<Caller>;
   /**
-   * Returns more about the request, such as its `email`. The middleware omits values that weir would reject. If `details`
-   * throws, the request fails without being counted, so catch the errors of malformed bodies.
+   * Returns more about the request, such as its `email`, its `cost` or the customer's own `limits`. The middleware omits texts
+   * that weir would reject. If `details` throws or returns an invalid cost or limit, the request fails without being counted,
+   * so catch the errors of malformed bodies.
    */
   details?: (context: Context) => Details | Promise<Details>;
   /** Revokes a session that far exceeded its limits. The middleware waits for it before it writes the 429. */
@@ -35,6 +37,7 @@ export async function decide<Context>(
   info: RequestInfo,
 ): Promise<Decision> {
   const { email, locale, accept_language, when, params, ...details } = (await options.details?.(context)) ?? {};
+  if (details.cost !== undefined) checkUnits("cost", details.cost); // omitting it would make the request cheap
   const caller = await options.caller?.(context);
   const decision = await client.decide({
     route: info.route,

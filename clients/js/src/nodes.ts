@@ -50,33 +50,34 @@ export class Nodes {
   }
 
   /** Whether the next call tests a failed node. It should contain only one request, because the node may still hang. */
-  get probing(): boolean {
+  isProbing(once: boolean): boolean {
     const now = performance.now();
-    return this.#lost || this.#nodes.some((node) => isDue(node, now));
+    return this.#lost || (!once && this.#nodes.some((node) => isDue(node, now)));
   }
 
   /**
    * Sends requests in one call, to one node after another until one answers.
    *
    * @param bodies - the requests as JSON
+   * @param once - whether at most one node may process the call
    * @param waited - milliseconds that the oldest request was queued
    * @throws RequestError if a node rejects the whole call
    * @throws AwayError if no node answers in time
    */
-  async call(path: string, bodies: readonly string[], waited = 0): Promise<Answer[]> {
-    if (!this.#lost) return this.#tryNodes(path, bodies, waited);
+  async call(path: string, bodies: readonly string[], once: boolean, waited = 0): Promise<Answer[]> {
+    if (!this.#lost) return this.#tryNodes(path, bodies, once, waited);
     if (this.#searching) throw new AwayError("no weir node has answered lately");
     this.#searching = true;
     try {
-      return await this.#tryNodes(path, bodies, waited);
+      return await this.#tryNodes(path, bodies, once, waited);
     } finally {
       this.#searching = false;
     }
   }
 
-  async #tryNodes(path: string, bodies: readonly string[], waited: number): Promise<Answer[]> {
+  async #tryNodes(path: string, bodies: readonly string[], once: boolean, waited: number): Promise<Answer[]> {
     const began = performance.now();
-    const nodes = this.#order(began);
+    const nodes = this.#order(began, once);
     const failures: string[] = [];
     // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
     let left = this.#timeout - Math.min(waited, this.#timeout / 2);
@@ -98,8 +99,7 @@ export class Nodes {
         left -= Math.min(share, now - sent); // more than share has passed if this process was busy
         node.skipUntil = now + skipTime;
         failures.push(`${node.url} ${(error as Error).message}`);
-        // A second refund would admit more than the limit.
-        if (path === "v1/refund" && !(error instanceof NotProcessed)) throw away(failures);
+        if (once && !(error instanceof NotProcessed)) throw away(failures);
       } finally {
         node.calls--;
       }
@@ -110,12 +110,13 @@ export class Nodes {
 
   /**
    * Returns all nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
-   * fewest calls first, then nodes that failed lately.
+   * fewest calls first, then nodes that failed lately. A call that can be sent only once would be lost at a node that still
+   * hangs, so it tries all failed nodes last.
    */
-  #order(now: number): Node[] {
+  #order(now: number, once: boolean): Node[] {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
-    const due = nodes.find((node) => isDue(node, now));
+    const due = once ? undefined : nodes.find((node) => isDue(node, now));
     if (due) due.skipUntil = now + skipTime; // other calls keep skipping it
     const rank = (node: Node) => (node === due ? -1 : node.skipUntil === 0 ? node.calls : Infinity);
     return nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));

@@ -1,6 +1,8 @@
+import { mustNotRepeat } from "./actions.js";
 import { AwayError, RequestError } from "./errors.js";
 import { type Answer, type Nodes, statusOf } from "./nodes.js";
 import { afterReading } from "./timeout.js";
+import type { Action } from "./types.js";
 
 /** How many calls are under way at once while nodes answer fast. */
 const maxCalls = 2;
@@ -10,9 +12,25 @@ const maxWait = 5;
 const maxRequests = 256;
 const maxText = 64 << 10;
 
+/**
+ * What all requests of a call have in common. Takes can then go to a second node although charges cannot, and a node decides
+ * the whole call in one round.
+ */
+export interface Kind {
+  readonly path: string;
+  /** Missing for allowances. */
+  readonly action?: Action;
+  /** Missing for allowances and checks. */
+  readonly mode?: "all";
+}
+
+function isSameKind(a: Kind, b: Kind): boolean {
+  return a.path === b.path && a.action === b.action && a.mode === b.mode;
+}
+
 /** The request of one caller, which waits for its answer. */
 interface QueuedRequest {
-  readonly path: string;
+  readonly kind: Kind;
   /** The JSON to send. */
   readonly body: string;
   /** By `performance.now()`. */
@@ -37,12 +55,12 @@ export class Queue {
   }
 
   /** Returns the answer, which has an `error` if the request is invalid. Throws an AwayError if no node answers. */
-  add(path: string, request: unknown): Promise<Answer> {
+  add(kind: Kind, request: unknown): Promise<Answer> {
     const body = JSON.stringify(request) ?? "null";
     return new Promise((resolve, reject) => {
       // The microtask runs later, so that requests of the same moment share a call.
       if (this.#waiting.length === 0) queueMicrotask(() => this.#start());
-      this.#waiting.push({ path, body, queuedAt: performance.now(), resolve, reject });
+      this.#waiting.push({ kind, body, queuedAt: performance.now(), resolve, reject });
     });
   }
 
@@ -60,7 +78,8 @@ export class Queue {
   }
 
   #startCall(): void {
-    const batch = this.#next(this.#nodes.probing ? 1 : maxRequests);
+    const once = mustNotRepeat(this.#waiting[0]!.kind.action);
+    const batch = this.#next(this.#nodes.isProbing(once) ? 1 : maxRequests);
     this.#latest = performance.now();
     this.#calls++;
     this.#call(batch).finally(() => {
@@ -69,13 +88,13 @@ export class Queue {
     });
   }
 
-  /** Removes the oldest request from the queue, and later ones with the same path that fit into its call. */
+  /** Removes the oldest request from the queue, and later ones with the same kind that fit into its call. */
   #next(max: number): QueuedRequest[] {
     const batch: QueuedRequest[] = [];
     const others: QueuedRequest[] = [];
     let length = 0;
     for (const request of this.#waiting) {
-      if (request.path !== this.#waiting[0]!.path) {
+      if (!isSameKind(request.kind, this.#waiting[0]!.kind)) {
         others.push(request);
         continue;
       }
@@ -89,9 +108,10 @@ export class Queue {
 
   /** Makes a call and settles the promise of each request. */
   async #call(batch: QueuedRequest[]): Promise<void> {
-    const { path, queuedAt } = batch[0]!;
+    const { kind, queuedAt } = batch[0]!;
     try {
-      const answers = await this.#nodes.call(path, batch.map(({ body }) => body), performance.now() - queuedAt);
+      const bodies = batch.map(({ body }) => body);
+      const answers = await this.#nodes.call(kind.path, bodies, mustNotRepeat(kind.action), performance.now() - queuedAt);
       for (const [i, { resolve, reject }] of batch.entries()) {
         const answer = answers[i]!;
         if (statusOf(answer) < 500) resolve(answer);

@@ -22,6 +22,12 @@ export interface Test {
   global_limit?: number;
 }
 
+/**
+ * What to do with buckets: spend units if there is room, get that answer but spend nothing, spend units that were already used,
+ * give units back, or empty the buckets.
+ */
+export type Action = "take" | "peek" | "charge" | "refund" | "reset";
+
 /** Optional members of a request. */
 export interface Details {
   /** Values of the path's parameters. Buckets with a placeholder count each value separately. */
@@ -30,8 +36,14 @@ export interface Details {
   when?: readonly string[];
   /** The e-mail address that the request concerns, for buckets that are `keyed_by: email`. */
   email?: string;
-  /** Look at all buckets and take no units. */
-  peek?: boolean;
+  /** The default is `take`. */
+  action?: Action;
+  /** Units for buckets with `counts: cost`. Without it, `charge` and `refund` change only the other buckets. */
+  cost?: number;
+  /** The caller's own limits by bucket name or `global`. 0 is a ban. */
+  limits?: Readonly<Record<string, number>>;
+  /** With `all`, a refused request spends nothing. By default, units spent before the refusal stay spent. */
+  mode?: "all";
   /** The account's language. A refusal's message is in this language. */
   locale?: string;
   accept_language?: string;
@@ -56,6 +68,8 @@ export interface Bucket {
   reset_after: number;
   /** `false` if the policy only tests this limit and does not refuse requests because of it. */
   enforced?: false;
+  /** Set if the cost is above the limit, so that waiting does not help. */
+  never?: true;
 }
 
 /**
@@ -161,13 +175,22 @@ export type AllowanceDecision = Decision & {
 /** A limit that is not in the policy. */
 export interface Check {
   key: string;
+  /** 0 is a ban. */
   limit: number;
   /** Such as `500ms`, `10s`, `1h30m` or `7d`. */
   window: string;
-  /** Units to take. The default is 1; 0 takes nothing. */
+  /** Units to take, charge or refund. The default is 1. */
   cost?: number;
   /** One node keeps all buckets of a group, so that a call needs only that node. */
   group?: string;
+}
+
+/** What to do with several checks. */
+export interface CheckOptions {
+  /** The default is `take`. */
+  action?: Action;
+  /** With `all` (the default), no check takes units if one is refused. With `each`, the others still take theirs. */
+  mode?: "all" | "each";
 }
 
 /** The result of one check. Delays are in seconds. */

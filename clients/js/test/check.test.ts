@@ -21,11 +21,30 @@ test("checks take units from all buckets or none, and a refund gives them back",
   assert.deepEqual([refused.allowed, ...refused.checks.map(({ allowed }) => allowed)], [false, false, true]);
   const each = await weir.check([small, large], { mode: "each" });
   assert.deepEqual([each.allowed, each.checks[1]?.remaining], [false, 2]);
-  assert.equal((await weir.refund([{ ...large, cost: 3 }])).checks[0]?.remaining, 5);
+  assert.equal((await weir.check([{ ...large, cost: 3 }], { action: "refund" })).checks[0]?.remaining, 5);
+});
+
+test("a reservation leaves a debt, a peek shows it, and a reset ends it", async () => {
+  const requests = { key: fresh(), limit: 10, window: "100d", cost: 1 };
+  const tokens = { key: fresh(), limit: 100, window: "100d" };
+  await (await weir.reserveChecks([requests, tokens], 40)).settle(30);
+  const second = await weir.reserveChecks([requests, tokens], 20);
+  assert.deepEqual(second.checks.map(({ remaining }) => remaining), [8, 50]);
+  await second.settle(220);
+  const peek = await weir.check([tokens], { action: "peek" });
+  assert.deepEqual([peek.allowed, Math.round(peek.checks[0]!.retry_after / 86_400)], [false, 151]);
+  assert.equal((await weir.reserveChecks([tokens], 0)).allowed, false);
+  await weir.check([tokens], { action: "reset" });
+  assert.equal((await weir.check([tokens])).checks[0]?.remaining, 99);
+});
+
+test("a limit of 0 is a ban", async () => {
+  const { allowed, checks } = await weir.check([{ key: fresh(), limit: 0, window: "1h" }]);
+  assert.deepEqual([allowed, checks[0]?.retry_after], [false, 3600]);
 });
 
 test("the error for an invalid check names the member", async () => {
-  await assert.rejects(weir.check([{ key: fresh(), limit: 0, window: "1s" }]), (error) => {
+  await assert.rejects(weir.check([{ key: fresh(), limit: -1, window: "1s" }]), (error) => {
     assert(error instanceof RequestError);
     assert.equal(error.problem.field, "checks[0].limit");
     return true;

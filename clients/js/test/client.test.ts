@@ -145,7 +145,7 @@ test("when no node answers, open allows requests, closed refuses them, and both 
   assert.deepEqual(await closed.check([check]), { allowed: false, reason: "unreachable", degraded: true, checks: [each], away: true });
   assert.equal((await open.check([check])).allowed, true);
   assert.equal(errors.length, 6);
-  await assert.rejects(open.refund([check]), AwayError);
+  await assert.rejects(open.check([check], { action: "refund" }), AwayError);
   assert.match(errors[0]!.message, new RegExp(`${address}/ ECONNREFUSED`));
 });
 
@@ -171,7 +171,7 @@ test("a refund is sent to only one node", async (t) => {
   let received = 0;
   const hangs = () => listen(t, createHTTPServer(() => void received++));
   const weir = client({ nodes: [await hangs(), await hangs()], timeout: 1000 });
-  await assert.rejects(weir.refund([{ key: "a", limit: 5, window: "1s" }]), AwayError);
+  await assert.rejects(weir.check([{ key: "a", limit: 5, window: "1s" }], { action: "refund" }), AwayError);
   assert.equal(received, 1);
 });
 

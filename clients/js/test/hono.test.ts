@@ -167,6 +167,15 @@ test("a request is counted whatever its body contains", async () => {
   assert.deepEqual(statuses, [200, 200, 200, 200, 200, 429]); // five a minute
 });
 
+test("a request with an invalid cost fails", async () => {
+  const weir = new Client({ nodes, whenAway: "open" });
+  for (const cost of [NaN, Infinity, -1, 1.5, "7", null] as number[]) {
+    const limit = limiter(weir, { caller: () => ({ account: fresh() }), details: () => ({ cost }) });
+    const api = new Hono().get("/", limit("GET /users/@me"), (c) => c.text("here")).onError((error, c) => c.text(error.message, 500));
+    assert.equal(await (await api.request("/")).text(), "cost: must be a whole number, 0 or more");
+  }
+});
+
 test("the middleware sends valid details and omits invalid ones", async () => {
   let sent: unknown;
   const send = async (_: unknown, call?: RequestInit) => {
@@ -181,9 +190,11 @@ test("the middleware sends valid details and omits invalid ones", async () => {
   };
   const rest = { route: "GET /:a", caller: { ip: "::1" } };
   assert.deepEqual(
-    await requestWith({ email: " a@b ", locale: "fr", accept_language: "it", when: ["c", 5], params: { a: 2, b: "3", c: {}, d: "" }, peek: true }),
-    { ...rest, email: "a@b", locale: "fr", accept_language: "it", when: ["c"], params: { a: "2", b: "3", c: "-", d: "-" }, peek: true },
+    await requestWith({ email: " a@b ", locale: "fr", accept_language: "it", when: ["c", 5], params: { a: 2, b: "3", c: {}, d: "" } }),
+    { ...rest, email: "a@b", locale: "fr", accept_language: "it", when: ["c"], params: { a: "2", b: "3", c: "-", d: "-" } },
   );
+  const priced = { action: "peek", cost: 0, limits: { rows: 0 }, mode: "all" };
+  assert.deepEqual(await requestWith(priced), { ...rest, ...priced, accept_language: "de", params: { a: "1" } });
   assert.deepEqual(await requestWith({ email: 1, locale: ["fr"], accept_language: {}, when: "c", params: { a: null } }), {
     ...rest,
     accept_language: "de",

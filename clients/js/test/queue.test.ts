@@ -32,7 +32,7 @@ test("while two calls are under way, new requests wait and share a call per path
     weir.decide(request(4)),
     weir.allowance("log_in", { subject: { email: "c@d" } }),
     weir.allowance("log_out", { subject: {} }),
-    weir.refund([check]),
+    weir.check([check], { action: "refund" }),
   ];
   await settle();
   assert.equal(calls.length, 2);
@@ -48,7 +48,7 @@ test("while two calls are under way, new requests wait and share a call per path
     ["/v1/allowances/log_in", 2],
     ["/v1/check", 1],
     ["/v1/allowances/log_out", 1],
-    ["/v1/refund", 1],
+    ["/v1/check", 1],
   ]);
   await Promise.all(answers);
 });
@@ -188,7 +188,7 @@ test("while no node answers, only one of 512 callers waits", async (t) => {
 
 test("a refund is not sent again if a node may have processed it", async (t) => {
   const { weir, calls, settle } = fake(t, { nodes: ["http://one", "http://two"] });
-  const answers = Promise.allSettled(numbers(0, 3).map((key) => weir.refund([{ ...check, key }])));
+  const answers = Promise.allSettled(numbers(0, 3).map((key) => weir.check([{ ...check, key }], { action: "refund" })));
   await settle();
   await calls[0]!.answer({}, 503); // has not processed them
   assert.equal(calls[0]?.requests.length, 3);

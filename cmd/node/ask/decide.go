@@ -55,11 +55,14 @@ Examples:
 // request returns the request that the flags describe.
 func (d *Decide) request() *policy.Request {
 	r := &policy.Request{
-		Route: d.Route, Buckets: d.Bucket, Params: d.Param, When: d.When, Email: d.Email, Peek: d.Peek,
+		Route: d.Route, Buckets: d.Bucket, Params: d.Param, When: d.When, Email: d.Email,
 		Caller: policy.Caller{
 			Account: d.Account, Credential: d.Credential, Application: d.Application, Bot: d.Bot, Flags: d.Flag, IP: d.IP,
 		},
 		Locale: d.Locale, AcceptLanguage: d.AcceptLanguage,
+	}
+	if d.Peek {
+		r.Action = "peek"
 	}
 	if d.TestEnforce || d.TestGlobalLimit != nil {
 		r.Test = &policy.Test{Enforce: d.TestEnforce, GlobalLimit: d.TestGlobalLimit}

@@ -1,0 +1,97 @@
+package weir
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// record starts a node that gives the answers in turn, and allows all later requests. For an
+// empty answer it hangs up. The returned function lists the requests so far.
+func record(w *world, answers ...string) (requests func() string) {
+	received := make(chan string, 10)
+	w.serve("a", answerEach(func(request string) string {
+		at := len(received)
+		received <- request
+		if at >= len(answers) {
+			return anyJSON
+		}
+		if answers[at] == "" {
+			panic(http.ErrAbortHandler)
+		}
+		return answers[at]
+	}))
+	return func() (text string) {
+		for len(received) > 0 {
+			text += <-received + "\n"
+		}
+		return text
+	}
+}
+
+// Each case settles twice, after its context has ended.
+func TestSettleSendsTheDifferenceOnce(t *testing.T) {
+	const refused = `{"allowed":false,"status":429,"body":{},"buckets":[],"checks":[{}]}`
+	degraded := strings.Replace(anyJSON, "false", "true", 1)
+	for name, c := range map[string]struct {
+		answer         string
+		estimate, used int
+		costs, action  string
+	}{
+		"more":           {anyJSON, 20, 130, "20 110", "charge"},
+		"less":           {anyJSON, 20, 5, "20 15", "refund"},
+		"as estimated":   {anyJSON, 20, 20, "20", ""},
+		"estimate 0":     {anyJSON, 0, 5, "1 4", "charge"},
+		"refused":        {refused, 20, 0, "20", ""},
+		"degraded, more": {degraded, 20, 130, "20 110", "charge"},
+		"degraded, less": {degraded, 20, 5, "20", ""},
+		"away":           {"", 20, 5, "20 5", "charge"},
+		"away, unused":   {"", 20, 0, "20", ""},
+	} {
+		for _, byRoute := range []bool{true, false} {
+			simulate(t, func(t *testing.T, w *world) {
+				requests, client := record(w, c.answer), w.client(Config{}, "a")
+				ctx, cancel := context.WithCancel(t.Context())
+				var r *Reservation
+				var err error
+				if byRoute {
+					_, r, err = client.Reserve(ctx, Request{}, c.estimate)
+				} else {
+					_, r, err = client.ReserveChecks(ctx, c.estimate, Check{})
+				}
+				cancel()
+				same(t, name, errors.Join(err, r.Settle(ctx, c.used), r.Settle(ctx, 999)), nil)
+				sent := requests()
+				same(t, name, strings.Join(regexp.MustCompile(`[1-9]\d*`).FindAllString(sent, -1), " "), c.costs)
+				same(t, name, regexp.MustCompile(`charge|refund`).FindString(sent), c.action)
+			})
+		}
+	}
+}
+
+func TestSettleSendsTheRequestAsReserved(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		requests := record(w)
+		request := Request{Limits: map[string]int{"a": 7}, Caller: Caller{Flags: []string{"PRO"}}}
+		_, r, _ := w.client(Config{}, "a").Reserve(t.Context(), request, 2)
+		request.Limits["a"], request.Caller.Flags[0] = 8, "FREE"
+		same(t, "error", r.Settle(t.Context(), 5), nil)
+		same(t, "requests", requests(), `{"action":"take","cost":2,"limits":{"a":7},"mode":"all","caller":{"flags":["PRO"]}}
+{"action":"charge","cost":3,"limits":{"a":7},"caller":{"flags":["PRO"]}}
+`)
+	})
+}
+
+func TestSettleDoesNotRepeatLostCall(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		requests := record(w, anyJSON, "")
+		_, r, _ := w.client(Config{}, "a").Reserve(t.Context(), request, 2)
+		same(t, "negative", r.Settle(t.Context(), -1).Error(), "weir: cannot settle -1 units; the number must not be negative")
+		same(t, "lost", errors.Is(r.Settle(t.Context(), 5), ErrAway), true)
+		same(t, "again", r.Settle(t.Context(), 5), nil)
+		same(t, "requests", strings.Count(requests(), "\n"), 2)
+	})
+}

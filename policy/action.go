@@ -1,0 +1,49 @@
+package policy
+
+import "weir/leaky"
+
+// ParseAction returns the action that a request for buckets names: take, peek, charge, refund or
+// reset. The default is take. An error is of type *FieldError.
+func ParseAction(text string) (leaky.Action, error) {
+	switch text {
+	case "", "take":
+		return leaky.Take, nil
+	case "peek":
+		return leaky.Peek, nil
+	case "charge":
+		return leaky.Charge, nil
+	case "refund":
+		return leaky.Refund, nil
+	case "reset":
+		return leaky.Reset, nil
+	}
+	return 0, fieldErrorf("action", "unknown action %.120q; use one of take, peek, charge, refund, reset", text)
+}
+
+// action returns what the members action and mode ask for together.
+func (r *Request) action() (leaky.Action, error) {
+	action, err := ParseAction(r.Action)
+	switch {
+	case err != nil || r.Mode == "":
+		return action, err
+	case r.Mode != "all":
+		return 0, fieldErrorf("mode", "unknown mode %.120q; use all, or leave it out", r.Mode)
+	case action == leaky.Take:
+		return leaky.TakeAll, nil
+	}
+	return action, nil
+}
+
+// touches reports whether the action applies to the bucket. A charge or a refund is either about a
+// cost or about one request, because settling a response is no second request.
+func (r *Request) touches(b *Bucket, action leaky.Action) bool {
+	return action != leaky.Charge && action != leaky.Refund || b.CountsCost() == (r.Cost != nil)
+}
+
+// units returns how many units of the bucket the request is about.
+func (r *Request) units(b *Bucket) int64 {
+	if r.Cost != nil && b.CountsCost() {
+		return min(*r.Cost, leaky.MaxCost)
+	}
+	return 1
+}

@@ -1,0 +1,85 @@
+package policy
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"weir/leaky"
+)
+
+// ruleFor returns the bucket's rule for a request that has passed [Policy.checkLimits]. Its limit is
+// the request's own, or else the highest of the caller's flags, or else the ordinary one.
+func (b *Bucket) ruleFor(req *Request) leaky.Rule {
+	if limit, ok := req.OwnLimit(b); ok {
+		rule, _ := b.withLimit(limit)
+		return rule
+	}
+	rule, flagged := b.Rule, false
+	for _, f := range b.Flags {
+		if req.Caller.hasFlag(f.Flag) && (!flagged || f.Rule.Limit() > rule.Limit()) {
+			rule, flagged = f.Rule, true
+		}
+	}
+	return rule
+}
+
+// OwnLimit returns the limit that the request brings along for the bucket, if it has one.
+func (r *Request) OwnLimit(b *Bucket) (limit int64, ok bool) {
+	if r.Test != nil && r.Test.GlobalLimit != nil && b.Scope == ScopeGlobal {
+		return *r.Test.GlobalLimit, true
+	}
+	if len(r.Limits) == 0 { // quicker than a look into an empty map
+		return 0, false
+	}
+	limit, ok = r.Limits[b.Name]
+	return limit, ok
+}
+
+// checkLimits returns an error if the request brings an invalid limit along, even for a bucket that it
+// does not count against.
+func (p *Policy) checkLimits(req *Request) error {
+	if err := p.checkTest(req.Test); err != nil {
+		return err
+	}
+	if req.Test != nil && req.Test.GlobalLimit != nil {
+		if p.Global == nil {
+			return fieldErrorf("test.global_limit", "the policy has no global bucket")
+		}
+		if _, err := p.Global.withLimit(*req.Test.GlobalLimit); err != nil {
+			return fieldErrorf("test.global_limit", "%v", err)
+		}
+	}
+	if len(req.Limits) == 0 {
+		return nil
+	}
+	return firstError(req.Limits, p.checkLimit)
+}
+
+func (p *Policy) checkLimit(bucket string, limit int64) error {
+	b, ok := p.BucketOrGlobal(bucket)
+	if !ok {
+		return fieldErrorf(fmt.Sprintf("limits.%.120s", bucket), "unknown bucket %.120q", bucket)
+	}
+	if _, err := b.withLimit(limit); err != nil {
+		return fieldErrorf("limits."+bucket, "%v", err)
+	}
+	return nil
+}
+
+// withLimit returns the bucket's rule with another limit.
+func (b *Bucket) withLimit(limit int64) (leaky.Rule, error) {
+	return newRule(b.Rule.Kind(), limit, b.Window())
+}
+
+// newRule returns the rule for a limit in a request. The window must be within bounds.
+func newRule(kind leaky.Kind, limit int64, window time.Duration) (leaky.Rule, error) {
+	rule, err := leaky.NewRule(kind, limit, window)
+	switch {
+	case err == nil:
+		return rule, nil
+	case errors.Is(err, leaky.ErrInterval):
+		return rule, fmt.Errorf("%d in %s is more than one each microsecond", limit, window)
+	}
+	return rule, fmt.Errorf("%d is not between 0 and %d", limit, leaky.MaxLimit)
+}
