@@ -25,6 +25,8 @@ var served = []string{
 	"GET / admin none",
 	"GET /page.css admin none",
 	"GET /page.js admin none",
+	"GET /limits.js admin none",
+	"GET /shared.js admin none",
 	"GET /v1/cluster admin admin",
 	"GET /v1/activity admin admin",
 	"GET /v1/top admin admin",

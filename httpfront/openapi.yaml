@@ -710,7 +710,7 @@ paths:
     get:
       operationId: getRoutes
       tags: [Policy]
-      summary: The routes of the policy in force
+      summary: The routes and buckets of the policy in force
       description: What a request for each route can contain, in the order of the policy.
       responses:
         '200':
@@ -719,7 +719,7 @@ paths:
             application/json:
               schema:
                 type: object
-                required: [routes]
+                required: [routes, buckets]
                 properties:
                   routes:
                     type: array
@@ -731,9 +731,23 @@ paths:
                         params: {description: The parameters of its path., type: array, items: {type: string}}
                         buckets: {description: The buckets that its requests can count in., type: array, items: {type: string}}
                         when: {description: The conditions of these buckets., type: array, items: {type: string}}
+                  buckets:
+                    description: All buckets; the last is `global`, if the policy has it.
+                    type: array
+                    items:
+                      type: object
+                      required: [bucket, params, window, counts]
+                      properties:
+                        bucket: {description: 'Its name, as `/v1/decide` expects it.', type: string}
+                        params: {description: The placeholders in its name., type: array, items: {type: string}}
+                        window: {description: Its window in seconds., type: number, format: double}
+                        counts: {description: 'What it counts: `requests` or `cost`.', type: string}
               example:
                 routes:
                   - {route: GET /search/:shop_id, params: [shop_id], buckets: [search, 'search:fulltext'], when: [fulltext]}
+                buckets:
+                  - {bucket: search, params: [], window: 60, counts: requests}
+                  - {bucket: 'search:fulltext', params: [], window: 3600, counts: cost}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -903,6 +917,12 @@ paths:
   /page.js:
     servers: [*admin]
     get: {operationId: getPageScript, tags: [Status page], summary: Its script, security: [], responses: *page}
+  /limits.js:
+    servers: [*admin]
+    get: {operationId: getPageLimitsScript, tags: [Status page], summary: Its script for a caller's limits, security: [], responses: *page}
+  /shared.js:
+    servers: [*admin]
+    get: {operationId: getPageSharedScript, tags: [Status page], summary: The helpers of its scripts, security: [], responses: *page}
 
   /debug/pprof/:
     servers: [*admin]

@@ -149,14 +149,16 @@ func TestPolicyEndpoints(t *testing.T) {
 // The routes show what a request can contain: a condition once, even if two buckets have it.
 func TestRoutes(t *testing.T) {
 	n := start(t, setup{rules: `version: 1
-buckets: {search: {limit: 2, window: 1s}, "text::shop": {limit: 1, window: 1s}, fuzzy: {limit: 1, window: 1s}, export: {limit: 1, window: 1s}}
+buckets: {search: {limit: 2, window: 1s}, "text::shop": {limit: 1, window: 1s}, fuzzy: {limit: 1, window: 1s}, export: {limit: 1, window: 1m, counts: cost}}
 routes:
   GET /shops/:shop/:page: [search, "text::shop?fulltext", "fuzzy?fulltext", "export?all"]
   GET /health: []
 `})
 	same(t, "routes", n.send("GET", n.admin+"/v1/routes", "").Body, `{"routes":[`+
 		`{"route":"GET /shops/:shop/:page","params":["shop","page"],"buckets":["search","text::shop","fuzzy","export"],"when":["fulltext","all"]},`+
-		`{"route":"GET /health","params":[],"buckets":[],"when":[]}]}`+"\n")
+		`{"route":"GET /health","params":[],"buckets":[],"when":[]}],"buckets":[`+
+		`{"bucket":"search","params":[],"window":1,"counts":"requests"},{"bucket":"text::shop","params":["shop"],"window":1,"counts":"requests"},`+
+		`{"bucket":"fuzzy","params":[],"window":1,"counts":"requests"},{"bucket":"export","params":[],"window":60,"counts":"cost"}]}`+"\n")
 }
 
 // An inspection returns the answer that a request would get, and the places of its buckets.

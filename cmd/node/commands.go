@@ -16,13 +16,13 @@ type commandLine struct {
 
 	Status  ask.Status  `cmd:"" help:"Show the members and what is wrong with them." group:"On call:"`
 	Why     ask.Why     `cmd:"" help:"Show why a caller is limited." group:"On call:"`
+	Decide  ask.Decide  `cmd:"" help:"Decide a request, or show, refund or reset a caller's limits." group:"On call:"`
 	Top     ask.Top     `cmd:"" help:"Show which callers and buckets have the most refusals." group:"On call:"`
 	Block   ask.Block   `cmd:"" help:"Refuse a caller for some time." group:"On call:"`
 	Unblock ask.Unblock `cmd:"" help:"Lift a block." group:"On call:"`
 	Reload  ask.Reload  `cmd:"" help:"Load the policy file of a node again." group:"On call:"`
 	Forget  ask.Forget  `cmd:"" help:"Remove a failed member that never returns." group:"On call:"`
 
-	Decide  ask.Decide  `cmd:"" help:"Request one decision." group:"Other commands:"`
 	Ready   ask.Ready   `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
 	Policy  policyCmd   `cmd:"" help:"Work with policy files." group:"Other commands:"`
 	Secret  secretCmd   `cmd:"" help:"Work with secret files." group:"Other commands:"`

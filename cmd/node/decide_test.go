@@ -51,11 +51,11 @@ X-RateLimit-Bucket: 5774a862370bd84e
 ` + decidedTable + `global                       yes       1200       1140           0s        0.05s
 guild:emojis:list::guild_id  no          60          0       0.167s          10s
 `
-	expect(t, exitFailed, refused, "", append(emojis, "--peek")...)
-	expect(t, exitFailed, refused, "", append(emojis, "--peek")...) // the peek took nothing
+	expect(t, exitFailed, refused, "", append(emojis, "--action=peek")...)
+	expect(t, exitFailed, refused, "", append(emojis, "--action=peek")...) // the peek took nothing
 	expect(t, exitFailed, strings.NewReplacer("1140", "1139", " 0.05s", "0.051s").Replace(refused), "", emojis...)
 
-	expect(t, exitFailed, c.Decide(strings.TrimSuffix(guildEmojis, "}")+`,"action":"peek"}`)+"\n", "", append(emojis, "--peek", "--json")...)
+	expect(t, exitFailed, c.Decide(strings.TrimSuffix(guildEmojis, "}")+`,"action":"peek"}`)+"\n", "", append(emojis, "--action=peek", "--json")...)
 
 	session := `{"route":"GET /experiments","caller":{"account":"g1","ip":"192.0.2.1"}}`
 	c.DecideMany(50, session)
@@ -138,6 +138,6 @@ routes: {"GET /items/:id": ["item::id", "many?whole", "rest?late", "by:email"]}
 		if !nodetest.Parse[nodetest.Decision](t, taken).Allowed {
 			status = exitFailed
 		}
-		expect(t, status, peeked+"\n", "", append([]string{"decide", "--json", "--peek", "--http", tt.on.Nodes[0].Self().HTTP}, tt.args...)...)
+		expect(t, status, peeked+"\n", "", append([]string{"decide", "--json", "--action=peek", "--http", tt.on.Nodes[0].Self().HTTP}, tt.args...)...)
 	}
 }

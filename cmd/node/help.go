@@ -31,7 +31,13 @@ func (*commandLine) Help() string {
 	weir serve --policy limits.yaml
 	weir status
 	weir why --account 1001
-	weir decide --route 'GET /users/@me' --account 1001 --ip 203.0.113.7`
+	weir decide --route 'GET /users/@me' --account 1001 --ip 203.0.113.7
+
+To show what a caller has left, give units back, or restore the whole limit:
+
+	weir decide --action peek --account 1001 --route 'POST /chat'
+	weir decide --action refund --account 1001 --route 'POST /chat' --cost 500
+	weir decide --action reset --account 1001 --route 'POST /chat'`
 }
 
 // Help implements kong.HelpProvider.

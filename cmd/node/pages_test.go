@@ -199,5 +199,5 @@ func TestExamplesOfHelpWork(t *testing.T) {
 			}
 		}
 	}
-	same(t, "examples", fmt.Sprint(examples), "12")
+	same(t, "examples", fmt.Sprint(examples), "14")
 }

@@ -63,6 +63,8 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		get("/", server.RoleNone, page(pageHTML, "text/html")),
 		get("/page.css", server.RoleNone, page(pageCSS, "text/css")),
 		get("/page.js", server.RoleNone, page(pageJS, "text/javascript")),
+		get("/limits.js", server.RoleNone, page(limitsJS, "text/javascript")),
+		get("/shared.js", server.RoleNone, page(sharedJS, "text/javascript")),
 		get("/v1/cluster", server.RoleAdmin, a.describeCluster),
 		get("/v1/activity", server.RoleAdmin, a.showActivity),
 		get("/v1/top", server.RoleAdmin, a.showTop),

@@ -16,6 +16,10 @@ var (
 	pageCSS string
 	//go:embed page/page.js
 	pageJS string
+	//go:embed page/limits.js
+	limitsJS string
+	//go:embed page/shared.js
+	sharedJS string
 )
 
 // page returns the handler for a file of the status page. The headers forbid the page to

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/httpfront/server"
+	"weir/policy"
 )
 
 // showPolicy serves GET /v1/policy: the text of the policy in force.
@@ -25,12 +26,30 @@ type route struct {
 	When    []string `json:"when"`    // conditions of the buckets
 }
 
-// listRoutes serves GET /v1/routes: the routes of the policy in force.
+// bucket describes a bucket of the policy.
+type bucket struct {
+	Name   string   `json:"bucket"`
+	Params []string `json:"params"` // placeholders of the name
+	Window float64  `json:"window"` // in seconds
+	Counts string   `json:"counts"`
+}
+
+func describeBucket(b *policy.Bucket) bucket {
+	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests"}
+	if b.CountsCost() {
+		described.Counts = "cost"
+	}
+	return described
+}
+
+// listRoutes serves GET /v1/routes: the routes and buckets of the policy in force.
 func (a *Admin) listRoutes(*server.Request) server.Answer {
-	list := struct {
-		Routes []route `json:"routes"`
-	}{[]route{}}
-	for _, r := range a.Limiter.Policy().Routes {
+	var list struct {
+		Routes  []route  `json:"routes"`
+		Buckets []bucket `json:"buckets"`
+	}
+	p := a.Limiter.Policy()
+	for _, r := range p.Routes {
 		described := route{Name: r.Name, Params: r.Params}
 		for _, b := range r.Buckets {
 			described.Buckets = append(described.Buckets, b.Bucket.Name)
@@ -39,6 +58,12 @@ func (a *Admin) listRoutes(*server.Request) server.Answer {
 			}
 		}
 		list.Routes = append(list.Routes, described)
+	}
+	for _, b := range p.Buckets {
+		list.Buckets = append(list.Buckets, describeBucket(b))
+	}
+	if p.Global != nil {
+		list.Buckets = append(list.Buckets, describeBucket(p.Global))
 	}
 	return answer(list)
 }

@@ -1,115 +1,15 @@
 // The status page fetches its data from its node every two seconds, and updates the elements
 // that have changed. It stores only the token, until the tab closes.
 
-const $ = (id) => document.getElementById(id);
+import { learn } from "./limits.js";
+import {
+  $, AccessError, children, clock, create, draw, duration, exact, get, hour, list, login, mark, moment, number, percent, question, rows, tenth, whole, write,
+} from "./shared.js";
+
 const interval = 2000; // milliseconds between two updates
-const timeout = 5000; // milliseconds for an answer
-
-// ---- requests ----
-
-// AccessError means that the node needs a token, or another one.
-class AccessError extends Error {}
-
-// call sends a request to the node and returns the answer.
-async function call(path, body) {
-  const headers = {};
-  const token = sessionStorage.getItem("token");
-  if (token) headers.Authorization = "Bearer " + token;
-  if (body !== undefined) headers["Content-Type"] = "application/json";
-  const response = await fetch(path, {
-    method: body === undefined ? "GET" : "POST", headers, body,
-    cache: "no-store", signal: AbortSignal.timeout(timeout),
-  });
-  if (response.status === 403 || (response.status === 401 && token)) throw new AccessError(`No: ${(await response.json()).detail}.`);
-  if (response.status === 401) throw new AccessError("This node needs a token of the role admin. The browser forgets it when you close the tab.");
-  return response;
-}
-
-async function get(path) {
-  const response = await call(path);
-  if (!response.ok) throw new Error(`${path}: ${response.status}`);
-  return response.json();
-}
-
-// ---- updates of elements: they change only differences, so that focus, selection and screen
-// readers keep their place ----
-
-function write(node, text) {
-  if (node.textContent !== text) node.textContent = text;
-}
-
-function mark(node, name, value) {
-  if (value === undefined || value === "" || value === false) node.removeAttribute(name);
-  else if (node.getAttribute(name) !== String(value)) node.setAttribute(name, value);
-}
-
-// children gives the parent one child for each item, and updates them.
-function children(parent, items, create, update) {
-  while (parent.children.length > items.length) parent.lastElementChild.remove();
-  items.forEach((item, i) => {
-    if (!parent.children[i]) parent.append(create());
-    update(parent.children[i], item, i);
-  });
-}
-
-const create = (tag, attributes = {}) => {
-  const node = document.createElement(tag);
-  for (const [name, value] of Object.entries(attributes)) node.setAttribute(name, value);
-  return node;
-};
-const draw = (tag) => document.createElementNS("http://www.w3.org/2000/svg", tag);
-
-// rows fills the body of a table. A cell is a text, or {text, link, kind}. The first cell is the
-// header of its row.
-function rows(table, all) {
-  const body = typeof table === "string" ? $(table).tBodies[0] : table;
-  const heads = [...body.parentElement.tHead.rows[0].cells].map((cell) => cell.textContent);
-  children(body, all, () => create("tr", { role: "row" }), (row, cells) => {
-    children(row, cells, () => row.children.length
-      ? create("td", { role: "cell" })
-      : create("th", { role: "rowheader", scope: "row" }), (cell, item, i) => {
-      const { text, link, kind } = typeof item === "object" ? item : { text: item };
-      mark(cell, "data-head", heads[i]);
-      mark(cell, "class", kind);
-      if (link && !cell.querySelector("a")) cell.replaceChildren(create("a"));
-      if (link) mark(cell.firstChild, "href", link);
-      write(link ? cell.firstChild : cell, text);
-    });
-  });
-}
-
-// ---- numbers ----
-
-const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
-const tenth = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
-const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
-const number = (n) => (n >= 1e7 ? short : n >= 100 ? whole : tenth).format(n);
-const percent = (part, all) => (all > 0 ? ((100 * part) / all).toFixed(1) : "0") + "\u00a0%";
-const clock = (seconds, parts = { hour: "2-digit", minute: "2-digit" }) =>
-  new Date(seconds * 1000).toLocaleTimeString("en", { ...parts, hourCycle: "h23" });
-const exact = { hour: "2-digit", minute: "2-digit", second: "2-digit" };
-
-const hour = (instant, parts) => clock(Date.parse(instant) / 1000, parts);
-
-// moment returns the time of an instant, with the day unless it is near.
-function moment(instant) {
-  const near = Math.abs(Date.parse(instant) - Date.now()) < 12 * 3600 * 1000;
-  return (near ? "" : new Date(instant).toLocaleDateString("en", { day: "numeric", month: "short" }) + ", ") + hour(instant);
-}
-
-function duration(seconds) {
-  if (seconds === null || seconds === undefined) return "–";
-  if (seconds >= 172800) return tenth.format(seconds / 86400) + "\u00a0d";
-  if (seconds >= 7200) return tenth.format(seconds / 3600) + "\u00a0h";
-  if (seconds >= 120) return tenth.format(seconds / 60) + "\u00a0min";
-  if (seconds >= 1) return tenth.format(seconds) + "\u00a0s";
-  const ms = seconds * 1000;
-  return (ms >= 10 ? whole.format(ms) : ms.toLocaleString("en", { maximumSignificantDigits: 2 })) + "\u00a0ms";
-}
 
 // ---- the messages at the top ----
 
-const list = (names) => new Intl.ListFormat("en").format(names);
 const has = (names, one, many) => list(names) + " " + (names.length > 1 ? many : one);
 const pageOf = (member) => `${location.protocol}//${member.admin}/`;
 
@@ -315,23 +215,6 @@ function top({ top: t, blocks }) {
   for (const node of document.querySelectorAll(".span")) write(node, `in ${t.seconds / 60} minutes`);
 }
 
-// ---- questions ----
-
-// question posts a request, and passes the answer on. If there is none, the outcome says why.
-async function question(path, body, outcome, show) {
-  write(outcome, "");
-  mark(outcome, "class", "");
-  try {
-    const response = await call(path, body);
-    const answer = await response.json();
-    if (response.ok) show(answer);
-    else write(outcome, "No answer: " + (answer.field ? answer.field + ": " : "") + answer.detail);
-  } catch (error) {
-    if (error instanceof AccessError) return login(error.message);
-    write(outcome, "No answer: this node does not respond.");
-  }
-}
-
 // ---- why a caller is limited ----
 
 function why() {
@@ -385,85 +268,6 @@ document.addEventListener("click", ({ target }) => { // a caller in a table
   why();
 });
 
-// ---- trying a decision ----
-
-let routes = []; // of the policy in force
-let policy = ""; // its hash
-
-// learn fetches the routes of a new policy. The form begins with one that has a limit.
-async function learn({ name, members }) {
-  const hash = members.find((m) => m.name === name)?.policy ?? policy;
-  if (hash === policy) return;
-  ({ routes } = await get("v1/routes"));
-  policy = hash;
-  children($("routes"), routes, () => create("option"), (option, r) => mark(option, "value", r.route));
-  if (routes.some((r) => r.route === $("route").value) || $("ask").contains(document.activeElement)) return;
-  $("route").value = (routes.find((r) => r.buckets.length) ?? routes[0])?.route ?? "";
-  compose();
-}
-
-// compose writes the request with the values of the fields.
-function compose() {
-  const route = $("route").value.trim();
-  const { params, when } = routes.find((r) => r.route === route) ?? { params: [], when: [] };
-  children($("params"), params, () => {
-    const field = create("p");
-    field.append(create("label"), create("input", { autocomplete: "off", spellcheck: "false", value: "1" }));
-    return field;
-  }, (field, name) => {
-    const [label, input] = field.children;
-    write(label, name);
-    mark(label, "for", "param-" + name);
-    mark(input, "id", "param-" + name);
-  });
-  children($("conditions"), when, () => {
-    const field = create("label");
-    field.append(create("input", { type: "checkbox" }), create("span"));
-    return field;
-  }, (field, name) => {
-    const [input, label] = field.children;
-    if (input.id !== "when-" + name) input.checked = false; // it was for another condition
-    mark(input, "id", "when-" + name);
-    write(label, "when " + name);
-  });
-  const given = (fields) => Object.fromEntries(fields.filter(([, value]) => value !== ""));
-  const flags = $("flags").value.split(/[\s,]+/).filter(Boolean);
-  const holds = when.filter((name) => $("when-" + name).checked);
-  const request = { route };
-  if (params.length) request.params = given(params.map((name) => [name, $("param-" + name).value]));
-  if (holds.length) request.when = holds;
-  request.caller = given(["account", "credential", "ip"].map((id) => [id, $(id).value.trim()]));
-  if (flags.length) request.caller.flags = flags;
-  $("body").value = JSON.stringify(request, null, 2);
-}
-
-function explain({ decision, keys, caller_hash: caller }) {
-  const outcome = decision.allowed ? "Allowed" : `Refused with ${decision.status}`;
-  write($("outcome"), outcome + (decision.degraded ? ", degraded" : ""));
-  mark($("outcome"), "class", decision.allowed ? "" : "refusal");
-  const place = (b) => keys.find((key) => key.bucket === b.bucket);
-  rows("asked", decision.buckets.map((b) => [
-    { text: b.bucket, kind: b.allowed ? "" : "refusal" },
-    `${whole.format(b.remaining)} of ${whole.format(b.limit)}`,
-    b.allowed ? "now" : duration(b.retry_after),
-    duration(b.reset_after),
-    { text: place(b)?.owner || "–", kind: "word" },
-    { text: place(b)?.backup || "–", kind: "word" },
-  ]));
-  const headers = Object.entries(decision.headers);
-  write($("headers"), headers.length ? headers.map(([name, value]) => `${name}: ${value}`).join("\n") : "none");
-  write($("said"), decision.body ? JSON.stringify(decision.body, null, 2) : "the API's own");
-  write($("who"), caller ?? "none; nothing counts for this caller");
-  $("parts").hidden = false;
-}
-
-$("ask").addEventListener("input", (event) => event.target.id === "body" || compose());
-$("ask").addEventListener("submit", (event) => {
-  event.preventDefault();
-  $("parts").hidden = true;
-  question("v1/inspect", $("body").value, $("outcome"), explain);
-});
-
 // ---- regular updates ----
 
 let last = null; // the data of the last update
@@ -503,15 +307,6 @@ function showLost() {
   const others = members.filter((m) => m.name !== name && m.state === "active").flatMap((m) => [" ", { text: m.name, link: pageOf(m) }]);
   const text = `${name} does not answer. The data is of ${clock(last.at, exact)}.` + (others.length ? " Other nodes:" : "");
   showMessages([{ kind: "broken", parts: [text, ...others] }]);
-}
-
-function login(why) {
-  $("main").hidden = true;
-  $("login").hidden = false;
-  write($("login-note"), why);
-  sessionStorage.removeItem("token");
-  $("forget").hidden = true;
-  $("token").focus();
 }
 
 async function update() {

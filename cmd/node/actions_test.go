@@ -1,0 +1,77 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"weir/internal/nodetest"
+	"weir/internal/testclock"
+)
+
+const soldLimits = `
+version: 1
+buckets:
+  trial:  {limit: 0, window: 1h, enforce: false}
+  chats:  {limit: 10, window: 1h}
+  tokens: {limit: 100, window: 1h, counts: cost, flags: {PREMIUM: 600}}
+`
+
+func TestDecideShowsRefundsAndResets(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, soldLimits), testclock.New())
+	const head = "BUCKET  ALLOWED  LIMIT  REMAINING  RETRY AFTER  RESET AFTER\n"
+	for _, step := range []struct {
+		args           string
+		status         int
+		first, buckets string // the first line, and the text below the head of the table
+	}{
+		{"--bucket tokens --cost 30", exitOK, "allowed",
+			"tokens  yes        100         70           0s        1080s\n"},
+		{"--bucket tokens --action peek --cost 101", exitFailed, "refused by bucket tokens, and waiting does not help",
+			"tokens  no         100         70        never        1080s\n\ntokens: the cost is above the limit, so it never fits\n"},
+		{"--bucket tokens --action charge --cost 220", exitOK, "Account 1001 (session): charge done in these buckets",
+			"tokens  no         100          0        5436s        9000s\n\ntokens: in debt by about 150, free again in 1h30m36s\n"},
+		{"--bucket tokens --action peek --flag PREMIUM", exitFailed, "refused by bucket tokens, free again in 1h30m6s",
+			"tokens  no         600          0        5406s        9000s\n\ntokens: in debt by about 900, free again in 1h30m6s\n"},
+		{"--bucket tokens --action peek --limit tokens=0", exitFailed, "refused by bucket tokens, and waiting does not help",
+			"tokens  no           0          0        never            -\n\ntokens: the limit 0 is a ban; only another limit lifts it\n"},
+		{"--bucket tokens --action refund --cost 5 --limit tokens=0", exitFailed, "nothing changed: a refund does not affect a bucket with the limit 0",
+			"tokens  no           0          0        never            -\n\ntokens: the limit 0 is a ban; only another limit lifts it\n"},
+		{"--bucket tokens --action refund", exitFailed, "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost", ""},
+		{"--bucket chats --action refund --cost 0", exitFailed, "nothing changed: no bucket counts the cost of this request. Leave out --cost to refund one request", ""},
+		{"--bucket tokens --action reset --credential bot", exitOK, "Account 1001 (bot): reset done in these buckets",
+			"tokens  yes        100        100           0s           0s\n"},
+		{"--bucket tokens --action refund --cost 150", exitOK, "Account 1001 (session): refund done in these buckets",
+			"tokens  no         100          0          36s        3600s\n"},
+		{"--bucket chats --bucket tokens --mode all", exitFailed, "refused by bucket tokens, free again in 36s",
+			"chats   yes         10         10           0s           0s\ntokens  no         100          0          36s        3600s\n"},
+		{"--bucket trial --bucket tokens --action peek", exitFailed, "refused by bucket tokens, free again in 36s",
+			"trial   no           0          0        never            -\ntokens  no         100          0          36s        3600s\n\ntrial: not enforced, so it refuses nothing\n"},
+		{"--bucket tokens --action reset", exitOK, "Account 1001 (session): reset done in these buckets",
+			"tokens  yes        100        100           0s           0s\n"},
+	} {
+		status, out, errors := command(strings.Fields("decide --account 1001 --http " + c.Nodes[0].Self().HTTP + " " + step.args)...)
+		if status != step.status {
+			t.Errorf("%s: exit status %d, want %d: %s", step.args, status, step.status, errors)
+		}
+		first, _, _ := strings.Cut(out, "\n")
+		_, buckets, _ := strings.Cut(out, head)
+		same(t, step.args, first, step.first)
+		same(t, step.args, buckets, step.buckets)
+	}
+}
+
+func TestDecideExplainsDegradedAnswers(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"allowed":true,"headers":{},"degraded":true,"buckets":[]}`)
+	}))
+	defer node.Close()
+	expect(t, exitFailed, "degraded: the refund may not have reached every bucket. Check with --action peek before you repeat it\n", "",
+		"decide", "--http", node.URL, "--action", "refund")
+	expect(t, exitOK, "allowed, degraded\nA node did not answer or had no room, so buckets may be wrong or missing; see weir status\n", "",
+		"decide", "--http", node.URL, "--action", "peek")
+}

@@ -1,0 +1,89 @@
+package ask
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+)
+
+// bucket is the result of one bucket in a decision.
+type bucket struct {
+	Bucket     string  `json:"bucket"`
+	Allowed    bool    `json:"allowed"`
+	Limit      int64   `json:"limit"`
+	Remaining  int64   `json:"remaining"`
+	RetryAfter float64 `json:"retry_after"`
+	ResetAfter float64 `json:"reset_after"`
+	Never      bool    `json:"never"`
+	Enforced   *bool   `json:"enforced"` // true if absent
+}
+
+func (b *bucket) isEnforced() bool { return b.Enforced == nil || *b.Enforced }
+
+// outlook says when a bucket that has refused a request will admit it.
+func (b *bucket) outlook() string {
+	if b.Limit == 0 || b.Never {
+		return "and waiting does not help"
+	}
+	return "free again in " + wait(b.RetryAfter)
+}
+
+// debt estimates the units spent above the limit, if RetryAfter is the wait for cost units.
+// A decision does not name the window, but limit-cost units drain between RetryAfter and ResetAfter.
+func (b *bucket) debt(cost int64) int64 {
+	const rounding = 0.001 // of both delays; it must not look like a debt
+	if b.Remaining > 0 || b.RetryAfter == 0 || cost < 1 || cost >= b.Limit {
+		return 0
+	}
+	perSecond := float64(b.Limit-cost) / (b.ResetAfter - b.RetryAfter + rounding)
+	return max(0, int64(math.Round((b.RetryAfter-rounding)*perSecond))-cost)
+}
+
+// note explains a state that the numbers do not show well. It is empty for most buckets.
+func (b *bucket) note(cost int64) string {
+	switch debt := b.debt(cost); {
+	case !b.isEnforced():
+		return "not enforced, so it refuses nothing"
+	case b.Limit == 0:
+		return "the limit 0 is a ban; only another limit lifts it"
+	case b.Never:
+		return "the cost is above the limit, so it never fits"
+	case debt > 0:
+		return fmt.Sprintf("in debt by about %d, %s", debt, b.outlook())
+	}
+	return ""
+}
+
+// describeBuckets returns a table of the buckets and their notes, each after an empty line.
+// After a charge, refund or reset, the table shows whether they would admit one unit.
+func describeBuckets(buckets []bucket, cost int64, changed bool) string {
+	if len(buckets) == 0 {
+		return ""
+	}
+	var text, notes strings.Builder
+	t := &table{numbers: []bool{false, false, true, true, true, true}}
+	t.add("BUCKET", "ALLOWED", "LIMIT", "REMAINING", "RETRY AFTER", "RESET AFTER")
+	for _, b := range buckets {
+		allowed, retry, reset := "yes", seconds(b.RetryAfter), seconds(b.ResetAfter)
+		if !b.Allowed || changed && b.RetryAfter > 0 {
+			allowed = "no"
+		}
+		if b.Limit == 0 {
+			retry, reset = "never", "-"
+		} else if b.Never {
+			retry = "never"
+		}
+		t.add(printable(b.Bucket), allowed, strconv.FormatInt(b.Limit, 10), strconv.FormatInt(b.Remaining, 10), retry, reset)
+		if note := b.note(cost); note != "" {
+			notes.WriteString(printable(b.Bucket) + ": " + note + "\n")
+		}
+	}
+	t.write(&text)
+	if notes.Len() > 0 {
+		text.WriteString("\n" + notes.String())
+	}
+	return "\n" + text.String()
+}
+
+func seconds(s float64) string { return strconv.FormatFloat(s, 'f', -1, 64) + "s" }

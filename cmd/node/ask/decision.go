@@ -1,0 +1,97 @@
+package ask
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// decision is the answer of POST /v1/decide.
+type decision struct {
+	Allowed  *bool          `json:"allowed"`
+	Reason   string         `json:"reason"` // of a refusal
+	Status   int            `json:"status"`
+	Headers  jsontext.Value `json:"headers"`
+	Body     jsontext.Value `json:"body"`
+	Effects  []string       `json:"effects"`
+	Degraded bool           `json:"degraded"`
+	Buckets  []bucket       `json:"buckets"`
+}
+
+func (d *decision) isComplete() bool { return d.Allowed != nil }
+
+// describe returns the decision as text: the answer that the API server would send, or the
+// headers that it would add to its own.
+func (d *decision) describe() string {
+	var b strings.Builder
+	if *d.Allowed {
+		b.WriteString("allowed")
+	} else {
+		b.WriteString(d.describeRefusal())
+	}
+	if d.Degraded {
+		b.WriteString(", degraded")
+	}
+	for _, effect := range d.Effects {
+		b.WriteString(", effect " + printable(effect))
+	}
+	b.WriteString("\n")
+	if d.Degraded {
+		b.WriteString("A node did not answer or had no room, so buckets may be wrong or missing; see weir status\n")
+	}
+	if !*d.Allowed {
+		fmt.Fprintf(&b, "\nHTTP/1.1 %d %s\n", d.Status, http.StatusText(d.Status))
+	} else if len(d.Headers) > len("{}") {
+		b.WriteString("\n")
+	}
+	// A map would lose the order of the headers.
+	for dec := jsontext.NewDecoder(bytes.NewReader(d.Headers)); ; {
+		token, err := dec.ReadToken()
+		if err != nil {
+			break
+		}
+		if token.Kind() == '"' {
+			name := token.String()
+			value, _ := dec.ReadToken()
+			b.WriteString(printable(name) + ": " + printable(value.String()) + "\n")
+		}
+	}
+	if len(d.Body) > 0 {
+		b.WriteString("\n" + printable(string(d.Body)) + "\n")
+	}
+	return b.String()
+}
+
+// describeRefusal returns the cause of a refusal.
+func (d *decision) describeRefusal() string {
+	refused := slices.IndexFunc(d.Buckets, func(b bucket) bool { return !b.Allowed && b.isEnforced() })
+	switch {
+	case d.Reason == "blocked":
+		return "refused " + cause(d.Reason, "") + "; weir why shows whose, why and until when"
+	case refused >= 0:
+		by := d.Buckets[refused]
+		return "refused " + cause(d.Reason, by.Bucket) + ", " + by.outlook()
+	}
+	return "refused " + cause(d.Reason, "")
+}
+
+// describeChange returns the outcome of a charge, refund or reset, and whether it was carried out.
+func (d *decision) describeChange(action, caller string, hasCost bool) (text string, done bool) {
+	switch {
+	case d.Degraded:
+		return "degraded: the " + action + " may not have reached every bucket. Check with --action peek before you repeat it", false
+	case len(d.Buckets) == 0 && action == "reset":
+		return "nothing changed: no bucket counts this request", false
+	case len(d.Buckets) == 0 && hasCost:
+		return "nothing changed: no bucket counts the cost of this request. Leave out --cost to " + action + " one request", false
+	case len(d.Buckets) == 0:
+		return "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost", false
+	case action != "reset" && !slices.ContainsFunc(d.Buckets, func(b bucket) bool { return b.Limit > 0 }):
+		return "nothing changed: a " + action + " does not affect a bucket with the limit 0", false
+	}
+	return caller + ": " + action + " done in these buckets", true
+}

@@ -1,0 +1,117 @@
+//go:build system
+
+package system
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/internal/nodetest"
+	"weir/internal/testclock"
+
+	"github.com/chromedp/chromedp"
+)
+
+const soldLimits = `
+version: 1
+buckets:
+  chats: {limit: 10, window: 1h}
+  "tokens::model": {limit: 100, window: 1h, counts: cost}
+routes:
+  POST /chat/:model: [chats, "tokens::model"]
+`
+
+// enter replaces the text of a field, and presses Enter.
+func (b *browser) enter(id, text string) {
+	b.t.Helper()
+	seen[bool](b, fmt.Sprintf("document.getElementById(%q).select(), true", id))
+	b.press("\b" + text + "\r")
+}
+
+// click activates a visible button.
+func (b *browser) click(selector string) { b.t.Helper(); b.do(chromedp.Click(chromedp.CSS(selector))) }
+
+// showsLeft waits until the page shows, for each bucket, what is left and the wait; then the notes.
+func (b *browser) showsLeft(want string) {
+	b.t.Helper()
+	soon(b, "what is left", func(selector string) string {
+		if seen[bool](b, `document.querySelector("#parts").hidden`) {
+			return ""
+		}
+		var cells []string
+		for line := range strings.Lines(b.table(selector)) {
+			cells = append(cells, strings.Split(line, "|")[1:3]...)
+		}
+		return strings.ReplaceAll(strings.Join(cells, "|"), "\u00a0", " ") + "|" + b.text("#notes")
+	}, "#asked tbody", want)
+}
+
+func TestStatusPageShowsRefundsAndResets(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, soldLimits), testclock.New())
+	const chat = `{"route":"POST /chat/:model","params":{"model":"large"},"caller":{"account":"1001"},`
+	c.DecideMany(3, chat+`"cost":10}`)
+	c.Decide(chat + `"action":"charge","cost":220}`)
+	b := newBrowser(t)
+	b.size(1280, 680)
+	b.do(chromedp.Navigate("http://" + c.Nodes[0].Self().Admin + "/"))
+	soon(b, "the page is ready", b.text, "#verdict", "One member, and it is well.")
+
+	b.enter("param-model", "large")
+	b.showsLeft("7 of 10|now|0 of 100|90.6 min|tokens::model: in debt by about 150.")
+	if *pictures != "" {
+		b.picture("status-page-limits", "#try")
+	}
+	b.click("#reset")
+	same(t, "question", b.text("#proposal"), "Reset the count in chats and tokens::model for account 1001 (session), model large?")
+	b.legible("it asks before a reset")
+	b.press("\r") // cancels
+
+	b.enter("cost", "101")
+	b.showsLeft("7 of 10|now|0 of 100|never|tokens::model: the cost is above the limit, so it never fits.")
+	b.click("#refund-request") // without the cost in the form
+	b.click("#confirm")
+	b.showsLeft("8 of 10|now|0 of 100|never|tokens::model: the cost is above the limit, so it never fits.")
+
+	b.enter("limit-tokens::model", "0")
+	b.showsLeft("8 of 10|now|0 of 0|never|tokens::model: the limit 0 is a ban; only another limit lifts it.")
+	b.enter("limit-tokens::model", "600")
+	b.showsLeft("8 of 10|now|0 of 600|100.1 min|tokens::model: in debt by about 900.")
+	b.enter("units", "1100")
+	b.click("#confirm")
+	b.showsLeft("8 of 10|now|200 of 600|now|")
+	same(t, "outcome", b.text("#changed"), "Refund 1,100: done in tokens::model for account 1001 (session), model large.")
+
+	b.enter("route", "chats")
+	b.showsLeft("8 of 10|now|")
+	b.click("#reset")
+	b.click("#confirm")
+	b.showsLeft("10 of 10|now|")
+	b.reportsFailedRefunds()
+
+	b.click("#account")
+	b.press("2")
+	if !seen[bool](b, `document.querySelector("#changes").hidden`) {
+		t.Error("the buttons stay after the form has changed")
+	}
+	same(t, "complaints of the browser", strings.Join(b.complaints(), "\n"), "")
+}
+
+// reportsFailedRefunds replaces the answers of /v1/decide with those that a healthy node does not give.
+func (b *browser) reportsFailedRefunds() {
+	b.t.Helper()
+	const unsure = ": the refund may not have reached every bucket. Check what is left before you repeat it."
+	for answer, want := range map[string]string{
+		`Response.json({allowed: true, buckets: []})`:                 "Nothing changed: the refund touched no bucket.",
+		`Response.json({allowed: true, buckets: [], degraded: true})`: "Degraded" + unsure,
+		`Promise.reject(new TypeError())`:                             "No answer" + unsure,
+	} {
+		seen[bool](b, `window.original ??= fetch, fetch = (path, options) => path === "v1/decide" ? `+answer+` : original(path, options), true`)
+		b.click("#refund-request")
+		b.click("#confirm")
+		soon(b, answer, b.text, "#changed", want)
+		b.showsLeft("10 of 10|now|")
+	}
+}
