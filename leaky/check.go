@@ -94,3 +94,6 @@ func (r Rule) MoreAfter(res Result) time.Duration {
 	}
 	return max(0, res.ResetAfter-time.Duration((used-1)*r.interval))
 }
+
+// Owes reports whether a bucket with this result holds more than its limit. A ban always does.
+func (r Rule) Owes(res Result) bool { return int64(res.ResetAfter) > r.burst() }

@@ -3,6 +3,7 @@ package leaky
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 )
 
@@ -26,6 +27,10 @@ const (
 	// Meter is a Bucket that can owe: [Rule.Charge] fills it beyond its limit, by up to ten
 	// windows or one hour, whichever is longer.
 	Meter
+	// ShortMeter is a Meter that owes at most one window, for callers whose refused requests are
+	// charged, too. It accepts every limit of 32 bits. If that makes the interval shorter than
+	// MinInterval, the interval is rounded up, so the bucket drains too slowly rather than too fast.
+	ShortMeter
 )
 
 // String returns the kind's name as policies spell it.
@@ -43,6 +48,8 @@ func (k Kind) String() string {
 		return "cooldown_start"
 	case Meter:
 		return "meter"
+	case ShortMeter:
+		return "short_meter"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
@@ -83,6 +90,8 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 	minLimit, maxLimit := int64(0), int64(MaxLimit)
 	switch kind {
 	case Bucket, Meter:
+	case ShortMeter:
+		maxLimit = math.MaxUint32
 	case Quota:
 		maxLimit = MaxCount
 	case Lockout:
@@ -100,7 +109,10 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 	}
 	interval := int64(window) / max(limit, 1)
 	if interval < int64(MinInterval) {
-		return Rule{}, fmt.Errorf("leaky: %w: %s for %d units", ErrInterval, window, limit)
+		if kind != ShortMeter {
+			return Rule{}, fmt.Errorf("leaky: %w: %s for %d units", ErrInterval, window, limit)
+		}
+		interval = (int64(window) + limit - 1) / limit
 	}
 	return Rule{kind: kind, limit: limit, window: int64(window), interval: interval}, nil
 }
@@ -113,6 +125,9 @@ func (r Rule) Limit() int64 { return r.limit }
 
 // Window returns the time over which the limit is counted.
 func (r Rule) Window() time.Duration { return time.Duration(r.window) }
+
+// Interval returns the time in which one unit drains.
+func (r Rule) Interval() time.Duration { return time.Duration(r.interval) }
 
 // Bans reports whether the limit is 0. Such a rule refuses every take, even of cost 0, and asks the
 // caller to wait for one window. It never changes a word, so the count continues when the ban ends.

@@ -44,7 +44,7 @@ func (r Rule) Peek(w Word, now, cost int64) Result {
 // exceeds the limit and the greatest debt. It never lowers a word, and does nothing to quotas,
 // lockouts and cooldowns.
 func (r Rule) Charge(w Word, now, units int64) Word {
-	if units <= 0 || r.Bans() || r.kind != Bucket && r.kind != Meter {
+	if units <= 0 || r.Bans() || r.kind != Bucket && r.kind != Meter && r.kind != ShortMeter {
 		return w
 	}
 	ceiling := now + r.burst() + r.kind.maxDebt(r.window)
@@ -77,17 +77,20 @@ func (r Rule) burst() int64 { return r.limit * r.interval }
 
 // maxDebt returns the time in which the greatest debt of a bucket with that window drains.
 func (k Kind) maxDebt(window int64) int64 {
-	if k == Meter {
+	switch k {
+	case Meter:
 		return max(10*window, int64(time.Hour))
+	case ShortMeter:
+		return window
 	}
 	return 0
 }
 
 // depth returns the most that a word counts for, in nanoseconds. For a bucket that can owe it
-// does not depend on the limit, so that another limit forgives nothing.
+// includes the whole window, so that another limit with a shorter burst forgives nothing.
 func (r Rule) depth() int64 {
 	if debt := r.kind.maxDebt(r.window); debt > 0 {
-		return r.window + debt
+		return max(r.window, r.burst()) + debt
 	}
 	return r.burst()
 }

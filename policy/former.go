@@ -36,5 +36,8 @@ func (p *Policy) windows() map[string]time.Duration {
 			windows[rule.Label] = rule.Window()
 		}
 	}
+	for _, rule := range p.DescriptorRules() {
+		windows[rule.Bucket] = rule.Limit.Rule.Window()
+	}
 	return windows
 }

@@ -3,6 +3,7 @@ package policy
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -33,6 +34,8 @@ type Policy struct {
 	conditions     map[string]bool // of all routes
 	matcher        matcher
 	formers        map[string]time.Duration // former windows by bucket, see After
+	domains        map[string]*Domain       // by name, see WithDomains
+	domainSource   []byte
 }
 
 // New returns a policy with the exported fields of p. It numbers buckets and rules, and
@@ -93,9 +96,9 @@ func (p *Policy) quoteNames() {
 // Source returns the text of the policy file. The caller must not change it.
 func (p *Policy) Source() []byte { return p.source }
 
-// Hash returns the first 16 hex digits of the SHA-256 of the source. Two nodes with the
-// same hash have the same limits.
-func (p *Policy) Hash() string { return shortHash(p.source) }
+// Hash returns the first 16 hex digits of the SHA-256 of the source, and of that of the domains.
+// Two nodes with the same hash have the same limits.
+func (p *Policy) Hash() string { return shortHash(slices.Concat(p.source, p.domainSource)) }
 
 // shortHash returns the first 16 hex digits of the SHA-256.
 func shortHash(data []byte) string {

@@ -1,0 +1,99 @@
+package policy
+
+import (
+	"encoding/binary"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/leaky"
+)
+
+// Descriptor is one of the things that a gateway says about a request, such as its user or its path.
+type Descriptor struct {
+	Entries []Entry
+	Action  leaky.Action // Take, Charge or Refund
+	Hits    int64
+	Own     *leaky.Rule // from [Unit.Rule]; replaces the domain's rule with all its settings
+}
+
+// Entry is a part of a descriptor.
+type Entry struct{ Key, Value string }
+
+// label returns the entry as envoyproxy/ratelimit writes it in the names of metrics.
+func (e Entry) label() string {
+	if e.Value == "" {
+		return e.Key
+	}
+	return e.Key + "_" + e.Value
+}
+
+// DescriptorPlan says how a descriptor is decided. If it is zero, no limit applies.
+type DescriptorPlan struct {
+	Rule  *DescriptorRule // nil if the descriptor has its own limit
+	Check leaky.Check     // zero if the rule is unlimited
+}
+
+// Counts reports whether the descriptor has a bucket.
+func (p *DescriptorPlan) Counts() bool { return p.Check.Fingerprint != 0 }
+
+// PlanDescriptors returns a plan for each descriptor of a request. An unknown domain has no limits,
+// not even those that descriptors bring along.
+func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descriptor) []DescriptorPlan {
+	plans := make([]DescriptorPlan, len(descriptors))
+	tree, ok := p.Domain(domain)
+	if !ok {
+		return plans
+	}
+	var replaced []string
+	for i := range descriptors {
+		if d := &descriptors[i]; d.Own != nil {
+			plans[i].Check = keys.descriptorCheck(domain, d, nil, *d.Own, 0)
+		} else if r := tree.find(d.Entries); r != nil {
+			plans[i].Rule, replaced = r, append(replaced, r.Limit.Replaces...)
+		}
+	}
+	for i := range plans {
+		switch r := plans[i].Rule; {
+		case r == nil || r.Limit.Unlimited:
+		case slices.Contains(replaced, r.Limit.Name):
+			plans[i].Rule = nil
+		default:
+			plans[i].Check = keys.descriptorCheck(domain, &descriptors[i], r, r.Limit.Rule, p.formers[r.Bucket])
+		}
+	}
+	return plans
+}
+
+// descriptorCheck returns the check of a descriptor. matched may be nil.
+//
+// Clients can invent any number of values, so these buckets use the room for callers without account.
+func (k Keys) descriptorCheck(domain string, d *Descriptor, matched *DescriptorRule, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
+	var room [512]byte
+	key := appendPart(appendPart(room[:0], "descriptor"), domain)
+	for _, e := range slices.Backward(d.Entries) {
+		if matched != nil {
+			if matched.ShareThreshold {
+				e.Value = matched.Value
+			}
+			matched = matched.parent
+		}
+		key = appendPart(appendPart(key, e.Key), e.Value)
+	}
+	check := k.check(k.hashSubject(key), binary.BigEndian.AppendUint64(key, uint64(rule.Window())), true, rule, formerWindow)
+	check.Cost = d.Hits
+	return check
+}
+
+// LabelOf returns the rule's label with those values of a matching descriptor that metrics are to show.
+func (r *DescriptorRule) LabelOf(entries []Entry) string {
+	parts := make([]string, len(entries))
+	for i, at := len(entries)-1, r; at != nil; i, at = i-1, at.parent {
+		e := entries[i]
+		if at.ShareThreshold || !r.DetailedMetric && !at.ValueToMetric {
+			e.Value = at.Value
+		}
+		parts[i] = e.label()
+	}
+	return strings.Join(parts, ".")
+}

@@ -1,0 +1,173 @@
+package policy
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/leaky"
+)
+
+// Domain is a named tree of rules for Envoy's rate limit protocol. Gateways describe a request by
+// descriptors, which are lists of keys with values. Each entry of such a list leads one level down
+// the tree.
+type Domain struct {
+	Name  string
+	Rules []*DescriptorRule
+
+	level level // of Rules
+}
+
+// DescriptorRule is a node of that tree.
+type DescriptorRule struct {
+	Key   string
+	Value string            // empty for all values; each * stands for any text
+	Limit *DescriptorLimit  // for descriptors that end here; may be nil
+	Rules []*DescriptorRule // for the next entry
+
+	Shadow         bool           // the limit counts, but refuses nothing
+	Quota          bool           // it refuses only if all such limits of a request are exhausted
+	ShareThreshold bool           // all values that match the wildcard share a bucket
+	DetailedMetric bool           // metrics show all values of the descriptor
+	ValueToMetric  bool           // metrics show the value of this entry
+	Metadata       map[string]any // for the gateway, with the types of encoding/json
+
+	// NewDomain sets the rest.
+	Label  string // the path from the domain, such as plan_free.user
+	Bucket string // the name in metrics and lists of buckets, such as "shop plan_free.user"
+	parent *DescriptorRule
+	level  level // of Rules
+}
+
+// DescriptorLimit is the limit of a [DescriptorRule].
+type DescriptorLimit struct {
+	Unlimited bool
+	Rule      leaky.Rule // from [Unit.Rule]; zero if unlimited
+	Name      string
+	Replaces  []string // names of limits that do not count if a request matches this one
+}
+
+// Unit is a window that Envoy's protocol can name.
+type Unit time.Duration
+
+// The units. They do not follow the calendar.
+const (
+	Second = Unit(time.Second)
+	Minute = Unit(time.Minute)
+	Hour   = Unit(time.Hour)
+	Day    = 24 * Hour
+	Week   = 7 * Day
+	Month  = 30 * Day
+	Year   = 365 * Day
+)
+
+// Rule returns the rule that allows that many hits in each unit.
+func (u Unit) Rule(limit uint32) leaky.Rule {
+	rule, _ := leaky.NewRule(leaky.ShortMeter, int64(limit), time.Duration(u)) // the kind accepts all of them
+	return rule
+}
+
+// NewDomain returns a domain with the rules. Rules of one list must differ in key or value.
+func NewDomain(name string, rules []*DescriptorRule) *Domain {
+	return &Domain{Name: name, Rules: rules, level: newLevel(name, nil, rules)}
+}
+
+// level finds the rule for an entry among the rules of one list.
+type level struct {
+	exact     map[Entry]*DescriptorRule // an empty value stands for all
+	wildcards []*DescriptorRule
+}
+
+func newLevel(domain string, parent *DescriptorRule, rules []*DescriptorRule) level {
+	l := level{exact: make(map[Entry]*DescriptorRule, len(rules))}
+	for _, r := range rules {
+		entry := Entry{r.Key, r.Value}
+		r.parent, r.Label = parent, entry.label()
+		if parent != nil {
+			r.Label = parent.Label + "." + r.Label
+		}
+		r.Bucket = domain + " " + r.Label // the names of other buckets have no spaces
+		r.level = newLevel(domain, r, r.Rules)
+		l.exact[entry] = r
+		if strings.Contains(r.Value, "*") {
+			l.wildcards = append(l.wildcards, r)
+		}
+	}
+	return l
+}
+
+// find returns the rule with the entry's value, or else the first wildcard that matches, or else
+// the rule for all values of the key. It returns nil if there is none.
+func (l *level) find(e Entry) *DescriptorRule {
+	if r := l.exact[e]; r != nil && e.Value != "" {
+		return r
+	}
+	for _, r := range l.wildcards {
+		if r.Key == e.Key && matchesWildcard(r.Value, e.Value) {
+			return r
+		}
+	}
+	return l.exact[Entry{Key: e.Key}]
+}
+
+// matchesWildcard reports whether the value matches a pattern with at least one *.
+func matchesWildcard(pattern, value string) bool {
+	prefix, pattern, _ := strings.Cut(pattern, "*")
+	value, found := strings.CutPrefix(value, prefix)
+	for found {
+		part, rest, more := strings.Cut(pattern, "*")
+		if !more {
+			return strings.HasSuffix(value, part)
+		}
+		_, value, found = strings.Cut(value, part)
+		pattern = rest
+	}
+	return false
+}
+
+// find returns the rule at the end of the entries if it has a limit, or else nil. Like
+// envoyproxy/ratelimit, it never goes back to try a less specific rule for an earlier entry.
+func (d *Domain) find(entries []Entry) (r *DescriptorRule) {
+	level := &d.level
+	for _, e := range entries {
+		if r = level.find(e); r == nil {
+			return nil
+		}
+		level = &r.level
+	}
+	if r == nil || r.Limit == nil {
+		return nil
+	}
+	return r
+}
+
+// WithDomains returns the policy with these domains. The source stands for the text of their files
+// in [Policy.Hash].
+func (p *Policy) WithDomains(domains []*Domain, source []byte) *Policy {
+	with := *p
+	with.domainSource, with.domains = source, make(map[string]*Domain, len(domains))
+	for _, d := range domains {
+		with.domains[d.Name] = d
+	}
+	return &with
+}
+
+// Domain returns the domain with that name.
+func (p *Policy) Domain(name string) (*Domain, bool) {
+	d, ok := p.domains[name]
+	return d, ok
+}
+
+// DescriptorRules returns the rules of all domains that have a limit, in no particular order.
+func (p *Policy) DescriptorRules() iter.Seq2[*Domain, *DescriptorRule] {
+	return func(yield func(*Domain, *DescriptorRule) bool) {
+		for _, d := range p.domains {
+			for queue := slices.Clone(d.Rules); len(queue) > 0; queue = append(queue[1:], queue[0].Rules...) {
+				if queue[0].Limit != nil && !yield(d, queue[0]) {
+					return
+				}
+			}
+		}
+	}
+}
