@@ -75,9 +75,16 @@ func (r *reader) problem(line int, format string, args []any) Problem {
 	return Problem{r.file, line, fmt.Sprintf(format, args...)}
 }
 
-func (r *reader) read(source []byte) {
+// fits reports whether the file is short enough, and adds an error if not.
+func (r *reader) fits(source []byte) bool {
 	if len(source) > MaxSource {
 		r.add(1, "the file has %d bytes; write at most %d", len(source), MaxSource)
+	}
+	return len(source) <= MaxSource
+}
+
+func (r *reader) read(source []byte) {
+	if !r.fits(source) {
 		return
 	}
 	number := 0

@@ -31,6 +31,10 @@ type value struct {
 	text   string // as written, without quotes
 	quoted bool
 	values []*value // of a mapping or a list
+
+	// Only in files of domains.
+	scalar any  // a string, bool, int64 or float64; nil for other values
+	merged bool // a merge key (<<) has put it into its mapping
 }
 
 // String returns the value as messages show it.

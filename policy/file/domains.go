@@ -1,0 +1,222 @@
+package file
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/leaky"
+	"weir/policy"
+)
+
+// ParseDomains reads files in the format of envoyproxy/ratelimit, given by path, and returns base
+// with their domains. It merges the files of one domain in the order of their paths. The policy's
+// hash depends on that order, but not on the paths. Warnings and errors are as in [Parse].
+func ParseDomains(base *policy.Policy, files map[string][]byte) (*policy.Policy, []Problem, error) {
+	var r reader
+	var source []byte
+	readers := map[string]*domainReader{}
+	for _, path := range slices.Sorted(maps.Keys(files)) {
+		r.file = path
+		r.domainFile(files[path], readers)
+		source = fmt.Appendf(source, "\x00%d\n%s", len(files[path]), files[path])
+	}
+	if len(r.errors) > 0 {
+		return nil, nil, Errors(sortProblems(r.errors))
+	}
+	var domains []*policy.Domain
+	for name, d := range readers {
+		d.checkReplaces()
+		domains = append(domains, policy.NewDomain(name, d.rules))
+	}
+	return base.WithDomains(domains, source), sortProblems(r.warnings), nil
+}
+
+// sortProblems sorts by file and line, and drops the repetitions that aliases cause.
+func sortProblems(problems []Problem) []Problem {
+	slices.SortFunc(problems, func(a, b Problem) int {
+		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Text, b.Text))
+	})
+	return slices.Compact(problems)
+}
+
+// domainReader collects the rules of one domain from its files.
+type domainReader struct {
+	*reader
+	rules    []*policy.DescriptorRule
+	places   map[string]place   // of these rules, by label
+	names    map[string]bool    // of all limits
+	replaces map[string][]place // where limits replace a name
+}
+
+// place is a line of a file.
+type place struct {
+	file string
+	line int
+}
+
+// domainFile adds a file to the reader of its domain.
+func (r *reader) domainFile(source []byte, readers map[string]*domainReader) {
+	if !r.fits(source) {
+		return
+	}
+	root := r.domainDocument(source)
+	if root == nil {
+		return
+	}
+	root.name = "the file"
+	f := r.looseFields(root, domainFields...)
+	if f == nil {
+		return
+	}
+	name := r.requiredText(root, f, "domain", "shop")
+	d := readers[name]
+	if d == nil {
+		d = &domainReader{reader: r, places: map[string]place{}, names: map[string]bool{}, replaces: map[string][]place{}}
+		readers[name] = d
+	}
+	d.rules = append(d.rules, d.descriptors(f["descriptors"], d.places)...)
+}
+
+// descriptors reads a list of rules. places has those that the list must not repeat.
+func (r *domainReader) descriptors(v *value, places map[string]place) (rules []*policy.DescriptorRule) {
+	for _, item := range r.items(v, "descriptor", "[{key: user}]") {
+		item.name = "the descriptor"
+		rule := r.descriptor(item)
+		if rule == nil || rule.Key == "" {
+			continue
+		}
+		label := rule.Key
+		if rule.Value != "" {
+			label += "_" + rule.Value
+		}
+		if first, ok := places[label]; ok {
+			r.add(item.line, "descriptor %q appears twice, first in %s:%d; keep one", label, first.file, first.line)
+			continue
+		}
+		places[label] = place{r.file, item.line}
+		rules = append(rules, rule)
+	}
+	return rules
+}
+
+func (r *domainReader) descriptor(v *value) *policy.DescriptorRule {
+	f := r.looseFields(v, descriptorFields...)
+	if f == nil {
+		return nil
+	}
+	rule := &policy.DescriptorRule{
+		Key:            r.requiredText(v, f, "key", "user"),
+		Value:          r.looseText(f["value"]),
+		Limit:          r.limit(f["rate_limit"]),
+		Rules:          r.descriptors(f["descriptors"], map[string]place{}),
+		Shadow:         r.looseBoolean(f["shadow_mode"]),
+		Quota:          r.looseBoolean(f["quota_mode"]),
+		ShareThreshold: r.looseBoolean(f["share_threshold"]),
+		DetailedMetric: r.looseBoolean(f["detailed_metric"]),
+		ValueToMetric:  r.looseBoolean(f["value_to_metric"]),
+		Metadata:       r.metadata(f["metadata"]),
+	}
+	switch {
+	case rule.Value == "" && strings.HasSuffix(rule.Key, "*"):
+		r.warn(f["key"].line, "weir does not treat * in a key as a wildcard; write a descriptor for each key")
+	case rule.ShareThreshold && !strings.Contains(rule.Value, "*"):
+		r.add(f["share_threshold"].line, "share_threshold needs a wildcard; write a value with *, or remove it")
+	}
+	for _, name := range []string{"shadow_mode", "quota_mode", "detailed_metric", "metadata"} {
+		if rule.Limit == nil && f[name] != nil && f[name].scalar != false {
+			r.warn(f[name].line, "%s has no effect, and nested descriptors do not inherit it; move it beside a rate_limit", name)
+		}
+	}
+	return rule
+}
+
+var units = map[string]policy.Unit{
+	"SECOND": policy.Second, "MINUTE": policy.Minute, "HOUR": policy.Hour, "DAY": policy.Day,
+	"WEEK": policy.Week, "MONTH": policy.Month, "YEAR": policy.Year,
+}
+
+func (r *domainReader) limit(v *value) *policy.DescriptorLimit {
+	if v == nil {
+		return nil
+	}
+	f := r.looseFields(v, limitFields...)
+	if f == nil {
+		return nil
+	}
+	limit := &policy.DescriptorLimit{Unlimited: r.looseBoolean(f["unlimited"]), Name: r.looseText(f["name"])}
+	limit.Replaces = r.replacedNames(f["replaces"], limit.Name)
+	r.names[limit.Name] = true
+	requests := r.requests(f["requests_per_unit"])
+	unit, hasUnit := units[strings.ToUpper(r.looseText(f["unit"]))]
+	switch {
+	case limit.Unlimited && hasUnit:
+		r.add(f["unit"].line, "an unlimited rate_limit has a unit; remove unit or unlimited")
+	case limit.Unlimited:
+		if ignored := cmp.Or(f["requests_per_unit"], f["unit"]); ignored != nil {
+			r.warn(ignored.line, "%s has no effect beside unlimited; remove one of them", ignored.key)
+		}
+	case hasUnit:
+		limit.Rule = unit.Rule(requests)
+		r.checkRate(v, f["requests_per_unit"], limit.Rule)
+	case r.required(v, f, "unit", "minute") != nil:
+		r.wrong(f["unit"], "second, minute, hour, day, week, month or year")
+	}
+	return limit
+}
+
+func (r *domainReader) requests(v *value) uint32 {
+	if v == nil {
+		return 0
+	}
+	n, ok := v.scalar.(int64)
+	if !ok || n < 0 || n > math.MaxUint32 {
+		r.wrong(v, "a whole number from 0 to 4294967295, without quotes")
+	}
+	return uint32(n)
+}
+
+// checkRate warns if a rule allows less than its author may expect.
+func (r *domainReader) checkRate(limit, requests *value, rule leaky.Rule) {
+	switch {
+	case requests == nil:
+		r.warn(limit.line, "rate_limit has no requests_per_unit, so it refuses every request; write a number, or 0 for a ban")
+	case time.Duration(rule.Limit())*rule.Interval() > rule.Window()+rule.Window()/100:
+		r.warn(requests.line, "weir sustains only %d of these %d requests per unit, because it counts in whole nanoseconds; write that number, or unlimited: true",
+			int64(rule.Window()/rule.Interval()), rule.Limit())
+	}
+}
+
+// replacedNames reads the replaces of the limit with that name.
+func (r *domainReader) replacedNames(v *value, own string) (names []string) {
+	for _, item := range r.items(v, "member", "[{name: per_user}]") {
+		f := r.looseFields(item, "name")
+		if f == nil {
+			continue
+		}
+		name := r.requiredText(item, f, "name", "per_user")
+		if name != "" && name == own {
+			r.add(item.line, "the rate_limit %q replaces itself; name another one", name)
+		}
+		r.replaces[name] = append(r.replaces[name], place{r.file, item.line})
+		names = append(names, name)
+	}
+	return names
+}
+
+// checkReplaces warns about replaced names that no file of the domain defines.
+func (r *domainReader) checkReplaces() {
+	for name, places := range r.replaces {
+		if r.names[name] {
+			continue
+		}
+		for _, at := range places {
+			r.file = at.file
+			r.warn(at.line, "replaces has no effect, because no rate_limit of this domain is named %q; correct the name, or remove it", name)
+		}
+	}
+}
