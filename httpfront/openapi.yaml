@@ -1078,7 +1078,7 @@ components:
     NoSniff:
       schema: {type: string, const: nosniff}
     PolicyHash:
-      description: The policy's hash, in quotes.
+      description: The policy's hash, in quotes. It also covers the files of `--envoy-config`.
       schema: {type: string, pattern: '^"[0-9a-f]{16}"$'}
 
   responses:

@@ -47,6 +47,7 @@ func parseCredentials(c map[string][]byte, cluster string, now time.Time) (s *se
 func (n *Node) newCredentialsReloader(current map[string][]byte) *reloader {
 	return &reloader{
 		paths:   n.config.Credentials.paths(),
+		read:    func() (map[string][]byte, error) { return readFiles(n.config.Credentials.paths()) },
 		applied: current,
 		apply: func(files map[string][]byte) ([]file.Problem, error) {
 			err := n.setCredentials(files)

@@ -35,6 +35,7 @@ type Config struct {
 
 	Policy      *policy.Policy // default: the built-in one
 	PolicyFile  string         // reloaded when it changes; none if empty
+	EnvoyConfig string         // directory with the domains of the policy, read at the start and when it changes; none if empty
 	Credentials CredentialFiles
 	MaxBuckets  int64         // bound on live buckets; default: what half of the memory holds
 	Snapshot    string        // file to keep the state in; none if empty

@@ -65,6 +65,9 @@ func (c Config) withDefaults() Config {
 }
 
 func (n *Node) open(ctx context.Context) error {
+	if err := n.openPolicy(); err != nil {
+		return err
+	}
 	files, err := readFiles(n.config.Credentials.paths())
 	if err != nil {
 		return err
@@ -175,7 +178,6 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 		return err
 	}
 	n.credentialsReloader = n.newCredentialsReloader(files)
-	n.policyReloader = n.newPolicyReloader(n.config.PolicyFile, n.config.Policy)
 	if n.snapshot, err = n.openSnapshots(); err != nil {
 		return &ConfigError{"snapshot", err}
 	}

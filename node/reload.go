@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/policy"
 	"weir/policy/file"
 )
 
@@ -24,7 +22,8 @@ const checkEvery = 2 * time.Second
 // reloader applies files again when they change. If one of them is invalid, all of the last valid
 // ones stay in force.
 type reloader struct {
-	paths  map[string]string // by name
+	paths  map[string]string // by the field of a ConfigError, for messages
+	read   func() (files map[string][]byte, err error)
 	apply  func(files map[string][]byte) (warnings []file.Problem, err error)
 	refuse func(problem string) // handles missing and invalid files
 
@@ -55,7 +54,7 @@ func readFiles(paths map[string]string) (map[string][]byte, error) {
 func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	files, err := readFiles(r.paths)
+	files, err := r.read()
 	if err == nil {
 		if !force && r.failures == 0 && maps.EqualFunc(files, r.applied, bytes.Equal) {
 			return nil, nil
@@ -97,43 +96,10 @@ func (n *Node) Reload() { n.reload(true) }
 
 func (n *Node) reload(force bool) {
 	_, _ = n.credentialsReloader.reload(force)
-	if n.config.PolicyFile != "" {
+	if n.config.hasPolicyFiles() {
 		_, _ = n.policyReloader.reload(force)
 	}
 	n.checkCertificate()
-}
-
-// ReloadPolicy reads the policy file again. If it is invalid, the last valid policy stays in force.
-func (n *Node) ReloadPolicy() (warnings []file.Problem, err error) {
-	if n.config.PolicyFile == "" {
-		return nil, errors.New("this node uses the built-in policy; to change it, start the node with a policy file")
-	}
-	return n.policyReloader.reload(true)
-}
-
-func (n *Node) newPolicyReloader(path string, current *policy.Policy) *reloader {
-	return &reloader{
-		paths:   map[string]string{"policy": path},
-		applied: map[string][]byte{"policy": current.Source()},
-		apply: func(files map[string][]byte) ([]file.Problem, error) {
-			p, warnings, err := file.Parse(path, files["policy"])
-			if err != nil {
-				return nil, err
-			}
-			n.limiter.SetPolicy(p)
-			n.setFault(faults.Policy, "")
-			n.ring.SetPolicy(p.Hash())
-			n.config.Log.Info("policy reloaded", "policy", p.Hash())
-			if len(warnings) > 0 {
-				n.config.Log.Warn("the policy has warnings; weir policy check lists them", "file", path, "warnings", len(warnings), "first", warnings[0].Text)
-			}
-			return warnings, nil
-		},
-		refuse: func(problem string) {
-			n.limiter.Reloads().Refused.Add(1)
-			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. It will not start again until this is mended: "+problem)
-		},
-	}
 }
 
 // periodic runs a function at regular intervals. The zero value runs nothing.

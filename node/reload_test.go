@@ -41,7 +41,7 @@ func TestPolicyFileIsReadWhenItChanges(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	policy := n.newPolicyReloader(path, n.config.Policy)
+	policy := n.newPolicyReloader(Config{PolicyFile: path}, nil)
 	looks := func(times int, want string) {
 		t.Helper()
 		for range times {
@@ -78,7 +78,7 @@ func TestRefusedFilesAreAppliedWhenTheyBecomeValid(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &reloader{
-		paths: map[string]string{"certificate": path},
+		read: func() (map[string][]byte, error) { return readFiles(map[string]string{"certificate": path}) },
 		apply: func(map[string][]byte) ([]file.Problem, error) {
 			if !valid {
 				return nil, errors.New("not valid yet")

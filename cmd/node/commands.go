@@ -42,7 +42,7 @@ type policyCmd struct {
 }
 
 type checkFlags struct {
-	File string `arg:"" help:"Policy file."`
+	File string `arg:"" help:"Policy file, or a file or directory for --envoy-config."`
 }
 
 type showFlags struct {

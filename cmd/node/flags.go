@@ -41,6 +41,8 @@ type serveFlags struct {
 	MaxBuckets  int64  `help:"Most live buckets in memory, including copies; when they are full, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
 	Snapshot    string `help:"File to save all buckets to, regularly and at the end, and to load them from at the start." placeholder:"FILE" group:"Policy and buckets:"`
 
+	EnvoyConfig string `help:"Directory with limits in the YAML of envoyproxy/ratelimit." placeholder:"DIR" group:"Envoy:"`
+
 	SecretFile string   `help:"File with the secret that all nodes of the cluster share; weir secret new prints one." placeholder:"FILE" group:"Protection:"`
 	TokensFile string   `help:"File with a role (decide, metrics, admin) and a token on each line; HTTP callers then need a token." placeholder:"FILE" group:"Protection:"`
 	TLSCert    string   `name:"tls-cert" help:"Certificate of this node with its intermediates, PEM; turns on TLS for HTTP and admin." placeholder:"FILE" group:"Protection:"`
@@ -96,9 +98,9 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 	if err := errors.Join(f.checkAddresses(), f.checkValues()); err != nil {
 		return program.Config{}, err
 	}
-	rules, warnings, err := loadPolicy(f.Policy)
+	rules, warnings, err := f.loadLimits()
 	if err != nil {
-		return program.Config{}, fmt.Errorf("--policy: %w", err)
+		return program.Config{}, err
 	}
 	collector, err := traces.FromEnvironment(os.Getenv)
 	log := newLogger(stderr, f.LogFormat, f.LogLevel)
@@ -123,6 +125,7 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 			Replicas:       f.Replicas,
 			Policy:         rules,
 			PolicyFile:     f.Policy,
+			EnvoyConfig:    f.EnvoyConfig,
 			Credentials: node.CredentialFiles{
 				Secret: f.SecretFile, Tokens: f.TokensFile, Certificate: f.TLSCert, Key: f.TLSKey, CA: f.TLSCA,
 			},

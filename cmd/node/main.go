@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"weir/node"
-	"weir/policy"
-	"weir/policy/file"
 )
 
 // Exit statuses.
@@ -81,43 +79,6 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 		return exitFailed, nil
 	}
 	return exitOK, nil
-}
-
-// checkPolicy prints whether a policy file is valid, and each mistake with its line.
-func checkPolicy(path string, stdout, stderr io.Writer) (status int) {
-	p, warnings, err := loadPolicy(path)
-	for _, w := range warnings {
-		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
-	}
-	if err != nil {
-		fmt.Fprintln(stderr, err)
-		return exitUsage
-	}
-	fmt.Fprintf(stdout, "%s: good: buckets %d, routes %d, hash %s\n", path, len(p.Buckets), len(p.Routes), p.Hash())
-	return exitOK
-}
-
-// showPolicy prints the policy that a node with the same --policy loads.
-func showPolicy(path string, stdout io.Writer) error {
-	p, _, err := loadPolicy(path)
-	if err != nil {
-		return err
-	}
-	_, err = stdout.Write(p.Source())
-	return err
-}
-
-// loadPolicy reads a policy file, or returns the embedded policy if path is empty.
-func loadPolicy(path string) (*policy.Policy, []file.Problem, error) {
-	if path == "" {
-		p, err := file.Default()
-		return p, nil, err
-	}
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	return file.Parse(path, data)
 }
 
 func versionText() string {

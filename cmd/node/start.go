@@ -44,9 +44,9 @@ func (f *serveFlags) logStart(log *slog.Logger, rules *policy.Policy, traces boo
 // logWarnings logs settings that are valid but probably not what the operator wants.
 func (f *serveFlags) logWarnings(log *slog.Logger, policy []file.Problem) {
 	if len(policy) > 0 {
-		log.Warn("the policy has warnings; weir policy check lists them", "file", f.Policy, "warnings", len(policy), "first", policy[0].Text)
+		log.Warn("the policy has warnings; weir policy check lists them", "file", policy[0].File, "warnings", len(policy), "first", policy[0].Text)
 	}
-	if f.Policy == "" && reachable(f.HTTP) {
+	if f.Policy == "" && f.EnvoyConfig == "" && reachable(f.HTTP) {
 		log.Warn("the built-in policy has the limits of a chat API; write your own and name it with --policy")
 	}
 	if f.TokensFile == "" && reachable(f.HTTP) {

@@ -1,0 +1,104 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"os"
+
+	"weir/policy"
+	"weir/policy/file"
+)
+
+// checkPolicy prints whether a policy file or the files of domains are valid, and each mistake
+// with its line.
+func checkPolicy(path string, stdout, stderr io.Writer) (status int) {
+	summary, warnings, err := summarize(path)
+	for _, w := range warnings {
+		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
+	}
+	if err != nil {
+		fmt.Fprintln(stderr, err)
+		return exitUsage
+	}
+	fmt.Fprintf(stdout, "%s: good: %s\n", path, summary)
+	return exitOK
+}
+
+// summarize describes a file or directory. It reads a file only once, because it may be a pipe.
+func summarize(path string) (string, []file.Problem, error) {
+	if isDirectory(path) {
+		files, err := file.ReadDomains(path)
+		if err != nil {
+			return "", nil, err
+		}
+		return summarizeDomains(files)
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", nil, err
+	}
+	if file.IsDomain(data) {
+		return summarizeDomains(map[string][]byte{path: data})
+	}
+	p, warnings, err := file.Parse(path, data)
+	if err != nil {
+		return "", nil, err
+	}
+	return fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), len(p.Routes), p.Hash()), warnings, nil
+}
+
+// summarizeDomains names no hash, because that of a node also depends on its policy file.
+func summarizeDomains(files map[string][]byte) (string, []file.Problem, error) {
+	p, warnings, err := file.ParseDomains(new(policy.Policy), files)
+	if err != nil {
+		return "", nil, err
+	}
+	limits := 0
+	for range p.DescriptorRules() {
+		limits++
+	}
+	return fmt.Sprintf("files for Envoy %d, limits %d", len(files), limits), warnings, nil
+}
+
+// loadLimits returns the policy of --policy with the domains of --envoy-config.
+func (f *serveFlags) loadLimits() (*policy.Policy, []file.Problem, error) {
+	p, warnings, err := loadPolicy(f.Policy)
+	if err != nil {
+		return nil, nil, fmt.Errorf("--policy: %w", err)
+	}
+	if f.EnvoyConfig == "" {
+		return p, warnings, nil
+	}
+	var more []file.Problem
+	files, err := file.ReadDomains(f.EnvoyConfig)
+	if err == nil {
+		p, more, err = file.ParseDomains(p, files)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("--envoy-config: %w", err)
+	}
+	return p, append(warnings, more...), nil
+}
+
+// showPolicy prints the policy that a node with the same --policy loads.
+func showPolicy(path string, stdout io.Writer) error {
+	p, _, err := loadPolicy(path)
+	if err != nil {
+		return err
+	}
+	_, err = stdout.Write(p.Source())
+	return err
+}
+
+// loadPolicy reads a policy file, or returns the embedded policy if path is empty.
+func loadPolicy(path string) (*policy.Policy, []file.Problem, error) {
+	if path == "" {
+		p, err := file.Default()
+		return p, nil, err
+	}
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	return file.Parse(path, data)
+}

@@ -1,0 +1,26 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+)
+
+func TestCommandsCheckFilesOfDomains(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	empty := dir + " has no files; add one with a domain and its descriptors\n"
+	expect(t, exitUsage, "", empty, "policy", "check", dir)
+	expect(t, exitUsage, "", "weir: --envoy-config: "+empty, "--envoy-config", dir)
+
+	path := filepath.Join(dir, "team", "shop")
+	const text = "domain: shop\ndescriptors:\n- {key: user, name: x, rate_limit: {unlimited: true}}\n"
+	if err := errors.Join(os.Mkdir(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	warning := path + ":3: warning: name has no effect in the descriptor; move it into a rate_limit\n"
+	for _, target := range []string{dir, path} {
+		expect(t, exitOK, target+": good: files for Envoy 1, limits 1\n", warning, "policy", "check", target)
+	}
+}

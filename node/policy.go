@@ -1,0 +1,99 @@
+package node
+
+import (
+	"errors"
+	"maps"
+	"os"
+
+	"weir/cluster/faults"
+	"weir/policy"
+	"weir/policy/file"
+)
+
+// policyName is the key of the policy file among the files of domains. Their keys are paths, so
+// none is empty.
+const policyName = ""
+
+func (c Config) hasPolicyFiles() bool { return c.PolicyFile != "" || c.EnvoyConfig != "" }
+
+// ReloadPolicy reads the policy file and the files of domains again. If one is invalid, the last
+// valid policy stays in force.
+func (n *Node) ReloadPolicy() (warnings []file.Problem, err error) {
+	if !n.config.hasPolicyFiles() {
+		return nil, errors.New("this node uses the built-in policy; to change it, start the node with a policy file")
+	}
+	return n.policyReloader.reload(true)
+}
+
+// openPolicy adds the domains to the configured policy, and prepares reloads.
+func (n *Node) openPolicy() (err error) {
+	c, files := &n.config, map[string][]byte{}
+	if c.EnvoyConfig != "" {
+		if files, err = file.ReadDomains(c.EnvoyConfig); err == nil {
+			c.Policy, _, err = file.ParseDomains(c.Policy, files)
+		}
+		if err != nil {
+			return &ConfigError{"envoy-config", err}
+		}
+	}
+	if c.PolicyFile != "" {
+		files[policyName] = c.Policy.Source()
+	}
+	n.policyReloader = n.newPolicyReloader(*c, files)
+	return nil
+}
+
+func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader {
+	return &reloader{
+		read:    c.readPolicy,
+		applied: current,
+		apply: func(files map[string][]byte) ([]file.Problem, error) {
+			p, warnings, err := c.parsePolicy(files)
+			if err != nil {
+				return nil, err
+			}
+			n.limiter.SetPolicy(p)
+			n.setFault(faults.Policy, "")
+			n.ring.SetPolicy(p.Hash())
+			n.config.Log.Info("policy reloaded", "policy", p.Hash())
+			if len(warnings) > 0 {
+				n.config.Log.Warn("the policy has warnings; weir policy check lists them", "file", warnings[0].File, "warnings", len(warnings), "first", warnings[0].Text)
+			}
+			return warnings, nil
+		},
+		refuse: func(problem string) {
+			n.limiter.Reloads().Refused.Add(1)
+			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. It will not start again until this is mended: "+problem)
+		},
+	}
+}
+
+// readPolicy returns the policy file and the files of domains, as far as they are configured.
+func (c Config) readPolicy() (files map[string][]byte, err error) {
+	files = map[string][]byte{}
+	if c.EnvoyConfig != "" {
+		if files, err = file.ReadDomains(c.EnvoyConfig); err != nil {
+			return nil, err
+		}
+	}
+	if c.PolicyFile != "" {
+		if files[policyName], err = os.ReadFile(c.PolicyFile); err != nil {
+			return nil, &ConfigError{"policy", err}
+		}
+	}
+	return files, nil
+}
+
+// parsePolicy returns the policy of the files from readPolicy.
+func (c Config) parsePolicy(files map[string][]byte) (p *policy.Policy, warnings []file.Problem, err error) {
+	p = c.Policy
+	if c.PolicyFile != "" {
+		if p, warnings, err = file.Parse(c.PolicyFile, files[policyName]); err != nil {
+			return nil, nil, err
+		}
+	}
+	domains := maps.Clone(files)
+	delete(domains, policyName)
+	p, more, err := file.ParseDomains(p, domains)
+	return p, append(warnings, more...), err
+}
