@@ -17,7 +17,10 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: describeAPI},
 	}
 	if f.config.ForwardAuth {
-		table = append(table, server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.forwardAuth})
+		table = append(table,
+			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.forwardAuth},
+			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth/{path}", Rest: true, Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.forwardAuth},
+		)
 	}
 	return append(table, f.admin.Endpoints()...)
 }

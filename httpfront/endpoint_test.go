@@ -51,6 +51,7 @@ var served = []string{
 	"GET /debug/pprof/symbol admin admin",
 	"GET /debug/pprof/trace admin admin",
 	"ANY /v1/forward-auth api decide",
+	"ANY /v1/forward-auth/{path} api decide",
 }
 
 func TestTableOfEndpoints(t *testing.T) {

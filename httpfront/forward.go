@@ -22,7 +22,10 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 		return server.NotReady().Answer()
 	}
 	defer func() { f.recent.Calls.Add(time.Since(r.Received)) }()
-	as := r.Query("refusal")
+	var as string
+	if r.Param == "" { // otherwise the query is the client's
+		as = r.Query("refusal")
+	}
 	if as != "" && as != "403" {
 		return (&server.Problem{Status: http.StatusBadRequest, Field: "refusal", Detail: "it can only be 403"}).Answer()
 	}
@@ -83,18 +86,7 @@ func asciiJSON(text []byte) string {
 // readForwarded reads the headers of a proxy that describe a request. The policy decides
 // which of them to trust.
 func readForwarded(r *server.Request, p *policy.Policy, into *limiter.Item) {
-	if into.Method, into.Err = single(r, "x-forwarded-method", "x-original-method"); into.Err != nil {
-		return
-	}
-	if into.Target, into.Err = single(r, "x-forwarded-uri", "x-original-uri"); into.Err != nil {
-		return
-	}
-	switch {
-	case into.Method == "":
-		into.Err = &policy.FieldError{Field: "x-forwarded-method", Detail: "missing; the proxy is to send the request's method"}
-		return
-	case into.Target == "":
-		into.Err = &policy.FieldError{Field: "x-forwarded-uri", Detail: "missing; the proxy is to send the request's path"}
+	if into.Method, into.Target, into.Err = requestLine(r); into.Err != nil {
 		return
 	}
 	into.Request.AcceptLanguage = r.Header("Accept-Language")
@@ -102,6 +94,27 @@ func readForwarded(r *server.Request, p *policy.Policy, into *limiter.Item) {
 	if p.ForwardAuth.Believes(r.Peer()) {
 		into.Err = readIdentity(r, p.ForwardAuth.IdentityHeaders, into.Request)
 	}
+}
+
+// requestLine returns the client's method and target. Envoy uses that method itself, and appends the
+// target to the endpoint's path. Other proxies send headers, which Envoy's clients could forge.
+func requestLine(r *server.Request) (method, target string, err error) {
+	if r.Param != "" {
+		return r.Method, r.Param, nil
+	}
+	if method, err = single(r, "x-forwarded-method", "x-original-method"); err != nil {
+		return "", "", err
+	}
+	if target, err = single(r, "x-forwarded-uri", "x-original-uri"); err != nil {
+		return "", "", err
+	}
+	switch {
+	case method == "":
+		err = &policy.FieldError{Field: "x-forwarded-method", Detail: "missing; the proxy is to send the request's method"}
+	case target == "":
+		err = &policy.FieldError{Field: "x-forwarded-uri", Detail: "missing; the proxy is to send the request's path"}
+	}
+	return method, target, err
 }
 
 // readIdentity reads the caller from the given headers.

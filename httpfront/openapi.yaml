@@ -361,6 +361,47 @@ paths:
         '500': {$ref: '#/components/responses/Fault'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/forward-auth/{path}:
+    get:
+      operationId: forwardAuthByPath
+      x-any-method: true
+      tags: [Decisions]
+      summary: Decide about a request that Envoy received
+      description: |-
+        Like `/v1/forward-auth`, for Envoy's HTTP `ext_authz`. The method, the rest of the path and the query are the client's.
+        weir ignores the body, `refusal`, and headers that name another method or path.
+      security: [token: [decide]]
+      parameters:
+        - {name: path, in: path, required: true, description: 'The path as the client sent it, with any number of slashes.', schema: {type: string}}
+        - name: X-Forwarded-For
+          in: header
+          description: The addresses of the client and of proxies. The policy's `client_ip` selects the client's, and can name another header.
+          schema: {type: string}
+        - {name: X-Weir-Account, in: header, description: 'As in `Caller`. weir ignores this header and the next ones unless the policy trusts them.', schema: {type: string}}
+        - {name: X-Weir-Credential, in: header, schema: {type: string}}
+        - {name: X-Weir-Application, in: header, schema: {type: string}}
+        - {name: X-Weir-Bot, in: header, schema: {type: boolean}}
+        - {name: X-Weir-Flags, in: header, description: Separated by commas., schema: {type: string}}
+        - {name: X-Weir-Locale, in: header, schema: {type: string}}
+      responses:
+        '200': {description: The request is allowed., headers: *limits}
+        '429':
+          description: A limit refuses the request.
+          headers: *refusal
+          content: {application/json: {schema: {$ref: '#/components/schemas/Refusal', required: [global]}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403':
+          description: The client has no usable address, or the token's role is not sufficient.
+          content:
+            application/json: {schema: {$ref: '#/components/schemas/Refusal'}}
+            application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}
+        '408': {$ref: '#/components/responses/Late'}
+        '413': {$ref: '#/components/responses/TooLong'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '500': {$ref: '#/components/responses/Fault'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /openapi.json:
     servers: [*api]
     get:

@@ -142,6 +142,10 @@ func (s *sightings) ask() {
 			for range 3 { // of which two are allowed
 				send(e, address, "", "Authorization", asAdmin, "X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/plain", "X-Forwarded-For", "192.0.2.1")
 			}
+		case "/v1/forward-auth/{path}":
+			for range 3 {
+				s.add(e.Method, e.Path, n.sendAs("GET", address+"/v1/forward-auth/plain", "", "Authorization", asAdmin, "X-Forwarded-For", "192.0.2.2"))
+			}
 		case "/v1/policy":
 			for _, headers := range [][]string{{"Range", "bytes=0-3"}, {"Range", "bytes=9999-"}, {"If-None-Match", "*"}, {"If-Match", `"another"`}} {
 				send(e, address, "", append(headers, "Authorization", asAdmin)...)

@@ -70,6 +70,7 @@ func (s *Server) handleAdmin(e *Endpoint, param string, r *http.Request) Answer 
 		}
 	}
 	return e.Handle(&Request{
+		Method:          r.Method,
 		Head:            (*adminHead)(r),
 		Context:         r.Context(),
 		Received:        time.Now(),

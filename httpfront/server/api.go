@@ -44,7 +44,8 @@ func (s *Server) newAPIServer() *fasthttp.Server {
 func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 	received := ctx.Time()
 	header := &ctx.Request.Header
-	endpoint, param, p := s.apiRoutes.find(intern(ctx.Method(), http.MethodPost), ctx.Path())
+	method := intern(ctx.Method(), http.MethodPost)
+	endpoint, param, p := s.findAPI(method, ctx)
 	present := findHeaders(header.RawHeaders())
 	badFraming := present.framingProblem(header)
 	length := header.ContentLength() // negative if unknown
@@ -76,6 +77,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 			Head:            (*apiHead)(ctx),
 			Context:         context.Background(), // fasthttp does not notice when a client leaves
 			Received:        received,
+			Method:          method,
 			ContentType:     intern(header.ContentType(), TypeJSON),
 			ContentEncoding: string(header.ContentEncoding()),
 			Body:            r.buffer.bytes,

@@ -17,6 +17,7 @@ import (
 type Endpoint struct {
 	Method   string // GET includes HEAD
 	Path     string // the last segment may be a parameter in braces
+	Rest     bool   // the parameter is the rest of the target as it was sent, from its slash to the end of the query; API listener and AnyMethod only
 	Listener Listener
 	Role     Role
 	Handle   func(*Request) Answer // nil if Raw serves the endpoint
@@ -60,6 +61,7 @@ type Request struct {
 	Head
 	Context         context.Context
 	Received        time.Time // when the body was complete
+	Method          string
 	ContentType     string
 	ContentEncoding string
 	Body            []byte       // valid until the handler returns
@@ -155,7 +157,7 @@ func newRouter(endpoints []Endpoint, on Listener) router {
 	r := make(router)
 	for i := range endpoints {
 		e := &endpoints[i]
-		if e.Listener&on == 0 {
+		if e.Listener&on == 0 || e.Rest {
 			continue
 		}
 		path := e.Path
@@ -177,7 +179,7 @@ func (r router) find(method string, path []byte) (e *Endpoint, param string, p *
 		endpoints, ok = r[string(path[:last])+parameter]
 	}
 	if !ok {
-		return nil, "", &Problem{Status: http.StatusNotFound, Detail: "this port has no such path; /openapi.json on the API port describes all paths"}
+		return nil, "", noSuchPath()
 	}
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -199,4 +201,8 @@ func (r router) find(method string, path []byte) (e *Endpoint, param string, p *
 		Detail:  "this path allows only " + methods,
 		Headers: []Header{{"Allow", methods}},
 	}
+}
+
+func noSuchPath() *Problem {
+	return &Problem{Status: http.StatusNotFound, Detail: "this port has no such path; /openapi.json on the API port describes all paths"}
 }

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -37,6 +38,7 @@ type Config struct {
 type Server struct {
 	config      Config
 	apiRoutes   router
+	restRoutes  []restRoute
 	adminRoutes router
 	answers     map[string]*statusCounts // by the endpoint's path, or noEndpoint
 	tokens      atomic.Pointer[tokens]   // nil: everything is allowed
@@ -73,6 +75,9 @@ func New(config Config) *Server {
 			s.answers[e.Path] = new(statusCounts)
 		}
 		e.answers = s.answers[e.Path]
+		if e.Rest {
+			s.restRoutes = append(s.restRoutes, restRoute{[]byte(path.Dir(e.Path)), e})
+		}
 	}
 	s.apiRoutes, s.adminRoutes = newRouter(config.Endpoints, OnAPI), newRouter(config.Endpoints, OnAdmin)
 	s.requests.New = func() any { return new(Request) }

@@ -34,7 +34,7 @@ func (d *Document) Find(method, path string) *Operation {
 		case o.Method != method && o.Method != anyMethod:
 		case o.Path == path:
 			return o
-		case parameter && before == path[:last]:
+		case parameter && before == path[:last], strings.HasSuffix(o.Path, "{path}") && strings.HasPrefix(path, before):
 			found = o
 		}
 	}

@@ -1,0 +1,81 @@
+package httpfront
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/internal/apitest"
+)
+
+// bannedOrders refuses one route, so the status shows which route a node has found.
+const bannedOrders = "version: 1\nbuckets: {ban: {limit: 0, window: 1h}}\nroutes: {\"POST /shops/:id/orders\": [ban]}\n"
+
+// extAuthz returns the call that Envoy makes for a client's request.
+func extAuthz(method, target, headers, body string) string {
+	return fmt.Sprintf("%s /v1/forward-auth%s HTTP/1.1\r\nHost: shop.example\r\nX-Forwarded-For: 192.0.2.1\r\n%sContent-Length: %d\r\n\r\n%s",
+		method, target, headers, len(body), body)
+}
+
+func (n *node) sendRaw(request string) apitest.Reply {
+	c := n.dial(n.api)
+	c.Send(request)
+	return c.Receive()
+}
+
+func TestExtAuthzReadsOnlyTheRequestLine(t *testing.T) {
+	n := start(t, setup{rules: bannedOrders, forwardAuth: true})
+	const forged = "X-Forwarded-Method: GET\r\nX-Forwarded-Uri: /\r\nX-Original-Method: PUT\r\nX-Original-URI: /x\r\nOrigin: https://shop.example\r\n"
+	for line, want := range map[string]int{
+		"POST /shops/1/orders":             429,
+		"post /shops/1/orders":             429,
+		"POST /shops/1/orders?refusal=403": 429,
+		"POST /shops/1/orders?refusal=%zz": 429,
+		"POST /shops/a%2Fb/orders":         429, // normalising would lose this route and the next ones
+		"POST /shops/a%3Fb/orders":         429,
+		"POST /shops/%25zz/orders":         429,
+		"POST //host/shops/1/orders":       429,
+		"POST /../../../shops/1/orders":    429,
+		"GET /shops/1/orders":              200,
+		"PROPFIND /shops/1/orders":         200,
+		"CONNECT /":                        200,
+		"OPTIONS *":                        200,
+		"GET /http://host/healthz":         200,
+		"POST /shops/%zz/orders":           400,
+		"POST /shops/1/orders#x":           400,
+		"POST #":                           400,
+		"POST x/../forward-auth":           400,
+	} {
+		method, target, _ := strings.Cut(line, " ")
+		same(t, line, n.sendRaw(extAuthz(method, target, "", "")).Status, want)
+		same(t, line+" with forged headers", n.sendRaw(extAuthz(method, target, forged, "")).Status, want)
+	}
+}
+
+func TestExtAuthzReachesNoOtherEndpoint(t *testing.T) {
+	on, off := labelled(t, setup{rules: bannedOrders, forwardAuth: true}), labelled(t, setup{rules: bannedOrders})
+	for _, target := range []string{
+		"/", "/../decide", "/%2e%2E/decide", "/..%2fcheck", "%2f../decide", "/%zz/../../decide", "//../decide", "x/../decide",
+		"/../forward-auth?refusal=403", "/../../healthz", "/../allowances/greet", "/http://host/v1/decide",
+	} {
+		request := extAuthz("POST", target, "", "{}")
+		same(t, target, on.sendRaw(request).Body, "ANY /v1/forward-auth/{path}")
+		same(t, target+" without forward-auth", off.sendRaw(request).Status, 404)
+	}
+}
+
+// Envoy can pass on the client's body, and uses one connection for many clients.
+func TestExtAuthzNeverReadsABodyAsARequest(t *testing.T) {
+	n := start(t, setup{rules: bannedOrders, forwardAuth: true})
+	const smuggled = "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n"
+	for _, method := range []string{"GET", "POST", "TRACE", "CONNECT", "BREW"} {
+		c := n.dial(n.api)
+		c.Send(extAuthz(method, "/", "", smuggled))
+		same(t, method, c.Receive().Status, 200)
+		c.Send(extAuthz("POST", "/shops/1/orders", "", ""))
+		same(t, "the call after "+method, c.Receive().Status, 429)
+		c.Send(extAuthz(method, "/", "", strings.Repeat(smuggled, 300)))
+		same(t, method+" with a long body", c.Receive().Status, 200)
+		same(t, "the connection has ended", c.Ended(), true)
+	}
+}

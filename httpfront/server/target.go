@@ -1,0 +1,34 @@
+package server
+
+import (
+	"bytes"
+	"net/url"
+	"strings"
+
+	"github.com/valyala/fasthttp"
+)
+
+// restRoute leads all targets that continue a prefix to an endpoint with Rest.
+type restRoute struct {
+	prefix   []byte // without a final slash
+	endpoint *Endpoint
+}
+
+// findAPI is [router.find] for the API listener.
+//
+// Envoy appends a client's target to a prefix, and adds its own token. fasthttp resolves .. in
+// paths, which would let that client call any endpoint. So prefixes match the target as it was sent,
+// and no other path may contain .., in case the node does not serve the prefix.
+func (s *Server) findAPI(method string, ctx *fasthttp.RequestCtx) (e *Endpoint, param string, p *Problem) {
+	for _, route := range s.restRoutes {
+		if rest, ok := bytes.CutPrefix(ctx.Request.Header.RequestURI(), route.prefix); ok && len(rest) > 0 && rest[0] != '?' {
+			return route.endpoint, string(rest), nil
+		}
+	}
+	if sent := ctx.URI().PathOriginal(); !bytes.Equal(sent, ctx.Path()) {
+		if decoded, err := url.PathUnescape(string(sent)); err != nil || strings.Contains(decoded, "..") {
+			return nil, "", noSuchPath()
+		}
+	}
+	return s.apiRoutes.find(method, ctx.Path())
+}
