@@ -3,23 +3,27 @@ package file
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"io"
 	"slices"
-	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v4"
+	"go.yaml.in/yaml/v3"
 )
 
 // domainDocument returns the first document of a domain's file, or nil after an error.
 //
 // Policies use a small part of YAML, but these files can use all that gopkg.in/yaml.v2 accepts. So
-// the successor of that library parses them.
+// v3 of that library parses them: it has the same syntax, and knows the lines. v4 is stricter.
 func (r *reader) domainDocument(source []byte) *value {
 	decoder := yaml.NewDecoder(bytes.NewReader(source))
 	var first, second yaml.Node
-	var syntax *yaml.LoadError
-	if err := decoder.Decode(&first); errors.As(err, &syntax) {
-		r.add(max(syntax.Mark.Line, 1), "%s; check indentation, brackets and quotes", strings.Trim(strconv.Quote(syntax.Message), `"`))
+	if err := decoder.Decode(&first); err != nil && !errors.Is(err, io.EOF) {
+		line, message := 1, strings.TrimPrefix(err.Error(), "yaml: ")
+		if _, err := fmt.Sscanf(message, "line %d:", &line); err == nil {
+			_, message, _ = strings.Cut(message, ": ")
+		}
+		r.add(line, "%s; check indentation, brackets and quotes from here on", message)
 		return nil
 	}
 	if len(first.Content) == 0 {
@@ -81,7 +85,7 @@ func (e *expander) expand(n *yaml.Node) *value {
 			}
 		}
 	default:
-		if v.scalar = scalarOf(n); v.scalar != nil {
+		if v.scalar = e.scalar(n); v.scalar != nil {
 			v.kind, v.text, v.quoted = literal, n.Value, n.Style != 0
 		}
 		if s, ok := v.scalar.(string); ok {
@@ -108,8 +112,8 @@ func (e *expander) merge(into, from *value) {
 	}
 }
 
-// scalarOf returns the meaning of a scalar in YAML 1.1. Dates remain text.
-func scalarOf(n *yaml.Node) any {
+// scalar returns the meaning of a scalar in YAML 1.1. Dates remain text.
+func (e *expander) scalar(n *yaml.Node) any {
 	if n.Style == 0 || n.ShortTag() == "!!bool" {
 		switch n.Value {
 		case "y", "Y", "yes", "Yes", "YES", "on", "On", "ON":
@@ -118,14 +122,9 @@ func scalarOf(n *yaml.Node) any {
 			return false
 		}
 	}
-	if n.Style == 0 {
-		if number, err := strconv.ParseInt(n.Value, 0, 64); err == nil {
-			return number
-		}
-	}
 	var scalar any
-	if n.Value == "<<" || n.Decode(&scalar) != nil {
-		return n.Value
+	if n.Decode(&scalar) != nil {
+		e.add(n.Line, "%q does not fit its tag; remove the tag", n.Value)
 	}
 	switch scalar := scalar.(type) {
 	case nil, string, bool, int64, float64:

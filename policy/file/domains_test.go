@@ -59,6 +59,7 @@ func withLimit(fields string) string  { return inDomain + "- {key: k, rate_limit
 var domainCases = []struct{ source, want string }{
 	{"%YAML 1.1\n---\n" + withFields("") + "---\n", "d k 5/1s"},
 	{inDomain, ""},
+	{withFields("value: -, descriptors: []#none\n"), "d k_- 5/1s"},
 	{withFields("value: 007"), "d k_007 5/1s"},
 	{withFields("value: Yes"), "d k_Yes 5/1s"},
 	{withFields("value: 2026-01-02"), "d k_2026-01-02 5/1s"},
@@ -87,7 +88,7 @@ var domainCases = []struct{ source, want string }{
 
 	{"", "error a:1: the file is empty; write at least domain: shop, or remove it"},
 	{"descriptors:", "error a:1: the file has no domain; add one, such as domain: shop"},
-	{inDomain + "- key: a: b", "error a:3: mapping values are not allowed in this context; check indentation, brackets and quotes"},
+	{inDomain + "- key: a: b", "error a:3: mapping values are not allowed in this context; check indentation, brackets and quotes from here on"},
 	{inDomain + "- k", "error a:3: the descriptor is k; write a mapping such as key: …"},
 	{inDomain + "- key: ''", `error a:3: key is ""; write text such as user`},
 	{inDomain + "- {key: a, value: b}\n- key: a_b", `error a:4: descriptor "a_b" appears twice, first in a:3; keep one`},
