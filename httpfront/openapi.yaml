@@ -1682,7 +1682,7 @@ components:
       required: [operation]
       properties:
         operation: {description: One of the policy's `allowances`., type: string}
-        action: {description: 'weir ignores the action, and takes nothing.'}
+        action: {description: 'weir ignores the action, and takes nothing.', type: string}
         subject: {$ref: '#/components/schemas/Subject'}
         delay: {type: string}
         locale: {$ref: '#/components/schemas/Locale'}

@@ -2,9 +2,10 @@
 // fronts read requests, ask a [Limiter] and write its answers, and an API server that
 // embeds a node asks it directly.
 //
-// There are three kinds of questions. [Limiter.Decide] is about requests of an API, whose
+// There are four kinds of questions. [Limiter.Decide] is about requests of an API, whose
 // limits the policy knows by route. [Limiter.Operate] is about an operation inside a
 // handler, such as a login. [Limiter.Check] is about limits that the caller brings along.
+// [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
 package limiter
 
 import (
@@ -82,7 +83,8 @@ func (l *Limiter) SetPolicy(p *policy.Policy) {
 // its beginning to its end, whatever is loaded meanwhile.
 type inForce struct {
 	*policy.Policy
-	counters []counter // by bucket index, then the global bucket, then the rules of operations
+	counters    []counter            // by bucket index, then the global bucket, then the rules of operations and domains
+	descriptors map[string]*Outcomes // those of domains, by name
 }
 
 type counter struct {
@@ -118,13 +120,14 @@ func newInForce(p *policy.Policy, previous *inForce) *inForce {
 			known[c.name] = c.Outcomes
 		}
 	}
-	f := &inForce{Policy: p}
-	add := func(name string, isShadow bool) {
+	f := &inForce{Policy: p, descriptors: make(map[string]*Outcomes)}
+	add := func(name string, isShadow bool) *Outcomes {
 		o := known[name]
 		if o == nil {
 			o = new(Outcomes)
 		}
 		f.counters = append(f.counters, counter{name, isShadow, o})
+		return o
 	}
 	for _, b := range p.Buckets {
 		add(b.Name, b.Shadow)
@@ -132,6 +135,11 @@ func newInForce(p *policy.Policy, previous *inForce) *inForce {
 	add(policy.GlobalBucket, p.Global != nil && p.Global.Shadow)
 	for _, r := range p.OperationRules {
 		add(r.Label, false)
+	}
+	for _, r := range p.DescriptorRules() {
+		if f.descriptors[r.Bucket] == nil { // two paths can have the same label
+			f.descriptors[r.Bucket] = add(r.Bucket, r.Shadow)
+		}
 	}
 	return f
 }
@@ -157,8 +165,8 @@ func (f *inForce) options(action leaky.Action) cluster.Options {
 	return o
 }
 
-// EachOutcome calls f with the counters of each bucket and each rule of an operation. isShadow
-// is true for a limit that the policy does not enforce.
+// EachOutcome calls f with the counters of each bucket and each rule of an operation or domain.
+// isShadow is true for a limit that the policy does not enforce.
 func (l *Limiter) EachOutcome(f func(name string, isShadow bool, o *Outcomes)) {
 	p := l.inForce.Load()
 	for i, c := range p.counters {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
 
 	"weir/cluster"
 	"weir/internal/fastjson"
@@ -107,14 +106,11 @@ func (c *operationCall) decideEach(ctx context.Context, action leaky.Action) {
 
 // group returns the checks by partition, and the index of each in the plan.
 func (c *operationCall) group() (groups [][]leaky.Check, indexes [][]int) {
+	var g grouping
 	for i, planned := range c.plan.Checks {
-		at := slices.IndexFunc(groups, func(g []leaky.Check) bool { return g[0].Partition == planned.Check.Partition })
-		if at < 0 {
-			at, groups, indexes = len(groups), append(groups, nil), append(indexes, nil)
-		}
-		groups[at], indexes[at] = append(groups[at], planned.Check), append(indexes[at], i)
+		g.add(planned.Check, i)
 	}
-	return groups, indexes
+	return g.groups, g.indexes
 }
 
 func (c *operationCall) keep(indexes [][]int, groups []cluster.GroupResult) {

@@ -100,14 +100,14 @@ func verifyMember(chain []*x509.Certificate, ca *x509.CertPool, uri string, usag
 	return nil, fmt.Errorf("it belongs to another cluster: its subject alternative names lack the URI %s", uri)
 }
 
-// listenHTTP adds TLS to a listener for callers, who need no certificate.
-func (c *certificates) listenHTTP(l net.Listener) net.Listener {
-	if c == nil {
+// listenHTTP adds TLS to a listener for callers, who need no certificate. The listener may be nil.
+func (c *certificates) listenHTTP(l net.Listener, protocol string) net.Listener {
+	if c == nil || l == nil {
 		return l
 	}
 	return tls.NewListener(l, &tls.Config{
 		MinVersion:     tls.VersionTLS12,
-		NextProtos:     []string{"http/1.1"},
+		NextProtos:     []string{protocol},
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &c.current.Load().own, nil },
 	})
 }

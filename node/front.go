@@ -7,9 +7,9 @@ import (
 
 // Front answers callers over the network by asking the node's limiter.
 type Front interface {
-	// Serve starts to answer on both listeners, which Close closes. Until SetReady
+	// Serve starts to answer on the listeners, which Close closes. Until SetReady
 	// is called, the front refuses to decide.
-	Serve(http, admin net.Listener)
+	Serve(Listeners)
 	SetReady()
 
 	// SetTokens parses the file with the tokens of callers. If it returns an error, the
@@ -20,11 +20,17 @@ type Front interface {
 	Close(ctx context.Context) error
 }
 
+// Listeners are the ports of a front, with TLS if the node has a certificate.
+type Listeners struct {
+	HTTP, Admin net.Listener
+	Envoy       net.Listener // nil unless Config.Envoy is set
+}
+
 // noFront is the front of a node that only its own program uses.
 type noFront struct{}
 
-func (noFront) Serve(http, admin net.Listener) {}
-func (noFront) SetReady()                      {}
-func (noFront) SetTokens([]byte) error         { return nil }
-func (noFront) Drain()                         {}
-func (noFront) Close(context.Context) error    { return nil }
+func (noFront) Serve(Listeners)             {}
+func (noFront) SetReady()                   {}
+func (noFront) SetTokens([]byte) error      { return nil }
+func (noFront) Drain()                      {}
+func (noFront) Close(context.Context) error { return nil }

@@ -23,6 +23,7 @@ type Config struct {
 	Admin     string
 	Gossip    string
 	RPC       string
+	Envoy     string // for Envoy's rate limit protocol; default: no such listener
 	Advertise string // host at which others reach this node; default: the hosts of the listeners
 
 	Join           []string      // gossip addresses of some members, the Seeds of [ring.Config]
@@ -41,7 +42,7 @@ type Config struct {
 	Snapshot    string        // file to keep the state in; none if empty
 	DrainDelay  time.Duration // how long Close keeps the node unready before it leaves
 
-	Front     func(*Node) Front // creates the front; nil: the node does not listen at HTTP and Admin
+	Front     func(*Node) Front // creates the front; nil: the node does not listen at HTTP, Admin and Envoy
 	Collector *traces.Collector // receives traces; nil: the node sends none
 	Version   string
 	Log       *slog.Logger // default: none; repeated warnings are left out for a minute
@@ -71,6 +72,7 @@ type Node struct {
 	traces   *traces.Tracer
 	snapshot *snapshots
 	self     ring.Member
+	envoy    string // advertised address
 
 	hashKey      [16]byte      // of the secret; never changes
 	keyring      *rpc.Keyring  // nil without a secret
@@ -86,6 +88,9 @@ type Node struct {
 
 // Self returns the node as the other members see it, with its addresses.
 func (n *Node) Self() ring.Member { return n.ring.Self() }
+
+// EnvoyAddress returns the address of the listener for Envoy's protocol, or "" if there is none.
+func (n *Node) EnvoyAddress() string { return n.envoy }
 
 // Limiter decides requests. A program that embeds the node asks it directly.
 func (n *Node) Limiter() *limiter.Limiter { return n.limiter }

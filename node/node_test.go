@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -78,7 +77,7 @@ type tokenFront struct {
 	tokens []string
 }
 
-func (*tokenFront) Serve(http, admin net.Listener) { http.Close(); admin.Close() }
+func (*tokenFront) Serve(l Listeners) { l.HTTP.Close(); l.Admin.Close() }
 
 func (f *tokenFront) SetTokens(file []byte) error {
 	if string(file) == "invalid" {

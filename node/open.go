@@ -85,7 +85,12 @@ func (n *Node) open(ctx context.Context) error {
 		ports.close()
 		return err
 	}
-	n.front.Serve(n.certificates.listenHTTP(ports.http), n.certificates.listenHTTP(ports.admin))
+	n.envoy = advertised(n.config.Advertise, ports.envoy)
+	n.front.Serve(Listeners{
+		HTTP:  n.certificates.listenHTTP(ports.http, "http/1.1"),
+		Admin: n.certificates.listenHTTP(ports.admin, "http/1.1"),
+		Envoy: n.certificates.listenHTTP(ports.envoy, "h2"),
+	})
 	if err := n.ring.Join(ctx); err != nil {
 		field := "join"
 		if errors.Is(err, ring.ErrNameTaken) {
@@ -105,7 +110,7 @@ func (n *Node) open(ctx context.Context) error {
 }
 
 // ports are the TCP listeners of a node. A node without a front has only rpc.
-type ports struct{ http, admin, rpc net.Listener }
+type ports struct{ http, admin, envoy, rpc net.Listener }
 
 // listen opens all ports or none.
 func listen(c Config) (ports, error) {
@@ -113,8 +118,8 @@ func listen(c Config) (ports, error) {
 	for _, port := range []struct {
 		field, address string
 		into           *net.Listener
-	}{{"rpc", c.RPC, &p.rpc}, {"http", c.HTTP, &p.http}, {"admin", c.Admin, &p.admin}} {
-		if c.Front == nil && port.field != "rpc" {
+	}{{"rpc", c.RPC, &p.rpc}, {"http", c.HTTP, &p.http}, {"admin", c.Admin, &p.admin}, {"envoy", c.Envoy, &p.envoy}} {
+		if port.address == "" || c.Front == nil && port.field != "rpc" {
 			continue
 		}
 		l, err := net.Listen("tcp", port.address)
@@ -146,7 +151,7 @@ func portError(field, address string, err error) error {
 }
 
 func (p ports) close() {
-	for _, l := range []net.Listener{p.http, p.admin, p.rpc} {
+	for _, l := range []net.Listener{p.http, p.admin, p.envoy, p.rpc} {
 		if l != nil {
 			l.Close()
 		}

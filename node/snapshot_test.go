@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -105,7 +104,7 @@ type lateFront struct {
 	decide func()
 }
 
-func (*lateFront) Serve(http, admin net.Listener) { http.Close(); admin.Close() }
+func (*lateFront) Serve(l Listeners) { l.HTTP.Close(); l.Admin.Close() }
 
 func (f *lateFront) Close(context.Context) error {
 	f.decide()

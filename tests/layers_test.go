@@ -10,7 +10,7 @@ import (
 )
 
 // The layers of docs/architecture.md, from the program down to the arithmetic.
-var layers = []string{"cmd", "httpfront", "node", "limiter", "policy", "cluster", "rpc", "ring", "shard", "leaky"}
+var layers = []string{"cmd", "envoyfront", "httpfront", "node", "limiter", "policy", "cluster", "rpc", "ring", "shard", "leaky"}
 
 func TestImportsPointDown(t *testing.T) {
 	for i, layer := range layers {
@@ -31,7 +31,7 @@ func TestImportsPointDown(t *testing.T) {
 				if at := slices.Index(layers, folder); ok && at >= 0 && at < i {
 					t.Errorf("%s imports %s, which is in a layer above it", path, imported)
 				}
-				if layer == "httpfront" && folder == "node" {
+				if strings.HasSuffix(layer, "front") && folder == "node" {
 					t.Errorf("%s imports %s; a front asks the limiter only", path, imported)
 				}
 			}

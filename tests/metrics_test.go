@@ -21,7 +21,7 @@ const docs = "../docs/"
 // The page also lists the labels with their values. No other document may name an unknown metric.
 func TestPageListsExactlyTheMetrics(t *testing.T) {
 	t.Parallel()
-	c := one(t)
+	c := oneForEnvoy(t)
 	c.Decide(`{"route":"GET /guilds/:guild_id/emojis","params":{"guild_id":"1"},"caller":{"account":"1"}}`)
 	status, scraped := nodetest.Get(t, "http://"+c.Nodes[0].Self().Admin+"/metrics")
 	if status != http.StatusOK {
@@ -61,7 +61,7 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 		delete(listed, name)
 		for _, metric := range family.GetMetric() {
 			for _, label := range metric.GetLabel() {
-				open := slices.Contains([]string{"bucket", "endpoint", "code", "hash"}, label.GetName()) // with values from the policy or the code
+				open := slices.Contains([]string{"bucket", "endpoint", "code", "hash", "domain", "descriptor"}, label.GetName()) // with values from the policy or the code
 				if !open && !strings.Contains(row, "`"+label.GetValue()+"`") {
 					t.Errorf("metrics.md does not say what %s of %s=%q is", name, label.GetName(), label.GetValue())
 				}

@@ -41,11 +41,14 @@ type serveFlags struct {
 	MaxBuckets  int64  `help:"Most live buckets in memory, including copies; when they are full, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
 	Snapshot    string `help:"File to save all buckets to, regularly and at the end, and to load them from at the start." placeholder:"FILE" group:"Policy and buckets:"`
 
-	EnvoyConfig string `help:"Directory with limits in the YAML of envoyproxy/ratelimit." placeholder:"DIR" group:"Envoy:"`
+	Envoy        string `help:"Answer Envoy's rate limit protocol at this address, over gRPC." placeholder:"HOST:PORT" group:"Envoy:"`
+	EnvoyConfig  string `help:"Directory with limits in the YAML of envoyproxy/ratelimit." placeholder:"DIR" group:"Envoy:"`
+	EnvoyHeaders bool   `help:"Have gateways send X-RateLimit headers and Retry-After to clients." group:"Envoy:"`
+	EnvoyNoToken bool   `help:"Answer gateways without a token, although there is a --tokens-file." group:"Envoy:"`
 
 	SecretFile string   `help:"File with the secret that all nodes of the cluster share; weir secret new prints one." placeholder:"FILE" group:"Protection:"`
 	TokensFile string   `help:"File with a role (decide, metrics, admin) and a token on each line; HTTP callers then need a token." placeholder:"FILE" group:"Protection:"`
-	TLSCert    string   `name:"tls-cert" help:"Certificate of this node with its intermediates, PEM; turns on TLS for HTTP and admin." placeholder:"FILE" group:"Protection:"`
+	TLSCert    string   `name:"tls-cert" help:"Certificate of this node with its intermediates, PEM; turns on TLS for HTTP, admin and Envoy." placeholder:"FILE" group:"Protection:"`
 	TLSKey     string   `name:"tls-key" help:"Key of the certificate, PEM." placeholder:"FILE" group:"Protection:"`
 	TLSCA      string   `name:"tls-ca" help:"Authorities of the nodes' certificates, PEM; turns on TLS between nodes. Their certificates need the URI weir:<cluster> among their names." placeholder:"FILE" group:"Protection:"`
 	AdminHost  []string `help:"Further host names for the admin address." placeholder:"HOST" group:"Protection:"`
@@ -116,6 +119,7 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 			Admin:          f.Admin,
 			Gossip:         f.Gossip,
 			RPC:            f.RPC,
+			Envoy:          f.Envoy,
 			Advertise:      f.Advertise,
 			Join:           f.Join,
 			JoinTimeout:    max(f.JoinTimeout, 1), // the node takes 0 for its default
@@ -136,8 +140,10 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 			Version:    versionText(),
 			Log:        log,
 		},
-		AdminHosts:  f.adminHosts(),
-		ForwardAuth: f.ForwardAuth,
+		AdminHosts:   f.adminHosts(),
+		ForwardAuth:  f.ForwardAuth,
+		EnvoyHeaders: f.EnvoyHeaders,
+		EnvoyNoToken: f.EnvoyNoToken,
 	}, nil
 }
 
@@ -145,12 +151,16 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 type listener struct{ flag, address, protection, file string }
 
 func (f *serveFlags) listeners() []listener {
-	return []listener{
+	all := []listener{
 		{"http", f.HTTP, "", ""},
 		{"admin", f.Admin, "tokens-file", f.TokensFile},
 		{"gossip", f.Gossip, "secret-file", f.SecretFile},
 		{"rpc", f.RPC, "secret-file", f.SecretFile},
 	}
+	if f.Envoy != "" {
+		all = append(all, listener{"envoy", f.Envoy, "", ""})
+	}
+	return all
 }
 
 // open reports whether strangers can use the listener.
@@ -180,7 +190,7 @@ func (f *serveFlags) checkAddresses() error {
 		if strings.Contains(host, "%") {
 			return fmt.Errorf("--%s: %s has a zone; use an address without one", a.flag, a.address)
 		}
-		if unspecified(host) && f.Advertise == "" {
+		if unspecified(host) && f.Advertise == "" && a.flag != "envoy" { // other members do not need that one
 			return fmt.Errorf("--advertise: give the address of this machine, because others cannot reach --%s %s", a.flag, a.address)
 		}
 		if a.open() && !f.Insecure {
@@ -223,6 +233,8 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--drain-timeout: %s must be at least a second longer than --drain-delay %s", f.DrainTimeout, f.DrainDelay)
 	case f.MaxBuckets < 0:
 		return fmt.Errorf("--max-buckets: %d is negative", f.MaxBuckets)
+	case f.Envoy != "" && f.EnvoyConfig == "":
+		return errors.New("--envoy: without rules it would allow everything; name their directory with --envoy-config")
 	case isDirectory(f.Snapshot):
 		return fmt.Errorf("--snapshot: %s is a directory; name a file in it", f.Snapshot)
 	}

@@ -41,7 +41,7 @@ func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) 
 		return exitUsage, flags.explain(err)
 	}
 	if running.Err() == nil {
-		printReady(stdout, flags.LogFormat, n.Self())
+		printReady(stdout, flags.LogFormat, n.Self(), n.EnvoyAddress())
 		notifySystemd(log, "READY=1\nSTATUS=ready for traffic")
 	}
 	for running.Err() == nil {
@@ -62,13 +62,16 @@ func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) 
 }
 
 // printReady prints that the node is ready for traffic, and its addresses.
-func printReady(stdout io.Writer, format string, self ring.Member) {
+func printReady(stdout io.Writer, format string, self ring.Member, envoy string) {
+	addresses := []any{slog.String("http", self.HTTP), slog.String("admin", self.Admin), slog.String("gossip", self.Gossip), slog.String("rpc", self.RPC)}
+	if envoy != "" {
+		addresses = append(addresses, slog.String("envoy", envoy))
+	}
 	if format == "json" {
-		slog.New(slog.NewJSONHandler(stdout, nil)).Info("ready",
-			"name", self.Name, "http", self.HTTP, "admin", self.Admin, "gossip", self.Gossip, "rpc", self.RPC)
+		slog.New(slog.NewJSONHandler(stdout, nil)).With("name", self.Name).Info("ready", addresses...)
 		return
 	}
-	fmt.Fprintf(stdout, "weir %s ready http=%s admin=%s gossip=%s rpc=%s\n", self.Name, self.HTTP, self.Admin, self.Gossip, self.RPC)
+	fmt.Fprintln(stdout, append([]any{"weir", self.Name, "ready"}, addresses...)...)
 }
 
 // explain replaces the field of node.Config in an error by its flag, with the file that it names.

@@ -18,7 +18,7 @@ func TestReadyLineFollowsLogFormat(t *testing.T) {
 		"json": `"level":"INFO","msg":"ready","name":"one","http":"a:1","admin":"a:2","gossip":"a:3","rpc":"a:4"}` + "\n",
 	} {
 		var out strings.Builder
-		printReady(&out, format, self)
+		printReady(&out, format, self, "")
 		if got := out.String(); !strings.HasSuffix(got, want) || strings.Count(got, "\n") != 1 {
 			t.Errorf("--log-format %s: %s", format, got)
 		}

@@ -22,6 +22,7 @@ func (f *serveFlags) logStart(log *slog.Logger, rules *policy.Policy, traces boo
 		{"tokens", f.TokensFile != ""},
 		{"snapshot", f.Snapshot != ""},
 		{"forward-auth", f.ForwardAuth},
+		{"envoy", f.Envoy != ""},
 		{"traces", traces},
 	} {
 		if feature.on {
@@ -51,6 +52,9 @@ func (f *serveFlags) logWarnings(log *slog.Logger, policy []file.Problem) {
 	}
 	if f.TokensFile == "" && reachable(f.HTTP) {
 		log.Warn("every machine that reaches --http may spend and clear limits; require tokens with --tokens-file", "address", f.HTTP)
+	}
+	if f.Envoy != "" && (f.TokensFile == "" || f.EnvoyNoToken) && reachable(f.Envoy) {
+		log.Warn("every machine that reaches --envoy may spend and refill its limits; let only gateways reach it, or require tokens", "address", f.Envoy)
 	}
 	var open []string
 	for _, l := range f.listeners() {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cluster"
 	"weir/httpfront/activity"
@@ -36,12 +37,14 @@ type Config struct {
 // Admin answers operators.
 type Admin struct {
 	Config
-	Activity *activity.Recorder // the front records its decisions there
+	Activity *activity.Recorder   // the front records its decisions there
+	Metrics  *prometheus.Registry // of GET /metrics
 }
 
 // New returns an Admin for a cluster that is not open yet.
 func New(config Config) *Admin {
 	a := &Admin{Config: config}
+	a.Metrics = a.newRegistry()
 	a.Activity = activity.New(activity.Config{Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals})
 	a.Cluster.HandleQueries(activitySubject, a.answerActivity)
 	a.Cluster.HandleQueries(refusalsSubject, a.answerRefusals)

@@ -17,11 +17,16 @@ import (
 	"weir/rpc"
 )
 
-// metricsHandler serves GET /metrics.
-func (a *Admin) metricsHandler() http.Handler {
+// newRegistry returns the metrics of the node and its process.
+func (a *Admin) newRegistry() *prometheus.Registry {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collector{a}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	return promhttp.HandlerFor(registry, promhttp.HandlerOpts{})
+	return registry
+}
+
+// metricsHandler serves GET /metrics.
+func (a *Admin) metricsHandler() http.Handler {
+	return promhttp.HandlerFor(a.Metrics, promhttp.HandlerOpts{})
 }
 
 // collector reads the counters of the whole node for each request. The values of labels come
@@ -68,7 +73,7 @@ func (c collector) collectDecisions(m metrics) {
 			decisions(float64(refused), name, "shadow_refused")
 		}
 	})
-	checks := m.counter("weir_checks_total", "Generic limits that were charged, by outcome.", "outcome")
+	checks := m.counter("weir_checks_total", "Generic limits that were taken, by outcome.", "outcome")
 	checks(float64(c.Limiter.CheckOutcomes().Allowed.Load()), "allowed")
 	checks(float64(c.Limiter.CheckOutcomes().Refused.Load()), "refused")
 	m.counter("weir_blocked_total", "Requests refused because the caller is blocked.")(float64(c.Limiter.Blocked()))
@@ -89,7 +94,7 @@ func (c collector) collectCluster(m metrics) {
 	calls(float64(stats.Forwarded.Load()), "forwarded")
 	calls(float64(stats.Backup.Load()), "backup")
 	m.counter("weir_cached_refusals_total", "Groups of checks that were refused again within a tenth of a second, without asking the node that decides.")(float64(stats.Cached.Load()))
-	m.counter("weir_undone_checks_total", "Generic limits and rules of operations that were charged and refunded, because another one of the same call refused.")(float64(stats.Undone.Load()))
+	m.counter("weir_undone_checks_total", "Generic limits and rules of operations that were taken and refunded, because another one of the same call refused.")(float64(stats.Undone.Load()))
 	degraded := m.counter("weir_degraded_total", "Groups of checks whose result a failure may have changed, by reason.", "reason")
 	for _, reason := range cluster.Reasons() {
 		degraded(float64(stats.Degraded[reason].Load()), reason.String())

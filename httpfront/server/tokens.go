@@ -112,6 +112,15 @@ func (s *Server) SetTokens(file []byte) error {
 	return nil
 }
 
+// CheckToken returns an error unless the value of an Authorization header has a token of that role, or
+// the server needs no tokens.
+func (s *Server) CheckToken(authorization string, role Role) error {
+	if p := s.tokens.Load().check([]byte(authorization), role); p != nil {
+		return errors.New(p.Detail)
+	}
+	return nil
+}
+
 // authorize returns a problem if the caller's token does not allow the endpoint.
 func (s *Server) authorize(e *Endpoint, authorization []byte, peer fmt.Stringer) *Problem {
 	p := s.tokens.Load().check(authorization, e.Role)

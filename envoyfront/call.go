@@ -1,0 +1,64 @@
+package envoyfront
+
+import (
+	"cmp"
+	"context"
+	"runtime/debug"
+	"time"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/status"
+)
+
+// ShouldRateLimit serves the only method of the protocol.
+func (f *Front) ShouldRateLimit(ctx context.Context, request *rls.RateLimitRequest) (response *rls.RateLimitResponse, err error) {
+	defer func() {
+		if cause := recover(); cause != nil { // gRPC would let it end the process
+			f.config.Log.Error("a call of a gateway met a bug in weir; please report it", "panic", cause, "stack", string(debug.Stack()))
+			err = status.Error(codes.Internal, "a bug in weir")
+		}
+		f.metrics.countCall(response, err)
+	}()
+	if err := f.authorize(ctx); err != nil {
+		return nil, err
+	}
+	if !f.ready.Load() {
+		return nil, status.Error(codes.Unavailable, "this node is not ready to decide")
+	}
+	return f.decide(ctx, request)
+}
+
+func (f *Front) authorize(ctx context.Context) error {
+	if f.config.Authorize == nil {
+		return nil
+	}
+	err := f.config.Authorize(cmp.Or(metadata.ValueFromIncomingContext(ctx, "authorization")...))
+	if err == nil {
+		return nil
+	}
+	if from, ok := peer.FromContext(ctx); ok {
+		f.config.Log.Warn("refused a call of a gateway without a valid token, so its failure mode decides", "peer", from.Addr.String(), "problem", err)
+	}
+	return status.Error(codes.Unauthenticated, err.Error())
+}
+
+func (f *Front) decide(ctx context.Context, request *rls.RateLimitRequest) (*rls.RateLimitResponse, error) {
+	began := time.Now()
+	descriptors, err := readDescriptors(request)
+	if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	// Stop waiting for other nodes while the gateway still waits for this one.
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-deadline.Sub(began)/4))
+		defer cancel()
+	}
+	decision := f.config.Limiter.DecideDescriptors(ctx, request.Domain, descriptors)
+	f.metrics.countHits(request.Domain, descriptors, decision.Results)
+	f.config.Record(decision.Allowed, decision.Degraded, time.Since(began))
+	return f.respond(request, &decision)
+}

@@ -1,0 +1,126 @@
+// Package envoyfront answers Envoy's rate limit protocol over gRPC.
+//
+// It only translates: a call becomes descriptors (request.go), the limiter decides them, and the
+// decision becomes the response (response.go). Where the protocol is silent, the front follows
+// envoyproxy/ratelimit. docs/envoy.md lists the differences.
+package envoyfront
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/reflection"
+
+	"weir/internal/fair"
+	"weir/limiter"
+)
+
+// Config configures a front.
+type Config struct {
+	Limiter *limiter.Limiter
+	Headers bool // send weir's headers for the client
+	Log     *slog.Logger
+
+	// Authorize returns an error unless the value of an Authorization header allows decisions.
+	// If it is nil, calls need no token.
+	Authorize func(authorization string) error
+	// Record receives each decision, and the time that it took.
+	Record func(allowed, degraded bool, took time.Duration)
+}
+
+// Front serves one listener. It refuses to decide until [Front.SetReady].
+type Front struct {
+	rls.UnimplementedRateLimitServiceServer
+
+	config  Config
+	server  *grpc.Server
+	health  *health.Server
+	metrics *metrics
+	conns   fair.Conns
+	ready   atomic.Bool
+	running sync.WaitGroup
+}
+
+const (
+	maxConnections   = 16384
+	maxCalls         = 1024 // at once, on one connection
+	handshakeTimeout = 10 * time.Second
+
+	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
+	flowWindow = 1 << 20     // fixed, because gRPC would otherwise measure the connection with a ping after most calls
+	closeGrace = time.Second // for calls that are under way; a watch of the health never ends by itself
+)
+
+// New returns a front that does not serve yet. The caller must close it.
+func New(config Config) *Front {
+	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: maxConnections}}
+	f.server = grpc.NewServer(
+		grpc.ForceServerCodecV2(newCodec()),
+		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.MaxConcurrentStreams(maxCalls),
+		grpc.NumStreamWorkers(workers),
+		grpc.StaticConnWindowSize(flowWindow),
+		grpc.WaitForHandlers(true),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute}),
+		// By default gRPC disconnects a gateway that pings more often than every five minutes.
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Millisecond, PermitWithoutStream: true}),
+	)
+	rls.RegisterRateLimitServiceServer(f.server, f)
+	healthpb.RegisterHealthServer(f.server, f.health)
+	reflection.Register(f.server)
+	f.setHealth(healthpb.HealthCheckResponse_NOT_SERVING)
+	return f
+}
+
+// setHealth sets the health of the server, of the service, and of its name in envoyproxy/ratelimit.
+func (f *Front) setHealth(status healthpb.HealthCheckResponse_ServingStatus) {
+	for _, service := range []string{"", rls.RateLimitService_ServiceDesc.ServiceName, "ratelimit"} {
+		f.health.SetServingStatus(service, status)
+	}
+}
+
+// Metrics returns the front's metrics.
+func (f *Front) Metrics() prometheus.Collector { return f.metrics }
+
+// Serve starts to serve the listener, which the front closes.
+func (f *Front) Serve(l net.Listener) {
+	f.running.Go(func() {
+		if err := f.server.Serve(f.conns.Listen(l)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+			f.config.Log.Error("this node cannot accept calls of gateways any more; restart it", "error", err)
+		}
+	})
+}
+
+// SetReady lets the front decide.
+func (f *Front) SetReady() {
+	f.ready.Store(true)
+	f.setHealth(healthpb.HealthCheckResponse_SERVING)
+}
+
+// Drain makes health checks fail. The front still decides.
+func (f *Front) Drain() { f.health.Shutdown() }
+
+// Close asks gateways to go elsewhere, answers the calls that are under way, and closes all connections.
+// It waits for these calls for a second at most, or until the context ends.
+func (f *Front) Close(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, closeGrace)
+	f.running.Go(func() {
+		<-ctx.Done()
+		f.conns.Close() // Stop would wait for those that are silent in their handshake
+		f.server.Stop()
+	})
+	f.server.GracefulStop()
+	cancel()
+	f.running.Wait()
+}

@@ -1,0 +1,128 @@
+package envoyfront
+
+import (
+	"sync"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/status"
+
+	"weir/leaky"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// Rules can ask for values of descriptors in labels. Clients choose these values, so there are bounds.
+// Beyond them, hits count under the label of the rule.
+const (
+	maxDetailed = 10_000 // such labels
+	maxLabel    = 256    // bytes
+)
+
+// ownLimit is the label of descriptors that bring their limit along.
+const ownLimit = "(override)"
+
+// metrics counts calls and hits. It is a prometheus.Collector.
+type metrics struct {
+	limiter                      *limiter.Limiter
+	calls, hits, near, unmatched *prometheus.CounterVec
+
+	mu       sync.Mutex
+	detailed map[series]bool // those with values from clients
+}
+
+type series struct{ domain, descriptor string }
+
+func newMetrics(l *limiter.Limiter) *metrics {
+	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
+	}
+	return &metrics{
+		limiter:   l,
+		calls:     counter("weir_envoy_calls_total", "Calls of Envoy's rate limit protocol, by overall code or gRPC error.", "code"),
+		hits:      counter("weir_envoy_hits_total", "Hits of descriptors, by outcome.", "domain", "descriptor", "outcome"),
+		near:      counter("weir_envoy_near_limit_hits_total", "Allowed hits in the last fifth of their limit.", "domain", "descriptor"),
+		unmatched: counter("weir_envoy_unmatched_total", "Descriptors to which no rule applied. The domain is empty if it is unknown.", "domain"),
+		detailed:  make(map[series]bool),
+	}
+}
+
+// Describe implements prometheus.Collector. It describes nothing: Collect decides.
+func (*metrics) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector. The series of each rule begin at 0, so that Prometheus
+// notices their first increase.
+func (m *metrics) Collect(ch chan<- prometheus.Metric) {
+	m.calls.WithLabelValues(codeOf(true).String())
+	m.calls.WithLabelValues(codeOf(false).String())
+	m.unmatched.WithLabelValues("")
+	for domain, rule := range m.limiter.Policy().DescriptorRules() {
+		m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(true, rule.Shadow))
+		m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(false, rule.Shadow))
+		m.near.WithLabelValues(domain.Name, rule.Label)
+	}
+	for _, counter := range []*prometheus.CounterVec{m.calls, m.hits, m.near, m.unmatched} {
+		counter.Collect(ch)
+	}
+}
+
+// outcomeOf returns the word of envoyproxy/ratelimit for a result.
+func outcomeOf(allowed, isShadow bool) string {
+	switch {
+	case allowed:
+		return "within_limit"
+	case isShadow:
+		return "shadow_mode"
+	}
+	return "over_limit"
+}
+
+func (m *metrics) countCall(response *rls.RateLimitResponse, err error) {
+	if err != nil {
+		m.calls.WithLabelValues(status.Code(err).String()).Inc()
+		return
+	}
+	m.calls.WithLabelValues(response.OverallCode.String()).Inc()
+}
+
+func (m *metrics) countHits(domain string, descriptors []policy.Descriptor, results []limiter.DescriptorResult) {
+	if _, known := m.limiter.Policy().Domain(domain); !known {
+		domain = ""
+	}
+	for i := range results {
+		d, r := &descriptors[i], &results[i]
+		if r.Rule == nil && !r.Counts() {
+			m.unmatched.WithLabelValues(domain).Inc()
+			continue
+		}
+		label := m.label(domain, r.Rule, d.Entries)
+		if d.Action == leaky.Refund {
+			m.hits.WithLabelValues(domain, label, "refunded").Add(float64(d.Hits))
+			continue
+		}
+		m.hits.WithLabelValues(domain, label, outcomeOf(r.Allowed, r.IsShadow())).Add(float64(d.Hits))
+		lastFifth := (r.Check.Rule.Limit() + 4) / 5
+		if near := min(lastFifth-r.Remaining, d.Hits); r.Allowed && near > 0 {
+			m.near.WithLabelValues(domain, label).Add(float64(near))
+		}
+	}
+}
+
+// label returns the label of a descriptor. The rule is nil if the descriptor has its own limit.
+func (m *metrics) label(domain string, rule *policy.DescriptorRule, entries []policy.Entry) string {
+	if rule == nil {
+		return ownLimit
+	}
+	label := rule.LabelOf(entries)
+	if label == rule.Label || len(label) > maxLabel {
+		return rule.Label
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := series{domain, label}
+	if !m.detailed[s] && len(m.detailed) == maxDetailed {
+		return rule.Label
+	}
+	m.detailed[s] = true
+	return label
+}

@@ -1,0 +1,70 @@
+package envoyfront
+
+import (
+	"errors"
+	"fmt"
+
+	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+
+	"weir/leaky"
+	"weir/policy"
+)
+
+// maxDescriptors bounds the work of a call.
+const maxDescriptors = 1000
+
+// units has the window of each unit. Requests and responses number the units alike.
+var units = [...]policy.Unit{
+	rls.RateLimitResponse_RateLimit_SECOND: policy.Second,
+	rls.RateLimitResponse_RateLimit_MINUTE: policy.Minute,
+	rls.RateLimitResponse_RateLimit_HOUR:   policy.Hour,
+	rls.RateLimitResponse_RateLimit_DAY:    policy.Day,
+	rls.RateLimitResponse_RateLimit_WEEK:   policy.Week,
+	rls.RateLimitResponse_RateLimit_MONTH:  policy.Month,
+	rls.RateLimitResponse_RateLimit_YEAR:   policy.Year,
+}
+
+// readDescriptors returns the descriptors of a request. An error names the invalid field.
+func readDescriptors(request *rls.RateLimitRequest) ([]policy.Descriptor, error) {
+	switch n := len(request.Descriptors); {
+	case request.Domain == "":
+		return nil, errors.New("domain: missing")
+	case n == 0 || n > maxDescriptors:
+		return nil, fmt.Errorf("descriptors: there are %d; send 1 to %d", n, maxDescriptors)
+	}
+	descriptors := make([]policy.Descriptor, len(request.Descriptors))
+	for i, from := range request.Descriptors {
+		d := &descriptors[i]
+		d.Action, d.Hits = readHits(from, request.HitsAddend)
+		d.Entries = make([]policy.Entry, len(from.Entries))
+		for j, e := range from.Entries {
+			d.Entries[j] = policy.Entry{Key: e.Key, Value: e.Value}
+		}
+		if own := from.Limit; own != nil {
+			if own.Unit < 1 || int(own.Unit) >= len(units) {
+				return nil, fmt.Errorf("descriptors[%d].limit.unit: %s is no unit from SECOND to YEAR", i, own.Unit)
+			}
+			d.Own = new(units[own.Unit].Rule(own.RequestsPerUnit))
+		}
+	}
+	return descriptors, nil
+}
+
+// readHits returns what to do with a descriptor.
+//
+// The protocol does not say whether hits are asked for or already used. Gateways that count tokens give
+// a descriptor its own number: 0 before the response, and the real cost afterwards. Both are charges.
+func readHits(d *common.RateLimitDescriptor, ofRequest uint32) (action leaky.Action, hits int64) {
+	hits = int64(max(ofRequest, 1))
+	if d.HitsAddend != nil {
+		hits = int64(min(d.HitsAddend.Value, leaky.MaxCost))
+	}
+	switch {
+	case d.IsNegativeHits:
+		return leaky.Refund, hits
+	case d.HitsAddend != nil && hits != 1:
+		return leaky.Charge, hits
+	}
+	return leaky.Take, hits
+}

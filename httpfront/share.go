@@ -1,0 +1,25 @@
+package httpfront
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/httpfront/server"
+)
+
+// Other fronts of a node share the tokens, the status page and the metrics of this one.
+
+// Authorize returns an error unless the value of an Authorization header allows decisions.
+func (f *Front) Authorize(authorization string) error {
+	return f.server.CheckToken(authorization, server.RoleDecide)
+}
+
+// Record adds a decision of another front to the node's activity.
+func (f *Front) Record(allowed, degraded bool, took time.Duration) {
+	f.recent.Record(0, allowed, degraded)
+	f.recent.Calls.Add(took)
+}
+
+// AddMetrics adds the metrics of another front to GET /metrics.
+func (f *Front) AddMetrics(c prometheus.Collector) { f.admin.Metrics.MustRegister(c) }

@@ -1,0 +1,60 @@
+package tests
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+
+	"weir/internal/nodetest"
+	"weir/internal/program"
+	"weir/internal/testclock"
+	"weir/policy/file"
+)
+
+// oneForEnvoy starts a node that answers Envoy's protocol, with the rules of docs/envoy.md.
+func oneForEnvoy(t *testing.T, change ...func(*program.Config)) *nodetest.Cluster {
+	t.Helper()
+	_, blocks := nodetest.ReadPage(t, docs+"envoy.md")
+	rules, warnings, err := file.ParseDomains(nodetest.DefaultPolicy(t), map[string][]byte{"shop.yaml": []byte(blocks[0].Text)})
+	if err != nil || len(warnings) > 0 {
+		t.Fatal(err, warnings)
+	}
+	return nodetest.Start(t, 1, rules, testclock.New(), append(change, func(c *program.Config) { c.Envoy = "127.0.0.1:0" })...)
+}
+
+func TestEnvoyPortHasTLSAndNeedsATokenUnlessWaived(t *testing.T) {
+	t.Parallel()
+	request := &rls.RateLimitRequest{Domain: "shop", Descriptors: []*common.RateLimitDescriptor{
+		{Entries: []*common.RateLimitDescriptor_Entry{{Key: "remote_address", Value: "192.0.2.1"}}},
+	}}
+	for noToken, want := range map[bool]string{false: "[Unauthenticated Unauthenticated 59]", true: "[59 58 57]"} {
+		p := nodetest.NewCredentials(t)
+		c := oneForEnvoy(t, protected(p), func(c *program.Config) { c.EnvoyNoToken = noToken })
+		trust := credentials.NewTLS(p.Client(p.CA).Transport.(*http.Transport).TLSClientConfig)
+		conn, err := grpc.NewClient(c.Nodes[0].EnvoyAddress(), grpc.WithTransportCredentials(trust))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		var got []any
+		for _, token := range []string{"", nodetest.MetricsToken, nodetest.DecideToken} {
+			ctx := t.Context()
+			if token != "" {
+				ctx = metadata.AppendToOutgoingContext(ctx, "authorization", "Bearer "+token)
+			}
+			if response, err := rls.NewRateLimitServiceClient(conn).ShouldRateLimit(ctx, request); err != nil {
+				got = append(got, status.Code(err))
+			} else {
+				got = append(got, response.Statuses[0].LimitRemaining)
+			}
+		}
+		same(t, fmt.Sprint("waived: ", noToken), fmt.Sprint(got), want)
+	}
+}
