@@ -1259,12 +1259,16 @@ components:
           additionalProperties: {type: integer, minimum: 0, maximum: 1000000000}
         mode:
           description: '`all`: a refused `take` spends nothing. By default, units taken before the refusal stay spent.'
-          type: string
-          enum: [all]
+          $ref: '#/components/schemas/Mode'
         caller: {$ref: '#/components/schemas/Caller'}
         locale: {$ref: '#/components/schemas/Locale'}
         accept_language: {$ref: '#/components/schemas/AcceptLanguage'}
         test: {$ref: '#/components/schemas/Test'}
+
+    Mode: # one schema for both requests, because ogen could not tell them apart in /v1/inspect otherwise
+      description: Only `/v1/check` has `each`.
+      type: string
+      enum: [all, each]
 
     BucketAction:
       description: |-
@@ -1587,8 +1591,7 @@ components:
           description: |-
             `all`, the default: take all of them or none; a refused call spends nothing. `each`: every check is independent, as if you had
             sent them one after another.
-          type: string
-          enum: [all, each]
+          $ref: '#/components/schemas/Mode'
     CheckRequests:
       type: array
       minItems: 1
@@ -1682,7 +1685,7 @@ components:
       required: [operation]
       properties:
         operation: {description: One of the policy's `allowances`., type: string}
-        action: {description: 'weir ignores the action, and takes nothing.', type: string}
+        action: {description: 'weir ignores the action, and takes nothing.'}
         subject: {$ref: '#/components/schemas/Subject'}
         delay: {type: string}
         locale: {$ref: '#/components/schemas/Locale'}
