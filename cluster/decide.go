@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/cluster/holder"
 	"weir/leaky"
@@ -27,6 +28,9 @@ type Options struct {
 	// CachedRefusals lets this node refuse a group itself if the holder has refused its first
 	// check a moment ago, see [Cluster.ForgetRefusals]. It applies to [leaky.Take] only.
 	CachedRefusals bool
+	// MoreFollows leaves a third of the time until the context's deadline to further calls. Else a silent
+	// node would use up all of it, and those calls would not even reach healthy nodes.
+	MoreFollows bool
 }
 
 // GroupResult is the result of one group of checks.
@@ -90,6 +94,13 @@ func (c *Cluster) Decide(ctx context.Context, groups [][]leaky.Check, opts Optio
 func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]leaky.Check, opts Options) []GroupResult {
 	results := memory.reset(groups)
 	undecided := c.decideHeld(groups, opts, memory)
+	if len(undecided) > 0 && opts.MoreFollows {
+		if deadline, ok := ctx.Deadline(); ok {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/3*2)
+			defer cancel()
+		}
+	}
 	for len(undecided) > 0 { // at most four times, see holder.Path
 		c.send(ctx, undecided, memory)
 		undecided = slices.DeleteFunc(undecided, func(g *group) bool { return c.finish(ctx, g) })

@@ -42,7 +42,7 @@ func (c *Cluster) TakeAll(ctx context.Context, memory *Memory, groups [][]leaky.
 		return results, !opts.refused(groups, results)
 	}
 	peeking := opts
-	peeking.Action = leaky.Peek
+	peeking.Action, peeking.MoreFollows = leaky.Peek, true
 	results = c.DecideInto(ctx, memory, groups, peeking)
 	if opts.refused(groups, results) {
 		return results, false
@@ -77,7 +77,7 @@ func (m *takeAllMemory) choose(groups [][]leaky.Check, peeked []GroupResult) {
 		for j, r := range peeked[i].Results {
 			if check := &g[j]; check.Cost > 0 && !check.PeekOnly {
 				takes = true
-				if !check.Shadow {
+				if !check.Shadow && !peeked[i].Unreached { // a silent node must not delay the others
 					calls = min(calls, r.Remaining/check.Cost)
 				}
 			}

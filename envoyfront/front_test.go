@@ -47,20 +47,29 @@ func (w *world) burst(descriptors string, timeout time.Duration) string {
 const envoyTimeout = 20 * time.Millisecond
 
 func TestSilentOwnerCostsLessThanTheDeadline(t *testing.T) {
-	for onUnreachable, want := range map[policy.OnUnreachable][3]int{ // n2 owns 10 of the buckets
-		policy.UnreachableDecideAlone: {30, 0, 30},
-		policy.UnreachableAdmit:       {30, 10, 30},
-		policy.UnreachableRefuse:      {20, 0, 20},
+	for onUnreachable, want := range map[policy.OnUnreachable][3]string{ // n2 owns 11 of the buckets of b
+		policy.UnreachableDecideAlone: {"30 allowed in 15ms", "0 allowed in 15ms", "30 allowed in 15ms"},
+		policy.UnreachableAdmit:       {"30 allowed in 10ms", "11 allowed in 15ms", "30 allowed in 15ms"},
+		policy.UnreachableRefuse:      {"13 allowed in 10ms", "6 allowed in 15ms", "19 allowed in 15ms"},
 	} {
 		virtually(t, twoRules, func(w *world) {
 			w.limiter.SetPolicy(w.parse(policy.Policy{OnUnreachable: onUnreachable}, twoRules))
 			w.net.Isolate("n2")
 			defer w.net.Reconnect("n2")
 			for i, descriptors := range []string{"b=# | a=#", "b=#", "b=# hits_addend{}"} {
-				w.same(fmt.Sprint(onUnreachable, ": ", descriptors), w.burst(descriptors, envoyTimeout), fmt.Sprint(want[i], " allowed in 15ms"))
+				w.same(fmt.Sprint(onUnreachable, ": ", descriptors), w.burst(descriptors, envoyTimeout), want[i])
 			}
 		})
 	}
+}
+
+func TestSilentOwnerOfAChargeLeavesTimeForTheTakes(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		w.net.Isolate("n2")
+		defer w.net.Reconnect("n2")
+		w.burst("a=# hits_addend{} | b=#", envoyTimeout)
+		w.same("again", w.burst("b=#", envoyTimeout), "0 allowed in 15ms")
+	})
 }
 
 func TestBackupKeepsTheCountsOfAFailedOwner(t *testing.T) {

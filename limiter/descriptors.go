@@ -87,7 +87,9 @@ func (c *descriptorCall) apply(ctx context.Context, action leaky.Action, checks 
 		return
 	}
 	var groups []cluster.GroupResult
-	if options := c.policy.options(action); action == leaky.Take {
+	options := c.policy.options(action)
+	options.MoreFollows = action != leaky.Take && slices.ContainsFunc(c.descriptors, func(d policy.Descriptor) bool { return d.Action != action })
+	if action == leaky.Take {
 		groups, _ = c.cluster.TakeAll(ctx, new(cluster.Memory), checks.groups, options)
 	} else {
 		groups = c.cluster.Decide(ctx, checks.groups, options)

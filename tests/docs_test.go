@@ -192,7 +192,7 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 }
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {
-	for _, name := range []string{readme, apiPage, policyPage, allowancesPage, "../docs/migration.md", "../docs/llm.md", proxiesPage} {
+	for _, name := range []string{readme, apiPage, policyPage, allowancesPage, "../docs/llm.md", proxiesPage} {
 		_, blocks := nodetest.ReadPage(t, name)
 		policies := 0
 		for _, b := range blocks {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"testing"
+	"time"
 
 	common "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -36,7 +37,8 @@ func TestEnvoyPortHasTLSAndNeedsATokenUnlessWaived(t *testing.T) {
 	}}
 	for noToken, want := range map[bool]string{false: "[Unauthenticated Unauthenticated 59]", true: "[59 58 57]"} {
 		p := nodetest.NewCredentials(t)
-		c := oneForEnvoy(t, protected(p), func(c *program.Config) { c.EnvoyNoToken = noToken })
+		now := time.Now() // when the certificate is valid
+		c := oneForEnvoy(t, protected(p), func(c *program.Config) { c.EnvoyNoToken, c.Now = noToken, func() time.Time { return now } })
 		trust := credentials.NewTLS(p.Client(p.CA).Transport.(*http.Transport).TLSClientConfig)
 		conn, err := grpc.NewClient(c.Nodes[0].EnvoyAddress(), grpc.WithTransportCredentials(trust))
 		if err != nil {
