@@ -68,7 +68,7 @@ func takeAll(in store, checks []leaky.Check, results []leaky.Result, at int64) [
 		if taken[i] = takeFrom(in, &checks[i], at); taken[i].Allowed {
 			continue
 		}
-		// The buckets before this one have filled the last room of the node.
+		// Earlier checks have filled the same bucket, or the last room of the node.
 		for j := range checks[:i] {
 			if checks[j].Refundable(taken[j]) {
 				in.Refund(&checks[j], at)

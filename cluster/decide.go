@@ -31,6 +31,9 @@ type Options struct {
 	// MoreFollows leaves a third of the time until the context's deadline to further calls. Else a silent
 	// node would use up all of it, and those calls would not even reach healthy nodes.
 	MoreFollows bool
+	// ChargeAside is for callers who refuse requests by the result of a charge. If a silent node may have
+	// applied the charge, DecideAlone counts it in a separate bucket, so that the real one never gets it twice.
+	ChargeAside bool
 }
 
 // GroupResult is the result of one group of checks.
@@ -256,10 +259,23 @@ func (c *Cluster) giveUp(ctx context.Context, g *group) {
 		c.countDegraded(g.reason, g)
 	}
 	g.output.Degraded, g.output.Unreached = true, true
+	if g.maybeApplied && g.options.ChargeAside {
+		g.checks, g.maybeApplied = aside(g.checks), false
+	}
 	if g.options.Unreachable == DecideAlone && !g.maybeApplied { // else the units could be charged or refunded twice
 		c.decideAlone(g)
 		g.output.Results = g.results
 	}
+}
+
+// aside returns the checks for the separate buckets of [Options].ChargeAside.
+func aside(checks []leaky.Check) []leaky.Check {
+	checks = slices.Clone(checks)
+	for i := range checks {
+		checks[i].Fingerprint ^= 1 << 63
+		checks[i].Former = leaky.Former{}
+	}
+	return checks
 }
 
 // countDegraded counts and logs a degraded result. The logger limits how often the line appears.

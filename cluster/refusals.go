@@ -66,8 +66,8 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 // note caches the result of a call if it is a refusal. version and sent were read before the call,
 // answered after it.
 func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, sent, answered int64) {
-	// A lockout must count every failure, and a node without room may have some again at any time.
-	// So may a meter, which gets refunds all the time. The wait of a ban does not shrink.
+	// Four refusals are not cached. A lockout must count every failure. A full node may have room again
+	// at any time. A meter often gets refunds. A ban always reports the same wait.
 	if res.Allowed || res.NoRoom || check.Rule.Kind() != leaky.Bucket || check.Rule.Bans() {
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"time"
 
 	"weir/leaky"
 )
@@ -121,11 +122,22 @@ func (c *Cluster) conclude(ctx context.Context, m *takeAllMemory, results []Grou
 	if len(refunds) == 0 {
 		return taken
 	}
-	// The caller may have left, but what it holds must return.
-	for _, r := range c.Decide(context.WithoutCancel(ctx), refunds, Options{Action: leaky.Refund}) {
+	ctx, cancel := undoContext(ctx)
+	defer cancel()
+	for _, r := range c.Decide(ctx, refunds, Options{Action: leaky.Refund}) {
 		results[0].Degraded = results[0].Degraded || r.Degraded
 	}
 	return taken
+}
+
+// undoContext returns the context for refunds. They must be sent even if the caller has left, or its
+// deadline has passed. But that caller must not wait for their answers.
+func undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	const sendTime = 2 * time.Millisecond
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(deadline), sendTime))
+	}
+	return context.WithCancel(context.WithoutCancel(ctx))
 }
 
 // refused reports whether one of the results refuses the call. If no node has decided a group,

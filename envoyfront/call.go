@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"context"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
 )
 
 // ShouldRateLimit serves the only method of the protocol.
@@ -22,27 +23,27 @@ func (f *Front) ShouldRateLimit(ctx context.Context, request *rls.RateLimitReque
 		}
 		f.metrics.countCall(response, err)
 	}()
-	if err := f.authorize(ctx); err != nil {
-		return nil, err
-	}
 	if !f.ready.Load() {
 		return nil, status.Error(codes.Unavailable, "this node is not ready to decide")
 	}
 	return f.decide(ctx, request)
 }
 
-func (f *Front) authorize(ctx context.Context) error {
-	if f.config.Authorize == nil {
-		return nil
+// authorize checks the token of a call before gRPC reads its message, so that strangers cost little.
+func (f *Front) authorize(ctx context.Context, call *tap.Info) (context.Context, error) {
+	if f.config.Authorize == nil || strings.HasPrefix(call.FullMethodName, "/grpc.") { // health and reflection
+		return ctx, nil
 	}
-	err := f.config.Authorize(cmp.Or(metadata.ValueFromIncomingContext(ctx, "authorization")...))
+	err := f.config.Authorize(cmp.Or(call.Header["authorization"]...))
 	if err == nil {
-		return nil
+		return ctx, nil
 	}
 	if from, ok := peer.FromContext(ctx); ok {
 		f.config.Log.Warn("refused a call of a gateway without a valid token, so its failure mode decides", "peer", from.Addr.String(), "problem", err)
 	}
-	return status.Error(codes.Unauthenticated, err.Error())
+	err = status.Error(codes.Unauthenticated, err.Error())
+	f.metrics.countCall(nil, err)
+	return nil, err
 }
 
 func (f *Front) decide(ctx context.Context, request *rls.RateLimitRequest) (*rls.RateLimitResponse, error) {

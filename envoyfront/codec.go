@@ -1,6 +1,8 @@
 package envoyfront
 
 import (
+	"fmt"
+	"iter"
 	"unicode/utf8"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
@@ -11,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// codec is gRPC's usual codec, but accepts values of descriptors that are not UTF-8.
+// codec is gRPC's usual codec, but bounds requests, and accepts values of descriptors that are not UTF-8.
 //
 // Gateways copy headers into descriptors, and most of them admit a request if the call fails. So
 // with the usual codec, a client could escape all limits by one odd byte in a header.
@@ -26,35 +28,48 @@ const (
 	valueField       = 2
 )
 
+// maxParts bounds the descriptors and entries of a request together. An empty one has two bytes in the
+// message, and about a hundred in memory.
+const maxParts = 16 * maxDescriptors
+
 // Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, into any) error {
-	err := c.CodecV2.Unmarshal(data, into)
 	request, ok := into.(*rls.RateLimitRequest)
-	if err == nil || !ok {
-		return err
+	if !ok {
+		return c.CodecV2.Unmarshal(data, into)
 	}
-	message := data.Materialize()
-	repairFields(message, descriptorsField, entriesField, valueField)
+	message, parts := data.Materialize(), 0
+	for descriptor := range fields(message, descriptorsField) {
+		parts++
+		for entry := range fields(descriptor, entriesField) {
+			parts++
+			for value := range fields(entry, valueField) {
+				repairText(value)
+			}
+		}
+	}
+	if parts > maxParts {
+		return fmt.Errorf("%d descriptors and entries; send at most %d", parts, maxParts)
+	}
 	return proto.Unmarshal(message, request)
 }
 
-// repairFields repairs the texts at the end of a path of nested fields. It stops at a malformed field.
-func repairFields(message []byte, path ...protowire.Number) {
-	if len(path) == 0 {
-		repairText(message)
-		return
-	}
-	for {
-		number, kind, size := protowire.ConsumeField(message)
-		if size < 0 {
-			return
+// fields returns the contents of a message's fields with that number. It stops at a malformed field.
+func fields(message []byte, wanted protowire.Number) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest := message; ; {
+			number, kind, size := protowire.ConsumeField(rest)
+			if size < 0 {
+				return
+			}
+			if number == wanted && kind == protowire.BytesType {
+				_, _, tagSize := protowire.ConsumeTag(rest)
+				if content, _ := protowire.ConsumeBytes(rest[tagSize:]); !yield(content) {
+					return
+				}
+			}
+			rest = rest[size:]
 		}
-		if number == path[0] && kind == protowire.BytesType {
-			_, _, tagSize := protowire.ConsumeTag(message)
-			inner, _ := protowire.ConsumeBytes(message[tagSize:])
-			repairFields(inner, path[1:]...)
-		}
-		message = message[size:]
 	}
 }
 

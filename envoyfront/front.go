@@ -54,7 +54,8 @@ type Front struct {
 
 const (
 	maxConnections   = 16384
-	maxCalls         = 1024 // at once, on one connection
+	maxCalls         = 1024      // at once, on one connection
+	maxHeaders       = 256 << 10 // bytes
 	handshakeTimeout = 10 * time.Second
 
 	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
@@ -67,6 +68,8 @@ func New(config Config) *Front {
 	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: maxConnections}}
 	f.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(newCodec()),
+		grpc.InTapHandle(f.authorize),
+		grpc.MaxHeaderListSize(maxHeaders),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.MaxConcurrentStreams(maxCalls),
 		grpc.NumStreamWorkers(workers),

@@ -72,6 +72,25 @@ func TestSilentOwnerOfAChargeLeavesTimeForTheTakes(t *testing.T) {
 	})
 }
 
+func TestChargesForASilentOwnerAreLimitedButNotRepeated(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		w.burst("a=# hits_addend{}", envoyTimeout) // connects the nodes
+		w.net.Isolate("n2")
+		defer w.net.Reconnect("n2")
+		w.same("first", w.burst("a=# hits_addend{value:60}", envoyTimeout), "30 allowed in 15ms")
+		w.same("second", w.burst("a=# hits_addend{value:60}", envoyTimeout), "0 allowed in 15ms")
+		w.same("the 8 buckets of n2 have got no charge", w.burst("a=#", envoyTimeout), "8 allowed in 15ms")
+	})
+}
+
+func TestCodecRefusesHugeRequestsBeforeDecoding(t *testing.T) {
+	request := new(rls.RateLimitRequest)
+	err := newCodec().Unmarshal(mem.BufferSlice{mem.SliceBuffer(bytes.Repeat([]byte("\x12\x02\x0a\x00"), 8001))}, request)
+	if fmt.Sprint(err) != "16002 descriptors and entries; send at most 16000" || request.Descriptors != nil {
+		t.Errorf("%d descriptors, error %v", len(request.Descriptors), err)
+	}
+}
+
 func TestBackupKeepsTheCountsOfAFailedOwner(t *testing.T) {
 	for what, c := range map[string]struct {
 		crash          bool

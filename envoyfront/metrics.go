@@ -15,7 +15,7 @@ import (
 // Rules can ask for values of descriptors in labels. Clients choose these values, so there are bounds.
 // Beyond them, hits count under the label of the rule.
 const (
-	maxDetailed = 10_000 // such labels
+	maxDetailed = 10_000 // labels with values of clients
 	maxLabel    = 256    // bytes
 )
 
@@ -47,7 +47,7 @@ func newMetrics(l *limiter.Limiter) *metrics {
 	}
 }
 
-// Describe implements prometheus.Collector. It describes nothing: Collect decides.
+// Describe implements prometheus.Collector. It sends nothing, which lets Collect send any metric.
 func (*metrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector. The series of each rule begin at 0, so that Prometheus

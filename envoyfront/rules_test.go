@@ -84,6 +84,9 @@ func TestOtherLimitsAndUnitsKeepTheSpentShare(t *testing.T) {
 		w.expect("unknown=1 limit{requests_per_unit:6 unit:MINUTE}", "OK | OK 5/6 10s")
 		w.limiter.SetPolicy(w.parse(policy.Policy{}, strings.Replace(twoRules, "second", "minute", 1)))
 		w.expect("a=1", "OK | OK 39/100 36.6s")
+		w.expect("a=2 limit{requests_per_unit:1 unit:SECOND}", "OK | OK 0/1 1s")
+		w.expect("a=2", "OK | OK 99/100 600ms")
+		w.expect("a=2 limit{requests_per_unit:1 unit:SECOND}", "OVER | OVER 0/1 1s")
 	})
 }
 

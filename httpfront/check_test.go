@@ -238,6 +238,7 @@ func TestChargeWithoutRoomIsDegraded(t *testing.T) {
 	n.calls(
 		called{"charge", `{"checks":[{"key":"a","limit":5,"window":"5s","cost":7}]}`, charged},
 		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":7}]}`, strings.Replace(charged, `"degraded":false`, `"degraded":true`, 1)},
+		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":0}]}`, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 5, 5, "0", "0") + `]}`},
 		called{"peek", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":0}]}`, checked(true, oneChecked(true, 5, 5, "0", "0"))},
 	)
 }

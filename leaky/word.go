@@ -41,7 +41,7 @@ func (r Rule) Peek(w Word, now, cost int64) Result {
 }
 
 // Charge spends units that were already used, and returns the word to store. It forgives what
-// exceeds the limit and the greatest debt. It never lowers a word, and does nothing to quotas,
+// exceeds the limit plus the greatest debt. It never lowers a word, and does nothing to quotas,
 // lockouts and cooldowns.
 func (r Rule) Charge(w Word, now, units int64) Word {
 	if units <= 0 || r.Bans() || r.kind != Bucket && r.kind != Meter && r.kind != ShortMeter {
@@ -86,8 +86,8 @@ func (k Kind) maxDebt(window int64) int64 {
 	return 0
 }
 
-// depth returns the most that a word counts for, in nanoseconds. For a bucket that can owe it
-// includes the whole window, so that another limit with a shorter burst forgives nothing.
+// depth returns how far ahead of now a word can count. The burst varies a little with the limit,
+// because T is rounded. A bucket that can owe uses the window, so that another limit forgives nothing.
 func (r Rule) depth() int64 {
 	if debt := r.kind.maxDebt(r.window); debt > 0 {
 		return max(r.window, r.burst()) + debt

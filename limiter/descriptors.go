@@ -88,6 +88,7 @@ func (c *descriptorCall) apply(ctx context.Context, action leaky.Action, checks 
 	}
 	var groups []cluster.GroupResult
 	options := c.policy.options(action)
+	options.ChargeAside = action == leaky.Charge
 	options.MoreFollows = action != leaky.Take && slices.ContainsFunc(c.descriptors, func(d policy.Descriptor) bool { return d.Action != action })
 	if action == leaky.Take {
 		groups, _ = c.cluster.TakeAll(ctx, new(cluster.Memory), checks.groups, options)

@@ -153,7 +153,7 @@ func (f *inForce) countRule(rule *policy.OperationRule, r leaky.Result) {
 // options returns how the cluster decides under this policy.
 func (f *inForce) options(action leaky.Action) cluster.Options {
 	o := cluster.Options{Action: action, Unreachable: cluster.Admit}
-	if action == leaky.Refund { // only the node that has taken the units can give them back
+	if action == leaky.Refund { // never decided alone, because the units are at the holder
 		return o
 	}
 	switch f.OnUnreachable {

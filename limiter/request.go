@@ -33,8 +33,8 @@ type Item struct {
 	Decision Decision
 
 	plan    policy.Plan
-	action  leaky.Action // as in the plan, which is empty if the caller is blocked
-	caller  uint64       // likewise
+	action  leaky.Action // copied, because a block empties the plan
+	caller  uint64       // copied, too
 	blocked time.Duration
 }
 

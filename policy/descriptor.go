@@ -47,9 +47,10 @@ func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descrip
 	}
 	var replaced []string
 	for i := range descriptors {
-		if d := &descriptors[i]; d.Own != nil {
-			plans[i].Check = keys.descriptorCheck(domain, d, nil, *d.Own, 0)
-		} else if r := tree.find(d.Entries); r != nil {
+		d := &descriptors[i]
+		if r := tree.find(d.Entries); d.Own != nil {
+			plans[i].Check = p.ownCheck(keys, domain, d, r)
+		} else if r != nil {
 			plans[i].Rule, replaced = r, append(replaced, r.Limit.Replaces...)
 		}
 	}
@@ -63,6 +64,15 @@ func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descrip
 		}
 	}
 	return plans
+}
+
+// ownCheck returns the check of a descriptor whose own limit replaces a rule, which may be nil.
+func (p *Policy) ownCheck(keys Keys, domain string, d *Descriptor, replaced *DescriptorRule) leaky.Check {
+	if replaced != nil && p.formers[replaced.Bucket] == d.Own.Window() {
+		// Avoid the rule's former bucket, which checks of the rule would empty again and again.
+		domain += "\x00own"
+	}
+	return keys.descriptorCheck(domain, d, nil, *d.Own, 0)
 }
 
 // descriptorCheck returns the check of a descriptor. matched may be nil.

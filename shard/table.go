@@ -136,7 +136,8 @@ func (t *Table) Take(c *leaky.Check, now int64) leaky.Result {
 }
 
 // Charge adds the check's cost to its bucket, whatever the bucket holds. If the node has no room
-// for a new bucket, the charge is lost, and the result has the flag NoRoom.
+// for a new bucket, the charge is lost, and the result has the flag NoRoom. A cost of 0 reports
+// whether that would happen.
 func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	for {
@@ -144,6 +145,7 @@ func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
 		next := c.Rule.Charge(p.word, now, c.Cost)
 		res := c.Rule.Balance(next, now)
 		if next == p.word {
+			res.NoRoom = !p.claimed && !c.Rule.Bans() && t.room.lacks(fingerprint)
 			return res
 		}
 		switch t.store(p, fingerprint, next, decided) {
