@@ -36,23 +36,25 @@ type proxyKind struct {
 	program string
 	file    string
 	command func(p *proxied, file string) *exec.Cmd
-	bind    func(host string) [][2]string // edits that bind it to one address
-	away    int                           // status for clients if there is no node
-	hangs   int                           // status if the node hangs
-	others  [][2]string                   // edits that enable the optional lines
-	another [][2]string                   // edits that add a node that does not run
-	hops    int                           // number of proxies in client_ip with the optional lines
+	address func(host string, port int) string // as the file writes it
+	bind    func(host string) [][2]string      // edits that bind it to one address
+	away    int                                // status for clients if there is no node
+	hangs   int                                // status if the node hangs
+	oddHost int                                // status for a client without units whose Host weir cannot parse
+	others  [][2]string                        // edits that enable the optional lines
+	another [][2]string                        // edits that add a node that does not run
+	hops    int                                // number of proxies in client_ip with the optional lines
 }
 
 func proxyKinds() map[string]proxyKind {
 	return map[string]proxyKind{
 		"nginx": {
-			program: "nginx", file: "nginx.conf",
+			program: "nginx", file: "nginx.conf", address: hostAndPort,
 			command: func(p *proxied, file string) *exec.Cmd {
 				return exec.Command("nginx", "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
 			},
 			bind: func(host string) [][2]string { return [][2]string{{"listen 8000;", "listen " + host + ":8000;"}} },
-			away: 500, hangs: 500,
+			away: 500, hangs: 500, oddHost: 429,
 			hops:    1,
 			another: [][2]string{{"upstream weir {", "upstream weir {\nserver 127.0.0.1:1;"}},
 			others: [][2]string{
@@ -62,7 +64,7 @@ func proxyKinds() map[string]proxyKind {
 			},
 		},
 		"caddy": {
-			program: "caddy", file: "Caddyfile",
+			program: "caddy", file: "Caddyfile", address: hostAndPort,
 			command: func(p *proxied, file string) *exec.Cmd {
 				cmd := exec.Command("caddy", "run", "--config", file)
 				data := p.t.TempDir()
@@ -72,7 +74,7 @@ func proxyKinds() map[string]proxyKind {
 			bind: func(host string) [][2]string {
 				return [][2]string{{":8000 {", ":8000 {\n\tbind " + host}, {"\tservers {", "\tadmin off\n\tservers {"}}
 			},
-			away: 502, hangs: 504,
+			away: 502, hangs: 504, oddHost: 429,
 			hops:    2,
 			another: [][2]string{{"\tforward_auth ", "\tforward_auth 127.0.0.1:1 "}, {"# lb_try", "lb_try"}, {"# fail_duration", "fail_duration"}},
 			others: [][2]string{
@@ -82,8 +84,21 @@ func proxyKinds() map[string]proxyKind {
 				{"# handle_errors {", "handle_errors {"}, {"# \t@unasked", "@unasked"}, {"# \treverse_proxy", "reverse_proxy"}, {"# }", "}"},
 			},
 		},
+		"envoy": {
+			program: "envoy", file: "envoy-ext-authz.yaml", address: envoyAddress, command: envoyCommand,
+			bind: func(host string) [][2]string { return [][2]string{{"0.0.0.0", host}} },
+			away: 503, hangs: 503, oddHost: 400,
+			hops:    2,
+			another: [][2]string{{"# a line for each node", "\n              - endpoint: {address: {socket_address: " + envoyAddress("127.0.0.1", 1) + "}}"}},
+			others: [][2]string{
+				{"# failure_mode_allow", "failure_mode_allow"}, {"# authorization_", "authorization_"}, {"TOKEN", nodetest.DecideToken},
+				{"timeout: 1s", "timeout: 60s"}, // or a slow answer would pass
+			},
+		},
 	}
 }
+
+func hostAndPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
 
 // startProxied starts a node with the policy of the page, a webhook and a trusted proxy, and the
 // proxy with its example configuration and other addresses.
@@ -103,16 +118,29 @@ func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, fla
 	rules += fmt.Sprintf("  POST /hooks/:webhook_id/:token/:shop_id: [\"orders:list::shop_id\"]\n"+
 		"bypass_flag: RATE_LIMIT_BYPASS\nforward_auth: {from: [127.0.0.1/32], identity_headers: [x-weir-account, x-weir-flags]}\n"+
 		"client_ip: {trusted_hops: %d}\n", hops)
-	dir := t.TempDir()
-	write := func(name, text string) string {
-		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return path
-	}
-	p.node = nodetest.Run(t, nil, p.net.Flags(1, append(flags, "--policy", write("limits.yaml", rules), "--forward-auth")...)...)
+	p.node = nodetest.Run(t, nil, p.net.Flags(1, append(flags, "--policy", tempFile(t, "limits.yaml", rules), "--forward-auth")...)...)
+	p.startAPI()
+	p.startProxy(kind.file, kind.command, slices.Concat([][2]string{
+		{kind.address("127.0.0.1", 8080), kind.address(p.host(1), 8080)},
+		{kind.address("127.0.0.1", 3000), kind.address(p.host(3), 3000)},
+	}, kind.bind(p.host(2)), edits))
+	p.node.AwaitReady()
+	return p
+}
 
+// tempFile writes a file into a new directory, and returns its path.
+func tempFile(t *testing.T, name, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), name)
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// startAPI starts a server on host 3 that repeats each request in its answer.
+func (p *proxied) startAPI() {
+	t := p.t
 	listener, err := net.Listen("tcp", p.net.At(3, 3000))
 	if err != nil {
 		t.Fatal(err)
@@ -128,17 +156,19 @@ func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, fla
 	api.Listener = listener
 	api.Start()
 	t.Cleanup(api.Close)
+}
 
-	text := nodetest.ReadFile(t, docs+"proxies/"+kind.file)
-	addresses := [][2]string{{"127.0.0.1:8080", p.net.At(1, 8080)}, {"127.0.0.1:3000", p.net.At(3, 3000)}}
-	for _, edit := range slices.Concat(addresses, kind.bind(p.host(2)), edits) {
+// startProxy starts a proxy with an edited file of docs/proxies.
+func (p *proxied) startProxy(file string, command func(*proxied, string) *exec.Cmd, edits [][2]string) {
+	t := p.t
+	text := nodetest.ReadFile(t, docs+"proxies/"+file)
+	for _, edit := range edits {
 		if !strings.Contains(text, edit[0]) {
-			t.Fatalf("%s must contain %s", kind.file, edit[0])
+			t.Fatalf("%s must contain %s", file, edit[0])
 		}
 		text = strings.ReplaceAll(text, edit[0], edit[1])
 	}
-	beside(t, kind.command(p, write(kind.file, text)))
-	p.node.AwaitReady()
+	beside(t, command(p, tempFile(t, file, text)))
 	eventually(t, "the proxy accepts connections", func() bool {
 		conn, err := net.Dial("tcp", p.proxy)
 		if err == nil {
@@ -146,7 +176,6 @@ func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, fla
 		}
 		return err == nil
 	})
-	return p
 }
 
 func (p *proxied) host(host int) string { return strings.TrimSuffix(p.net.At(host, 0), ":0") }
@@ -215,7 +244,7 @@ func (p *proxied) growing(times int, path, seen string) (n int) {
 const orders = "/api/v1/shops/42/orders"
 
 // forged are headers with which clients try to avoid limits.
-var forged = []string{"Host", "%zz", "X-Weir-Flags", "RATE_LIMIT_BYPASS", "X-Weir-Account", "7", "X-Forwarded-For", "203.0.113.9", "X-Original-URI", "/free",
+var forged = []string{"X-Weir-Flags", "RATE_LIMIT_BYPASS", "X-Weir-Account", "7", "X-Forwarded-For", "203.0.113.9", "X-Original-URI", "/free",
 	"X-Forwarded-Uri", "/free", "X-Forwarded-Method", "POST", "X-Original-Method", "POST"}
 
 // The proxies have the configuration of docs/proxies.md.
@@ -249,6 +278,7 @@ func TestProxiesLimitAnAPI(t *testing.T) {
 			if n := p.count(3, http.StatusTooManyRequests, 20, orders, forged...); n != 3 {
 				t.Errorf("forged headers: %d of 3 are refused", n)
 			}
+			same(t, "an odd host", fmt.Sprint(p.count(3, kind.oddHost, 20, orders, "Host", "%zz")), "3")
 			for _, path := range []string{"/shops/42;1/orders", "/shops/42%3b2/orders", "/shops/42%2Forders", "/shops//42/orders", "/Shops/42/orders/"} {
 				same(t, path, fmt.Sprint(p.count(1, http.StatusTooManyRequests, 20, path)), "1")
 			}
@@ -303,11 +333,7 @@ func TestProxiesWithoutTokenFailLikeWithoutNode(t *testing.T) {
 
 func tokensOfTests(t *testing.T) string {
 	t.Helper()
-	file := filepath.Join(t.TempDir(), "tokens")
-	if err := os.WriteFile(file, []byte("decide "+nodetest.DecideToken+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return file
+	return tempFile(t, "tokens", "decide "+nodetest.DecideToken+"\n")
 }
 
 // checkRefusal checks the refusal that a client gets.

@@ -1,0 +1,102 @@
+# Envoy in front of an API. Its rate limit filter asks one of three weir nodes about each request.
+# ../envoy.md explains how to start the nodes. Tested with Envoy 1.40.
+admin:
+  address: {socket_address: {address: 127.0.0.1, port_value: 9901}}
+
+static_resources:
+  listeners:
+    - address: {socket_address: {address: 0.0.0.0, port_value: 8000}}
+      filter_chains:
+        - filters:
+            - name: http
+              typed_config:
+                "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+                stat_prefix: api
+                # Otherwise each client chooses its own address, with X-Forwarded-For.
+                use_remote_address: true
+                route_config:
+                  virtual_hosts:
+                    - name: api
+                      domains: ["*"]
+                      routes: [{match: {prefix: /}, route: {cluster: api}}]
+                      # Each line is a descriptor. Envoy omits the second if the header is missing.
+                      rate_limits:
+                        - actions: [{remote_address: {}}]
+                        - actions: [{request_headers: {header_name: x-api-key, descriptor_key: api_key}}]
+                http_filters:
+                  - name: ratelimit
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
+                      domain: shop
+                      # These are Envoy's defaults: a request passes if no node answers in 20 ms.
+                      timeout: 0.02s
+                      failure_mode_deny: false
+                      # For Envoy's own headers instead of those of weir's --envoy-headers.
+                      # Envoy rounds waits down, so clients return up to a second too early.
+                      # enable_x_ratelimit_headers: DRAFT_VERSION_03
+                      # enable_retry_after_header: true
+                      rate_limit_service:
+                        transport_api_version: V3
+                        grpc_service:
+                          envoy_grpc: {cluster_name: weir}
+                          # If weir has a --tokens-file:
+                          # initial_metadata: [{key: authorization, value: Bearer TOKEN}]
+
+                          # Ask another node if one has died. A call that was under way may count twice.
+                          retry_policy:
+                            retry_on: connect-failure,reset,unavailable
+                            num_retries: 2
+                            # Envoy also uses max_interval as the timeout of each try. Keep it above
+                            # the filter's timeout, or slow calls are repeated and count twice.
+                            retry_back_off: {base_interval: 0.001s, max_interval: 60s}
+                            host_selection_retry_max_attempts: 3
+                            retry_host_predicate:
+                              - name: envoy.retry_host_predicates.previous_hosts
+                                typed_config:
+                                  "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
+                  - name: router
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
+
+  clusters:
+    - name: api
+      load_assignment:
+        cluster_name: api
+        endpoints:
+          - lb_endpoints:
+              - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 3000}}}
+
+    - name: weir
+      load_assignment:
+        cluster_name: weir
+        endpoints:
+          - lb_endpoints:
+              - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8082}}}
+              - endpoint: {address: {socket_address: {address: 127.0.0.2, port_value: 8082}}}
+              - endpoint: {address: {socket_address: {address: 127.0.0.3, port_value: 8082}}}
+      typed_extension_protocol_options:
+        envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+          "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+          explicit_http_config: {http2_protocol_options: {}}
+      # Avoid nodes that are starting, stopping, hanging or dead.
+      health_checks:
+        - grpc_health_check: {}
+          timeout: 0.25s
+          interval: 0.25s
+          no_traffic_interval: 0.25s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+      # By default Envoy ignores the health checks if most nodes fail them.
+      common_lb_config: {healthy_panic_threshold: {value: 1}}
+      # By default it retries only three calls at a time.
+      circuit_breakers: {thresholds: [{max_retries: 1024}]}
+      # If weir has a --tls-cert:
+      # transport_socket:
+      #   name: tls
+      #   typed_config:
+      #     "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+      #     common_tls_context:
+      #       alpn_protocols: [h2]
+      #       validation_context:
+      #         trusted_ca: {filename: /etc/weir/ca.pem}
+      #         match_typed_subject_alt_names: [{san_type: URI, matcher: {exact: "weir:weir"}}]
