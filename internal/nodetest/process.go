@@ -18,11 +18,11 @@ import (
 
 // Main runs the tests of a package that uses this one, and fails if a goroutine is left
 // after them.
-func Main(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.Cleanup(func(status int) {
+func Main(m *testing.M, options ...goleak.Option) {
+	goleak.VerifyTestMain(m, append(options, goleak.Cleanup(func(status int) {
 		os.RemoveAll(buildDir())
 		os.Exit(status)
-	}))
+	}))...)
 }
 
 // buildDir is where this process keeps the program that it builds.
@@ -50,15 +50,15 @@ var build = sync.OnceValues(func() (file string, err error) {
 	return file, nil
 })
 
-// moduleRoot returns the directory with go.mod, above that of the test.
+// moduleRoot returns the directory with scripts/build, above that of the test.
 func moduleRoot() (string, error) {
 	dir, err := os.Getwd()
 	for err == nil {
-		if _, missing := os.Stat(filepath.Join(dir, "go.mod")); missing == nil {
+		if _, missing := os.Stat(filepath.Join(dir, "scripts/build")); missing == nil {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			err = errors.New("no go.mod above the directory of the test")
+			err = errors.New("no scripts/build above the directory of the test")
 		}
 		dir = filepath.Dir(dir)
 	}
