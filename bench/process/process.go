@@ -93,6 +93,9 @@ func (p *Process) Kill() {
 	<-p.exited
 }
 
+// Signal sends a signal to the process.
+func (p *Process) Signal(s os.Signal) error { return p.command.Process.Signal(s) }
+
 // tick is the unit of CPU time in /proc, the same on all Linux systems.
 const tick = 10 * time.Millisecond
 

@@ -1,0 +1,42 @@
+// Command envoy measures weir behind a real Envoy: its speed beside envoyproxy/ratelimit with Redis,
+// and what clients notice when a node fails. It prints tables in Markdown. Start it with bench/envoy/run.
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/alecthomas/kong"
+	"github.com/valyala/fasthttp"
+)
+
+// options are the flags.
+type options struct {
+	Only     string        `enum:"speed,failures," default:"" help:"Measure only speed or failures."`
+	Rounds   int           `default:"5" help:"How often to repeat each measurement."`
+	Duration time.Duration `default:"4s" help:"The length of one measurement of speed."`
+	Timeout  time.Duration `default:"20ms" help:"How long Envoy waits for weir while a node fails."`
+}
+
+func main() {
+	var o options
+	cli := kong.Parse(&o)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	api, err := net.Listen("tcp", address(1, 3000))
+	cli.FatalIfErrorf(err)
+	go fasthttp.Serve(api, func(*fasthttp.RequestCtx) {}) // the API behind Envoy
+	o.Rounds = max(o.Rounds, 1)
+	if o.Only != "failures" {
+		cli.FatalIfErrorf(o.compareSpeed(ctx))
+		fmt.Println()
+	}
+	if o.Only != "speed" {
+		cli.FatalIfErrorf(o.countFailures(ctx))
+	}
+}
