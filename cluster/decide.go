@@ -86,8 +86,8 @@ func (m *Memory) reset(groups [][]leaky.Check) []GroupResult {
 // long. After a pause of this node the first calls wait for up to 3.2 seconds, until
 // another node has confirmed that it still holds their partitions.
 //
-// A charge or a refund is never repeated: if a node fails that may have carried it out, it may
-// be lost. A reset is safe to repeat.
+// Decide never repeats a charge or a refund that a node may have received, so a failure can
+// lose one. A reset is safe to repeat.
 func (c *Cluster) Decide(ctx context.Context, groups [][]leaky.Check, opts Options) []GroupResult {
 	return c.DecideInto(ctx, new(Memory), groups, opts)
 }

@@ -131,7 +131,7 @@ func (c *Cluster) conclude(ctx context.Context, m *takeAllMemory, results []Grou
 }
 
 // undoContext returns the context for refunds. They must be sent even if the caller has left, or its
-// deadline has passed. But that caller must not wait for their answers.
+// deadline has passed. It ends with that deadline, but leaves a moment to send them.
 func undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	const sendTime = 2 * time.Millisecond
 	if deadline, ok := ctx.Deadline(); ok {

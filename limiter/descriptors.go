@@ -186,7 +186,7 @@ func (d *DescriptorDecision) scarcest() (found *DescriptorResult) {
 }
 
 // DescriptorHeaders returns the headers for the client. They describe the limit that refuses, or else
-// the one with the fewest hits left.
+// the limit with the fewest hits left.
 func (l *Limiter) DescriptorHeaders(d *DescriptorDecision) (headers []Header) {
 	r := d.refusal()
 	if r != nil {

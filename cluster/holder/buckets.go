@@ -44,7 +44,7 @@ func (p *Partition) Refund(check *leaky.Check, at int64) leaky.Result {
 	return res
 }
 
-// Reset empties the check's bucket, and the one under its former window, whose share would
+// Reset empties the check's bucket and its former bucket, whose share would
 // otherwise move in. Its caller waits like that of Refund.
 func (p *Partition) Reset(check *leaky.Check, at int64) leaky.Result {
 	p.empty(check.Fingerprint, at)
