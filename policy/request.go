@@ -23,6 +23,17 @@ type Request struct {
 	Locale         string            `json:"locale"`
 	AcceptLanguage string            `json:"accept_language"`
 	Test           *Test             `json:"test"`
+
+	// Earlier versions refuse these fields, so they are only encoded if set.
+
+	Method string           `json:"method,omitzero"` // with Path, instead of a route
+	Path   string           `json:"path,omitzero"`
+	Costs  map[string]int64 `json:"costs,omitzero"` // by bucket, instead of Cost
+
+	// Peek is the same as the action "peek".
+	//
+	// Deprecated: Use Action.
+	Peek bool `json:"peek,omitzero"`
 }
 
 // Caller is the client that makes a request, as far as the API server knows it.

@@ -30,6 +30,9 @@ func (r *reader) request(q *policy.Request) bool {
 		{"route", &q.Route}, {"params", &q.Params}, {"caller", &q.Caller}, {"buckets", &q.Buckets}, {"when", &q.When},
 		{"email", &q.Email}, {"locale", &q.Locale}, {"accept_language", &q.AcceptLanguage},
 		{"action", &q.Action}, {"cost", &q.Cost}, {"limits", &q.Limits}, {"mode", &q.Mode},
+		{"method", &q.Method}, {"path", &q.Path}, {"costs", &q.Costs},
+		//lint:ignore SA1019 clients still send it
+		{"peek", &q.Peek},
 	})
 }
 

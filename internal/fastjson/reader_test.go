@@ -14,7 +14,7 @@ var usualTexts = []string{
 	`{"route":"GET /guilds/:guild_id","params":{"guild_id":"42"},"caller":{"account":"1001","credential":"bot","bot":true,"flags":["A","B"],"ip":"203.0.113.7"},"locale":"pt-BR","accept_language":"pt;q=0.8"}`,
 	` { "buckets" : [ "a" , "b" ] , "when" : [ ] , "email" : "a@b.c" , "action" : "charge" , "cost" : 0 , "mode" : "all" , "limits" : { "a" : 0 , "b" : 7 } , "caller" : { "application" : "é" } } `,
 	`{"buckets":[],"params":{},"caller":{"bot":false,"flags":[]}}`,
-	`{}`,
+	`{}`, `{"method":"GET","path":"/a/7","costs":{"a":0,"b":7},"peek":true}`,
 	`{"action":"impose","subject":{"email":"e","ip":"i","account":"a","ticket":"t","channel":"c","guild":"g","message":"m","reporter":"r","phone":"p","code":"o","interval":30,"changed":false,"bot":true,"bypass":true,"guild_channel":false,"path":"x"},"delay":"45s","locale":"l","accept_language":"al"}`,
 	`{"subject":{"interval":0}}`, `{"subject":{"interval":9223372036854775807}}`,
 }
@@ -125,6 +125,7 @@ func TestBodiesDoNotMix(t *testing.T) {
 	var used Requests
 	for _, text := range []string{
 		`[{"buckets":["a"],"params":{"x":"1"},"when":["w"],"caller":{"credential":"bot","bot":true,"flags":["F"]}},{"action":"peek"}]`,
+		`{"method":"GET","path":"/a","costs":{"a":2},"peek":true}`,
 		`{"route":"r"}`,
 		`[{"route":"r"},{"buckets":[],"params":{"y":"2"},"caller":{"bot":false,"credential":"session"}}]`,
 		`[{},7]`,
