@@ -1337,6 +1337,7 @@ components:
           type: array
           items: {type: string, enum: [revoke_session]}
         degraded: {$ref: '#/components/schemas/Degraded'}
+        taken: {$ref: '#/components/schemas/Taken'}
         buckets: {$ref: '#/components/schemas/Buckets'}
       if: {properties: {allowed: {const: true}}}
       then: {properties: {reason: false, status: false, body: false, effects: {maxItems: 0}}}
@@ -1401,6 +1402,14 @@ components:
         and the policy's `on_unreachable` or `on_full` decided.
       type: boolean
 
+    Taken:
+      description: 'Only present as `true`, in a degraded answer to an allowed take: all its units were taken, so a refund is safe.'
+      type: boolean
+    Debt:
+      description: The units that the bucket has spent beyond its limit, rounded up. Absent if there are none.
+      type: integer
+      format: int64
+      minimum: 1
     DecisionHeaders:
       description: The headers to send to your client. Often there are none.
       type: object
@@ -1441,6 +1450,7 @@ components:
           type: number
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
+        debt: {$ref: '#/components/schemas/Debt'}
         never:
           description: 'Only present as `true`: the cost is above the limit, so waiting does not help.'
           type: boolean
@@ -1644,6 +1654,7 @@ components:
         allowed: {description: Whether all checks are allowed., type: boolean}
         reason: {$ref: '#/components/schemas/Reason'}
         degraded: {$ref: '#/components/schemas/Degraded'}
+        taken: {$ref: '#/components/schemas/Taken'}
         checks:
           description: One result for each check, in the same order.
           type: array
@@ -1677,6 +1688,7 @@ components:
           type: number
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
+        debt: {$ref: '#/components/schemas/Debt'}
         never: {description: 'The cost is above the limit, so waiting does not help.', type: boolean}
 
     InspectAllowance:
