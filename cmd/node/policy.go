@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"io"
-	"os"
 
 	"weir/policy"
 	"weir/policy/file"
@@ -31,9 +30,13 @@ func summarize(path string) (string, []file.Problem, error) {
 		if err != nil {
 			return "", nil, err
 		}
-		return summarizeDomains(files)
+		summary, warnings, err := summarizeDomains(files)
+		if len(files) == 0 {
+			warnings = append(warnings, file.Problem{File: path, Line: 1, Text: "the directory has no files, so nothing is limited; add one with a domain and its descriptors"})
+		}
+		return summary, warnings, err
 	}
-	data, err := os.ReadFile(path)
+	data, err := file.Read(path)
 	if err != nil {
 		return "", nil, err
 	}
@@ -96,7 +99,7 @@ func loadPolicy(path string) (*policy.Policy, []file.Problem, error) {
 		p, err := file.Default()
 		return p, nil, err
 	}
-	data, err := os.ReadFile(path)
+	data, err := file.Read(path)
 	if err != nil {
 		return nil, nil, err
 	}

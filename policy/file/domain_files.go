@@ -8,35 +8,49 @@ import (
 	"strings"
 )
 
+// Bounds of a directory of domains. Links can make a small directory appear endless.
+const (
+	maxTreeBytes   = 16 * MaxSource
+	maxTreeEntries = 1 << 16
+)
+
 // ReadDomains returns the files for [ParseDomains]: all in a directory and below it, or a single
 // one. It follows symbolic links and skips names that begin with a dot, so it finds each file of a
-// Kubernetes ConfigMap once. A directory without files is an error, because it would lift all limits.
+// Kubernetes ConfigMap once. The directory may be empty.
 func ReadDomains(path string) (map[string][]byte, error) {
-	files := map[string][]byte{}
-	if err := readTree(path, files); err != nil {
+	t := tree{root: path, files: map[string][]byte{}}
+	if err := t.read(path); err != nil {
 		return nil, err
 	}
-	if len(files) == 0 {
-		return nil, fmt.Errorf("%s has no files; add one with a domain and its descriptors", path)
-	}
-	return files, nil
+	return t.files, nil
 }
 
-func readTree(path string, files map[string][]byte) error {
+// tree collects the files below a directory.
+type tree struct {
+	root           string
+	files          map[string][]byte
+	bytes, entries int
+}
+
+func (t *tree) read(path string) error {
 	info, err := os.Stat(path) // fails in a loop of links
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case info.Mode().IsRegular():
-		files[path], err = os.ReadFile(path)
+	}
+	if info.Mode().IsRegular() { // reading a pipe could block forever
+		t.files[path], err = Read(path)
+		t.bytes += len(t.files[path])
+	}
+	if t.entries++; t.entries > maxTreeEntries || t.bytes > maxTreeBytes {
+		return fmt.Errorf("%s has more than %d files or %d MiB; keep only the files of domains there", t.root, maxTreeEntries, maxTreeBytes>>20)
+	}
+	if !info.IsDir() {
 		return err
-	case !info.IsDir():
-		return nil // reading a pipe could block forever
 	}
 	entries, err := os.ReadDir(path)
 	for _, entry := range entries {
 		if err == nil && !strings.HasPrefix(entry.Name(), ".") {
-			err = readTree(filepath.Join(path, entry.Name()), files)
+			err = t.read(filepath.Join(path, entry.Name()))
 		}
 	}
 	return err
