@@ -10,11 +10,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/cluster"
 	"weir/cluster/traces"
 	"weir/httpfront/activity"
 	"weir/httpfront/admin"
 	"weir/httpfront/server"
+	"weir/internal/tokens"
 	"weir/limiter"
 	"weir/policy/file"
 	"weir/ring"
@@ -38,6 +41,9 @@ type Config struct {
 	AdminHosts     []string // host names of the admin listener, beside its address
 	ForwardAuth    bool     // serve /v1/forward-auth
 	MaxConnections int      // of the API listener; default 16384
+
+	Tokens  *tokens.Set          // shared with other fronts; default: its own
+	Metrics *prometheus.Registry // of the node; GET /metrics includes it; may be nil
 }
 
 // Front serves both listeners of a node. It refuses to decide until [Front.SetReady].
@@ -75,9 +81,12 @@ func New(config Config) *Front {
 		Answers: func(visit func(string, int, uint64)) { f.server.VisitAnswers(visit) },
 	})
 	f.recent = f.admin.Activity
+	if config.Metrics != nil {
+		f.AddMetrics(config.Metrics)
+	}
 	f.server = server.New(server.Config{
 		Endpoints: f.endpoints(), Log: config.Log, Traces: config.Traces,
-		AdminHosts: config.AdminHosts, MaxConnections: config.MaxConnections,
+		AdminHosts: config.AdminHosts, MaxConnections: config.MaxConnections, Tokens: config.Tokens,
 	})
 	return f
 }

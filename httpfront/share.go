@@ -8,8 +8,6 @@ import (
 	"weir/httpfront/server"
 )
 
-// Other fronts of a node share the tokens, the status page and the metrics of this one.
-
 // Authorize returns an error unless the value of an Authorization header allows decisions.
 func (f *Front) Authorize(authorization string) error {
 	return f.server.CheckToken(authorization, server.RoleDecide)

@@ -55,7 +55,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 	case length > MaxBodyBytes:
 		p = bodyTooLong()
 	case p != nil:
-	case s.tokens.Load() != nil:
+	case s.config.Tokens.Required():
 		p = s.authorize(endpoint, header.Peek("Authorization"), ctx.RemoteAddr())
 	case present.origin && endpoint.Role != RoleNone && endpoint.Method != AnyMethod:
 		p = &Problem{Status: http.StatusForbidden, Detail: "web pages may not call a node that has no tokens; if this is an API server, leave out Origin"}

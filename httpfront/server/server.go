@@ -8,6 +8,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weir/cluster/traces"
+	"weir/internal/tokens"
 )
 
 // Config configures a server.
@@ -32,6 +34,7 @@ type Config struct {
 	Traces         *traces.Tracer // of calls to endpoints of RoleDecide; nil: none
 	AdminHosts     []string       // host names of the admin listener, beside its address
 	MaxConnections int            // of the API listener; default 16384
+	Tokens         *tokens.Set    // shared with other fronts; default: its own
 }
 
 // Server serves both listeners of a node.
@@ -41,7 +44,6 @@ type Server struct {
 	restRoutes  []restRoute
 	adminRoutes router
 	answers     map[string]*statusCounts // by the endpoint's path, or noEndpoint
-	tokens      atomic.Pointer[tokens]   // nil: everything is allowed
 	draining    atomic.Bool
 
 	dates    dates
@@ -65,9 +67,8 @@ const noEndpoint = "none"
 
 // New returns a server that does not serve yet.
 func New(config Config) *Server {
-	if config.MaxConnections == 0 {
-		config.MaxConnections = 16384
-	}
+	config.MaxConnections = cmp.Or(config.MaxConnections, 16384)
+	config.Tokens = cmp.Or(config.Tokens, new(tokens.Set))
 	s := &Server{config: config, answers: map[string]*statusCounts{noEndpoint: new(statusCounts)}}
 	for i := range config.Endpoints {
 		e := &config.Endpoints[i]

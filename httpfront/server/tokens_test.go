@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"weir/internal/tokens"
 )
 
 const (
@@ -74,7 +76,7 @@ func TestRefusesBadTokensFiles(t *testing.T) {
 		{"admin a-secret-of-mine\x00", "line 1: the token may contain only printable ASCII characters"},
 		{"admin a-secret-of-mine\ndecide a-secret-of-mine", "line 2: an earlier line has the same token"},
 	} {
-		_, err := parseTokens([]byte(tt.text))
+		err := new(tokens.Set).Load([]byte(tt.text))
 		if err == nil || err.Error() != tt.want {
 			t.Errorf("%q: %v", tt.text, err)
 		}

@@ -3,9 +3,13 @@ package program
 
 import (
 	"context"
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/envoyfront"
 	"weir/httpfront"
+	"weir/internal/tokens"
 	"weir/node"
 )
 
@@ -22,7 +26,8 @@ type Config struct {
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
 	c.Front = func(n *node.Node) node.Front {
-		web := httpFront{httpfront.New(httpfront.Config{
+		all, metrics := new(fronts), prometheus.NewRegistry()
+		web := httpfront.New(httpfront.Config{
 			Limiter:      n.Limiter(),
 			Cluster:      n.Cluster(),
 			Label:        c.Cluster,
@@ -33,54 +38,55 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			ReloadPolicy: n.ReloadPolicy,
 			AdminHosts:   c.AdminHosts,
 			ForwardAuth:  c.ForwardAuth,
+			Tokens:       &all.tokens,
+			Metrics:      metrics,
 
 			CertificateExpiry: n.CertificateExpiry,
-		})}
-		if c.Envoy == "" {
-			return web
+		})
+		if c.Envoy != "" {
+			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Record: web.Record}
+			if !c.EnvoyNoToken {
+				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
+			}
+			envoy := envoyfront.New(config)
+			metrics.MustRegister(envoy.Metrics())
+			all.list = append(all.list, front{
+				func(l node.Listeners) { envoy.Serve(l.Envoy) }, envoy.SetReady, envoy.Drain,
+				func(ctx context.Context) error { envoy.Close(ctx); return nil },
+			})
 		}
-		return c.withEnvoy(n, web)
+		// HTTP comes last, because its /readyz speaks for all fronts.
+		all.list = append(all.list, front{func(l node.Listeners) { web.Serve(l.HTTP, l.Admin) }, web.SetReady, web.Drain, web.Close})
+		return all
 	}
 	return node.Open(ctx, c.Config)
 }
 
-// httpFront is the node.Front of a node that answers only HTTP.
-type httpFront struct{ *httpfront.Front }
-
-func (f httpFront) Serve(l node.Listeners) { f.Front.Serve(l.HTTP, l.Admin) }
-
-// bothFronts is the node.Front of a node that answers Envoy's protocol, too.
-type bothFronts struct {
-	httpFront
-	envoy *envoyfront.Front
+// front is the life cycle of one protocol's server.
+type front struct {
+	serve           func(node.Listeners)
+	setReady, drain func()
+	close           func(context.Context) error
 }
 
-func (c *Config) withEnvoy(n *node.Node, web httpFront) bothFronts {
-	config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Record: web.Record}
-	if !c.EnvoyNoToken {
-		config.Authorize = web.Authorize
+// fronts implements node.Front for a list of fronts with common tokens.
+type fronts struct {
+	list   []front
+	tokens tokens.Set
+}
+
+func (all *fronts) SetTokens(file []byte) error { return all.tokens.Load(file) }
+func (all *fronts) Serve(l node.Listeners)      { all.each(func(f front) { f.serve(l) }) }
+func (all *fronts) SetReady()                   { all.each(func(f front) { f.setReady() }) }
+func (all *fronts) Drain()                      { all.each(func(f front) { f.drain() }) }
+
+func (all *fronts) Close(ctx context.Context) (err error) {
+	all.each(func(f front) { err = errors.Join(err, f.close(ctx)) })
+	return err
+}
+
+func (all *fronts) each(do func(front)) {
+	for _, f := range all.list {
+		do(f)
 	}
-	envoy := envoyfront.New(config)
-	web.AddMetrics(envoy.Metrics())
-	return bothFronts{web, envoy}
-}
-
-func (f bothFronts) Serve(l node.Listeners) {
-	f.httpFront.Serve(l)
-	f.envoy.Serve(l.Envoy)
-}
-
-func (f bothFronts) SetReady() {
-	f.envoy.SetReady() // first, because /readyz speaks for both
-	f.httpFront.SetReady()
-}
-
-func (f bothFronts) Drain() {
-	f.httpFront.Drain()
-	f.envoy.Drain()
-}
-
-func (f bothFronts) Close(ctx context.Context) error {
-	f.envoy.Close(ctx)
-	return f.httpFront.Close(ctx)
 }
