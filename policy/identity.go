@@ -2,8 +2,8 @@ package policy
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"net/netip"
+	"strconv"
 	"strings"
 )
 
@@ -14,9 +14,12 @@ func parseAddress(text string) (key netip.Addr, ok bool) {
 	return network(addr, 32, 64), ok
 }
 
-// parseIP returns the same address for all its spellings. It ignores brackets, zones and
-// letter case, and returns IPv4-mapped addresses as IPv4.
+// parseIP returns the same address for all its spellings. It ignores ports, brackets, zones,
+// surrounding space and letter case, and returns IPv4-mapped addresses as IPv4.
 func parseIP(text string) (addr netip.Addr, ok bool) {
+	if text = trimPort(strings.TrimSpace(text)); text == "" {
+		return netip.Addr{}, false // ParseAddr would allocate an error
+	}
 	if inner, found := strings.CutPrefix(text, "["); found {
 		if text, found = strings.CutSuffix(inner, "]"); !found {
 			return netip.Addr{}, false
@@ -25,6 +28,24 @@ func parseIP(text string) (addr netip.Addr, ok bool) {
 	text, _, _ = strings.Cut(text, "%")
 	parsed, err := netip.ParseAddr(text)
 	return parsed.Unmap(), err == nil
+}
+
+// trimPort removes the port from an address, unless it could be the last group of an IPv6 address.
+// RFC 7239 lets proxies replace a port by a name that begins with an underscore.
+func trimPort(text string) string {
+	colon := strings.LastIndexByte(text, ':')
+	if colon < 0 {
+		return text
+	}
+	host, port := text[:colon], text[colon+1:]
+	eightGroups := strings.Count(host, ":") == 7 && !strings.Contains(text, "::")
+	if !eightGroups && !strings.ContainsAny(host, ".]") {
+		return text
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil && !strings.HasPrefix(port, "_") {
+		return text
+	}
+	return host
 }
 
 // network returns the first address of the network that contains the address. The length
@@ -36,16 +57,6 @@ func network(addr netip.Addr, bits4, bits6 int) netip.Addr {
 	}
 	prefix, _ := addr.Prefix(bits) // never fails with such lengths
 	return prefix.Addr()
-}
-
-// hashEmail returns the hash of an e-mail address, so that nodes do not store addresses.
-// The second result is false if the text has no address.
-func hashEmail(text string) (key [sha256.Size]byte, ok bool) {
-	text = strings.ToLower(strings.TrimSpace(text))
-	if at := strings.LastIndexByte(text, '@'); at <= 0 || at == len(text)-1 {
-		return key, false
-	}
-	return sha256.Sum256([]byte(text)), true
 }
 
 // appendCaller appends the identity of the caller to a key: the account and its credential,

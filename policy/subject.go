@@ -51,7 +51,7 @@ type KeyPart uint8
 
 const (
 	KeyAccount KeyPart = iota
-	KeyEmail           // in lower case, hashed
+	KeyEmail           // normalized, hashed
 	KeyIP64            // an IPv4 address, or the /64 of an IPv6 address
 	KeyIP              // the whole address
 	KeySubnet          // the /24 of an IPv4 address, or the /48 of an IPv6 address
@@ -128,7 +128,7 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 		hashed = true
 	case KeyEmail, KeyReporter:
 		if hashed = part == KeyEmail || strings.Contains(value, "@"); hashed {
-			value = strings.ToLower(value)
+			value = normalizeEmail(value)
 		}
 	}
 	longest := maxValue
