@@ -21,6 +21,7 @@ var checkSeeds = []string{
 	`{"checks":[{"key":"a","limit":5.0,"window":"1s"}]}`, `{"checks":[{"key":"a","limit":1e1,"window":"1s"}]}`, `{"checks":[{"key":"a","limit":5,"window":"1s","cost":-1}]}`,
 	`{"checks":[{"key":"a","key":"b"}]}`, `{"checks":[],"checks":[]}`, `{"checks":[{"allowed":true}]}`, `{"allowed":true}`, `{"mode":"allowed"}`,
 	`{"action":"charge","checks":[{"key":"a","limit":0,"window":"1s"}]}`, `{"checks":[{"key":"a","window":"1s"}]}`,
+	`{"checks":[{"key":9007199254740993,"group":-1,"limit":5,"window":"1s"}]}`,
 	`{"checks":null}`, `{"checks":{}}`, `{"checks":[null]}`, `{"checks":[[]]}`, `{"checks":"a"}`, `{"checks":[` + oneCheck + `]}x`, `{"checks":[` + oneCheck + `,]}`,
 	`{"checks":[` + oneCheck, `{"checks":[`, `{"checks":`, `{}`, `[]`, `null`, ``, strings.Repeat(`{"checks":[`, 10_000),
 }

@@ -122,7 +122,7 @@ func ReadOperation(body []byte) (r policy.OperationRequest, err error) {
 
 // IsArray reports whether the body is a JSON array, if it is JSON at all.
 func IsArray(body []byte) bool {
-	start := bytes.TrimLeft(body, " \t\r\n")
+	start := bytes.TrimLeft(trimBOM(body), " \t\r\n")
 	return len(start) > 0 && start[0] == '['
 }
 
@@ -130,7 +130,7 @@ func IsArray(body []byte) bool {
 // reports that for each element.
 func Split(body []byte) ([]jsontext.Value, error) {
 	var elements []jsontext.Value
-	dec := jsontext.NewDecoder(bytes.NewReader(body), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	dec := jsontext.NewDecoder(bytes.NewReader(trimBOM(body)), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	if _, err := dec.ReadToken(); err != nil {
 		return nil, malformed(err)
 	}

@@ -38,8 +38,8 @@ func (r *reader) request(q *policy.Request) bool {
 
 func (r *reader) caller(c *policy.Caller) bool {
 	return r.object([]member{
-		{"account", &c.Account}, {"credential", &c.Credential}, {"ip", &c.IP},
-		{"application", &c.Application}, {"bot", &c.Bot}, {"flags", &c.Flags},
+		{"account", (*id)(&c.Account)}, {"credential", &c.Credential}, {"ip", &c.IP},
+		{"application", (*id)(&c.Application)}, {"bot", &c.Bot}, {"flags", &c.Flags},
 	})
 }
 
@@ -52,8 +52,9 @@ func (r *reader) operation(q *policy.OperationRequest) bool {
 
 func (r *reader) subject(s *policy.Subject) bool {
 	return r.object([]member{
-		{"email", &s.Email}, {"ip", &s.IP}, {"account", &s.Account}, {"ticket", &s.Ticket}, {"channel", &s.Channel}, {"guild", &s.Guild},
-		{"message", &s.Message}, {"reporter", &s.Reporter}, {"phone", &s.Phone}, {"code", &s.Code}, {"interval", &s.Interval},
+		{"email", &s.Email}, {"ip", &s.IP}, {"account", (*id)(&s.Account)}, {"ticket", (*id)(&s.Ticket)},
+		{"channel", (*id)(&s.Channel)}, {"guild", (*id)(&s.Guild)}, {"message", (*id)(&s.Message)}, {"reporter", (*id)(&s.Reporter)},
+		{"phone", (*id)(&s.Phone)}, {"code", (*id)(&s.Code)}, {"interval", &s.Interval},
 		{"changed", &s.Changed}, {"bot", &s.Bot}, {"bypass", &s.Bypass}, {"guild_channel", &s.GuildChannel}, {"path", &s.Path},
 	})
 }
@@ -71,7 +72,7 @@ func (r *reader) limits(list *[]policy.Limit) bool {
 	for len(*list) < MaxElements {
 		*list = append(*list, policy.Limit{Limit: missing, Cost: 1})
 		l := &(*list)[len(*list)-1]
-		if !r.object([]member{{"key", &l.Key}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", &l.Group}}) || l.Limit == missing {
+		if !r.object([]member{{"key", (*id)(&l.Key)}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", (*id)(&l.Group)}}) || l.Limit == missing {
 			return false
 		}
 		if !r.eat(',') {
@@ -117,6 +118,8 @@ func (r *reader) value(into any) bool {
 	switch into := into.(type) {
 	case *string:
 		return r.string(into)
+	case *id:
+		return r.id((*string)(into))
 	case **string:
 		r.strings = append(r.strings, "")
 		*into = &r.strings[len(r.strings)-1]
@@ -270,7 +273,7 @@ func (r *reader) list(into *[]string) bool {
 // maxPairs limits a map that is reused, because clearing it costs its size.
 const maxPairs = 32
 
-// readPairs reads an object with any names into an empty map.
+// readPairs reads an object with any names into an empty map. Its strings are IDs.
 func readPairs[V string | int64](r *reader, into map[string]V) bool {
 	if !r.eat('{') {
 		return false
@@ -278,7 +281,11 @@ func readPairs[V string | int64](r *reader, into map[string]V) bool {
 	for !r.eat('}') {
 		var name string
 		var value V
-		if len(into) > 0 && !r.eat(',') || !r.string(&name) || !r.eat(':') || !r.value(&value) {
+		target := any(&value)
+		if text, ok := target.(*string); ok {
+			target = (*id)(text)
+		}
+		if len(into) > 0 && !r.eat(',') || !r.string(&name) || !r.eat(':') || !r.value(target) {
 			return false
 		}
 		if _, given := into[name]; given || len(into) == maxPairs {

@@ -1,6 +1,7 @@
 package fastjson
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,11 +13,21 @@ import (
 	"weir/policy"
 )
 
+var strictOptions = json.JoinOptions(json.RejectUnknownMembers(true), json.WithUnmarshalers(json.JoinUnmarshalers(
+	json.UnmarshalFromFunc(decodeStrings), json.UnmarshalFromFunc(decodeLimits),
+	json.UnmarshalFromFunc(decodeID), json.UnmarshalFromFunc(decodeWhole),
+)))
+
+// trimBOM removes a byte order mark, which RFC 8259 lets parsers ignore.
+func trimBOM(text []byte) []byte { return bytes.TrimPrefix(text, []byte("\ufeff")) }
+
 // Decode reads one JSON text strictly: an unknown or repeated member, a wrong type,
 // invalid UTF-8, and anything after the text are errors.
 func Decode(text []byte, into any) error {
-	err := json.Unmarshal(text, into, json.RejectUnknownMembers(true),
-		json.WithUnmarshalers(json.JoinUnmarshalers(json.UnmarshalFromFunc(decodeStrings), json.UnmarshalFromFunc(decodeLimits))))
+	if bytes.HasPrefix(text, []byte("\xff\xfe")) || bytes.HasPrefix(text, []byte("\xfe\xff")) {
+		return &policy.FieldError{Detail: "the body is UTF-16; send UTF-8"}
+	}
+	err := json.Unmarshal(trimBOM(text), into, strictOptions)
 	if err == nil {
 		return nil
 	}
@@ -32,8 +43,8 @@ func Decode(text []byte, into any) error {
 	switch {
 	case errors.Is(semantic.Err, json.ErrUnknownName):
 		e.Detail = "unknown member"
-	case errors.Is(semantic.Err, errTooManyStrings):
-		e.Detail = errTooManyStrings.Error()
+	case errors.Is(semantic.Err, errTooManyStrings), errors.Is(semantic.Err, errInexactID):
+		e.Detail = semantic.Err.Error()
 	case e.Field == "" && semantic.GoType != nil:
 		e.Detail = fmt.Sprintf("a JSON object is wanted, not %s", kindName(semantic.JSONKind))
 	case semantic.GoType != nil:
@@ -76,8 +87,8 @@ func decodeStrings(dec *jsontext.Decoder, into *[]string) error {
 	return nil
 }
 
-// decodeLimits reads the limits of a request. It leaves out those that are null, as a database has it
-// for a customer without a limit of its own. The library would read 0, which is a ban.
+// decodeLimits reads the limits or costs of a request. It leaves out those that are null, as a database
+// has it for a customer without a limit of its own. The library would read 0, which is a ban.
 func decodeLimits(dec *jsontext.Decoder, into *map[string]int64) error {
 	var limits map[string]*int64
 	if err := json.UnmarshalDecode(dec, &limits); err != nil {
