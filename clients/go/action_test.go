@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -43,11 +44,14 @@ func TestChargesAndRefundsAreProcessedOnce(t *testing.T) {
 		node        http.HandlerFunc // nil: nothing listens
 		unprocessed bool
 	}{
-		"absent":    {nil, true},
-		"not ready": {respond(503, "text/plain", ""), true},
-		"500":       {respond(500, "text/plain", ""), false},
-		"hangs up":  {hangUp, false},
-		"hangs":     {hang, false},
+		"absent":          {nil, true},
+		"not ready":       {respond(503, "application/problem+json", `{"detail":"this node is not ready to decide"}`), true},
+		"proxy's 503":     {respond(503, "text/plain", ""), false},
+		"proxy's 408":     {respond(408, "text/plain", ""), false},
+		"proxy's problem": {respond(503, "application/problem+json", `{"type":"about:blank","title":"Service Unavailable","status":503,"detail":"upstream reset"}`), false},
+		"500":             {respond(500, "text/plain", ""), false},
+		"hangs up":        {hangUp, false},
+		"hangs":           {hang, false},
 	} {
 		for sender, send := range senders {
 			for _, action := range []Action{Charge, Refund, Reset} {
@@ -117,5 +121,50 @@ func TestCallHasOneActionAndMode(t *testing.T) {
 			}
 		}
 		callers.Wait()
+	})
+}
+
+// A proxy can send any status after the node has processed a call.
+func TestChargesAreNotRepeatedAfterProxyError(t *testing.T) {
+	for _, status := range []int{400, 408, 499, 503} {
+		simulate(t, func(t *testing.T, w *world) {
+			var charges atomic.Int64
+			w.serve("a", func(rw http.ResponseWriter, r *http.Request) {
+				time.Sleep(time.Millisecond)
+				body, _ := io.ReadAll(r.Body)
+				charges.Add(int64(strings.Count(string(body), "charge")))
+				rw.WriteHeader(status)
+			})
+			c := w.client(Config{}, "a")
+			var callers sync.WaitGroup
+			for range 20 {
+				callers.Go(func() { c.Charge(t.Context(), Check{}) })
+			}
+			callers.Wait()
+			same(t, fmt.Sprint("charges with status ", status), charges.Load(), 20)
+		})
+	}
+}
+
+// The transport has no timeouts, like most that only add a certificate authority.
+func TestHangingTLSHandshakeEnds(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		listener := w.net.Listen("a:8080")
+		defer listener.Close()
+		var closed atomic.Bool
+		go func() {
+			if conn, err := listener.Accept(); err == nil {
+				io.Copy(io.Discard, conn)
+				conn.Close()
+				closed.Store(true)
+			}
+		}()
+		w.serve("b", allowAny)
+		c := w.client(Config{Nodes: []string{"https://a:8080"}}, "b")
+		c.http.Transport.(*http.Transport).TLSHandshakeTimeout = 0
+		_, err := c.Charge(t.Context(), Check{})
+		same(t, "charge at the second node", err, nil)
+		time.Sleep(DefaultTimeout)
+		same(t, "closed", closed.Load(), true)
 	})
 }

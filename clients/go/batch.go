@@ -65,7 +65,7 @@ func (c *Client) send(batch []*queuedRequest, nodes []*node) {
 	err := c.try(context.WithoutCancel(batch[0].ctx), call, nodes, func(text []byte) bool {
 		return readAnswers(text, batch)
 	})
-	if len(batch) > 1 && blamesOneRequest(err) {
+	if len(batch) > 1 && blamesOneRequest(err) && call.mayRepeat(err) {
 		for _, r := range batch {
 			r.alone = true
 		}

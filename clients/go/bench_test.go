@@ -7,7 +7,7 @@ import (
 )
 
 func BenchmarkDecide(b *testing.B) {
-	node, stop := startNode("version: 1\nbuckets: {a: {limit: 1000000, window: 1s}}\nroutes: {GET /a: [a]}")
+	node, stop := startNode("version: 1\nbuckets: {a: {limit: 1000000000, window: 1h}}\nroutes: {GET /a: [a]}")
 	defer stop()
 	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed})
 	if err != nil {

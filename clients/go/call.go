@@ -3,13 +3,12 @@ package weir
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"mime"
-	"net"
 	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,6 +25,9 @@ type call struct {
 	waited   time.Duration // how long the oldest of them was queued
 	once     bool          // at most one node may process it
 }
+
+// mayRepeat reports whether the call may be sent again after it has failed with err.
+func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err) }
 
 // try sends a call to one node after another until one answers or the time is over. read
 // reads the answer and reports whether it is valid. try fails with a *Problem, with the
@@ -67,7 +69,7 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 			c.log.Warn("weir node failed; trying others", "node", n.url, "error", err)
 		}
 		reason = err
-		if call.once && !neverProcessed(err) {
+		if !call.mayRepeat(err) {
 			break
 		}
 	}
@@ -75,48 +77,30 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 	return fmt.Errorf("weir: %w: %w", ErrAway, reason)
 }
 
-// statusError is a response without an answer, from a node that is not ready or from a
-// proxy in front of it.
-type statusError struct {
-	url    string
-	status int
-}
-
-func (e *statusError) Error() string { return fmt.Sprintf("%s answered with HTTP %d", e.url, e.status) }
-
-// neverProcessed reports whether err proves that the node did not process the call.
-func neverProcessed(err error) bool {
-	var status *statusError
-	if errors.As(err, &status) {
-		return status.status == http.StatusServiceUnavailable || status.status == http.StatusRequestTimeout
-	}
-	var network *net.OpError
-	return errors.As(err, &network) && network.Op == "dial"
-}
-
-// post sends a call to a node and returns the body of a 200. It returns a *Problem for
-// most other 4xx responses, and a statusError for the rest.
+// post sends a call to a node and returns the body of a 200.
 func (c *Client) post(ctx context.Context, n *node, call call) ([]byte, error) {
-	resp, text, err := c.postOnce(ctx, n, call)
-	if err == nil && resp.StatusCode == http.StatusRequestTimeout {
+	for first := true; ; first = false {
+		resp, text, err := c.postOnce(ctx, n, call)
+		if err != nil || resp.StatusCode == http.StatusOK {
+			return text, err
+		}
+		err = statusError(n, resp, text)
 		// net/http sometimes opens more connections than it needs. The node closes an unused
 		// one with a 408, which can cross with a call.
-		resp, text, err = c.postOnce(ctx, n, call)
+		if !first || resp.StatusCode != http.StatusRequestTimeout || !call.mayRepeat(err) {
+			return nil, err
+		}
 	}
-	switch {
-	case err != nil:
-		return nil, err
-	case resp.StatusCode == http.StatusOK:
-		return text, nil
-	case resp.StatusCode >= 400 && resp.StatusCode < 500 && resp.StatusCode != http.StatusRequestTimeout:
-		return nil, newProblem(n, resp, text)
-	}
-	return nil, &statusError{url: n.url, status: resp.StatusCode}
 }
 
 // postOnce returns the response and its body. It reads the body to the end, so that the
 // connection can be reused.
 func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Response, []byte, error) {
+	var connecting, connected atomic.Bool // another transport may report neither
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn: func(string) { connecting.Store(true) },
+		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+	})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.url+call.path, bytes.NewReader(call.body))
 	if err != nil {
 		return nil, nil, err
@@ -131,6 +115,12 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 		req.Header["Idempotency-Key"] = nil
 	}
 	resp, err := c.http.Do(req)
+	if err != nil && connecting.Load() && !connected.Load() {
+		if ctx.Err() != nil {
+			c.http.CloseIdleConnections() // also ends the dial, for which a user's transport may have no timeout
+		}
+		err = unprocessedError{err}
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -145,16 +135,4 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 		return nil, nil, fmt.Errorf("%s sent an answer of more than %d bytes", n.url, limit)
 	}
 	return resp, text.Bytes(), nil
-}
-
-// newProblem returns the problem in a response. If the response is not weir's, the problem
-// says so.
-func newProblem(n *node, resp *http.Response, text []byte) *Problem {
-	p := new(Problem)
-	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
-	if kind != "application/problem+json" || json.Unmarshal(text, p) != nil {
-		*p = Problem{Title: http.StatusText(resp.StatusCode), Detail: "the response is not from weir; check what listens at " + n.url}
-	}
-	p.Status = resp.StatusCode
-	return p
 }

@@ -8,11 +8,11 @@ import (
 // Check is a limit that is not in the policy. It admits Limit units at once, which drain
 // evenly over Window. The same key with another window is another bucket.
 type Check struct {
-	Key    string        // names the bucket, such as tenant:42
-	Limit  int           // up to 1,000,000,000; 0 is a ban
-	Window time.Duration // 1 ms to 366 days
-	Cost   *int          // units to take, charge or refund: nil is 1, new(0) is none
-	Group  string        // one node keeps all buckets of a group, so that a call needs only that node
+	Key    string        `json:"key"`             // names the bucket, such as tenant:42
+	Limit  int           `json:"limit"`           // up to 1,000,000,000; 0 is a ban
+	Window time.Duration `json:"-"`               // 1 ms to 366 days
+	Cost   *int          `json:"cost,omitempty"`  // units to take, charge or refund: nil is 1, new(0) is none
+	Group  string        `json:"group,omitempty"` // one node keeps all buckets of a group, so that a call needs only that node
 }
 
 // MarshalJSON encodes the check for POST /v1/check.
@@ -45,6 +45,9 @@ type Checked struct {
 	Degraded bool     `json:"degraded"` // whether a failure among the nodes may have affected the result
 	Checks   []Result `json:"checks"`   // in the order of the request
 
+	// Taken is set if a Degraded take has spent all its units, so that a refund is safe.
+	Taken bool `json:"taken,omitempty"`
+
 	// Away is set if no node answered, and the result is that of Config.WhenAway.
 	Away bool `json:"away,omitempty"`
 }
@@ -55,9 +58,10 @@ type Result struct {
 	Allowed    bool  `json:"allowed"`
 	Limit      int   `json:"limit"`
 	Remaining  int   `json:"remaining"`
-	RetryAfter Delay `json:"retry_after"` // until it is allowed
-	ResetAfter Delay `json:"reset_after"` // until the bucket is empty
-	Never      bool  `json:"never"`       // whether its cost is above its limit
+	Debt       int   `json:"debt,omitempty"` // units charged beyond the limit
+	RetryAfter Delay `json:"retry_after"`    // until it is allowed
+	ResetAfter Delay `json:"reset_after"`    // until the bucket is empty
+	Never      bool  `json:"never"`          // whether its cost is above its limit
 }
 
 func (r *Result) read(from *reader) {
@@ -73,6 +77,8 @@ func (r *Result) read(from *reader) {
 			r.RetryAfter = from.delay()
 		case "reset_after":
 			r.ResetAfter = from.delay()
+		case "debt":
+			r.Debt = from.int()
 		case "never":
 			r.Never = from.bool()
 		default:
@@ -100,6 +106,8 @@ func (a *checkAnswer) read(from *reader) {
 			a.Allowed = from.bool()
 		case "reason":
 			a.Reason = from.string()
+		case "taken":
+			a.Taken = from.bool()
 		case "degraded":
 			a.Degraded = from.bool()
 		case "checks":

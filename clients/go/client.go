@@ -122,10 +122,14 @@ func New(config Config) (*Client, error) {
 // it. Calls under way continue until they are answered or time out.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
+// dialTimeout ends dials and handshakes, which net/http continues after their call has ended.
+const dialTimeout = 10 * time.Second
+
 func newHTTPClient() *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
-			DialContext:         (&net.Dialer{KeepAlive: 15 * time.Second}).DialContext,
+			DialContext:         (&net.Dialer{Timeout: dialTimeout, KeepAlive: 15 * time.Second}).DialContext,
+			TLSHandshakeTimeout: dialTimeout,
 			MaxIdleConnsPerHost: 512,              // for many concurrent calls of DecideAll; the default of 2 would dial for nearly each
 			IdleConnTimeout:     90 * time.Second, // nodes close idle connections after two minutes; the client must be first
 		},
@@ -140,7 +144,7 @@ func newHTTPClient() *http.Client {
 //
 // With the actions Charge, Refund and Reset, Decide fails as the methods of these names do.
 func (c *Client) Decide(ctx context.Context, request Request) (Decision, error) {
-	return c.decide(ctx, kind{"/v1/decide", cmp.Or(request.Action, Take), request.Mode}, &request)
+	return c.decide(ctx, kind{"/v1/decide", cmp.Or(request.action(), Take), request.Mode, request.Path != ""}, &request)
 }
 
 // Allowance asks about an operation of the policy, which limits something inside a
@@ -173,8 +177,8 @@ func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision,
 			body = append(body, ',')
 		}
 		body = requests[i].appendJSON(body)
-		once = once || requests[i].Action.mustNotRepeat()
-		needsNode = needsNode || requests[i].Action.needsNode()
+		once = once || requests[i].action().mustNotRepeat()
+		needsNode = needsNode || requests[i].action().needsNode()
 	}
 	var all []Decision
 	nodes, _ := c.nodes.order(time.Now(), once)

@@ -17,12 +17,15 @@ import (
 type Decision struct {
 	Allowed  bool              `json:"allowed"`
 	Reason   string            `json:"reason"`   // of a refusal: bucket, global, blocked, no_identity, full or unreachable
-	Status   int               `json:"status"`   // of a refusal: usually 429, sometimes 400 or 403
+	Status   int               `json:"status"`   // of a refusal: 400 to 599, usually 429
 	Headers  map[string]string `json:"headers"`  // for the response, whether allowed or refused
 	Body     json.RawMessage   `json:"body"`     // of a refusal
 	Effects  []string          `json:"effects"`  // what else the API must do, such as RevokeSession
 	Degraded bool              `json:"degraded"` // whether a failure among the nodes may have affected the decision
 	Buckets  []Bucket          `json:"buckets"`  // the result of each bucket or rule, up to the first refusal
+
+	// Taken is set if a Degraded take has spent all its units, so that a refund is safe.
+	Taken bool `json:"taken,omitempty"`
 
 	// Away is set if no node answered, and the decision is that of Config.WhenAway. It has no
 	// Buckets then.
@@ -62,9 +65,10 @@ type Bucket struct {
 	Never      bool   `json:"never"` // whether the cost is above the limit, so that waiting does not help
 	Limit      int    `json:"limit"`
 	Remaining  int    `json:"remaining"`
-	RetryAfter Delay  `json:"retry_after"` // until it admits another request
-	ResetAfter Delay  `json:"reset_after"` // until it is empty
-	Enforced   *bool  `json:"enforced"`    // false if the policy only tests this limit, else nil
+	Debt       int    `json:"debt,omitempty"` // units charged beyond the limit
+	RetryAfter Delay  `json:"retry_after"`    // until it admits another request
+	ResetAfter Delay  `json:"reset_after"`    // until it is empty
+	Enforced   *bool  `json:"enforced"`       // false if the policy only tests this limit, else nil
 }
 
 // Delay is a time to wait. It is exact: a client that waits that long is admitted.
@@ -92,8 +96,8 @@ func (d *Decision) Refuse(w http.ResponseWriter) {
 	if slices.ContainsFunc(slices.Collect(maps.Keys(d.Headers)), isLimitHeader) {
 		maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return isLimitHeader(name) })
 	}
-	d.setHeaders(w)
 	w.Header().Set("Content-Type", "application/json")
+	d.setHeaders(w)
 	status := d.Status
 	if status == 0 { // d has an Error
 		status = http.StatusInternalServerError
@@ -143,6 +147,8 @@ func (d *Decision) read(from *reader) {
 		case "effects":
 			d.Effects = []string{}
 			from.array(func() { d.Effects = append(d.Effects, from.string()) })
+		case "taken":
+			d.Taken = from.bool()
 		case "degraded":
 			d.Degraded = from.bool()
 		case "buckets":
@@ -168,6 +174,9 @@ func (d *Decision) read(from *reader) {
 			from.skip()
 		}
 	})
+	if d.Status != 0 && d.Body == nil { // the reader skips null fields
+		d.Body = json.RawMessage("null")
+	}
 }
 
 func (b *Bucket) read(from *reader) {
@@ -177,6 +186,8 @@ func (b *Bucket) read(from *reader) {
 			b.Bucket = from.string()
 		case "allowed":
 			b.Allowed = from.bool()
+		case "debt":
+			b.Debt = from.int()
 		case "never":
 			b.Never = from.bool()
 		case "limit":

@@ -26,7 +26,7 @@ buckets: {"posts:create::blog": {limit: 2, window: 1h}}
 routes: {"POST /blogs/:blog/posts": ["posts:create::blog"]}`)
 	defer stop()
 
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -61,7 +61,7 @@ routes: {"POST /blogs/:blog/posts": ["posts:create::blog"]}`)
 	// 429 Too Many Requests, wait "1800"
 }
 
-// Revoke a session that far exceeds its limits.
+// Revoke a session that exceeds the global limit.
 func ExampleOptions() {
 	node, stop := startNode(`
 version: 1
@@ -69,7 +69,7 @@ global: {limit: 2, window: 1h}
 buckets: {me: {limit: 100, window: 1h}}
 routes: {GET /users/@me: [me]}`)
 	defer stop()
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -123,7 +123,7 @@ version: 1
 buckets: {search: {limit: 20, window: 1h}}
 routes: {GET /search: [search]}`)
 	defer stop()
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func ExampleClient_Allowance() {
 version: 1
 allowances: {log_in: {address: {kind: bucket, key: email, limit: 1, window: 15m}}}`)
 	defer stop()
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Open, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -182,7 +182,7 @@ allowances: {log_in: {address: {kind: bucket, key: email, limit: 1, window: 15m}
 func ExampleClient_Check() {
 	node, stop := startNode("version: 1")
 	defer stop()
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -215,7 +215,7 @@ func ExampleClient_Check() {
 func ExampleOptions_cost() {
 	node, stop := startNode("version: 1\nbuckets: {rows: {limit: 100, window: 1d, counts: cost}}\nroutes: {GET /export: [rows]}")
 	defer stop()
-	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed})
+	limits, err := weir.New(weir.Config{Nodes: []string{node}, WhenAway: weir.Closed, Timeout: time.Minute})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -19,7 +19,7 @@ func TestReaderMatchesStandardLibrary(t *testing.T) {
 				Bucket: text.Draw(t, "bucket"), Allowed: rapid.Bool().Draw(t, "allowed"),
 				Limit: rapid.Int().Draw(t, "limit"), Remaining: rapid.Int().Draw(t, "remaining"),
 				RetryAfter: delay.Draw(t, "retry after"), ResetAfter: delay.Draw(t, "reset after"),
-				Never: rapid.Bool().Draw(t, "never"), Enforced: rapid.Ptr(rapid.Bool(), true).Draw(t, "enforced"),
+				Debt: rapid.Int().Draw(t, "debt"), Never: rapid.Bool().Draw(t, "never"), Enforced: rapid.Ptr(rapid.Bool(), true).Draw(t, "enforced"),
 			}
 		})
 		sent := Decision{
@@ -28,7 +28,7 @@ func TestReaderMatchesStandardLibrary(t *testing.T) {
 			Body:    json.RawMessage(rapid.SampledFrom([]string{`{"a":[1,{"b":"}\""}],"c":1e-5}`, `[]`, `"]"`, `7`, `true`}).Draw(t, "body")),
 			Effects: rapid.SliceOfN(text, 1, 3).Draw(t, "effects"), Degraded: rapid.Bool().Draw(t, "degraded"),
 			Buckets: rapid.SliceOfN(bucket, 1, 3).Draw(t, "buckets"), SlowModeLeft: delay.Draw(t, "left"),
-			CanBypass: rapid.Bool().Draw(t, "can bypass"),
+			Taken: rapid.Bool().Draw(t, "taken"), CanBypass: rapid.Bool().Draw(t, "can bypass"),
 		}
 		if rapid.Bool().Draw(t, "waits") {
 			sent.NextAllowedAt = new(time.Unix(rapid.Int64Range(0, 1e10).Draw(t, "next"), 0).UTC())
@@ -98,3 +98,6 @@ func TestWriterEscapesAnyText(t *testing.T) {
 		}
 	})
 }
+
+// AppendJSON is for the tests of package weir_test.
+var AppendJSON = (*Request).appendJSON

@@ -1,10 +1,13 @@
 package weir
 
 import (
+	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 )
 
 // Options configure [Client.Limit]. The zero value counts all requests by the address of
@@ -19,12 +22,12 @@ type Options struct {
 	// your own proxies have appended, are reliable.
 	Caller func(*http.Request) Caller
 
-	// Prepare may change the request to weir, for example to add When, Email, a Cost or a
-	// customer's own Limits. With a router other than http.ServeMux it must also set Route and
-	// Params. If it returns false, the request goes ahead without a decision.
+	// Prepare may change the request to weir, for example to add Params, Costs or a customer's
+	// own Limits. Params is not nil, and empty values in it count as missing. If Prepare returns
+	// false, the request goes ahead without a decision.
 	Prepare func(*http.Request, *Request) bool
 
-	// RevokeSession revokes the token of a request whose session far exceeded its limits.
+	// RevokeSession revokes the token of a request whose session the global limit has refused.
 	// It is called before the refusal is written.
 	RevokeSession func(*http.Request, Decision)
 
@@ -38,50 +41,69 @@ type Options struct {
 // Limit returns a handler that passes requests to next if weir allows them. It answers the
 // others with weir's refusal.
 //
-// If next is an [http.ServeMux], Limit finds the route of each request by its pattern:
-// GET /guilds/{guild_id}/emojis is GET /guilds/:guild_id/emojis in the policy. Requests that
-// match no pattern go ahead, and the mux answers them with 404 or 405. If next is another
-// handler, register the result of Limit with a ServeMux, or set the route in
-// [Options.Prepare].
+// If next is an [http.ServeMux], or the result is registered with one, the pattern names the
+// route: GET /guilds/{guild_id}/emojis is GET /guilds/:guild_id/emojis in the policy. Requests
+// that match no pattern go ahead, and the mux answers them with 404 or 405. For any other
+// handler, and below a pattern such as /api/, weir finds the route by method and path.
+//
+// A CORS preflight needs no route in the policy.
 func (c *Client) Limit(next http.Handler, options Options) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		request, limited := options.request(next, r)
-		if !limited {
-			next.ServeHTTP(w, r)
-			return
-		}
-		var d Decision
-		err := errNoRoute
-		if request.Route != "" || request.Buckets != nil {
-			d, err = c.Decide(r.Context(), request)
-		}
-		switch {
-		case err != nil && options.Fail != nil:
-			options.Fail(w, r, err)
-		case err != nil:
-			c.fail(w, r, request.Route, err)
-		case d.Allowed:
-			d.setHeaders(w)
-			next.ServeHTTP(w, r)
-		default:
-			if options.RevokeSession != nil && slices.Contains(d.Effects, RevokeSession) {
-				options.RevokeSession(r, d)
-			}
-			d.Refuse(w)
-		}
-	})
+	return &middleware{options, c, next}
 }
 
-var errNoRoute = errors.New("weir: cannot find the route; register the handler with an http.ServeMux, or set Route in Options.Prepare")
+type middleware struct {
+	Options
+	client *Client
+	next   http.Handler
+}
 
-// maxAcceptLanguage is the longest Accept-Language that weir accepts.
-const maxAcceptLanguage = 1024
+const (
+	// maxAcceptLanguage is the longest Accept-Language that weir accepts.
+	maxAcceptLanguage = 1024
+	// maxTarget limits a method and path. A node hangs up on a very long call, which would
+	// look like an outage.
+	maxTarget = 8 << 10
+)
+
+func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	t := targetOf(m.next, r)
+	request, limited := m.request(r, t)
+	if !limited {
+		m.next.ServeHTTP(w, r)
+		return
+	}
+	if request.Route != t.route || request.Path != "" || request.Buckets != nil {
+		t = target{} // Prepare has chosen
+	}
+	if len(r.Method)+len(t.path) > maxTarget {
+		http.Error(w, http.StatusText(http.StatusRequestURITooLong), http.StatusRequestURITooLong)
+		return
+	}
+	d, err := m.decide(r.Context(), request, r.Method, t)
+	switch {
+	case lacksRouteOrParam(err) && (t.missing || isPreflight(r)):
+		m.next.ServeHTTP(w, r)
+	case err != nil && m.Fail != nil:
+		m.Fail(w, r, err)
+	case err != nil:
+		m.client.fail(w, r, request.Route, err)
+	case d.Allowed:
+		d.setHeaders(w)
+		m.next.ServeHTTP(w, r)
+	default:
+		if m.RevokeSession != nil && slices.Contains(d.Effects, RevokeSession) {
+			m.RevokeSession(r, d)
+		}
+		d.Refuse(w)
+	}
+}
 
 // request returns the request to weir, and whether r is limited at all.
-func (o *Options) request(next http.Handler, r *http.Request) (request Request, limited bool) {
-	if request.Route, request.Params, limited = routeOf(next, r); !limited {
+func (o *Options) request(r *http.Request, t target) (request Request, limited bool) {
+	if t.missing && t.route == "" {
 		return request, false
 	}
+	request.Route, request.Params = t.route, t.params
 	language := r.Header.Get("Accept-Language")
 	request.AcceptLanguage = language[:min(len(language), maxAcceptLanguage)]
 	if o.Caller != nil {
@@ -90,7 +112,69 @@ func (o *Options) request(next http.Handler, r *http.Request) (request Request, 
 	if request.Caller.IP == "" {
 		request.Caller.IP, _, _ = net.SplitHostPort(r.RemoteAddr) // empty for a Unix socket
 	}
-	return request, o.Prepare == nil || o.Prepare(r, &request)
+	if o.Prepare == nil {
+		return request, true
+	}
+	if request.Params == nil {
+		request.Params = make(map[string]string)
+	}
+	limited = o.Prepare(r, &request)
+	request.Params = maps.Clone(request.Params) // Prepare may share its map
+	for name, value := range request.Params {
+		if value == "" {
+			delete(request.Params, name)
+		} else if !isValid(value) {
+			request.Params[name] = hashed(value)
+		}
+	}
+	return request, limited
+}
+
+// decide asks by the most exact name of the target that weir knows. A rejected request spends
+// nothing, so the request counts once.
+func (m *middleware) decide(ctx context.Context, request Request, method string, t target) (Decision, error) {
+	if t.path != "" {
+		byPath := request
+		byPath.Route, byPath.Method, byPath.Path = "", method, t.path
+		d, err := m.client.Decide(ctx, byPath)
+		if t.route == "" || !isFromOldNode(err) {
+			return d, err
+		}
+	}
+	d, err := m.client.Decide(ctx, request)
+	if invalidField(err) == "route" {
+		for _, request.Route = range slices.Backward(t.mounts) {
+			if d, err := m.client.Decide(ctx, request); invalidField(err) != "route" {
+				return d, err
+			}
+		}
+	}
+	return d, err
+}
+
+// invalidField returns the field for which weir has rejected a request, if any.
+func invalidField(err error) string {
+	if p, ok := errors.AsType[*Problem](err); ok {
+		return p.Field
+	}
+	return ""
+}
+
+func lacksRouteOrParam(err error) bool {
+	field := invalidField(err)
+	return field == "route" || field == "path" || strings.HasPrefix(field, "params.")
+}
+
+// isFromOldNode reports whether a node has rejected a request because it cannot match paths.
+func isFromOldNode(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.Field == "method" && p.Detail == "unknown member"
+}
+
+// isPreflight reports whether r is a CORS preflight. One with a body is not: a handler that
+// ignores the method would do its work.
+func isPreflight(r *http.Request) bool {
+	return r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" && r.ContentLength == 0
 }
 
 // fail is the default for Options.Fail.

@@ -115,6 +115,14 @@ func TestEncodesRequests(t *testing.T) {
 		same(t, "checks", sent, `{"checks":[{"key":"k","limit":5,"cost":0,"group":"g","window":"36h0m0s"},{"key":"k","limit":5,"window":"1ms"}],"mode":"each"}`)
 		serve(c.Limit(ok, Options{Prepare: func(_ *http.Request, request *Request) bool { request.Buckets = []string{"b"}; return true }}), r)
 		same(t, "another router", sent, `{"buckets":["b"],"caller":{"ip":"192.0.2.1"}}`)
+		serve(c.Limit(ok, Options{Prepare: func(_ *http.Request, request *Request) bool {
+			request.Params["org"], request.Params["model"] = "acme", ""
+			request.Costs = map[string]int{"prompt": 900}
+			return true
+		}}), httptest.NewRequest("PUT", "/a%2Fb?secret", nil))
+		same(t, "by path", sent, `{"method":"PUT","path":"/a%2Fb","params":{"org":"acme"},"costs":{"prompt":900},"caller":{"ip":"192.0.2.1"}}`)
+		serve(c.Limit(mount("/hooks/{token}/", ok), Options{}), httptest.NewRequest("GET", "/hooks/secret/x", nil))
+		same(t, "hashes of the token in path and params", strings.Count(sent, hashed("secret")), 2)
 	})
 }
 
@@ -157,10 +165,6 @@ func TestLimitWithoutDecision(t *testing.T) {
 		const failed = "500\nContent-Type: text/plain; charset=utf-8\nX-Content-Type-Options: nosniff\nInternal Server Error\n"
 		same(t, "a problem", get(c.Limit(mux, Options{})), failed)
 		same(t, "log", w.logged(), `ERROR msg="no decision from weir; answering 500" route="GET /a" error="weir: Unauthorized: no such token"`+"\n")
-		same(t, "no route", get(c.Limit(handler, Options{})), failed)
-		if log := w.logged(); !strings.Contains(log, "Options.Prepare") {
-			t.Errorf("log: %s", log)
-		}
 		same(t, "by Options.Fail", get(c.Limit(mux, Options{Fail: func(w http.ResponseWriter, _ *http.Request, err error) {
 			var p *Problem
 			if errors.As(err, &p) {
@@ -204,5 +208,17 @@ func TestDelayIsExact(t *testing.T) {
 		if again, err := json.Marshal(d); err != nil || string(again) != text {
 			t.Errorf("%s is encoded as %s, %v", text, again, err)
 		}
+	}
+}
+
+func TestLimitWritesAnyRefusal(t *testing.T) {
+	for _, body := range []string{`null`, `"slow down"`, `[1]`, `{"error":{"retry_after":"soon"}}`} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.serve("a", respond(200, "application/json", `{"allowed":false,"status":529,"headers":{"Content-Type":"application/problem+json"},"body":`+body+`,"buckets":[]}`))
+			mux := http.NewServeMux()
+			mux.Handle("/a", http.NotFoundHandler())
+			got := serve(w.client(Config{}, "a").Limit(mux, Options{}), httptest.NewRequest("GET", "/a", nil))
+			same(t, "response", got, "529\nContent-Type: application/problem+json\n"+body)
+		})
 	}
 }

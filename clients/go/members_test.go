@@ -18,6 +18,11 @@ func TestRequestsHaveEveryMember(t *testing.T) {
 	fill(reflect.ValueOf(&allowance).Elem())
 	allowance.Delay = 90 * time.Minute
 	for request, read := range map[any]any{&request: new(policy.Request), &allowance: new(policy.OperationRequest)} {
+		for _, name := range []string{"Peek", "Method", "Path", "Costs", "Params"} { // not in all releases
+			if field := reflect.ValueOf(request).Elem().FieldByName(name); field.IsValid() && !reflect.ValueOf(read).Elem().FieldByName(name).IsValid() {
+				field.SetZero()
+			}
+		}
 		text, err := json.Marshal(request)
 		if err != nil {
 			t.Fatal(err)
@@ -71,4 +76,14 @@ func empty(prefix string, v reflect.Value) (names []string) {
 		}
 	}
 	return names
+}
+
+// The client's own encoder writes what the tags of Request describe.
+func TestDecideSendsEveryField(t *testing.T) {
+	var request weir.Request
+	fill(reflect.ValueOf(&request).Elem())
+	reflect.ValueOf(&request).Elem().FieldByName("Peek").SetZero() // it is sent as an action
+	if want, _ := json.Marshal(request); !bytes.Equal(weir.AppendJSON(&request, nil), want) {
+		t.Errorf(" got %s\nwant %s", weir.AppendJSON(&request, nil), want)
+	}
 }

@@ -4,11 +4,12 @@ import (
 	"log"
 
 	"weir/internal/program"
+	"weir/internal/testclock"
 	"weir/node"
 	"weir/policy/file"
 )
 
-// startNode starts a node with a policy and returns its address.
+// startNode starts a node with a policy and a stopped clock, and returns its address.
 func startNode(rules string) (address string, stop func()) {
 	must := func(err error) {
 		if err != nil {
@@ -17,7 +18,7 @@ func startNode(rules string) (address string, stop func()) {
 	}
 	parsed, _, err := file.Parse("example.yaml", []byte(rules))
 	must(err)
-	n, err := program.Open(ctx, program.Config{Config: node.Config{Policy: parsed}})
+	n, err := program.Open(ctx, program.Config{Config: node.Config{Policy: parsed, Now: testclock.New().Now}})
 	must(err)
 	return "http://" + n.Self().HTTP, func() { must(n.Kill()) }
 }

@@ -1,57 +1,65 @@
 package weir
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 	"time"
 )
 
-// Request describes a request to the API. Set either Route or Buckets. docs/api.md explains
-// the members under POST /v1/decide.
+// Request describes a request to the API. Set Route, or Method and Path, or Buckets.
+// docs/api.md explains the members under POST /v1/decide.
 type Request struct {
-	Route          string            // as in the policy: GET /guilds/:guild_id/emojis
-	Buckets        []string          // names from the policy
-	Params         map[string]string // the path's parameters; values must not be empty
-	When           []string          // conditions that are true, for buckets declared as name?condition
-	Email          string            // the address that the request concerns, for buckets keyed by e-mail
-	Action         Action            // Take, Peek, Charge, Refund or Reset
-	Cost           *int              // units for buckets with counts: cost; without it, Charge and Refund change only the other buckets
-	Limits         map[string]int    // the caller's own limits by bucket name or "global"; 0 is a ban
-	Mode           Mode              // All: a refused request spends nothing; empty: units spent before the refusal stay spent
-	Caller         Caller
-	Locale         string // the account's language, used in the message of a refusal
-	AcceptLanguage string
-	Test           *Test
+	Route   string            `json:"route,omitempty"`   // as in the policy: GET /guilds/:guild_id/emojis
+	Method  string            `json:"method,omitempty"`  // such as GET
+	Path    string            `json:"path,omitempty"`    // still escaped; weir finds its route and parameters
+	Buckets []string          `json:"buckets,omitempty"` // names from the policy
+	Params  map[string]string `json:"params,omitempty"`  // from the path or elsewhere; values must not be empty
+	When    []string          `json:"when,omitempty"`    // conditions that are true, for buckets declared as name?condition
+	Email   string            `json:"email,omitempty"`   // the address that the request concerns, for buckets keyed by e-mail
+	Action  Action            `json:"action,omitempty"`  // Take, Peek, Charge, Refund or Reset
+	Cost    *int              `json:"cost,omitempty"`    // units for buckets with counts: cost; without it, Charge and Refund change only the other buckets
+	Costs   map[string]int    `json:"costs,omitempty"`   // units for buckets with counts: costs.NAME
+	Limits  map[string]int    `json:"limits,omitempty"`  // the caller's own limits by bucket name or "global"; 0 is a ban
+	Mode    Mode              `json:"mode,omitempty"`    // All: a refused request spends nothing; empty: units spent before the refusal stay spent
+
+	// Peek overrides Action.
+	//
+	// Deprecated: Set Action to [Peek].
+	Peek bool `json:"peek,omitempty"`
+
+	Caller         Caller `json:"caller"`           // may be empty if no bucket needs it
+	Locale         string `json:"locale,omitempty"` // the account's language, used in the message of a refusal
+	AcceptLanguage string `json:"accept_language,omitempty"`
+	Test           *Test  `json:"test,omitempty"`
 }
 
 // clone returns a copy with its own maps and slices.
 func (r Request) clone() Request {
-	r.Params, r.Limits = maps.Clone(r.Params), maps.Clone(r.Limits)
+	r.Params, r.Costs, r.Limits = maps.Clone(r.Params), maps.Clone(r.Costs), maps.Clone(r.Limits)
 	r.Buckets, r.When, r.Caller.Flags = slices.Clone(r.Buckets), slices.Clone(r.When), slices.Clone(r.Caller.Flags)
 	return r
 }
 
 // MarshalJSON encodes the request for POST /v1/decide.
-func (r Request) MarshalJSON() ([]byte, error) { return r.appendJSON(nil), nil }
+func (r Request) MarshalJSON() ([]byte, error) {
+	type fields Request // without this method
+	return json.Marshal(fields(r))
+}
 
 func (r *Request) appendJSON(to []byte) []byte {
 	w := writer(append(to, '{'))
 	w.text("route", r.Route)
+	w.text("method", r.Method)
+	w.text("path", r.Path)
 	w.texts("buckets", r.Buckets)
-	if len(r.Params) > 0 {
-		w.member("params")
-		w = append(w, '{')
-		for name, value := range r.Params {
-			w.member(name)
-			w.string(value)
-		}
-		w = append(w, '}')
-	}
+	w.params(r.Params)
 	w.texts("when", r.When)
 	w.text("email", r.Email)
-	w.text("action", string(r.Action))
+	w.text("action", string(r.action()))
 	w.int("cost", r.Cost)
-	w.limits(r.Limits)
+	w.units("costs", r.Costs)
+	w.units("limits", r.Limits)
 	w.text("mode", string(r.Mode))
 	w.member("caller")
 	w = append(w, '{')
@@ -68,14 +76,27 @@ func (r *Request) appendJSON(to []byte) []byte {
 	return append(w, '}')
 }
 
-func (w *writer) limits(limits map[string]int) {
-	if len(limits) == 0 {
+func (w *writer) params(params map[string]string) {
+	if len(params) == 0 {
 		return
 	}
-	w.member("limits")
+	w.member("params")
 	*w = append(*w, '{')
-	for name, limit := range limits {
-		w.int(name, &limit)
+	for name, value := range params {
+		w.member(name)
+		w.string(value)
+	}
+	*w = append(*w, '}')
+}
+
+func (w *writer) units(field string, units map[string]int) {
+	if len(units) == 0 {
+		return
+	}
+	w.member(field)
+	*w = append(*w, '{')
+	for name, n := range units {
+		w.int(name, &n)
 	}
 	*w = append(*w, '}')
 }
@@ -93,15 +114,16 @@ func (w *writer) test(t *Test) {
 
 // Caller identifies the sender of a request. Without an Account, weir counts by IP.
 type Caller struct {
-	Account     string
-	Credential  Credential
-	Application string   // the application that a Bearer token belongs to
-	Bot         *bool    // nil means true if Credential is Bot
-	Flags       []string // of the account
-	IP          string   // without a port
+	Account     string     `json:"account,omitempty"`
+	Credential  Credential `json:"credential,omitempty"`
+	Application string     `json:"application,omitempty"` // the application that a Bearer token belongs to
+	Bot         *bool      `json:"bot,omitempty"`         // nil means true if Credential is Bot
+	Flags       []string   `json:"flags,omitempty"`       // of the account
+	IP          string     `json:"ip,omitempty"`          // without a port
 }
 
-// Credential is the way an account is authenticated. Each kind has separate limits.
+// Credential is the way an account is authenticated. Each kind has separate limits. A policy
+// can declare further kinds, such as "api_key".
 type Credential string
 
 const (
@@ -113,19 +135,20 @@ const (
 
 // Test controls how a policy in test mode treats a request.
 type Test struct {
-	Enforce     bool // enforce the limits, which test mode does not do otherwise
-	GlobalLimit *int // replaces the policy's
+	Enforce     bool `json:"enforce"`                // enforce the limits, which test mode does not do otherwise
+	GlobalLimit *int `json:"global_limit,omitempty"` // replaces the policy's
 }
 
 // AllowanceRequest describes a use of an operation, which the policy limits.
 // docs/handlers.md lists the operations and the fields that each needs.
 type AllowanceRequest struct {
-	Action         Action
-	Subject        Subject
-	Delay          time.Duration // for Impose: at least 1 ms
-	Locale         string
-	AcceptLanguage string
-	Test           *Test
+	Action         Action             `json:"action,omitempty"`
+	Subject        Subject            `json:"subject"`
+	Params         *map[string]string `json:"params,omitempty"` // for rules keyed by params.NAME; a pointer keeps the type comparable
+	Delay          time.Duration      `json:"-"`                // for Impose: at least 1 ms
+	Locale         string             `json:"locale,omitempty"`
+	AcceptLanguage string             `json:"accept_language,omitempty"`
+	Test           *Test              `json:"test,omitempty"`
 }
 
 // MarshalJSON encodes the request for POST /v1/allowances/{operation}.
@@ -154,6 +177,9 @@ func (r *AllowanceRequest) appendJSON(to []byte) []byte {
 	w.bool("guild_channel", s.GuildChannel)
 	w.text("path", s.Path)
 	w = append(w, '}')
+	if r.Params != nil {
+		w.params(*r.Params)
+	}
 	if r.Delay != 0 {
 		w.text("delay", r.Delay.String())
 	}
@@ -166,20 +192,20 @@ func (r *AllowanceRequest) appendJSON(to []byte) []byte {
 // Subject identifies what an operation concerns. Weir ignores fields that its rules do not
 // need.
 type Subject struct {
-	Email        string
-	IP           string
-	Account      string
-	Ticket       string
-	Channel      string
-	Guild        string
-	Message      string
-	Reporter     string
-	Phone        string
-	Code         string
-	Interval     *int   // slow mode: seconds between two messages
-	Changed      *bool  // whether a value changes, for rules that count only changes; nil means true
-	Bot          bool   // slow mode: the account is a bot
-	Bypass       bool   // slow mode: the account may bypass it
-	GuildChannel *bool  // slow mode: whether the channel belongs to a guild; nil means true
-	Path         string // the form field to name in a refusal, if the operation has two
+	Email        string `json:"email,omitempty"`
+	IP           string `json:"ip,omitempty"`
+	Account      string `json:"account,omitempty"`
+	Ticket       string `json:"ticket,omitempty"`
+	Channel      string `json:"channel,omitempty"`
+	Guild        string `json:"guild,omitempty"`
+	Message      string `json:"message,omitempty"`
+	Reporter     string `json:"reporter,omitempty"`
+	Phone        string `json:"phone,omitempty"`
+	Code         string `json:"code,omitempty"`
+	Interval     *int   `json:"interval,omitempty"`      // slow mode: seconds between two messages
+	Changed      *bool  `json:"changed,omitempty"`       // whether a value changes, for rules that count only changes; nil means true
+	Bot          bool   `json:"bot,omitempty"`           // slow mode: the account is a bot
+	Bypass       bool   `json:"bypass,omitempty"`        // slow mode: the account may bypass it
+	GuildChannel *bool  `json:"guild_channel,omitempty"` // slow mode: whether the channel belongs to a guild; nil means true
+	Path         string `json:"path,omitempty"`          // the form field to name in a refusal, if the operation has two
 }

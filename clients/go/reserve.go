@@ -3,7 +3,9 @@ package weir
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync/atomic"
 )
@@ -15,13 +17,36 @@ import (
 // estimate of 0 reserves one unit, because even a bucket in debt allows a cost of 0. Reserve
 // fails as [Client.Decide] does. The reservation is never nil.
 func (c *Client) Reserve(ctx context.Context, request Request, estimate int) (Decision, *Reservation, error) {
-	estimate = cmp.Or(estimate, 1)
+	request.Cost = new(cmp.Or(estimate, 1))
+	return c.reserve(ctx, request, map[string]int{unnamed: *request.Cost})
+}
+
+// ReserveCosts is like [Client.Reserve] with an estimate for each named cost. Settle them with
+// [Reservation.SettleCosts]. Other costs of the request are taken as they are.
+func (c *Client) ReserveCosts(ctx context.Context, request Request, estimates map[string]int) (Decision, *Reservation, error) {
+	reserved, costs := make(map[string]int), make(map[string]int)
+	for name, estimate := range estimates {
+		reserved[name] = cmp.Or(estimate, 1)
+	}
+	maps.Copy(costs, request.Costs)
+	maps.Copy(costs, reserved)
+	request.Costs = costs
+	return c.reserve(ctx, request, reserved)
+}
+
+// unnamed stands for Cost among named costs.
+const unnamed = ""
+
+func (c *Client) reserve(ctx context.Context, request Request, estimates map[string]int) (Decision, *Reservation, error) {
 	request = request.clone() // Settle must send the same params, flags and limits
-	request.Action, request.Cost, request.Mode = Take, &estimate, All
+	request.Action, request.Peek, request.Mode = Take, false, All
 	d, err := c.Decide(ctx, request)
-	r := &Reservation{estimate: estimate, allowed: d.Allowed, degraded: d.Degraded, away: d.Away}
-	r.send = func(ctx context.Context, action Action, cost int) error {
-		request.Action, request.Cost, request.Mode = action, &cost, ""
+	r := &Reservation{estimates: estimates, allowed: d.Allowed, taken: !d.Degraded || d.Taken, away: d.Away}
+	r.send = func(ctx context.Context, action Action, costs map[string]int) error {
+		request.Action, request.Mode, request.Cost, request.Costs = action, "", nil, costs
+		if cost, ok := costs[unnamed]; ok {
+			request.Cost, request.Costs = &cost, nil
+		}
 		_, err := c.Decide(ctx, request)
 		return err
 	}
@@ -35,12 +60,15 @@ func (c *Client) ReserveChecks(ctx context.Context, estimate int, checks ...Chec
 	estimate = cmp.Or(estimate, 1)
 	result, err := c.Check(ctx, All, withCost(checks, estimate)...)
 	estimated := slices.DeleteFunc(slices.Clone(checks), func(c Check) bool { return c.Cost != nil })
-	r := &Reservation{estimate: estimate, allowed: result.Allowed, degraded: result.Degraded, away: result.Away}
-	r.send = func(ctx context.Context, action Action, cost int) error {
+	r := &Reservation{
+		estimates: map[string]int{unnamed: estimate},
+		allowed:   result.Allowed, taken: !result.Degraded || result.Taken, away: result.Away,
+	}
+	r.send = func(ctx context.Context, action Action, costs map[string]int) error {
 		if len(estimated) == 0 {
 			return nil
 		}
-		_, err := c.check(ctx, action, "", withCost(estimated, cost))
+		_, err := c.check(ctx, action, "", withCost(estimated, costs[unnamed]))
 		return err
 	}
 	return result, r, err
@@ -58,10 +86,10 @@ func withCost(checks []Check, cost int) []Check {
 // Reservation is an estimate that waits for the real cost. It holds no resources: if it is
 // never settled, the estimate stays spent and drains like any other units.
 type Reservation struct {
-	estimate                int
-	allowed, degraded, away bool // of the answer to the take
-	send                    func(ctx context.Context, action Action, cost int) error
-	settled                 atomic.Bool
+	estimates            map[string]int
+	allowed, taken, away bool // of the answer to the take
+	send                 func(ctx context.Context, action Action, costs map[string]int) error
+	settled              atomic.Bool
 }
 
 // Settle charges or refunds the difference between the units used and the estimate. It does so
@@ -70,25 +98,53 @@ type Reservation struct {
 // Settle does nothing if the reservation was not allowed or Settle has run before. That includes
 // a run that returned ErrAway, because a node may have processed its call.
 //
-// If the reservation was Away, Settle charges all units used. If it was only Degraded, weir may
-// not have counted the estimate, so Settle charges an excess but refunds nothing.
+// If the reservation was Away, Settle charges all units used. If it was Degraded and not Taken,
+// weir may not have counted the estimate, so Settle charges an excess but refunds nothing.
 func (r *Reservation) Settle(ctx context.Context, used int) error {
-	if used < 0 {
-		return fmt.Errorf("weir: cannot settle %d units; the number must not be negative", used)
+	if _, ok := r.estimates[unnamed]; !ok && r.allowed {
+		return errors.New("weir: the reservation has named costs; use SettleCosts")
+	}
+	return r.SettleCosts(ctx, map[string]int{unnamed: used})
+}
+
+// SettleCosts is like [Reservation.Settle] for [Client.ReserveCosts]. A cost that used omits
+// stays as estimated. It sends at most one charge and one refund, and returns the errors of both.
+func (r *Reservation) SettleCosts(ctx context.Context, used map[string]int) error {
+	for name, units := range used {
+		if units < 0 {
+			return fmt.Errorf("weir: cannot settle %d units; the number must not be negative", units)
+		}
+		if _, ok := r.estimates[name]; !ok && r.allowed {
+			return fmt.Errorf("weir: cannot settle the cost %q; it was not reserved", name)
+		}
 	}
 	if !r.allowed || r.settled.Swap(true) {
 		return nil
 	}
-	taken := r.estimate
-	if r.away {
-		taken = 0
+	charges, refunds := make(map[string]int), make(map[string]int)
+	for name, spent := range r.estimates {
+		units, ok := used[name]
+		if !ok {
+			units = spent
+		}
+		if r.away {
+			spent = 0
+		}
+		switch {
+		case units > spent:
+			charges[name] = units - spent
+		case units < spent && r.taken:
+			refunds[name] = spent - units
+		}
 	}
 	ctx = context.WithoutCancel(ctx)
 	switch {
-	case used > taken:
-		return r.send(ctx, Charge, used-taken)
-	case used < taken && !r.degraded:
-		return r.send(ctx, Refund, taken-used)
+	case len(charges) > 0 && len(refunds) > 0:
+		return errors.Join(r.send(ctx, Charge, charges), r.send(ctx, Refund, refunds))
+	case len(charges) > 0:
+		return r.send(ctx, Charge, charges)
+	case len(refunds) > 0:
+		return r.send(ctx, Refund, refunds)
 	}
 	return nil
 }

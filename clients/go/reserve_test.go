@@ -2,7 +2,9 @@ package weir
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
@@ -48,6 +50,7 @@ func TestSettleSendsTheDifferenceOnce(t *testing.T) {
 		"refused":        {refused, 20, 0, "20", ""},
 		"degraded, more": {degraded, 20, 130, "20 110", "charge"},
 		"degraded, less": {degraded, 20, 5, "20", ""},
+		"taken, less":    {strings.Replace(anyJSON, "false", `true,"taken":true`, 1), 20, 5, "20 15", "refund"},
 		"away":           {"", 20, 5, "20 5", "charge"},
 		"away, unused":   {"", 20, 0, "20", ""},
 	} {
@@ -93,5 +96,23 @@ func TestSettleDoesNotRepeatLostCall(t *testing.T) {
 		same(t, "lost", errors.Is(r.Settle(t.Context(), 5), ErrAway), true)
 		same(t, "again", r.Settle(t.Context(), 5), nil)
 		same(t, "requests", strings.Count(requests(), "\n"), 2)
+	})
+}
+
+func TestSettleCostsChargesAndRefunds(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		requests, ctx := record(w, anyJSON, ""), t.Context()
+		fixed := Request{Cost: new(3), Costs: map[string]int{"images": 2}}
+		_, r, _ := w.client(Config{}, "a").ReserveCosts(ctx, fixed, map[string]int{"in": 900, "out": 0, "cached": 5})
+		same(t, "unnamed", r.Settle(ctx, 1).Error(), "weir: the reservation has named costs; use SettleCosts")
+		same(t, "misspelt", r.SettleCosts(ctx, map[string]int{"inn": 1}).Error(), `weir: cannot settle the cost "inn"; it was not reserved`)
+		same(t, "lost charge", errors.Is(r.SettleCosts(ctx, map[string]int{"in": 800, "out": 41}), ErrAway), true)
+		take, rest, _ := strings.Cut(requests(), "\n")
+		var taken Request
+		same(t, "error", json.Unmarshal([]byte(take), &taken), nil)
+		same(t, "take", fmt.Sprint(*taken.Cost, taken.Costs), "3 map[cached:5 images:2 in:900 out:1]")
+		same(t, "settlement", rest, `{"action":"charge","costs":{"out":40},"caller":{}}
+{"action":"refund","costs":{"in":100},"caller":{}}
+`)
 	})
 }

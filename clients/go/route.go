@@ -3,40 +3,115 @@ package weir
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"maps"
 	"net/http"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
-// routeOf returns the policy's name for the route of r, and the values of its parameters.
-// matched is false if next is a mux without a pattern for r. The route is empty if next is
-// another handler and r has not passed a mux either.
-func routeOf(next http.Handler, r *http.Request) (route string, params map[string]string, matched bool) {
-	mux, ok := next.(interface {
-		Handler(*http.Request) (http.Handler, string)
-	})
-	if !ok {
-		if r.Pattern == "" {
-			return "", nil, true
+// target is what routers tell about the handler of a request.
+type target struct {
+	route   string            // the policy's name for the innermost pattern; empty without a pattern
+	mounts  []string          // the names of the patterns that lead to it, from the outside in
+	params  map[string]string // of all these patterns
+	path    string            // set if the handler may be a router itself, so that weir must find the route
+	missing bool              // the innermost mux has no pattern for the request
+}
+
+// router is implemented by http.ServeMux.
+type router interface {
+	Handler(*http.Request) (http.Handler, string)
+}
+
+// targetOf returns the target of a request that next will serve.
+func targetOf(next http.Handler, r *http.Request) (t target) {
+	escaped := r.URL.EscapedPath()
+	if mux, ok := next.(router); ok {
+		next = t.descend(mux, r, strings.Split(path.Clean(escaped), "/"))
+	} else if isPlain(r.Pattern) {
+		t.route, t.params = routeOfPattern(r.Pattern, r.Method, func(_ int, name string) string { return r.PathValue(name) })
+		// http.StripPrefix may have shortened the path since the pattern matched.
+		if sent, err := url.ParseRequestURI(r.RequestURI); err == nil && isBelow(sent.EscapedPath(), t.route) {
+			escaped = sent.EscapedPath()
 		}
-		route, params = routeOfPattern(r.Pattern, r.Method, func(_ int, name string) string { return r.PathValue(name) })
-		return route, params, true
 	}
-	_, pattern := mux.Handler(r)
-	if pattern == "" {
-		return "", nil, false
+	_, limited := next.(*middleware) // it counts the routes below it
+	if t.route == "" || strings.HasSuffix(t.route, "/*") && !t.missing && !limited {
+		t.path = safePath(escaped, t.route)
+	}
+	return t
+}
+
+// descend follows a request through nested muxes, and returns its handler.
+func (t *target) descend(mux router, r *http.Request, segments []string) http.Handler {
+	handler, pattern := mux.Handler(r)
+	if t.missing = pattern == ""; t.missing {
+		return handler
 	}
 	// Handler does not return the values, so take the segments in place of the wildcards.
-	segments := strings.Split(path.Clean(r.URL.EscapedPath()), "/")
-	route, params = routeOfPattern(pattern, r.Method, func(at int, _ string) string {
+	route, params := routeOfPattern(pattern, r.Method, func(at int, _ string) string {
 		if at >= len(segments) {
 			return "" // the mux will answer with a redirect
 		}
 		return unescaped(segments[at])
 	})
-	return route, params, true
+	if t.route != "" {
+		t.mounts = append(t.mounts, t.route)
+	}
+	t.route = route
+	if t.params == nil {
+		t.params = params
+	} else {
+		maps.Copy(t.params, params)
+	}
+	if inner, ok := handler.(*http.ServeMux); ok && strings.HasSuffix(route, "/*") {
+		return t.descend(inner, r, segments)
+	}
+	return handler
+}
+
+// isPlain reports whether a pattern has the syntax of http.ServeMux. Other routers set
+// Request.Pattern, too, for example to /items/{id:[0-9]+}.
+func isPlain(pattern string) bool {
+	for segment := range strings.SplitSeq(pattern, "/") {
+		if strings.Contains(segment, "{") && (segment[0] != '{' || strings.IndexAny(segment, ":}") != len(segment)-1) {
+			return false
+		}
+	}
+	return strings.Contains(pattern, "/")
+}
+
+// isBelow reports whether a route that ends with * covers a path.
+func isBelow(escaped, route string) bool {
+	mount, ok := strings.CutSuffix(route, "/*")
+	want, got := strings.Split(mount, "/")[1:], strings.Split(escaped, "/")[1:]
+	return ok && len(got) > len(want) && slices.EqualFunc(want, got[:len(want)], func(want, got string) bool {
+		return strings.HasPrefix(want, ":") || want == unescaped(got)
+	})
+}
+
+// safePath returns a path with hashes in place of the segments that weir would reject, and of
+// the route's token.
+func safePath(escaped, route string) string {
+	segments := strings.Split(strings.TrimPrefix(escaped, "/"), "/")
+	token := slices.Index(strings.Split(route, "/")[1:], ":token")
+	for i, segment := range segments {
+		value := unescaped(segment)
+		switch {
+		case i == token:
+			segments[i] = hashed(value)
+		case !isValid(value) || strings.ContainsFunc(value, unicode.IsControl):
+			// A hash would hide encoded slashes, at which some routers split the path.
+			if !strings.Contains(value, "/") {
+				segments[i] = hashed(value)
+			}
+		}
+	}
+	return "/" + strings.Join(segments, "/")
 }
 
 // routeOfPattern turns a pattern of http.ServeMux into the policy's name for the route. value
@@ -85,9 +160,15 @@ func unescaped(segment string) string {
 // safeValue returns the value of a parameter, or its hash if the value is a secret token or if
 // weir would reject it as too long or invalid UTF-8.
 func safeValue(name, value string) string {
-	if name != "token" && len(value) <= 256 && utf8.ValidString(value) {
+	if name != "token" && isValid(value) {
 		return value
 	}
+	return hashed(value)
+}
+
+func isValid(value string) bool { return len(value) <= 256 && utf8.ValidString(value) }
+
+func hashed(value string) string {
 	hash := sha256.Sum256([]byte(value))
 	return hex.EncodeToString(hash[:])
 }

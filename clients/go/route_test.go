@@ -10,6 +10,11 @@ import (
 	"testing"
 )
 
+func routeOf(next http.Handler, r *http.Request) (route string, params map[string]string, matched bool) {
+	t := targetOf(next, r)
+	return t.route, t.params, !t.missing
+}
+
 func TestRouteOfPattern(t *testing.T) {
 	for _, c := range []struct{ pattern, method, path, want string }{
 		{"GET /guilds/{guild_id}/emojis", "GET", "/guilds/42/emojis", "GET /guilds/:guild_id/emojis"},

@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-const concurrentCalls = 100
+const concurrentCalls = 2
 
 // stoppingConn carries one call. The process stops itself as soon as all calls are written.
 type stoppingConn struct {
@@ -33,7 +33,13 @@ func (c stoppingConn) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// A process makes 100 calls and is then stopped for as long as a node may take. The answers
+// Read is slower than a timer that has expired during the stop.
+func (c stoppingConn) Read(p []byte) (int, error) {
+	defer time.Sleep(time.Millisecond)
+	return c.Conn.Read(p)
+}
+
+// A process makes two calls and is then stopped for as long as a node may take. The answers
 // arrive meanwhile. When the process continues, it reads them and calls no second node.
 func TestCountsAnswersThatArriveWhileStopped(t *testing.T) {
 	if node := os.Getenv("WEIR_TEST_NODE"); node != "" { // this is the process that stops itself

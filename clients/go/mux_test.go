@@ -1,0 +1,212 @@
+package weir
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"weir/policy"
+	"weir/policy/file"
+)
+
+// planner is a node without a network. It finds the buckets of a request with a real policy,
+// and allows the request.
+type planner struct {
+	policy  *policy.Policy
+	old     bool     // it does not know method and path
+	counted []string // buckets
+	latest  string   // request
+}
+
+// newPlanner returns a node with the buckets a, b and c, and its client.
+func newPlanner(t rapid.TB, routes string) (*planner, *Client) {
+	const rule = "{limit: 2, window: 1h}"
+	rules, _, err := file.Parse("test.yaml", fmt.Appendf(nil, "version: 1\nbuckets: {a: %s, b: %[1]s, c: %[1]s}\nroutes: {%s}", rule, routes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &planner{policy: rules}
+	c, err := New(Config{Nodes: []string{"http://a"}, WhenAway: Closed, HTTPClient: &http.Client{Transport: p}, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p, c
+}
+
+func (p *planner) RoundTrip(r *http.Request) (*http.Response, error) {
+	var body bytes.Buffer
+	var sent struct {
+		policy.Request
+		Method string `json:"method"`
+		Path   string `json:"path"`
+	}
+	err := json.NewDecoder(io.TeeReader(r.Body, &body)).Decode(&sent)
+	if err != nil {
+		return nil, err
+	}
+	p.latest = body.String()
+	var plan policy.Plan
+	keys := policy.NewKeys([16]byte{}, 1)
+	switch {
+	case sent.Path == "":
+		err = p.policy.Plan(&plan, keys, &sent.Request)
+	case p.old:
+		err = &policy.FieldError{Field: "method", Detail: "unknown member"}
+	case p.policy.PlanPath(&plan, keys, &sent.Request, sent.Method, sent.Path) != nil || len(plan.Buckets) == 0:
+		err = &policy.FieldError{Field: "path", Detail: "no route"}
+	}
+	w := httptest.NewRecorder()
+	if err != nil {
+		problem, _ := json.Marshal(err)
+		respond(400, "application/problem+json", string(problem))(w, r)
+		return w.Result(), nil
+	}
+	for _, b := range plan.Buckets {
+		p.counted = append(p.counted, b.Name)
+	}
+	respond(200, "application/json", anyJSON)(w, r)
+	return w.Result(), nil
+}
+
+// outcome returns the status of a request, and the buckets that counted it.
+func (p *planner) outcome(h http.Handler, r *http.Request) string {
+	p.counted = nil
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, r)
+	return fmt.Sprint(w.Code, p.counted)
+}
+
+var noContent = respond(204, "text/plain", "")
+
+func mount(pattern string, h http.Handler) *http.ServeMux {
+	mux := http.NewServeMux()
+	mux.Handle(pattern, h)
+	return mux
+}
+
+// opaque hides the type of a handler, as any middleware does.
+func opaque(h http.Handler) http.Handler { return http.HandlerFunc(h.ServeHTTP) }
+
+func TestLimitCountsRouteOfHandler(t *testing.T) {
+	const item, subtree = `"GET /api/items/:id": [a],`, `"GET /api/*": [b],`
+	inner := mount("GET /api/items/{id}", noContent)
+	for name, c := range map[string]struct {
+		routes     string
+		api        http.Handler
+		path, want string
+		old        bool
+	}{
+		"inner mux":             {item, mount("/api/", inner), "/api/items/1", "204 [a]", false},
+		"inner mux, old node":   {item, mount("/api/", inner), "/api/items/1", "204 [a]", true},
+		"inner mux, no pattern": {item, mount("/api/", inner), "/api/other", "404 []", false},
+		"unlimited mount":       {item + `"GET /api/*": []`, mount("/api/", inner), "/api/items/1", "204 [a]", false},
+		"only the mount":        {subtree, mount("/api/", inner), "/api/items/1", "204 [b]", false},
+		"only the mount, 404":   {subtree, mount("/api/", inner), "/api/other", "404 [b]", false},
+		"behind middleware":     {item + subtree, mount("/api/", opaque(inner)), "/api/items/1", "204 [a]", false},
+		"subtree, old node":     {subtree, mount("/api/", noContent), "/api/items/1", "204 [b]", true},
+		"any handler":           {item, noContent, "/api/items/%ff?q", "204 [a]", false},
+		"any handler, no route": {item, noContent, "/other", "500 []", false},
+		"long path":             {subtree, noContent, "/api" + strings.Repeat("/a", 5000), "414 []", false},
+	} {
+		node, client := newPlanner(t, c.routes)
+		node.old = c.old
+		same(t, name, node.outcome(client.Limit(c.api, Options{}), httptest.NewRequest("GET", c.path, nil)), c.want)
+	}
+
+	node, client := newPlanner(t, item+subtree)
+	get := func(h http.Handler) string { return node.outcome(h, httptest.NewRequest("GET", "/api/items/1", nil)) }
+	same(t, "a Limit on each mux", get(client.Limit(mount("/api/", client.Limit(inner, Options{})), Options{})), "204 [b a]")
+	same(t, "behind StripPrefix", get(mount("/api/", http.StripPrefix("/api", client.Limit(noContent, Options{})))), "204 [a]")
+	for _, pattern := range []string{"/api/*", "/api/items/{id:[0-9]+}", "items"} {
+		r := httptest.NewRequest("GET", "/api/items/1", nil)
+		r.Pattern = pattern // as another router sets it
+		same(t, pattern, node.outcome(client.Limit(noContent, Options{}), r), "204 [a]")
+	}
+}
+
+func TestPreflightNeedsNoRoute(t *testing.T) {
+	for _, api := range []http.Handler{mount("/a", noContent), noContent} {
+		for _, c := range []struct{ routes, asks, body, want string }{
+			{"POST /a: [a]", "POST", "", "204 []"},
+			{"OPTIONS /a: [b]", "POST", "", "204 [b]"},
+			{"POST /a: [a]", "", "", "500 []"},
+			{"POST /a: [a]", "POST", "password=guess", "500 []"},
+		} {
+			node, client := newPlanner(t, c.routes)
+			r := httptest.NewRequest("OPTIONS", "/a", strings.NewReader(c.body))
+			r.Header.Set("Access-Control-Request-Method", c.asks)
+			same(t, fmt.Sprint(c), node.outcome(client.Limit(api, Options{}), r), c.want)
+		}
+	}
+}
+
+// However muxes are nested and a path is spelled, a handler runs only after the bucket of its
+// own route has counted the request. The plain spelling reaches it.
+func TestHandlerRunsOnlyIfCounted(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		pick := func(label string, from ...string) string { return rapid.SampledFrom(from).Draw(t, label) }
+		leaf := rapid.SampledFrom([]struct{ pattern, route, path string }{
+			{"/login", "/login", "/login"},
+			{"/café", "/café", "/caf%C3%A9"},
+			{"/items/{id}", "/items/:id", "/items/7"},
+			{"/items/{id}/{$}", "/items/:id/", "/items/7/"},
+			{"/files/{rest...}", "/files/*", "/files/7/7"},
+		}).Draw(t, "leaf")
+		var prefix string // of all mounts so far
+		routes := `"GET /*": [],`
+		var build func(depth int, visible string) http.Handler
+		build = func(depth int, visible string) http.Handler {
+			method := pick("method", "", "GET ")
+			if depth == 0 {
+				routes += fmt.Sprintf(`"GET %s%s": [a]`, prefix, leaf.route)
+				return mount(method+visible+leaf.pattern, noContent)
+			}
+			segment := pick("mount", "/api", "/v1")
+			prefix, visible = prefix+segment, visible+segment
+			routes += fmt.Sprintf(`"GET %s/*": [%s],`, prefix, pick("buckets", "", "b"))
+			switch pattern := method + visible + "/"; pick("nesting", "direct", "middleware", "strip") {
+			case "direct":
+				return mount(pattern, build(depth-1, visible))
+			case "middleware":
+				return mount(pattern, opaque(build(depth-1, visible)))
+			default:
+				return mount(pattern, http.StripPrefix(visible, build(depth-1, "")))
+			}
+		}
+		api := build(rapid.IntRange(0, 3).Draw(t, "depth"), "")
+		if rapid.Bool().Draw(t, "outer middleware") {
+			api = opaque(api)
+		}
+		node, client := newPlanner(t, routes)
+		api = client.Limit(api, Options{})
+		if got := node.outcome(api, httptest.NewRequest("GET", prefix+leaf.path, nil)); got != "204 [a]" {
+			t.Fatalf("the plain path: %s", got)
+		}
+		spellings := rapid.SampledFrom([][2]string{
+			{"/", "//"}, {"/", "/./"}, {"/", "/x/../"}, {"/", "%2F"}, {"/", "/%2e/"}, {"i", "%69"}, {"i", "I"}, {"%C3%A9", "é"}, {"%C3", "%c3"},
+			{"7", "%ff"}, {"7", "%00"}, {"7", "%2e%2e"}, {"7", "..%2F..%2Fx"}, {"7", ";7"}, {"7", `\`}, {"7", "#"}, {"7", "%3F"}, {"7", "%25"},
+			{"7", strings.Repeat("8", 300)}, {"", "/"}, {"", ".json"},
+		})
+		for range 10 {
+			path := (prefix + leaf.path)[1:]
+			for _, s := range rapid.SliceOfN(spellings, 1, 3).Draw(t, "spellings") {
+				if at := strings.LastIndex(path, s[0]); at >= 0 {
+					path = path[:at] + s[1] + path[at+len(s[0]):]
+				}
+			}
+			got := node.outcome(api, httptest.NewRequest(pick("request", "GET", "HEAD"), "/"+path, nil))
+			if strings.HasPrefix(got, "204") && !slices.Contains(node.counted, "a") {
+				t.Fatalf("/%s: %s after %s", path, got, node.latest)
+			}
+		}
+	})
+}
