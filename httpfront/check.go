@@ -18,27 +18,20 @@ func (f *Front) check(r *server.Request) server.Answer {
 	if err := f.limiter.Check(r.Context, c); err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	f.recordChecks(r, c)
+	traceChecks(r, c)
 	r.Scratch = c.AppendJSON(r.Scratch[:0])
 	return server.JSON(r.Scratch)
 }
 
-// recordChecks records one decision about all limits, or one about each. Only takes
-// count as decisions.
-func (f *Front) recordChecks(r *server.Request, c *limiter.Checks) {
-	record := func(allowed, takes bool) {
-		r.Span.AddDecision(allowed, c.Degraded)
-		if takes {
-			f.recent.Record(0, allowed, c.Degraded)
-		}
-	}
+// traceChecks adds one decision about all limits to the span, or one about each.
+func traceChecks(r *server.Request, c *limiter.Checks) {
 	if !c.Each {
 		r.Span.AddRequests(1)
-		record(c.Allowed(), c.Takes())
+		r.Span.AddDecision(c.Allowed(), c.Degraded)
 		return
 	}
 	r.Span.AddRequests(len(c.Limits))
 	for i := range c.Limits {
-		record(c.Result(i).Allowed, c.Action.Takes() && c.Limits[i].Cost > 0)
+		r.Span.AddDecision(c.Result(i).Allowed, c.Degraded)
 	}
 }

@@ -234,7 +234,7 @@ func TestChecksWithoutRoom(t *testing.T) {
 
 func TestChargeWithoutRoomIsDegraded(t *testing.T) {
 	n := start(t, smallRoom("refuse", 2))
-	charged := checked(true, oneChecked(true, 5, 0, "3", "7"))
+	charged := checked(true, oneChecked(true, 5, 0, "3", `7,"debt":2`))
 	n.calls(
 		called{"charge", `{"checks":[{"key":"a","limit":5,"window":"5s","cost":7}]}`, charged},
 		called{"charge", `{"checks":[{"key":"b","limit":5,"window":"5s","cost":7}]}`, strings.Replace(charged, `"degraded":false`, `"degraded":true`, 1)},

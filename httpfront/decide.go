@@ -9,7 +9,6 @@ import (
 	"weir/internal/fair"
 	"weir/internal/fastjson"
 	"weir/limiter"
-	"weir/policy"
 )
 
 // deciding lets a handler run only if the node is ready and the body is JSON, and measures
@@ -69,20 +68,14 @@ func (f *Front) decide(r *server.Request) server.Answer {
 	return server.JSON(r.Scratch)
 }
 
-// decideBatch decides the requests, and records the decisions.
+// decideBatch decides the requests, and adds the decisions to the span.
 func (f *Front) decideBatch(r *server.Request, b *limiter.Batch) {
 	f.limiter.DecideBatch(r.Context, b)
 	items := b.Items()
 	r.Span.AddRequests(len(items))
 	for i := range items {
-		item := &items[i]
-		if item.Err != nil {
-			continue
-		}
-		d := &item.Decision
-		r.Span.AddDecision(d.Allowed(), d.Degraded)
-		if item.Takes() {
-			f.recent.Record(item.Caller(), d.Allowed(), d.Degraded)
+		if d := &items[i].Decision; items[i].Err == nil {
+			r.Span.AddDecision(d.Allowed(), d.Degraded)
 		}
 	}
 }
@@ -102,8 +95,5 @@ func (f *Front) operate(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	r.Span.AddDecision(d.Allowed(), d.Degraded)
-	if request.Action == "" || request.Action == policy.Take.String() {
-		f.recent.Record(0, d.Allowed(), d.Degraded)
-	}
 	return server.JSON(d.AppendJSON(nil))
 }

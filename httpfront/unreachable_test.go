@@ -168,7 +168,8 @@ func TestAllowsWithoutOwner(t *testing.T) {
 		same(t, "a look", n.decide(peek(plainOf(far, ""))), waved)
 		same(t, "the address is far", n.decide(mailOf(near, farMail)),
 			`{"allowed":true,"headers":{`+plainHeaders+`},"effects":[],"degraded":true,"buckets":[`+callerBuckets+`]}`)
-		same(t, "the caller is far", n.decide(mailOf(far, nearMail)), waved)
+		same(t, "the caller is far", n.decide(mailOf(far, nearMail)),
+			`{"allowed":true,"headers":{},"effects":[],"degraded":true,"buckets":[{"bucket":"mail","allowed":true,"limit":1,"remaining":0,"retry_after":0,"reset_after":60}]}`)
 		same(t, "counted", n.degraded(), "unavailable=64")
 	})
 }

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"weir/cluster"
 	"weir/internal/fastjson"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -21,15 +21,16 @@ type Checks struct {
 	Each   bool // decide every limit for itself; default: take all or nothing
 
 	Degraded bool   // a failure in the cluster may have made the answer less exact
+	Taken    bool   // the take is degraded, but all its units were taken, so a refund is safe
 	Reason   Reason // why a limit refuses; [ReasonBucket] if that is one of several reasons
 
-	checks   []leaky.Check  // by partition; one for each bucket unless Each is set
-	results  []leaky.Result // of these
-	at       []int          // for each limit, the index of its check
-	groups   [][]leaky.Check
+	checks   []leaky.Check // by partition; one for each bucket unless Each is set
+	at       []int         // for each limit, the index of its check
 	unmerged []leaky.Check // one for each limit
 	order    []int         // of the limits, by bucket
-	memory   cluster.Memory
+	txn      txn.Txn
+	outcomes []txn.Outcome // one for each limit
+	refused  refused
 }
 
 // Check applies the action to the limits. A take spends from all limits or from none, unless c.Each
@@ -38,26 +39,47 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if err := c.plan(l.keys); err != nil {
 		return err
 	}
-	p := l.inForce.Load()
-	action := c.Action
-	if action.Takes() && !c.Takes() {
-		action = leaky.Peek
+	t := &c.txn
+	t.Checks, t.Action, t.Each = c.checks, c.Action, c.Each
+	switch {
+	case c.Takes() && c.Each:
+		t.Action = leaky.Take
+	case c.Takes():
+		t.Action = leaky.TakeAll
+	case c.Action.Takes():
+		t.Action = leaky.Peek
 	}
-	if action.Takes() && !c.Each {
-		groups, taken := l.cluster.TakeAll(ctx, &c.memory, c.groups, p.options(action))
-		if !taken {
-			action = leaky.Peek
-		}
-		c.keep(p, action, groups)
-	} else {
-		c.keep(p, action, l.cluster.DecideInto(ctx, &c.memory, c.groups, p.options(action)))
+	l.run(ctx, l.inForce.Load(), txn.Options{}, t)
+	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t.Outcomes, t.Refusal())
+	c.outcomes = c.outcomes[:0]
+	for _, at := range c.at {
+		c.outcomes = append(c.outcomes, t.Outcomes[at])
 	}
-	for i, at := range c.at {
-		if c.Action.Takes() && c.Limits[i].Cost > 0 {
-			l.checks.add(c.results[at])
+	if t.Action == leaky.TakeAll {
+		c.record(l, 0, len(c.Limits), max(0, slices.Index(c.at, t.Refusal())))
+	}
+	for i := 0; t.Action == leaky.Take && i < len(c.checks); i++ {
+		if c.checks[i].Cost > 0 {
+			c.record(l, i, i+1, i)
 		}
 	}
 	return nil
+}
+
+// record records a range of the limits as one take, which the limit at that index has decided.
+func (c *Checks) record(l *Limiter, from, to, at int) {
+	t := take{outcomes: c.outcomes[from:to], degraded: c.Degraded}
+	if !c.outcomes[at].Allowed {
+		key := append(c.refused.values[:0], policy.Entry{Value: c.Limits[at].Key})
+		c.refused = refused{reason: reasonOf(c.outcomes, at), check: &c.checks[c.at[at]], ownLimit: true, from: &noCaller, values: key}
+		t.refused = &c.refused
+	}
+	l.record(&t, func(i int) *Outcomes {
+		if c.Limits[from+i].Cost == 0 {
+			return nil
+		}
+		return &l.checks
+	})
 }
 
 // EachCheck calls f with the bucket of each limit, after [Limiter.Check].
@@ -78,8 +100,7 @@ func inList(i int, err error) error {
 // plan makes the checks. Limits with the same bucket become one check, whose cost is the sum
 // of theirs, unless each is decided for itself.
 func (c *Checks) plan(keys policy.Keys) error {
-	c.checks, c.order, c.at, c.groups, c.Degraded = c.checks[:0], c.order[:0], c.at[:0], c.groups[:0], false
-	c.Reason = ""
+	c.checks, c.order, c.at = c.checks[:0], c.order[:0], c.at[:0]
 	for i := range c.Limits {
 		check, err := keys.Check(&c.Limits[i])
 		if err != nil {
@@ -88,19 +109,8 @@ func (c *Checks) plan(keys policy.Keys) error {
 		c.checks, c.order, c.at = append(c.checks, check), append(c.order, i), append(c.at, i)
 	}
 	if len(c.checks) > 1 {
-		if err := c.merge(); err != nil {
-			return err
-		}
+		return c.merge()
 	}
-	for from := 0; from < len(c.checks); {
-		to := from + 1
-		for !c.Each && to < len(c.checks) && c.checks[to].Partition == c.checks[from].Partition {
-			to++
-		}
-		c.groups = append(c.groups, c.checks[from:to])
-		from = to
-	}
-	c.results = slices.Grow(c.results[:0], len(c.checks))[:len(c.checks)]
 	return nil
 }
 
@@ -139,62 +149,11 @@ func (c *Checks) Takes() bool {
 	return c.Action.Takes() && slices.ContainsFunc(c.Limits, func(l policy.Limit) bool { return l.Cost > 0 })
 }
 
-// keep keeps the results of the groups. Where no node has decided, it answers for the policy.
-func (c *Checks) keep(p *inForce, action leaky.Action, groups []cluster.GroupResult) {
-	i := 0
-	for n, g := range groups {
-		c.Degraded = c.Degraded || g.Degraded
-		for j := range c.groups[n] {
-			r, reason := answerForPolicy(&c.checks[i], action, p.OnUnreachable), ReasonUnreachable
-			if j < len(g.Results) {
-				r, reason = g.Results[j], ReasonBucket
-			}
-			c.Degraded = c.Degraded || r.NoRoom
-			if r.NoRoom && !r.Allowed {
-				r, reason = uncomputed(), ReasonFull
-			}
-			if c.checks[i].Impossible() { // whatever a node would answer
-				reason = ReasonBucket
-			}
-			if !r.Allowed && c.Reason != ReasonBucket {
-				c.Reason = reason
-			}
-			c.results[i] = r
-			i++
-		}
-	}
-}
-
-// uncomputed returns a refusal that no bucket has computed.
-func uncomputed() leaky.Result {
-	return leaky.Result{RetryAfter: uncomputedWait.duration(), ResetAfter: uncomputedWait.duration()}
-}
-
-// answerForPolicy returns what the policy answers for a bucket that no node could decide: a
-// refusal, or the result of an empty bucket.
-func answerForPolicy(check *leaky.Check, action leaky.Action, unreachable policy.OnUnreachable) (r leaky.Result) {
-	switch action {
-	case leaky.Charge, leaky.Refund, leaky.Reset:
-		r.Allowed = true // how much is left is not known
-		return r
-	case leaky.Peek:
-		r = check.Rule.Peek(0, 0, check.Cost)
-	default:
-		_, r = check.Rule.Take(0, 0, check.Cost)
-	}
-	if r.Allowed && check.Cost > 0 && unreachable == policy.UnreachableRefuse {
-		return uncomputed()
-	}
-	return r
-}
-
 // Allowed reports whether all limits admit.
-func (c *Checks) Allowed() bool {
-	return !slices.ContainsFunc(c.results, func(r leaky.Result) bool { return !r.Allowed })
-}
+func (c *Checks) Allowed() bool { return c.txn.Refusal() < 0 }
 
 // Result returns the result of the limit at that index.
-func (c *Checks) Result(i int) leaky.Result { return c.results[c.at[i]] }
+func (c *Checks) Result(i int) leaky.Result { return c.outcomes[i].Stated() }
 
 // AppendJSON appends the answer as POST /v1/check writes it.
 func (c *Checks) AppendJSON(dst []byte) []byte {
@@ -203,9 +162,12 @@ func (c *Checks) AppendJSON(dst []byte) []byte {
 		dst = c.Reason.appendMember(dst)
 	}
 	dst = strconv.AppendBool(append(dst, `,"degraded":`...), c.Degraded)
+	if c.Taken {
+		dst = append(dst, `,"taken":true`...)
+	}
 	dst = append(dst, `,"checks":[`...)
 	for i, at := range c.at {
-		r := Result{Limit: c.checks[at].Rule.Limit(), Result: c.results[at]}
+		r := Result{Limit: c.checks[at].Rule.Limit(), Result: c.Result(i), Debt: debt(&c.checks[at].Rule, &c.outcomes[i])}
 		dst = r.appendMembers(append(fastjson.AppendComma(dst, i), '{'))
 		dst = append(strconv.AppendBool(append(dst, `,"never":`...), r.Never), '}')
 	}

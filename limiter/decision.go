@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -19,6 +20,7 @@ type Decision struct {
 	Body     []byte   // JSON of the refusal
 	Effects  []string // what the API server must do beside refusing, such as "revoke_session"
 	Degraded bool     // a failure in the cluster may have made the answer less exact
+	Taken    bool     // the take is degraded, but all its units were taken, so a refund is safe
 	Results  []Result // of the buckets that were evaluated, in order
 
 	slowMode *slowMode
@@ -48,6 +50,7 @@ type Result struct {
 	Limit  int64
 	Shadow bool // the policy does not enforce this limit; Allowed shows what the bucket would decide
 	leaky.Result
+	Debt int64 // units spent beyond the limit, rounded up
 }
 
 // slowMode is what a peek at an operation with slow mode answers beside its results.
@@ -69,13 +72,20 @@ func (d *Decision) reset() {
 	*d = Decision{Headers: d.Headers[:0], Body: d.Body[:0], Results: d.Results[:0]}
 }
 
-// add adds the result of a bucket.
-func (d *Decision) add(bucket string, limit int64, r leaky.Result) *Result {
-	d.Results = append(d.Results, Result{Bucket: bucket, Limit: limit, Result: r})
-	d.Degraded = d.Degraded || r.NoRoom
-	added := &d.Results[len(d.Results)-1]
-	added.Allowed = r.Allowed && !r.ShadowRefused // show what the bucket would decide
-	return added
+// add lists the outcome of a bucket if a node has answered.
+func (d *Decision) add(bucket string, check *leaky.Check, o *txn.Outcome) {
+	if o.Answered() {
+		d.Results = append(d.Results, Result{Bucket: bucket, Limit: check.Rule.Limit(), Shadow: check.Shadow, Result: o.Result, Debt: debt(&check.Rule, o)})
+		d.Results[len(d.Results)-1].Allowed = o.Allowed && !o.ShadowRefused // show what the bucket would decide
+	}
+}
+
+// debt returns the units that a bucket holds beyond its limit, rounded up.
+func debt(rule *leaky.Rule, o *txn.Outcome) int64 {
+	if o.Remaining > 0 || o.ResetAfter <= rule.Window() || rule.Kind() != leaky.Meter && rule.Kind() != leaky.ShortMeter {
+		return 0
+	}
+	return max(0, int64((o.ResetAfter-1)/rule.Interval())+1-rule.Limit())
 }
 
 // refuse refuses without a bucket's result: the caller is blocked, or no node could decide.
@@ -86,7 +96,7 @@ func (d *Decision) refuse(reason Reason, message string, wait millis) {
 }
 
 // uncomputedWait is the retry_after of a refusal that no bucket has computed.
-const uncomputedWait millis = 1000
+const uncomputedWait = millis(txn.UnknownWait / time.Millisecond)
 
 // appendRateLimited appends the body of a bucket's refusal.
 func appendRateLimited(body []byte, code, message string, global bool, retryAfter millis) []byte {
@@ -104,10 +114,10 @@ func appendRefusal(dst []byte, code, message string) []byte {
 }
 
 // stateHeaders appends the X-RateLimit headers that describe a bucket.
-func (l *Limiter) stateHeaders(dst []Header, r *Result) []Header {
+func (l *Limiter) stateHeaders(dst []Header, limit int64, r leaky.Result) []Header {
 	resetAfter := ceilMillis(r.ResetAfter)
 	return append(dst,
-		Header{"X-RateLimit-Limit", strconv.FormatInt(r.Limit, 10)},
+		Header{"X-RateLimit-Limit", strconv.FormatInt(limit, 10)},
 		Header{"X-RateLimit-Remaining", strconv.FormatInt(r.Remaining, 10)},
 		Header{"X-RateLimit-Reset", strconv.FormatInt(l.resetSecond(resetAfter), 10)},
 		Header{"X-RateLimit-Reset-After", string(resetAfter.appendSeconds(nil))})
@@ -147,6 +157,9 @@ func (d *Decision) AppendJSON(dst []byte) []byte {
 		dst = fastjson.AppendString(fastjson.AppendComma(dst, i), effect)
 	}
 	dst = strconv.AppendBool(append(dst, `],"degraded":`...), d.Degraded)
+	if d.Taken {
+		dst = append(dst, `,"taken":true`...)
+	}
 	dst = append(dst, `,"buckets":[`...)
 	for i := range d.Results {
 		r := &d.Results[i]
@@ -178,7 +191,11 @@ func (r *Result) appendMembers(dst []byte) []byte {
 	dst = strconv.AppendInt(append(dst, `,"limit":`...), r.Limit, 10)
 	dst = strconv.AppendInt(append(dst, `,"remaining":`...), r.Remaining, 10)
 	dst = ceilMillis(r.RetryAfter).appendSeconds(append(dst, `,"retry_after":`...))
-	return ceilMillis(r.ResetAfter).appendSeconds(append(dst, `,"reset_after":`...))
+	dst = ceilMillis(r.ResetAfter).appendSeconds(append(dst, `,"reset_after":`...))
+	if r.Debt > 0 {
+		dst = strconv.AppendInt(append(dst, `,"debt":`...), r.Debt, 10)
+	}
+	return dst
 }
 
 func (s *slowMode) appendMembers(dst []byte) []byte {

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -38,94 +38,63 @@ func (r *DescriptorResult) Over() bool { return !r.Allowed && !r.IsShadow() }
 // Refunds and charges come first, and apply whatever the decision is. A charge refuses the request
 // if it leaves a debt. Then the takes spend their hits, unless the request is refused.
 func (l *Limiter) DecideDescriptors(ctx context.Context, domain string, descriptors []policy.Descriptor) DescriptorDecision {
-	c := descriptorCall{cluster: l.cluster, policy: l.inForce.Load(), descriptors: descriptors}
+	c := descriptorCall{limiter: l, policy: l.inForce.Load(), descriptors: descriptors, outcomes: make([]txn.Outcome, len(descriptors))}
 	c.Results = make([]DescriptorResult, len(descriptors))
+	hasQuota := false
 	for i, plan := range c.policy.PlanDescriptors(l.keys, domain, descriptors) {
-		c.Results[i].DescriptorPlan, c.Results[i].Allowed = plan, true
+		r := &c.Results[i]
+		r.DescriptorPlan, r.Allowed, c.outcomes[i].Cause = plan, true, txn.Decided
+		hasQuota = hasQuota || r.IsQuota() && descriptors[i].Action == leaky.Take
 	}
-	c.apply(ctx, leaky.Refund, c.with(leaky.Refund))
-	c.apply(ctx, leaky.Charge, c.with(leaky.Charge))
-	takes := c.with(leaky.Take)
-	if !c.allows() || slices.ContainsFunc(takes.indexes, c.hasQuota) { // the cluster knows no quota rules
-		c.apply(ctx, leaky.Peek, takes)
+	c.apply(ctx, leaky.Refund, leaky.Refund)
+	c.apply(ctx, leaky.Charge, leaky.Charge)
+	if !c.allows() || hasQuota { // transactions know no quota rules
+		c.apply(ctx, leaky.Peek, leaky.Take)
 	}
 	if c.allows() {
-		c.apply(ctx, leaky.Take, takes)
+		c.apply(ctx, leaky.TakeAll, leaky.Take)
 	}
 	c.Allowed = c.allows()
-	c.count()
+	c.record()
 	return c.DescriptorDecision
 }
 
 // descriptorCall is one call of DecideDescriptors.
 type descriptorCall struct {
 	DescriptorDecision
-	cluster     *cluster.Cluster
+	limiter     *Limiter
 	policy      *inForce
 	descriptors []policy.Descriptor
+	outcomes    []txn.Outcome // of these
 }
 
-// with returns the checks of the descriptors with that action.
-func (c *descriptorCall) with(action leaky.Action) (g grouping) {
+// apply applies the action to the descriptors that ask for another one, or the same.
+func (c *descriptorCall) apply(ctx context.Context, action, asked leaky.Action) {
+	var checks []leaky.Check
+	var indexes []int
 	for i := range c.Results {
-		if r := &c.Results[i]; r.Counts() && c.descriptors[i].Action == action {
-			check := r.Check
-			check.Shadow = r.IsShadow() || r.IsQuota()
-			g.add(check, i)
+		if r := &c.Results[i]; r.Counts() && c.descriptors[i].Action == asked {
+			checks, indexes = append(checks, r.Check), append(indexes, i)
+			checks[len(checks)-1].Shadow = r.IsShadow() || r.IsQuota()
 		}
 	}
-	return g
-}
-
-func (c *descriptorCall) hasQuota(indexes []int) bool {
-	return slices.ContainsFunc(indexes, func(i int) bool { return c.Results[i].IsQuota() })
-}
-
-// apply has the cluster apply the action to the checks, and keeps the results.
-func (c *descriptorCall) apply(ctx context.Context, action leaky.Action, checks grouping) {
-	if len(checks.groups) == 0 {
+	if len(checks) == 0 {
 		return
 	}
-	var groups []cluster.GroupResult
-	options := c.policy.options(action)
-	options.ChargeAside = action == leaky.Charge
-	options.MoreFollows = action != leaky.Take && slices.ContainsFunc(c.descriptors, func(d policy.Descriptor) bool { return d.Action != action })
-	if action == leaky.Take {
-		groups, _ = c.cluster.TakeAll(ctx, new(cluster.Memory), checks.groups, options)
-	} else {
-		groups = c.cluster.Decide(ctx, checks.groups, options)
+	t := &txn.Txn{Action: action, Checks: checks}
+	more := !action.Takes() && slices.ContainsFunc(c.descriptors, func(d policy.Descriptor) bool { return d.Action != action })
+	c.limiter.run(ctx, c.policy, txn.Options{ChargesRefuse: true, MoreFollows: more}, t)
+	c.Degraded = c.Degraded || t.Degraded
+	for n, i := range indexes {
+		c.outcomes[i], c.Results[i].Result = t.Outcomes[n], t.Outcomes[n].Stated()
+		c.Results[i].conclude(action)
 	}
-	for n, g := range groups {
-		for j, i := range checks.indexes[n] {
-			r := &c.Results[i]
-			if j < len(g.Results) {
-				r.Result = g.Results[j]
-			} else {
-				r.Result = c.undecided(&r.Check, action)
-			}
-			c.Degraded = c.Degraded || g.Degraded || r.NoRoom
-			r.conclude(action, c.policy.OnFull)
-		}
-	}
-}
-
-// undecided returns the result of a check that no node has decided.
-func (c *descriptorCall) undecided(check *leaky.Check, action leaky.Action) leaky.Result {
-	switch {
-	case action != leaky.Charge:
-		return answerForPolicy(check, action, c.policy.OnUnreachable)
-	case c.policy.OnUnreachable == policy.UnreachableRefuse:
-		return uncomputed()
-	}
-	return check.Rule.Balance(check.Rule.Charge(0, 0, check.Cost), 0)
 }
 
 // conclude turns the result of the bucket into that of the descriptor.
-func (r *DescriptorResult) conclude(action leaky.Action, onFull policy.OnFull) {
+func (r *DescriptorResult) conclude(action leaky.Action) {
 	rule, hits := r.Check.Rule, r.Check.Cost
 	switch {
-	case r.NoRoom && onFull == policy.FullRefuse:
-		r.Result = uncomputed()
 	case r.ShadowRefused:
 		r.Allowed = false
 	case action == leaky.Charge && r.Allowed && rule.Owes(r.Result):
@@ -139,16 +108,26 @@ func (r *DescriptorResult) conclude(action leaky.Action, onFull policy.OnFull) {
 	if !r.Allowed {
 		r.Remaining, r.RetryAfter = 0, retryAfter(rule, r.Result)
 	}
+	r.ShadowRefused = !r.Allowed && r.IsShadow()
 }
 
-// count adds the results to the counters of their rules.
-func (c *descriptorCall) count() {
+func (c *descriptorCall) record() {
+	t, refusal := take{outcomes: c.outcomes, degraded: c.Degraded}, c.refusal()
 	for i := range c.Results {
-		if r := &c.Results[i]; r.Rule != nil && c.descriptors[i].Action != leaky.Refund {
-			r.ShadowRefused = !r.Allowed && r.IsShadow()
-			c.policy.descriptors[r.Rule.Bucket].add(r.Result)
+		r := &c.Results[i]
+		if c.outcomes[i].Result = r.Result; r == refusal {
+			t.refused = &refused{reason: reasonOf(c.outcomes, i), check: &r.Check, ownLimit: r.Rule == nil, from: &noCaller, values: c.descriptors[i].Entries}
+			if r.Rule != nil {
+				t.refused.bucket = r.Rule.Bucket
+			}
 		}
 	}
+	c.limiter.record(&t, func(i int) *Outcomes {
+		if c.Results[i].Rule == nil || c.descriptors[i].Action == leaky.Refund {
+			return nil
+		}
+		return c.policy.descriptors[c.Results[i].Rule.Bucket]
+	})
 }
 
 // allows reports whether the results so far allow the request.
@@ -194,5 +173,5 @@ func (l *Limiter) DescriptorHeaders(d *DescriptorDecision) (headers []Header) {
 	} else if r = d.scarcest(); r == nil {
 		return nil
 	}
-	return l.stateHeaders(headers, &Result{Limit: r.Check.Rule.Limit(), Result: r.Result})
+	return l.stateHeaders(headers, r.Check.Rule.Limit(), r.Result)
 }

@@ -6,17 +6,15 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
 
 // appendFields adds the RateLimit header fields of the IETF draft, in the form that the
 // policy chooses.
-func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, results []leaky.Result) {
-	if form == policy.FieldsNone {
-		return
-	}
-	shown := d.describable(plan, results)
+func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, results []txn.Outcome, refusal int) {
+	shown := describable(plan, results, refusal)
 	if len(shown) == 0 {
 		return
 	}
@@ -25,7 +23,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		d.Headers = append(d.Headers,
 			Header{"RateLimit-Limit", strconv.FormatInt(plan.Checks[i].Rule.Limit(), 10)},
 			Header{"RateLimit-Remaining", strconv.FormatInt(results[i].Remaining, 10)},
-			Header{"RateLimit-Reset", moreAfter(plan.Checks[i].Rule, results[i])})
+			Header{"RateLimit-Reset", moreAfter(plan.Checks[i].Rule, results[i].Result)})
 		return
 	}
 	remaining, wait := ";r=", ";t="
@@ -43,7 +41,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		limits = append(fastjson.AppendComma(limits, n), name...)
 		limits = strconv.AppendInt(append(limits, remaining...), results[i].Remaining, 10)
 		if results[i].Remaining < rule.Limit() || !results[i].Allowed {
-			limits = append(append(limits, wait...), moreAfter(rule, results[i])...)
+			limits = append(append(limits, wait...), moreAfter(rule, results[i].Result)...)
 		}
 	}
 	d.Headers = append(d.Headers, Header{"RateLimit-Policy", string(policies)}, Header{"RateLimit", string(limits)})
@@ -53,17 +51,12 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 // only the bucket that refuses, because a longer wait for another one would contradict
 // Retry-After. An allowed request describes all buckets, except those keyed by an e-mail
 // address: they would reveal what other callers did with that address.
-func (d *Decision) describable(plan *policy.Plan, results []leaky.Result) []int {
-	if !d.Allowed() {
-		i := slices.IndexFunc(results, func(r leaky.Result) bool { return !r.Allowed })
-		if i < 0 || results[i].NoRoom {
-			return nil
-		}
-		return []int{i}
+func describable(plan *policy.Plan, results []txn.Outcome, refusal int) (shown []int) {
+	if refusal >= 0 {
+		return []int{refusal}
 	}
-	var shown []int
 	for i, b := range plan.Buckets[:len(results)] {
-		if !results[i].NoRoom && !b.Shadow && b.KeyedBy != policy.ByEmail {
+		if results[i].Computed() && !b.Shadow && b.KeyedBy != policy.ByEmail {
 			shown = append(shown, i)
 		}
 	}

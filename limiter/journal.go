@@ -29,6 +29,7 @@ const (
 	pageRecords  = 16
 	remembered   = 10 * time.Minute // after the latest refusal
 	maxListed    = 100              // refusals in one answer
+	maxValues    = 8                // by which a record can be found
 	maxAddress   = 64               // bytes; a longer text is no address
 )
 
@@ -52,6 +53,7 @@ type record struct {
 	Refusal
 	caller   uint64
 	owner    uint64      // hash of the account, whatever the credential is; otherwise the caller
+	values   []uint64    // hashes of each value of the bucket's key, and of all together
 	check    leaky.Check // of the latest refusal; zero without a bucket
 	ownLimit bool        // the request brought the limit of the check along
 }
@@ -79,23 +81,40 @@ type refused struct {
 	route      string
 	credential string
 	from       *policy.Caller
-	caller     uint64 // its hash, which covers account, credential and application
+	caller     uint64         // its hash, which covers account, credential and application; add computes it if it is 0
+	values     []policy.Entry // of the bucket's key, besides the caller
 }
+
+// noCaller is the caller of checks and descriptors.
+var noCaller policy.Caller
 
 func newJournal() *journal { return &journal{seed: maphash.MakeSeed()} }
 
 // add records a refused request.
 func (j *journal) add(r *refused, at time.Time, keys policy.Keys) {
+	if r.caller == 0 && (r.from.Account != "" || r.from.IP != "") {
+		r.caller, _ = keys.Caller(r.from)
+	}
+	subject := r.caller
+	if len(r.values) > 0 {
+		subject = cmp.Or(subject, r.check.Fingerprint>>1)
+	}
+	if subject == 0 {
+		return // no operator could ask for it
+	}
 	half := &j.accounts
 	if r.from.Account == "" {
 		half = &j.addresses
 	}
-	id := r.caller
+	id := subject
+	if len(r.values) > 0 {
+		id += r.check.Fingerprint
+	}
 	for _, text := range [...]string{string(r.reason), r.bucket, r.route, r.from.IP} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(j.seed, text)
 	}
 	now := at.UnixNano()
-	p := &half[r.caller%journalPages]
+	p := &half[subject%journalPages]
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	i := p.find(id)
@@ -146,7 +165,14 @@ func (r *refused) record(at time.Time, keys policy.Keys) record {
 	if len(ip) > maxAddress {
 		ip = ""
 	}
-	return record{caller: r.caller, owner: keys.Owner(r.from), Refusal: Refusal{
+	var values []uint64
+	if len(r.values) > 0 {
+		values = []uint64{keys.Values(r.values...)}
+	}
+	for _, v := range r.values[:min(len(r.values), maxValues)] {
+		values = append(values, keys.Values(v))
+	}
+	return record{caller: r.caller, values: values, owner: keys.Owner(r.from), Refusal: Refusal{
 		Reason: r.reason, Bucket: r.bucket, Route: strings.Clone(r.route), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.credential), Application: strings.Clone(r.from.Application),
 	}}
@@ -191,7 +217,7 @@ func (p *journalPage) appendOf(found []record, hash uint64, now time.Time) []rec
 	defer p.mu.Unlock()
 	for i, r := range p.records {
 		t := &p.tallies[i]
-		if r.Last = time.Unix(0, t.last); r.owner != hash && r.caller != hash || now.Sub(r.Last) >= remembered {
+		if r.Last = time.Unix(0, t.last); r.owner != hash && r.caller != hash && !slices.Contains(r.values, hash) || now.Sub(r.Last) >= remembered {
 			continue
 		}
 		r.Count = t.count

@@ -6,13 +6,17 @@
 // limits the policy knows by route. [Limiter.Operate] is about an operation inside a
 // handler, such as a login. [Limiter.Check] is about limits that the caller brings along.
 // [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
+//
+// Each of them plans a transaction, runs it (run.go), renders its answer and records it (record.go).
 package limiter
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/cluster"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -32,6 +36,9 @@ type Limiter struct {
 	now     func() time.Time
 	texts   catalogue
 
+	executors  sync.Pool // of *txn.Executor
+	onDecision atomic.Pointer[func(caller uint64, allowed, degraded bool)]
+
 	inForce atomic.Pointer[inForce]
 	reloads Reloads
 	checks  Outcomes
@@ -49,6 +56,7 @@ func New(config Config) (*Limiter, error) {
 	if l.now == nil {
 		l.now = time.Now
 	}
+	l.executors.New = func() any { return txn.NewExecutor(l.cluster.NewStore()) }
 	l.inForce.Store(newInForce(config.Policy, nil))
 	l.cluster.Room().SetRefuse(config.Policy.OnFull == policy.FullRefuse)
 	return l, nil
@@ -142,27 +150,6 @@ func newInForce(p *policy.Policy, previous *inForce) *inForce {
 		}
 	}
 	return f
-}
-
-func (f *inForce) countBucket(b *policy.Bucket, r leaky.Result) { f.counters[b.Index].add(r) }
-
-func (f *inForce) countRule(rule *policy.OperationRule, r leaky.Result) {
-	f.counters[len(f.Buckets)+1+rule.Index].add(r)
-}
-
-// options returns how the cluster decides under this policy.
-func (f *inForce) options(action leaky.Action) cluster.Options {
-	o := cluster.Options{Action: action, Unreachable: cluster.Admit}
-	if action == leaky.Refund { // never decided alone, because the units are at the holder
-		return o
-	}
-	switch f.OnUnreachable {
-	case policy.UnreachableRefuse:
-		o.Unreachable = cluster.Refuse
-	case policy.UnreachableDecideAlone:
-		o.Unreachable = cluster.DecideAlone
-	}
-	return o
 }
 
 // EachOutcome calls f with the counters of each bucket and each rule of an operation or domain.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
-	"weir/cluster"
 	"weir/internal/fastjson"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -42,16 +42,17 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 	if err != nil {
 		return Decision{}, nil, err
 	}
-	c := &operationCall{
-		Limiter: l, policy: p, plan: &plan,
-		texts:   l.texts.in(request.Locale, request.AcceptLanguage),
-		results: make([]*leaky.Result, len(plan.Checks)),
-	}
-	c.run(ctx)
-	d := c.decision()
+	c := &operationCall{Limiter: l, plan: &plan, texts: l.texts.in(request.Locale, request.AcceptLanguage)}
+	c.execute(ctx, p)
+	refusal := c.refusal()
+	d := c.decision(refusal)
 	if plan.Action == policy.Take {
-		c.count()
-		c.rememberRefused(&request.Subject, d.Reason)
+		t := take{outcomes: upTo(&c.Txn, refusal), degraded: d.Degraded}
+		if refusal >= 0 {
+			from := &policy.Caller{Account: request.Subject.Account, IP: request.Subject.IP}
+			t.refused = &refused{reason: d.Reason, bucket: plan.Checks[refusal].Rule.Label, check: &c.Checks[refusal], from: from}
+		}
+		l.record(&t, func(i int) *Outcomes { return p.counters[len(p.Buckets)+1+plan.Checks[i].Rule.Index].Outcomes })
 	}
 	return d, &plan, nil
 }
@@ -59,137 +60,69 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 // operationCall is one call about an operation.
 type operationCall struct {
 	*Limiter
-	policy   *inForce
-	plan     *policy.OperationPlan
-	texts    *texts
-	results  []*leaky.Result // of each check; nil if no node has decided it
-	degraded bool
+	txn.Txn
+	plan  *policy.OperationPlan
+	texts *texts
 }
 
-func (c *operationCall) run(ctx context.Context) {
+// execute runs the checks of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
+// that start one, and starts it once the operation is accepted.
+func (c *operationCall) execute(ctx context.Context, p *inForce) {
 	switch c.plan.Action {
 	case policy.Take:
-		c.takeAll(ctx)
+		c.Action = leaky.TakeAll
 	case policy.Peek:
-		c.decideEach(ctx, leaky.Peek)
+		c.Action = leaky.Peek
 	case policy.Succeed, policy.Reset:
-		c.decideEach(ctx, leaky.Reset)
+		c.Action = leaky.Reset
 	default:
-		c.decideEach(ctx, leaky.Take)
+		c.Each = true
 	}
-}
-
-// takeAll takes all rules or none. A started cooldown cannot be refunded, so takeAll only peeks
-// at rules that start one, and starts it once the operation is accepted.
-func (c *operationCall) takeAll(ctx context.Context) {
-	var starts [][]leaky.Check
-	var at [][]int
-	for i := range c.plan.Checks {
-		if planned := &c.plan.Checks[i]; planned.Rule.Kind == policy.CooldownStart {
-			starts, at = append(starts, []leaky.Check{planned.Check}), append(at, []int{i})
+	starts, at := txn.Txn{Each: true}, []int(nil)
+	for i, planned := range c.plan.Checks {
+		if c.Action == leaky.TakeAll && planned.Rule.Kind == policy.CooldownStart {
+			starts.Checks, at = append(starts.Checks, planned.Check), append(at, i)
 			planned.Check.PeekOnly = true
 		}
+		c.Checks = append(c.Checks, planned.Check)
 	}
-	groups, indexes := c.group()
-	results, taken := c.cluster.TakeAll(ctx, new(cluster.Memory), groups, c.policy.options(leaky.TakeAll))
-	c.keep(indexes, results)
-	if taken && len(starts) > 0 {
-		c.keep(at, c.cluster.Decide(ctx, starts, c.policy.options(leaky.Take)))
-	}
-}
-
-// decideEach has the cluster decide each partition's checks for themselves.
-func (c *operationCall) decideEach(ctx context.Context, action leaky.Action) {
-	groups, indexes := c.group()
-	c.keep(indexes, c.cluster.Decide(ctx, groups, c.policy.options(action)))
-}
-
-// group returns the checks by partition, and the index of each in the plan.
-func (c *operationCall) group() (groups [][]leaky.Check, indexes [][]int) {
-	var g grouping
-	for i, planned := range c.plan.Checks {
-		g.add(planned.Check, i)
-	}
-	return g.groups, g.indexes
-}
-
-func (c *operationCall) keep(indexes [][]int, groups []cluster.GroupResult) {
-	for i, g := range groups {
-		c.degraded = c.degraded || g.Degraded
-		for j := range g.Results {
-			c.results[indexes[i][j]] = &g.Results[j]
-		}
-		for _, at := range indexes[i][len(g.Results):] { // a ban holds while no node answers
-			if check := &c.plan.Checks[at].Check; check.Impossible() {
-				c.results[at] = new(check.Rule.Peek(0, 0, check.Cost))
-			}
+	c.run(ctx, p, txn.Options{}, &c.Txn)
+	if len(at) > 0 && c.Refusal() < 0 {
+		c.run(ctx, p, txn.Options{}, &starts)
+		for i, o := range starts.Outcomes {
+			c.Outcomes[at[i]], c.Degraded = o, c.Degraded || starts.Degraded
 		}
 	}
 }
 
-// refusal returns the index of the check that refuses, or -1: the first one in the order of the rules,
-// but of imposed delays the longest. The reason is not [ReasonBucket] if no bucket has computed the
-// refusal, because no node answered or had room for it.
-func (c *operationCall) refusal() (at int, reason Reason) {
-	for i, r := range c.results {
-		switch {
-		case r == nil && c.policy.OnUnreachable == policy.UnreachableRefuse:
-			return i, ReasonUnreachable
-		case r == nil || r.Allowed:
-		case r.NoRoom:
-			return i, ReasonFull
-		case c.plan.Checks[i].Rule.Kind == policy.Imposed:
-			return c.longestImposed(i), ReasonBucket
-		default:
-			return i, ReasonBucket
+// refusal returns the index of the check that refuses, or -1. Of imposed delays it is the longest, and the
+// first of those that look equal: two nodes do not read their clocks at one instant.
+func (c *operationCall) refusal() int {
+	at := c.Refusal()
+	if at < 0 || c.plan.Action == policy.Issue || c.plan.Action == policy.Impose {
+		return -1
+	}
+	isImposed := func(i int) bool { return c.plan.Checks[i].Rule.Kind == policy.Imposed }
+	for i, o := range c.Outcomes {
+		if isImposed(at) && isImposed(i) && ceilMillis(o.RetryAfter) > ceilMillis(c.Outcomes[at].RetryAfter) {
+			at = i
 		}
 	}
-	return -1, ""
+	return at
 }
 
-// longestImposed returns the imposed delay that refuses for longest, and the first of those
-// that look equal: two nodes do not read their clocks at one instant.
-func (c *operationCall) longestImposed(first int) int {
-	longest := first
-	for i, r := range c.results {
-		if c.plan.Checks[i].Rule.Kind == policy.Imposed && r != nil && ceilMillis(r.RetryAfter) > ceilMillis(c.results[longest].RetryAfter) {
-			longest = i
-		}
+// decision returns what the outcomes amount to, given the index of the refusal.
+func (c *operationCall) decision(at int) Decision {
+	d := Decision{Degraded: c.Degraded}
+	for i := range upTo(&c.Txn, at) {
+		d.add(c.plan.Checks[i].Rule.Label, &c.Checks[i], &c.Outcomes[i])
 	}
-	return longest
-}
-
-// count adds the results to the counters, up to the refusal.
-func (c *operationCall) count() {
-	at, _ := c.refusal()
-	for i, r := range c.results {
-		if r != nil && (at < 0 || i <= at) {
-			c.policy.countRule(c.plan.Checks[i].Rule, *r)
-		}
-	}
-}
-
-// decision returns what the results amount to. A take lists the rules up to the refusal,
-// the other actions list all.
-func (c *operationCall) decision() Decision {
-	d := Decision{Degraded: c.degraded}
-	at, reason := -1, Reason("")
-	switch c.plan.Action {
-	case policy.Take, policy.Peek, policy.Fail:
-		at, reason = c.refusal()
-	}
-	for i, r := range c.results {
-		if r != nil && (c.plan.Action != policy.Take || at < 0 || i <= at) {
-			rule := c.plan.Checks[i].Rule
-			d.add(rule.Label, rule.Limit(), *r)
-		}
-	}
-	switch {
-	case at >= 0 && reason != ReasonBucket:
+	switch reason := reasonOf(c.Outcomes, at); reason {
+	case ReasonFull, ReasonUnreachable:
 		d.refuse(reason, c.texts.plain[messageRateLimited], uncomputedWait)
-	case at >= 0:
+	case ReasonBucket:
 		rule := c.plan.Checks[at].Rule
-		c.refuse(&d, rule, &Result{Limit: rule.Limit(), Result: *c.results[at]})
+		c.refuse(&d, rule, c.Outcomes[at].Result)
 		if rule.Effect != "" && c.plan.Action != policy.Peek {
 			d.Effects = []string{rule.Effect}
 		}
@@ -201,7 +134,7 @@ func (c *operationCall) decision() Decision {
 }
 
 // refuse writes the refusal of a rule, in its shape.
-func (c *operationCall) refuse(d *Decision, rule *policy.OperationRule, r *Result) {
+func (c *operationCall) refuse(d *Decision, rule *policy.OperationRule, r leaky.Result) {
 	wait := ceilMillis(r.RetryAfter)
 	text := c.texts.of(rule.Code, messageRateLimited, policy.WaitSeconds, wait)
 	retryAfter := Header{"Retry-After", wait.wholeSeconds()}
@@ -224,7 +157,7 @@ func (c *operationCall) refuse(d *Decision, rule *policy.OperationRule, r *Resul
 		d.Body = append(wait.appendSeconds(d.Body), '}')
 	default:
 		d.Status = http.StatusTooManyRequests
-		d.Headers = c.stateHeaders([]Header{retryAfter, {"X-RateLimit-Scope", rule.Scope.String()}}, r)
+		d.Headers = c.stateHeaders([]Header{retryAfter, {"X-RateLimit-Scope", rule.Scope.String()}}, rule.Limit(), r)
 		d.Body = appendRateLimited(nil, rule.Code, text, false, wait)
 	}
 }
@@ -249,8 +182,8 @@ func (c *operationCall) form(rule *policy.OperationRule, wait millis) []byte {
 
 func (c *operationCall) slowMode() *slowMode {
 	s := &slowMode{canBypass: c.plan.Bypass}
-	for i, r := range c.results {
-		if c.plan.Checks[i].Rule.SlowMode && r != nil {
+	for i, r := range c.Outcomes {
+		if c.plan.Checks[i].Rule.SlowMode {
 			s.wait = ceilMillis(r.RetryAfter)
 		}
 	}

@@ -5,65 +5,17 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
 
-// rememberRefused adds the refused requests of a run to the journal.
-func (l *Limiter) rememberRefused(run []Item) {
-	var at time.Time
-	for i := range run {
-		item := &run[i]
-		if item.Err != nil || item.Decision.Allowed() {
-			continue
-		}
-		if at.IsZero() {
-			at = l.now()
-		}
-		from := &item.Request.Caller
-		r := refused{reason: item.Decision.Reason, route: item.Request.Route, credential: from.Kind(), from: from, caller: item.caller}
-		if n := item.refusedBy(); n >= 0 {
-			r.bucket, r.check = item.plan.Buckets[n].Name, &item.plan.Checks[n]
-			_, r.ownLimit = item.Request.OwnLimit(item.plan.Buckets[n])
-		}
-		l.remember(&r, at)
-	}
-}
-
-// refusedBy returns the index of the bucket that refuses the request, or -1 if none does.
-func (i *Item) refusedBy() int {
-	decided := len(i.Decision.Results)
-	switch i.Decision.Reason {
-	case ReasonBucket, ReasonGlobal, ReasonFull:
-		return decided - 1
-	case ReasonUnreachable:
-		return decided + slices.IndexFunc(i.plan.Checks[decided:], canRefuse)
-	}
-	return -1
-}
-
-// rememberRefused adds the operation to the journal if it is refused.
-func (c *operationCall) rememberRefused(subject *policy.Subject, reason Reason) {
-	if at, _ := c.refusal(); at >= 0 {
-		refusing := &c.plan.Checks[at]
-		from := &policy.Caller{Account: subject.Account, IP: subject.IP}
-		c.remember(&refused{reason: reason, bucket: refusing.Rule.Label, check: &refusing.Check, from: from}, c.now())
-	}
-}
-
-func (l *Limiter) remember(r *refused, at time.Time) {
-	if r.caller == 0 {
-		var err error
-		if r.caller, err = l.keys.Caller(r.from); err != nil {
-			return // no operator could name this caller
-		}
-	}
-	l.journal.add(r, at, l.keys)
-}
-
 // Owner returns the hash of an account or an address, for [Limiter.Refusals].
 func (l *Limiter) Owner(c *policy.Caller) uint64 { return l.keys.Owner(c) }
+
+// Values returns the hash of named values, for [Limiter.Refusals]: one entry of a descriptor or all of
+// them, or the key of a check as a value without name.
+func (l *Limiter) Values(values ...policy.Entry) uint64 { return l.keys.Values(values...) }
 
 // EraseRefusals erases what this node has refused more than ten minutes ago. Call it regularly.
 func (l *Limiter) EraseRefusals() { l.journal.erase(l.now()) }
@@ -73,20 +25,22 @@ func (l *Limiter) EraseRefusals() { l.journal.erase(l.now()) }
 func (l *Limiter) Refusals(ctx context.Context, hash uint64) []Refusal {
 	p := l.inForce.Load()
 	records := l.journal.of(hash, l.now())
-	groups := make([][]leaky.Check, len(records))
+	txns := make([]*txn.Txn, len(records))
 	for i := range records {
+		txns[i] = &txn.Txn{Action: leaky.Peek}
 		if check, ok := p.current(&records[i]); ok {
-			groups[i] = []leaky.Check{check}
+			txns[i].Checks = []leaky.Check{check}
 		}
 	}
+	l.run(ctx, p, txn.Options{}, txns...)
 	refusals := make([]Refusal, len(records))
-	for i, g := range l.cluster.Decide(ctx, groups, p.options(leaky.Peek)) {
+	for i, t := range txns {
 		r := &records[i]
 		var wait time.Duration
 		if r.Reason == ReasonBlocked {
 			wait = l.cluster.Blocked(r.caller)
-		} else if len(groups[i]) > 0 {
-			wait = p.wait(&groups[i][0], g)
+		} else if t.Refusal() >= 0 {
+			wait = retryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
 		}
 		r.RetryAfter = ceilMillis(wait).duration().Seconds()
 		r.First, r.Last = r.First.UTC().Truncate(time.Second), r.Last.UTC().Truncate(time.Second)
@@ -95,26 +49,17 @@ func (l *Limiter) Refusals(ctx context.Context, hash uint64) []Refusal {
 	return refusals
 }
 
-// wait returns how long the bucket of the check refuses, given the result of a peek.
-func (f *inForce) wait(check *leaky.Check, g cluster.GroupResult) time.Duration {
-	r := answerForPolicy(check, leaky.Peek, f.OnUnreachable)
-	if len(g.Results) > 0 {
-		r = g.Results[0]
-	}
-	switch {
-	case r.Allowed:
-		return 0
-	case r.NoRoom:
-		return uncomputedWait.duration()
-	}
-	return retryAfter(check.Rule, r)
-}
-
 // current returns the check that such a request would meet now. There is none if no bucket refused, or if
 // the policy has changed since and the limit is gone.
 func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
-	if check = r.check; check.Fingerprint == 0 {
-		return check, false
+	if check = r.check; r.Bucket == "" {
+		return check, r.ownLimit
+	}
+	for _, rule := range f.DescriptorRules() {
+		if rule.Bucket == r.Bucket {
+			check.Rule, check.Shadow = rule.Limit.Rule, rule.Shadow
+			return check, !rule.Limit.Unlimited
+		}
 	}
 	for _, rule := range f.OperationRules {
 		if rule.Label == r.Bucket {

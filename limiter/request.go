@@ -2,11 +2,10 @@ package limiter
 
 import (
 	"context"
-	"slices"
 	"time"
 
-	"weir/cluster"
 	"weir/internal/fair"
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -14,9 +13,9 @@ import (
 // Batch is a list of requests that are decided together, in their order. Its memory serves
 // one list after another.
 type Batch struct {
-	items  []Item
-	groups [][]leaky.Check
-	memory cluster.Memory
+	items   []Item
+	txns    []*txn.Txn
+	refused refused
 }
 
 // Item is one request of a [Batch].
@@ -33,8 +32,7 @@ type Item struct {
 	Decision Decision
 
 	plan    policy.Plan
-	action  leaky.Action // copied, because a block empties the plan
-	caller  uint64       // copied, too
+	txn     txn.Txn
 	blocked time.Duration
 }
 
@@ -51,7 +49,7 @@ func (b *Batch) Add(request *policy.Request) *Item {
 	item := &b.items[len(b.items)-1]
 	item.plan.Reset()
 	item.Decision.reset()
-	*item = Item{Request: request, Decision: item.Decision, plan: item.plan}
+	item.Request, item.Method, item.Target, item.Err = request, "", "", nil
 	return item
 }
 
@@ -60,10 +58,10 @@ func (b *Batch) Items() []Item { return b.items }
 
 // Caller returns the hash by which operators see the caller; 0 if the request counts for
 // none.
-func (i *Item) Caller() uint64 { return i.caller }
+func (i *Item) Caller() uint64 { return i.plan.Caller }
 
 // Takes reports whether the request's action is take. Only such requests count as decisions.
-func (i *Item) Takes() bool { return i.action.Takes() }
+func (i *Item) Takes() bool { return i.plan.Action.Takes() }
 
 // EachCheck calls f with each bucket that the request counts against.
 func (i *Item) EachCheck(f func(bucket string, check *leaky.Check)) {
@@ -84,143 +82,60 @@ func (l *Limiter) Decide(ctx context.Context, request *policy.Request) (Decision
 // DecideBatch decides the requests of a batch as if they had come one after another.
 func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 	p := l.inForce.Load()
+	b.txns = b.txns[:0]
 	for i := range b.items {
 		fair.Yield(i)
-		b.items[i].makePlan(l, p)
-	}
-	// A call to the cluster has one action, so requests are decided in runs with the same action.
-	for from := 0; from < len(b.items); {
-		to := from + 1
-		for to < len(b.items) && b.items[from].sharesRun(&b.items[to]) {
-			to++
+		if item := &b.items[i]; item.Err == nil {
+			if item.Err = l.plan(p, item); item.Err == nil {
+				b.txns = append(b.txns, &item.txn)
+			}
 		}
-		l.decideRun(ctx, p, b, b.items[from:to])
-		from = to
 	}
-}
-
-func (i *Item) makePlan(l *Limiter, p *inForce) {
-	if i.Err != nil {
-		return
-	}
-	if i.Target != "" {
-		i.Err = p.PlanPath(&i.plan, l.keys, i.Request, i.Method, i.Target)
-	} else {
-		i.Err = p.Plan(&i.plan, l.keys, i.Request)
-	}
-	i.action, i.caller = i.plan.Action, i.plan.Caller
-	if i.action.Adjusts() { // a block does not forgive what the caller has used before
-		return
-	}
-	if i.blocked = l.cluster.Blocked(i.caller); i.blocked > 0 && i.Takes() {
-		i.plan.Reset() // a blocked caller spends nothing
-	}
-}
-
-// sharesRun reports whether one call to the cluster can decide both requests.
-func (i *Item) sharesRun(next *Item) bool {
-	return i.action == next.action && !i.takesAllWithEmail() && !next.takesAllWithEmail()
-}
-
-// takesAllWithEmail reports whether the request takes all or nothing from two partitions: that of the
-// caller and that of an e-mail address.
-func (i *Item) takesAllWithEmail() bool {
-	return i.action == leaky.TakeAll && len(i.plan.EmailChecks()) > 0
-}
-
-// decideRun decides requests with the same action.
-func (l *Limiter) decideRun(ctx context.Context, p *inForce, b *Batch, run []Item) {
-	action := run[0].action
-	groups := l.askCluster(ctx, b, run, p.options(action))
-	for i := range run {
+	l.run(ctx, p, txn.Options{}, b.txns...)
+	var t take
+	for i := range b.items {
 		fair.Yield(i)
-		item, g := &run[i], &groups[i]
+		item := &b.items[i]
 		if item.Err != nil {
 			continue
 		}
-		if g.Unreached && !action.Adjusts() {
-			g.Results = refuseImpossible(item.plan.Checks, g.Results)
+		refusal := item.txn.Refusal()
+		l.render(p, item, refusal)
+		if item.Takes() {
+			t.outcomes, t.caller, t.degraded, t.refused = upTo(&item.txn, refusal), item.Caller(), item.txn.Degraded, item.refusal(&b.refused, refusal)
+			l.record(&t, func(i int) *Outcomes { return p.counters[item.plan.Buckets[i].Index].Outcomes })
 		}
-		if action.Takes() {
-			g.Results = upToRefusal(g.Results)
-			for n, r := range g.Results {
-				p.countBucket(item.plan.Buckets[n], r)
-			}
-		}
-		l.conclude(item, *g, p)
-	}
-	if action.Takes() {
-		l.rememberRefused(run)
 	}
 }
 
-// askCluster returns the results of each request of a run.
-func (l *Limiter) askCluster(ctx context.Context, b *Batch, run []Item, options cluster.Options) []cluster.GroupResult {
-	b.groups = b.groups[:0]
-	for i := range run {
-		b.groups = append(b.groups, run[i].plan.CallerChecks())
+// plan makes the transaction of a request.
+func (l *Limiter) plan(p *inForce, i *Item) (err error) {
+	if i.Target != "" {
+		err = p.PlanPath(&i.plan, l.keys, i.Request, i.Method, i.Target)
+	} else {
+		err = p.Plan(&i.plan, l.keys, i.Request)
 	}
-	if run[0].takesAllWithEmail() { // the only request of its run
-		groups, _ := l.cluster.TakeAll(ctx, &b.memory, append(b.groups, run[0].plan.EmailChecks()), options)
-		if len(groups[0].Results) == len(b.groups[0]) {
-			join(&groups[0], groups[1])
-		}
-		return groups[:1]
+	i.blocked = 0
+	if !i.plan.Action.Adjusts() { // a block does not forgive what the caller has used before
+		i.blocked = l.cluster.Blocked(i.plan.Caller)
 	}
-	options.CachedRefusals = true
-	groups := l.cluster.DecideInto(ctx, &b.memory, b.groups, options)
-	l.decideEmail(ctx, run, groups, options)
-	return groups
+	if i.blocked > 0 && i.Takes() { // a blocked caller spends nothing
+		i.plan.Checks, i.plan.Buckets = i.plan.Checks[:0], i.plan.Buckets[:0]
+	}
+	i.txn.Action, i.txn.Checks = i.plan.Action, i.plan.Checks
+	return err
 }
 
-// refuseImpossible lets bans hold while no node answers. If a check without result is impossible, it
-// adds the results of empty buckets up to that check.
-func refuseImpossible(checks []leaky.Check, results []leaky.Result) []leaky.Result {
-	undecided := checks[len(results):]
-	last := slices.IndexFunc(undecided, func(c leaky.Check) bool { return c.Impossible() })
-	for _, c := range undecided[:last+1] {
-		results = append(results, c.Enforced(c.Rule.Peek(0, 0, c.Cost)))
+// refusal fills in and returns r if the request is refused, by the bucket at that index or by none.
+func (i *Item) refusal(r *refused, at int) *refused {
+	if i.Decision.Allowed() {
+		return nil
 	}
-	return results
-}
-
-// upToRefusal drops the results after the first refusal.
-func upToRefusal(results []leaky.Result) []leaky.Result {
-	for i := range results {
-		if !results[i].Allowed {
-			return results[:i+1]
-		}
+	from := &i.Request.Caller
+	*r = refused{reason: i.Decision.Reason, route: i.Request.Route, credential: from.Kind(), from: from, caller: i.Caller()}
+	if at >= 0 {
+		r.bucket, r.check = i.plan.Buckets[at].Name, &i.plan.Checks[at]
+		_, r.ownLimit = i.Request.OwnLimit(i.plan.Buckets[at])
 	}
-	return results
-}
-
-// decideEmail decides the buckets keyed by an e-mail address, and adds their results. A
-// take asks them only if the caller's own buckets admit the request.
-func (l *Limiter) decideEmail(ctx context.Context, run []Item, groups []cluster.GroupResult, options cluster.Options) {
-	var more [][]leaky.Check
-	var into []*cluster.GroupResult
-	for i := range run {
-		checks, g := run[i].plan.EmailChecks(), &groups[i]
-		if len(checks) == 0 {
-			continue
-		}
-		noAnswer := g.Unreached && len(g.Results) == 0
-		refused := options.Action.Takes() && len(g.Results) > 0 && !g.Results[len(g.Results)-1].Allowed
-		if !noAnswer && !refused {
-			more, into = append(more, checks), append(into, g)
-		}
-	}
-	if len(more) == 0 {
-		return
-	}
-	for i, g := range l.cluster.Decide(ctx, more, options) {
-		join(into[i], g)
-	}
-}
-
-// join appends the results of another group.
-func join(into *cluster.GroupResult, g cluster.GroupResult) {
-	into.Results = append(into.Results, g.Results...)
-	into.Degraded = into.Degraded || g.Degraded
-	into.Unreached = into.Unreached || g.Unreached
+	return r
 }

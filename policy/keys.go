@@ -42,6 +42,14 @@ func (k Keys) hashSubject(subject []byte) uint64 {
 	return lo
 }
 
+// Values returns the hash of named values, whatever their order.
+func (k Keys) Values(values ...Entry) (hash uint64) {
+	for _, v := range values {
+		hash += k.hashSubject(appendPart(appendPart(appendPart(nil, "value"), v.Key), v.Value))
+	}
+	return hash
+}
+
 // check returns a check of cost 1 for the bucket with a key. The key ends with the window,
 // and subject is the hash of its first parts. If the policy had another window before, the
 // check also names the former bucket. The key is invalid afterwards.

@@ -46,6 +46,7 @@ func New(config Config) *Admin {
 	a := &Admin{Config: config}
 	a.Metrics = a.newRegistry()
 	a.Activity = activity.New(activity.Config{Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals})
+	a.Limiter.OnDecision(a.Activity.Record)
 	a.Cluster.HandleQueries(activitySubject, a.answerActivity)
 	a.Cluster.HandleQueries(refusalsSubject, a.answerRefusals)
 	return a

@@ -1,0 +1,60 @@
+package cluster
+
+import (
+	"context"
+	"slices"
+
+	"weir/internal/txn"
+	"weir/leaky"
+)
+
+// txnStore is the cluster as the store of one executor.
+type txnStore struct {
+	cluster *Cluster
+	memory  *Memory
+	replies []txn.Reply
+}
+
+// NewStore returns a store for one of the limiter's executors.
+func (c *Cluster) NewStore() txn.Store { return &txnStore{cluster: c, memory: new(Memory)} }
+
+func (s *txnStore) Decide(ctx context.Context, groups [][]leaky.Check, round txn.Round) []txn.Reply {
+	opts := Options{
+		Action: round.Action, CachedRefusals: round.Cached, MoreFollows: round.MoreFollows,
+		ChargeAside: round.ChargesRefuse && round.Action == leaky.Charge,
+	}
+	if round.DecideAlone && round.Action != leaky.Refund { // the units are at the holder
+		opts.Unreachable = DecideAlone
+	}
+	if round.Undoes {
+		s.cluster.stats.Undone.Add(int64(len(groups)))
+	}
+	s.replies = s.replies[:0]
+	for _, r := range s.cluster.DecideInto(ctx, s.memory, groups, opts) {
+		s.replies = append(s.replies, txn.Reply{Results: r.Results, Degraded: r.Degraded, Unreached: r.Unreached})
+	}
+	return s.replies
+}
+
+// TakeAll takes the checks of all groups, or none of them, and reports whether it has taken
+// them. If not, the results are those of a peek, so they show every bucket.
+func (c *Cluster) TakeAll(ctx context.Context, memory *Memory, groups [][]leaky.Check, opts Options) (results []GroupResult, taken bool) {
+	t := txn.Txn{Action: leaky.TakeAll, Checks: slices.Concat(groups...)}
+	txn.NewExecutor(&txnStore{cluster: c, memory: memory}).Run(ctx, []*txn.Txn{&t}, txn.Options{
+		DecideAlone: opts.Unreachable == DecideAlone, FailClosed: opts.Unreachable == Refuse, MoreFollows: opts.MoreFollows,
+	})
+	results, outcomes := memory.reset(groups), t.Outcomes
+	for i, g := range groups {
+		r := &results[i]
+		for j, o := range outcomes[:len(g)] {
+			r.Degraded, r.Unreached = t.Degraded, o.Cause == txn.Unreachable || o.Cause == txn.DecidedAlone
+			if o.Answered() && len(r.Results) == j {
+				r.Results = append(r.Results, o.Result)
+			}
+		}
+		outcomes = outcomes[len(g):]
+	}
+	return results, t.Refusal() < 0
+}
+
+type takeAllMemory struct{}

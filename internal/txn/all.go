@@ -1,0 +1,163 @@
+package txn
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
+
+// maxLosses is how many races a transaction may lose before it is refused.
+const maxLosses = 3
+
+// takeAll takes all checks of each transaction, or none of them.
+//
+// The store takes one group as a whole. Several groups are peeked at first, which answers nearly every
+// refusal. Then takeAll takes the group with the fewest units left, and after that all others at once.
+// If one refuses now, because other callers were quicker, it refunds the rest and begins again.
+//
+// The order matters when many callers race for the same buckets. Whoever gets the scarcest one finds
+// enough in the others. If each began with another bucket, all could end up with a part and refund it.
+func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
+	take, peek := Round{Options: opts, Action: leaky.TakeAll}, Round{Options: opts, Action: leaky.Peek}
+	peek.MoreFollows = true
+	if slices.ContainsFunc(txns, func(t *Txn) bool { return t.groupEnd(0) < len(t.Checks) }) {
+		e.open = append(e.open, txns...)
+	} else {
+		e.addAll(txns)
+		e.send(ctx, take)
+	}
+	for len(e.open) > 0 {
+		e.addAll(e.open)
+		e.send(ctx, peek)
+		e.choose()
+		for _, scarcest := range []bool{true, false} {
+			for _, t := range e.taking {
+				for from := 0; from < len(t.Checks) && !t.refused; from = t.groupEnd(from) {
+					if _, takes := t.supply(from); takes && (from == t.next) == scarcest {
+						e.add(t, from, t.groupEnd(from))
+					}
+				}
+			}
+			e.send(ctx, take)
+		}
+		e.undo(ctx)
+	}
+	for _, t := range txns {
+		for i := 0; t.Degraded && !t.refused && i < len(t.Checks); i++ {
+			if t.Outcomes[i].Cause == Unreachable {
+				t.Outcomes[i] = opts.unreachable(&t.Checks[i], leaky.Take)
+			}
+		}
+	}
+}
+
+// choose moves those open transactions to e.taking that fit even if all earlier ones are taken, and finds
+// their scarcest groups. The others stay open, unless the peek has refused them.
+func (e *Executor) choose() {
+	clear(e.claims)
+	e.taking, e.peeked = e.taking[:0], e.peeked[:0]
+	last := e.open[len(e.open)-1]
+	e.open = slices.DeleteFunc(e.open, func(t *Txn) bool {
+		if t.refused {
+			return true
+		}
+		fits := true
+		for i := range t.Checks {
+			if c, o := &t.Checks[i], &t.Outcomes[i]; e.isClaimed(*c) && c.Cost > 0 && !c.Shadow && o.Computed() {
+				fits = fits && e.claims[c.Fingerprint]+c.Cost <= o.Remaining
+			}
+		}
+		if t != last {
+			e.claim(t.Checks)
+		}
+		if fits {
+			t.next = t.scarcest()
+			e.taking, e.peeked = append(e.taking, t), append(e.peeked, t.Outcomes...)
+		}
+		return fits
+	})
+}
+
+// scarcest returns the first check of the peeked group that admits the fewest further transactions.
+func (t *Txn) scarcest() (at int) {
+	fewest := int64(math.MaxInt64)
+	for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
+		if n, _ := t.supply(from); n < fewest {
+			at, fewest = from, n
+		}
+	}
+	return at
+}
+
+// supply returns how many such transactions a peeked group admits, and whether it has anything to take.
+func (t *Txn) supply(from int) (n int64, takes bool) {
+	n = math.MaxInt64
+	for i, to := from, t.groupEnd(from); i < to; i++ {
+		if c, o := &t.Checks[i], &t.Outcomes[i]; c.Cost > 0 && !c.PeekOnly && o.Answered() {
+			if takes = true; !c.Shadow && o.Cause != DecidedAlone { // a silent node must not delay the others
+				n = min(n, o.Remaining/c.Cost)
+			}
+		}
+	}
+	return n, takes
+}
+
+// undo refunds what refused transactions have taken, and shows the peeked outcomes in its place. A
+// transaction begins again if its refund is certain, because its part may have caused others to fail.
+//
+// It refunds only what a holder has reported as taken, and only once. If that holder dies first, its
+// backup may refund units of other callers. But the crash has then lost the take as well, so both together
+// stay within what any crash may lose. Units that a silent node may have taken, and those that this node
+// decided alone, stay spent. A bucket is never emptier after the refund than without the transaction.
+func (e *Executor) undo(ctx context.Context) {
+	var losers []*Txn
+	var shown [][]Outcome
+	peeked := e.peeked
+	for _, t := range e.taking {
+		before := peeked[:len(t.Checks)]
+		if peeked = peeked[len(before):]; !t.refused || t.groupRefused(t.next) {
+			continue // it has taken all, or nothing
+		}
+		for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
+			for i, refused := from, t.groupRefused(from); i < t.groupEnd(from); i++ {
+				if o := t.Outcomes[i]; refused {
+					before[i] = o
+				} else if o.Cause == Decided && t.Checks[i].Refundable(o.Result) {
+					e.add(t, i, i+1)
+				}
+			}
+		}
+		losers, shown = append(losers, t), append(shown, before)
+	}
+	if len(losers) == 0 {
+		return
+	}
+	undoing, cancel := undoContext(ctx)
+	defer cancel()
+	e.send(undoing, Round{Action: leaky.Refund, Undoes: true})
+	deadline, hurried := ctx.Deadline()
+	hurried = hurried && time.Until(deadline) < time.Second // a retry that runs out of time could fail open
+	for i, t := range slices.Backward(losers) {
+		copy(t.Outcomes, shown[i])
+		if t.losses++; t.losses < maxLosses && !t.Degraded && !hurried && ctx.Err() == nil {
+			t.refused, e.open = false, slices.Insert(e.open, 0, t)
+		}
+	}
+}
+
+func (t *Txn) groupRefused(from int) bool {
+	return slices.ContainsFunc(t.Outcomes[from:t.groupEnd(from)], func(o Outcome) bool { return !o.Allowed })
+}
+
+// undoContext returns the context for refunds. They must be sent even if the caller has left, or its
+// deadline has passed. It ends with that deadline, but leaves a moment to send them.
+func undoContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	const sendTime = 2 * time.Millisecond
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(deadline), sendTime))
+	}
+	return context.WithCancel(context.WithoutCancel(ctx))
+}

@@ -1,0 +1,108 @@
+package txn
+
+import (
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
+
+// Outcome is what became of one check.
+type Outcome struct {
+	leaky.Result
+	Cause Cause
+}
+
+// Cause says where the result of an outcome comes from.
+type Cause uint8
+
+const (
+	NotReached   Cause = iota // an earlier check refused, so there is no result
+	Unreachable               // no node decided; the result follows from the options
+	Full                      // the node has no room for the bucket
+	DecidedAlone              // no holder answered, so this node decided
+	Decided                   // the holder decided
+)
+
+// UnknownWait is the wait after a refusal that no bucket has computed.
+const UnknownWait = time.Second
+
+// Answered reports whether a node has answered the check.
+func (o *Outcome) Answered() bool { return o.Cause >= Full }
+
+// Computed reports whether the result is that of a bucket.
+func (o *Outcome) Computed() bool { return o.Cause >= DecidedAlone }
+
+// Stated returns the result, with [UnknownWait] in a refusal that no bucket has computed.
+func (o *Outcome) Stated() leaky.Result {
+	if o.Computed() || o.Allowed && !o.ShadowRefused {
+		return o.Result
+	}
+	return leaky.Result{RetryAfter: UnknownWait, ResetAfter: UnknownWait}
+}
+
+// Refusal returns the index of the check that refuses the transaction, or -1. An exhausted bucket comes
+// before one that is full or unreachable, because it refuses whatever those would answer.
+func (t *Txn) Refusal() int {
+	first := -1
+	for i := 0; t.refused && i < len(t.Outcomes); i++ {
+		switch o := &t.Outcomes[i]; {
+		case o.Allowed:
+		case o.Computed():
+			return i
+		case first < 0:
+			first = i
+		}
+	}
+	return first
+}
+
+// Taken reports whether holders have taken all checks, so that a refund returns no units of others.
+func (t *Txn) Taken() bool {
+	return t.Action.Takes() && !t.refused && !slices.ContainsFunc(t.Outcomes, func(o Outcome) bool { return o.Cause != Decided })
+}
+
+// keep turns the reply about a group into outcomes.
+func (g *group) keep(reply *Reply, round *Round) {
+	t := g.txn
+	t.Degraded = t.Degraded || reply.Degraded
+	for i := range g.to - g.from {
+		o := &t.Outcomes[g.from+i]
+		switch {
+		case i < len(reply.Results):
+			o.Result, o.Cause = reply.Results[i], Decided
+			if o.NoRoom {
+				o.Cause, t.Degraded = Full, true
+				o.Allowed = o.Allowed && !(round.Action == leaky.Charge && round.ChargesRefuse && round.RefuseFull)
+			} else if reply.Unreached {
+				o.Cause = DecidedAlone
+			}
+		case len(reply.Results) == 0:
+			*o = round.unreachable(&t.Checks[g.from+i], round.Action)
+		default:
+			return
+		}
+		t.refused = t.refused || !o.Allowed
+	}
+}
+
+// unreachable returns the outcome of a check that no node has decided: a refusal if the options fail
+// closed, or else the result of an empty bucket. Bans and costs above the limit refuse anyway.
+func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
+	var r leaky.Result
+	switch {
+	case action == leaky.Charge && o.ChargesRefuse:
+		r = c.Rule.Balance(c.Rule.Charge(0, 0, c.Cost), 0)
+		r.Allowed = !o.FailClosed
+	case action.Adjusts():
+		r.Allowed = true
+	case c.Impossible():
+		return Outcome{c.Rule.Peek(0, 0, c.Cost), DecidedAlone}
+	case o.FailClosed && c.Cost > 0:
+	case action == leaky.Take:
+		_, r = c.Rule.Take(0, 0, c.Cost)
+	default:
+		r = c.Rule.Peek(0, 0, c.Cost)
+	}
+	return Outcome{c.Enforced(r), Unreachable}
+}

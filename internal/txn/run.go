@@ -1,0 +1,131 @@
+package txn
+
+import (
+	"context"
+	"slices"
+
+	"weir/leaky"
+)
+
+// Executor runs transactions on a store. Its memory serves one call after another.
+type Executor struct {
+	store  Store
+	groups []group          // of the next round
+	checks [][]leaky.Check  // of these groups
+	claims map[uint64]int64 // by fingerprint, the units that earlier transactions are about to take
+
+	open, taking []*Txn    // see takeAll
+	peeked       []Outcome // of the transactions in taking
+}
+
+// group is a range of a transaction's checks.
+type group struct {
+	txn      *Txn
+	from, to int
+}
+
+// NewExecutor returns an executor for the store.
+func NewExecutor(store Store) *Executor {
+	return &Executor{store: store, claims: make(map[uint64]int64)}
+}
+
+// Run gives each check of the transactions its outcome. It admits the same transactions as if they had
+// come one after another.
+func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
+	for len(txns) > 0 {
+		first, n := txns[0], 0 // a round has one action
+		for ; n < len(txns) && txns[n].Action == first.Action && txns[n].Each == first.Each; n++ {
+			t := txns[n]
+			t.Outcomes = slices.Grow(t.Outcomes[:0], len(t.Checks))[:len(t.Checks)]
+			clear(t.Outcomes)
+			t.Degraded, t.refused, t.losses, t.next = false, false, 0, 0
+		}
+		switch {
+		case first.Action == leaky.TakeAll:
+			e.takeAll(ctx, txns[:n], opts)
+		case first.Action == leaky.Take && !first.Each:
+			e.takeInOrder(ctx, txns[:n], opts)
+		default:
+			e.addAll(txns[:n])
+			e.send(ctx, Round{Options: opts, Action: first.Action})
+		}
+		txns = txns[n:]
+	}
+}
+
+// takeInOrder takes one group of each transaction in each round. A group waits while an earlier
+// transaction has yet to take one of its buckets.
+func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
+	for more := true; more; {
+		more = false
+		clear(e.claims)
+		for i, t := range txns {
+			if t.refused || t.next == len(t.Checks) {
+				continue
+			}
+			if to := t.groupEnd(t.next); !more || !slices.ContainsFunc(t.Checks[t.next:to], e.isClaimed) {
+				e.add(t, t.next, to)
+				t.next = to
+			}
+			if t.next < len(t.Checks) {
+				if more = true; i < len(txns)-1 {
+					e.claim(t.Checks[t.next:])
+				}
+			}
+		}
+		round := Round{Options: opts, Action: leaky.Take, Cached: true}
+		round.MoreFollows = round.MoreFollows || more
+		e.send(ctx, round)
+	}
+	for _, t := range txns { // look for a better reason than a failure, see Refusal
+		if t.Degraded && t.refused && !t.Outcomes[t.Refusal()].Computed() {
+			if from := slices.IndexFunc(t.Outcomes, func(o Outcome) bool { return o.Cause == NotReached }); from > 0 {
+				e.addFrom(t, from)
+			}
+		}
+	}
+	e.send(ctx, Round{Options: opts, Action: leaky.Peek})
+}
+
+func (e *Executor) claim(checks []leaky.Check) {
+	for i := range checks {
+		e.claims[checks[i].Fingerprint] += checks[i].Cost
+	}
+}
+
+func (e *Executor) isClaimed(c leaky.Check) bool {
+	_, ok := e.claims[c.Fingerprint]
+	return ok
+}
+
+// add adds a group to the next round.
+func (e *Executor) add(t *Txn, from, to int) {
+	e.groups, e.checks = append(e.groups, group{t, from, to}), append(e.checks, t.Checks[from:to])
+}
+
+func (e *Executor) addFrom(t *Txn, from int) {
+	for ; from < len(t.Checks); from = t.groupEnd(from) {
+		e.add(t, from, t.groupEnd(from))
+	}
+}
+
+func (e *Executor) addAll(txns []*Txn) {
+	for _, t := range txns {
+		e.addFrom(t, 0)
+	}
+}
+
+// send has the store decide the groups that were added.
+func (e *Executor) send(ctx context.Context, round Round) {
+	if len(e.groups) == 0 {
+		return
+	}
+	if round.Action == leaky.TakeAll && !slices.ContainsFunc(e.checks, func(g []leaky.Check) bool { return len(g) > 1 }) {
+		round.Action = leaky.Take // the same for single checks, and cheaper
+	}
+	replies := e.store.Decide(ctx, e.checks, round)
+	for i := range replies {
+		e.groups[i].keep(&replies[i], &round)
+	}
+	e.groups, e.checks = e.groups[:0], e.checks[:0]
+}

@@ -1,0 +1,66 @@
+// Package txn executes transactions: lists of checks that may lie in several partitions.
+//
+// Neighbouring checks of one partition form a group, which a [Store] decides at one instant. An
+// [Executor] works in rounds. Each round sends groups of all transactions to the store together, so a
+// batch of similar transactions needs as many round trips as one of them.
+package txn
+
+import (
+	"context"
+
+	"weir/leaky"
+)
+
+// Txn applies one action to a list of checks. [leaky.Take] takes them in order, up to the first refusal.
+// [leaky.TakeAll] takes all or none; after a refusal the outcomes are those of a peek.
+type Txn struct {
+	Checks []leaky.Check
+	Action leaky.Action
+	Each   bool // with Take: take each check for itself
+
+	// Set by [Executor.Run].
+	Degraded bool      // a failure may have made the outcomes less exact
+	Outcomes []Outcome // of each check
+
+	refused bool
+	losses  uint8 // races that a TakeAll has lost
+	next    int   // first check of the next group to take
+}
+
+// Store decides groups of checks. The replies are valid until its next call.
+type Store interface {
+	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
+}
+
+// Round says how a store decides groups.
+type Round struct {
+	Options
+	Action leaky.Action
+	Cached bool // the store may repeat a recent refusal
+	Undoes bool // the round refunds parts of refused transactions
+}
+
+// Reply is the answer of a store about one group.
+type Reply struct {
+	Results   []leaky.Result // up to the first refusal of a Take; empty if no node has decided
+	Degraded  bool
+	Unreached bool // no holder answered; any results are those of [Options].DecideAlone
+}
+
+// Options say how to run transactions. By default a bucket that no holder decides fails open.
+type Options struct {
+	DecideAlone   bool // this node decides such a bucket by its own table
+	FailClosed    bool // such a bucket refuses
+	RefuseFull    bool // a bucket refuses if its node has no room for it
+	ChargesRefuse bool // the caller refuses by the outcomes of charges, so they follow these options, too
+	MoreFollows   bool // leave a part of the context's deadline to a further call
+}
+
+// groupEnd returns the end of the group that begins with that check.
+func (t *Txn) groupEnd(from int) int {
+	to := from + 1
+	for to < len(t.Checks) && t.Checks[to].Partition == t.Checks[from].Partition && !t.Each {
+		to++
+	}
+	return to
+}

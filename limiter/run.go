@@ -1,0 +1,40 @@
+package limiter
+
+import (
+	"context"
+
+	"weir/internal/txn"
+	"weir/policy"
+)
+
+// run executes transactions under the policy's on_unreachable and on_full. It is the limiter's only way to
+// the buckets.
+func (l *Limiter) run(ctx context.Context, p *inForce, opts txn.Options, txns ...*txn.Txn) {
+	opts.DecideAlone = p.OnUnreachable == policy.UnreachableDecideAlone
+	opts.FailClosed = p.OnUnreachable == policy.UnreachableRefuse
+	opts.RefuseFull = p.OnFull == policy.FullRefuse
+	e := l.executors.Get().(*txn.Executor)
+	e.Run(ctx, txns, opts)
+	l.executors.Put(e)
+}
+
+// reasonOf returns why the outcome at that index refuses. It is empty for the index -1.
+func reasonOf(outcomes []txn.Outcome, at int) Reason {
+	switch {
+	case at < 0:
+		return ""
+	case outcomes[at].Cause == txn.Full:
+		return ReasonFull
+	case outcomes[at].Cause == txn.Unreachable:
+		return ReasonUnreachable
+	}
+	return ReasonBucket
+}
+
+// upTo returns the outcomes that an answer lists: those of a take end with the refusal at that index.
+func upTo(t *txn.Txn, refusal int) []txn.Outcome {
+	if refusal >= 0 && t.Action.Takes() && !t.Each {
+		return t.Outcomes[:refusal+1]
+	}
+	return t.Outcomes
+}
