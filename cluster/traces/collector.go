@@ -11,19 +11,27 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 )
 
 // Collector describes an OTLP collector.
 type Collector struct {
-	URL         string
-	Headers     http.Header    // they may contain secrets
-	Timeout     time.Duration  // for one batch
-	Authorities *x509.CertPool // trusted for TLS; nil: the system's
+	URL          string
+	Headers      http.Header       // they may contain secrets
+	Timeout      time.Duration     // for one batch
+	Authorities  *x509.CertPool    // trusted for TLS; nil: the system's
+	Certificates []tls.Certificate // of this node, if the collector demands one
+
+	// NewUploader, if set, returns the OTLP client, such as that of package otlptracehttp. The
+	// HTTP client sends all its requests to URL, with Headers. By default each batch is posted
+	// once, uncompressed.
+	NewUploader func(*http.Client) otlptrace.Client
 }
 
 // FromEnvironment returns the collector that the standard variables of OpenTelemetry name, or
 // nil if they name none. It reads OTEL_EXPORTER_OTLP_ENDPOINT, _HEADERS, _TIMEOUT,
-// _CERTIFICATE and _PROTOCOL. A variable for traces alone, as
+// _CERTIFICATE, _CLIENT_CERTIFICATE, _CLIENT_KEY and _PROTOCOL. A variable for traces alone, as
 // OTEL_EXPORTER_OTLP_TRACES_ENDPOINT, overrides the general one. Errors name the variable.
 func FromEnvironment(get func(name string) string) (*Collector, error) {
 	if strings.EqualFold(get("OTEL_SDK_DISABLED"), "true") || get("OTEL_TRACES_EXPORTER") == "none" {
@@ -74,6 +82,14 @@ func FromEnvironment(get func(name string) string) (*Collector, error) {
 			return nil, fmt.Errorf("%s: no certificate in %s", from, path)
 		}
 	}
+	if path, from := setting("CLIENT_CERTIFICATE"); path != "" {
+		key, keyFrom := setting("CLIENT_KEY")
+		pair, err := tls.LoadX509KeyPair(path, key)
+		if err != nil {
+			return nil, fmt.Errorf("%s and %s: %w", from, keyFrom, err)
+		}
+		c.Certificates = []tls.Certificate{pair}
+	}
 	return c, nil
 }
 
@@ -96,13 +112,41 @@ func parseHeaders(text string) (http.Header, error) {
 }
 
 // client returns an HTTP client for the collector.
-func (c *Collector) client() *http.Client {
+func (c *Collector) client() (*http.Client, error) {
+	u, err := url.Parse(c.URL)
+	if err != nil {
+		return nil, errors.New("the collector's URL is invalid")
+	}
 	return &http.Client{
-		Transport: &http.Transport{
-			Proxy:           http.ProxyFromEnvironment,
-			TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: c.Authorities},
-		},
+		Transport: transport{url: u, headers: c.Headers, Transport: &http.Transport{
+			Proxy:               http.ProxyFromEnvironment,
+			TLSClientConfig:     &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: c.Authorities, Certificates: c.Certificates},
+			TLSHandshakeTimeout: c.Timeout,
+		}},
 		// Another server must not get the headers.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}, nil
+}
+
+// transport sends every request to the collector. Uploaders never see its URL, so they can
+// neither drop a password or query from it nor show them in errors.
+type transport struct {
+	*http.Transport
+	url     *url.URL
+	headers http.Header
+}
+
+func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.URL, r.Host = t.url, ""
+	if user := t.url.User; user != nil {
+		password, _ := user.Password()
+		r.SetBasicAuth(user.Username(), password)
 	}
+	for name, values := range t.headers {
+		if name != "Content-Type" {
+			r.Header[name] = values
+		}
+	}
+	return t.Transport.RoundTrip(r)
 }

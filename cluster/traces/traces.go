@@ -47,7 +47,11 @@ func New(to *Collector, node, version string, log *slog.Logger) *Tracer {
 	if err != nil { // attributes still has the valid ones
 		log.Warn("the environment has invalid attributes for traces; they are ignored", "error", err)
 	}
-	t := &Tracer{exporter: newExporter(to, log)}
+	t := new(Tracer)
+	if t.exporter, err = newExporter(to, log); err != nil {
+		log.Warn("no traces are sent", "error", err)
+		return nil
+	}
 	t.sender = sdktrace.NewBatchSpanProcessor(t.exporter)
 	provider := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(t.sender), sdktrace.WithResource(attributes))
 	t.tracer = provider.Tracer("weir", trace.WithInstrumentationVersion(version))

@@ -1,0 +1,32 @@
+// Package otlp uploads traces with OpenTelemetry's HTTP client, which retries and compresses.
+// It imports gRPC, so only the binary uses it.
+package otlp
+
+import (
+	"net/http"
+	"time"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+
+	"weir/cluster/traces"
+)
+
+// WithUploader returns a copy of c that uses OpenTelemetry's client, or nil if c is nil.
+func WithUploader(c *traces.Collector) *traces.Collector {
+	if c == nil {
+		return nil
+	}
+	with := *c
+	with.NewUploader = func(client *http.Client) otlptrace.Client {
+		return otlptracehttp.NewClient(
+			otlptracehttp.WithHTTPClient(client),
+			// The client has the real URL and TLS. Errors show this URL, which holds no secret.
+			otlptracehttp.WithEndpointURL("https://collector/v1/traces"),
+			// By default the first retry waits five seconds, half of a batch's time.
+			otlptracehttp.WithRetry(otlptracehttp.RetryConfig{
+				Enabled: true, InitialInterval: 200 * time.Millisecond, MaxInterval: 5 * time.Second, MaxElapsedTime: c.Timeout,
+			}))
+	}
+	return &with
+}
