@@ -2,7 +2,6 @@ package httpfront
 
 import (
 	"net/http"
-	"net/netip"
 	"strconv"
 	"strings"
 	"time"
@@ -168,18 +167,4 @@ func single(r *server.Request, names ...string) (string, error) {
 		}
 	}
 	return values[0], nil
-}
-
-// clientAddress returns the client's address without a port. The last entries of the header
-// come from trusted proxies. The client can forge all entries before those.
-func clientAddress(r *server.Request, from policy.ClientIP) string {
-	entries := strings.Split(strings.Join(r.Headers(from.Header), ","), ",")
-	if len(entries) < from.TrustedHops {
-		return ""
-	}
-	text := strings.TrimSpace(entries[len(entries)-from.TrustedHops])
-	if with, err := netip.ParseAddrPort(text); err == nil {
-		return with.Addr().String()
-	}
-	return text
 }
