@@ -16,7 +16,7 @@ import (
 	"weir/rpc"
 )
 
-// Config configures a node.
+// Config configures a node. Start with [DefaultConfig].
 type Config struct {
 	Name      string // unique in the cluster; default: the advertised gossip address
 	HTTP      string // host:port of each listener; default: a free port of 127.0.0.1
@@ -34,7 +34,7 @@ type Config struct {
 	FailAfter      time.Duration // how long a member may be silent before it counts as failed; default: 1 s
 	Replicas       int           // backups of each partition, 0 or 1
 
-	Policy      *policy.Policy // default: the built-in one
+	Policy      *policy.Policy // in force at the start; default: that of PolicyFile, or else the built-in one
 	PolicyFile  string         // reloaded when it changes; none if empty
 	EnvoyConfig string         // directory with the domains of the policy, read at the start and when it changes; none if empty
 	Credentials CredentialFiles
@@ -49,6 +49,10 @@ type Config struct {
 
 	Now func() time.Time // default: time.Now; tests stop or move it
 }
+
+// DefaultConfig returns the configuration to start with. Unlike the zero Config, it keeps a backup of
+// each partition, so that a crash does not refill the node's buckets.
+func DefaultConfig() Config { return Config{Replicas: 1} }
 
 // ConfigError reports a field of Config with which a node cannot start or reload.
 type ConfigError struct {

@@ -11,7 +11,6 @@ import (
 
 	"weir/cluster"
 	"weir/leaky"
-	"weir/policy/file"
 )
 
 func same(t *testing.T, what, got, want string) {
@@ -24,11 +23,6 @@ func same(t *testing.T, what, got, want string) {
 // openAlone starts a node without a front on loopback, and closes it with the test.
 func openAlone(t *testing.T, c Config) (*Node, error) {
 	t.Helper()
-	p, err := file.Default()
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.Policy = p
 	c.FailAfter, c.ForwardTimeout = time.Minute, 30*time.Second // for a busy machine
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -16,7 +16,6 @@ import (
 	"weir/cluster/traces"
 	"weir/limiter"
 	"weir/policy"
-	"weir/policy/file"
 	"weir/ring"
 	"weir/rpc"
 	"weir/shard"
@@ -26,12 +25,6 @@ import (
 // context applies only to the start. If it ends after the node has joined, Open still succeeds,
 // because the node may hold partitions, which Close hands over.
 func Open(ctx context.Context, config Config) (*Node, error) {
-	if config.Policy == nil {
-		var err error
-		if config.Policy, err = file.Default(); err != nil {
-			return nil, err
-		}
-	}
 	config = config.withDefaults()
 	n := &Node{config: config, log: throttled(config.Log)}
 	if err := n.open(ctx); err != nil {

@@ -3,7 +3,6 @@ package node
 import (
 	"errors"
 	"maps"
-	"os"
 
 	"weir/cluster/faults"
 	"weir/policy"
@@ -25,9 +24,14 @@ func (n *Node) ReloadPolicy() (warnings []file.Problem, err error) {
 	return n.policyReloader.reload(true)
 }
 
-// openPolicy adds the domains to the configured policy, and prepares reloads.
+// openPolicy loads the policy unless one is given, adds the domains, and prepares reloads.
 func (n *Node) openPolicy() (err error) {
 	c, files := &n.config, map[string][]byte{}
+	if c.Policy == nil {
+		if c.Policy, err = c.loadPolicy(); err != nil {
+			return &ConfigError{"policy", err}
+		}
+	}
 	if c.EnvoyConfig != "" {
 		if files, err = file.ReadDomains(c.EnvoyConfig); err == nil {
 			c.Policy, _, err = file.ParseDomains(c.Policy, files)
@@ -43,6 +47,26 @@ func (n *Node) openPolicy() (err error) {
 	return nil
 }
 
+// loadPolicy returns the policy of the policy file, or the built-in one if none is configured.
+func (c Config) loadPolicy() (*policy.Policy, error) {
+	if c.PolicyFile == "" {
+		return file.Default()
+	}
+	source, err := file.Read(c.PolicyFile)
+	if err != nil {
+		return nil, err
+	}
+	p, warnings, err := file.Parse(c.PolicyFile, source)
+	c.logWarnings(warnings)
+	return p, err
+}
+
+func (c Config) logWarnings(warnings []file.Problem) {
+	if len(warnings) > 0 {
+		c.Log.Warn("the policy has warnings; weir policy check lists them", "file", warnings[0].File, "warnings", len(warnings), "first", warnings[0].Text)
+	}
+}
+
 func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader {
 	return &reloader{
 		read:    c.readPolicy,
@@ -56,9 +80,7 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 			n.setFault(faults.Policy, "")
 			n.ring.SetPolicy(p.Hash())
 			n.config.Log.Info("policy reloaded", "policy", p.Hash())
-			if len(warnings) > 0 {
-				n.config.Log.Warn("the policy has warnings; weir policy check lists them", "file", warnings[0].File, "warnings", len(warnings), "first", warnings[0].Text)
-			}
+			c.logWarnings(warnings)
 			return warnings, nil
 		},
 		refuse: func(problem string) {
@@ -77,7 +99,7 @@ func (c Config) readPolicy() (files map[string][]byte, err error) {
 		}
 	}
 	if c.PolicyFile != "" {
-		if files[policyName], err = os.ReadFile(c.PolicyFile); err != nil {
+		if files[policyName], err = file.Read(c.PolicyFile); err != nil {
 			return nil, &ConfigError{"policy", err}
 		}
 	}

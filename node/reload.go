@@ -7,12 +7,12 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"weir/internal/textfile"
 	"weir/policy/file"
 )
 
@@ -40,7 +40,7 @@ func readFiles(paths map[string]string) (map[string][]byte, error) {
 		if paths[name] == "" {
 			continue
 		}
-		data, err := os.ReadFile(paths[name])
+		data, err := textfile.Read(paths[name])
 		if err != nil {
 			return nil, &ConfigError{name, err}
 		}
@@ -84,7 +84,7 @@ func (r *reloader) explain(err error) string {
 	switch {
 	case errors.As(err, &read):
 		err = read
-	case errors.As(err, &config):
+	case errors.As(err, &config) && r.paths[config.Field] != "":
 		err = fmt.Errorf("%s: %w", r.paths[config.Field], config.Err)
 	}
 	return strings.ReplaceAll(err.Error(), "\n", "; ")

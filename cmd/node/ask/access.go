@@ -15,13 +15,14 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/go-json-experiment/json"
+
+	"weir/internal/textfile"
 )
 
 // Access holds the flags that every command needs to reach a node. They also read the environment
@@ -108,7 +109,7 @@ func (a *Access) client(node *url.URL) (*http.Client, error) {
 
 // readFile reads the file that a flag names.
 func readFile(flag, path string) ([]byte, error) {
-	data, err := os.ReadFile(path)
+	data, err := textfile.Read(path)
 	switch {
 	case errors.Is(err, fs.ErrPermission):
 		return nil, fmt.Errorf("--%s: %w; run the command as root, or as the user of the node", flag, err)

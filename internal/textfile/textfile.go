@@ -1,0 +1,37 @@
+// Package textfile reads secrets, tokens and certificates as editors and shells save them.
+package textfile
+
+import (
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+const maxSize = 4 << 20 // bytes; a bundle of all public CAs has about 200 KiB
+
+// Read returns the text of a file in UTF-8, without byte order marks. It converts UTF-16, which
+// Windows PowerShell writes. The text of an empty file is not nil.
+func Read(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data, err := io.ReadAll(io.LimitReader(f, maxSize+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(data) > maxSize {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: fmt.Errorf("the file is too large; at most %d MiB", maxSize>>20)}
+	}
+	if data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data); err != nil {
+		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
+	}
+	// Concatenated files, such as a certificate chain, have a mark before each part.
+	return []byte(strings.ReplaceAll(string(data), "\n\ufeff", "\n")), nil
+}
