@@ -164,6 +164,9 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 	keys := policy.NewKeys(n.hashKey, ring.Partitions)
 	n.newCluster(keys)
 	n.traces = traces.New(n.config.Collector, n.self.Name, n.config.Version, n.log)
+	if n.snapshot, err = n.openSnapshots(); err != nil {
+		return &ConfigError{"snapshot", err}
+	}
 	n.limiter, err = limiter.New(limiter.Config{Policy: n.config.Policy, Keys: keys, Cluster: n.cluster, Now: n.config.Now})
 	if err != nil {
 		return err
@@ -176,9 +179,6 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 		return err
 	}
 	n.credentialsReloader = n.newCredentialsReloader(files)
-	if n.snapshot, err = n.openSnapshots(); err != nil {
-		return &ConfigError{"snapshot", err}
-	}
 	n.checkCertificate()
 	return nil
 }
