@@ -20,11 +20,16 @@ const _ = uint(snapshot.MaxText - blocks.MaxText) // compiles only if the text c
 
 // Save writes the words of all partitions and copies on this node, and the blocks, to a
 // file. It returns the number of words.
-func (c *Cluster) Save(path string) (int, error) {
+func (c *Cluster) Save(path string) (int, error) { return c.SaveWithNote(path, "") }
+
+// SaveWithNote is Save with a text of the caller, which [Cluster.Restore] returns. It cuts the note
+// where blocks and note together exceed [snapshot.MaxText].
+func (c *Cluster) SaveWithNote(path, note string) (int, error) {
 	at := c.clock() // before the wall clock, so that time between the readings makes buckets fuller, not emptier
 	clock := snapshot.Clock{Deciding: at, Wall: c.config.Wall().UnixNano()}
 	blocked := c.blocks.Encode(c.blocks.Entries(), at)
-	text := string(binary.AppendUvarint(nil, uint64(len(blocked)))) + blocked
+	text := string(binary.AppendUvarint(nil, uint64(len(blocked)))) + blocked + note
+	text = text[:min(len(text), snapshot.MaxText)]
 	n, err := snapshot.Save(path, c.origin(), clock, text, func(yield func(snapshot.Entry) bool) {
 		var entries []snapshot.Entry
 		for i := range c.partitions {
@@ -68,7 +73,6 @@ func (c *Cluster) Restore(path string) (snapshot.Info, error) {
 	if err != nil {
 		return snapshot.Info{}, fmt.Errorf("cluster: %w", err)
 	}
-	// Earlier versions wrote more text after the blocks.
 	size, read := binary.Uvarint([]byte(info.Text[:min(len(info.Text), binary.MaxVarintLen64)]))
 	if read <= 0 || size > uint64(len(info.Text)-read) {
 		return snapshot.Info{}, fmt.Errorf("cluster: %s: %w: the list of blocks is cut", path, snapshot.ErrDamaged)
@@ -77,6 +81,7 @@ func (c *Cluster) Restore(path string) (snapshot.Info, error) {
 	if err != nil {
 		return snapshot.Info{}, fmt.Errorf("cluster: %s: %w", path, err)
 	}
+	info.Note = info.Text[read:][size:]
 	c.blocks.Restore(blocked, at)
 	for _, e := range entries {
 		p := &c.partitions[e.Partition]

@@ -15,6 +15,7 @@ import (
 	"github.com/gofrs/flock"
 
 	"weir/cluster/faults"
+	"weir/policy"
 )
 
 // snapshotEvery is how often a running node saves its buckets. A save that takes longer is a fault.
@@ -37,7 +38,8 @@ type snapshots struct {
 
 // openSnapshots loads the buckets from the file. It fails if it cannot write there, or if another
 // node uses the file. It never overwrites a file that it cannot read: the node then starts
-// empty, and saves nothing as long as the file is there.
+// empty, and saves nothing as long as the file is there. It adds the former windows of the file to
+// the configured policy, so it comes before the limiter.
 func (n *Node) openSnapshots() (*snapshots, error) {
 	s := &snapshots{
 		path:  n.config.Snapshot,
@@ -45,8 +47,13 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		fault: func(text string) { n.setFault(faults.Snapshot, text) },
 		log:   n.log,
 	}
+	var inForce *policy.Policy
+	var since time.Time // of the first save under that policy
 	s.write = func() error {
-		buckets, err := n.cluster.Save(s.path)
+		if p := n.limiter.Policy(); p != inForce {
+			inForce, since = p, time.Now()
+		}
+		buckets, err := n.cluster.SaveWithNote(s.path, inForce.EncodeWindows(time.Since(since)))
 		if err == nil {
 			s.log.Debug("snapshot saved", "file", s.path, "buckets", buckets)
 		}
@@ -70,6 +77,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		s.unusable.Store(true)
 		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again", s.path, s.cause(err)))
 	default:
+		n.config.Policy = n.config.Policy.AfterWindows(loaded.Note)
 		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed)
 	}
 	return s, nil

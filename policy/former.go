@@ -1,43 +1,127 @@
 package policy
 
-import "time"
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
 
 // After returns the policy for a node that used another one before. Where a window has
 // changed, checks name the bucket under the former window, so that its used units still
 // count. The policy knows only the latest former window of a bucket.
 func (p *Policy) After(before *Policy) *Policy {
+	history := make(windowHistory)
+	for _, r := range before.namedRules() {
+		history[r.id] = []time.Duration{r.rule.Window(), before.formers[r.name]}
+	}
+	return p.after(history)
+}
+
+// windowHistory has the windows of each [namedRule] by its id, the latest first.
+type windowHistory map[uint64][]time.Duration
+
+func (p *Policy) after(history windowHistory) *Policy {
 	after := *p
 	after.formers = make(map[string]time.Duration)
-	windows := before.windows()
-	for name, window := range p.windows() {
-		former := windows[name]
-		if former == window {
-			former = before.formers[name]
-		}
-		if former != 0 {
-			after.formers[name] = former
+	for _, r := range p.namedRules() {
+		for _, window := range history[r.id] {
+			if window != 0 && window != r.rule.Window() {
+				after.formers[r.name] = window
+				break
+			}
 		}
 	}
 	return &after
 }
 
-// windows returns the windows of all buckets and rules. The policy file cannot give a bucket
-// the name of a rule.
-func (p *Policy) windows() map[string]time.Duration {
-	windows := make(map[string]time.Duration)
+// namedRule is a bucket or a rule that has a window. The policy file cannot give a bucket the
+// name of a rule.
+type namedRule struct {
+	name string
+	id   uint64 // stands for the name in snapshots
+	rule leaky.Rule
+}
+
+func (p *Policy) namedRules() (rules []namedRule) {
+	add := func(section, name string, rule leaky.Rule) {
+		sum := sha256.Sum256([]byte(section + " " + name))
+		rules = append(rules, namedRule{name, binary.BigEndian.Uint64(sum[:]), rule})
+	}
 	for _, b := range p.Buckets {
-		windows[b.Name] = b.Window()
+		add("bucket", b.Name, b.Rule)
 	}
 	if p.Global != nil {
-		windows[GlobalBucket] = p.Global.Window()
+		add("bucket", GlobalBucket, p.Global.Rule)
 	}
-	for _, rule := range p.OperationRules {
-		if rule.Window() != 0 {
-			windows[rule.Label] = rule.Window()
+	for _, r := range p.OperationRules {
+		if r.Window() != 0 {
+			add("allowance", r.Label, r.Rule)
 		}
 	}
-	for _, rule := range p.DescriptorRules() {
-		windows[rule.Bucket] = rule.Limit.Rule.Window()
+	for _, r := range p.DescriptorRules() {
+		add("bucket", r.Bucket, r.Limit.Rule)
 	}
-	return windows
+	return rules
+}
+
+// In a snapshot, the windows are a version byte and a record for each rule:
+//
+//	id (8 bytes), kind (1), number of windows (1),
+//	for each window, the latest first: limit and nanoseconds (varints)
+//
+// Only earlier releases read kinds and limits.
+const (
+	windowsVersion = 1
+	recordHead     = 10
+)
+
+// EncodeWindows returns the current and former windows, for [Policy.AfterWindows]. age is how
+// long the policy has been in force; former windows whose buckets must have drained since are
+// left out. Rules with a former window come first, in case the text is cut.
+func (p *Policy) EncodeWindows(age time.Duration) string {
+	var changed, unchanged []byte
+	for _, r := range p.namedRules() {
+		former := p.formers[r.name]
+		if drained := former + max(10*former, time.Hour); former != 0 && age <= drained { // with the greatest debt
+			changed = r.appendRecord(changed, r.rule.Window(), former)
+		} else {
+			unchanged = r.appendRecord(unchanged, r.rule.Window())
+		}
+	}
+	return string(slices.Concat([]byte{windowsVersion}, changed, unchanged))
+}
+
+func (r namedRule) appendRecord(b []byte, windows ...time.Duration) []byte {
+	b = append(binary.BigEndian.AppendUint64(b, r.id), byte(r.rule.Kind()), byte(len(windows)))
+	for _, window := range windows {
+		b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.rule.Limit())), uint64(window))
+	}
+	return b
+}
+
+// AfterWindows is [Policy.After] for a node that restarts, and has only the result of
+// [Policy.EncodeWindows]. It reads the text as far as it is valid.
+func (p *Policy) AfterWindows(text string) *Policy { return p.after(decodeWindows([]byte(text))) }
+
+func decodeWindows(b []byte) windowHistory {
+	if len(b) == 0 || b[0] != windowsVersion {
+		return nil
+	}
+	history := make(windowHistory)
+	for b = b[1:]; len(b) >= recordHead; {
+		id, count := binary.BigEndian.Uint64(b), b[recordHead-1]
+		b = b[recordHead:]
+		for range count {
+			_, n := binary.Uvarint(b)
+			window, m := binary.Uvarint(b[max(n, 0):])
+			if n <= 0 || m <= 0 || window > uint64(leaky.MaxWindow) {
+				return history
+			}
+			history[id], b = append(history[id], time.Duration(window)), b[n+m:]
+		}
+	}
+	return history
 }

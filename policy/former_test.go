@@ -147,3 +147,50 @@ routes: {GET /: [shadow, held]}
 		t.Errorf("%v", err)
 	}
 }
+
+func withWindow(t testing.TB, window string) *policy.Policy {
+	t.Helper()
+	p, _, err := file.Parse("p.yaml", []byte("version: 1\nbuckets: {a: {limit: 1, window: 1s}, b: {limit: 1, window: "+window+"}}\n"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p
+}
+
+func formerWindow(t *testing.T, p *policy.Policy) time.Duration {
+	t.Helper()
+	return plan(t, p, policy.Request{Buckets: []string{"b"}, Caller: session("alice")}).Checks[0].Former.Window
+}
+
+func TestWindowsSurviveEncoding(t *testing.T) {
+	first := withWindow(t, "1h")
+	reloaded := withWindow(t, "2h").After(first)
+	whole := reloaded.EncodeWindows(0)
+	for _, c := range []struct {
+		name, text, window string
+		want               time.Duration
+	}{
+		{"no text", "", "2h", 0},
+		{"unchanged", first.EncodeWindows(0), "1h", 0},
+		{"changed during the stop", first.EncodeWindows(0), "2h", time.Hour},
+		{"changed before the stop", whole, "2h", time.Hour},
+		{"changed back", whole, "1h", 2 * time.Hour},
+		{"cut", whole[:len(whole)-3], "2h", time.Hour},
+		{"a debt may be left", reloaded.EncodeWindows(11 * time.Hour), "2h", time.Hour},
+		{"drained", reloaded.EncodeWindows(11*time.Hour + 1), "2h", 0},
+	} {
+		if got := formerWindow(t, withWindow(t, c.window).AfterWindows(c.text)); got != c.want {
+			t.Errorf("%s: the former window is %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func FuzzAfterWindows(f *testing.F) {
+	p := withWindow(f, "2h")
+	f.Add(p.After(withWindow(f, "1h")).EncodeWindows(0))
+	f.Fuzz(func(t *testing.T, text string) {
+		if w := formerWindow(t, p.AfterWindows(text)); w < 0 || w > leaky.MaxWindow || w == 2*time.Hour {
+			t.Errorf("the former window is %s", w)
+		}
+	})
+}

@@ -35,6 +35,7 @@ const MaxText = 1 << 20
 // Info describes a loaded snapshot.
 type Info struct {
 	Text   string
+	Note   string        // the part of Text after the blocks; package cluster sets it
 	Words  int           // number of live words
 	Saved  time.Time     // on the wall clock
 	Passed time.Duration // time since then, never negative
