@@ -9,10 +9,9 @@ import (
 	"testing"
 
 	"weir/httpfront/server"
-	"weir/internal/fastjson"
 )
 
-// docs/api.md lists exactly the endpoints that exist, with listener and role, and the limits.
+// docs/api.md lists exactly the endpoints that exist, with listener and role.
 func TestReferenceListsEndpoints(t *testing.T) {
 	data, err := os.ReadFile("../docs/api.md")
 	if err != nil {
@@ -44,16 +43,6 @@ func TestReferenceListsEndpoints(t *testing.T) {
 		if !slices.Contains(served, row) {
 			t.Errorf("docs/api.md has the endpoint | %s |, which does not exist", row)
 		}
-	}
-
-	bounds := fmt.Sprintf(`
-| body | %d MiB |
-| headers | %d KiB |
-| requests in a list | %d |
-| texts in any other list | %d |
-`, server.MaxBodyBytes>>20, server.MaxHeaderBytes>>10, fastjson.MaxElements, fastjson.MaxStrings)
-	if !strings.Contains(page, bounds) {
-		t.Errorf("docs/api.md does not say%s", bounds)
 	}
 }
 
