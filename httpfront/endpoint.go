@@ -12,6 +12,8 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodPost, Path: "/v1/decide", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleDecide, Handle: f.deciding(f.decide)},
 		{Method: http.MethodPost, Path: "/v1/allowances/{operation}", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.orEach(f.operate))},
 		{Method: http.MethodPost, Path: "/v1/check", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.orEach(f.check))},
+		{Method: http.MethodPost, Path: "/v1/refund", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.refund)},
+		{Method: http.MethodPost, Path: "/v1/reset", Listener: server.OnAdmin, Role: server.RoleAdmin, Handle: server.WhenReady(f.ready.Load, f.reset)},
 		{Method: http.MethodGet, Path: "/healthz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.healthz},
 		{Method: http.MethodGet, Path: "/readyz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
 		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: describeAPI},

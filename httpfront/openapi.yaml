@@ -283,6 +283,40 @@ paths:
         '500': {$ref: '#/components/responses/Fault'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/refund:
+    post:
+      operationId: refund
+      tags: [Decisions]
+      summary: Give units back
+      description: Use `/v1/check` with the action `refund`.
+      deprecated: true
+      security: [token: [decide]]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/CheckRequest'}
+            example: {checks: [{key: 'tenant:42/export', limit: 10, window: 1h, cost: 3}]}
+      responses:
+        '200':
+          description: What is left now; `remaining` is 0 where that is not known.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Checked'}
+              example:
+                allowed: true
+                degraded: false
+                checks: [{allowed: true, limit: 10, remaining: 9, retry_after: 0, reset_after: 360, never: false}]
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '408': {$ref: '#/components/responses/Late'}
+        '413': {$ref: '#/components/responses/TooLong'}
+        '415': {$ref: '#/components/responses/NotJSON'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '500': {$ref: '#/components/responses/Fault'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/forward-auth:
     get:
       operationId: forwardAuth
@@ -623,6 +657,56 @@ paths:
         '200':
           description: The state of the buckets.
           content: {application/json: {schema: {$ref: '#/components/schemas/Inspected'}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '413': {$ref: '#/components/responses/TooLong'}
+        '415': {$ref: '#/components/responses/NotJSON'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/reset:
+    servers: [*admin]
+    post:
+      operationId: reset
+      tags: [Cluster]
+      summary: Empty buckets of `/v1/check`
+      description: Use `/v1/check` with the action `reset`.
+      deprecated: true
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [keys]
+              properties:
+                keys:
+                  type: array
+                  minItems: 1
+                  maxItems: 1000
+                  items:
+                    type: object
+                    additionalProperties: false
+                    required: [key, window]
+                    properties:
+                      key: {$ref: '#/components/schemas/CheckKey'}
+                      window: {$ref: '#/components/schemas/Duration'}
+                      group: {$ref: '#/components/schemas/CheckGroup'}
+            example: {keys: [{key: 'tenant:42', window: 10s}]}
+      responses:
+        '200':
+          description: The buckets are reset.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [reset, degraded]
+                properties:
+                  reset: {description: The number of keys whose buckets are empty now., type: integer, minimum: 0}
+                  degraded: {description: A bucket may not be reset. Repeat the call., type: boolean}
+              example: {reset: 1, degraded: false}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -1246,6 +1330,7 @@ components:
           description: The address that the request is about, for buckets `keyed_by` `email`. Without it they are skipped.
           type: string
         action: {$ref: '#/components/schemas/BucketAction'}
+        peek: {description: '`true` is the action `peek`.', type: boolean, deprecated: true}
         cost:
           description: |-
             The units for buckets with `counts: cost`, 1 by default. A `charge` or `refund` with a cost touches only these buckets. Without
@@ -1805,6 +1890,7 @@ components:
             given: {description: 'Partitions handed over since the start.', type: integer, minimum: 0}
             taken: {description: 'Partitions taken over from failed nodes since the start.', type: integer, minimum: 0}
             keys: {description: Buckets sent for all that., type: integer, minimum: 0}
+        policy_error: {description: 'Only present if this node has refused its policy file: why. Use `faults`.', type: string, deprecated: true}
         faults:
           description: Everything that is wrong with the cluster until it is mended.
           type: array
@@ -1918,3 +2004,105 @@ components:
               refused: {type: integer, minimum: 1}
       examples:
         - {seconds: 600, callers: [{caller_hash: cd9428c0bcc2636d, refused: 1}], buckets: [{bucket: export, refused: 1}]}
+
+    # Programs with generated types may name these parts of Decision and AllowanceDecision.
+    Allowed:
+      deprecated: true
+      type: object
+      required: [allowed, headers, effects, degraded, buckets]
+      properties:
+        allowed: {type: boolean, const: true}
+        headers: {$ref: '#/components/schemas/DecisionHeaders'}
+        effects: {type: array, maxItems: 0, items: {type: string}}
+        degraded: {$ref: '#/components/schemas/Degraded'}
+        buckets: {$ref: '#/components/schemas/Buckets'}
+    RateLimited:
+      deprecated: true
+      type: object
+      required: [allowed, status, headers, body, effects, degraded, buckets]
+      properties:
+        allowed: {type: boolean, const: false}
+        status: {type: integer, const: 429}
+        headers: {$ref: '#/components/schemas/DecisionHeaders'}
+        body:
+          type: object
+          required: [code, message, global, retry_after]
+          properties:
+            code: {type: string, const: RATE_LIMITED}
+            message: {type: string}
+            global: {type: boolean}
+            retry_after: {type: number, minimum: 0.001}
+        effects:
+          type: array
+          items: {type: string, const: revoke_session}
+        degraded: {$ref: '#/components/schemas/Degraded'}
+        buckets: {$ref: '#/components/schemas/Buckets'}
+    Forbidden:
+      deprecated: true
+      type: object
+      required: [allowed, status, headers, body, effects, degraded, buckets]
+      properties:
+        allowed: {type: boolean, const: false}
+        status: {type: integer, const: 403}
+        headers: {type: object, maxProperties: 0}
+        body:
+          type: object
+          required: [code, message]
+          properties:
+            code: {type: string, const: FORBIDDEN}
+            message: {type: string}
+        effects: {type: array, maxItems: 0, items: {type: string}}
+        degraded: {$ref: '#/components/schemas/Degraded'}
+        buckets: {type: array, maxItems: 0, items: {$ref: '#/components/schemas/Bucket'}}
+    AllowanceAllowed:
+      deprecated: true
+      type: object
+      required: [allowed, headers, effects, degraded, buckets]
+      properties:
+        allowed: {type: boolean, const: true}
+        headers: {type: object, maxProperties: 0}
+        effects: {type: array, maxItems: 0, items: {type: string}}
+        degraded: {$ref: '#/components/schemas/Degraded'}
+        buckets: {$ref: '#/components/schemas/Rules'}
+        retry_after: {$ref: '#/components/schemas/SlowModeRest'}
+        next_allowed_at: {$ref: '#/components/schemas/SlowModeEnd'}
+        can_bypass: {$ref: '#/components/schemas/SlowModeBypass'}
+    AllowanceRefused:
+      deprecated: true
+      type: object
+      required: [allowed, status, headers, body, effects, degraded, buckets]
+      properties:
+        allowed: {type: boolean, const: false}
+        status: {type: integer, enum: [400, 403, 429]}
+        headers: {$ref: '#/components/schemas/DecisionHeaders'}
+        body:
+          type: object
+          required: [code, message]
+          properties:
+            code: {type: string}
+            message: {type: string}
+            global: {type: boolean, const: false}
+            retry_after: {type: number, minimum: 0.001}
+            resend_available_in: {type: integer, minimum: 1}
+            errors:
+              type: array
+              minItems: 1
+              maxItems: 1
+              items:
+                type: object
+                required: [path, message, code]
+                properties:
+                  path: {type: string}
+                  message: {type: string}
+                  code: {type: string}
+        effects:
+          type: array
+          items: {type: string}
+        degraded: {$ref: '#/components/schemas/Degraded'}
+        buckets: {$ref: '#/components/schemas/Rules'}
+        retry_after: {$ref: '#/components/schemas/SlowModeRest'}
+        next_allowed_at: {$ref: '#/components/schemas/SlowModeEnd'}
+        can_bypass: {$ref: '#/components/schemas/SlowModeBypass'}
+    SlowModeRest: {deprecated: true, type: number, minimum: 0}
+    SlowModeEnd: {deprecated: true, type: [string, 'null'], format: date-time}
+    SlowModeBypass: {deprecated: true, type: boolean}

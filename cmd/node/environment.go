@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,23 +17,57 @@ import (
 // prefix begins the names of all variables that set flags.
 const prefix = "WEIR_"
 
-// checkEnvironment refuses variables that look like those of flags and set none: a misspelt setting
-// would have no effect. The names of variables for tests begin with WEIR_TEST_.
+// checkEnvironment refuses variables that are one typo away from that of a flag: the setting would
+// silently have no effect.
 func checkEnvironment(environment, known []string) error {
 	var errs []error
-	for _, entry := range slices.Sorted(slices.Values(environment)) {
-		name, _, _ := strings.Cut(entry, "=")
-		if !strings.HasPrefix(name, prefix) || strings.HasPrefix(name, prefix+"TEST_") ||
-			slices.Contains(known, name) || serviceLink.MatchString(entry) {
-			continue
+	for _, name := range unknownVariables(environment, known) {
+		if i := slices.IndexFunc(known, func(k string) bool { return isTypo(name, k) }); i >= 0 {
+			errs = append(errs, fmt.Errorf("unknown variable %s; did you mean %s?", name, known[i]))
 		}
-		remedy := "unset it; weir serve --help shows the variable of each flag"
-		if meant := closestVariable(name, known); meant != "" {
-			remedy = "did you mean " + meant + "?"
-		}
-		errs = append(errs, fmt.Errorf("unknown variable %s; %s", name, remedy))
 	}
 	return errors.Join(errs...)
+}
+
+// warnOfEnvironment names the other unknown variables. They are no error, because applications and
+// deploy scripts have their own, such as WEIR_URL.
+func warnOfEnvironment(command string, line *commandLine, stderr io.Writer) {
+	known := variables(kong.Must(new(commandLine), kong.DefaultEnvars("WEIR")).Model)
+	for _, name := range unknownVariables(os.Environ(), known) {
+		hint := "weir serve --help shows the variable of each flag"
+		if meant := closestVariable(name, known); meant != "" {
+			hint = "did you mean " + meant + "?"
+		}
+		if command == "serve" {
+			newLogger(stderr, line.Serve.LogFormat, line.Serve.LogLevel).Warn("ignoring an unknown variable", "variable", name, "hint", hint)
+		} else {
+			fmt.Fprintf(stderr, "weir: ignoring the unknown variable %s; %s\n", name, hint)
+		}
+	}
+}
+
+// unknownVariables returns the variables that look like those of flags and set none. The names of
+// variables for tests begin with WEIR_TEST_.
+func unknownVariables(environment, known []string) (names []string) {
+	for _, entry := range slices.Sorted(slices.Values(environment)) {
+		name, _, _ := strings.Cut(entry, "=")
+		if strings.HasPrefix(name, prefix) && !strings.HasPrefix(name, prefix+"TEST_") &&
+			!slices.Contains(known, name) && !serviceLink.MatchString(entry) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// isTypo reports whether two names differ only in one letter, or in the order of two neighbours.
+func isTypo(a, b string) bool {
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && b == a[1:]+a[:1]
 }
 
 // serviceLink matches the variables that Kubernetes adds to each pod for a service called weir,

@@ -2,6 +2,7 @@ package main
 
 import (
 	"io"
+	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
@@ -16,15 +17,20 @@ func knownVariables(t *testing.T) []string {
 	return variables(parser.Model)
 }
 
-func TestUnknownVariablesStopTheStart(t *testing.T) {
+func TestOnlyMisspeltVariablesStopTheStart(t *testing.T) {
 	known := knownVariables(t)
-	const remedy = "; unset it; weir serve --help shows the variable of each flag"
 	for entry, want := range map[string]string{
 		"WEIR_REPLICA=0":              "unknown variable WEIR_REPLICA; did you mean WEIR_REPLICAS?",
 		"WEIR_TOKENSFILE=/etc/tokens": "unknown variable WEIR_TOKENSFILE; did you mean WEIR_TOKENS_FILE?",
-		"WEIR_NODES=http://weir:8080": "unknown variable WEIR_NODES" + remedy,
-		"WEIR_HTTP_PORT=8080":         "unknown variable WEIR_HTTP_PORT" + remedy,
-		"WEIR_=":                      "unknown variable WEIR_" + remedy,
+		"WEIR_JION=a:1":               "unknown variable WEIR_JION; did you mean WEIR_JOIN?",
+		"WEIR_NODES=http://weir:8080": "warning",
+		"WEIR_TOKEN=t":                "warning",
+		"WEIR_URL=http://weir":        "warning",
+		"WEIR_VERSION=1.2":            "warning",
+		"WEIR_HTTP_PORT=8080":         "warning",
+		"WEIR_ADMIN_PORT=8081":        "warning",
+		"WEIR_CLUSTER_ID=7":           "warning",
+		"WEIR_=":                      "warning",
 		"WEIR_REPLICAS=0":             "",
 		"WEIR_TOKEN_FILE=token":       "", // of the commands that ask a node
 		"WEIRD_REPLICA=0":             "",
@@ -49,6 +55,8 @@ func TestUnknownVariablesStopTheStart(t *testing.T) {
 		got := ""
 		if err := checkEnvironment([]string{"PATH=/bin", entry}, known); err != nil {
 			got = err.Error()
+		} else if unknownVariables([]string{entry}, known) != nil {
+			got = "warning"
 		}
 		same(t, entry, got, want)
 	}
@@ -59,6 +67,17 @@ func TestUnknownVariablesStopTheStart(t *testing.T) {
 	}
 	if _, _, err := parseFlags([]string{"--help"}, io.Discard); err != nil {
 		t.Errorf("--help: %v", err)
+	}
+}
+
+func TestForeignVariablesGetAWarning(t *testing.T) {
+	t.Setenv("WEIR_VERSION", "1.2")
+	t.Setenv("WEIR_POLICY_FN", "p.yaml")
+	expect(t, exitOK, "weir "+versionText()+"\n", "weir: ignoring the unknown variable WEIR_POLICY_FN; did you mean WEIR_POLICY?\n"+
+		"weir: ignoring the unknown variable WEIR_VERSION; weir serve --help shows the variable of each flag\n", "version")
+	_, _, log := command("--log-format", "json", "--policy", "missing.yaml")
+	if want := `"msg":"ignoring an unknown variable","variable":"WEIR_VERSION"`; !strings.Contains(log, want) {
+		t.Errorf("the log of a node lacks %s:\n%s", want, log)
 	}
 }
 

@@ -40,6 +40,9 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 	if err != nil {
 		return exitUsage, err
 	}
+	if command != "" {
+		warnOfEnvironment(command, flags, stderr)
+	}
 	good := true
 	switch command {
 	case "": // parseFlags has printed the help

@@ -5,6 +5,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/cluster/faults"
 	"weir/httpfront/server"
 )
 
@@ -17,6 +18,8 @@ type clusterInfo struct {
 	Transfers transferInfo  `json:"transfers"`
 	Faults    []memberFault `json:"faults"` // what an operator should mend
 	Members   []memberInfo  `json:"members"`
+
+	PolicyError string `json:"policy_error,omitempty"` // for programs that are older than Faults
 }
 
 // transferInfo counts the partitions that this node has moved since it started.
@@ -52,8 +55,9 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 			Moving: now.Moving, Given: stats.HandedOver.Load(),
 			Taken: stats.TakenOver.Load(), Keys: stats.BucketsCopied.Load(),
 		},
-		Faults:  a.faults(status),
-		Members: []memberInfo{},
+		Faults:      a.faults(status),
+		Members:     []memberInfo{},
+		PolicyError: a.Cluster.Faults().Text(faults.Policy),
 	}
 	for _, m := range view.Members() {
 		member := memberInfo{

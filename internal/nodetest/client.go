@@ -139,6 +139,7 @@ type Decision struct {
 	Body     map[string]any    `json:"body"`
 	Effects  []string          `json:"effects"`
 	Degraded bool              `json:"degraded"`
+	Taken    bool              `json:"taken"`
 	Buckets  []struct {
 		Bucket     string  `json:"bucket"`
 		Allowed    bool    `json:"allowed"`
@@ -146,6 +147,7 @@ type Decision struct {
 		Remaining  int64   `json:"remaining"`
 		RetryAfter float64 `json:"retry_after"`
 		ResetAfter float64 `json:"reset_after"`
+		Debt       int64   `json:"debt"`
 		Never      bool    `json:"never"`
 	} `json:"buckets"`
 	Error map[string]any `json:"error"`

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"fmt"
 	"io"
 
 	"weir/policy"
@@ -12,6 +13,7 @@ type Decide struct {
 	Action string `help:"take, peek (show what is left), charge, refund or reset." enum:"take,peek,charge,refund,reset" default:"take" env:"-" placeholder:"ACTION" group:"Action:"`
 	Cost   *int64 `help:"Units for the buckets that count cost. Without it, charge and refund change the other buckets, by one request." env:"-" placeholder:"N" group:"Action:"`
 	Mode   string `help:"With all, a refused take spends nothing." env:"-" placeholder:"all" group:"Action:"`
+	Peek   bool   `help:"Deprecated: use --action peek." env:"-" hidden:""`
 
 	Route  string            `help:"Route of the policy, such as 'GET /users/:id'." env:"-" placeholder:"ROUTE" group:"Request:"`
 	Bucket []string          `help:"Bucket of the policy, instead of a route; repeatable." env:"-" sep:"none" placeholder:"NAME" group:"Request:"`
@@ -71,6 +73,12 @@ func (d *Decide) request() *policy.Request {
 // Run requests the decision and prints it. It reports whether the request is allowed, or the
 // change is made.
 func (d *Decide) Run(stdout io.Writer) (good bool, err error) {
+	if d.Peek {
+		if d.Action != "take" && d.Action != "peek" {
+			return false, fmt.Errorf("--peek contradicts --action %s; give only one of them", d.Action)
+		}
+		d.Action = "peek"
+	}
 	var found decision
 	line, err := d.ask(listener{d.HTTP, "API", []string{"decide", "admin"}}, "/v1/decide", d.request(), &found)
 	if err != nil {
