@@ -2,5 +2,7 @@
 // programs that weir works with. Package tests has all other tests of whole nodes.
 //
 // The tests have the build tag system. Those that need a tool or root call [needs] or [needsRoot], and
-// are skipped without it.
+// are skipped without it. They are a module of their own:
+//
+//	go -C tests/system test -tags system
 package system

@@ -58,7 +58,7 @@ func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
 	}
 	_, edit, _ := strings.Cut(blocks[at-1].Text, "cd api && ")
 	build := exec.Command("sh", "-ec", "go mod init example.com/api\n"+edit+"go build -o api .")
-	build.Dir, build.Env = filepath.Join(dir, "api"), append(os.Environ(), "GOFLAGS=-mod=readonly -trimpath", "GOPROXY=off", "GOWORK=off")
+	build.Dir, build.Env = filepath.Join(dir, "api"), append(os.Environ(), "GOFLAGS=-mod=readonly -trimpath", "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
