@@ -19,6 +19,9 @@ type Check struct {
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
 	Former Former
+	// Ticket identifies the request that occupies one of [Slots], see [NewTicket]. A ticket gets at
+	// most one slot, so a take is safe to repeat. A slot that is taken without one can only expire.
+	Ticket uint64
 }
 
 // Anonymous reports whether callers without account can create the bucket. Policies set
@@ -35,22 +38,24 @@ const (
 	Reset                 // empty each bucket
 	TakeAll               // spend the cost of all checks, or of none if one is refused
 	Charge                // spend each check's cost, room or not
+	Release               // free the slot of each check's ticket; other kinds stay as they are
+	Renew                 // keep that slot for another window; not allowed if the ticket has none
 )
 
 // Takes reports whether the action spends units only if there is room.
 func (a Action) Takes() bool { return a == Take || a == TakeAll }
 
-// Adjusts reports whether the action corrects a count, and is therefore never refused.
-func (a Action) Adjusts() bool { return a == Charge || a.GivesBack() }
+// Adjusts reports whether the action corrects a count, and therefore needs no room.
+func (a Action) Adjusts() bool { return a == Charge || a == Renew || a.GivesBack() }
 
 // GivesBack reports whether the action can leave more room in a bucket than before.
-func (a Action) GivesBack() bool { return a == Refund || a == Reset }
+func (a Action) GivesBack() bool { return a == Refund || a == Reset || a == Release }
 
 // Result is what one bucket answered. Delays are exact; callers round them up for
 // display.
 type Result struct {
 	Flags
-	Remaining  int64         // whole units that the bucket still admits
+	Remaining  int64         // whole units that the bucket still admits; negative if a Period or Slots exceed their limit
 	RetryAfter time.Duration // until the bucket admits the cost; 0 if allowed or never
 	ResetAfter time.Duration // until the bucket is empty
 }
@@ -76,7 +81,9 @@ func (c *Check) Enforced(r Result) Result {
 
 // Impossible reports whether even an empty bucket refuses the check. A node knows that without
 // asking the holder.
-func (c *Check) Impossible() bool { return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit) }
+func (c *Check) Impossible() bool {
+	return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit && c.Rule.kind != Slots)
+}
 
 // Refundable reports whether a take with this result has spent units that can be refunded. A
 // started cooldown and a counted failure stay.
@@ -88,12 +95,26 @@ func (c *Check) Refundable(r Result) bool {
 // MoreAfter returns how long it takes until a [Bucket] with this result admits one unit
 // more than now, or 0 if the bucket is empty.
 func (r Rule) MoreAfter(res Result) time.Duration {
-	used := r.limit - res.Remaining // rounded up to whole units
-	if used <= 0 {
+	used := r.Used(res)
+	switch {
+	case used <= 0:
 		return 0
+	case r.kind == Period:
+		return res.ResetAfter
+	case r.kind == Slots:
+		return res.RetryAfter
 	}
 	return max(0, res.ResetAfter-time.Duration((used-1)*r.interval))
 }
 
 // Owes reports whether a bucket with this result holds more than its limit. A ban always does.
-func (r Rule) Owes(res Result) bool { return int64(res.ResetAfter) > r.burst() }
+func (r Rule) Owes(res Result) bool {
+	if r.kind.Extended() {
+		return res.Remaining < 0 || r.Bans()
+	}
+	return int64(res.ResetAfter) > r.burst()
+}
+
+// Used returns the units that a bucket with this result holds, rounded up. Only for a [Period] and
+// for [Slots] does it include those beyond the limit.
+func (r Rule) Used(res Result) int64 { return r.limit - res.Remaining }

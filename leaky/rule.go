@@ -31,7 +31,16 @@ const (
 	// charged, too. It accepts every limit of 32 bits. If that makes the interval shorter than
 	// MinInterval, the interval is rounded up, so the bucket drains too slowly rather than too fast.
 	ShortMeter
+	// Period counts units until an instant of the calendar, see [Check.InPeriod]. Nothing drains, and
+	// the count does not depend on the limit. Its window is the nominal length of a period.
+	Period
+	// Slots admits limit requests at a time. Each occupies a slot under its [Check].Ticket, until a
+	// [Release] or for one window.
+	Slots
 )
+
+// Extended reports whether the kind is unknown to the first releases of protocol 6.
+func (k Kind) Extended() bool { return k >= Period }
 
 // String returns the kind's name as policies spell it.
 func (k Kind) String() string {
@@ -50,6 +59,10 @@ func (k Kind) String() string {
 		return "meter"
 	case ShortMeter:
 		return "short_meter"
+	case Period:
+		return "period"
+	case Slots:
+		return "slots"
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
@@ -61,6 +74,9 @@ const (
 	MaxLimit    = 1_000_000_000    // units of a bucket
 	MaxCount    = tick - 1         // units of a quota, failures of a lockout
 	MinInterval = time.Microsecond // shortest time in which one unit may drain
+
+	MaxPeriodLimit = 50_000_000_000 // units of a Period
+	MaxSlots       = 1000
 
 	// MaxCost is more than any bucket can hold with its debt, so a higher cost has the same
 	// effect. Such costs add up without overflow.
@@ -81,7 +97,7 @@ type Rule struct {
 	kind     Kind
 	limit    int64
 	window   int64 // ns
-	interval int64 // ns: T of the package comment; not for Quota and Lockout; the window in a ban
+	interval int64 // ns: T of the package comment; not for Quota and Lockout; the window in a ban; the rest of a Period
 }
 
 // NewRule returns the rule that allows limit units per window. A limit of 0 is a ban, see
@@ -92,6 +108,10 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 	case Bucket, Meter:
 	case ShortMeter:
 		maxLimit = math.MaxUint32
+	case Period:
+		maxLimit = MaxPeriodLimit
+	case Slots:
+		maxLimit = MaxSlots
 	case Quota:
 		maxLimit = MaxCount
 	case Lockout:
@@ -108,6 +128,9 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 		return Rule{}, fmt.Errorf("leaky: %w: %s is not between %s and %s", ErrWindow, window, MinWindow, MaxWindow)
 	}
 	interval := int64(window) / max(limit, 1)
+	if kind.Extended() {
+		interval = int64(window)
+	}
 	if interval < int64(MinInterval) {
 		if kind != ShortMeter {
 			return Rule{}, fmt.Errorf("leaky: %w: %s for %d units", ErrInterval, window, limit)
@@ -126,7 +149,7 @@ func (r Rule) Limit() int64 { return r.limit }
 // Window returns the time over which the limit is counted.
 func (r Rule) Window() time.Duration { return time.Duration(r.window) }
 
-// Interval returns the time in which one unit drains.
+// Interval returns the time in which one unit drains, or the time that is left of a [Period].
 func (r Rule) Interval() time.Duration { return time.Duration(r.interval) }
 
 // Bans reports whether the limit is 0. Such a rule refuses every take, even of cost 0, and asks the

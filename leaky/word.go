@@ -1,16 +1,25 @@
 package leaky
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/tally"
+)
 
 // Word is the whole state of one bucket: the instant, in Unix nanoseconds, at
-// which it is empty. The zero Word is an empty bucket.
+// which it is empty. The zero Word is an empty bucket. The word of a [Period] is a count instead.
 type Word int64
 
 // Merge returns the newer of two copies of a word.
 func Merge(a, b Word) Word { return max(a, b) }
 
 // Expired reports whether the word means the same as no word at all.
-func Expired(w Word, now int64) bool { return int64(w) <= now }
+func Expired(w Word, now int64) bool {
+	if tally.Is(w) {
+		return tally.Expiry(w) <= now
+	}
+	return int64(w) <= now
+}
 
 // Take decides a request of the given cost and returns the word to store. A refusal
 // leaves the word unchanged, except that a Lockout counts every failure, even while it
@@ -24,6 +33,10 @@ func (r Rule) Take(w Word, now, cost int64) (Word, Result) {
 		return r.takeLockout(w, now, cost)
 	case CooldownStart:
 		return r.takeStart(w, now, cost)
+	case Period:
+		return r.takePeriod(w, now, cost)
+	case Slots:
+		return w, r.takeSlot(cost)
 	}
 	return r.takeBucket(w, now, cost)
 }
@@ -36,15 +49,24 @@ func (r Rule) Peek(w Word, now, cost int64) Result {
 		return r.peekCount(w, now, cost)
 	case CooldownStart:
 		return r.peekStart(w, now, cost)
+	case Period:
+		return r.peekPeriod(w, cost)
+	case Slots:
+		return r.peekSlots(cost)
 	}
 	return r.peekBucket(w, now, cost)
 }
 
 // Charge spends units that were already used, and returns the word to store. It forgives what
 // exceeds the limit plus the greatest debt. It never lowers a word, and does nothing to quotas,
-// lockouts and cooldowns.
+// lockouts, cooldowns and slots.
 func (r Rule) Charge(w Word, now, units int64) Word {
-	if units <= 0 || r.Bans() || r.kind != Bucket && r.kind != Meter && r.kind != ShortMeter {
+	switch {
+	case units <= 0 || r.Bans():
+		return w
+	case r.kind == Period:
+		return r.chargePeriod(w, now, units)
+	case r.kind != Bucket && r.kind != Meter && r.kind != ShortMeter:
 		return w
 	}
 	ceiling := now + r.burst() + r.kind.maxDebt(r.window)
@@ -56,8 +78,10 @@ func (r Rule) Charge(w Word, now, units int64) Word {
 func (r Rule) Refund(w Word, now, units int64) Word {
 	units = max(units, 0)
 	switch {
-	case r.Bans():
+	case r.Bans() || r.kind == Slots:
 		return w
+	case r.kind == Period:
+		return refundPeriod(w, units)
 	case r.kind == Quota || r.kind == Lockout:
 		return r.refundCount(w, now, units)
 	}
@@ -70,6 +94,16 @@ func (r Rule) Balance(w Word, now int64) Result {
 	res := r.Peek(w, now, 1)
 	res.Allowed = true
 	return res
+}
+
+// Excess returns how long a word stays fuller than the rule can make it, as the debt of a [Meter]
+// does that has become a [Bucket]. The delays of a result do not include that time.
+func (r Rule) Excess(w Word, now int64) time.Duration {
+	drains := r.kind == Bucket || r.kind == Meter || r.kind == ShortMeter
+	if !drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
+		return 0
+	}
+	return time.Duration(max(int64(w)-now-r.depth(), 0))
 }
 
 // burst is tau of the package comment.
