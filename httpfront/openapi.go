@@ -5,10 +5,8 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/go-json-experiment/json/jsontext"
-	"github.com/goccy/go-yaml"
-
 	"weir/httpfront/server"
+	"weir/internal/yamljson"
 )
 
 // openAPI describes the API of both listeners. The file is YAML for people; tools get JSON.
@@ -18,8 +16,7 @@ var openAPI []byte
 
 // apiDescription returns the answer of GET /openapi.json, which most nodes never need.
 var apiDescription = sync.OnceValue(func() server.Answer {
-	text, err := yaml.YAMLToJSON(openAPI)
-	if document := jsontext.Value(text); err == nil && document.Compact() == nil {
+	if document, err := yamljson.Convert(openAPI); err == nil {
 		return server.Answer{Status: http.StatusOK, ContentType: server.TypeJSON, Headers: []server.Header{{Name: "Cache-Control", Value: "no-cache"}}, Body: document}
 	}
 	return (&server.Problem{Status: http.StatusInternalServerError, Detail: "the description of the API cannot be read"}).Answer()

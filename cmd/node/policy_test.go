@@ -10,9 +10,8 @@ import (
 func TestCommandsCheckFilesOfDomains(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	empty := dir + " has no files; add one with a domain and its descriptors\n"
-	expect(t, exitUsage, "", empty, "policy", "check", dir)
-	expect(t, exitUsage, "", "weir: --envoy-config: "+empty, "--envoy-config", dir)
+	empty := dir + ":1: warning: the directory has no files, so nothing is limited; add one with a domain and its descriptors\n"
+	expect(t, exitOK, dir+": good: files for Envoy 0, limits 0\n", empty, "policy", "check", dir)
 
 	path := filepath.Join(dir, "team", "shop")
 	const text = "domain: shop\ndescriptors:\n- {key: user, name: x, rate_limit: {unlimited: true}}\n"

@@ -15,8 +15,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
 	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"weir/internal/yamljson"
 )
 
 // Document is a compiled OpenAPI 3.1 document. It is safe for concurrent use.
@@ -55,7 +56,7 @@ const location = "weir:openapi.json"
 
 // Read reads a document, in YAML or JSON.
 func Read(text []byte) (*Document, error) {
-	data, err := yaml.YAMLToJSON(text)
+	data, err := yamljson.Convert(text)
 	if err != nil {
 		return nil, fmt.Errorf("apitest: %w", err)
 	}

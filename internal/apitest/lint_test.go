@@ -9,7 +9,8 @@ import (
 	"testing"
 
 	"github.com/getkin/kin-openapi/openapi3"
-	"github.com/goccy/go-yaml"
+
+	"weir/internal/yamljson"
 )
 
 func description(t *testing.T) string {
@@ -24,7 +25,7 @@ func description(t *testing.T) string {
 // lint returns the errors of a document itself.
 func lint(t *testing.T, text string) error {
 	t.Helper()
-	data, err := yaml.YAMLToJSON([]byte(text))
+	data, err := yamljson.Convert([]byte(text))
 	if err != nil {
 		return err
 	}

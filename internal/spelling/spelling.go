@@ -1,19 +1,28 @@
 // Package spelling finds the name that a misspelt one stands for.
 package spelling
 
+import "slices"
+
 // Closest returns the known name that was probably meant, or "" if none resembles the name.
 func Closest(name string, known []string) (found string) {
 	best := min(3, len(name)/3) + 1
 	for _, k := range known {
-		if d := distance(name, k); d < best {
+		if d := distance(name, k, best); d < best {
 			best, found = d, k
 		}
 	}
 	return found
 }
 
-// distance returns how many bytes must be inserted, removed or replaced to turn a into b.
-func distance(a, b string) int {
+// distance returns how many bytes must be inserted, removed or replaced to turn a into b. It may
+// return bound for any larger number.
+func distance(a, b string, bound int) int {
+	if max(len(a)-len(b), len(b)-len(a)) >= bound {
+		return bound
+	}
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -27,6 +36,9 @@ func distance(a, b string) int {
 				d = 1 + min(diagonal, row[j], row[j+1])
 			}
 			diagonal, row[j+1] = row[j+1], d
+		}
+		if slices.Min(row) >= bound {
+			return bound
 		}
 	}
 	return row[len(b)]

@@ -8,9 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"weir/leaky"
-	"weir/policy"
 )
 
 func readPage(t *testing.T, file string) string {
@@ -121,23 +118,5 @@ func TestPageDescribesEveryField(t *testing.T) {
 	}
 	for heading, fields := range known {
 		t.Errorf("there is no section %s for %s", heading, fields)
-	}
-}
-
-func TestPageNamesTheBounds(t *testing.T) {
-	page := readPage(t, "../../docs/policy.md")
-	for _, want := range []string{
-		fmt.Sprintf(`
-| a file | %d MiB |
-| buckets of a route | %d |
-| rules of an operation; parts of a rule's key | %d; %d |
-| a path | %d bytes, %d segments |
-| any other name | %d bytes |
-`, MaxSource>>20, policy.MaxRouteBuckets, maxRules, maxKeyParts, maxPathBytes, policy.MaxSegments, maxNameBytes),
-		fmt.Sprintf("0 to %d for `quota`, 1 to %[1]d for `lockout`", leaky.MaxCount),
-	} {
-		if !strings.Contains(page, want) {
-			t.Errorf("docs/policy.md does not say %s", want)
-		}
 	}
 }

@@ -64,6 +64,7 @@ func (r *reader) domainFile(source []byte, readers map[string]*domainReader) {
 	if !r.fits(source) {
 		return
 	}
+	defer r.blameLookalikes(string(source))
 	root := r.domainDocument(source)
 	if root == nil {
 		return

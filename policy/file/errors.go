@@ -3,6 +3,7 @@ package file
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"weir/internal/spelling"
@@ -16,7 +17,7 @@ type Problem struct {
 }
 
 // String returns the problem in the form of a compiler's message, which editors can follow.
-func (p Problem) String() string { return fmt.Sprintf("%s:%d: %s", p.File, p.Line, p.Text) }
+func (p Problem) String() string { return fmt.Sprintf("%s:%d: %s", printable(p.File), p.Line, p.Text) }
 
 // Errors are the reasons to refuse a policy file, by line.
 type Errors []Problem
@@ -47,4 +48,48 @@ func suggest(name string, known []string, otherwise string) string {
 		return otherwise
 	}
 	return "did you mean " + found + "?"
+}
+
+// maxProblems is how many errors, and how many warnings, get their own text. Aliases can
+// multiply one slip by a million.
+const maxProblems = 10_000
+
+func (r *reader) add(line int, format string, args ...any) {
+	if len(r.errors) >= maxProblems {
+		r.errors = append(r.errors, Problem{r.file, line, "another error; correct the others first"})
+		return
+	}
+	r.errors = append(r.errors, r.problem(line, format, args))
+}
+
+func (r *reader) warn(line int, format string, args ...any) {
+	if len(r.warnings) < maxProblems {
+		r.warnings = append(r.warnings, r.problem(line, format, args))
+	}
+}
+
+// maxQuoted is how many characters of a name or value a message shows.
+const maxQuoted = 300
+
+// problem cuts long names and values. They can be as long as the file.
+func (r *reader) problem(line int, format string, args []any) Problem {
+	for i, arg := range args {
+		if text := fmt.Sprint(arg); len(text) > maxQuoted {
+			args[i] = fmt.Sprintf("%.*s…", maxQuoted, text)
+		}
+	}
+	return Problem{r.file, line, printable(fmt.Sprintf(format, args...))}
+}
+
+// printable escapes the characters that a terminal would obey or hide.
+func printable(text string) string {
+	var b strings.Builder
+	for _, c := range text {
+		if strconv.IsPrint(c) {
+			b.WriteRune(c)
+		} else {
+			b.WriteString(strings.Trim(strconv.QuoteRune(c), "'"))
+		}
+	}
+	return b.String()
 }

@@ -57,7 +57,7 @@ func (r *reader) entries(v *value, noun, example string) []*value {
 			continue
 		}
 		lines[e.key] = e.line
-		e.name = noun + " " + strconv.Quote(e.key)
+		e.name = fmt.Sprintf("%s %.*q", noun, maxQuoted, e.key)
 		entries = append(entries, e)
 	}
 	return entries
@@ -72,10 +72,20 @@ func (r *reader) items(v *value, noun, example string) []*value {
 		r.wrong(v, "a list such as "+example)
 		return nil
 	}
+	name := "a " + noun + " of " + v.name
 	for _, item := range v.values {
-		item.name = "a " + noun + " of " + v.name
+		item.name = name
 	}
 	return v.values
+}
+
+// oneOrMore is like [reader.items], but also accepts one item without a list.
+func (r *reader) oneOrMore(v *value, noun, example string) []*value {
+	if v != nil && v.isScalar() {
+		item := *v
+		v = &value{name: v.name, kind: list, values: []*value{&item}}
+	}
+	return r.items(v, noun, example)
 }
 
 // wrong adds the error that a value should be another one.
@@ -92,28 +102,38 @@ func (r *reader) required(of *value, f fields, name, example string) *value {
 // noNumber stands for a number that is missing or invalid.
 const noNumber = -1
 
-// integer returns a number from least to most, or noNumber. Libraries disagree about
-// other spellings of numbers, such as 010 and 1_000.
+var (
+	integerPattern   = regexp.MustCompile(`^(0|[1-9]\d*(_\d+)*)$`)
+	separatorPattern = regexp.MustCompile(`^\d+([,.'’\pZ]\d{2,3})*[,.'’\pZ]\d{3}$`)
+)
+
+// integer returns a number from least to most, or noNumber. It refuses 010 and 1,000, which have
+// two readings each.
 func (r *reader) integer(v *value, least, most int64) int64 {
 	if v == nil {
 		return noNumber
 	}
-	n, err := strconv.ParseInt(v.text, 10, 64)
-	if err != nil || n < least || n > most || v.kind != literal || v.text != strconv.FormatInt(n, 10) {
+	n, err := strconv.ParseInt(strings.ReplaceAll(v.text, "_", ""), 10, 64)
+	switch {
+	case err == nil && least <= n && n <= most && integerPattern.MatchString(v.text):
+		return n
+	case separatorPattern.MatchString(v.text):
+		r.wrong(v, "it without a thousands separator, or with _ as in 1_000")
+	default:
 		r.wrong(v, fmt.Sprintf("a number from %d to %d, in plain digits", least, most))
-		return noNumber
 	}
-	return n
+	return noNumber
 }
 
 func (r *reader) boolean(v *value, otherwise bool) bool {
 	if v == nil {
 		return otherwise
 	}
-	if v.kind != literal || v.text != "true" && v.text != "false" {
+	word := strings.ToLower(v.text)
+	if word != "true" && word != "false" {
 		r.wrong(v, "true or false")
 	}
-	return v.text == "true"
+	return word == "true"
 }
 
 // choice reads one of several words. The first is the default.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode"
 
 	"weir/policy/file"
 )
@@ -19,6 +20,9 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add(whole[bytes.Index(whole, []byte("\nversion: 1")):][:6000])
 	f.Add([]byte(custom))
+	for _, source := range sameMeaning {
+		f.Add([]byte(source))
+	}
 	for _, c := range slices.Concat(errorCases, operationErrorCases) {
 		f.Add([]byte(c.source))
 	}
@@ -35,7 +39,7 @@ func FuzzParse(f *testing.F) {
 			}
 			for _, r := range p.Routes {
 				for _, rb := range r.Buckets {
-					if p.Buckets[rb.Bucket.Index] != rb.Bucket || rb.Bucket.Limit() < 1 {
+					if p.Buckets[rb.Bucket.Index] != rb.Bucket || rb.Bucket.Limit() < 0 {
 						t.Fatalf("route %s has a bucket that is not declared", r.Name)
 					}
 				}
@@ -59,7 +63,7 @@ func checkProblems(t *testing.T, data []byte, problems []file.Problem) {
 		if p.File != "p.yaml" || p.Line < last || p.Line > lines {
 			t.Fatalf("%s is out of order or outside the file's %d lines", p, lines)
 		}
-		if strings.ContainsAny(p.Text, "\n\r") || !strings.Contains(p.Text, "; ") {
+		if strings.ContainsFunc(p.Text, unicode.IsControl) || !strings.Contains(p.Text, "; ") {
 			t.Fatalf("%q is not of the form of a problem", p.Text)
 		}
 		last = p.Line

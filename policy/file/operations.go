@@ -1,6 +1,7 @@
 package file
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,11 +35,14 @@ func (r *reader) operations(v *value) {
 		}
 		r.policy.Operations = append(r.policy.Operations, o)
 	}
-	for i, rule := range rules {
-		isStarted := func(other *policy.OperationRule) bool {
-			return other.Kind == policy.CooldownRule && other.Counter == rule.Counter && rule.Counter != ""
+	cooldowns := map[string]bool{} // by counter
+	for _, rule := range rules {
+		if rule.Kind == policy.CooldownRule && rule.Counter != "" {
+			cooldowns[rule.Counter] = true
 		}
-		if rule.Kind == policy.CooldownStart && !slices.ContainsFunc(rules, isStarted) {
+	}
+	for i, rule := range rules {
+		if rule.Kind == policy.CooldownStart && !cooldowns[rule.Counter] {
 			r.warn(values[i].line, `%s starts no cooldown; give it and a cooldown of another operation the same counter, such as kind: "cooldown:name"`, values[i].name)
 		}
 	}
@@ -48,7 +52,7 @@ func (r *reader) operations(v *value) {
 func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationRule {
 	errors := len(r.errors)
 	label := o.Name + "/" + v.key
-	v.name = `rule "` + label + `"`
+	v.name = fmt.Sprintf("rule %.*q", maxQuoted, label)
 	if !isName(o.Name) || !isName(v.key) {
 		r.add(v.line, "%s has a malformed name; write letters, digits and _ for operations and rules", v.name)
 	}

@@ -5,11 +5,9 @@ import (
 	"bytes"
 	"cmp"
 	_ "embed"
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"weir/leaky"
 	"weir/policy"
@@ -35,6 +33,7 @@ func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, er
 		file:     file,
 		policy:   policy.Policy{ClientIP: policy.ClientIP{Header: "x-forwarded-for", TrustedHops: 1}},
 		buckets:  map[string]*policy.Bucket{},
+		aliases:  map[string]*policy.Route{},
 		counters: map[string]*policy.OperationRule{},
 	}
 	r.read(source)
@@ -44,7 +43,7 @@ func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, er
 		return nil, nil, r.errors
 	}
 	slices.SortStableFunc(r.warnings, byLine)
-	return policy.New(r.policy, source), r.warnings, nil
+	return policy.New(r.policy, source).WithAliases(r.aliases), r.warnings, nil
 }
 
 // reader fills a policy. After an error it continues, to report as many as possible.
@@ -55,24 +54,8 @@ type reader struct {
 	policy   policy.Policy
 	buckets  map[string]*policy.Bucket        // nil for a bucket with an error
 	counters map[string]*policy.OperationRule // the first rule of each shared counter
-}
-
-func (r *reader) add(line int, format string, args ...any) {
-	r.errors = append(r.errors, r.problem(line, format, args))
-}
-
-func (r *reader) warn(line int, format string, args ...any) {
-	r.warnings = append(r.warnings, r.problem(line, format, args))
-}
-
-// problem cuts long names and values. They can be as long as the file.
-func (r *reader) problem(line int, format string, args []any) Problem {
-	for i, arg := range args {
-		if text := fmt.Sprint(arg); len(text) > 300 {
-			args[i] = fmt.Sprintf("%.300s…", text)
-		}
-	}
-	return Problem{r.file, line, fmt.Sprintf(format, args...)}
+	aliases  map[string]*policy.Route         // by the spelling in the file
+	searches int                              // for misspelt buckets
 }
 
 // fits reports whether the file is short enough, and adds an error if not.
@@ -87,18 +70,17 @@ func (r *reader) read(source []byte) {
 	if !r.fits(source) {
 		return
 	}
-	number := 0
-	for line := range bytes.Lines(source) {
-		if number++; !utf8.Valid(line) || bytes.IndexByte(line, 0) >= 0 { // the YAML library would replace such bytes
-			r.add(number, "a byte that is not UTF-8 text; save the file as UTF-8")
-			return
-		}
+	text, ok := r.decodeText(source)
+	if !ok {
+		return
 	}
-	source = bytes.TrimPrefix(source, []byte("\ufeff")) // which some editors write
-	if root := r.document(source); root != nil {
+	if root := r.document(text); root != nil {
 		root.name = policyName
+		// As in Compose files, such fields only hold anchors.
+		root.values = slices.DeleteFunc(root.values, func(v *value) bool { return strings.HasPrefix(v.key, "x-") })
 		r.root(root)
 	}
+	r.blameLookalikes(text)
 }
 
 func (r *reader) root(v *value) {
@@ -107,7 +89,7 @@ func (r *reader) root(v *value) {
 	if v.kind != mapping {
 		return
 	}
-	if version := r.required(v, f, "version", "1"); version != nil && (version.text != "1" || version.kind != literal) {
+	if version := r.required(v, f, "version", "1"); version != nil && version.text != "1" {
 		r.wrong(version, "version: 1")
 	}
 	p := &r.policy
@@ -145,7 +127,7 @@ func (r *reader) clientIP(v *value) {
 func (r *reader) forwardAuth(v *value) {
 	f := r.fields(v, "from", "identity_headers")
 	a := &r.policy.ForwardAuth
-	for _, item := range r.items(f["from"], "network", "[10.0.0.0/8]") {
+	for _, item := range r.oneOrMore(f["from"], "network", "[10.0.0.0/8]") {
 		network, err := netip.ParsePrefix(item.text)
 		if err != nil || network != network.Masked() || network.Addr().Is4In6() {
 			r.wrong(item, "a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32")
@@ -154,7 +136,7 @@ func (r *reader) forwardAuth(v *value) {
 		a.From = append(a.From, network)
 	}
 	known := []string{policy.HeaderAccount, policy.HeaderCredential, policy.HeaderApplication, policy.HeaderBot, policy.HeaderFlags, policy.HeaderLocale}
-	for _, item := range r.items(f["identity_headers"], "header", "["+policy.HeaderAccount+"]") {
+	for _, item := range r.oneOrMore(f["identity_headers"], "header", "["+policy.HeaderAccount+"]") {
 		header := strings.ToLower(item.text)
 		if !slices.Contains(known, header) {
 			r.add(item.line, "%s is %s; %s", item.name, item, suggest(header, known, "write one of "+strings.Join(known, ", ")))
@@ -172,7 +154,7 @@ func (r *reader) stripPrefixes(v *value) {
 		r.policy.StripPrefixes = []string{"/api", "/" + policy.AnyVersion}
 		return
 	}
-	for _, item := range r.items(v, "path", "[/api, /"+policy.AnyVersion+"]") {
+	for _, item := range r.oneOrMore(v, "path", "[/api, /"+policy.AnyVersion+"]") {
 		isWrong := func(s string) bool { return s != policy.AnyVersion && (!isLiteral(s) || strings.ContainsAny(s, "<>")) }
 		path, rooted := strings.CutPrefix(item.text, "/")
 		if !rooted || slices.ContainsFunc(strings.Split(path, "/"), isWrong) {

@@ -2,81 +2,25 @@ package file
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
-	"weir/leaky"
 	"weir/policy"
 )
 
-// A colon separates the parts of a bucket's name, and another one marks a placeholder.
-var (
-	bucketPattern      = regexp.MustCompile(`^(:[A-Za-z_]\w*|[^:?]+)(::[A-Za-z_]\w*|:[^:?]+)*$`)
-	placeholderPattern = regexp.MustCompile(`(?:^|:):([A-Za-z_]\w*)`)
-)
-
-// counting is a value of a bucket's field counts.
-type counting string
-
-const (
-	countsRequests counting = "requests"
-	countsCost     counting = "cost"
-)
-
-func (c counting) String() string { return string(c) }
-
-func (c counting) kind() leaky.Kind {
-	if c == countsCost {
-		return leaky.Meter
-	}
-	return leaky.Bucket
-}
-
-// bucket reads one bucket. It returns nil after an error.
-func (r *reader) bucket(v *value) *policy.Bucket {
-	errors := len(r.errors)
-	f := r.fields(v, "limit", "window", "flags", "counts", "enforce", "exempt_from_global", "keyed_by", "scope", "section")
-	if v.kind != mapping {
-		return nil
-	}
-	rule := r.rule(v, f, choice(r, f["counts"], countsRequests, countsCost).kind())
-	b := &policy.Bucket{
-		Name:             v.key,
-		Rule:             rule,
-		Flags:            r.flags(f["flags"], rule),
-		Shadow:           !r.boolean(f["enforce"], true),
-		ExemptFromGlobal: r.boolean(f["exempt_from_global"], false),
-		KeyedBy:          choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail),
-		Scope:            choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared),
-		Section:          r.text(f["section"], textForm),
-	}
-	if v.key == policy.GlobalBucket {
-		r.add(v.line, "%s has the name of the global bucket; write another name", v.name)
-	}
-	if !isWord(v.key) || !bucketPattern.MatchString(v.key) {
-		r.add(v.line, `%s has a malformed name; write up to %d bytes without spaces and "?", one colon between parts, and two before a placeholder such as ::guild_id`, v.name, maxNameBytes)
-	}
-	for _, match := range placeholderPattern.FindAllStringSubmatch(v.key, -1) {
-		if slices.Contains(b.Placeholders, match[1]) {
-			r.add(v.line, "%s has the placeholder %s twice; keep one", v.name, match[1])
-		}
-		b.Placeholders = append(b.Placeholders, match[1])
-	}
-	if len(r.errors) > errors {
-		return nil
-	}
-	r.policy.Buckets = append(r.policy.Buckets, b)
-	return b
-}
-
 func (r *reader) routes(v *value) {
+	entries := r.entries(v, "route", `GET /guilds/:guild_id: ["guild:read::guild_id"]`)
+	taken := map[string]bool{} // shapes in lower case
+	for _, e := range entries {
+		taken[strings.ToLower(shapeOf(e.key))] = true
+	}
 	shapes := map[string]*value{}
-	for _, e := range r.entries(v, "route", `GET /guilds/:guild_id: ["guild:read::guild_id"]`) {
-		route, shape := r.route(e)
+	for _, e := range entries {
+		route := r.route(e, r.routeName(e, taken))
 		if route == nil {
 			continue
 		}
+		shape := shapeOf(route.Name)
 		if first := shapes[strings.ToLower(shape)]; first == nil {
 			shapes[strings.ToLower(shape)] = e
 		} else if shapes[shape] != nil {
@@ -84,56 +28,49 @@ func (r *reader) routes(v *value) {
 		} else {
 			r.warn(e.line, "%s differs from %s in line %d only by letter case; with forward-auth, requests for both count as the first", e.name, first.name, first.line)
 		}
-		shapes[shape] = e
+		shapes[shape], taken[strings.ToLower(shape)] = e, true
 		r.routeBuckets(route, e)
 		r.policy.Routes = append(r.policy.Routes, route)
-	}
-}
-
-const maxPathBytes = 2048
-
-// route reads the name of a route. It returns nil after an error. Two routes match the same
-// requests if they have the same shape: the name with a colon for each parameter.
-func (r *reader) route(v *value) (route *policy.Route, shape string) {
-	const methods = "GET HEAD POST PUT PATCH DELETE OPTIONS"
-	method, path, _ := strings.Cut(v.key, " ")
-	if !slices.Contains(strings.Fields(methods), method) || !strings.HasPrefix(path, "/") {
-		r.add(v.line, "%s is malformed; write one of %s, a space and a path such as /guilds/:guild_id", v.name, methods)
-		return nil, ""
-	}
-	if len(path) > maxPathBytes || strings.Count(path, "/") > policy.MaxSegments {
-		r.add(v.line, "%s is too long; write a path of at most %d bytes and %d segments", v.name, maxPathBytes, policy.MaxSegments)
-		return nil, ""
-	}
-	route = &policy.Route{Name: v.key, Method: method, Path: path}
-	segments := strings.Split(path[1:], "/")
-	for i, segment := range segments {
-		parameter, isParameter := strings.CutPrefix(segment, ":")
-		isLast := i == len(segments)-1
-		switch {
-		case isParameter && route.HasParam(parameter):
-			r.add(v.line, "%s has the parameter %s twice; rename one", v.name, segment)
-			return nil, ""
-		case isParameter && isName(parameter):
-			route.Params = append(route.Params, parameter)
-			segments[i] = ":"
-		case isLast && (segment == "" || segment == "*"), isLiteral(segment):
-		default:
-			r.add(v.line, "%s has the malformed segment %q; write unescaped text, a parameter such as :guild_id, or * as the last segment", v.name, segment)
-			return nil, ""
+		if route.Name != e.key {
+			r.aliases[e.key] = r.alias(route, e)
 		}
 	}
-	return route, method + " /" + strings.Join(segments, "/")
 }
 
-// isLiteral reports whether requests can have that segment, and a policy can name it.
-func isLiteral(segment string) bool {
-	return isWord(segment) && segment != "." && segment != ".." && !strings.HasPrefix(segment, ":") && !strings.ContainsAny(segment, "*%?#{}")
+// routeName returns the name of a route in weir's spelling. Segments such as <id> and [id] are
+// also valid text, and remain text if reading them as parameters would make the file invalid.
+func (r *reader) routeName(v *value, taken map[string]bool) string {
+	name := respell(v.key)
+	if name != v.key && tryRoute(v.key) != nil && (tryRoute(name) == nil || taken[strings.ToLower(shapeOf(name))]) {
+		r.warn(v.line, "%s counts only if a request names it, because as %q it would repeat a route or a parameter; keep one of them", v.name, name)
+		return v.key
+	}
+	if strings.ContainsAny(name, "<>[]") || strings.Contains(name, "(.:") {
+		r.warn(v.line, "%s has brackets that weir reads as text, not as a parameter; write a whole segment such as :id", v.name)
+	}
+	return name
+}
+
+// alias returns the route for requests that spell it as the file does. Those with <id> or [id] need
+// not send that parameter, and it is no part of their buckets' keys, which must never change.
+func (r *reader) alias(route *policy.Route, v *value) *policy.Route {
+	literal := tryRoute(v.key)
+	if literal == nil {
+		return route
+	}
+	for _, b := range route.Buckets {
+		if slices.ContainsFunc(b.Bucket.Placeholders, func(name string) bool { return route.HasParam(name) && !literal.HasParam(name) }) {
+			r.warn(v.line, "requests that name %s like this share one bucket %q; write %q here and in requests", v.name, b.Bucket.Name, route.Name)
+		}
+	}
+	alias := *route
+	alias.Params = literal.Params
+	return &alias
 }
 
 // routeBuckets reads the buckets that a route counts.
 func (r *reader) routeBuckets(route *policy.Route, v *value) {
-	items := r.items(v, "bucket", `["guild:read::guild_id"], or []`)
+	items := r.oneOrMore(v, "bucket", `["guild:read::guild_id"], or []`)
 	if len(items) > policy.MaxRouteBuckets {
 		r.add(v.line, "%s has %d buckets; write at most %d", v.name, len(items), policy.MaxRouteBuckets)
 		return
@@ -145,8 +82,7 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 		case isConditional && (!isName(condition) || condition != strings.ToLower(condition)):
 			r.wrong(item, "a condition of small letters, digits and _, such as ?group")
 		case !isDeclared:
-			known := slices.Sorted(maps.Keys(r.buckets))
-			r.add(item.line, "%s is %s; %s", item.name, item, suggest(name, known, "write the name of a declared bucket"))
+			r.add(item.line, "%s is %s; %s", item.name, item, r.suggestBucket(name))
 		case slices.ContainsFunc(route.Buckets, func(b policy.RouteBucket) bool { return b.Bucket == bucket }):
 			r.add(item.line, "%s has the bucket %q twice; keep one", v.name, name)
 		case bucket != nil:
@@ -154,6 +90,16 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 			r.warnOfPlaceholders(item, route, bucket)
 		}
 	}
+}
+
+// suggestBucket returns a remedy for an unknown bucket. It searches only for as many names as a
+// message shows, because each search visits all buckets.
+func (r *reader) suggestBucket(name string) string {
+	const otherwise = "write the name of a declared bucket"
+	if r.searches++; r.searches > maxShown || len(name) > maxNameBytes {
+		return otherwise
+	}
+	return suggest(name, slices.Sorted(maps.Keys(r.buckets)), otherwise)
 }
 
 // warnOfPlaceholders warns if a route does not have all parameters that a bucket refers to.

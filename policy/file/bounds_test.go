@@ -1,0 +1,58 @@
+package file_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/policy/file"
+)
+
+func TestHugeFileIsNotRead(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "huge.yaml")
+	if err := errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, 2<<30)); err != nil {
+		t.Fatal(err)
+	}
+	_, policyErr := file.Read(path)
+	_, domainsErr := file.ReadDomains(filepath.Dir(path))
+	if want := path + ":1: the file is too large; write at most 4194304 bytes"; fmt.Sprint(policyErr) != want || fmt.Sprint(domainsErr) != want {
+		t.Errorf("got %v and %v, want %s", policyErr, domainsErr, want)
+	}
+}
+
+func TestNestingAndAliasesAreBounded(t *testing.T) {
+	doubling := "x-0: &a0 " + strings.Repeat("a", 4000) + "\n"
+	for i := range 40 {
+		doubling += fmt.Sprintf("x-%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
+	}
+	for source, want := range map[string]string{
+		strings.Repeat("[", 50_000):  "nested too deeply",
+		strings.Repeat("- ", 50_000): "nested too deeply",
+		strings.Repeat("- ", 300):    "nested too deeply",
+		"a: &a {<<: *a}":             "contains itself",
+		doubling:                     "too many values",
+	} {
+		if got := refused(t, source); len(got) != 1 || !strings.Contains(got[0], want) {
+			t.Errorf("%.20q as a policy: %s", source, got)
+		}
+		if got := describeDomains(source); !strings.Contains(got, want) {
+			t.Errorf("%.20q as a domain: %s", source, got)
+		}
+	}
+}
+
+func TestOnlyShownErrorsSearchForABucket(t *testing.T) {
+	var buckets, routes strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&buckets, "  orders%d: {limit: 1, window: 1s}\n", i)
+		fmt.Fprintf(&routes, "  GET /%d: [ordrs%[1]d]\n", i)
+	}
+	_, _, err := file.Parse("p.yaml", []byte("version: 1\nbuckets:\n"+buckets.String()+"routes:\n"+routes.String()))
+	list, _ := errors.AsType[file.Errors](err)
+	if len(list) != 100 || !strings.HasSuffix(list[19].Text, "did you mean orders19?") || strings.Contains(list[20].Text, "did you mean") {
+		t.Errorf("got %v", err)
+	}
+}

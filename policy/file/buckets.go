@@ -1,0 +1,74 @@
+package file
+
+import (
+	"regexp"
+	"slices"
+
+	"weir/leaky"
+	"weir/policy"
+)
+
+// A colon separates the parts of a bucket's name, and another one marks a placeholder.
+var (
+	bucketPattern      = regexp.MustCompile(`^(:[A-Za-z_]\w*|[^:?]+)(::[A-Za-z_]\w*|:[^:?]+)*$`)
+	placeholderPattern = regexp.MustCompile(`(?:^|:):([A-Za-z_]\w*)`)
+	lookalikePattern   = regexp.MustCompile(`(?:\$?[{<\[]+(?:\w+[:.])?|\$)([A-Za-z_]\w*)[}>\]]*`) // placeholders of other languages
+)
+
+// counting is a value of a bucket's field counts.
+type counting string
+
+const (
+	countsRequests counting = "requests"
+	countsCost     counting = "cost"
+)
+
+func (c counting) String() string { return string(c) }
+
+func (c counting) kind() leaky.Kind {
+	if c == countsCost {
+		return leaky.Meter
+	}
+	return leaky.Bucket
+}
+
+// bucket reads one bucket. It returns nil after an error.
+func (r *reader) bucket(v *value) *policy.Bucket {
+	errors := len(r.errors)
+	f := r.fields(v, "limit", "window", "flags", "counts", "enforce", "exempt_from_global", "keyed_by", "scope", "section")
+	if v.kind != mapping {
+		return nil
+	}
+	rule := r.rule(v, f, choice(r, f["counts"], countsRequests, countsCost).kind())
+	b := &policy.Bucket{
+		Name:             v.key,
+		Rule:             rule,
+		Flags:            r.flags(f["flags"], rule),
+		Shadow:           !r.boolean(f["enforce"], true),
+		ExemptFromGlobal: r.boolean(f["exempt_from_global"], false),
+		KeyedBy:          choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail),
+		Scope:            choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared),
+		Section:          r.text(f["section"], textForm),
+	}
+	if v.key == policy.GlobalBucket {
+		r.add(v.line, "%s has the name of the global bucket; write another name", v.name)
+	}
+	if !isWord(v.key) || !bucketPattern.MatchString(v.key) {
+		r.add(v.line, `%s has a malformed name; write up to %d bytes without spaces and "?", one colon between parts, and two before a placeholder such as ::guild_id`, v.name, maxNameBytes)
+		return nil
+	}
+	if m := lookalikePattern.FindStringSubmatch(v.key); m != nil {
+		r.warn(v.line, "%s has %s as plain text, so all values share one bucket; write the placeholder ::%s", v.name, m[0], m[1])
+	}
+	for _, match := range placeholderPattern.FindAllStringSubmatch(v.key, -1) {
+		if slices.Contains(b.Placeholders, match[1]) {
+			r.add(v.line, "%s has the placeholder %s twice; keep one", v.name, match[1])
+		}
+		b.Placeholders = append(b.Placeholders, match[1])
+	}
+	if len(r.errors) > errors {
+		return nil
+	}
+	r.policy.Buckets = append(r.policy.Buckets, b)
+	return b
+}

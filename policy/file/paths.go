@@ -1,0 +1,101 @@
+package file
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"weir/policy"
+)
+
+const (
+	maxPathBytes = 2048
+	methods      = "GET HEAD POST PUT PATCH DELETE OPTIONS"
+)
+
+// spellings are the segments of frameworks' routes, each with weir's equivalent. The first match
+// counts. Constraints on values are dropped.
+var spellings = []struct {
+	pattern *regexp.Regexp
+	segment string
+}{
+	{regexp.MustCompile(`^(\*\*|\*\w+|:\w+[*+]|\{\*\*?\w+\}|\{\w+(\.\.\.|:path|:\.[*+])\}|:\w+[({]\.[*+][)}]|<path:\w+>|<\w+(\.\.|:path)>|\[\.\.\.\w+\])$`), "*"},
+	{regexp.MustCompile(`^\{\$\}$`), ""},                                          // net/http
+	{regexp.MustCompile(`^\{([A-Za-z_]\w*)(:([^{}]|\{[\d,]+\})+)?\}$`), ":$1"},    // OpenAPI, net/http, Spring, FastAPI, ASP.NET
+	{regexp.MustCompile(`^<([A-Za-z_]\w*):(int|float|str)>$`), ":$1"},             // Bottle, Sanic
+	{regexp.MustCompile(`^<(?:\w+(?:\([^<>]*\))?:)?([A-Za-z_]\w*)>$`), ":$1"},     // Flask, Django, Rocket
+	{regexp.MustCompile(`^\[([A-Za-z_]\w*)(=\w+)?\]$`), ":$1"},                    // Next.js, SvelteKit
+	{regexp.MustCompile(`^:([A-Za-z_]\w*)(\([^:]+\)|\{[^:]+\}|<[^:]+>)$`), ":$1"}, // Express, Hono, Fiber
+}
+
+// respell returns the name of a route in weir's spelling.
+func respell(name string) string {
+	method, path, _ := strings.Cut(name, " ")
+	if len(path) > maxPathBytes {
+		return name
+	}
+	segments := strings.Split(strings.TrimLeft(path, " "), "/")
+	for i, segment := range segments {
+		for _, s := range spellings {
+			if s.pattern.MatchString(segment) && (s.segment != "*" || i == len(segments)-1) {
+				segments[i] = s.pattern.ReplaceAllString(segment, s.segment)
+				break
+			}
+		}
+	}
+	return strings.ToUpper(method) + " " + strings.Join(segments, "/")
+}
+
+// shapeOf returns the name of a route with a colon for each parameter. Routes of the same shape
+// match the same requests.
+func shapeOf(name string) string {
+	segments := strings.Split(name, "/")
+	for i, segment := range segments {
+		if strings.HasPrefix(segment, ":") {
+			segments[i] = ":"
+		}
+	}
+	return strings.Join(segments, "/")
+}
+
+// route returns the route with a name in weir's spelling, or nil after an error.
+func (r *reader) route(v *value, name string) *policy.Route {
+	method, path, _ := strings.Cut(name, " ")
+	if !slices.Contains(strings.Fields(methods), method) || !strings.HasPrefix(path, "/") {
+		r.add(v.line, "%s is malformed; write one of %s, a space and a path such as /guilds/:guild_id", v.name, methods)
+		return nil
+	}
+	if len(path) > maxPathBytes || strings.Count(path, "/") > policy.MaxSegments {
+		r.add(v.line, "%s is too long; write a path of at most %d bytes and %d segments", v.name, maxPathBytes, policy.MaxSegments)
+		return nil
+	}
+	route := &policy.Route{Name: name, Method: method, Path: path}
+	segments := strings.Split(path[1:], "/")
+	for i, segment := range segments {
+		parameter, isParameter := strings.CutPrefix(segment, ":")
+		isLast := i == len(segments)-1
+		switch {
+		case isParameter && route.HasParam(parameter):
+			r.add(v.line, "%s has the parameter %s twice; rename one", v.name, segment)
+			return nil
+		case isParameter && isName(parameter):
+			route.Params = append(route.Params, parameter)
+		case isLast && (segment == "" || segment == "*"), isLiteral(segment):
+		case strings.HasSuffix(strings.TrimSuffix(segment, "}"), "?"):
+			r.add(v.line, "%s has the optional segment %q; write one route with it and one without", v.name, segment)
+			return nil
+		default:
+			r.add(v.line, "%s has the malformed segment %q; write unescaped text, a parameter such as :guild_id, or * as the last segment", v.name, segment)
+			return nil
+		}
+	}
+	return route
+}
+
+// tryRoute is like [reader.route], but reports no error.
+func tryRoute(name string) *policy.Route { return new(reader).route(new(value), name) }
+
+// isLiteral reports whether requests can have that segment, and a policy can name it.
+func isLiteral(segment string) bool {
+	return isWord(segment) && segment != "." && segment != ".." && !strings.HasPrefix(segment, ":") && !strings.ContainsAny(segment, "*%?#{}")
+}
