@@ -1,0 +1,46 @@
+package httpfront
+
+import (
+	"net/http"
+	"strconv"
+
+	"weir/httpfront/server"
+)
+
+// A policy may refuse with any status, but proxies recognize a failing node by its status. They
+// retry such a call, which counts twice, or fail open. This file keeps the two kinds apart.
+
+// wantsUnready502 reports whether the proxy retries 502 and 504 only. Traefik does: it cannot
+// restore the status of a refusal, so it leaves 503 to refusals.
+func wantsUnready502(r *server.Request) bool {
+	return r.Param == "" && r.Query("unready") == "502"
+}
+
+// unreadyAnswer tells a proxy to ask another node.
+func unreadyAnswer(r *server.Request) server.Answer {
+	p := server.NotReady()
+	if wantsUnready502(r) {
+		p.Status = http.StatusBadGateway
+	}
+	return p.Answer()
+}
+
+// meansFailure reports whether the proxy would take the status for a failure of the node.
+func meansFailure(r *server.Request, status int) bool {
+	switch {
+	case r.Param != "": // Envoy
+		return status == http.StatusUnauthorized || status >= http.StatusInternalServerError
+	case wantsUnready502(r):
+		return status == http.StatusUnauthorized || status == http.StatusBadGateway || status == http.StatusGatewayTimeout
+	}
+	return false
+}
+
+// unlikeFailure turns a refusal that looks like a failure into a 429, with its status in a header.
+func unlikeFailure(r *server.Request, refusal server.Answer) server.Answer {
+	if meansFailure(r, refusal.Status) {
+		refusal.Headers = append(refusal.Headers, server.Header{Name: "X-Weir-Status", Value: strconv.Itoa(refusal.Status)})
+		refusal.Status = http.StatusTooManyRequests
+	}
+	return refusal
+}
