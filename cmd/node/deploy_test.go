@@ -9,12 +9,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"weir/internal/nodetest"
 	"weir/internal/program"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 )
 
 const deployDir = "../../docs/deploy/"
@@ -86,10 +87,20 @@ func TestDeploymentsStartWithoutWarnings(t *testing.T) {
 	}
 	inPod := pod(t, "weir.yaml")
 	inPod.start(t, p)
-	withTLS := pod(t, "tls/nodes.yaml")
-	maps.Copy(withTLS.env, inPod.env)
-	withTLS.grace = inPod.grace
-	withTLS.start(t, p)
+	for _, patch := range []string{"tls/nodes.yaml", "envoy/nodes.yaml"} {
+		patched := pod(t, patch)
+		maps.Copy(patched.env, inPod.env)
+		patched.grace = inPod.grace
+		if patched.env["WEIR_ENVOY"] != "" {
+			limits := fstest.MapFS{"limits.yaml": {Data: []byte(nodetest.ReadFile(t, deployDir+"kubernetes/envoy/limits.yaml"))}}
+			dir := t.TempDir()
+			if err := os.CopyFS(dir, limits); err != nil {
+				t.Fatal(err)
+			}
+			patched.env["WEIR_ENVOY"], patched.env["WEIR_ENVOY_CONFIG"] = "127.0.0.1:0", dir
+		}
+		patched.start(t, p)
+	}
 	for _, d := range composed(t) {
 		d.start(t, p)
 	}

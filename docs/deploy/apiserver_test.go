@@ -12,13 +12,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-// kubernetes is an API server with the controllers that create pods. There are no machines, so no
-// container runs.
+// kubernetes is an API server with the controllers that create pods. Its machines are only
+// records, so no container runs.
 type kubernetes struct {
 	t   *testing.T
 	dir string
@@ -28,7 +30,7 @@ type kubernetes struct {
 // startKubernetes starts the programs that scripts/tools installs.
 func startKubernetes(t *testing.T) *kubernetes {
 	t.Helper()
-	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl"} {
+	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip(err)
 		}
@@ -48,6 +50,7 @@ func startKubernetes(t *testing.T) *kubernetes {
 		"--listen-client-urls", "http://"+store, "--advertise-client-urls", "http://"+store, "--listen-peer-urls", "http://"+k.address())
 	k.start("kube-apiserver", "--etcd-servers", "http://"+store, "--bind-address", "127.0.0.1", "--secure-port", port,
 		"--cert-dir", k.dir, "--service-cluster-ip-range", "10.0.0.0/24", "--authorization-mode", "AlwaysAllow",
+		"--disable-admission-plugins", "TaintNodesByCondition",
 		"--token-auth-file", k.write("tokens.csv", "test,test,test,system:masters\n"),
 		"--service-account-issuer", "https://test", "--service-account-key-file", key, "--service-account-signing-key-file", key)
 	k.eventually("the API server is ready", func() bool {
@@ -55,6 +58,12 @@ func startKubernetes(t *testing.T) *kubernetes {
 	})
 	k.start("kube-controller-manager", "--kubeconfig", config, "--leader-elect=false", "--secure-port", "0",
 		"--controllers", "statefulset,serviceaccount")
+	k.start("kube-scheduler", "--secure-port", "0", "--config", k.write("scheduler", fmt.Sprintf(`
+apiVersion: kubescheduler.config.k8s.io/v1
+kind: KubeSchedulerConfiguration
+clientConnection: {kubeconfig: %q}
+leaderElection: {leaderElect: false}
+profiles: [{plugins: {multiPoint: {disabled: [{name: VolumeBinding}, {name: VolumeZone}]}}}]`, config)))
 	return k
 }
 
@@ -180,7 +189,7 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.run("kubectl create namespace weir && kubectl label namespace weir pod-security.kubernetes.io/enforce=restricted")
-	k.run("kubectl apply -k " + copyFolder(t, false))
+	k.run("kubectl apply -k " + copyFolder(t, false) + " && kubectl scale statefulset/weir --replicas=3")
 	k.eventually("there are three pods", func() bool {
 		return k.run("kubectl get pods -o name") == "pod/weir-0\npod/weir-1\npod/weir-2\n"
 	})
@@ -189,6 +198,9 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 		t.Errorf("there are the volumes\n%s", out)
 	}
 
+	k.checkDrain()
+	k.run("kubectl scale statefulset/weir --replicas=5")
+
 	k.addKinds("github.com/prometheus-operator/prometheus-operator@v0.85.0",
 		"example/prometheus-operator-crd/monitoring.coreos.com_podmonitors.yaml",
 		"example/prometheus-operator-crd/monitoring.coreos.com_prometheusrules.yaml")
@@ -196,9 +208,50 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 		"deploy/crds/cert-manager.io_certificates.yaml", "deploy/crds/cert-manager.io_issuers.yaml")
 	k.run("cd " + folder + "\n" + commandsIn(t, "monitoring.yaml"))
 	changed := k.run("kubectl apply -k " + copyFolder(t, true))
-	for _, line := range []string{"podmonitor.monitoring.coreos.com/weir created", "certificate.cert-manager.io/weir created", "statefulset.apps/weir configured", "service/weir unchanged"} {
+	for _, line := range []string{"podmonitor.monitoring.coreos.com/weir created", "certificate.cert-manager.io/weir created", "statefulset.apps/weir configured", "service/weir-nodes unchanged"} {
 		if !strings.Contains(changed, line+"\n") {
 			t.Errorf("no %q in\n%s", line, changed)
 		}
+	}
+	k.expect("statefulset/weir", "{.spec.replicas}", "5")
+	k.expect("service/weir", "{.spec.ports[*].port}", "8082 8080")
+	k.expect("podmonitor/weir", "{.spec.podMetricsEndpoints[0]['scheme','relabelings']}", `https [{"action":"labeldrop","regex":"endpoint"}]`)
+
+	// The last command of kustomization.yaml keeps the pods of a set that was applied with replicas.
+	plain := copyFolder(t, false)
+	k.run("kubectl kustomize " + plain + ` | sed 's/^  serviceName:/  replicas: 4\n&/' | kubectl apply -f -`)
+	commands := commandsIn(t, "kustomization.yaml")
+	k.run(regexp.MustCompile("kubectl annotate.*").FindString(commands) + " && kubectl apply -k " + plain)
+	k.expect("statefulset/weir", "{.spec.replicas}", "4")
+}
+
+// get returns fields of objects.
+func (k *kubernetes) get(objects, path string) string {
+	k.t.Helper()
+	return k.run(fmt.Sprintf("kubectl get --ignore-not-found %s -o jsonpath=%q", objects, path))
+}
+
+func (k *kubernetes) expect(objects, path, want string) {
+	k.t.Helper()
+	if got := k.get(objects, path); got != want {
+		k.t.Errorf("%s of %s is %s, want %s", path, objects, got, want)
+	}
+}
+
+// checkDrain drains one of three machines. Its pod must not join another pod.
+func (k *kubernetes) checkDrain() {
+	for i := range 3 {
+		k.run("kubectl create -f " + k.write("machine", fmt.Sprintf(`
+apiVersion: v1
+kind: Node
+metadata: {name: m%d, labels: {kubernetes.io/hostname: m%[1]d}}
+status: {capacity: {cpu: "8", memory: 8Gi, pods: "8"}}`, i)))
+		k.eventually("the new machine has a pod", func() bool { return len(strings.Fields(k.get("pods", "{..nodeName}"))) > i })
+	}
+	k.run("kubectl taint node " + k.get("pod/weir-0", "{..nodeName}") + " node.kubernetes.io/unschedulable:NoSchedule")
+	k.run("kubectl delete --force pod/weir-0")
+	k.eventually("the scheduler has seen the new pod", func() bool { return k.get("pod/weir-0", "{.status.conditions}") != "" })
+	if machines := strings.Fields(k.get("pods", "{..nodeName}")); len(slices.Compact(slices.Sorted(slices.Values(machines)))) != len(machines) {
+		k.t.Errorf("after a drain the pods are on %v", machines)
 	}
 }

@@ -16,7 +16,7 @@ name: weir
 
 x-node: &node
   image: "weir:${VERSION:?must be set in .env, see the top of compose.yaml}"
-  build: {context: ../.., dockerfile: docs/deploy/Dockerfile, args: {VERSION: "${VERSION}"}}
+  pull_policy: never # the service "one" builds it
   user: "${WEIR_USER:?must be set in .env, see the top of compose.yaml}"
   restart: unless-stopped
   healthcheck: {test: [CMD, /weir, ready], interval: 5s, timeout: 6s, start_period: 1m}
@@ -45,6 +45,7 @@ x-settings: &settings
 services:
   one:
     <<: *node
+    build: {context: ../.., dockerfile: docs/deploy/Dockerfile, args: {VERSION: "${VERSION}"}}
     environment: {<<: *settings, WEIR_NAME: one, WEIR_ADVERTISE: one, WEIR_SNAPSHOT: /var/lib/weir/one}
     ports: ["127.0.0.1:8080:8080", "127.0.0.1:8081:8081"]
   two:

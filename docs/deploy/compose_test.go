@@ -20,6 +20,9 @@ func TestCompose(t *testing.T) {
 		if err != nil {
 			return 0, err
 		}
+		if builders := project.ServicesWithBuild(); len(builders) != 1 {
+			t.Errorf("%v build the image, want one service", builders)
+		}
 		return len(project.Services), nil
 	}
 	if n, err := load("VERSION=v1", "WEIR_USER=1000:1000"); n != 4 || err != nil {

@@ -20,7 +20,7 @@ import (
 )
 
 // parts are the optional lines of kustomization.yaml.
-var parts = regexp.MustCompile(`(?m)^( *)# ?( *- (?:monitoring\.yaml|tls) |components:)`)
+var parts = regexp.MustCompile(`(?m)^( *)# ?( *- (?:monitoring\.yaml|tls|envoy) |components:)`)
 
 // copyFolder copies the folder kubernetes, and returns the copy. It includes the optional parts if
 // all is set.
@@ -38,8 +38,8 @@ func copyFolder(t *testing.T, all bool) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n := len(parts.FindAll(data, -1)); n != 3 {
-		t.Fatalf("kustomization.yaml has %d optional lines, want 3", n)
+	if n := len(parts.FindAll(data, -1)); n != 4 {
+		t.Fatalf("kustomization.yaml has %d optional lines, want 4", n)
 	}
 	if err := os.WriteFile(path, parts.ReplaceAll(data, []byte("$1$2")), 0o600); err != nil {
 		t.Fatal(err)
@@ -68,7 +68,10 @@ func render(t *testing.T, dir string) *manifest {
 		var object any
 		switch o.GetKind() {
 		case "ConfigMap":
-			object = &m.config
+			object = new(core.ConfigMap)
+			if o.GetName() == "weir" {
+				object = &m.config
+			}
 		case "Service":
 			s := new(core.Service)
 			object, m.services[o.GetName()] = s, s
@@ -197,7 +200,7 @@ func (m *manifest) checkFiles(t *testing.T, tls bool) {
 			t.Errorf("%s is %s, which is on no volume", v.Name, v.Value)
 		}
 	}
-	if want := map[bool]int{false: 4, true: 7}[tls]; files != want {
+	if want := map[bool]int{false: 4, true: 8}[tls]; files != want {
 		t.Errorf("%d files, want %d", files, want)
 	}
 	if m.config.Name != "weir" || m.config.Data["policy.yaml"] == "" {

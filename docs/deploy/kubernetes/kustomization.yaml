@@ -1,11 +1,18 @@
-# weir on Kubernetes: three nodes. Copy this folder, and set the image and policy.yaml. Run once:
+# weir on Kubernetes: three nodes on three machines. Copy this folder, and set the image and
+# policy.yaml. Run once:
 #
 #   weir secret new > secret
 #   for role in decide metrics admin; do echo "$role $(openssl rand -hex 32)"; done > tokens
 #   sed -n 's/^metrics //p' tokens | tr -d '\n' > metrics-token
 #   kubectl create secret generic weir --from-file=secret --from-file=tokens --from-file=metrics-token
+#   kubectl apply -k .
+#   kubectl scale statefulset/weir --replicas=3
 #
-# Then, and after each change: kubectl apply -k .
+# After each change: kubectl apply -k .
+#
+# If you have applied a weir.yaml with "replicas", run this first, or Kubernetes scales down to one pod:
+#
+#   kubectl annotate statefulset/weir kubectl.kubernetes.io/last-applied-configuration-
 #
 # API servers use http://weir:8080.
 apiVersion: kustomize.config.k8s.io/v1beta1
@@ -21,3 +28,4 @@ resources:
   # - monitoring.yaml # for the Prometheus operator
 # components:
 #   - tls # certificates of cert-manager, or yours
+#   - envoy # a port for Envoy, Istio and Contour

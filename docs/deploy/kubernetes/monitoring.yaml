@@ -17,5 +17,7 @@ spec:
   podMetricsEndpoints:
     - port: admin
       interval: 15s # the alerts need 30s or less
+      relabelings: # the operator's label "endpoint" would rename weir's to exported_endpoint
+        - {action: labeldrop, regex: endpoint}
       authorization:
         credentials: {name: weir, key: metrics-token}

@@ -54,6 +54,12 @@ spec:
   egress:
     - to: *nodes
       ports: *between-nodes
+    - to: # istiod, without which a sidecar of Istio does not start
+        - namespaceSelector: {}
+          podSelector:
+            matchLabels: {app: istiod}
+      ports:
+        - {port: 15012, protocol: TCP}
     - ports: # DNS. A collector of traces needs another rule
         - {port: 53, protocol: TCP}
         - {port: 53, protocol: UDP}
@@ -76,7 +82,8 @@ metadata:
   name: weir
   labels: {app.kubernetes.io/name: weir}
 spec:
-  replicas: 3
+  # No replicas here: "kubectl apply" would undo "kubectl scale", and could end several pods at once.
+  # If your copy had them, read kustomization.yaml first.
   serviceName: weir-nodes
   podManagementPolicy: Parallel # no node is ready alone, see WEIR_EXPECT. Upgrades still replace one pod after another
   minReadySeconds: 5
@@ -96,13 +103,15 @@ spec:
         fsGroup: 65532 # may write to the volume, and read the secret
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      affinity:
+        # Two nodes on one machine would lose both copies of a bucket with it. So an evicted pod
+        # waits for a free machine. Remove this to try weir on a single one.
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: &pods
+                matchLabels: {app.kubernetes.io/name: weir}
       topologySpreadConstraints:
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule # two nodes on one machine would lose both copies of a bucket with it
-          nodeTaintsPolicy: Honor
-          labelSelector: &pods
-            matchLabels: {app.kubernetes.io/name: weir}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway

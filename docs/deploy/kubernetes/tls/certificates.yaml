@@ -35,5 +35,5 @@ spec:
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   usages: [server auth, client auth, digital signature]
   uris: ["weir:weir"]
-  dnsNames: [weir]
+  dnsNames: [weir, weir.default, weir.default.svc, weir.default.svc.cluster.local] # replace "default" by your namespace
   issuerRef: {name: weir}

@@ -1,14 +1,6 @@
-apiVersion: monitoring.coreos.com/v1
-kind: PodMonitor
-metadata:
-  name: weir
-spec:
-  podMetricsEndpoints:
-    - port: admin
-      scheme: https
-      interval: 15s
-      authorization:
-        credentials: {name: weir, key: metrics-token}
-      tlsConfig:
-        ca: {secret: {name: weir-tls, key: ca.crt}}
-        serverName: weir
+- {op: add, path: /spec/podMetricsEndpoints/0/scheme, value: https}
+- op: add
+  path: /spec/podMetricsEndpoints/0/tlsConfig
+  value:
+    ca: {secret: {name: weir-tls, key: ca.crt}}
+    serverName: weir
