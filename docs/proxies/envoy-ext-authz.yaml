@@ -20,6 +20,20 @@ static_resources:
                       domains: ["*"]
                       routes: [{match: {prefix: /}, route: {cluster: api}}]
                 http_filters:
+                  # ext_authz takes every 5xx for a failure. So weir sends such a refusal as 429, and
+                  # this filter restores its status. Remove it if your policy sets no 401 or 5xx.
+                  - name: lua
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                      default_source_code:
+                        inline_string: |
+                          function envoy_on_response(response)
+                            local status = response:headers():get("x-weir-status")
+                            if status then
+                              response:headers():replace(":status", status)
+                              response:headers():remove("x-weir-status")
+                            end
+                          end
                   - name: ext_authz
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
@@ -30,17 +44,22 @@ static_resources:
                       # To allow requests while no node answers:
                       # failure_mode_allow: true
                       http_service:
-                        server_uri: {uri: weir, cluster: weir, timeout: 1s}
+                        server_uri: {uri: weir, cluster: weir, timeout: 1.9s}
                         path_prefix: /v1/forward-auth
                         retry_policy:
-                          retry_on: connect-failure
+                          retry_on: connect-failure,reset,gateway-error
                           num_retries: 2
-                          # Envoy also uses max_interval as the timeout of each try, so keep it long.
-                          retry_back_off: {base_interval: 0.001s, max_interval: 60s}
+                          # Envoy also uses max_interval as the timeout of each try.
+                          retry_back_off: {base_interval: 0.001s, max_interval: 1s}
+                          host_selection_retry_max_attempts: 10
+                          retry_host_predicate:
+                            - name: envoy.retry_host_predicates.previous_hosts
+                              typed_config:
+                                "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
                         # If weir has a --tokens-file:
                         # authorization_request: {headers_to_add: [{key: authorization, value: Bearer TOKEN}]}
                         authorization_response:
-                          allowed_client_headers_on_success: {patterns: [{prefix: x-ratelimit-}, {prefix: ratelimit}]}
+                          allowed_client_headers_on_success: {patterns: [{contains: limit}, {contains: quota}]}
                   - name: router
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
@@ -71,7 +90,15 @@ static_resources:
           explicit_http_config: {http_protocol_options: {}}
           # Close idle connections before weir does.
           common_http_protocol_options: {idle_timeout: 60s}
-      # Avoid a node for a while if its calls fail.
-      outlier_detection: {max_ejection_percent: 50}
+      # Avoid nodes that are starting, stopping, hanging or dead.
+      health_checks:
+        - http_health_check: {path: /readyz}
+          timeout: 0.5s
+          interval: 0.25s
+          no_traffic_interval: 0.25s
+          unhealthy_threshold: 1
+          healthy_threshold: 1
+      # By default Envoy ignores the health checks if most nodes fail them.
+      common_lb_config: {healthy_panic_threshold: {value: 1}}
       # By default Envoy retries only three calls at a time.
       circuit_breakers: {thresholds: [{max_retries: 1024}]}

@@ -28,8 +28,8 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
                       domain: shop
-                      # These are Envoy's defaults: a request passes if no node answers in 20 ms.
-                      timeout: 0.02s
+                      # A request passes if no node answers in this time. Envoy's default is 0.02s.
+                      timeout: 0.25s
                       failure_mode_deny: false
                       # For Envoy's own headers instead of those of weir's --envoy-headers.
                       # Envoy rounds waits down, so clients return up to a second too early.

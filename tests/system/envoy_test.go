@@ -57,10 +57,10 @@ func startEnvoy(t *testing.T, nodes int, flags []string, edits ...[2]string) *en
 		e.startNode(1 + i)
 	}
 	e.startAPI()
-	e.startProxy("envoy.yaml", envoyCommand, append(edits, [][2]string{
+	e.startProxy([]string{"envoy.yaml"}, envoyCommand, append(edits, [][2]string{
 		{envoyAddress("127.0.0.1", 3000), envoyAddress(e.host(3), 3000)},
 		{"0.0.0.0", e.host(2)}, {"127.0.0.1", e.host(1)}, {"127.0.0.2", e.host(2)}, {"127.0.0.3", e.host(3)},
-		{"timeout: 0.02s", "timeout: 60s"}, {"timeout: 0.25s", "timeout: 60s"},
+		{"timeout: 0.25s", "timeout: 60s"},
 	}...))
 	e.awaitHealthy(nodes)
 	return e

@@ -16,7 +16,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -29,84 +28,14 @@ type proxied struct {
 	net   nodetest.Loopback
 	proxy string // address for clients
 	node  *nodetest.Process
+	kind  proxyKind
 }
-
-// proxyKind is a program with its example configuration.
-type proxyKind struct {
-	program string
-	file    string
-	command func(p *proxied, file string) *exec.Cmd
-	address func(host string, port int) string // as the file writes it
-	bind    func(host string) [][2]string      // edits that bind it to one address
-	away    int                                // status for clients if there is no node
-	hangs   int                                // status if the node hangs
-	oddHost int                                // status for a client without units whose Host weir cannot parse
-	others  [][2]string                        // edits that enable the optional lines
-	another [][2]string                        // edits that add a node that does not run
-	hops    int                                // number of proxies in client_ip with the optional lines
-}
-
-func proxyKinds() map[string]proxyKind {
-	return map[string]proxyKind{
-		"nginx": {
-			program: "nginx", file: "nginx.conf", address: hostAndPort,
-			command: func(p *proxied, file string) *exec.Cmd {
-				return exec.Command("nginx", "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
-			},
-			bind: func(host string) [][2]string { return [][2]string{{"listen 8000;", "listen " + host + ":8000;"}} },
-			away: 500, hangs: 500, oddHost: 429,
-			hops:    1,
-			another: [][2]string{{"upstream weir {", "upstream weir {\nserver 127.0.0.1:1;"}},
-			others: [][2]string{
-				{"# set_real_ip_from 10.0.0.0/8", "set_real_ip_from 127.0.0.0/8"}, {"# real_ip_header", "real_ip_header"}, {"# real_ip_rec", "real_ip_rec"},
-				{`# proxy_set_header Authorization "Bearer TOKEN"`, `proxy_set_header Authorization "Bearer ` + nodetest.DecideToken + `"`},
-				{"# proxy_intercept_errors", "proxy_intercept_errors"}, {"# error_page 502", "error_page 502"},
-			},
-		},
-		"caddy": {
-			program: "caddy", file: "Caddyfile", address: hostAndPort,
-			command: func(p *proxied, file string) *exec.Cmd {
-				cmd := exec.Command("caddy", "run", "--config", file)
-				data := p.t.TempDir()
-				cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+data, "XDG_CONFIG_HOME="+data)
-				return cmd
-			},
-			bind: func(host string) [][2]string {
-				return [][2]string{{":8000 {", ":8000 {\n\tbind " + host}, {"\tservers {", "\tadmin off\n\tservers {"}}
-			},
-			away: 502, hangs: 504, oddHost: 429,
-			hops:    2,
-			another: [][2]string{{"\tforward_auth ", "\tforward_auth 127.0.0.1:1 "}, {"# lb_try", "lb_try"}, {"# fail_duration", "fail_duration"}},
-			others: [][2]string{
-				{"# trusted_proxies 10.0.0.0/8", "trusted_proxies 127.0.0.0/8"},
-				{"header_up -Authorization\n", "\n"},
-				{`# header_up Authorization "Bearer TOKEN"`, `header_up Authorization "Bearer ` + nodetest.DecideToken + `"`},
-				{"# handle_errors {", "handle_errors {"}, {"# \t@unasked", "@unasked"}, {"# \treverse_proxy", "reverse_proxy"}, {"# }", "}"},
-			},
-		},
-		"envoy": {
-			program: "envoy", file: "envoy-ext-authz.yaml", address: envoyAddress, command: envoyCommand,
-			bind: func(host string) [][2]string { return [][2]string{{"0.0.0.0", host}} },
-			away: 503, hangs: 503, oddHost: 400,
-			hops:    2,
-			another: [][2]string{{"# a line for each node", "\n              - endpoint: {address: {socket_address: " + envoyAddress("127.0.0.1", 1) + "}}"}},
-			others: [][2]string{
-				{"# failure_mode_allow", "failure_mode_allow"}, {"# authorization_", "authorization_"}, {"TOKEN", nodetest.DecideToken},
-				{"timeout: 1s", "timeout: 60s"}, // or a slow answer would pass
-			},
-		},
-	}
-}
-
-func hostAndPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
 
 // startProxied starts a node with the policy of the page, a webhook and a trusted proxy, and the
 // proxy with its example configuration and other addresses.
 func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, flags ...string) *proxied {
 	t.Helper()
-	needs(t, kind.program)
 	p := &proxied{t: t, net: nodetest.NewLoopback()}
-	p.proxy = p.net.At(2, 8000)
 	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
 	rules := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })].Text
 	var many []string
@@ -119,13 +48,32 @@ func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, fla
 		"bypass_flag: RATE_LIMIT_BYPASS\nforward_auth: {from: [127.0.0.1/32], identity_headers: [x-weir-account, x-weir-flags]}\n"+
 		"client_ip: {trusted_hops: %d}\n", hops)
 	p.node = nodetest.Run(t, nil, p.net.Flags(1, append(flags, "--policy", tempFile(t, "limits.yaml", rules), "--forward-auth")...)...)
+	p.node.AwaitReady()
+	p.start(kind, []string{p.host(1)}, slices.Concat(kind.patient, edits))
+	return p
+}
+
+// start starts an API, and a proxy that asks the nodes at the hosts.
+func (p *proxied) start(kind proxyKind, hosts []string, edits [][2]string) {
+	p.t.Helper()
+	needs(p.t, kind.program)
+	p.kind, p.proxy = kind, p.net.At(2, 8000)
+	var nodes strings.Builder
+	for _, host := range hosts {
+		nodes.WriteString(strings.ReplaceAll(kind.node, "127.0.0.1", host))
+	}
 	p.startAPI()
-	p.startProxy(kind.file, kind.command, slices.Concat([][2]string{
-		{kind.address("127.0.0.1", 8080), kind.address(p.host(1), 8080)},
+	p.startProxy(kind.files, kind.command, slices.Concat([][2]string{
+		{kind.node, nodes.String()},
 		{kind.address("127.0.0.1", 3000), kind.address(p.host(3), 3000)},
 	}, kind.bind(p.host(2)), edits))
-	p.node.AwaitReady()
-	return p
+	eventually(p.t, "the proxy has its routes", func() bool { return p.count(1, http.StatusNotFound, 19, "/") == 0 })
+}
+
+// fails reports whether a request gets the status for a missing node.
+func (p *proxied) fails() bool {
+	resp, _ := p.ask(p.host(22), p.proxy, "GET", orders)
+	return slices.Contains(p.kind.away, resp.StatusCode)
 }
 
 // tempFile writes a file into a new directory, and returns its path.
@@ -158,17 +106,24 @@ func (p *proxied) startAPI() {
 	t.Cleanup(api.Close)
 }
 
-// startProxy starts a proxy with an edited file of docs/proxies.
-func (p *proxied) startProxy(file string, command func(*proxied, string) *exec.Cmd, edits [][2]string) {
-	t := p.t
-	text := nodetest.ReadFile(t, docs+"proxies/"+file)
-	for _, edit := range edits {
-		if !strings.Contains(text, edit[0]) {
-			t.Fatalf("%s must contain %s", file, edit[0])
+// startProxy starts a proxy with edited files of docs/proxies.
+func (p *proxied) startProxy(files []string, command func(*proxied, string) *exec.Cmd, edits [][2]string) {
+	t, dir := p.t, p.t.TempDir()
+	found := make([]bool, len(edits))
+	for _, file := range files {
+		text := nodetest.ReadFile(t, docs+"proxies/"+file)
+		for i, edit := range edits {
+			found[i] = found[i] || strings.Contains(text, edit[0])
+			text = strings.ReplaceAll(text, edit[0], edit[1])
 		}
-		text = strings.ReplaceAll(text, edit[0], edit[1])
+		if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
-	beside(t, command(p, tempFile(t, file, text)))
+	if i := slices.Index(found, false); i >= 0 {
+		t.Fatalf("%s must contain %s", files, edits[i][0])
+	}
+	beside(t, command(p, filepath.Join(dir, files[0])))
 	eventually(t, "the proxy accepts connections", func() bool {
 		conn, err := net.Dial("tcp", p.proxy)
 		if err == nil {
@@ -257,19 +212,20 @@ func TestProxiesLimitAnAPI(t *testing.T) {
 			resp, body := p.ask(p.host(20), p.proxy, "GET", orders+"?page=%32", "Authorization", "Basic eA==", "Origin", "https://shop.example")
 			same(t, "allowed", resp.Status, "200 OK")
 			same(t, "what the API gets", body, "GET "+orders+"?page=%32 Basic eA== what is sent")
-			same(t, "its policies", resp.Header.Get("RateLimit-Policy"), `"global";q=50;w=1,"orders:list::shop_id";q=5;w=60`)
-			if got := resp.Header.Get("RateLimit"); !strings.Contains(got, `,"orders:list::shop_id";r=4;t=12`) {
-				t.Errorf("RateLimit: %s", got)
+			if !kind.dropsHeaders {
+				same(t, "its policies", resp.Header.Get("RateLimit-Policy"), `"global";q=50;w=1,"orders:list::shop_id";q=5;w=60`)
+				if got := resp.Header.Get("RateLimit"); !strings.Contains(got, `,"orders:list::shop_id";r=4;t=12`) {
+					t.Errorf("RateLimit: %s", got)
+				}
+				same(t, "no other header", strings.Join(resp.Header["X-Ratelimit-Limit"], "|"), "")
+				resp, _ = p.ask(p.host(20), p.proxy, "POST", "/hooks/1/secret/7")
+				same(t, "a webhook's limit", resp.Header.Get("X-RateLimit-Limit")+" "+resp.Header.Get("X-RateLimit-Remaining"), "5 4")
+				resp, _ = p.ask(p.host(20), p.proxy, "GET", "/many")
+				same(t, "many limits", fmt.Sprint(resp.StatusCode, strings.Count(resp.Header.Get("RateLimit"), "r=8;")), "200 16")
 			}
-			same(t, "no other header", strings.Join(resp.Header["X-Ratelimit-Limit"], "|"), "")
-			resp, _ = p.ask(p.host(20), p.proxy, "POST", "/hooks/1/secret/7")
-			same(t, "a webhook's limit", resp.Header.Get("X-RateLimit-Limit")+" "+resp.Header.Get("X-RateLimit-Remaining"), "5 4")
 
 			resp, body = p.ask(p.host(20), p.proxy, "GET", "/denied")
 			same(t, "a refusal of the API", resp.Status+" "+body, "403 Forbidden GET /denied  what is sent")
-
-			resp, _ = p.ask(p.host(20), p.proxy, "GET", "/many")
-			same(t, "many limits", fmt.Sprint(resp.StatusCode, strings.Count(resp.Header.Get("RateLimit"), "r=8;")), "200 16")
 
 			if n := p.count(4, http.StatusOK, 20, orders); n != 4 {
 				t.Errorf("%d of the other 4 are allowed", n)
@@ -289,29 +245,9 @@ func TestProxiesLimitAnAPI(t *testing.T) {
 			same(t, "a path that is none", resp.Status+" "+body,
 				`400 Bad Request {"type":"about:blank","title":"Bad Request","status":400,"detail":"the path is malformed"}`)
 
-			if err := p.node.Cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-				t.Fatal(err)
-			}
-			eventually(t, "weir hangs", func() bool {
-				return strings.Contains(nodetest.ReadFile(t, fmt.Sprintf("/proc/%d/status", p.node.Cmd.Process.Pid)), "State:\tT")
-			})
-			same(t, "weir hangs", fmt.Sprint(p.count(1, kind.hangs, 22, orders)), "1")
 			p.node.Cmd.Process.Kill()
 			p.node.Wait()
-			if n := p.count(2, kind.away, 22, orders); n != 2 {
-				t.Errorf("weir is away: %d of 2 get HTTP %d", n, kind.away)
-			}
-		})
-	}
-}
-
-func TestProxiesUseOtherNodesWhenOneIsDown(t *testing.T) {
-	t.Parallel()
-	for name, kind := range proxyKinds() {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := startProxied(t, kind, kind.another, 1)
-			same(t, "answered", fmt.Sprint(p.count(30, http.StatusOK, 20, "/x")), "30")
+			same(t, "fails without a node", fmt.Sprint(p.fails()), "true")
 		})
 	}
 }
@@ -379,6 +315,8 @@ func TestProxiesWorkWithOptionalLines(t *testing.T) {
 			} {
 				same(t, c.address, fmt.Sprintf("%d of 6", p.count(6, http.StatusOK, 20, orders, "X-Forwarded-For", c.address)), c.want)
 			}
+			same(t, "a forged route", fmt.Sprint(p.count(2, http.StatusTooManyRequests, 20, orders,
+				"X-Forwarded-For", seen, "X-Forwarded-Uri", "/free", "X-Forwarded-Method", "POST")), "2")
 			// Headers that are too long for weir must not pass like the failure of a node.
 			long := strings.Repeat("a,", 3500)
 			same(t, "long headers", fmt.Sprint(p.count(20, http.StatusOK, 20, orders+"?"+long,
@@ -397,7 +335,10 @@ func TestProxiesWorkWithOptionalLines(t *testing.T) {
 
 			p.node.Cmd.Process.Kill()
 			p.node.Wait()
-			same(t, "without weir", fmt.Sprint(p.count(7, http.StatusOK, 20, orders)), "7")
+			if !kind.failsClosed {
+				resp, body = p.ask(p.host(20), p.proxy, "GET", orders, "X-Forwarded-For", seen)
+				same(t, "without weir", resp.Status+" "+body, "200 OK GET "+orders+"  what is sent")
+			}
 		})
 	}
 }

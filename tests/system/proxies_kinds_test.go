@@ -1,0 +1,110 @@
+//go:build system
+
+package system
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+
+	"weir/internal/nodetest"
+)
+
+// proxyKind is a program with its example configuration.
+type proxyKind struct {
+	program string
+	files   []string // the command gets the first
+	command func(p *proxied, file string) *exec.Cmd
+	address func(host string, port int) string // as the file writes it
+	bind    func(host string) [][2]string      // edits that bind it to one address
+	away    []int                              // statuses for clients if no node answers
+	oddHost int                                // status for a client without units whose Host weir cannot parse
+	others  [][2]string                        // edits that enable the optional lines
+	patient [][2]string                        // edits that lift the timeouts, so that the speed of the machine does not matter
+	unaware [][2]string                        // edits that make an unready node pass the health checks
+	node    string                             // the line for a node
+	hops    int                                // number of proxies in client_ip with the optional lines
+
+	dropsHeaders bool // of allowed requests
+	failsClosed  bool // even with the optional lines
+}
+
+func proxyKinds() map[string]proxyKind {
+	unaware := [][2]string{{"/readyz", "/healthz"}}
+	kinds := map[string]proxyKind{
+		"nginx": {
+			program: "nginx", files: []string{"nginx.conf"}, address: hostAndPort,
+			command: func(p *proxied, file string) *exec.Cmd {
+				return exec.Command("nginx", "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
+			},
+			bind: func(host string) [][2]string { return [][2]string{{"listen 8000;", "listen " + host + ":8000;"}} },
+			away: []int{500}, oddHost: 429,
+			hops:    1,
+			node:    "server 127.0.0.1:8080 fail_timeout=3s; server 127.0.0.1:8080 backup max_fails=0;\n",
+			patient: [][2]string{{"timeout 1s", "timeout 60s"}, {"1500ms", "60s"}},
+			others: [][2]string{
+				{"# set_real_ip_from 10.0.0.0/8", "set_real_ip_from 127.0.0.0/8"}, {"# real_ip_header", "real_ip_header"}, {"# real_ip_rec", "real_ip_rec"},
+				{`# proxy_set_header Authorization "Bearer TOKEN"`, `proxy_set_header Authorization "Bearer ` + nodetest.DecideToken + `"`},
+				{"# proxy_intercept_errors", "proxy_intercept_errors"}, {"# error_page 502", "error_page 502"},
+			},
+		},
+		"caddy": {
+			program: "caddy", files: []string{"Caddyfile"}, address: hostAndPort,
+			command: func(p *proxied, file string) *exec.Cmd {
+				cmd := exec.Command("caddy", "run", "--config", file)
+				data := p.t.TempDir()
+				cmd.Env = append(os.Environ(), "XDG_DATA_HOME="+data, "XDG_CONFIG_HOME="+data)
+				return cmd
+			},
+			bind: func(host string) [][2]string {
+				return [][2]string{{":8000 {", ":8000 {\n\tbind " + host}, {"\tservers {", "\tadmin off\n\tservers {"}}
+			},
+			away: []int{502, 503, 504}, oddHost: 429,
+			hops:    2,
+			node:    "\tto 127.0.0.1:8080\n",
+			patient: [][2]string{{"timeout 1s", "timeout 60s"}}, unaware: unaware,
+			others: [][2]string{
+				{"# trusted_proxies 10.0.0.0/8", "trusted_proxies 127.0.0.0/8"},
+				{"header_up -Authorization\n", "\n"},
+				{`# header_up Authorization "Bearer TOKEN"`, `header_up Authorization "Bearer ` + nodetest.DecideToken + `"`},
+				{"# handle_errors {", "handle_errors {"}, {"# \t@unasked", "@unasked"}, {"# \treverse_proxy", "reverse_proxy"}, {"# }", "}"},
+			},
+		},
+		"envoy": {
+			program: "envoy", files: []string{"envoy-ext-authz.yaml"}, address: envoyAddress, command: envoyCommand,
+			bind: func(host string) [][2]string { return [][2]string{{"0.0.0.0", host}} },
+			away: []int{503}, oddHost: 400,
+			hops:    2,
+			node:    "              - endpoint: {address: {socket_address: " + envoyAddress("127.0.0.1", 8080) + "}}\n",
+			patient: [][2]string{{"1.9s", "60s"}, {"max_interval: 1s", "max_interval: 60s"}, {"0.5s", "60s"}}, unaware: unaware,
+			others: [][2]string{
+				{"# failure_mode_allow", "failure_mode_allow"}, {"# authorization_", "authorization_"}, {"TOKEN", nodetest.DecideToken},
+			},
+		},
+	}
+	if _, err := exec.LookPath("traefik"); err != nil {
+		return kinds // scripts/tools installs it only with micromamba
+	}
+	kinds["traefik"] = proxyKind{
+		program: "traefik", files: []string{"traefik-static.yaml", "traefik.yaml"}, address: hostAndPort,
+		command: func(_ *proxied, file string) *exec.Cmd {
+			cmd := exec.Command("traefik", "--configFile", file)
+			cmd.Dir = filepath.Dir(file)
+			return cmd
+		},
+		bind: func(host string) [][2]string {
+			return [][2]string{{":8000", host + ":8000"}, {"127.0.0.1:8001", host + ":8001"}, {"docs/proxies/", ""}}
+		},
+		away: []int{502, 503, 504}, oddHost: 429, hops: 2, dropsHeaders: true, failsClosed: true,
+		node:    "          - url: http://127.0.0.1:8080\n",
+		patient: [][2]string{{"Timeout: 1s", "Timeout: 60s"}, {"1500ms", "60s"}, {"500ms", "60s"}}, unaware: unaware,
+		others: [][2]string{
+			{"# forwardedHeaders", "forwardedHeaders"}, {"10.0.0.0/8", "127.0.0.0/8"},
+			{`Authorization: ""`, "Authorization: Bearer " + nodetest.DecideToken},
+		},
+	}
+	return kinds
+}
+
+func hostAndPort(host string, port int) string { return fmt.Sprintf("%s:%d", host, port) }
