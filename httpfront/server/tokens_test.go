@@ -13,7 +13,7 @@ const (
 	metricsToken = "metrics-token-of-a-test"
 	adminToken   = "admin-token-of-a-test"
 
-	someTokens = "# the tokens\n\ndecide " + decideToken + "\r\n\tmetrics   " + metricsToken + "\nadmin " + adminToken
+	someTokens = "\ufeff# the tokens\n\ndecide " + decideToken + "\r\n\tmetrics   " + metricsToken + "\nadmin " + adminToken
 )
 
 func (n *node) setTokens(file string) {
@@ -52,6 +52,7 @@ func TestSetTokensReplacesTokens(t *testing.T) {
 	n.setTokens(someTokens)
 	same(t, "no token", n.send("GET", n.admin+"/v1/cluster", "").Status, 401)
 	same(t, "a token", ask(), 200)
+	same(t, "from a file with a BOM", n.server.CheckToken("Bearer \ufeff"+adminToken, RoleAdmin), nil)
 	if err := n.server.SetTokens(nil); err == nil {
 		t.Error("an empty file is taken")
 	}

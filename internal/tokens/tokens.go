@@ -17,6 +17,9 @@ type Set struct{ list atomic.Pointer[[]token] }
 
 var roles = []string{"decide", "metrics", "admin"}
 
+// bom is the byte order mark, with which some editors begin a file.
+const bom = "\ufeff"
+
 // ErrRole means that a token is valid, but has the wrong role.
 var ErrRole = errors.New("this needs a token with the role")
 
@@ -37,7 +40,7 @@ func (s *Set) Load(data []byte) error {
 	number := 0
 	for line := range bytes.Lines(data) {
 		number++
-		text := strings.TrimSpace(string(line))
+		text := strings.TrimSpace(strings.TrimPrefix(string(line), bom))
 		if text == "" || text[0] == '#' {
 			continue
 		}
@@ -81,7 +84,7 @@ func (s *Set) Check(authorization []byte, role string) error {
 	if !bytes.EqualFold(scheme, []byte("Bearer")) {
 		return errors.New(`missing token: send the header "Authorization: Bearer TOKEN"`)
 	}
-	hash, found := sha256.Sum256(bytes.TrimSpace(text)), -1
+	hash, found := sha256.Sum256(bytes.TrimPrefix(bytes.TrimSpace(text), []byte(bom))), -1
 	for _, known := range *s.list.Load() {
 		found = subtle.ConstantTimeSelect(subtle.ConstantTimeCompare(hash[:], known.hash[:]), known.role, found)
 	}
