@@ -77,6 +77,7 @@ func NewDomain(name string, rules []*DescriptorRule) *Domain {
 type level struct {
 	exact     map[Entry]*DescriptorRule // an empty value stands for all
 	wildcards []*DescriptorRule
+	limits    int // rules with a limit, here and below
 }
 
 func newLevel(domain string, parent *DescriptorRule, rules []*DescriptorRule) level {
@@ -90,6 +91,10 @@ func newLevel(domain string, parent *DescriptorRule, rules []*DescriptorRule) le
 		r.Bucket = domain + " " + r.Label // the names of other buckets have no spaces
 		r.level = newLevel(domain, r, r.Rules)
 		l.exact[entry] = r
+		l.limits += r.level.limits
+		if r.Limit != nil {
+			l.limits++
+		}
 		if strings.Contains(r.Value, "*") {
 			l.wildcards = append(l.wildcards, r)
 		}
@@ -103,27 +108,13 @@ func (l *level) find(e Entry) *DescriptorRule {
 	if r := l.exact[e]; r != nil && e.Value != "" {
 		return r
 	}
+	value := wildcardMatcher{value: e.Value}
 	for _, r := range l.wildcards {
-		if r.Key == e.Key && matchesWildcard(r.Value, e.Value) {
+		if r.Key == e.Key && value.matches(r.Value) {
 			return r
 		}
 	}
 	return l.exact[Entry{Key: e.Key}]
-}
-
-// matchesWildcard reports whether the value matches a pattern with at least one *.
-func matchesWildcard(pattern, value string) bool {
-	prefix, pattern, _ := strings.Cut(pattern, "*")
-	value, found := strings.CutPrefix(value, prefix)
-	for found {
-		part, rest, more := strings.Cut(pattern, "*")
-		if !more {
-			return strings.HasSuffix(value, part)
-		}
-		_, value, found = strings.Cut(value, part)
-		pattern = rest
-	}
-	return false
 }
 
 // find returns the rule at the end of the entries if it has a limit, or else nil. Like
@@ -157,6 +148,14 @@ func (p *Policy) WithDomains(domains []*Domain, source []byte) *Policy {
 func (p *Policy) Domain(name string) (*Domain, bool) {
 	d, ok := p.domains[name]
 	return d, ok
+}
+
+// CountDomains returns the number of domains, and of their rules that have a limit.
+func (p *Policy) CountDomains() (domains, rules int) {
+	for _, d := range p.domains {
+		rules += d.level.limits
+	}
+	return len(p.domains), rules
 }
 
 // DescriptorRules returns the rules of all domains that have a limit, in no particular order.
