@@ -1,25 +1,24 @@
 package envoyfront
 
 import (
-	"cmp"
 	"context"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/tap"
 )
+
+var errBug = status.Error(codes.Internal, "a bug in weir")
 
 // ShouldRateLimit serves the only method of the protocol.
 func (f *Front) ShouldRateLimit(ctx context.Context, request *rls.RateLimitRequest) (response *rls.RateLimitResponse, err error) {
 	defer func() {
 		if cause := recover(); cause != nil { // gRPC would let it end the process
 			f.config.Log.Error("a call of a gateway met a bug in weir; please report it", "panic", cause, "stack", string(debug.Stack()))
-			err = status.Error(codes.Internal, "a bug in weir")
+			err = errBug
 		}
 		f.metrics.countCall(response, err)
 	}()
@@ -29,27 +28,13 @@ func (f *Front) ShouldRateLimit(ctx context.Context, request *rls.RateLimitReque
 	return f.decide(ctx, request)
 }
 
-// authorize checks the token of a call before gRPC reads its message, so that strangers cost little.
-func (f *Front) authorize(ctx context.Context, call *tap.Info) (context.Context, error) {
-	if f.config.Authorize == nil || strings.HasPrefix(call.FullMethodName, "/grpc.") { // health and reflection
-		return ctx, nil
-	}
-	err := f.config.Authorize(cmp.Or(call.Header["authorization"]...))
-	if err == nil {
-		return ctx, nil
-	}
-	if from, ok := peer.FromContext(ctx); ok {
-		f.config.Log.Warn("refused a call of a gateway without a valid token, so its failure mode decides", "peer", from.Addr.String(), "problem", err)
-	}
-	err = status.Error(codes.Unauthenticated, err.Error())
-	f.metrics.countCall(nil, err)
-	return nil, err
-}
-
 func (f *Front) decide(ctx context.Context, request *rls.RateLimitRequest) (*rls.RateLimitResponse, error) {
 	began := time.Now()
 	descriptors, err := readDescriptors(request)
 	if err != nil {
+		if from, ok := peer.FromContext(ctx); ok {
+			f.config.Log.Warn("refused an invalid call of a gateway, so its failure mode decides", "peer", from.Addr.String(), "problem", err)
+		}
 		return nil, status.Error(codes.InvalidArgument, err.Error())
 	}
 	// Stop waiting for other nodes while the gateway still waits for this one.
@@ -60,6 +45,7 @@ func (f *Front) decide(ctx context.Context, request *rls.RateLimitRequest) (*rls
 	}
 	decision := f.config.Limiter.DecideDescriptors(ctx, request.Domain, descriptors)
 	f.metrics.countHits(request.Domain, descriptors, decision.Results)
+	f.logUnmatched(request.Domain, descriptors, decision.Results)
 	f.config.Record(decision.Allowed, decision.Degraded, time.Since(began))
 	return f.respond(request, &decision)
 }

@@ -1,7 +1,9 @@
 package envoyfront
 
 import (
+	"compress/gzip"
 	"fmt"
+	"io"
 	"iter"
 	"unicode/utf8"
 
@@ -28,14 +30,27 @@ const (
 	valueField       = 2
 )
 
+// Limits of a message, in bytes.
+const (
+	maxMessage  = 4 << 20
+	maxInflated = 256 << 10 // if it was compressed; the budget learns of these bytes only afterwards
+	maxOther    = 4 << 10   // for health and reflection
+)
+
 // maxParts bounds the descriptors and entries of a request together. An empty one has two bytes in the
-// message, and about a hundred in memory.
-const maxParts = 16 * maxDescriptors
+// message, and about partMemory in memory.
+const (
+	maxParts   = 16 * maxDescriptors
+	partMemory = 100
+)
 
 // Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, into any) error {
 	request, ok := into.(*rls.RateLimitRequest)
 	if !ok {
+		if data.Len() > maxOther {
+			return fmt.Errorf("%d bytes; send at most %d", data.Len(), maxOther)
+		}
 		return c.CodecV2.Unmarshal(data, into)
 	}
 	message, parts := data.Materialize(), 0
@@ -82,4 +97,21 @@ func repairText(text []byte) {
 		}
 		text = text[size:]
 	}
+}
+
+// gunzip implements grpc.Decompressor, with a bound.
+type gunzip struct{}
+
+func (gunzip) Type() string { return "gzip" }
+
+func (gunzip) Do(compressed io.Reader) ([]byte, error) {
+	r, err := gzip.NewReader(compressed)
+	if err != nil {
+		return nil, err
+	}
+	message, err := io.ReadAll(io.LimitReader(r, maxInflated+1))
+	if len(message) > maxInflated {
+		return nil, fmt.Errorf("more than %d bytes; send it uncompressed", maxInflated)
+	}
+	return message, err
 }

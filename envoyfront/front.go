@@ -6,6 +6,7 @@
 package envoyfront
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -29,8 +30,8 @@ import (
 // Config configures a front.
 type Config struct {
 	Limiter *limiter.Limiter
-	Headers bool // send weir's headers for the client
-	Log     *slog.Logger
+	Headers bool         // send weir's headers for the client
+	Log     *slog.Logger // should leave out repeated warnings, as that of a node does
 
 	// Authorize returns an error unless the value of an Authorization header allows decisions.
 	// If it is nil, calls need no token.
@@ -43,13 +44,15 @@ type Config struct {
 type Front struct {
 	rls.UnimplementedRateLimitServiceServer
 
-	config  Config
-	server  *grpc.Server
-	health  *health.Server
-	metrics *metrics
-	conns   fair.Conns
-	ready   atomic.Bool
-	running sync.WaitGroup
+	config    Config
+	server    *grpc.Server
+	health    *health.Server
+	metrics   *metrics
+	conns     fair.Conns
+	budget    budget
+	unmatched logged
+	ready     atomic.Bool
+	running   sync.WaitGroup
 }
 
 const (
@@ -58,6 +61,10 @@ const (
 	maxHeaders       = 256 << 10 // bytes
 	handshakeTimeout = 10 * time.Second
 
+	// Gateways reconnect after maxAge, so that new nodes behind a balancer get their share.
+	maxAge      = 10 * time.Minute
+	maxAgeGrace = time.Hour // for watches of the health
+
 	workers    = 64          // goroutines that keep their stacks from call to call; further calls get new ones
 	flowWindow = 1 << 20     // fixed, because gRPC would otherwise measure the connection with a ping after most calls
 	closeGrace = time.Second // for calls that are under way; a watch of the health never ends by itself
@@ -65,17 +72,24 @@ const (
 
 // New returns a front that does not serve yet. The caller must close it.
 func New(config Config) *Front {
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: maxConnections}}
+	f.budget = budget{refused: f.refused, conns: make(map[*connection]bool)}
 	f.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(newCodec()),
-		grpc.InTapHandle(f.authorize),
+		grpc.InTapHandle(f.admit),
+		grpc.StatsHandler(observer{}),
+		grpc.UnknownServiceHandler(unknownMethod),
+		//lint:ignore SA1019 its replacement would change gzip for the whole process
+		grpc.RPCDecompressor(gunzip{}),
+		grpc.MaxRecvMsgSize(maxMessage),
 		grpc.MaxHeaderListSize(maxHeaders),
 		grpc.ConnectionTimeout(handshakeTimeout),
 		grpc.MaxConcurrentStreams(maxCalls),
 		grpc.NumStreamWorkers(workers),
 		grpc.StaticConnWindowSize(flowWindow),
 		grpc.WaitForHandlers(true),
-		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute}),
+		grpc.KeepaliveParams(keepalive.ServerParameters{Time: time.Minute, MaxConnectionAge: maxAge, MaxConnectionAgeGrace: maxAgeGrace}),
 		// By default gRPC disconnects a gateway that pings more often than every five minutes.
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Millisecond, PermitWithoutStream: true}),
 	)
@@ -99,7 +113,7 @@ func (f *Front) Metrics() prometheus.Collector { return f.metrics }
 // Serve starts to serve the listener, which the front closes.
 func (f *Front) Serve(l net.Listener) {
 	f.running.Go(func() {
-		if err := f.server.Serve(f.conns.Listen(l)); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := f.server.Serve(listener{f.conns.Listen(l), &f.budget}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			f.config.Log.Error("this node cannot accept calls of gateways any more; restart it", "error", err)
 		}
 	})

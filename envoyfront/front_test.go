@@ -213,8 +213,8 @@ func TestMetricsShowOnlyTheValuesThatRulesAskFor(t *testing.T) {
 		w.send(w.request("a=1 hits_addend{value:83} | route=r,user=ann | plan=p,user=bob | c=1 | c=2 limit{requests_per_unit:9 unit:DAY}"))
 		w.send(w.request("a=1 hits_addend{value:20} | a=2 is_negative_hits:true | route=" + strings.Repeat("r", 300) + ",user=ann"))
 		w.send(&rls.RateLimitRequest{Domain: "invented", Descriptors: w.request("a=1").Descriptors})
-		for i := len(w.front.metrics.detailed); i < maxDetailed; i++ {
-			w.front.metrics.detailed[series{"d", fmt.Sprint(i)}] = true
+		for i := range maxDetailed {
+			w.front.metrics.detailed.Admit(series{"d", fmt.Sprint(i)}, maxDetailed)
 		}
 		w.send(w.request("plan=p,user=bob | plan=p,user=late"))
 		w.same("metrics", w.scrape(), `weir_envoy_calls_total{code="OK"} 3

@@ -1,12 +1,15 @@
 package envoyfront
 
 import (
-	"sync"
+	"strings"
+	"unicode"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"weir/internal/labels"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"
@@ -27,8 +30,8 @@ type metrics struct {
 	limiter                      *limiter.Limiter
 	calls, hits, near, unmatched *prometheus.CounterVec
 
-	mu       sync.Mutex
-	detailed map[series]bool // those with values from clients
+	rules    labels.Set[series]
+	detailed labels.Set[series] // with values from clients
 }
 
 type series struct{ domain, descriptor string }
@@ -43,7 +46,6 @@ func newMetrics(l *limiter.Limiter) *metrics {
 		hits:      counter("weir_envoy_hits_total", "Hits of descriptors, by outcome.", "domain", "descriptor", "outcome"),
 		near:      counter("weir_envoy_near_limit_hits_total", "Allowed hits in the last fifth of their limit.", "domain", "descriptor"),
 		unmatched: counter("weir_envoy_unmatched_total", "Descriptors to which no rule applied. The domain is empty if it is unknown.", "domain"),
-		detailed:  make(map[series]bool),
 	}
 }
 
@@ -51,15 +53,23 @@ func newMetrics(l *limiter.Limiter) *metrics {
 func (*metrics) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector. The series of each rule begin at 0, so that Prometheus
-// notices their first increase.
+// notices their first increase, unless there are too many rules.
 func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.calls.WithLabelValues(codeOf(true).String())
 	m.calls.WithLabelValues(codeOf(false).String())
+	for _, code := range []codes.Code{
+		codes.Unauthenticated, codes.InvalidArgument, codes.Unavailable, codes.ResourceExhausted, codes.DeadlineExceeded, codes.Internal, codes.Unimplemented,
+	} {
+		m.calls.WithLabelValues(code.String())
+	}
 	m.unmatched.WithLabelValues("")
-	for domain, rule := range m.limiter.Policy().DescriptorRules() {
-		m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(true, rule.Shadow))
-		m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(false, rule.Shadow))
-		m.near.WithLabelValues(domain.Name, rule.Label)
+	if !m.hasManyRules() {
+		for domain, rule := range m.limiter.Policy().DescriptorRules() {
+			m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(true, rule.Shadow))
+			m.hits.WithLabelValues(domain.Name, rule.Label, outcomeOf(false, rule.Shadow))
+			m.near.WithLabelValues(domain.Name, rule.Label)
+			m.unmatched.WithLabelValues(domain.Name)
+		}
 	}
 	for _, counter := range []*prometheus.CounterVec{m.calls, m.hits, m.near, m.unmatched} {
 		counter.Collect(ch)
@@ -113,16 +123,25 @@ func (m *metrics) label(domain string, rule *policy.DescriptorRule, entries []po
 	if rule == nil {
 		return ownLimit
 	}
-	label := rule.LabelOf(entries)
-	if label == rule.Label || len(label) > maxLabel {
+	if label := rule.LabelOf(entries); label != rule.Label && len(label) <= maxLabel {
+		if label = strings.Map(printable, label); m.detailed.Admit(series{domain, label}, maxDetailed) {
+			return label
+		}
+	}
+	if m.rules.Admit(series{domain, rule.Label}, labels.MaxRules) || !m.hasManyRules() {
 		return rule.Label
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	s := series{domain, label}
-	if !m.detailed[s] && len(m.detailed) == maxDetailed {
-		return rule.Label
+	return labels.Other
+}
+
+func (m *metrics) hasManyRules() bool {
+	_, rules := m.limiter.Policy().CountDomains()
+	return rules > labels.MaxRules
+}
+
+func printable(r rune) rune {
+	if unicode.IsGraphic(r) {
+		return r
 	}
-	m.detailed[s] = true
-	return label
+	return '?'
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"net/http"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,6 +12,7 @@ import (
 
 	"weir/cluster"
 	"weir/cluster/faults"
+	"weir/internal/labels"
 	"weir/limiter"
 	"weir/policy"
 	"weir/ring"
@@ -20,7 +22,7 @@ import (
 // newRegistry returns the metrics of the node and its process.
 func (a *Admin) newRegistry() *prometheus.Registry {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collector{a}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(collector{a, new(labels.Set[string])}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return registry
 }
 
@@ -31,7 +33,10 @@ func (a *Admin) metricsHandler() http.Handler {
 
 // collector reads the counters of the whole node for each request. The values of labels come
 // from the policy or from the code, never from callers.
-type collector struct{ *Admin }
+type collector struct {
+	*Admin
+	rules *labels.Set[string] // for Envoy, if there are too many to show all
+}
 
 // Describe implements prometheus.Collector. It describes nothing: Collect decides.
 func (collector) Describe(chan<- *prometheus.Desc) {}
@@ -66,13 +71,27 @@ func (m metrics) metric(kind prometheus.ValueType, name, help string, labels []s
 
 func (c collector) collectDecisions(m metrics) {
 	decisions := m.counter("weir_decisions_total", "Decisions of each bucket, or operation/rule, by outcome. shadow_refused: refused by a bucket that is not enforced.", "bucket", "outcome")
+	send := func(name string, isShadow bool, allowed, refused, shadowRefused uint64) {
+		decisions(float64(allowed), name, "allowed")
+		decisions(float64(refused), name, "refused")
+		if shadowRefused > 0 || isShadow {
+			decisions(float64(shadowRefused), name, "shadow_refused")
+		}
+	}
+	_, rules := c.Limiter.Policy().CountDomains()
+	var other [3]uint64
 	c.Limiter.EachOutcome(func(name string, isShadow bool, o *limiter.Outcomes) {
-		decisions(float64(o.Allowed.Load()), name, "allowed")
-		decisions(float64(o.Refused.Load()), name, "refused")
-		if refused := o.ShadowRefused.Load(); refused > 0 || isShadow {
-			decisions(float64(refused), name, "shadow_refused")
+		allowed, refused, shadowRefused := o.Allowed.Load(), o.Refused.Load(), o.ShadowRefused.Load()
+		bounded := rules > labels.MaxRules && strings.Contains(name, " ") // only rules for Envoy have spaces
+		if !bounded || allowed+refused+shadowRefused > 0 && c.rules.Admit(name, labels.MaxRules) {
+			send(name, isShadow, allowed, refused, shadowRefused)
+		} else {
+			other = [3]uint64{other[0] + allowed, other[1] + refused, other[2] + shadowRefused}
 		}
 	})
+	if rules > labels.MaxRules {
+		send(labels.Other, false, other[0], other[1], other[2])
+	}
 	checks := m.counter("weir_checks_total", "Generic limits that were taken, by outcome.", "outcome")
 	checks(float64(c.Limiter.CheckOutcomes().Allowed.Load()), "allowed")
 	checks(float64(c.Limiter.CheckOutcomes().Refused.Load()), "refused")

@@ -2,8 +2,10 @@ package admin
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/httpfront/server"
@@ -66,6 +68,25 @@ func (a *Admin) listRoutes(*server.Request) server.Answer {
 		list.Buckets = append(list.Buckets, describeBucket(p.Global))
 	}
 	return answer(list)
+}
+
+// listDomains serves GET /rlconfig: a line for each limit of the domains in force.
+func (a *Admin) listDomains(*server.Request) server.Answer {
+	units := map[policy.Unit]string{
+		policy.Second: "SECOND", policy.Minute: "MINUTE", policy.Hour: "HOUR", policy.Day: "DAY",
+		policy.Week: "WEEK", policy.Month: "MONTH", policy.Year: "YEAR",
+	}
+	var lines []string
+	for domain, r := range a.Limiter.Policy().DescriptorRules() {
+		limit := "unlimited"
+		if rule := r.Limit.Rule; !r.Limit.Unlimited {
+			limit = fmt.Sprintf("unit=%s requests_per_unit=%d", units[policy.Unit(rule.Window())], rule.Limit())
+		}
+		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // escapes control characters
+		lines = append(lines, fmt.Sprintf("%s: %s, shadow_mode: %t, quota_mode: %t\n", name[1:len(name)-1], limit, r.Shadow, r.Quota))
+	}
+	slices.Sort(lines)
+	return server.Answer{Status: http.StatusOK, ContentType: server.TypeText, Body: []byte(strings.Join(lines, ""))}
 }
 
 // reloadPolicy serves POST /v1/policy/reload.

@@ -1,0 +1,96 @@
+package envoyfront
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"strings"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/grpc/stats"
+	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/tap"
+)
+
+type callKey struct{}
+
+// admit checks the token of a call and adds it to the budget, before gRPC reads its message.
+func (f *Front) admit(ctx context.Context, info *tap.Info) (context.Context, error) {
+	from, _ := peer.FromContext(ctx)
+	if f.config.Authorize != nil && !strings.HasPrefix(info.FullMethodName, "/grpc.") { // health and reflection are open
+		if err := f.config.Authorize(cmp.Or(info.Header["authorization"]...)); err != nil {
+			f.config.Log.Warn("refused a call of a gateway without a valid token, so its failure mode decides", "peer", from.Addr.String(), "problem", err)
+			err = status.Error(codes.Unauthenticated, err.Error())
+			f.metrics.countCall(nil, err)
+			return nil, err
+		}
+	}
+	if ctx.Err() != nil { // gRPC drops the call, and reports no end
+		return ctx, nil
+	}
+	headers := len(info.FullMethodName)
+	for name, values := range info.Header {
+		for _, value := range values {
+			headers += len(name) + len(value) + 32 // as HTTP/2 counts them
+		}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	c := from.Addr.(address).conn.begin(info.FullMethodName, headers, cancel)
+	if c == nil {
+		cancel()
+		return nil, errMemory
+	}
+	return context.WithValue(ctx, callKey{}, c), nil
+}
+
+// refused counts and logs a call that ended without a decision.
+func (f *Front) refused(from net.Addr, cause error) {
+	f.metrics.countCall(nil, cause)
+	f.config.Log.Warn("refused a call of a gateway, so its failure mode decides", "peer", from.String(), "problem", shorten(status.Convert(cause).Message()))
+}
+
+func unknownMethod(_ any, stream grpc.ServerStream) error {
+	method, _ := grpc.MethodFromServerStream(stream)
+	return status.Errorf(codes.Unimplemented, "unknown method %.100q; use version 3 of the protocol", method)
+}
+
+// observer tells the budget how calls proceed. It implements stats.Handler.
+type observer struct{}
+
+func (observer) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (observer) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context   { return ctx }
+func (observer) HandleConn(context.Context, stats.ConnStats)                       {}
+
+func (observer) HandleRPC(ctx context.Context, event stats.RPCStats) {
+	c := ctx.Value(callKey{}).(*call)
+	switch e := event.(type) {
+	case *stats.InPayload:
+		size := e.Length
+		request, _ := e.Payload.(*rls.RateLimitRequest)
+		for _, d := range request.GetDescriptors() {
+			size += (1 + len(d.Entries)) * partMemory
+		}
+		c.conn.update(func() { c.charge(int64(size)) })
+	case *stats.OutPayload:
+		c.conn.update(func() {
+			c.conn.unsent += int64(e.WireLength)
+			if c.pending != nil && strings.HasPrefix(c.method, "/grpc.reflection.") { // its clients may ask again
+				c.timer.Reset(arrivalTimeout)
+			} else {
+				c.arrive()
+			}
+		})
+	case *stats.End:
+		c.conn.update(c.end)
+		switch status.Code(e.Error) {
+		case codes.ResourceExhausted, codes.Internal, codes.Unimplemented: // too long, malformed, unknown
+			if !errors.Is(e.Error, errBug) {
+				c.conn.budget.refused(c.conn.RemoteAddr(), e.Error)
+			}
+		}
+	}
+}

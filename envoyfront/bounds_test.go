@@ -1,0 +1,160 @@
+package envoyfront
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"github.com/prometheus/client_golang/prometheus"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/connectivity"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/encoding/gzip"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+
+	"weir/internal/fabric"
+)
+
+const decideMethod = rls.RateLimitService_ShouldRateLimit_FullMethodName
+
+// dial returns a further connection, from that host.
+func (w *world) dial(host string) *grpc.ClientConn {
+	conn, err := grpc.NewClient("passthrough:///n1:8082", grpc.WithContextDialer(w.net.Dialer(host)), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	w.must(err)
+	w.t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// begin starts a call, and does not finish it.
+func (w *world) begin(conn *grpc.ClientConn, method string) grpc.ClientStream {
+	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
+	w.t.Cleanup(cancel)
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true}, method)
+	w.must(err)
+	return stream
+}
+
+func TestUnfinishedCallsEndButAWatchStays(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		watch, err := healthpb.NewHealthClient(w.conn).Watch(w.t.Context(), new(healthpb.HealthCheckRequest))
+		w.must(err)
+		_, err = watch.Recv()
+		w.must(err)
+		began := time.Now()
+		for _, stream := range []grpc.ClientStream{
+			w.begin(w.conn, decideMethod), w.begin(w.conn, healthpb.Health_Check_FullMethodName), w.begin(w.conn, healthpb.Health_Watch_FullMethodName),
+			w.begin(w.conn, "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"),
+		} {
+			w.same("end", fmt.Sprint(status.Code(stream.RecvMsg(nil)), time.Since(began)), "Canceled 10s")
+		}
+		synctest.Wait()
+		w.same("metrics", w.scrape(), "weir_envoy_calls_total{code=\"DeadlineExceeded\"} 4\n")
+		w.front.Drain()
+		health, err := watch.Recv()
+		w.same("watch", fmt.Sprint(health.GetStatus(), err), "NOT_SERVING <nil>")
+	})
+}
+
+func TestGreediestConnectionIsClosedBeyondTheBudget(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		modest, greedy, long := w.begin(w.conn, decideMethod), w.dial("other"), w.request("a="+strings.Repeat("x", 3<<20))
+		for range 11 { // each counts as it was sent, and as it was decoded
+			_ = w.begin(greedy, decideMethod).SendMsg(long)
+			synctest.Wait()
+		}
+		w.same("connection", greedy.GetState(), "IDLE")
+		w.same("metrics", w.scrape(), "weir_envoy_calls_total{code=\"ResourceExhausted\"} 11\n")
+		w.must(modest.SendMsg(w.request("b=1")))
+		w.must(modest.CloseSend())
+		w.must(modest.RecvMsg(new(rls.RateLimitResponse)))
+
+		w.begin(w.conn, decideMethod) // is not charged for all that passes it
+		for range 24 {
+			w.send(long)
+		}
+	})
+}
+
+func TestUnreadableCallsAreCountedAndSpendNothing(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		call := func(method string, request any, options ...grpc.CallOption) any {
+			return status.Code(w.conn.Invoke(w.t.Context(), method, request, new(rls.RateLimitResponse), options...))
+		}
+		long := func(n int) any { return w.request("b=1 | c=" + strings.Repeat("x", n)) }
+		w.same("long", call(decideMethod, long(4<<20)), "ResourceExhausted")
+		w.same("long in gzip", call(decideMethod, long(256<<10), grpc.UseCompressor(gzip.Name)), "Internal")
+		w.same("long health check", call(healthpb.Health_Check_FullMethodName, long(4<<10)), "Internal")
+		w.same("old protocol", call(strings.Replace(decideMethod, "v3", "v2", 1), long(1)), "Unimplemented")
+		synctest.Wait()
+		w.same("metrics", w.scrape(), `weir_envoy_calls_total{code="Internal"} 2
+weir_envoy_calls_total{code="ResourceExhausted"} 1
+weir_envoy_calls_total{code="Unimplemented"} 1
+`)
+		response, err := w.client.ShouldRateLimit(w.t.Context(), w.request("b=1"), grpc.UseCompressor(gzip.Name))
+		w.must(err)
+		w.same("gzip", outline(response), "OK | OK 0/1 1m0s")
+	})
+}
+
+func TestOldConnectionIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := &world{t: t, net: fabric.New(), front: New(Config{})} // without a cluster, whose heartbeats would take long
+		w.front.Serve(w.net.Listen("n1:8082"))
+		defer w.front.Close(t.Context())
+		conn := w.dial("gateway")
+		for range 2 {
+			_, err := healthpb.NewHealthClient(conn).Check(t.Context(), new(healthpb.HealthCheckRequest))
+			w.must(err)
+			began := time.Now()
+			conn.WaitForStateChange(t.Context(), connectivity.Ready)
+			w.same("age", time.Since(began).Round(5*time.Minute), "10m0s")
+		}
+	})
+}
+
+func TestMetricsOfManyRulesAreBounded(t *testing.T) {
+	var rules strings.Builder
+	for i := range 2100 {
+		fmt.Fprintf(&rules, "- {key: k%d, rate_limit: {unlimited: true}}\n", i)
+	}
+	virtually(t, rules.String(), func(w *world) {
+		all := make(chan prometheus.Metric, 10_000)
+		w.front.Metrics().Collect(all)
+		w.same("series without traffic", len(all), "10")
+		for i := range 2100 {
+			_, err := w.front.ShouldRateLimit(w.t.Context(), w.request(fmt.Sprint("k", i)))
+			w.must(err)
+		}
+		lines := strings.Split(w.scrape(), "\n")
+		w.same("lines", len(lines), "2003")
+		w.same("the rest", lines[1], `weir_envoy_hits_total{descriptor="(other)",domain="d",outcome="within_limit"} 100`)
+	})
+}
+
+func TestLabelsHaveNoControlCharacters(t *testing.T) {
+	virtually(t, "- {key: k, detailed_metric: true, rate_limit: {unlimited: true}}", func(w *world) {
+		w.send(w.request("k=é\x1b[2J\r\x00\u009b\u202e"))
+		w.same("hits", fmt.Sprintf("%q", strings.Split(w.scrape(), `"`)[3]), `"k_é?[2J????"`)
+	})
+}
+
+func TestLogNamesUnmatchedDomainsAndKeys(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		var log bytes.Buffer
+		w.front.config.Log = slog.New(slog.NewTextHandler(&log, nil))
+		w.send(&rls.RateLimitRequest{Domain: "shpo\x1b", Descriptors: w.request("a=private").Descriptors})
+		for i := range 200 {
+			w.send(w.request(fmt.Sprintf("a=private | plan=private,usr=private%d | k%[1]d=private", i)))
+		}
+		for text, want := range map[string]string{`domain="shpo\x1b"`: "1", "domain=d keys=plan,usr\n": "1", "keys=a": "0", "private": "0", "keys=": "100"} {
+			w.same(text, strings.Count(log.String(), text), want)
+		}
+	})
+}

@@ -1,0 +1,201 @@
+package envoyfront
+
+import (
+	"container/list"
+	"context"
+	"net"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"weir/internal/fair"
+)
+
+const (
+	maxMemory      = 64 << 20 // of all calls together
+	callMemory     = 16 << 10 // of a call without headers and message: its stream and goroutine
+	arrivalTimeout = 10 * time.Second
+)
+
+var (
+	errMemory = status.Error(codes.ResourceExhausted, "unfinished calls hold more than 64 MiB")
+	errLate   = status.Error(codes.DeadlineExceeded, "the call did not arrive within 10 s")
+)
+
+// budget bounds the memory of calls, and the time that they may take to arrive.
+//
+// gRPC buffers a whole message before it reports anything, so the budget counts at the connection:
+// every byte since the start of its oldest pending call may still be in memory. Calls take
+// milliseconds, so this is little unless one stalls. Beyond maxMemory, the host that holds the most
+// loses its largest connection.
+type budget struct {
+	refused func(from net.Addr, cause error) // receives each call that the budget ends
+
+	mu    sync.Mutex // also guards connections and calls
+	held  int64
+	conns map[*connection]bool // those that are open
+}
+
+// connection is a connection whose bytes count in a budget.
+type connection struct {
+	net.Conn
+	budget *budget
+	host   string
+
+	pending list.List // of *call that may receive more bytes, the oldest first
+	read    int64     // bytes since its start
+	charged int64     // sum of its calls
+	unsent  int64     // bytes of answers
+	held    int64     // its part of budget.held
+}
+
+// call is the share of one call in a budget.
+type call struct {
+	conn    *connection
+	method  string
+	cancel  context.CancelFunc
+	timer   *time.Timer
+	pending *list.Element // nil once nothing more can arrive
+	start   int64         // conn.read at its start
+	charged int64         // 0 after its end
+}
+
+type listener struct {
+	net.Listener
+	budget *budget
+}
+
+func (l listener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	c := &connection{Conn: conn, budget: l.budget, host: fair.Host(conn)}
+	c.update(func() { l.budget.conns[c] = true })
+	return c, nil
+}
+
+// address leads from a call to its connection, of which gRPC reveals nothing else.
+type address struct {
+	net.Addr
+	conn *connection
+}
+
+func (c *connection) RemoteAddr() net.Addr { return address{c.Conn.RemoteAddr(), c} }
+
+func (c *connection) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.update(func() { c.read += int64(n) })
+	return n, err
+}
+
+func (c *connection) Write(b []byte) (int, error) {
+	n, err := c.Conn.Write(b)
+	c.update(func() { c.unsent = max(0, c.unsent-int64(n)) })
+	return n, err
+}
+
+func (c *connection) Close() error {
+	c.update(c.remove)
+	return c.Conn.Close()
+}
+
+// remove takes the connection out of the budget. The caller holds the lock.
+func (c *connection) remove() {
+	c.budget.held -= c.held
+	c.held = 0
+	delete(c.budget.conns, c)
+}
+
+// update runs change under the lock, and then enforces the budget.
+func (c *connection) update(change func()) {
+	b := c.budget
+	b.mu.Lock()
+	change()
+	if b.conns[c] {
+		held := c.charged + c.unsent
+		if oldest := c.pending.Front(); oldest != nil {
+			held += min(c.read-oldest.Value.(*call).start, int64(c.pending.Len())*maxMessage)
+		}
+		b.held, c.held = b.held+held-c.held, held
+	}
+	var ended []*call
+	for b.held > maxMemory {
+		greedy := b.greediest()
+		greedy.remove()
+		_ = greedy.SetDeadline(time.Unix(1, 0)) // makes gRPC close it; Close could block under TLS
+		for greedy.pending.Len() > 0 {
+			call := greedy.pending.Front().Value.(*call)
+			call.end()
+			ended = append(ended, call)
+		}
+	}
+	b.mu.Unlock()
+	for _, call := range ended {
+		b.refused(call.conn.RemoteAddr(), errMemory)
+	}
+}
+
+func (b *budget) greediest() (found *connection) {
+	hosts := make(map[string]int64)
+	for c := range b.conns {
+		hosts[c.host] += c.held
+	}
+	for c := range b.conns {
+		if found == nil || hosts[c.host] > hosts[found.host] || c.host == found.host && c.held > found.held {
+			found = c
+		}
+	}
+	return found
+}
+
+// begin adds a call with that many bytes of headers. It returns nil if the connection is closed.
+func (c *connection) begin(method string, headers int, cancel context.CancelFunc) (added *call) {
+	c.update(func() {
+		if c.budget.conns[c] {
+			added = &call{conn: c, method: method, cancel: cancel, start: c.read, charged: callMemory + int64(headers)}
+			added.pending, added.timer = c.pending.PushBack(added), time.AfterFunc(arrivalTimeout, added.expire)
+			c.charged += added.charged
+		}
+	})
+	return added
+}
+
+func (c *call) expire() {
+	late := false
+	c.conn.update(func() {
+		if late = c.pending != nil; late {
+			c.end()
+		}
+	})
+	if late {
+		c.conn.budget.refused(c.conn.RemoteAddr(), errLate)
+	}
+}
+
+// The callers of the following methods hold the lock.
+
+// charge adds bytes that the call holds until its end.
+func (c *call) charge(bytes int64) {
+	if c.charged > 0 {
+		c.charged += bytes
+		c.conn.charged += bytes
+	}
+}
+
+// arrive notes that the client has finished sending.
+func (c *call) arrive() {
+	if c.pending != nil {
+		c.timer.Stop()
+		c.conn.pending.Remove(c.pending)
+		c.pending = nil
+	}
+}
+
+func (c *call) end() {
+	c.arrive()
+	c.charge(-c.charged)
+	c.cancel()
+}

@@ -1,0 +1,61 @@
+package envoyfront
+
+import (
+	"strings"
+	"sync"
+	"time"
+
+	"weir/limiter"
+	"weir/policy"
+)
+
+// logUnmatched names the domain and keys of descriptors without a limit. Their values are private.
+func (f *Front) logUnmatched(domain string, descriptors []policy.Descriptor, results []limiter.DescriptorResult) {
+	if _, known := f.config.Limiter.Policy().Domain(domain); !known {
+		f.config.Log.Warn("a gateway names an unknown domain, so no limit applies; GET /rlconfig lists the rules", "domain", shorten(domain))
+		return
+	}
+	for i := range results {
+		if r := &results[i]; r.Rule != nil || r.Counts() {
+			continue
+		}
+		var keys []string
+		for _, e := range descriptors[i].Entries {
+			keys = append(keys, e.Key)
+		}
+		if s := (series{domain, shorten(strings.Join(keys, ","))}); f.unmatched.isNew(s) { // no warning, because it is often intended
+			f.config.Log.Info("a descriptor has no limit: no rule matches, or another replaces it", "domain", domain, "keys", s.descriptor)
+		}
+	}
+}
+
+// shorten cuts a client's text for the log.
+func shorten(text string) string {
+	if len(text) > maxLabel {
+		return strings.ToValidUTF8(text[:maxLabel], "") + "…"
+	}
+	return text
+}
+
+const maxUnmatched = 100 // lines an hour
+
+// logged has the descriptors that were logged in this hour.
+type logged struct {
+	mu    sync.Mutex
+	since time.Time
+	seen  map[series]bool
+}
+
+// isNew adds s, and reports whether to log it.
+func (l *logged) isNew(s series) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Since(l.since) >= time.Hour {
+		l.since, l.seen = time.Now(), make(map[series]bool)
+	}
+	if l.seen[s] || len(l.seen) == maxUnmatched {
+		return false
+	}
+	l.seen[s] = true
+	return true
+}

@@ -1,0 +1,31 @@
+// Package labels bounds the number of series in metrics.
+package labels
+
+import "sync"
+
+// MaxRules is how many rules for Envoy have series of their own. If a policy has more, these are the
+// first rules with traffic, and the rest count under the label Other.
+const (
+	MaxRules = 2000
+	Other    = "(other)"
+)
+
+// Set admits the first labels that it sees. The zero Set is empty. It is safe for concurrent use.
+type Set[L comparable] struct {
+	mu       sync.Mutex
+	admitted map[L]bool
+}
+
+// Admit adds the label if the set has fewer than limit, and reports whether it is in the set.
+func (s *Set[L]) Admit(label L, limit int) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.admitted == nil {
+		s.admitted = make(map[L]bool)
+	}
+	if len(s.admitted) >= limit {
+		return s.admitted[label]
+	}
+	s.admitted[label] = true
+	return true
+}
