@@ -38,9 +38,10 @@ type Config struct {
 	// CertificateExpiry returns when the node's certificate expires, zero without TLS. Default: no TLS.
 	CertificateExpiry func() time.Time
 
-	AdminHosts     []string // host names of the admin listener, beside its address
-	ForwardAuth    bool     // serve /v1/forward-auth
-	MaxConnections int      // of the API listener; default 16384
+	AdminHosts     []string      // host names of the admin listener, beside its address
+	ForwardAuth    bool          // serve /v1/forward-auth
+	MaxConnections int           // of the API listener; default 16384
+	IdleTimeout    time.Duration // of connections; default 2 minutes
 
 	Tokens  *tokens.Set          // shared with other fronts; default: its own
 	Metrics *prometheus.Registry // of the node; GET /metrics includes it; may be nil
@@ -86,7 +87,7 @@ func New(config Config) *Front {
 	}
 	f.server = server.New(server.Config{
 		Endpoints: f.endpoints(), Log: config.Log, Traces: config.Traces,
-		AdminHosts: config.AdminHosts, MaxConnections: config.MaxConnections, Tokens: config.Tokens,
+		AdminHosts: config.AdminHosts, MaxConnections: config.MaxConnections, IdleTimeout: config.IdleTimeout, Tokens: config.Tokens,
 	})
 	return f
 }

@@ -29,6 +29,8 @@ type serveFlags struct {
 	RPC       string `name:"rpc" help:"Calls from node to node." default:"127.0.0.1:7947" placeholder:"HOST:PORT" group:"Name and addresses:"`
 	Advertise string `help:"Host at which others reach this node; required if an address is unspecified, such as 0.0.0.0." placeholder:"HOST" group:"Name and addresses:"`
 
+	IdleTimeout time.Duration `help:"Close idle HTTP connections after this time; set it above that of your load balancer." default:"2m" placeholder:"DURATION" group:"Name and addresses:"`
+
 	Join           []string      `help:"Gossip addresses of some members: host:port, or dns+name:port for all addresses of a name." placeholder:"SEED" group:"Cluster:"`
 	JoinTimeout    time.Duration `help:"If no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
 	Expect         int           `help:"Do not decide before this node sees this many members, itself included; 2 is right for three nodes." default:"1" placeholder:"N" group:"Cluster:"`
@@ -142,6 +144,7 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 		},
 		AdminHosts:   f.adminHosts(),
 		ForwardAuth:  f.ForwardAuth,
+		IdleTimeout:  f.IdleTimeout,
 		EnvoyHeaders: f.EnvoyHeaders,
 		EnvoyNoToken: f.EnvoyNoToken,
 	}, nil
@@ -227,6 +230,8 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--expect: %d is below 1, and this node counts itself", f.Expect)
 	case f.ForwardTimeout < time.Millisecond:
 		return fmt.Errorf("--forward-timeout: %s is below 1ms", f.ForwardTimeout)
+	case f.IdleTimeout < time.Second:
+		return fmt.Errorf("--idle-timeout: %s is below 1s", f.IdleTimeout)
 	case f.DrainDelay < 0:
 		return fmt.Errorf("--drain-delay: %s is negative", f.DrainDelay)
 	case f.DrainTimeout < f.DrainDelay+time.Second:

@@ -30,10 +30,8 @@ type timeouts [phases]time.Duration
 const (
 	readTimeout  = 10 * time.Second
 	writeTimeout = 10 * time.Second
-	idleTimeout  = 2 * time.Minute
+	idleTimeout  = 2 * time.Minute // by default
 )
-
-var apiTimeouts = timeouts{idle: idleTimeout, reading: readTimeout, writing: writeTimeout}
 
 // sweeps returns after how many sweeps the time has surely passed. The first sweep may
 // follow at once, so it does not count.

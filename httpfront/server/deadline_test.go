@@ -98,3 +98,20 @@ func TestClosesConnectionOfClientThatDoesNotRead(t *testing.T) {
 		same(t, "open after 11 s", n.connections(OnAPI), 0)
 	})
 }
+
+func TestIdleTimeoutIsConfigurable(t *testing.T) {
+	virtually(t, func(t *testing.T, lan network) {
+		n := newNode(t, lan, 0)
+		config := n.server.config
+		config.IdleTimeout = 620 * time.Second
+		n.server = New(config)
+		n.listen()
+		t.Cleanup(n.close)
+		for _, address := range []string{n.api, n.admin} {
+			c := n.dial(address)
+			c.Send(alive)
+			c.Receive()
+			endsAfter(t, address, c, time.Now(), config.IdleTimeout)
+		}
+	})
+}

@@ -34,6 +34,7 @@ type Config struct {
 	Traces         *traces.Tracer // of calls to endpoints of RoleDecide; nil: none
 	AdminHosts     []string       // host names of the admin listener, beside its address
 	MaxConnections int            // of the API listener; default 16384
+	IdleTimeout    time.Duration  // of connections; default 2 minutes
 	Tokens         *tokens.Set    // shared with other fronts; default: its own
 }
 
@@ -68,6 +69,7 @@ const noEndpoint = "none"
 // New returns a server that does not serve yet.
 func New(config Config) *Server {
 	config.MaxConnections = cmp.Or(config.MaxConnections, 16384)
+	config.IdleTimeout = cmp.Or(config.IdleTimeout, idleTimeout)
 	config.Tokens = cmp.Or(config.Tokens, new(tokens.Set))
 	s := &Server{config: config, answers: map[string]*statusCounts{noEndpoint: new(statusCounts)}}
 	for i := range config.Endpoints {
@@ -91,6 +93,7 @@ func New(config Config) *Server {
 // Serve starts to serve both listeners. The server closes them.
 func (s *Server) Serve(api, admin net.Listener) {
 	refused := func(status int) { s.count(nil, status) }
+	apiTimeouts := timeouts{idle: s.config.IdleTimeout, reading: readTimeout, writing: writeTimeout}
 	callers := newLimitedListener(api, s.config.MaxConnections, apiTimeouts, s.config.Log, refused)
 	operators := newLimitedListener(admin, maxAdminConnections, timeouts{}, s.config.Log, refused) // net/http has deadlines
 	s.listeners = []*limitedListener{callers, operators}

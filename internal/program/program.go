@@ -4,6 +4,7 @@ package program
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -16,8 +17,9 @@ import (
 // Config configures a node and its fronts.
 type Config struct {
 	node.Config
-	AdminHosts  []string // host names for the admin listener, in addition to its address
-	ForwardAuth bool     // serve /v1/forward-auth for proxies
+	AdminHosts  []string      // host names for the admin listener, in addition to its address
+	ForwardAuth bool          // serve /v1/forward-auth for proxies
+	IdleTimeout time.Duration // of HTTP connections
 
 	EnvoyHeaders bool // send weir's headers in Envoy's protocol
 	EnvoyNoToken bool // calls of that protocol need no token
@@ -38,6 +40,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			ReloadPolicy: n.ReloadPolicy,
 			AdminHosts:   c.AdminHosts,
 			ForwardAuth:  c.ForwardAuth,
+			IdleTimeout:  c.IdleTimeout,
 			Tokens:       &all.tokens,
 			Metrics:      metrics,
 
