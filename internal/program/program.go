@@ -10,6 +10,7 @@ import (
 
 	"weir/envoyfront"
 	"weir/httpfront"
+	"weir/internal/otlp"
 	"weir/internal/tokens"
 	"weir/node"
 )
@@ -27,6 +28,7 @@ type Config struct {
 
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
 func Open(ctx context.Context, c Config) (*node.Node, error) {
+	c.Collector = otlp.WithUploader(c.Collector)
 	c.Front = func(n *node.Node) node.Front {
 		all, metrics := new(fronts), prometheus.NewRegistry()
 		web := httpfront.New(httpfront.Config{
