@@ -13,11 +13,8 @@ func (f *Front) Authorize(authorization string) error {
 	return f.server.CheckToken(authorization, server.RoleDecide)
 }
 
-// Record adds a decision of another front to the node's activity.
-func (f *Front) Record(allowed, degraded bool, took time.Duration) {
-	f.recent.Record(0, allowed, degraded)
-	f.recent.Calls.Add(took)
-}
+// Record adds the duration of a call to the node's activity. The limiter has counted the decision.
+func (f *Front) Record(allowed, degraded bool, took time.Duration) { f.recent.Calls.Add(took) }
 
 // AddMetrics adds the metrics of another front to GET /metrics.
 func (f *Front) AddMetrics(c prometheus.Collector) { f.admin.Metrics.MustRegister(c) }
