@@ -103,6 +103,27 @@ groups:
         annotations:
           summary: "{{ $value }} members have another policy than {{ $labels.instance }}"
           description: "Each node applies its own policy, so limits differ from call to call. /v1/cluster shows the hash of each node's policy. Give all nodes the same file. A node reloads it within seconds, or its log explains why not."
+      - alert: WeirEnvoyCallsFail
+        expr: rate(weir_envoy_calls_total{code!~"OK|OVER_LIMIT"}[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "calls of gateways to {{ $labels.instance }} fail: {{ $labels.code }}"
+          description: "A gateway that fails open applies no limit to these requests. Unauthenticated: correct its token. Unavailable: the node is not ready. Otherwise the log of the node names the gateway and the cause."
+      - alert: WeirEnvoyDomainIsUnknown
+        expr: rate(weir_envoy_unmatched_total{domain=""}[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "a gateway asks {{ $labels.instance }} about an unknown domain, so no limit applies"
+          description: "The log of the node names the domain. Compare it with /rlconfig on the admin port."
+      - alert: WeirEnvoyRulesMatchNothing
+        expr: sum by (job, domain) (rate(weir_envoy_unmatched_total{domain!=""}[5m])) > 0 unless sum by (job, domain) (rate(weir_envoy_hits_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "no descriptor of the domain {{ $labels.domain }} matches a rule"
+          description: "The logs of the nodes name the keys that gateways send. Compare them, and their order, with /rlconfig on the admin port."
       # The alerts below last until the fault is mended. weir status and the status page name the cause.
       - alert: WeirNodeIsAlone
         expr: weir_fault{kind="alone"} == 1
@@ -110,12 +131,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} sees no other weir node and counts alone"
           description: "It has seeds, but none of them answers, so callers get their limits once more from this node. Check its --join, that its secret and --cluster are those of the others, and that port 7946 is open between them for TCP and UDP. It joins within seconds once a seed answers."
+      - alert: WeirHasTooFewNodes
+        expr: weir_fault{kind="absent"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees fewer living nodes than its --expect"
+          description: "It still decides, but would not after a restart. Start the missing nodes, or lower --expect."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused a new policy and keeps the old one"
-          description: "If it restarts now, it does not start again. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
+          summary: "{{ $labels.instance }} refused a new policy and keeps the old one, or has no rules for Envoy"
+          description: "With an invalid file it does not start again; with an empty --envoy-config it starts without limits. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
       - alert: WeirCredentialsWereRefused
         expr: weir_fault{kind="credentials"} == 1
         labels: {severity: warning}

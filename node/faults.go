@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"fmt"
 
 	"weir/cluster/faults"
+	"weir/ring"
 )
 
 // setFault reports a fault, or mends it if the text is empty. It logs every change, and nothing if all
@@ -39,6 +41,26 @@ func (n *Node) reportFault(kind faults.Kind, text string) {
 func (n *Node) check(ctx context.Context) {
 	n.limiter.EraseRefusals()
 	n.reload(false)
+	n.checkDomains()
 	n.checkMembers()
+	n.checkExpected()
 	n.checkClock(ctx)
+}
+
+// checkDomains reports a fault if the directory for Envoy is empty. The next reload ends the fault.
+func (n *Node) checkDomains() {
+	n.policyReloader.mu.Lock()
+	defer n.policyReloader.mu.Unlock()
+	if domains, _ := n.limiter.Policy().CountDomains(); domains == 0 && n.config.EnvoyConfig != "" && !n.cluster.Faults().Has(faults.Policy) {
+		n.reportFault(faults.Policy, "has no rules for Envoy, so it allows every call. Add a file to "+n.config.EnvoyConfig)
+	}
+}
+
+// checkExpected reports a fault while too few members are left, unless the node reports that it is alone.
+func (n *Node) checkExpected() {
+	text := ""
+	if seen, expected := n.cluster.Expected(); seen < expected && n.ring.Self().State == ring.Active && !n.cluster.Faults().Has(faults.Alone) {
+		text = fmt.Sprintf("sees %d of %d expected members, so it would not decide after a restart. Start the others, or lower --expect", seen, expected)
+	}
+	n.setFault(faults.Absent, text)
 }

@@ -25,3 +25,18 @@ func TestVaryingFaultIsLoggedOnce(t *testing.T) {
 		t.Errorf("%d lines:\n%s", n, log.String())
 	}
 }
+
+func TestEmptyDirectoryForEnvoyIsAFault(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	n, err := openAlone(t, Config{EnvoyConfig: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.checkTimer.stop()
+	n.check(t.Context())
+	same(t, "empty", n.cluster.Faults().Text(faults.Policy), "has no rules for Envoy, so it allows every call. Add a file to "+dir)
+	mountConfigMap(t, dir, "a")
+	n.check(t.Context())
+	same(t, "with a file", n.cluster.Faults().Text(faults.Policy), "")
+}

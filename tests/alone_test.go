@@ -178,8 +178,15 @@ func TestNodeWaitsUntilItSeesExpectedMembers(t *testing.T) {
 
 	status, answer = nodetest.ReadAnswer(http.Post("http://"+l.At(1, 8081)+"/v1/forget", "application/json", strings.NewReader(`{"member":"weir-2"}`)))
 	same(t, "forget", http.StatusText(status)+" "+answer, "OK "+`{"member":"weir-2","unreached":0}`+"\n")
+	nodetest.Eventually(t, "too few are left", func() bool {
+		return faultsAt(t, l.At(1, 8081)) == "absent: weir-1 sees 1 of 2 expected members, so it would not decide after a restart. Start the others, or lower --expect"
+	})
+	back := <-open(t.Context(), 2, "weir-2")
+	if back.err != nil {
+		t.Fatal(back.err)
+	}
 	nodetest.Eventually(t, "nothing is wrong", func() bool { return faultsAt(t, l.At(1, 8081)) == "" })
-	if err := nodes[0].Kill(); err != nil {
+	if err := errors.Join(nodes[0].Kill(), back.node.Kill()); err != nil {
 		t.Error(err)
 	}
 }

@@ -3,6 +3,7 @@ package tests
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"weir/internal/nodetest"
 	"weir/internal/program"
 	"weir/internal/testclock"
+	"weir/policy"
 	"weir/policy/file"
 )
 
@@ -59,4 +61,26 @@ func TestEnvoyPortHasTLSAndNeedsATokenUnlessWaived(t *testing.T) {
 		}
 		same(t, fmt.Sprint("waived: ", noToken), fmt.Sprint(got), want)
 	}
+}
+
+func TestDecisionsOfManyRulesHaveBoundedSeries(t *testing.T) {
+	t.Parallel()
+	n := oneForEnvoy(t).Nodes[0]
+	var rules []*policy.DescriptorRule
+	var descriptors []policy.Descriptor
+	for i := range 2100 {
+		rules = append(rules, &policy.DescriptorRule{Key: fmt.Sprint(i), Limit: &policy.DescriptorLimit{Rule: policy.Day.Rule(1)}})
+		descriptors = append(descriptors, policy.Descriptor{Entries: []policy.Entry{{Key: fmt.Sprint(i)}}, Hits: 1})
+	}
+	n.Limiter().SetPolicy(n.Limiter().Policy().WithDomains([]*policy.Domain{policy.NewDomain("d", rules)}, nil))
+	count := func(text string) int {
+		_, metrics := nodetest.Get(t, "http://"+n.Self().Admin+"/metrics")
+		return strings.Count(metrics, text)
+	}
+	same(t, "without traffic", count(`bucket="d `), 0)
+	for i := range descriptors {
+		n.Limiter().DecideDescriptors(t.Context(), "d", descriptors[i:i+1])
+	}
+	same(t, "with traffic", count(`bucket="d `), 4000)
+	same(t, "the rest", count(`{bucket="(other)",outcome="allowed"} 100`+"\n"), 1)
 }

@@ -17,7 +17,7 @@ const (
 	Certificate Kind = "certificate" // its certificate expires soon, or has expired
 	Clock       Kind = "clock"       // its clock differs from those of the others
 	Credentials Kind = "credentials" // it refused a secret, tokens or certificate file
-	Policy      Kind = "policy"      // it refused a policy file
+	Policy      Kind = "policy"      // it refused a policy file, or has no files for Envoy
 	Snapshot    Kind = "snapshot"    // it cannot save its buckets
 )
 
@@ -27,11 +27,11 @@ const (
 	Slow        Kind = "slow"         // the member is silent or slow, so its backups decide
 	OtherPolicy Kind = "other_policy" // the member decides by another policy
 	OtherSecret Kind = "other_secret" // a seed has another secret, so it counts apart
-	Absent      Kind = "absent"       // no member answers at the address of a seed
+	Absent      Kind = "absent"       // no member answers at the address of a seed; about itself: it sees fewer than it expects
 )
 
 // Own returns the kinds that a node notices about itself.
-func Own() []Kind { return []Kind{Alone, Certificate, Clock, Credentials, Policy, Snapshot} }
+func Own() []Kind { return []Kind{Absent, Alone, Certificate, Clock, Credentials, Policy, Snapshot} }
 
 // Fault is one thing that is wrong with a member.
 type Fault struct {

@@ -154,6 +154,7 @@ tests:
     interval: 15s
     input_series:
       - {series: 'up{job="weir", instance="a"}', values: "1x20"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="absent"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="alone"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="certificate"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="clock"}', values: "0x7 1x8 0x4"}
@@ -165,6 +166,7 @@ tests:
       - expr: *firing
         eval_time: 2m
         exp_samples: &faults
+          - {labels: '{alertname="WeirHasTooFewNodes", instance="a"}', value: 1}
           - {labels: '{alertname="WeirNodeIsAlone", instance="a"}', value: 1}
           - {labels: '{alertname="WeirCertificateExpires", instance="a"}', value: 1}
           - {labels: '{alertname="WeirClockIsWrong", instance="a"}', value: 1}
@@ -173,3 +175,23 @@ tests:
           - {labels: '{alertname="WeirSnapshotIsNotSaved", instance="a"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: *faults}
       - {expr: *firing, eval_time: 4m15s, exp_samples: []}
+
+  - name: Gateways have a wrong token, domain and key for 15 minutes. Those that ask b are right.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x90"}
+      - {series: 'weir_envoy_calls_total{job="weir", instance="a", code="Unauthenticated"}', values: "0+1x60 60x30"}
+      - {series: 'weir_envoy_unmatched_total{job="weir", instance="a"}', values: "0+1x60 60x30"}
+      - {series: 'weir_envoy_unmatched_total{job="weir", instance="a", domain="shop"}', values: "0+1x60 60x30"}
+      - {series: 'weir_envoy_calls_total{job="weir", instance="b", code="OVER_LIMIT"}', values: "0+1x90"}
+      - {series: 'weir_envoy_unmatched_total{job="weir", instance="b", domain="blog"}', values: "0+1x90"}
+      - {series: 'weir_envoy_hits_total{job="weir", instance="b", domain="blog"}', values: "0+1x90"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m, exp_samples: []}
+      - expr: *firing
+        eval_time: 12m
+        exp_samples:
+          - {labels: '{alertname="WeirEnvoyCallsFail", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirEnvoyDomainIsUnknown", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirEnvoyRulesMatchNothing"}', value: 1}
+      - {expr: *firing, eval_time: 22m, exp_samples: []}
