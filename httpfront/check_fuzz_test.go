@@ -1,6 +1,7 @@
 package httpfront
 
 import (
+	"bytes"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -35,6 +36,7 @@ func FuzzCheck(f *testing.F) {
 	n.answer(f, n.front.check, []byte(checkSeeds[0])) // allocate everything that is reused
 	f.Fuzz(func(t *testing.T, body []byte) {
 		a := n.answer(t, n.front.check, body)
+		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 		var asked, answered struct {
 			Allowed *bool
 			Checks  []json.RawMessage

@@ -63,7 +63,7 @@ var fuzzSeeds = []string{
 	// Invalid UTF-8 and control characters.
 	"{\"route\":\"GET /a\xff\"}", "{\"\xff\":1}", "[\"\xff\",{\"\xfe\":\"\xc0\x80\"}]", "{\"route\":\"GET /a\x00\"}", "\x00", "[\x00]", "{\"route\"\x00:1}",
 	`{"route":"GET /a\u0000"}`, `{"route":"GET /b/:id","params":{"id":"\u0000"},"caller":{"account":"\u0000"}}`,
-	`{"route":"\ud800"}`, `{"route":"\ud800\u0041"}`, `{"route":"\udc00\ud800"}`, `["\ud800"]`, `{"route":"\x"}`, "\xef\xbb\xbf{}", "\u2028{}",
+	`{"route":"\ud800"}`, `{"route":"\ud800\u0041"}`, `{"route":"\udc00\ud800"}`, `["\ud800"]`, `{"route":"\x"}`, "\xef\xbb\xbf{}", "\ufeff[{}]", "\u2028{}",
 
 	// Huge numbers.
 	`{"test":{"global_limit":1e400}}`, `{"test":{"global_limit":1.5}}`, `{"test":{"global_limit":-0}}`, `{"test":{"global_limit":9223372036854775808}}`,
@@ -94,6 +94,7 @@ func FuzzDecide(f *testing.F) {
 	n.answer(f, n.front.decide, []byte(fuzzSeeds[0])) // allocate everything that is reused
 	f.Fuzz(func(t *testing.T, body []byte) {
 		a := n.answer(t, n.front.decide, body)
+		body = bytes.TrimPrefix(body, []byte("\ufeff"))
 		isArray := bytes.HasPrefix(bytes.TrimLeft(body, " \t\r\n"), []byte("["))
 		switch {
 		case a.Status == http.StatusOK && isArray:

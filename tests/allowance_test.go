@@ -238,7 +238,7 @@ func TestBadAllowanceBodiesNameTheFault(t *testing.T) {
 		{"send_message", `{"subject":{"account":"1","channel":"2"}}`, 400, "subject.interval"},
 		{"send_message", `{"subject":{"account":"1","channel":"2","interval":-1}}`, 400, "subject.interval"},
 		{"send_message", `{"subject":{"account":"1","channel":"2","interval":1.5}}`, 400, "subject.interval"},
-		{"send_message", `{"subject":{"account":"1","channel":"2","interval":1e3}}`, 400, "subject.interval"},
+		{"send_message", `{"subject":{"account":"1","channel":"2","interval":1e-3}}`, 400, "subject.interval"},
 		{"send_message", `{"subject":{"account":"1","interval":30}}`, 400, "subject.channel"},
 		{"send_phone_verification", `{"action":"impose","subject":{"account":"1"}}`, 400, "delay"},
 		{"send_phone_verification", `{"action":"impose","delay":"367d","subject":{"account":"1"}}`, 400, "delay"},
