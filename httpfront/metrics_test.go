@@ -85,6 +85,7 @@ weir_degraded_total{reason="not_owner"} 0
 weir_degraded_total{reason="overloaded"} 0
 weir_degraded_total{reason="timeout"} 0
 weir_degraded_total{reason="unavailable"} 0
+weir_fault{kind="absent"} 0
 weir_fault{kind="alone"} 0
 weir_fault{kind="certificate"} 0
 weir_fault{kind="clock"} 0
