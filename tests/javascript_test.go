@@ -15,14 +15,14 @@ func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {
 	for _, text := range strings.Split(nodetest.ReadFile(t, "../clients/js/src/types.ts"), "\nexport ")[1:] {
 		declared[strings.Fields(text)[1]] = text
 	}
-	for of, request := range map[string]any{"DecideRequest": policy.Request{}, "AllowanceRequest": policy.OperationRequest{}, "Check": policy.Limit{}} {
+	for of, request := range map[string]any{"ApiRequest": policy.Request{}, "AllowanceRequest": policy.OperationRequest{}, "Check": policy.Limit{}} {
 		for _, member := range members("", reflect.TypeOf(request)) {
 			in, name, below := strings.Cut(strings.Split(member, "`")[1], ".")
 			text := declared[strings.ToUpper(in[:1])+in[1:]] // caller.ip is in Caller
 			if !below {
 				name, text = in, declared[of]
-				if of == "DecideRequest" {
-					text += declared["Details"]
+				if of == "ApiRequest" {
+					text += declared["Details"] + nodetest.ReadFile(t, "../clients/js/src/deprecated.ts")
 				}
 			}
 			if !regexp.MustCompile(`\b` + name + `\??: `).MatchString(text) {

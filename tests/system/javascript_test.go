@@ -28,6 +28,7 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 		}
 	}
 	nodetest.ReadFile(t, filepath.Join(client, "README.md"))
+	nodetest.ReadFile(t, filepath.Join(client, "../scenarios.json"))
 
 	var env []string
 	npm := func(args ...string) {

@@ -1,11 +1,12 @@
 import { connect } from "#connect";
 import { mustNotRepeat, needsNode } from "./actions.js";
+import { DeprecatedClient, withoutPeek } from "./deprecated.js";
 import { AwayError, RequestError } from "./errors.js";
 import { connectBy } from "./fetch.js";
 import { Nodes } from "./nodes.js";
 import { type Kind, Queue } from "./queue.js";
-import { type Reservation, reserve } from "./reserve.js";
-import type { AllowanceDecision, AllowanceRequest, Check, CheckAnswer, CheckOptions, DecideRequest, Decision, Problem } from "./types.js";
+import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
+import type { AllowanceDecision, AllowanceRequest, ApiRequest, Check, CheckAnswer, CheckOptions, Costs, Decision, Problem } from "./types.js";
 
 /** The options of a {@link Client}. */
 export interface ClientOptions {
@@ -43,13 +44,14 @@ export interface ClientOptions {
  * charge or refund to a second node if the first may have processed it. So the buckets may or may not have changed; do not
  * repeat the call.
  */
-export class Client {
+export class Client extends DeprecatedClient {
   readonly #nodes: Nodes;
   readonly #queue: Queue;
   readonly #whenAway: ClientOptions["whenAway"];
   readonly #onAway: (error: AwayError) => void;
 
   constructor({ nodes, whenAway, token, timeout = 1000, onAway, fetch }: ClientOptions) {
+    super();
     if (!["open", "closed", "throw"].includes(whenAway)) throw new TypeError('whenAway: must be "open", "closed" or "throw"');
     this.#nodes = new Nodes(nodes, token, timeout, fetch ? connectBy(fetch) : connect);
     this.#queue = new Queue(this.#nodes);
@@ -58,7 +60,8 @@ export class Client {
   }
 
   /** Asks whether a request to the API may go ahead. Call it once for each request, before any costly work. */
-  decide(request: DecideRequest): Promise<Decision> {
+  decide(request: ApiRequest): Promise<Decision> {
+    request = withoutPeek(request);
     const kind = { path: "v1/decide", action: request?.action ?? "take", mode: request?.mode };
     return this.#request(kind, request, () => this.#fallback());
   }
@@ -68,8 +71,8 @@ export class Client {
    * request has an `error` in its place and does not affect the others. If one of them is a charge, refund or reset, the
    * whole call fails as that action does.
    */
-  async decideAll(requests: readonly DecideRequest[]): Promise<(Decision | { error: Problem })[]> {
-    const bodies = requests.map((request) => JSON.stringify(request) ?? "null");
+  async decideAll(requests: readonly ApiRequest[]): Promise<(Decision | { error: Problem })[]> {
+    const bodies = requests.map((request) => JSON.stringify(withoutPeek(request)) ?? "null");
     const actions = requests.map((request) => request?.action);
     const fallback = actions.some(needsNode) ? undefined : () => requests.map(() => this.#fallback());
     const answers = this.#nodes.call("v1/decide", bodies, actions.some(mustNotRepeat)).catch((error) => this.#recover(error, fallback));
@@ -88,17 +91,24 @@ export class Client {
 
   /**
    * Takes an estimate for a request whose cost is known only afterwards. If the result is allowed, do the work and call its
-   * `settle`.
+   * `settle`. The estimate is a number for buckets with `counts: cost`, or an object for those with `counts: costs.NAME`.
    *
-   * It sets the request's `action`, `cost` and `mode`; a refused reservation spends nothing. An estimate of 0 reserves one unit,
-   * because even a bucket in debt allows a cost of 0.
+   * It sets the request's `action`, `mode` and estimated costs; a refused reservation spends nothing. An estimate of 0 reserves
+   * one unit, because even a bucket in debt allows a cost of 0.
    */
-  async reserve(request: DecideRequest, estimate: number): Promise<Decision & Reservation> {
-    const copy: DecideRequest = JSON.parse(JSON.stringify(request)); // settle must send the same params, flags and limits
-    return reserve(
+  reserve<Name extends string>(request: ApiRequest, estimate: Costs<Name> & object): Promise<Decision & CostsReservation<Name>>;
+  reserve(request: ApiRequest, estimate: number): Promise<Decision & Reservation>;
+  async reserve(request: ApiRequest, estimate: number | Costs): Promise<Decision & (Reservation | CostsReservation)> {
+    // settle must send the same params, flags and limits, but not the costs that were known in advance.
+    const { cost, costs, ...copy }: ApiRequest = JSON.parse(JSON.stringify(request));
+    const take = { ...copy, cost, costs, action: "take", mode: "all" } as const;
+    if (typeof estimate !== "object" || !estimate) {
+      return reserve(estimate, (cost) => this.decide({ ...take, cost }), (action, cost) => this.decide({ ...copy, action, cost }));
+    }
+    return reserveCosts(
       estimate,
-      (cost) => this.decide({ ...copy, action: "take", cost, mode: "all" }),
-      (action, cost) => this.decide({ ...copy, action, cost }),
+      (estimated) => this.decide({ ...take, costs: { ...costs, ...estimated } }),
+      (action, costs) => this.decide({ ...copy, action, costs }),
     );
   }
 

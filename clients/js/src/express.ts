@@ -1,6 +1,6 @@
 import type { Client } from "./client.js";
-import { decide, type LimitOptions, isLimitHeader } from "./limit.js";
-import { type Match, matcher } from "./routes.js";
+import { badPath, decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
+import { matcher, named } from "./routes.js";
 import type { Refused } from "./types.js";
 
 export type { LimitOptions } from "./limit.js";
@@ -9,6 +9,10 @@ export type { LimitOptions } from "./limit.js";
 export interface ExpressRequest {
   method: string;
   path: string;
+  url?: string;
+  baseUrl?: string;
+  ip?: string | undefined;
+  app?: { get(setting: string): unknown };
   params: Record<string, string | string[]>;
   headers: { "accept-language"?: string | undefined };
   socket: { remoteAddress?: string | undefined };
@@ -27,19 +31,21 @@ export interface ExpressResponse {
 export type ExpressMiddleware<Request> = (req: Request, res: ExpressResponse, next: (error?: unknown) => void) => Promise<void>;
 
 /**
- * Returns a function that creates middleware. Its argument names the routes to limit, as in the policy, because Express
- * middleware cannot see the routes behind it:
+ * Returns a function that creates middleware. Its argument selects the routes to limit:
  *
+ * - `limit()` limits every request. Weir finds its route in the policy by the whole path, or uses `"*"`.
  * - `limit("GET /guilds/:guild_id/emojis")` limits one route. Put it between the path and the handler.
  * - `limit(["GET /guilds/:guild_id/emojis", …])` limits all routes in the list, and no others. Put it before their handlers.
  *
  * Put the middleware after your authentication.
  */
 export function limiter<Request extends ExpressRequest = ExpressRequest>(client: Client, options: LimitOptions<Request> = {}) {
-  return (route: string | readonly string[]): ExpressMiddleware<Request> => {
-    const find = typeof route === "string" ? (req: Request) => ({ route, params: strings(req.params) }) : matcher(route);
+  let warned = false;
+  return (route?: string | readonly string[]): ExpressMiddleware<Request> => {
+    const find = finder(route);
     return async (req, res, next) => {
       try {
+        if (typeof route !== "string" && isAmbiguous(req)) return refuse(res, badPath);
         const match = find(req);
         if (match && !(await isAllowed(req, res, match))) return;
       } catch (error) {
@@ -49,13 +55,40 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
     };
   };
 
-  async function isAllowed(req: Request, res: ExpressResponse, match: Match): Promise<boolean> {
-    const connection = { ip: req.socket.remoteAddress, acceptLanguage: req.headers["accept-language"] };
-    const decision = await decide(client, options, req, { ...match, ...connection });
+  async function isAllowed(req: Request, res: ExpressResponse, match: Target): Promise<boolean> {
+    const connection = { ip: () => address(req), acceptLanguage: req.headers["accept-language"] };
+    const decision = await decide(client, options, req, { ...match, ...connection, preflight: req.method === "OPTIONS" });
     if (!decision.allowed) refuse(res, decision);
     else for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
     return decision.allowed;
   }
+
+  function address(req: Request): string | undefined {
+    if (req.app?.get("trust proxy") !== true) return req.ip ?? req.socket.remoteAddress;
+    if (!warned) console.warn(forgeable);
+    warned = true;
+    return req.socket.remoteAddress;
+  }
+}
+
+const forgeable =
+  'weir: with "trust proxy" set to true, clients can forge req.ip, so limits count the address of the connection; ' +
+  "set it to the number or the addresses of your proxies";
+
+function finder(route: string | readonly string[] | undefined): (req: ExpressRequest) => Target | undefined {
+  if (route === undefined) return ({ method, baseUrl = "", path }) => ({ method, path: (baseUrl + path).replace(/\/+/g, "/") });
+  if (typeof route !== "string") return matcher(route);
+  const complete = named(route);
+  return (req) => complete(req, strings(req.params));
+}
+
+/**
+ * Reports whether a mounted router may see another path than the rest of `req.path`. Each router parses its part of the URL
+ * anew, and with a host, a fragment or a space it uses a parser that rewrites paths: `/api//a@b/items#` reaches `/api/items`.
+ */
+function isAmbiguous({ url = "/", path }: ExpressRequest): boolean {
+  if (url.startsWith("/") && !/[#\s]/.test(url)) return false;
+  return path.includes("//") || path !== (url.replace(/^\w+:\/\/[^/?#]*|[?#].*/gs, "") || "/");
 }
 
 /** Writes a refusal. Handlers can use it after `Client.allowance`. */
@@ -64,8 +97,7 @@ export function refuse(res: ExpressResponse, refused: Refused): void {
     for (const name of res.getHeaderNames()) if (isLimitHeader(name)) res.removeHeader(name);
   }
   res.statusCode = refused.status;
-  for (const [name, value] of Object.entries(refused.headers)) res.setHeader(name, value);
-  res.setHeader("Content-Type", "application/json");
+  for (const [name, value] of Object.entries(refusalHeaders(refused))) res.setHeader(name, value);
   res.end(JSON.stringify(refused.body));
 }
 

@@ -1,6 +1,7 @@
 import type { Client } from "./client.js";
-import { decide, type LimitOptions, isLimitHeader } from "./limit.js";
-import type { Match } from "./routes.js";
+import { handlerOf, type HonoRoute, isWildcard, plainPath, takesNext, unwrap } from "./hono-routes.js";
+import { decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
+import { named } from "./routes.js";
 import type { Refused } from "./types.js";
 
 export type { LimitOptions } from "./limit.js";
@@ -9,6 +10,8 @@ export type { LimitOptions } from "./limit.js";
 export interface HonoContext {
   env: any; // depends on the platform
   req: {
+    method?: string;
+    path?: string;
     routeIndex: number;
     header(name: string): string | undefined;
     param(): Record<string, string>;
@@ -30,45 +33,70 @@ export interface HonoLimitOptions<Context> extends LimitOptions<Context> {
   basePath?: string;
 }
 
+/** The middleware that `limit` has created for single routes. */
+const single = new WeakSet<object>();
+
 /**
  * Returns a function that creates middleware. Its argument selects the routes to limit:
  *
+ * - `limit()` limits every request. Weir finds its route in the policy by the path, or uses `"*"`.
  * - `limit("GET /guilds/:guild_id/emojis")` limits one route, named as in the policy.
- * - `limit(matchedRoutes)` limits all routes behind it by Hono's own patterns. It finds handlers that `get`, `post` and so on
- *   have registered, but not those of `all` and `mount`, which need the first form.
+ * - `limit(matchedRoutes)` limits all routes behind it by Hono's own patterns. It does not see into `app.mount`.
  *
  * Put the middleware after your authentication.
  */
 export function limiter<Context extends HonoContext = HonoContext>(client: Client, options: HonoLimitOptions<Context> = {}) {
-  return (route: string | MatchedRoutes): HonoMiddleware<Context> =>
-    async (c, next) => {
-      const match = typeof route === "string" ? { route, params: c.req.param() } : find(c, route(c), options.basePath ?? "");
+  return (route?: string | MatchedRoutes): HonoMiddleware<Context> => {
+    const find = finder(route, options.basePath ?? "");
+    const middleware: HonoMiddleware<Context> = async (c, next) => {
+      const match = find(c);
       if (!match) return next(); // a 404, or a preflight request
-      const connection = { ip: socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
-      const decision = await decide(client, options, c, { ...match, ...connection });
+      const connection = { ip: () => socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
+      const decision = await decide(client, options, c, { ...match, ...connection, preflight: c.req.method === "OPTIONS" });
       if (!decision.allowed) return refuse(c, decision);
       await next();
       if ([...c.res.headers.keys()].some(isLimitHeader)) return;
-      for (const [name, value] of Object.entries(decision.headers)) c.header(name, value);
+      for (const [name, value] of Object.entries(decision.headers)) if (!c.res.headers.has(name)) c.header(name, value);
     };
+    if (typeof route === "string") single.add(middleware);
+    return middleware;
+  };
 }
 
 /** Returns the response for a refusal. Handlers can use it after `Client.allowance`. */
 export function refuse(c: HonoContext, refused: Refused): Response {
-  return c.body(JSON.stringify(refused.body), refused.status, { ...refused.headers, "Content-Type": "application/json" });
+  return c.body(JSON.stringify(refused.body), refused.status, refusalHeaders(refused));
+}
+
+function finder(route: string | MatchedRoutes | undefined, basePath: string): (c: HonoContext) => Target | undefined {
+  if (route === undefined) return ({ req }) => ({ method: req.method ?? "GET", path: below(basePath, req.path) });
+  if (typeof route !== "string") return (c) => find(c, route(c), basePath);
+  const complete = named(route);
+  return ({ req }) => complete({ path: below(basePath, req.path) }, req.param());
 }
 
 /** Finds the route whose handler Hono will call, and the values of its parameters. */
-function find(c: HonoContext, routes: ReturnType<MatchedRoutes>, basePath: string): Match | undefined {
+function find(c: HonoContext, routes: readonly HonoRoute[], basePath: string): Target | undefined {
   const here = c.req.routeIndex;
-  const index = routes.findIndex(({ method }, i) => i > here && method !== "ALL");
-  const handler = routes[index];
+  const behind = routes.slice(here + 1);
+  const handler = handlerOf(behind);
   if (!handler) return undefined;
-  c.req.routeIndex = index; // param() returns the parameters of the handler at this index
+  const anyMethod = handler.method === "ALL";
+  if (anyMethod && routes.some((route) => single.has(unwrap(route.handler)))) return undefined; // that middleware counts it
+  c.req.routeIndex = here + 1 + behind.indexOf(handler); // param() returns the parameters of the handler at this index
   const params = c.req.param();
   c.req.routeIndex = here;
-  const path = `${handler.path}/`.startsWith(`${basePath}/`) ? handler.path.slice(basePath.length) || "/" : handler.path;
-  return { route: `${handler.method} ${path.replace(/\{[^/]*\}/g, "")}`, params }; // without expressions, as in :id{[0-9]+}
+  const path = plainPath(below(basePath, handler.path));
+  for (const part of path.split("/")) if (part.startsWith(":")) params[part.slice(1)] ??= "-"; // optional and absent
+  const method = anyMethod ? c.req.method?.replace("HEAD", "GET") : handler.method;
+  // Policies need not list every method of `app.all`, or middleware before a 404.
+  const optional = anyMethod || (isWildcard(handler) && takesNext(handler));
+  return { route: `${method} ${path}`, params, optional };
+}
+
+/** Returns the path without the base path. */
+function below(basePath: string, path = "/"): string {
+  return `${path}/`.startsWith(`${basePath}/`) ? path.slice(basePath.length) || "/" : path;
 }
 
 /** Returns the address of the connection if @hono/node-server provides it. */

@@ -3,32 +3,39 @@ import http from "node:http";
 import https from "node:https";
 import { urlToHttpOptions } from "node:url";
 import type { Connect } from "./connect.js";
+import { poolOf } from "./pool.js";
 import { startTimeout } from "./timeout.js";
-
-// Proxies and nodes close idle connections. The client closes them first, so that it never uses a closing connection.
-const keep = { keepAlive: true, timeout: 4000 };
-const plain = new http.Agent(keep);
-const encrypted = new https.Agent(keep);
+import { NotProcessed } from "./unprocessed.js";
 
 /** Makes calls with Node's HTTP client, which needs about half the processor time of Node's `fetch`. */
 export const connect: Connect = (url, headers) => {
-  const [{ request }, agent] = url.startsWith("https:") ? [https, encrypted] : [http, plain];
-  const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent };
+  const [{ request }, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
+  const pool = poolOf(new URL(url));
+  const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent: pool.agent };
   return (path, body, ms) =>
     new Promise((resolve, reject) => {
+      let connecting = false;
+      let address: string | undefined;
       const call = request({ ...node, path: node.path + path }, (response) => {
         let text = "";
         response.setEncoding("utf8").on("data", (part: string) => (text += part)).on("error", fail);
         response.on("end", () => {
           cancel();
+          if (response.statusCode! >= 500) process.nextTick(() => pool.avoid(address)); // once this connection is idle, too
           resolve({ status: response.statusCode!, type: response.headers["content-type"], text });
         });
       });
       const cancel = startTimeout(ms, (error) => call.destroy(error));
-      const fail = (error: Error) => {
+      const fail = (error: NodeJS.ErrnoException) => {
         cancel();
-        reject(error);
+        pool.avoid(address);
+        reject(connecting ? new NotProcessed(error.code ?? error.message) : error);
       };
+      call.on("socket", (socket) => {
+        connecting = socket.connecting;
+        if (connecting) socket.once("connect", () => (address = socket.remoteAddress)).once(ready, () => (connecting = false));
+        else address = socket.remoteAddress;
+      });
       call.on("error", fail).end(body);
     });
 };

@@ -1,4 +1,4 @@
 export { Client, type ClientOptions } from "./client.js";
 export { AwayError, RequestError } from "./errors.js";
-export type { Reservation } from "./reserve.js";
+export type { CostsReservation, Reservation } from "./reserve.js";
 export type * from "./types.js";

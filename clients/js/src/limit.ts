@@ -1,33 +1,53 @@
 import { checkUnits } from "./actions.js";
 import type { Client } from "./client.js";
-import type { Match } from "./routes.js";
-import type { Caller, Decision, Details } from "./types.js";
+import { RequestError } from "./errors.js";
+import { type Match, wellFormed } from "./routes.js";
+import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from "./types.js";
 
 /** The options of the middleware. `Context` is Hono's context or Express' request. */
 export interface LimitOptions<Context> {
   /**
    * Returns the sender of the request. Without an `ip`, the address of the connection is used. Behind a proxy that is the
-   * proxy's address, so `caller` must set the `ip`. Do not take the first address of X-Forwarded-For: clients can write
-   * anything there, and a new address with each request evades the limits. Only the last addresses, which your own proxies
-   * have appended, are reliable.
+   * proxy's address, so set Express' `trust proxy`, or the `ip` here. Do not take the first address of X-Forwarded-For: clients
+   * can write anything there, and a new address with each request evades the limits. Only the last addresses, which your own
+   * proxies have appended, are reliable.
    */
-  caller?: (context: Context) => Caller | Promise<Caller>;
+  caller?: (context: Context) => ApiCaller | Promise<ApiCaller>;
+  /** Returns values for buckets with `params.NAME` in their key, beside those of the path. Absent and empty ones are not sent. */
+  params?: (context: Context) => Params | Promise<Params>;
+  /** Returns the units for buckets with `counts: costs.NAME`. Unless they are whole numbers, 0 or more, the request fails. */
+  costs?: (context: Context) => Costs | undefined | Promise<Costs | undefined>;
   /**
    * Returns more about the request, such as its `email`, its `cost` or the customer's own `limits`. The middleware omits texts
    * that weir would reject. If `details` throws or returns an invalid cost or limit, the request fails without being counted,
    * so catch the errors of malformed bodies.
    */
   details?: (context: Context) => Details | Promise<Details>;
-  /** Revokes a session that far exceeded its limits. The middleware waits for it before it writes the 429. */
+  /** Revokes a session at its first refusal by the global limit. The middleware waits for it before it writes the refusal. */
   revokeSession?: (context: Context, decision: Decision) => unknown;
 }
 
+type Params = Readonly<Record<string, string | number | bigint | null | undefined>>;
+
+/** A route, or the method and path for which weir finds one. */
+export type Target = (Match | { method: string; path: string }) & {
+  /** Whether the request goes ahead if the policy lacks its route. */
+  optional?: boolean;
+};
+
 /** What a framework provides about a request. */
-export interface RequestInfo extends Match {
-  /** The address of the connection. */
-  ip: string | undefined;
+export type RequestInfo = Target & {
+  /** Browsers send preflight requests without credentials, so they go ahead if they lack a route or a value for a bucket. */
+  preflight: boolean;
+  /** Returns the client's address. */
+  ip: () => string | undefined;
   acceptLanguage: string | undefined;
-}
+};
+
+const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
+
+/** Refuses a request whose route cannot be told from its path. */
+export const badPath: Refused = { ...uncounted, allowed: false, status: 400, body: { code: "BAD_REQUEST", message: "The path is malformed." } };
 
 /** Asks weir about a request. If the decision demands it, revokes the session before returning. */
 export async function decide<Context>(
@@ -36,21 +56,45 @@ export async function decide<Context>(
   context: Context,
   info: RequestInfo,
 ): Promise<Decision> {
+  const decision = await client.decide(await describe(options, context, info)).catch((error): Decision => {
+    const field = (error instanceof RequestError && error.problem.field) || "";
+    if (field === "path") return badPath;
+    const excused = info.preflight ? /^(route|params|costs|caller|email)\b/.test(field) : info.optional && field === "route";
+    if (excused) return { ...uncounted, allowed: true };
+    throw error;
+  });
+  if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
+  return decision;
+}
+
+/** Collects what the framework and the options know about a request. */
+async function describe<Context>(options: LimitOptions<Context>, context: Context, info: RequestInfo): Promise<ApiRequest> {
   const { email, locale, accept_language, when, params, ...details } = (await options.details?.(context)) ?? {};
+  if (options.costs) details.costs = { ...details.costs, ...(await options.costs(context)) };
   if (details.cost !== undefined) checkUnits("cost", details.cost); // omitting it would make the request cheap
+  for (const [name, units] of Object.entries(details.costs ?? {})) checkUnits(`costs.${name}`, units);
   const caller = await options.caller?.(context);
-  const decision = await client.decide({
-    route: info.route,
+  const values = "route" in info ? merge(info.params, params) : present(params);
+  return {
+    ...("route" in info ? { route: info.route } : { method: info.method, path: wellFormed(info.path) }),
     ...details,
     email: text(email),
     locale: text(locale),
     accept_language: text(accept_language) ?? info.acceptLanguage?.slice(0, maxLength), // clients may send more
     when: Array.isArray(when) ? when.filter((condition) => text(condition)).slice(0, maxLength) : undefined,
-    params: await hashUnsafe(merge(info.params, params)),
-    caller: { ...caller, ip: caller?.ip || info.ip },
-  });
-  if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
-  return decision;
+    params: await hashUnsafe(merge(values, present(await options.params?.(context)))),
+    caller: { ...caller, ip: caller?.ip || info.ip() },
+  };
+}
+
+/** Omits absent and empty values, so that they do not share a bucket. */
+function present(params: Params | undefined): Params {
+  return Object.fromEntries(Object.entries(params ?? {}).filter(([, value]) => value != null && value !== ""));
+}
+
+/** Returns the headers of a refusal. The policy may set its own `Content-Type`. */
+export function refusalHeaders({ headers }: Refused): Record<string, string> {
+  return Object.keys(headers).some((name) => /^content-type$/i.test(name)) ? headers : { ...headers, "Content-Type": "application/json" };
 }
 
 /** Weir accepts so many characters of `Accept-Language`, and so many conditions. E-mail addresses are shorter. */
@@ -66,10 +110,10 @@ function text(value: unknown): string | undefined {
 }
 
 /** Merges the parameters of the path and of the details. Buckets need a value, so "-" replaces those that weir would reject. */
-function merge(path: Record<string, string>, details: Details["params"] = {}): Record<string, string> {
+function merge(path: Params, details: Params = {}): Record<string, string> {
   const values: Record<string, string> = {};
   for (const [name, value] of [...Object.entries<unknown>(path), ...Object.entries<unknown>(details)]) {
-    const usable = typeof value === "string" || typeof value === "number" ? String(value).toWellFormed() : "";
+    const usable = ["string", "number", "bigint"].includes(typeof value) ? String(value).toWellFormed() : "";
     values[name] = usable || (values[name] ?? "-");
   }
   return values;

@@ -1,6 +1,7 @@
 import type { Connect, Response, Send } from "./connect.js";
 import { AwayError, RequestError } from "./errors.js";
 import type { Problem } from "./types.js";
+import { explain, NotProcessed, turnedAway } from "./unprocessed.js";
 
 /** How many milliseconds calls skip a node after it failed, while others answer. */
 const skipTime = 1000;
@@ -17,8 +18,8 @@ interface Node {
 /** The answer to one request. */
 export type Answer = { allowed: boolean } | { error: Problem };
 
-/** The node certainly did not process the call. */
-class NotProcessed extends Error {}
+/** A 4xx that is not weir's. It does not prove that no node has processed the call. */
+export class ProxyError extends RequestError {}
 
 /** The nodes of a cluster. Any of them answers any request. */
 export class Nodes {
@@ -27,7 +28,7 @@ export class Nodes {
   #next: number; // the node that the next call starts with
   #answered = 0; // when a node answered last
   #lost = false; // whether no node answered during a whole call
-  #searching = false; // whether a call is testing the nodes after that
+  #searchUntil = 0; // until when a call tests the nodes after that; not a flag, because Cloudflare Workers may abandon the call
 
   /**
    * @param urls - API addresses
@@ -66,28 +67,30 @@ export class Nodes {
    */
   async call(path: string, bodies: readonly string[], once: boolean, waited = 0): Promise<Answer[]> {
     if (!this.#lost) return this.#tryNodes(path, bodies, once, waited);
-    if (this.#searching) throw new AwayError("no weir node has answered lately");
-    this.#searching = true;
+    if (performance.now() < this.#searchUntil) throw new AwayError("no weir node has answered lately");
+    this.#searchUntil = performance.now() + this.#timeout;
     try {
       return await this.#tryNodes(path, bodies, once, waited);
     } finally {
-      this.#searching = false;
+      this.#searchUntil = 0;
     }
   }
 
   async #tryNodes(path: string, bodies: readonly string[], once: boolean, waited: number): Promise<Answer[]> {
     const began = performance.now();
     const nodes = this.#order(began, once);
+    const alone = nodes.length === 1;
+    if (alone && !this.#lost) nodes.push(...nodes); // the address may stand for several nodes, so try another connection
     const failures: string[] = [];
     // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
     let left = this.#timeout - Math.min(waited, this.#timeout / 2);
     for (const [i, node] of nodes.entries()) {
       if (left <= 0) break;
-      const share = Math.min(left, Math.max(left / (nodes.length - i), this.#timeout / 4));
+      const share = alone && once ? left : Math.min(left, Math.max(left / (nodes.length - i), this.#timeout / 4));
       const sent = performance.now();
       node.calls++;
       try {
-        const answers = await post(node, path, bodies, share);
+        const answers = await post(node, path, bodies, once, share);
         this.#succeeded(node);
         return answers;
       } catch (error) {
@@ -130,15 +133,15 @@ export class Nodes {
 }
 
 /** Sends requests to one node and returns their answers. */
-async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number): Promise<Answer[]> {
+async function post({ url, send }: Node, path: string, bodies: readonly string[], once: boolean, ms: number): Promise<Answer[]> {
   const body = `[${bodies.join()}]`;
   let response = await send(path, body, ms).catch(explain);
   // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
-  if (response.status === 408) response = await send(path, body, ms).catch(explain);
+  if (response.status === 408 && (!once || turnedAway(response))) response = await send(path, body, ms).catch(explain);
   const { status, text } = response;
-  if (status === 503) throw new NotProcessed("is not ready");
-  if (status === 408) throw new NotProcessed("did not receive the whole request in time");
-  if (status >= 400 && status < 500) throw new RequestError(problemOf(response, url));
+  const reason = turnedAway(response);
+  if (reason) throw new NotProcessed(reason);
+  if (status >= 400 && status < 500 && status !== 408) throw rejection(response, url);
   if (status !== 200) throw new Error(`answered with HTTP ${status}`);
   const answers: unknown = JSON.parse(text);
   if (!Array.isArray(answers) || answers.length !== bodies.length || !answers.every(isAnswer)) {
@@ -175,14 +178,9 @@ function base(node: string): string {
   return url.href.replace(/\/*$/, "/");
 }
 
-/** Throws an error with the reason why a call failed, which `fetch` hides in the cause. */
-function explain(error: Error & { code?: string; cause?: { code?: string; message?: string } }): never {
-  const reason = error.cause?.code ?? error.cause?.message ?? error.code ?? error.message;
-  throw reason === "ECONNREFUSED" ? new NotProcessed(reason) : new Error(reason);
-}
-
-/** Returns the problem in a response. If the response is not weir's, the problem says so. */
-function problemOf({ status, type, text }: Response, url: string): Problem {
-  if (type?.startsWith("application/problem+json")) return JSON.parse(text);
-  return { type: "about:blank", title: `HTTP ${status}`, status, detail: `HTTP ${status}, but not from weir; check what listens at ${url}` };
+/** Returns the error for a 4xx. If the response is not weir's, its problem says so. */
+function rejection({ status, type, text }: Response, url: string): RequestError {
+  if (type?.startsWith("application/problem+json")) return new RequestError(JSON.parse(text));
+  const detail = `HTTP ${status}, but not from weir; check what listens at ${url}`;
+  return new ProxyError({ type: "about:blank", title: `HTTP ${status}`, status, detail });
 }

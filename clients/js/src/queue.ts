@@ -1,6 +1,6 @@
 import { mustNotRepeat } from "./actions.js";
 import { AwayError, RequestError } from "./errors.js";
-import { type Answer, type Nodes, statusOf } from "./nodes.js";
+import { type Answer, type Nodes, ProxyError, statusOf } from "./nodes.js";
 import { afterReading } from "./timeout.js";
 import type { Action } from "./types.js";
 
@@ -11,6 +11,9 @@ const maxWait = 5;
 /** The limits of a call: requests, and characters of JSON. A longer request gets a call of its own. */
 const maxRequests = 256;
 const maxText = 64 << 10;
+
+/** Cloudflare Workers end a request that waits for the call or the timer of another one. There, requests never share a call. */
+const isolated = "WebSocketPair" in globalThis;
 
 /**
  * What all requests of a call have in common. Takes can then go to a second node although charges cannot, and a node decides
@@ -58,9 +61,11 @@ export class Queue {
   add(kind: Kind, request: unknown): Promise<Answer> {
     const body = JSON.stringify(request) ?? "null";
     return new Promise((resolve, reject) => {
+      const queued = { kind, body, queuedAt: performance.now(), resolve, reject };
+      if (isolated) return void this.#call([queued]);
       // The microtask runs later, so that requests of the same moment share a call.
       if (this.#waiting.length === 0) queueMicrotask(() => this.#start());
-      this.#waiting.push({ kind, body, queuedAt: performance.now(), resolve, reject });
+      this.#waiting.push(queued);
     });
   }
 
@@ -118,7 +123,7 @@ export class Queue {
         else reject(new AwayError("a weir node failed to decide this request"));
       }
     } catch (error) {
-      if (!(error instanceof RequestError)) {
+      if (!(error instanceof RequestError) || (error instanceof ProxyError && mustNotRepeat(kind.action))) {
         for (const { reject } of batch) reject(error);
       } else if (batch.length === 1 || [401, 403, 429].includes(error.problem.status)) { // a wrong token, or too many calls
         for (const { resolve } of batch) resolve({ error: error.problem });

@@ -1,5 +1,5 @@
 import { checkUnits } from "./actions.js";
-import type { CheckAnswer, Decision } from "./types.js";
+import type { CheckAnswer, Costs, Decision } from "./types.js";
 
 /**
  * An estimate that waits for the real cost. It holds no resources: if it is never settled, the estimate stays spent and drains
@@ -12,29 +12,66 @@ export interface Reservation {
    * It does nothing if the reservation was not allowed or `settle` has run before. That includes a run that threw an
    * AwayError, because a node may have processed its call.
    *
-   * If the reservation is `away`, it charges all units used. If it is only `degraded`, weir may not have counted the estimate,
-   * so it charges an excess but refunds nothing.
+   * If the reservation is `away`, it charges all units used. If it is `degraded` without `taken`, weir may not have counted
+   * the estimate, so it charges an excess but refunds nothing.
    */
   settle(used: number): Promise<void>;
 }
 
-/** Takes the estimate, and returns the answer with a `settle` that passes the difference to `send`. */
+/** Like a {@link Reservation}, for several costs. */
+export interface CostsReservation<Name extends string = string> {
+  /** Sends one charge for the costs above their estimates, and one refund for those below. A missing cost stays as estimated. */
+  settle(used: Partial<Costs<Name>>): Promise<void>;
+}
+
+/** Takes the estimates, and returns the answer with a `settle` that passes the differences to `send`. */
+export async function reserveCosts<Answer extends Decision | CheckAnswer>(
+  estimates: Costs,
+  take: (costs: Costs) => Promise<Answer>,
+  send: (action: "charge" | "refund", costs: Costs) => Promise<unknown>,
+): Promise<Answer & CostsReservation> {
+  const reserved = new Map<string, number>();
+  for (const [name, units] of Object.entries(estimates)) {
+    checkUnits(`estimate.${name}`, units);
+    reserved.set(name, units || 1); // even a bucket in debt allows a cost of 0
+  }
+  const answer = await take(Object.fromEntries(reserved));
+  let settled = false;
+  const settle = async (used: Partial<Costs>) => {
+    if (typeof used !== "object" || !used) throw new TypeError("used: must be an object of costs, like the estimate");
+    for (const [name, units] of Object.entries(used)) {
+      if (!reserved.has(name)) throw new TypeError(`used.${name}: has no estimate; reserve 0 if it is unknown`);
+      if (units !== undefined) checkUnits(`used.${name}`, units);
+    }
+    if (!answer.allowed || settled) return;
+    settled = true;
+    const charges: Record<string, number> = {};
+    const refunds: Record<string, number> = {};
+    for (const [name, estimate] of reserved) {
+      const excess = (used[name] ?? estimate) - (answer.away ? 0 : estimate);
+      if (excess > 0) charges[name] = excess;
+      else if (excess < 0 && (!answer.degraded || answer.taken)) refunds[name] = -excess;
+    }
+    try {
+      if (Object.keys(charges).length > 0) await send("charge", charges);
+    } finally {
+      if (Object.keys(refunds).length > 0) await send("refund", refunds);
+    }
+  };
+  return { ...answer, settle };
+}
+
+/** Like `reserveCosts`, for a single cost. */
 export async function reserve<Answer extends Decision | CheckAnswer>(
   estimate: number,
   take: (cost: number) => Promise<Answer>,
   send: (action: "charge" | "refund", cost: number) => Promise<unknown>,
 ): Promise<Answer & Reservation> {
   checkUnits("estimate", estimate);
-  estimate ||= 1; // even a bucket in debt allows a cost of 0
-  const answer = await take(estimate);
-  const taken = answer.away ? 0 : estimate;
-  let settled = false;
+  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (action, { cost }) => send(action, cost!));
   const settle = async (used: number) => {
     checkUnits("used", used);
-    if (!answer.allowed || settled) return;
-    settled = true;
-    if (used > taken) await send("charge", used - taken);
-    else if (used < taken && !answer.degraded) await send("refund", taken - used);
+    await reservation.settle({ cost: used });
   };
-  return { ...answer, settle };
+  return { ...reservation, settle };
 }

@@ -10,19 +10,62 @@ export interface Match {
   params: Record<string, string>;
 }
 
+/** A request as a router sees it: `path` is the rest after `baseUrl`, where the router is mounted. */
+interface Location {
+  method: string;
+  path: string;
+  baseUrl?: string;
+}
+
 /**
  * Returns a function that finds the route of a request among `routes`, which are named as in the policy. A literal segment has
- * precedence over a parameter, and a parameter over the final `*`, which matches any rest. The case of letters and a slash at
- * the end do not matter, as in Express. Otherwise clients could evade a limit by spelling its path differently.
+ * precedence over a parameter, and a parameter over the final `*`, which matches any rest. The case of letters, percent-encoding,
+ * repeated slashes and a slash at the end do not matter. Otherwise clients could evade a limit by spelling its path differently.
+ *
+ * Routes may include the mount path or its end. If that leaves a choice, the one with the most literal segments wins.
  */
-export function matcher(routes: readonly string[]): (request: { method: string; path: string }) => Match | undefined {
+export function matcher(routes: readonly string[]): (request: Location) => Match | undefined {
   const all = routes.map(parse).sort(byPrecedence);
-  return ({ method, path }) => {
-    const segments = split(path);
-    const find = (method: string) => all.find((route) => route.method === method && matches(route.segments, segments));
-    const route = find(method) ?? (method === "HEAD" ? find("GET") : undefined); // Express answers HEAD with the handler of GET
-    return route && { route: route.name, params: params(route.segments, segments) };
+  const literals = (route: Route) => route.segments.filter((part) => !/^[:*]/.test(part)).length;
+  return (request) => {
+    let best: { route: Route; segments: string[] } | undefined;
+    for (const segments of readings(request)) {
+      const find = (method: string) => all.find((route) => route.method === method && matches(route.segments, segments));
+      const route = find(request.method) ?? (request.method === "HEAD" ? find("GET") : undefined); // Express answers HEAD with the handler of GET
+      if (route && (!best || literals(route) > literals(best.route))) best = { route, segments };
+    }
+    return best && { route: best.route.name, params: params(best.route.segments, best.segments) };
   };
+}
+
+/**
+ * Returns a function that adds the parameters of a route that the framework does not provide, such as those of a parent router.
+ * It reads them from the path. An optional parameter at the end is "-" if it is absent.
+ */
+export function named(route: string): (request: Omit<Location, "method">, known: Match["params"]) => Match {
+  const pattern = patternOf(route.split(" ")[1] ?? "");
+  return (request, known) => {
+    if (pattern.every((part) => !part.startsWith(":") || known[part.slice(1)])) return { route, params: known };
+    const whole = readings(request).reverse();
+    const found = [...whole, ...whole.map((segments) => [...segments.filter(Boolean), "-"])].find((segments) => matches(pattern, segments));
+    return { route, params: { ...(found && params(pattern, found)), ...known } };
+  };
+}
+
+/** Escapes the segments that frameworks serve but weir would reject: those with invalid percent-encoding or control characters. */
+export function wellFormed(path: string): string {
+  return path.toWellFormed().replace(/[^/]+/g, (segment) => {
+    const decoded = decode(segment);
+    if (/\p{Cc}/u.test(decoded)) return encodeURIComponent(encodeURIComponent(decoded));
+    return decoded === segment ? segment.replaceAll("%", "%25") : segment;
+  });
+}
+
+/** Returns the decoded segments of the path, then the same with more and more segments of the mount path before them. */
+function readings({ path, baseUrl = "" }: Omit<Location, "method">): string[][] {
+  const base = split(baseUrl).filter(Boolean).map(decode);
+  const rest = split(path).map(decode);
+  return [rest, ...base.map((_, i) => [...base.slice(-i - 1), ...rest])];
 }
 
 function parse(name: string): Route {
@@ -30,11 +73,16 @@ function parse(name: string): Route {
   if (!method || !path?.startsWith("/") || rest.length > 0) {
     throw new TypeError(`${JSON.stringify(name)} is not a route such as "GET /guilds/:guild_id"`);
   }
-  return { name, method, segments: split(path.replace(/\/$/, "")) };
+  return { name, method: method.toUpperCase(), segments: patternOf(path) };
+}
+
+/** Returns the segments of a route. Like a policy, it reads `{id}`, `[id]`, `<id>` and `<int:id>` as `:id`. */
+function patternOf(path: string): string[] {
+  return split(path.replace(/\/$/, "")).map((part) => decode(part).replace(/^(?:\{(\w+)\}|\[(\w+)\]|<(?:\w+:)?(\w+)>)$/, ":$1$2$3"));
 }
 
 function split(path: string): string[] {
-  return path.split("/").slice(1);
+  return path.split(/\/+/).slice(1);
 }
 
 function matches(pattern: string[], segments: string[]): boolean {
@@ -49,7 +97,7 @@ function matches(pattern: string[], segments: string[]): boolean {
 
 function params(pattern: string[], segments: string[]): Record<string, string> {
   const values: Record<string, string> = {};
-  for (const [i, part] of pattern.entries()) if (part.startsWith(":")) values[part.slice(1)] = decode(segments[i] ?? "");
+  for (const [i, part] of pattern.entries()) if (part.startsWith(":")) values[part.slice(1)] = segments[i] ?? "";
   return values;
 }
 

@@ -1,6 +1,7 @@
 /**
  * The requests and answers of weir's API. Members have the same names as in JSON, in snake_case. docs/api.md explains them.
  */
+import type { DeprecatedDetails } from "./deprecated.js";
 
 /** The sender of a request. Without an `account`, weir counts by address. */
 export interface Caller {
@@ -12,9 +13,17 @@ export interface Caller {
   /** Whether the account is a bot. By default this is true if the credential is `bot`. */
   bot?: boolean;
   flags?: readonly string[];
-  /** The client's address without a port. */
+  /** The client's address. */
   ip?: string;
 }
+
+/** A {@link Caller} whose credential may also be one of the policy's `credentials`. */
+export interface ApiCaller extends Omit<Caller, "credential"> {
+  credential?: Caller["credential"] | (string & {});
+}
+
+/** Units by name, for buckets with `counts: costs.NAME`. */
+export type Costs<Name extends string = string> = Readonly<Record<Name, number>>;
 
 /** How a policy in test mode treats a request. Without `enforce` it enforces no limit. */
 export interface Test {
@@ -29,8 +38,8 @@ export interface Test {
 export type Action = "take" | "peek" | "charge" | "refund" | "reset";
 
 /** Optional members of a request. */
-export interface Details {
-  /** Values of the path's parameters. Buckets with a placeholder count each value separately. */
+export interface Details extends DeprecatedDetails {
+  /** Values from the path or elsewhere. Buckets with a placeholder or with `params.NAME` in their key count each separately. */
   params?: Readonly<Record<string, string>>;
   /** Conditions that are true, for buckets that a route declares as `name?condition`. */
   when?: readonly string[];
@@ -40,6 +49,8 @@ export interface Details {
   action?: Action;
   /** Units for buckets with `counts: cost`. Without it, `charge` and `refund` change only the other buckets. */
   cost?: number;
+  /** A `charge` or `refund` changes only the buckets that count these entries. */
+  costs?: Costs;
   /** The caller's own limits by bucket name or `global`. 0 is a ban. */
   limits?: Readonly<Record<string, number>>;
   /** With `all`, a refused request spends nothing. By default, units spent before the refusal stay spent. */
@@ -56,6 +67,16 @@ export type DecideRequest = Details & { caller: Caller } & (
     | { buckets: readonly string[]; route?: never }
   );
 
+/**
+ * Any request to the API. Unlike a {@link DecideRequest} it may lack the `caller`, and may have a `method` and a percent-encoded
+ * `path`, for which the node finds the route.
+ */
+export type ApiRequest = Details & { caller?: ApiCaller } & (
+    | { route: string; buckets?: never }
+    | { buckets: readonly string[]; route?: never }
+    | { method: string; path: string; route?: never; buckets?: never }
+  );
+
 /** The result of one bucket, or of one rule of an allowance. Delays are in seconds. */
 export interface Bucket {
   bucket: string;
@@ -66,6 +87,8 @@ export interface Bucket {
   retry_after: number;
   /** Until the bucket is empty. */
   reset_after: number;
+  /** Whole units beyond the limit, if there are any. */
+  debt?: number;
   /** `false` if the policy only tests this limit and does not refuse requests because of it. */
   enforced?: false;
   /** Set if the cost is above the limit, so that waiting does not help. */
@@ -85,6 +108,8 @@ interface Answer {
   effects: string[];
   /** Whether a failure among the nodes may have affected the decision. */
   degraded: boolean;
+  /** Set on a degraded take if all its units were taken nevertheless, so that a refund is safe. */
+  taken?: true;
   /** The results up to the first refusal. */
   buckets: Bucket[];
   /** Set if no node answered. Then the decision follows `whenAway`, and nothing was counted. */
@@ -101,7 +126,9 @@ export interface Refused extends Answer {
   allowed: false;
   /** Missing if the node is older than the client. */
   reason?: Reason;
+  /** From 400 to 599. */
   status: number;
+  /** With `response.refusal.body` in the policy it is any JSON; cast it to that type. */
   body: RefusalBody;
 }
 
@@ -157,6 +184,8 @@ export interface AllowanceRequest {
   /** The default is `take`. */
   action?: "take" | "peek" | "succeed" | "fail" | "issue" | "impose" | "reset";
   subject: Subject;
+  /** For rules with `params.NAME` in their key. */
+  params?: Readonly<Record<string, string>>;
   /** For `impose`, such as `45s`. */
   delay?: string;
   locale?: string;
@@ -200,6 +229,8 @@ export interface Checked {
   remaining: number;
   retry_after: number;
   reset_after: number;
+  /** Whole units beyond the limit, if there are any. */
+  debt?: number;
   /** Whether the cost is above the limit, so that waiting does not help. */
   never: boolean;
 }
@@ -211,6 +242,8 @@ export interface CheckAnswer {
   /** Set if they were not. */
   reason?: Reason;
   degraded: boolean;
+  /** Set on a degraded take if all its units were taken nevertheless, so that a refund is safe. */
+  taken?: true;
   /** In the order of the request. */
   checks: Checked[];
   /** Set if no node answered. Then `allowed` follows `whenAway`, and nothing was counted. */

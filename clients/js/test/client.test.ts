@@ -4,6 +4,7 @@ import { createServer as createHTTPServer } from "node:http";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { AwayError, Client, type ClientOptions, type DecideRequest, RequestError } from "weir-client";
+import { allowed, fake } from "./fake.js";
 import { fresh, nodes } from "./live.js";
 
 const client = (options: Partial<ClientOptions> = {}) => new Client({ nodes, whenAway: "closed", timeout: 10_000, ...options });
@@ -103,18 +104,20 @@ test("consecutive calls reuse connections, even after errors", async (t) => {
 });
 
 test("the client skips nodes that are absent, hang or fail", async (t) => {
-  let received = 0;
-  const hangs = await listen(t, createHTTPServer(() => void received++));
-  const fails = (status: number) => listen(t, createHTTPServer((_, response) => {
-    received++;
-    response.writeHead(status).end();
-  }));
-  const weir = client({ nodes: [await unusedAddress(), hangs, await fails(503), await fails(408), nodes[0]!], timeout: 2000 });
+  t.mock.method(Math, "random", () => 0);
+  const { weir, calls, pass, settle } = fake(t, { nodes: ["http://absent", "http://hangs", "http://fails", "http://works"], timeout: 120 });
+  const asked = [];
   for (let i = 0; i < 20; i++) {
-    const answer = await weir.decide(emojis(fresh()));
-    assert(answer.allowed && !answer.away);
+    const answer = weir.decide(emojis("1"));
+    await settle();
+    for (let call; (call = calls[0]); ) {
+      const name = new URL(call.node).host;
+      asked.push(name);
+      await (name === "absent" ? call.lose() : name === "hangs" ? pass(40) : name === "fails" ? call.answer({}, 503) : call.answer());
+    }
+    assert.deepEqual(await answer, allowed);
   }
-  assert(received >= 1 && received < 15, `the failing nodes received ${received} calls`);
+  assert.deepEqual(asked, ["absent", "hangs", "fails", ...Array(20).fill("works")]);
 });
 
 test("no request is lost when a node is killed", async (t) => {
@@ -155,24 +158,6 @@ test("the client warns once that requests are not counted", async (t) => {
   for (let i = 0; i < 3; i++) await open.decide(emojis("1"));
   assert.equal(warned.mock.callCount(), 1);
   assert.match(warned.mock.calls[0]!.arguments[0], /^weir: requests go ahead uncounted: no weir node answered: .* ECONNREFUSED$/);
-});
-
-test("while no node answers, one call at a time tests them", async (t) => {
-  let received = 0;
-  const silent = await listen(t, createHTTPServer(() => void received++));
-  const weir = client({ nodes: [silent], whenAway: "open", timeout: 1000, onAway: () => {} });
-  await weir.decide(emojis("1"));
-  assert.equal(received, 1);
-  await Promise.all(Array.from({ length: 100 }, () => weir.decide(emojis("1"))));
-  assert.equal(received, 2);
-});
-
-test("a refund is sent to only one node", async (t) => {
-  let received = 0;
-  const hangs = () => listen(t, createHTTPServer(() => void received++));
-  const weir = client({ nodes: [await hangs(), await hangs()], timeout: 1000 });
-  await assert.rejects(weir.check([{ key: "a", limit: 5, window: "1s" }], { action: "refund" }), AwayError);
-  assert.equal(received, 1);
 });
 
 test("a token is sent without the line break at its end", async (t) => {

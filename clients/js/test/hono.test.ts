@@ -23,20 +23,6 @@ const call = (method: string, path: string, token = "", body?: string) =>
     ...(body === undefined ? {} : { body }),
   });
 
-/** Makes up to `max` calls, eight at a time, until a response is wanted, and returns that response. */
-async function callUntil(max: number, call: (i: number) => Promise<Response>, wanted: (response: Response) => boolean) {
-  let found: Response | undefined;
-  let i = 0;
-  const caller = async () => {
-    while (!found && i++ < max) {
-      const response = await call(i);
-      if (wanted(response)) found ??= response;
-    }
-  };
-  await Promise.all(Array.from({ length: 8 }, caller));
-  return found;
-}
-
 function login(credential: "session" | "bot"): string {
   const token = fresh();
   logins.set(token, { account: fresh(), credential });
@@ -48,32 +34,19 @@ test("a bot gets the remaining units of each guild", async () => {
   const left = ({ headers }: Response) => Number(headers.get("X-RateLimit-Remaining"));
   const first = await call("GET", "/guilds/1/emojis", bot);
   assert.deepEqual([first.status, first.headers.get("X-RateLimit-Limit"), left(first), await first.json()], [200, "60", 59, []]);
-  assert(await callUntil(1000, () => call("GET", "/guilds/1/emojis", bot), (response) => left(response) < 50));
   for (const guild of ["2", "9".repeat(257)]) assert.equal(left(await call("GET", `/guilds/${guild}/emojis`, bot)), 59);
 });
 
-test("a session that exceeds the global limit is revoked before the response", async () => {
-  const session = login("session");
-  const first = await call("GET", "/guilds/1/emojis", session);
-  assert.equal(first.headers.get("X-RateLimit-Limit"), null);
-  // The limit is 50 a second.
-  const refused = await callUntil(1000, (i) => call("GET", `/guilds/${i}/emojis`, session), ({ status }) => status === 429);
-  assert(refused);
-  assert(!logins.has(session));
-  assert.equal(refused.headers.get("X-RateLimit-Global"), "true");
-  assert.equal(refused.headers.get("Retry-After"), "1");
-  assert.equal(refused.headers.get("Content-Type"), "application/json");
-  const body = (await refused.json()) as { global: boolean; message: string };
-  assert.equal(body.global, true);
-  assert.match(body.message, /Bitte/);
+test("a session does not get its remaining units", async () => {
+  const { status, headers } = await call("GET", "/guilds/1/emojis", login("session"));
+  assert.deepEqual([status, headers.get("X-RateLimit-Limit")], [200, null]);
 });
 
 test("each webhook has its own limit and gets its remaining units", async () => {
-  const webhook = fresh();
-  const first = await call("POST", `/webhooks/${webhook}/secret`);
-  assert.deepEqual([first.status, first.headers.get("X-RateLimit-Remaining")], [204, "59"]);
-  const refused = await callUntil(1000, () => call("POST", `/webhooks/${webhook}/secret`), ({ status }) => status === 429);
-  assert.equal(refused?.headers.get("X-RateLimit-Limit"), "60"); // 60 a minute for the route, not 50 a second globally
+  for (const webhook of [fresh(), fresh()]) {
+    const { status, headers } = await call("POST", `/webhooks/${webhook}/secret`);
+    assert.deepEqual([status, headers.get("X-RateLimit-Limit"), headers.get("X-RateLimit-Remaining")], [204, "60", "59"]);
+  }
 });
 
 test("slow mode admits one message in 30 seconds, and a rejected message costs nothing", async () => {

@@ -190,7 +190,7 @@ test("a refund is not sent again if a node may have processed it", async (t) => 
   const { weir, calls, settle } = fake(t, { nodes: ["http://one", "http://two"] });
   const answers = Promise.allSettled(numbers(0, 3).map((key) => weir.check([{ ...check, key }], { action: "refund" })));
   await settle();
-  await calls[0]!.answer({}, 503); // has not processed them
+  await calls[0]!.answer({ detail: "this node is not ready to decide" }, 503);
   assert.equal(calls[0]?.requests.length, 3);
   await calls[0].lose();
   assert.equal(calls.length, 0);
@@ -208,7 +208,7 @@ test('with "throw" every method throws an AwayError', async (t) => {
   ]) {
     const answer = assert.rejects(call, AwayError);
     await settle();
-    await calls[0]!.lose();
+    while (calls.length > 0) await calls[0]!.lose();
     await answer;
   }
   assert.equal(away, 4);

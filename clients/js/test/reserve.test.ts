@@ -26,12 +26,13 @@ for (const [name, answer, estimate, used, want] of [
   ["refused", { allowed: false }, 20, 0, "take 20"],
   ["degraded, more", degraded, 20, 130, "take 20, charge 110"],
   ["degraded, less", degraded, 20, 5, "take 20"],
-  ["away", "lost", 20, 5, "take 20, charge 5"],
-  ["away, unused", "lost", 20, 0, "take 20"],
+  ["degraded but taken, less", { ...degraded, taken: true }, 20, 5, "take 20, refund 15"],
+  ["away", "lost", 20, 5, "take 20, take 20, charge 5"],
+  ["away, unused", "lost", 20, 0, "take 20, take 20"],
 ] as const) {
   test(`settle sends the difference once: ${name}`, async () => {
     for (const byRoute of [true, false]) {
-      const { weir, sent } = record(answer);
+      const { weir, sent } = answer === "lost" ? record(answer, answer) : record(answer);
       const { settle } = await (byRoute ? weir.reserve(request, estimate) : weir.reserveChecks([{ key: "a", limit: 99, window: "1h" }], estimate));
       await Promise.all([settle(used), settle(999)]);
       assert.equal(sent.map(({ action = "take", cost, checks }) => `${action} ${cost ?? checks[0].cost}`).join(", "), want);

@@ -1,0 +1,25 @@
+// Adapters from the names of earlier releases to actions.
+import type { Check, CheckAnswer, CheckOptions, Details } from "./types.js";
+
+/** The deprecated fields of a request. */
+export interface DeprecatedDetails {
+  /** @deprecated Use `action: "peek"`. */
+  peek?: boolean;
+}
+
+/** The deprecated methods of a client. */
+export abstract class DeprecatedClient {
+  abstract check(checks: readonly Check[], options?: CheckOptions): Promise<CheckAnswer>;
+
+  /** @deprecated Use `check(checks, { action: "refund" })`. */
+  refund(checks: readonly Check[]): Promise<CheckAnswer> {
+    return this.check(checks, { action: "refund" });
+  }
+}
+
+/** Replaces `peek`, which not all nodes know, with an action. If it contradicts the action, it stays for the node to reject. */
+export function withoutPeek<Request extends Details>(request: Request): Request {
+  if (request?.peek === undefined) return request;
+  if (!request.peek) return { ...request, peek: undefined };
+  return (request.action ?? "peek") === "peek" ? { ...request, peek: undefined, action: "peek" } : request;
+}
