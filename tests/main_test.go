@@ -10,10 +10,10 @@ import (
 
 func TestMain(m *testing.M) { nodetest.Main(m) }
 
-func same(t *testing.T, what, got, want string) {
+func same[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s:\n got %s\nwant %s", what, got, want)
+		t.Errorf("%s:\n got %v\nwant %v", what, got, want)
 	}
 }
 
