@@ -159,7 +159,7 @@ func TestWhyRefusesBadPersons(t *testing.T) {
 		{`"account":"1","ip":"192.0.2.1"`, "ip", "give only one of account, ip and caller_hash"},
 		{`"account":"1","caller_hash":"0123456789abcdef"`, "caller_hash", "give only one of account, ip and caller_hash"},
 		{`"caller_hash":"123"`, "caller_hash", "write 16 hex digits, as in the answer of /v1/top"},
-		{`"ip":"example.org"`, "ip", "no IP address; write one without a port"},
+		{`"ip":"example.org"`, "ip", "not an IP address"},
 		{`"account":1`, "account", "a string is wanted, not a number"},
 		{`"acount":"1"`, "acount", "unknown member"},
 	} {

@@ -115,7 +115,7 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 	case KeyIP64, KeyIP, KeySubnet:
 		addr, ok := parseIP(value)
 		if !ok { // do not repeat it: it may be personal data
-			return nil, fieldErrorf("subject.ip", "no IP address; write one without a port")
+			return nil, fieldErrorf("subject.ip", "not an IP address")
 		}
 		switch part {
 		case KeyIP64:

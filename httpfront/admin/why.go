@@ -85,7 +85,7 @@ func (a *Admin) hashOf(who *person) (uint64, error) {
 	}
 	hash, err := a.Limiter.Caller(&policy.Caller{IP: who.IP})
 	if err != nil {
-		return 0, badRequest("ip", "no IP address; write one without a port")
+		return 0, badRequest("ip", "not an IP address")
 	}
 	return hash, nil
 }
