@@ -49,18 +49,23 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 
 // describable returns the indexes of the buckets that the fields describe. A refusal describes
 // only the bucket that refuses, because a longer wait for another one would contradict
-// Retry-After. An allowed request describes all buckets, except those keyed by an e-mail
-// address: they would reveal what other callers did with that address.
+// Retry-After.
 func describable(plan *policy.Plan, results []txn.Outcome, refusal int) (shown []int) {
 	if refusal >= 0 {
 		return []int{refusal}
 	}
 	for i, b := range plan.Buckets[:len(results)] {
-		if results[i].Computed() && !b.Shadow && b.KeyedBy != policy.ByEmail {
+		if isDescribable(b, &results[i]) {
 			shown = append(shown, i)
 		}
 	}
 	return shown
+}
+
+// isDescribable reports whether the headers of an allowed request may describe the bucket. One that is keyed
+// by an e-mail address would reveal what other callers did with that address.
+func isDescribable(b *policy.Bucket, o *txn.Outcome) bool {
+	return o.Computed() && !b.Shadow && !slices.Contains(b.Parts(), policy.KeyEmail)
 }
 
 // moreAfter returns the whole seconds until the bucket admits one unit more than now, or 0

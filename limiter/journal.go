@@ -91,9 +91,9 @@ var noCaller policy.Caller
 func newJournal() *journal { return &journal{seed: maphash.MakeSeed()} }
 
 // add records a refused request.
-func (j *journal) add(r *refused, at time.Time, keys policy.Keys) {
+func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys policy.Keys) {
 	if r.caller == 0 && (r.from.Account != "" || r.from.IP != "") {
-		r.caller, _ = keys.Caller(r.from)
+		r.caller, _ = rules.Caller(keys, r.from)
 	}
 	subject := r.caller
 	if len(r.values) > 0 {
@@ -120,7 +120,7 @@ func (j *journal) add(r *refused, at time.Time, keys policy.Keys) {
 	i := p.find(id)
 	if i < 0 || now-p.tallies[i].last >= int64(remembered) {
 		i = p.begin(i, id)
-		p.records[i] = r.record(at, keys)
+		p.records[i] = r.record(at, rules, keys)
 	}
 	t := &p.tallies[i]
 	t.count++
@@ -160,7 +160,7 @@ func (p *journalPage) begin(i int, id uint64) int {
 }
 
 // record returns the record that begins with this request.
-func (r *refused) record(at time.Time, keys policy.Keys) record {
+func (r *refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
 	ip := r.from.IP
 	if len(ip) > maxAddress {
 		ip = ""
@@ -172,7 +172,7 @@ func (r *refused) record(at time.Time, keys policy.Keys) record {
 	for _, v := range r.values[:min(len(r.values), maxValues)] {
 		values = append(values, keys.Values(v))
 	}
-	return record{caller: r.caller, values: values, owner: keys.Owner(r.from), Refusal: Refusal{
+	return record{caller: r.caller, values: values, owner: rules.Owner(keys, r.from), Refusal: Refusal{
 		Reason: r.reason, Bucket: r.bucket, Route: strings.Clone(r.route), IP: strings.Clone(ip), First: at,
 		Credential: strings.Clone(r.credential), Application: strings.Clone(r.from.Application),
 	}}

@@ -18,7 +18,7 @@ func (j *journal) refuse(t testing.TB, from policy.Caller, route string, at time
 	if err != nil {
 		t.Fatal(err)
 	}
-	j.add(&refused{reason: ReasonBucket, bucket: "b", route: route, from: &from, caller: hash}, at, keys)
+	j.add(&refused{reason: ReasonBucket, bucket: "b", route: route, from: &from, caller: hash}, at, new(policy.Policy), keys)
 }
 
 // routes returns the routes of an account's refusals, with their number.
@@ -85,6 +85,6 @@ func TestRepeatedRefusalAllocatesNothing(t *testing.T) {
 	j := newJournal()
 	keys := policy.NewKeys([16]byte{}, 1021)
 	r := &refused{reason: ReasonBucket, bucket: "b", route: "GET /a", from: &policy.Caller{Account: "1001", IP: "10.0.3.17"}, caller: 7}
-	j.add(r, noon, keys)
-	same(t, "allocations", testing.AllocsPerRun(100, func() { j.add(r, noon, keys) }), 0)
+	j.add(r, noon, new(policy.Policy), keys)
+	same(t, "allocations", testing.AllocsPerRun(100, func() { j.add(r, noon, new(policy.Policy), keys) }), 0)
 }

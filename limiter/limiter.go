@@ -66,7 +66,7 @@ func New(config Config) (*Limiter, error) {
 func (l *Limiter) Policy() *policy.Policy { return l.inForce.Load().Policy }
 
 // Caller returns the hash by which operators see a caller.
-func (l *Limiter) Caller(c *policy.Caller) (uint64, error) { return l.keys.Caller(c) }
+func (l *Limiter) Caller(c *policy.Caller) (uint64, error) { return l.Policy().Caller(l.keys, c) }
 
 // Reloads counts the attempts to change the policy.
 type Reloads struct {

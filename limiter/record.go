@@ -39,5 +39,5 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	if t.at.IsZero() {
 		t.at = l.now()
 	}
-	l.journal.add(t.refused, t.at, l.keys)
+	l.journal.add(t.refused, t.at, l.Policy(), l.keys)
 }

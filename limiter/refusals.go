@@ -11,7 +11,7 @@ import (
 )
 
 // Owner returns the hash of an account or an address, for [Limiter.Refusals].
-func (l *Limiter) Owner(c *policy.Caller) uint64 { return l.keys.Owner(c) }
+func (l *Limiter) Owner(c *policy.Caller) uint64 { return l.Policy().Owner(l.keys, c) }
 
 // Values returns the hash of named values, for [Limiter.Refusals]: one entry of a descriptor or all of
 // them, or the key of a check as a value without name.

@@ -13,9 +13,10 @@ import (
 // Batch is a list of requests that are decided together, in their order. Its memory serves
 // one list after another.
 type Batch struct {
-	items   []Item
-	txns    []*txn.Txn
-	refused refused
+	items     []Item
+	txns      []*txn.Txn
+	refused   refused
+	formatter formatter
 }
 
 // Item is one request of a [Batch].
@@ -100,7 +101,10 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 			continue
 		}
 		refusal := item.txn.Refusal()
-		l.render(p, item, refusal)
+		if refusal >= 0 && p.Response != nil {
+			refusal = longestRefusal(&item.txn, refusal)
+		}
+		l.render(p, &b.formatter, item, refusal)
 		if item.Takes() {
 			t.outcomes, t.caller, t.degraded, t.refused = upTo(&item.txn, refusal), item.Caller(), item.txn.Degraded, item.refusal(&b.refused, refusal)
 			l.record(&t, func(i int) *Outcomes { return p.counters[item.plan.Buckets[i].Index].Outcomes })
@@ -132,10 +136,13 @@ func (i *Item) refusal(r *refused, at int) *refused {
 		return nil
 	}
 	from := &i.Request.Caller
-	*r = refused{reason: i.Decision.Reason, route: i.Request.Route, credential: from.Kind(), from: from, caller: i.Caller()}
+	*r = refused{reason: i.Decision.Reason, route: i.plan.Route, credential: from.Kind(), from: from, caller: i.Caller(), values: r.values[:0]}
 	if at >= 0 {
 		r.bucket, r.check = i.plan.Buckets[at].Name, &i.plan.Checks[at]
 		_, r.ownLimit = i.Request.OwnLimit(i.plan.Buckets[at])
+		for _, name := range i.plan.Buckets[at].KeyParams {
+			r.values = append(r.values, policy.Entry{Key: name, Value: i.plan.Params[name]})
+		}
 	}
 	return r
 }

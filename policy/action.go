@@ -1,6 +1,10 @@
 package policy
 
-import "weir/leaky"
+import (
+	"fmt"
+
+	"weir/leaky"
+)
 
 // ParseAction returns the action that a request for buckets names: take, peek, charge, refund or
 // reset. The default is take. An error is of type *FieldError.
@@ -42,13 +46,34 @@ func (r *Request) action() (leaky.Action, error) {
 // touches reports whether the action applies to the bucket. A charge or a refund is either about a
 // cost or about one request, because settling a response is no second request.
 func (r *Request) touches(b *Bucket, action leaky.Action) bool {
-	return action != leaky.Charge && action != leaky.Refund || b.CountsCost() == (r.Cost != nil)
+	if action != leaky.Charge && action != leaky.Refund {
+		return true
+	}
+	if !b.CountsCost() {
+		return r.Cost == nil && r.Costs == nil
+	}
+	_, named := r.Costs[b.Cost]
+	return named || b.Cost == "" && r.Cost != nil
 }
 
 // units returns how many units of the bucket the request is about.
 func (r *Request) units(b *Bucket) int64 {
-	if r.Cost != nil && b.CountsCost() {
+	if b.Cost != "" {
+		if cost, ok := r.Costs[b.Cost]; ok {
+			return min(cost, leaky.MaxCost)
+		}
+	} else if r.Cost != nil && b.CountsCost() {
 		return min(*r.Cost, leaky.MaxCost)
 	}
 	return 1
+}
+
+func (p *Policy) checkCost(name string, cost int64) error {
+	switch {
+	case !p.costs[name]:
+		return fieldErrorf(fmt.Sprintf("costs.%.120s", name), "no bucket of the policy counts this cost")
+	case cost < 0:
+		return fieldErrorf("costs."+name, "%d is below 0", cost)
+	}
+	return nil
 }

@@ -7,8 +7,8 @@ import (
 	"weir/leaky"
 )
 
-// Bucket is a named limit. It counts each caller separately, and with placeholders in the
-// name also each of their values.
+// Bucket is a named limit. It counts each value of its key separately, and with placeholders in
+// the name also each of their values.
 type Bucket struct {
 	Index            int    // in Policy.Buckets
 	Name             string // with placeholders, such as guild:read::guild_id
@@ -21,7 +21,31 @@ type Bucket struct {
 	ExemptFromGlobal bool
 	KeyedBy          KeyedBy
 	Scope            Scope
-	Placeholders     []string // parameter names, in the order of the name
+	Placeholders     []string  // parameter names, in the order of the name
+	Key              []KeyPart // if nil, KeyedBy applies; if empty, all requests share one bucket
+	KeyParams        []string  // name of each [KeyParam] in Key
+	Optional         bool      // skip the bucket if a request lacks a part of Key
+	Metered          bool      // counts cost, whatever the kind of Rule is
+	Cost             string    // the entry of a request's costs that it counts; if empty, the field cost
+	Status           int       // of its refusals; 0 leaves it to the policy
+}
+
+var byCaller, byEmail = []KeyPart{KeyCaller}, []KeyPart{KeyEmail}
+
+// Parts returns the parts of the bucket's key, also if KeyedBy chooses them. The caller must not change them.
+func (b *Bucket) Parts() []KeyPart {
+	switch {
+	case b.Key != nil:
+		return b.Key
+	case b.KeyedBy == ByEmail:
+		return byEmail
+	}
+	return byCaller
+}
+
+// needsCaller reports whether a request without account and address is forbidden.
+func (b *Bucket) needsCaller() bool {
+	return b.Key == nil || !b.Optional && slices.Contains(b.Key, KeyCaller)
 }
 
 // Limit returns how many units an empty bucket admits at once.
@@ -31,7 +55,7 @@ func (b *Bucket) Limit() int64 { return b.Rule.Limit() }
 func (b *Bucket) Window() time.Duration { return b.Rule.Window() }
 
 // CountsCost reports whether the bucket counts the cost of each request, instead of requests.
-func (b *Bucket) CountsCost() bool { return b.Rule.Kind() == leaky.Meter }
+func (b *Bucket) CountsCost() bool { return b.Metered || b.Rule.Kind() == leaky.Meter }
 
 // FlagLimit is a bucket's limit for accounts with a flag. The window is the same.
 type FlagLimit struct {
@@ -79,7 +103,11 @@ type Route struct {
 	Path    string
 	Params  []string // names of the path's parameters, in order
 	Buckets []RouteBucket
+	Global  bool // counts in the global bucket even without Buckets, or if all are exempt
 }
+
+// AnyRoute is the name of [Policy].Fallback.
+const AnyRoute = "*"
 
 // HasParam reports whether the route's path has that parameter.
 func (r *Route) HasParam(name string) bool { return slices.Contains(r.Params, name) }

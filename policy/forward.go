@@ -7,8 +7,9 @@ import (
 
 // ForwardAuth says which proxies may identify the callers of the requests they ask about.
 type ForwardAuth struct {
-	From            []netip.Prefix // networks of trusted proxies
-	IdentityHeaders []string       // the trusted headers; lower case
+	From            []netip.Prefix    // networks of trusted proxies
+	IdentityHeaders []string          // the trusted headers; lower case
+	Params          map[string]string // by parameter, the trusted header that has its value; lower case
 }
 
 // Headers in which proxies identify callers.
@@ -23,5 +24,9 @@ const (
 
 // Believes reports whether a proxy with that address may identify callers.
 func (f *ForwardAuth) Believes(proxy netip.Addr) bool {
-	return slices.ContainsFunc(f.From, func(network netip.Prefix) bool { return network.Contains(proxy.Unmap()) })
+	return contains(f.From, proxy.Unmap())
+}
+
+func contains(networks []netip.Prefix, addr netip.Addr) bool {
+	return len(networks) > 0 && slices.ContainsFunc(networks, func(network netip.Prefix) bool { return network.Contains(addr) })
 }

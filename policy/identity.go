@@ -7,13 +7,6 @@ import (
 	"strings"
 )
 
-// parseAddress returns the address that identifies a caller without account: a whole IPv4
-// address, or the /64 network of an IPv6 address.
-func parseAddress(text string) (key netip.Addr, ok bool) {
-	addr, ok := parseIP(text)
-	return network(addr, 32, 64), ok
-}
-
 // parseIP returns the same address for all its spellings. It ignores ports, brackets, zones,
 // surrounding space and letter case, and returns IPv4-mapped addresses as IPv4.
 func parseIP(text string) (addr netip.Addr, ok bool) {
@@ -60,11 +53,11 @@ func network(addr netip.Addr, bits4, bits6 int) netip.Addr {
 }
 
 // appendCaller appends the identity of the caller to a key: the account and its credential,
-// with a bearer token also the application, or else the address.
-func (c *Caller) appendCaller(key []byte, addr netip.Addr) []byte {
+// with a bearer token also the application, or else the address, of IPv6 only a prefix.
+func (c *Caller) appendCaller(key []byte, addr netip.Addr, ipv6Prefix int) []byte {
 	if c.Account == "" {
 		key = appendPart(key, "address")
-		return appendPart(key, addr.AsSlice())
+		return appendPart(key, network(addr, 32, cmp.Or(ipv6Prefix, 64)).AsSlice())
 	}
 	credential := c.credential()
 	key = appendPart(key, "account")
@@ -77,23 +70,29 @@ func (c *Caller) appendCaller(key []byte, addr netip.Addr) []byte {
 }
 
 // Owner returns the hash of a caller's account, which does not depend on the credential. Without an
-// account it is that of the address, as [Keys.Caller] returns it.
-func (k Keys) Owner(c *Caller) uint64 {
+// account it is that of the address, as [Policy.Caller] returns it.
+func (p *Policy) Owner(k Keys, c *Caller) uint64 {
 	if c.Account != "" {
 		return k.hashSubject(appendPart(appendPart(nil, "account"), c.Account))
 	}
-	addr, _ := parseAddress(c.IP)
-	return k.hashSubject(c.appendCaller(nil, addr))
+	addr, _ := parseIP(c.IP)
+	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix))
 }
 
 // Caller returns the hash of a caller, as in [Plan.Caller]. An error is of type *FieldError.
-func (k Keys) Caller(c *Caller) (uint64, error) {
-	if err := c.check(); err != nil {
+func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
+	if err := c.check(p.Credentials); err != nil {
 		return 0, err
 	}
-	addr, usable := parseAddress(c.IP)
+	addr, usable := parseIP(c.IP)
 	if c.Account == "" && !usable {
 		return 0, fieldErrorf("caller", "it has neither an account nor a usable address")
 	}
-	return k.hashSubject(c.appendCaller(nil, addr)), nil
+	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)), nil
 }
+
+// Owner is [Policy.Owner] for a policy with default settings.
+func (k Keys) Owner(c *Caller) uint64 { return new(Policy).Owner(k, c) }
+
+// Caller is [Policy.Caller] for a policy with default settings.
+func (k Keys) Caller(c *Caller) (uint64, error) { return new(Policy).Caller(k, c) }

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"encoding/binary"
+	"net/netip"
 	"time"
 
 	"github.com/dchest/siphash"
@@ -75,6 +76,23 @@ func (k Keys) fingerprint(key []byte, anonymous bool) uint64 {
 func appendPart[T string | []byte](key []byte, part T) []byte {
 	key = binary.AppendUvarint(key, uint64(len(part)))
 	return append(key, part...)
+}
+
+// appendAddress appends the name of the part, and as much of the address as it counts by.
+func (k KeyPart) appendAddress(key []byte, addr netip.Addr) []byte {
+	switch k {
+	case KeyIP64:
+		addr = network(addr, 32, 64)
+	case KeySubnet:
+		addr = network(addr, 24, 48)
+	}
+	return appendPart(appendPart(key, k.String()), addr.AsSlice())
+}
+
+// appendParam appends the name and the value of a parameter, and reports whether it has one.
+func appendParam(key []byte, name string, params Params) ([]byte, bool) {
+	value := params[name]
+	return appendPart(appendPart(appendPart(key, KeyParam.String()), name), value), value != ""
 }
 
 // appendBucket appends the parts for a bucket: its name, the values of its placeholders, and

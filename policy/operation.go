@@ -22,6 +22,7 @@ type OperationRule struct {
 	Kind             RuleKind
 	Counter          string // rules with the same counter share buckets; may be empty
 	Key              []KeyPart
+	KeyParams        []string   // name of each [KeyParam] in Key
 	Rule             leaky.Rule // zero with SlowMode
 	SlowMode         bool       // a cooldown whose window is in each request
 	Shape            Shape

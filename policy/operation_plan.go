@@ -90,6 +90,12 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 		return OperationPlan{}, err
 	}
 	planner := operationPlanner{policy: p, keys: keys, action: action, delay: delay, subject: &req.Subject, isIgnored: p.isIgnored(req.Test)}
+	if req.Params != nil {
+		planner.params = *req.Params
+	}
+	if err := firstError(planner.params, checkParam); err != nil {
+		return OperationPlan{}, err
+	}
 	checks, err := planner.checks(rules)
 	return OperationPlan{
 		Action:   action,
@@ -142,6 +148,7 @@ type operationPlanner struct {
 	action    Action
 	delay     time.Duration // of the action impose
 	subject   *Subject
+	params    Params
 	isIgnored bool // see Policy.isIgnored
 }
 
@@ -151,11 +158,11 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 	var missing []string
 	needsOne := p.action == Reset || p.action == Impose // of the rules, not all
 	for _, rule := range rules {
-		if field := p.subject.missing(rule.Key); field != "" {
+		if field := p.missing(rule); field != "" {
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
-				return nil, fieldErrorf("subject."+field, "missing; the rule %s counts for each", rule.Label)
+				return nil, fieldErrorf(field, "missing; the rule %s counts for each", rule.Label)
 			}
-			missing = append(missing, field)
+			missing = append(missing, strings.TrimPrefix(field, "subject."))
 			continue
 		}
 		check, err := p.check(rule)
@@ -171,6 +178,21 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 		return nil, fieldErrorf("subject", "it has the key of no rule; give %s", strings.Join(slices.Compact(missing), " or "))
 	}
 	return checks, nil
+}
+
+// missing returns a field that the rule's key needs and the request lacks, if there is one.
+func (p *operationPlanner) missing(rule *OperationRule) string {
+	for _, part := range rule.Key {
+		if part != KeyParam && p.subject.value(part) == "" {
+			return "subject." + part.field()
+		}
+	}
+	for _, name := range rule.KeyParams {
+		if p.params[name] == "" {
+			return "params." + name
+		}
+	}
+	return ""
 }
 
 // isCounted reports whether the rule counts the request.
@@ -234,9 +256,12 @@ func (p *operationPlanner) key(rule *OperationRule, window time.Duration) (first
 		key = appendPart(append(key, 0), rule.Operation)
 		key = appendPart(key, rule.Name)
 	}
-	start := len(key)
+	start, params := len(key), rule.KeyParams
 	for _, part := range rule.Key {
-		if key, err = p.subject.appendKey(key, part); err != nil {
+		if part == KeyParam {
+			key, _ = appendParam(key, params[0], p.params)
+			params = params[1:]
+		} else if key, err = p.subject.appendKey(key, part); err != nil {
 			return nil, nil, err
 		}
 		if first == nil {

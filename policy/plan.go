@@ -1,7 +1,7 @@
 package policy
 
 import (
-	"net/netip"
+	"cmp"
 	"slices"
 
 	"weir/leaky"
@@ -17,16 +17,27 @@ type Plan struct {
 	RevokeSession  bool          // a refusal by the global bucket ends the caller's session
 	SuccessHeaders bool          // the answer has rate-limit headers even if the request is allowed
 
-	byEmail int     // index of the first check of an e-mail bucket
-	matches []match // of a path; memory for PlanPath
+	Route    string            // name of the route; empty if there is none
+	Params   map[string]string // of the request and its path
+	Unlisted bool              // the request has fallen to [Policy].Fallback
+
+	matches []match // of a path
 }
 
-// CallerChecks returns the checks of the caller's buckets. They share a partition.
-func (p *Plan) CallerChecks() []leaky.Check { return p.Checks[:p.byEmail] }
+// CallerChecks returns the checks before [Plan.EmailChecks].
+//
+// Deprecated: Checks can lie in any partitions. Use Checks.
+func (p *Plan) CallerChecks() []leaky.Check { return p.Checks[:len(p.Checks)-len(p.EmailChecks())] }
 
-// EmailChecks returns the checks of the buckets of an e-mail address. They share a
-// partition, and only count if the caller's buckets allow the request.
-func (p *Plan) EmailChecks() []leaky.Check { return p.Checks[p.byEmail:] }
+// EmailChecks returns the checks of the buckets with [ByEmail].
+//
+// Deprecated: Use Checks.
+func (p *Plan) EmailChecks() []leaky.Check {
+	if i := slices.IndexFunc(p.Buckets, func(b *Bucket) bool { return b.KeyedBy == ByEmail }); i >= 0 {
+		return p.Checks[i:]
+	}
+	return nil
+}
 
 // Reset empties the plan. It keeps the memory for the next [Policy.Plan].
 func (p *Plan) Reset() {
@@ -37,7 +48,7 @@ func (p *Plan) Reset() {
 // of the route's buckets, then of the buckets of the e-mail address. After an error, which is
 // of type *FieldError, the plan has no checks.
 func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
-	if err := req.check(); err != nil {
+	if err := req.check(p.Credentials); err != nil {
 		return err
 	}
 	action, err := req.action()
@@ -45,79 +56,86 @@ func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 		return err
 	}
 	plan.Action = action
-	return p.planOne(plan, keys, req)
+	if req.Path != "" {
+		return p.planRequestPath(plan, keys, req)
+	}
+	plan.Route, plan.Params = req.Route, req.Params
+	route, ok := p.Route(req.Route)
+	if ok {
+		plan.Route = route.Name
+	} else if req.Route != "" {
+		if route, err = p.unlisted(plan, req); err != nil {
+			return err
+		}
+	}
+	return p.planRoute(plan, keys, req, route)
 }
 
 // PlanPath is [Policy.Plan] for a request that has neither a route nor buckets. The target is
 // the path from the client, optionally with a query. The request counts against the buckets of
-// all routes that servers can find for it, but only once against each bucket. Without a route,
-// only the global bucket counts.
+// all routes that servers can find for it, but only once against each bucket. Without a route
+// and a fallback, only the global bucket counts. It sets the route and the parameters of the request.
 func (p *Policy) PlanPath(plan *Plan, keys Keys, req *Request, method, target string) error {
 	var err error
 	if plan.matches, err = p.appendMatches(plan.matches, method, target); err != nil {
 		return err
 	}
-	if err := req.Caller.check(); err != nil {
+	if err := req.Caller.check(p.Credentials); err != nil {
 		return err
 	}
-	for _, m := range plan.matches {
-		req.Route, req.Params = "", m.params
-		if m.route != nil {
-			req.Route = m.route.Name
-		}
-		known := len(plan.Checks)
-		if err := p.planOne(plan, keys, req); err != nil {
-			return err
-		}
-		plan.dropRepeated(known)
+	if req.Route != "" { // set by an earlier call, with the parameters of another path
+		req.Params = nil
 	}
-	if len(plan.matches) > 1 && len(plan.Checks) > 1+MaxRouteBuckets {
-		plan.Reset()
-		return errAmbiguous
+	if err := firstError(req.Params, checkParam); err != nil {
+		return err
 	}
-	return nil
+	err = p.planPath(plan, keys, req)
+	req.Route, req.Params = plan.Route, plan.Params
+	return err
 }
 
-// dropRepeated drops the checks from that index on that the plan has before it, too.
-func (p *Plan) dropRepeated(from int) {
-	kept := from
-	for i := from; i < len(p.Checks); i++ {
-		c := &p.Checks[i]
-		if !slices.ContainsFunc(p.Checks[:from], func(k leaky.Check) bool { return k.Partition == c.Partition && k.Fingerprint == c.Fingerprint }) {
-			p.Checks[kept], p.Buckets[kept] = *c, p.Buckets[i]
-			kept++
-		}
-	}
-	p.Checks, p.Buckets, p.byEmail = p.Checks[:kept], p.Buckets[:kept], kept
-}
-
-// planOne adds the checks of one request to the plan. There are none if the answer is a 403, or
+// planRoute adds the checks of a route, which may be nil. There are none if the answer is a 403, or
 // if no limit applies to the caller or the route.
-func (p *Policy) planOne(plan *Plan, keys Keys, req *Request) error {
-	var room [8]*Bucket
-	route, buckets, err := p.appendBuckets(room[:0], req)
+func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) error {
+	room := [8]*Bucket{p.Global}
+	buckets, err := p.appendBuckets(room[:1], req, route, plan.Params)
 	if err != nil {
 		return err
 	}
-	if err := p.checkLimits(req); err != nil {
+	if err := p.checkLimits(req); err != nil || p.isIgnored(req.Test) {
 		return err
 	}
-	if p.isIgnored(req.Test) {
-		return nil
+	plan.Unlisted = route != nil && route == p.Fallback
+	addr, usable := parseIP(req.Caller.IP)
+	isBot, hasAccount := req.Caller.isBot(), req.Caller.Account != ""
+	hasCaller, isFree := hasAccount || usable, route != nil && len(route.Buckets) == 0 && !route.Global
+	// An operator who names a shared bucket, to look at it or to reset it, needs no caller.
+	isAboutShared := !hasCaller && req.Buckets != nil && !plan.Action.Takes()
+	if p.Global == nil || isFree || isAboutShared || allExempt(buckets[1:]) && (route == nil || !route.Global) {
+		buckets = buckets[1:]
 	}
-	addr, usable := parseAddress(req.Caller.IP)
-	if !usable && (req.Caller.Account == "" || p.ClientIP.Required) {
+	if !usable && p.ClientIP.Required && !isAboutShared || !hasCaller && (!p.hasKeys || slices.ContainsFunc(buckets, (*Bucket).needsCaller)) {
 		plan.Forbidden = true
 		return nil
 	}
-	if req.Caller.hasFlag(p.BypassFlag) || p.Switches.DisableRateLimits || route != nil && len(route.Buckets) == 0 {
+	if isFree || req.Caller.hasFlag(p.BypassFlag) || p.Switches.DisableRateLimits {
 		return nil
 	}
-	isBot, hasAccount := req.Caller.isBot(), req.Caller.Account != ""
-	plan.RevokeSession = hasAccount && !isBot && req.Caller.credential() == CredentialSession
-	plan.SuccessHeaders = isBot || !hasAccount && isWebhook(route, req.Params)
-	p.addChecks(plan, keys, req, addr, route, buckets)
-	return nil
+	caller := make([]byte, 0, 512)
+	if hasCaller {
+		caller = req.Caller.appendCaller(caller, addr, p.ClientIP.IPv6Prefix)
+		plan.Caller = keys.hashSubject(caller)
+	}
+	if contains(p.ExemptNetworks, addr) {
+		return nil
+	}
+	plan.RevokeSession = hasAccount && !isBot && !p.KeepSessions && req.Caller.credential() == CredentialSession
+	plan.SuccessHeaders = isBot || !hasAccount && isWebhook(route, plan.Params)
+	planner := planner{p, plan, keys, req, route, addr}
+	if err = planner.addChecks(buckets, caller); err != nil {
+		plan.Reset()
+	}
+	return err
 }
 
 // isWebhook reports whether the path of a request has the ID of a webhook and its token.
@@ -131,17 +149,14 @@ func isWebhook(route *Route, params map[string]string) bool {
 
 // appendBuckets appends the buckets that a request counts against. The route is nil if the
 // request names the buckets itself.
-func (p *Policy) appendBuckets(dst []*Bucket, req *Request) (*Route, []*Bucket, error) {
+func (p *Policy) appendBuckets(dst []*Bucket, req *Request, route *Route, params map[string]string) ([]*Bucket, error) {
+	first := len(dst)
 	for _, condition := range req.When {
 		if !p.conditions[condition] {
-			return nil, nil, fieldErrorf("when", "no route of the policy has the condition %.120q", condition)
+			return nil, fieldErrorf("when", "no route of the policy has the condition %.120q", condition)
 		}
 	}
-	route, ok := p.Route(req.Route)
-	if !ok && req.Route != "" {
-		return nil, nil, fieldErrorf("route", "unknown route %.120q", req.Route)
-	}
-	if ok {
+	if route != nil {
 		for _, b := range route.Buckets {
 			if b.Condition == "" || slices.Contains(req.When, b.Condition) {
 				dst = append(dst, b.Bucket)
@@ -151,18 +166,21 @@ func (p *Policy) appendBuckets(dst []*Bucket, req *Request) (*Route, []*Bucket, 
 	for _, name := range req.Buckets {
 		b, ok := p.Bucket(name)
 		if !ok {
-			return nil, nil, fieldErrorf("buckets", "unknown bucket %.120q", name)
+			return nil, fieldErrorf("buckets", "unknown bucket %.120q", name)
 		}
 		dst = append(dst, b)
 	}
-	for _, b := range dst {
+	for _, b := range dst[first:] {
 		for _, name := range b.Placeholders {
-			if _, ok := req.Params[name]; !ok && (route == nil || route.HasParam(name)) {
-				return nil, nil, fieldErrorf("params."+name, "missing; the bucket %q is counted for each", b.Name)
+			if _, ok := params[name]; !ok && (route == nil || route.HasParam(name)) {
+				return nil, fieldErrorf("params."+name, "missing; the bucket %q is counted for each", b.Name)
 			}
 		}
 	}
-	return route, dst, nil
+	if req.Email != "" { // buckets with ByEmail come last
+		slices.SortStableFunc(dst[first:], func(a, b *Bucket) int { return cmp.Compare(a.KeyedBy, b.KeyedBy) })
+	}
+	return dst, nil
 }
 
 // isIgnored reports whether a policy in test mode ignores the request.
@@ -178,44 +196,6 @@ func (p *Policy) checkTest(test *Test) error {
 		return fieldErrorf("test.global_limit", "%d is below 1", *test.GlobalLimit)
 	}
 	return nil
-}
-
-// addChecks adds a check for the global bucket, unless all buckets are exempt from it, and
-// one for each of the buckets that the action touches.
-func (p *Policy) addChecks(plan *Plan, keys Keys, req *Request, addr netip.Addr, route *Route, buckets []*Bucket) {
-	var room [512]byte
-	subject := req.Caller.appendCaller(room[:0], addr)
-	hash, anonymous := keys.hashSubject(subject), req.Caller.Account == ""
-	plan.Caller = hash
-	add := func(b *Bucket) {
-		if !req.touches(b, plan.Action) {
-			return
-		}
-		key := appendBucket(subject, b, b.Window(), route, req.Params)
-		check := keys.check(hash, key, anonymous, b.ruleFor(req), p.formers[b.Name])
-		check.Cost, check.Shadow = req.units(b), b.Shadow
-		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
-	}
-	if p.Global != nil && !allExempt(buckets) {
-		add(p.Global)
-	}
-	for _, b := range buckets {
-		if b.KeyedBy == ByCaller {
-			add(b)
-		}
-	}
-	plan.byEmail = len(plan.Checks)
-	email, ok := hashEmail(req.Email)
-	if !ok {
-		return
-	}
-	subject = appendPart(appendPart(room[:0], "email"), email[:])
-	hash, anonymous = keys.hashSubject(subject), true
-	for _, b := range buckets {
-		if b.KeyedBy == ByEmail {
-			add(b)
-		}
-	}
 }
 
 // allExempt reports whether all buckets are exempt from the global one.

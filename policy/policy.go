@@ -3,11 +3,14 @@ package policy
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"weir/internal/response"
 )
 
 // Policy holds all limits and settings. It is immutable and safe for concurrent use.
@@ -26,12 +29,20 @@ type Policy struct {
 	StripPrefixes  []string // of paths, which routes do not have, such as /api
 	Operations     []*Operation
 	OperationRules []*OperationRule // of all operations; New sets them
+	Fallback       *Route           // serves all routes that are not listed; may be nil
+	Credentials    []string         // kinds besides the built-in ones
+	ExemptNetworks []netip.Prefix   // whose clients count in no bucket of a route
+	KeepSessions   bool             // a refusal by the global bucket revokes no session
+	Response       *response.Format // nil for the default headers and refusal
+	BuiltIn        bool             // the node has no policy file
 
 	source         []byte
 	bucketNamed    map[string]*Bucket
 	routeNamed     map[string]*Route
 	operationNamed map[string]*Operation
 	conditions     map[string]bool // of all routes
+	costs          map[string]bool // names that buckets count
+	hasKeys        bool            // a bucket has a Key; otherwise every request needs a caller
 	matcher        matcher
 	formers        map[string]time.Duration // former windows by bucket, see After
 	domains        map[string]*Domain       // by name, see WithDomains
@@ -43,19 +54,25 @@ type Policy struct {
 func New(p Policy, source []byte) *Policy {
 	p.source = source
 	p.bucketNamed = make(map[string]*Bucket, len(p.Buckets))
+	p.costs = make(map[string]bool)
 	for i, b := range p.Buckets {
+		p.costs[b.Cost], p.hasKeys = b.Cost != "", p.hasKeys || b.Key != nil
 		b.Index, b.ID = i, shortHash([]byte(b.Name))
 		p.bucketNamed[b.Name] = b
 	}
 	if p.Global != nil {
-		p.Global.Index = len(p.Buckets)
+		p.Global.Index, p.Global.ID = len(p.Buckets), shortHash([]byte(GlobalBucket))
 	}
 	if p.Fields != FieldsNone {
 		p.quoteNames()
 	}
 	p.routeNamed = make(map[string]*Route, len(p.Routes))
 	p.conditions = make(map[string]bool)
-	for _, r := range p.Routes {
+	routes := p.Routes
+	if p.Fallback != nil {
+		routes = append(slices.Clip(routes), p.Fallback)
+	}
+	for _, r := range routes {
 		p.routeNamed[r.Name] = r
 		for _, b := range r.Buckets {
 			if b.Condition != "" {
@@ -148,6 +165,7 @@ type ClientIP struct {
 	Required    bool   // refuse callers without a usable address, even with an account
 	Header      string // in which a proxy sends the address; lower case
 	TrustedHops int    // last entries of that header that own proxies wrote
+	IPv6Prefix  int    // bits of an IPv6 address that identify a caller; 0 means 64
 }
 
 // OnUnreachable is the decision about a bucket whose nodes cannot be reached.

@@ -28,7 +28,7 @@ type Request struct {
 
 	Method string           `json:"method,omitzero"` // with Path, instead of a route
 	Path   string           `json:"path,omitzero"`
-	Costs  map[string]int64 `json:"costs,omitzero"` // by bucket, instead of Cost
+	Costs  map[string]int64 `json:"costs,omitzero"` // for buckets that count costs.NAME; 1 if absent
 
 	// Peek is the same as the action "peek".
 	//
@@ -61,7 +61,9 @@ const (
 )
 
 const (
-	maxValue  = 256 // bytes of an account, an application or a parameter's value
+	maxValue  = 256  // bytes of an account, an application or a parameter's value
+	maxRoute  = 4096 // bytes of a route that the policy does not list
+	maxPath   = 16 << 10
 	maxAsked  = 64  // buckets in a request
 	maxParams = 256 // parameters in a request
 )
@@ -105,7 +107,7 @@ func (c *Caller) hasFlag(flag string) bool {
 	return c.Account != "" && flag != "" && slices.Contains(c.Flags, flag)
 }
 
-func (c *Caller) check() error {
+func (c *Caller) check(credentials []string) error {
 	if err := checkValue("caller.account", c.Account); err != nil {
 		return err
 	}
@@ -117,23 +119,33 @@ func (c *Caller) check() error {
 	case CredentialSession, CredentialBot, CredentialBearer, CredentialAdminKey:
 		return nil
 	}
+	if slices.Contains(credentials, credential) {
+		return nil
+	}
 	// The text may be a secret credential, which must not get into logs. Only repeat it if it
 	// looks like the name of a kind.
 	shown := ""
 	if len(credential) <= len(CredentialAdminKey) && strings.Trim(credential, "abcdefghijklmnopqrstuvwxyz_") == "" {
 		shown = " " + strconv.Quote(credential)
 	}
-	return fieldErrorf("caller.credential", "unknown credential%s; use session, bot, bearer or admin_api_key", shown)
+	known := strings.Join(append(slices.Clip(credentials), "session, bot, bearer or admin_api_key"), ", ")
+	return fieldErrorf("caller.credential", "unknown credential%s; use %s", shown, known)
 }
 
-// check returns the first error that does not depend on the policy.
-func (r *Request) check() error {
+// check returns the first error that does not depend on the policy's routes and buckets.
+func (r *Request) check(credentials []string) error {
 	switch {
+	case r.Path != "" && (r.Route != "" || r.Buckets != nil):
+		return fieldErrorf("route", "give only one of route, buckets and path")
+	case (r.Path == "") != (r.Method == ""):
+		return fieldErrorf("path", "give both method and path, or neither")
+	case len(r.Method)+len(r.Path) > maxPath:
+		return fieldErrorf("path", "more than %d bytes", maxPath)
 	case r.Route != "" && r.Buckets != nil:
 		return fieldErrorf("buckets", "give route or buckets, not both")
-	case r.Route == "" && r.Buckets == nil:
+	case r.Route == "" && r.Path == "" && r.Buckets == nil:
 		return fieldErrorf("route", "give a route, or buckets")
-	case r.Route == "" && len(r.Buckets) == 0:
+	case r.Route == "" && r.Path == "" && len(r.Buckets) == 0:
 		return fieldErrorf("buckets", "name at least one bucket")
 	case len(r.Buckets) > maxAsked:
 		return fieldErrorf("buckets", "%d buckets, at most %d", len(r.Buckets), maxAsked)
@@ -142,7 +154,7 @@ func (r *Request) check() error {
 	case r.Cost != nil && *r.Cost < 0:
 		return fieldErrorf("cost", "%d is below 0", *r.Cost)
 	}
-	if err := r.Caller.check(); err != nil {
+	if err := r.Caller.check(credentials); err != nil {
 		return err
 	}
 	for i, name := range r.Buckets {

@@ -3,6 +3,7 @@ package policy
 import (
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"weir/leaky"
@@ -36,7 +37,7 @@ func (r *Request) OwnLimit(b *Bucket) (limit int64, ok bool) {
 	return limit, ok
 }
 
-// checkLimits returns an error if the request brings an invalid limit along, even for a bucket that it
+// checkLimits returns an error if the request brings an invalid limit or cost along, even for a bucket that it
 // does not count against.
 func (p *Policy) checkLimits(req *Request) error {
 	if err := p.checkTest(req.Test); err != nil {
@@ -48,6 +49,11 @@ func (p *Policy) checkLimits(req *Request) error {
 		}
 		if _, err := p.Global.withLimit(*req.Test.GlobalLimit); err != nil {
 			return fieldErrorf("test.global_limit", "%v", err)
+		}
+	}
+	if len(req.Costs) > 0 {
+		if err := firstError(req.Costs, p.checkCost); err != nil {
+			return err
 		}
 	}
 	if len(req.Limits) == 0 {
@@ -69,7 +75,26 @@ func (p *Policy) checkLimit(bucket string, limit int64) error {
 
 // withLimit returns the bucket's rule with another limit.
 func (b *Bucket) withLimit(limit int64) (leaky.Rule, error) {
-	return newRule(b.Rule.Kind(), limit, b.Window())
+	rule, err := NewBucketRule(b.CountsCost(), limit, b.Window())
+	if err != nil {
+		return rule, fmt.Errorf("%d is not between 0 and %d", limit, int64(MaxBucketLimit))
+	}
+	return rule, nil
+}
+
+// MaxBucketLimit is the highest limit of a bucket with a window.
+const MaxBucketLimit = math.MaxUint32
+
+// NewBucketRule returns the rule of a bucket. Above [leaky.MaxLimit], or one unit each microsecond, it is a
+// [leaky.ShortMeter].
+func NewBucketRule(countsCost bool, limit int64, window time.Duration) (leaky.Rule, error) {
+	kind := leaky.Bucket
+	if limit > min(leaky.MaxLimit, int64(window/leaky.MinInterval)) {
+		kind = leaky.ShortMeter
+	} else if countsCost {
+		kind = leaky.Meter
+	}
+	return leaky.NewRule(kind, limit, window)
 }
 
 // newRule returns the rule for a limit in a request. The window must be within bounds.

@@ -18,7 +18,11 @@ type OperationRequest struct {
 	Locale         string  `json:"locale"`
 	AcceptLanguage string  `json:"accept_language"`
 	Test           *Test   `json:"test"`
+	Params         *Params `json:"params,omitzero"` // a pointer, so that requests are comparable
 }
+
+// Params are the values of the key parts params.NAME.
+type Params = map[string]string
 
 // Subject identifies whose limits an operation counts against. The keys of the operation's
 // rules determine which members it needs.
@@ -46,7 +50,7 @@ const (
 	maxHashed   = 4096 // bytes of a value whose hash is in the key
 )
 
-// KeyPart is a part of a rule's key. It comes from the subject of a request.
+// KeyPart is a part of the key of a rule or a bucket. Its value comes from the request.
 type KeyPart uint8
 
 const (
@@ -62,12 +66,21 @@ const (
 	KeyReporter // an account, or an e-mail address as KeyEmail
 	KeyPhone    // hashed
 	KeyCode     // hashed
+	KeyParam    // a named value
+
+	// Only buckets have these parts.
+
+	KeyCaller // an account with its credential, or else an address
+	KeyApplication
+	KeyRoute
 )
 
 // String returns the word in the policy file.
 func (k KeyPart) String() string {
-	return []string{"account", "email", "ip64", "ip", "subnet", "ticket", "channel", "guild", "message", "reporter", "phone", "code"}[k]
+	return keyPartNames[k]
 }
+
+var keyPartNames = [...]string{"account", "email", "ip64", "ip", "subnet", "ticket", "channel", "guild", "message", "reporter", "phone", "code", "params", "caller", "application", "route"}
 
 // field returns the name of the part's member in a subject.
 func (k KeyPart) field() string {
@@ -95,21 +108,10 @@ func (s *Subject) interval() time.Duration {
 	return time.Duration(*s.Interval) * time.Second
 }
 
-// missing returns the first member that the subject needs for a key and lacks.
-func (s *Subject) missing(key []KeyPart) (field string) {
-	for _, part := range key {
-		if s.value(part) == "" {
-			return part.field()
-		}
-	}
-	return ""
-}
-
 // appendKey appends the name of a part and its value. An address has one value for all its
 // spellings, and personal data is hashed.
 func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 	value := s.value(part)
-	key = appendPart(key, part.String())
 	hashed := false
 	switch part {
 	case KeyIP64, KeyIP, KeySubnet:
@@ -117,13 +119,7 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 		if !ok { // do not repeat it: it may be personal data
 			return nil, fieldErrorf("subject.ip", "not an IP address")
 		}
-		switch part {
-		case KeyIP64:
-			addr = network(addr, 32, 64)
-		case KeySubnet:
-			addr = network(addr, 24, 48)
-		}
-		return appendPart(key, addr.AsSlice()), nil
+		return part.appendAddress(key, addr), nil
 	case KeyTicket, KeyPhone, KeyCode:
 		hashed = true
 	case KeyEmail, KeyReporter:
@@ -131,6 +127,7 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 			value = normalizeEmail(value)
 		}
 	}
+	key = appendPart(key, part.String())
 	longest := maxValue
 	if hashed {
 		longest = maxHashed
@@ -147,7 +144,7 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 
 // isAnonymous reports whether callers can make such a key without an account.
 func (s *Subject) isAnonymous(key []KeyPart) bool {
-	return !slices.ContainsFunc(key, func(part KeyPart) bool {
+	return slices.Contains(key, KeyParam) || !slices.ContainsFunc(key, func(part KeyPart) bool {
 		switch part {
 		case KeyAccount, KeyChannel, KeyGuild, KeyMessage:
 			return true

@@ -1,0 +1,126 @@
+package response
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+)
+
+// Facts are the values of placeholders for one decision.
+type Facts struct {
+	Now     time.Time
+	Buckets []Bucket // that the request has counted in
+	Main    *Bucket  // the one that refuses, or else the tightest; may be nil
+
+	// Of a refusal.
+	Status     int
+	RetryAfter time.Duration
+	Message    string
+}
+
+// Bucket is the state of a bucket after a decision.
+type Bucket struct {
+	Name                   string
+	Limit, Used, Remaining int64
+	RetryAfter, ResetAfter time.Duration
+}
+
+// Render appends the text of the template, and reports whether all its placeholders have a value.
+func (t Template) Render(dst []byte, f *Facts) (_ []byte, complete bool) {
+	complete = true
+	for i := range t {
+		p := &t[i]
+		if p.value == literal {
+			dst = append(dst, p.text...)
+			continue
+		}
+		switch b, ok := p.subject(f); {
+		case !ok && p.encoding == asValue:
+			dst, complete = append(dst, "null"...), false
+		case !ok:
+			complete = false
+		case p.value <= resetUnix:
+			dst = strconv.AppendInt(dst, p.number(f, b), 10)
+		case p.encoding == asValue:
+			dst = append(p.appendText(append(dst, '"'), f, b), '"')
+		default:
+			dst = p.appendText(dst, f, b)
+		}
+	}
+	return dst, complete
+}
+
+// subject returns the bucket that a placeholder describes, or nil if it describes the refusal. It reports
+// whether that exists.
+func (p *piece) subject(f *Facts) (*Bucket, bool) {
+	switch {
+	case p.value == status, p.value == message, p.buckets == nil && (p.value == retryAfter || p.value == retryAfterMillis):
+		return nil, f.Status != 0
+	case p.buckets == nil:
+		return f.Main, f.Main != nil
+	}
+	for _, name := range p.buckets {
+		for i := range f.Buckets {
+			if f.Buckets[i].Name == name {
+				return &f.Buckets[i], true
+			}
+		}
+	}
+	return nil, false
+}
+
+func (p *piece) number(f *Facts, b *Bucket) int64 {
+	wait := f.RetryAfter
+	if b != nil {
+		wait = b.RetryAfter
+	}
+	switch p.value {
+	case status:
+		return int64(f.Status)
+	case limit:
+		return b.Limit
+	case used:
+		return b.Used
+	case remaining:
+		return b.Remaining
+	case retryAfter:
+		return ceil(wait, time.Second)
+	case retryAfterMillis:
+		return ceil(wait, time.Millisecond)
+	case reset:
+		return ceil(b.ResetAfter, time.Second)
+	}
+	return b.resetAt(f.Now).Unix()
+}
+
+func (p *piece) appendText(dst []byte, f *Facts, b *Bucket) []byte {
+	text := f.Message
+	switch p.value {
+	case resetRFC3339:
+		return b.resetAt(f.Now).AppendFormat(dst, time.RFC3339)
+	case resetHTTP:
+		return b.resetAt(f.Now).AppendFormat(dst, "Mon, 02 Jan 2006 15:04:05 GMT")
+	case resetDuration:
+		return append(dst, (time.Duration(ceil(b.ResetAfter, time.Millisecond)) * time.Millisecond).String()...)
+	case bucket:
+		text = b.Name
+	}
+	if p.encoding != inHeader {
+		return appendEscaped(dst, text)
+	}
+	for _, c := range []byte(text) { // many servers refuse to send other bytes than ASCII
+		if c < ' ' || c > '~' {
+			dst = fmt.Appendf(dst, "%%%02X", c)
+		} else {
+			dst = append(dst, c)
+		}
+	}
+	return dst
+}
+
+// resetAt returns the first whole second at which the bucket is empty.
+func (b *Bucket) resetAt(now time.Time) time.Time {
+	return time.Unix(now.Add(b.ResetAfter+time.Second-1).Unix(), 0).UTC()
+}
+
+func ceil(d, unit time.Duration) int64 { return int64((d + unit - 1) / unit) }

@@ -1,0 +1,160 @@
+// Package response implements the templates by which a policy chooses the headers and the refusal that
+// clients see. Their values come from buckets and from the policy, never from a request.
+package response
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Format is the section response of a policy.
+type Format struct {
+	Always  bool     // every caller gets the X-RateLimit headers
+	Headers []Header // unless nil, they replace the X-RateLimit headers
+
+	Status         int // of refusals; 0 is the default
+	RefusalHeaders []Header
+	Body           Template // of refusals; nil is the default
+}
+
+// Header is a header field with a template as its value.
+type Header struct {
+	Name  string
+	Value Template
+}
+
+// Template is text with placeholders.
+type Template []piece
+
+// piece is literal text or a placeholder.
+type piece struct {
+	text     string
+	value    value
+	buckets  []string // of which the first that has counted is meant; without any, [Facts].Main
+	encoding encoding
+}
+
+// encoding says where a placeholder stands.
+type encoding uint8
+
+const (
+	inHeader encoding = iota
+	inString          // of JSON
+	asValue           // of JSON
+)
+
+// value is what a placeholder stands for.
+type value uint8
+
+const (
+	literal value = iota
+	status
+	limit
+	used
+	remaining
+	retryAfter
+	retryAfterMillis
+	reset
+	resetUnix // the last number
+	resetRFC3339
+	resetHTTP
+	resetDuration
+	bucket
+	message
+)
+
+// Values returns the names of the values that placeholders can have.
+func Values() []string {
+	return []string{
+		"status", "limit", "used", "remaining", "retry_after", "retry_after_ms", "reset", "reset_unix",
+		"reset_rfc3339", "reset_http", "reset_duration", "bucket", "message",
+	}
+}
+
+// UnknownError reports an unknown name in a placeholder.
+type UnknownError struct {
+	Kind string // "value" or "bucket"
+	Name string
+}
+
+func (e *UnknownError) Error() string {
+	return fmt.Sprintf("a placeholder with the unknown %s %q", e.Kind, e.Name)
+}
+
+var errBrace = errors.New("a brace without its partner; write {{ or }} for a literal one")
+
+// Parse compiles text with placeholders such as {limit}, {daily.limit} and {large|small.limit}.
+func Parse(text string, isBucket func(name string) bool) (Template, error) {
+	var t Template
+	for {
+		i := strings.IndexAny(text, "{}")
+		if i < 0 {
+			return t.AppendText(text), nil
+		}
+		brace, rest := text[i:i+1], text[i+1:]
+		if strings.HasPrefix(rest, brace) {
+			t, text = t.AppendText(text[:i+1]), rest[1:]
+			continue
+		}
+		name, rest, closed := strings.Cut(rest, "}")
+		if brace == "}" || !closed {
+			return nil, errBrace
+		}
+		p, err := parsePlaceholder(strings.TrimSpace(name), isBucket)
+		if err != nil {
+			return nil, err
+		}
+		t, text = append(t.AppendText(text[:i]), p), rest
+	}
+}
+
+func parsePlaceholder(name string, isBucket func(string) bool) (p piece, err error) {
+	dot := strings.LastIndexByte(name, '.')
+	if p.value = value(slices.Index(Values(), name[dot+1:]) + 1); p.value == literal {
+		return p, &UnknownError{"value", name[dot+1:]}
+	}
+	if dot < 0 {
+		return p, nil
+	}
+	if p.buckets = []string{name[:dot]}; !isBucket(name[:dot]) {
+		p.buckets = strings.Split(name[:dot], "|")
+	}
+	for _, b := range p.buckets {
+		if !isBucket(b) {
+			return p, &UnknownError{"bucket", b}
+		}
+	}
+	return p, nil
+}
+
+// AppendText appends literal text to the template.
+func (t Template) AppendText(text string) Template {
+	if text == "" {
+		return t
+	}
+	return append(t, piece{text: text})
+}
+
+// AppendJSON appends another template as a JSON value: a number if it is one numeric placeholder, or else
+// a string. A lone placeholder without a value becomes null.
+func (t Template) AppendJSON(other Template) Template {
+	if len(other) == 1 && other[0].value != literal {
+		return append(t, piece{value: other[0].value, buckets: other[0].buckets, encoding: asValue})
+	}
+	t = t.AppendText(`"`)
+	for _, p := range other {
+		p.text, p.encoding = string(appendEscaped(nil, p.text)), inString
+		t = append(t, p)
+	}
+	return t.AppendText(`"`)
+}
+
+// appendEscaped appends text as a part of a JSON string.
+func appendEscaped(dst []byte, text string) []byte {
+	quoted, _ := jsontext.AppendQuote(dst, text) // replaces invalid UTF-8
+	return append(quoted[:len(dst)], quoted[len(dst)+1:len(quoted)-1]...)
+}

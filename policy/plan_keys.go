@@ -1,0 +1,126 @@
+package policy
+
+import (
+	"crypto/sha256"
+	"net/netip"
+	"slices"
+)
+
+// planner makes the checks of a request for one route.
+type planner struct {
+	policy *Policy
+	plan   *Plan
+	keys   Keys
+	req    *Request
+	route  *Route     // nil if the request names its buckets
+	addr   netip.Addr // of the client; may be invalid
+}
+
+// addChecks adds a check for each of the buckets that the action touches. caller is the caller's
+// identity, with capacity for the rest of a key.
+func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
+	plan, req := p.plan, p.req
+	for _, b := range buckets {
+		if !req.touches(b, plan.Action) {
+			continue
+		}
+		key, subject, anonymous := caller, plan.Caller, req.Caller.Account == ""
+		if b.Key != nil || b.KeyedBy == ByEmail {
+			var first int
+			var missing string
+			if key, first, missing = p.appendKey(caller[len(caller):], b, caller); missing != "" {
+				if b.Optional || b.Key == nil {
+					continue
+				}
+				return p.missingError(missing, b)
+			}
+			subject, anonymous = p.keys.hashSubject(key[:first]), p.isInventable(b)
+		}
+		check := p.keys.check(subject, appendBucket(key, b, b.Window(), p.route, plan.Params), anonymous, b.ruleFor(req), p.policy.formers[b.Name])
+		check.Cost, check.Shadow = req.units(b), b.Shadow
+		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
+	}
+	return nil
+}
+
+// appendKey appends the parts of a bucket's key to an empty key, and returns the length of the first, which
+// chooses the partition. If the request lacks a value, it returns the name of its field.
+func (p *planner) appendKey(key []byte, b *Bucket, caller []byte) (_ []byte, first int, missing string) {
+	parts, params := b.Parts(), b.KeyParams
+	if len(parts) == 0 {
+		key = appendPart(appendPart(key, "everybody"), b.Name)
+		return key, len(key), ""
+	}
+	for i, part := range parts {
+		ok, name := false, ""
+		switch part {
+		case KeyCaller:
+			key, ok = append(key, caller...), len(caller) > 0
+		case KeyIP, KeyIP64, KeySubnet:
+			key, ok = part.appendAddress(key, p.addr), p.addr.IsValid()
+		case KeyEmail:
+			var hash [sha256.Size]byte
+			hash, ok = hashEmail(p.req.Email)
+			key = appendPart(appendPart(key, part.String()), hash[:])
+		case KeyParam:
+			name, params = params[0], params[1:]
+			key, ok = appendParam(key, name, p.plan.Params)
+		default:
+			value := p.value(part)
+			key, ok = appendPart(appendPart(key, part.String()), value), value != ""
+		}
+		if !ok {
+			return nil, 0, part.requestField(name)
+		}
+		if i == 0 {
+			first = len(key)
+		}
+	}
+	return key, first, ""
+}
+
+func (p *planner) value(part KeyPart) string {
+	switch part {
+	case KeyAccount:
+		return p.req.Caller.Account
+	case KeyApplication:
+		return p.req.Caller.Application
+	case KeyRoute:
+		return p.plan.Route
+	}
+	return ""
+}
+
+// requestField returns the field of a request that has the part's value.
+func (k KeyPart) requestField(param string) string {
+	switch k {
+	case KeyParam:
+		return "params." + param
+	case KeyCaller, KeyEmail, KeyRoute:
+		return k.String()
+	}
+	return "caller." + k.field()
+}
+
+func (p *planner) missingError(field string, b *Bucket) error {
+	problem := "missing"
+	if field == "caller.ip" && p.req.Caller.IP != "" || field == "email" && p.req.Email != "" {
+		problem = "not an address"
+	}
+	return fieldErrorf(field, "%s; the bucket %q is counted for each", problem, b.Name)
+}
+
+// isInventable reports whether clients can make up any number of keys for the bucket. Such buckets use the
+// room for callers without account.
+func (p *planner) isInventable(b *Bucket) bool {
+	for _, part := range b.Parts() {
+		switch {
+		case part == KeyAccount, part == KeyApplication:
+		case part == KeyCaller && p.req.Caller.Account != "":
+		case part == KeyRoute && (!p.plan.Unlisted || p.plan.Route == AnyRoute):
+		default:
+			return true
+		}
+	}
+	return len(b.Placeholders) > 0 && !slices.Equal(b.Key, byCaller) // which must equal the default
+}

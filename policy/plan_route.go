@@ -1,0 +1,109 @@
+package policy
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"weir/leaky"
+)
+
+// planPath adds the checks of the routes in plan.matches.
+func (p *Policy) planPath(plan *Plan, keys Keys, req *Request) error {
+	for _, m := range plan.matches {
+		if m.route == nil {
+			m.route = p.Fallback
+		}
+		if plan.Route, plan.Params = "", m.withParams(req.Params); m.route != nil {
+			plan.Route = m.route.Name
+		}
+		known := len(plan.Checks)
+		if err := p.planRoute(plan, keys, req, m.route); err != nil {
+			return err
+		}
+		plan.dropRepeated(known)
+	}
+	if len(plan.matches) > 1 && len(plan.Checks) > 1+MaxRouteBuckets {
+		plan.Reset()
+		return errAmbiguous
+	}
+	return nil
+}
+
+// planRequestPath plans a request with the fields method and path.
+func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error) {
+	if plan.matches, err = p.appendMatches(plan.matches, req.Method, req.Path); err == nil {
+		if p.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil {
+			return fieldErrorf("route", "no route matches the path%s", cmp.Or(p.builtInHint(), `; add one to the policy, or "*" for all others`))
+		}
+		err = p.planPath(plan, keys, req)
+	}
+	if err == errPath || err == errAmbiguous {
+		return fieldErrorf("path", "%v", err)
+	}
+	return err
+}
+
+// unlisted returns the route for a name that the policy does not list. Before the fallback it tries the
+// routes that would match the name as a path, so that their limits apply however parameters are spelt.
+func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
+	if p.Fallback == nil {
+		return nil, fieldErrorf("route", "unknown route %.120q%s", req.Route, p.builtInHint())
+	}
+	if len(req.Route) > maxRoute {
+		return nil, fieldErrorf("route", "%d bytes, at most %d", len(req.Route), maxRoute)
+	}
+	method, path, ok := strings.Cut(req.Route, " /")
+	if !ok {
+		return p.Fallback, nil
+	}
+	segments := make([]string, 0, 16)
+	for segment := range strings.SplitSeq(path, "/") {
+		segments = append(segments, segment)
+	}
+	route, values := p.matcher.find(strings.ToUpper(method), segments)
+	if route == nil {
+		return p.Fallback, nil
+	}
+	m := match{params: make(map[string]string)}
+	for i, value := range values {
+		if strings.ContainsAny(value[:1], ":{<") {
+			value = req.Params[strings.Trim(value, ":{}<>?")]
+		}
+		if value != "" {
+			m.params[route.Params[i]] = value
+		}
+	}
+	plan.Route, plan.Params = route.Name, m.withParams(req.Params)
+	return route, nil
+}
+
+func (p *Policy) builtInHint() string {
+	if !p.BuiltIn {
+		return ""
+	}
+	return "; the built-in policy is in force: write your own with `weir policy init`, and start weir with --policy"
+}
+
+// withParams returns the parameters of the path together with those of the request, which win.
+func (m *match) withParams(params map[string]string) map[string]string {
+	if m.params == nil {
+		return params
+	}
+	maps.Copy(m.params, params)
+	return m.params
+}
+
+// dropRepeated drops the checks from that index on that the plan has before it, too.
+func (p *Plan) dropRepeated(from int) {
+	kept := from
+	for i := from; i < len(p.Checks); i++ {
+		c := &p.Checks[i]
+		if !slices.ContainsFunc(p.Checks[:from], func(k leaky.Check) bool { return k.Partition == c.Partition && k.Fingerprint == c.Fingerprint }) {
+			p.Checks[kept], p.Buckets[kept] = *c, p.Buckets[i]
+			kept++
+		}
+	}
+	p.Checks, p.Buckets = p.Checks[:kept], p.Buckets[:kept]
+}
