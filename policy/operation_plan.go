@@ -159,6 +159,9 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 	needsOne := p.action == Reset || p.action == Impose // of the rules, not all
 	for _, rule := range rules {
 		if field := p.missing(rule); field != "" {
+			if p.action == Reset && rule.SlowMode && rule.Key[0] != KeyParam && p.subject.value(rule.Key[0]) != "" {
+				continue // API servers reset a channel when its interval changes, which gives it new buckets anyway
+			}
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
 				return nil, fieldErrorf(field, "missing; the rule %s counts for each", rule.Label)
 			}

@@ -111,6 +111,7 @@ func TestPlanOperation(t *testing.T) {
 		{"slow mode of a guild", operationPolicy, "slow", policy.OperationRequest{Subject: with(func(s *policy.Subject) { s.GuildChannel = truth(true) })}, slow},
 		{"slow mode reset", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: everything}, "slow/mode cooldown 1/30s x1"},
 		{"slow mode after success", operationPolicy, "slow", policy.OperationRequest{Action: "succeed", Subject: everything}, "slow/mode cooldown 1/30s x1"},
+		{"reset of a whole channel", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: policy.Subject{Channel: "1"}}, ""},
 		{"slow mode off, reset", operationPolicy, "slow", policy.OperationRequest{Action: "reset", Subject: with(func(s *policy.Subject) { s.Interval = number(0) })}, ""},
 		{"slow mode bypassed, after success", operationPolicy, "slow", policy.OperationRequest{Action: "succeed", Subject: with(func(s *policy.Subject) { s.Bypass, s.Interval = true, nil })}, ""},
 	} {
@@ -219,7 +220,7 @@ func TestRefusesBadOperationRequests(t *testing.T) {
 		{p, "verify", policy.OperationRequest{Action: "impose", Delay: "-1s", Subject: good}, `delay: "-1s" is no duration between 1ms and 366d, such as 45s`},
 		{p, "verify", policy.OperationRequest{Action: "impose", Delay: "1s", Subject: policy.Subject{Ticket: "t"}}, "subject: it has the key of no rule; give account or phone"},
 		{p, "slow", policy.OperationRequest{Action: "reset", Subject: policy.Subject{Account: "1"}}, "subject.channel: missing; the rule slow/mode counts for each"},
-		{p, "slow", policy.OperationRequest{Action: "reset", Subject: policy.Subject{Channel: "1"}}, "subject.account: missing; the rule slow/mode counts for each"},
+		{p, "slow", policy.OperationRequest{Subject: policy.Subject{Channel: "1"}}, "subject.account: missing; the rule slow/mode counts for each"},
 		{p, "slow", policy.OperationRequest{Action: "reset", Subject: policy.Subject{Channel: "1", Account: "1"}}, "subject.interval: missing; give the seconds of the channel's slow mode, 0 if it has none"},
 		{p, "login", with(func(s *policy.Subject) { s.Email = "" }), "subject.email: missing; the rule login/mail counts for each"},
 		{p, "login", with(func(s *policy.Subject) { s.Email = " \t" }), "subject.email: missing; the rule login/mail counts for each"},

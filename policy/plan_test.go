@@ -166,7 +166,7 @@ func TestSwitchTurnsLimitsOff(t *testing.T) {
 		{Route: "POST /webhooks/:webhook_id/:token", Caller: policy.Caller{IP: "192.0.2.1"}},
 		{Buckets: []string{"plain", "free:mail"}, Caller: session("a"), Email: "ann@example.org"},
 	} {
-		if got := plan(t, p, req); !reflect.DeepEqual(got, policy.Plan{}) {
+		if got := plan(t, p, req); !reflect.DeepEqual(got, policy.Plan{Route: req.Route}) {
 			t.Errorf("%+v: %+v", req, got)
 		}
 	}

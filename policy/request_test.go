@@ -41,7 +41,7 @@ func TestRefusesBadRequests(t *testing.T) {
 		{p, policy.Request{Route: "GET /plain", Caller: alice, When: []string{"nope"}}, "when"},
 		{p, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{}}, "test"},
 		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{Enforce: true, GlobalLimit: of(int64(0))}}, "test.global_limit"},
-		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{GlobalLimit: of(int64(1_000_001))}}, "test.global_limit"},
+		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{GlobalLimit: of(int64(1 << 32))}}, "test.global_limit"},
 	} {
 		err := c.policy.Plan(new(policy.Plan), testKeys, &c.req)
 		var field *policy.FieldError

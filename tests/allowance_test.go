@@ -247,7 +247,7 @@ func TestBadAllowanceBodiesNameTheFault(t *testing.T) {
 		{"get_desktop_handoff", `{"action":"fail","subject":{"code":"c"}}`, 400, "subject.ip"},
 		{"resend_ip_authorization", `{"action":"issue","subject":{"account":"1"}}`, 400, "subject.ticket"},
 		{"resend_ip_authorization", `{"action":"reset","subject":{"account":"1"}}`, 400, "subject"},
-		{"send_message", `{"action":"reset","subject":{"channel":"1"}}`, 400, "subject.account"},
+		{"send_message", `{"subject":{"channel":"1"}}`, 400, "subject.account"},
 		{"login", `{"subject":{"email":"a@b.c","ip":"192.0.2.1"}}`, 404, ""},
 		{"", `{}`, 404, ""},
 		{"login_password/email", `{}`, 404, ""},
