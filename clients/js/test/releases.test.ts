@@ -62,6 +62,8 @@ function unpack(release: string): void {
   run("git", "archive", "-o", `${folder}.tar`, release, "src", "test", "README.md");
   run("tar", "-xf", `${folder}.tar`, "-C", folder);
   edit(`${folder}/README.md`, (text) => text.replaceAll("whenAway:", "timeout: 60_000, whenAway:")); // for a busy machine
+  // The first release rejected a limit of 0, which nodes now read as a ban.
+  edit(`${folder}/test/check.test.ts`, (text) => text.replace(/(rejects.*limit: )0/, "$1-1"));
   run(process.execPath, `${folder}/test/examples.js`);
   compile(folder, ["src"], { rootDir: "src", outDir: "dist", declaration: true, noCheck: true, types: [] });
   // A class with private fields fits no other class, and programs pass today's client to the middleware.
