@@ -73,14 +73,22 @@ func TestDecisionsOfManyRulesHaveBoundedSeries(t *testing.T) {
 		descriptors = append(descriptors, policy.Descriptor{Entries: []policy.Entry{{Key: fmt.Sprint(i)}}, Hits: 1})
 	}
 	n.Limiter().SetPolicy(n.Limiter().Policy().WithDomains([]*policy.Domain{policy.NewDomain("d", rules)}, nil))
-	count := func(text string) int {
+	count := func(text string) string {
 		_, metrics := nodetest.Get(t, "http://"+n.Self().Admin+"/metrics")
-		return strings.Count(metrics, text)
+		return fmt.Sprint(strings.Count(metrics, text))
 	}
-	same(t, "without traffic", count(`bucket="d `), 0)
+	same(t, "without traffic", count(`bucket="d `), "0")
 	for i := range descriptors {
 		n.Limiter().DecideDescriptors(t.Context(), "d", descriptors[i:i+1])
 	}
-	same(t, "with traffic", count(`bucket="d `), 4000)
-	same(t, "the rest", count(`{bucket="(other)",outcome="allowed"} 100`+"\n"), 1)
+	same(t, "with traffic", count(`bucket="d `), "4000")
+	same(t, "the rest", count(`{bucket="(other)",outcome="allowed"} 100`+"\n"), "1")
+}
+
+func TestNodeListsItsRulesForEnvoy(t *testing.T) {
+	t.Parallel()
+	_, rules := nodetest.Get(t, "http://"+oneForEnvoy(t).Nodes[0].Self().Admin+"/rlconfig")
+	same(t, "rules", rules, `shop.plan_free.user: unit=DAY requests_per_unit=1000, shadow_mode: false, quota_mode: false
+shop.remote_address: unit=MINUTE requests_per_unit=60, shadow_mode: false, quota_mode: false
+`)
 }
