@@ -18,7 +18,7 @@ import (
 // while weir fails.
 func (f *Front) forwardAuth(r *server.Request) server.Answer {
 	if !f.ready.Load() {
-		return server.NotReady().Answer()
+		return unreadyAnswer(r)
 	}
 	defer func() { f.recent.Calls.Add(time.Since(r.Received)) }()
 	var as string
@@ -52,6 +52,9 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 	}
 	r.Scratch = append(r.Scratch[:0], d.Body...)
 	out.Status, out.ContentType, out.Body = d.Status, server.TypeJSON, r.Scratch
+	if as == "" {
+		return unlikeFailure(r, out)
+	}
 	return disguise(out, as)
 }
 
