@@ -67,6 +67,9 @@ func (c Config) logWarnings(warnings []file.Problem) {
 	}
 }
 
+// noDomains is the problem of a directory that has become empty. A reload would lift all its limits.
+const noDomains = " has no files; add one with a domain and its descriptors"
+
 func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader {
 	return &reloader{
 		read:    c.readPolicy,
@@ -75,6 +78,10 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 			p, warnings, err := c.parsePolicy(files)
 			if err != nil {
 				return nil, err
+			}
+			had, _ := n.limiter.Policy().CountDomains()
+			if has, _ := p.CountDomains(); has == 0 && had > 0 && c.EnvoyConfig != "" {
+				return nil, errors.New(c.EnvoyConfig + noDomains)
 			}
 			n.limiter.SetPolicy(p)
 			n.setFault(faults.Policy, "")
@@ -85,7 +92,11 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 		},
 		refuse: func(problem string) {
 			n.limiter.Reloads().Refused.Add(1)
-			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. It will not start again until this is mended: "+problem)
+			restart := "It will not start again"
+			if problem == c.EnvoyConfig+noDomains {
+				restart = "It would start without limits for Envoy"
+			}
+			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. "+restart+" until this is mended: "+problem)
 		},
 	}
 }
