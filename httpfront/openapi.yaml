@@ -17,7 +17,8 @@ info:
     port.
 
     **Requests are checked strictly.** An unknown or duplicate member is a 400 whose `field` names it; `null` counts as left out.
-    Later versions may add members to answers, so ignore unknown ones.
+    Later versions may add fields and values to answers, so ignore unknown ones. An ID that this document types as a string may
+    also be sent as an integer.
 
     Every `GET` also serves `HEAD`. An unknown path is a 404. A wrong method is a 405 whose `Allow` lists the right ones. The admin
     port answers malformed HTTP in plain text, also with 417, 501 or 505.
@@ -594,7 +595,7 @@ paths:
               additionalProperties: false
               properties:
                 account: {description: An account with all its credentials., type: string}
-                ip: {description: 'The address of a caller without account, without port.', type: string}
+                ip: {description: 'The address of a caller without account; a port is ignored.', type: string}
                 caller_hash: {description: 'One credential of an account, or an address, as in `/v1/top`.', type: string}
             example: {account: '1001'}
       responses:
@@ -1289,7 +1290,7 @@ components:
           maxItems: 1024
           items: {type: string}
         ip:
-          description: The client's address, without port. An IPv6 address stands for its /64.
+          description: The client's address; a port is ignored. An IPv6 address stands for its /64.
           type: string
       examples:
         - {account: '1001', credential: bot, flags: [HIGH_GLOBAL_RATE_LIMIT], ip: 203.0.113.7}
@@ -1398,8 +1399,7 @@ components:
     Duration:
       description: A number with its unit, or several.
       type: string
-      pattern: '^(([0-9]+\.?[0-9]*|\.[0-9]+)(ns|us|µs|μs|ms|s|m|h|d))+$'
-      examples: [45s, 1h30m, 7d]
+      examples: [45s, 1h30m, 7d, 1 minute]
 
     Decision:
       description: |-
@@ -1587,7 +1587,7 @@ components:
       properties:
         account: {description: At most 256 bytes., type: string}
         email: {description: An e-mail address. At most 4096 bytes., type: string}
-        ip: {description: 'A client address, without port.', type: string}
+        ip: {description: 'A client address; a port is ignored.', type: string}
         ticket: {description: 'An identifier of one log-in, or of one change of an address. At most 4096 bytes.', type: string}
         channel: {description: At most 256 bytes., type: string}
         guild: {description: At most 256 bytes., type: string}
