@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -120,7 +121,12 @@ func Run(t testing.TB, env []string, args ...string) *Process {
 // RunBehind is Run behind a command that executes its arguments, such as ip netns exec.
 func RunBehind(t testing.TB, command, env []string, args ...string) *Process {
 	t.Helper()
-	line := append(append(append([]string{}, command...), Program(t)), args...)
+	return RunLine(t, env, slices.Concat(command, []string{Program(t)}, args)...)
+}
+
+// RunLine is Run for any command line, such as that of an earlier release.
+func RunLine(t testing.TB, env []string, line ...string) *Process {
+	t.Helper()
 	d := &Process{T: t, Cmd: exec.Command(line[0], line[1:]...), Stdout: new(Output), Stderr: new(Output), exited: make(chan struct{})}
 	d.Cmd.Env = append(os.Environ(), env...)
 	d.Cmd.Stdout, d.Cmd.Stderr = d.Stdout, d.Stderr
@@ -135,7 +141,7 @@ func RunBehind(t testing.TB, command, env []string, args ...string) *Process {
 		d.Cmd.Process.Kill()
 		<-d.exited
 		if t.Failed() {
-			t.Logf("%v\nstdout: %s\nstderr: %s", args, d.Stdout, d.Stderr)
+			t.Logf("%v\nstdout: %s\nstderr: %s", line, d.Stdout, d.Stderr)
 		}
 	})
 	return d

@@ -4,6 +4,7 @@ package system
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -32,6 +33,8 @@ type fleet struct {
 	http  *http.Client
 	web   string // http or https
 	token string // of the callers; may be empty
+
+	binary string // of the nodes that start next; empty: the current one
 
 	balancer sync.RWMutex              // held for reading during each call
 	shown    map[int]*nodetest.Process // nodes that get calls
@@ -94,7 +97,8 @@ func (f *fleet) launch(node int, more ...string) *nodetest.Process {
 		timeout = "60s" // the seeds are running
 	}
 	flags := []string{"--join", f.net.At(1, 7946) + "," + f.net.At(2, 7946) + "," + f.net.At(3, 7946), "--join-timeout", timeout}
-	return nodetest.RunBehind(f.t, f.where(node), nil, f.net.Flags(node, append(append(flags, f.args...), more...)...)...)
+	binary := cmp.Or(f.binary, nodetest.Program(f.t))
+	return nodetest.RunLine(f.t, nil, slices.Concat(f.where(node), []string{binary}, f.net.Flags(node, flags...), f.args, more)...)
 }
 
 // start starts a node, waits until it is ready, and adds it to the balancer.

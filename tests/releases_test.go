@@ -1,0 +1,246 @@
+package tests
+
+import (
+	"encoding/binary"
+	"flag"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/protobuf/encoding/protojson"
+
+	"weir/internal/nodetest"
+	"weir/internal/program"
+)
+
+// For each release, testdata/releases has a snapshot that its binary wrote, and the answers that it
+// gave after loading it. To add a release:
+//
+//	WEIR_TEST_PROGRAM=/path/to/its/weir go test ./tests -run SnapshotsOfReleases -record COMMIT
+var record = flag.String("record", "", "write the test data of this release")
+
+// stored is the state that a release has saved.
+type stored struct {
+	buckets string // further buckets of storedPolicy
+	domain  string // for Envoy
+	samples []sample
+}
+
+// sample is a request. The release got it with the further fields in spend.
+type sample struct{ path, fields, spend string }
+
+const storedPolicy = `version: 1
+global: {limit: 10, window: 10d}
+routes: {"GET /items/:id": ["item::id"], "GET /items": ["item::id"], "POST /mail": [mail]}
+allowances:
+  bucket: {r: {kind: bucket, key: email, limit: 3, window: 3d}}
+  cooldown: {r: {kind: "cooldown:shared", key: ticket, window: 2d}}
+  start: {r: {kind: "cooldown_start:shared", key: ticket, window: 2d}}
+  issued: {r: {kind: after_issue, key: code, window: 4d}}
+  quota: {r: {kind: quota, key: [guild, message, reporter], limit: 3, window: 5d}}
+  lockout: {r: {kind: lockout, key: [ip, ip64, subnet], limit: 2, window: 6d}}
+  imposed: {r: {kind: imposed, key: phone}}
+  slow: {r: {kind: cooldown, key: [channel, account], window: interval, shape: 400_slowmode, code: SLOW}}
+  changed: {r: {kind: quota, key: account, limit: 1, window: %[1]s}}
+buckets:
+  "item::id": {limit: 4, window: 8d}
+  mail: {limit: 2, window: 2d, keyed_by: email}
+  changed: {limit: 1, window: %[1]s}
+`
+
+var firstSamples = []sample{
+	{"decide", `"route":"GET /items/:id","params":{"id":"Ä/7"},"caller":{"account":"1"}`, ""},
+	{"decide", `"route":"GET /items","caller":{"account":"1","credential":"bot"}`, ""},
+	{"decide", `"route":"GET /items","caller":{"account":"1","credential":"bearer","application":"app"}`, ""},
+	{"decide", `"route":"GET /items","caller":{"account":"1","credential":"admin_api_key"}`, ""},
+	{"decide", `"route":"GET /items","caller":{"ip":"203.0.113.7"}`, ""},
+	{"decide", `"route":"POST /mail","email":" Ann@Example.com","caller":{"ip":"2001:db8::7"}`, ""},
+	{"decide", `"buckets":["changed"],"caller":{"account":"2"}`, ""},
+	{"decide", `"route":"GET /items","caller":{"account":"blocked"}`, ""},
+	{"check", `"checks":[{"key":"k","limit":9,"window":"9d","cost":2},{"key":"k","group":"g","limit":9,"window":"9d","cost":5}]`, ""},
+	{"allowances/bucket", `"subject":{"email":"Ann@example.com"}`, ""},
+	{"allowances/cooldown", `"subject":{"ticket":"a"}`, ""},
+	{"allowances/start", `"subject":{"ticket":"b"}`, ""},
+	{"allowances/cooldown", `"subject":{"ticket":"b"}`, `,"action":"peek"`},
+	{"allowances/issued", `"subject":{"code":"123456"}`, `,"action":"issue"`},
+	{"allowances/quota", `"subject":{"guild":"3","message":"4","reporter":"5"}`, ""},
+	{"allowances/lockout", `"subject":{"ip":"2001:db8:1:2::3"}`, `,"action":"fail"`},
+	{"allowances/imposed", `"subject":{"phone":"+15555550100"}`, `,"action":"impose","delay":"7h"`},
+	{"allowances/slow", `"subject":{"channel":"7","account":"1","interval":21600}`, ""},
+	{"allowances/changed", `"subject":{"account":"1"}`, ""},
+}
+
+var storedBy = map[string]stored{
+	"5868e96": {samples: firstSamples},
+	"1cf5206": {
+		buckets: "  tokens: {limit: 10, window: 10d, counts: cost}\n",
+		domain:  "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n",
+		samples: append([]sample{
+			{"decide", `"buckets":["tokens"],"caller":{"account":"3"}`, `,"action":"charge","cost":25`},
+			{"check", `"checks":[{"key":"debt","limit":10,"window":"10d","cost":25}]`, `,"action":"charge"`},
+			{"envoy", `"domain":"shop","descriptors":[{"entries":[{"key":"user","value":"1"}]}]`, `,"hitsAddend":3`},
+			{"envoy", `"domain":"shop","descriptors":[{"entries":[{"key":"own"}],"limit":{"requestsPerUnit":6,"unit":"DAY"}}]`, `,"hitsAddend":4`},
+		}, firstSamples...),
+	},
+}
+
+// A node finds spent units only under the same fingerprint in the same partition, so this test also
+// pins the hashing of every kind of key.
+func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
+	t.Parallel()
+	for release, s := range storedBy {
+		t.Run(release, func(t *testing.T) {
+			data := filepath.Join("testdata/releases", release)
+			if *record == release {
+				s.record(t, data)
+			}
+			dir, snapshot := s.files(t, "2d"), nodetest.ReadFile(t, data+".snapshot")
+			putFile(t, dir+"/snapshot", snapshot)
+			const wallClockAt = 36 // see package snapshot
+			saved := time.Unix(0, int64(binary.BigEndian.Uint64([]byte(snapshot[wallClockAt:]))))
+			n := nodetest.Start(t, 1, nodetest.ParsePolicy(t, s.policy("2d")), nil, func(c *program.Config) {
+				c.Snapshot, c.Credentials.Secret, c.Now = dir+"/snapshot", dir+"/secret", func() time.Time { return saved }
+				if s.domain != "" {
+					c.Envoy, c.EnvoyConfig = "127.0.0.1:0", dir+"/envoy"
+				}
+			}).Nodes[0]
+			want := strings.Split(nodetest.ReadFile(t, data+".txt"), "\n")
+			for i, got := range s.inspect(t, n.Self().Admin, n.EnvoyAddress()) {
+				same(t, s.samples[i].fields, got, want[i])
+			}
+		})
+	}
+}
+
+func TestChangedWindowRefillsNothingAcrossRestarts(t *testing.T) {
+	t.Parallel()
+	const request = `{"buckets":["changed"],"caller":{"account":"1"}}`
+	for _, reloaded := range []string{"1d", "2d"} { // the window at the first stop
+		snapshot := filepath.Join(t.TempDir(), "snapshot")
+		run := func(window string, do func(*nodetest.Cluster)) {
+			c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, stored{}.policy(window)), nil, func(c *program.Config) { c.Snapshot = snapshot })
+			do(c)
+			if err := c.Nodes[0].Close(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		run("1d", func(c *nodetest.Cluster) {
+			c.Decide(request)
+			c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, stored{}.policy(reloaded)))
+		})
+		run("2d", func(*nodetest.Cluster) {})
+		run("2d", func(c *nodetest.Cluster) { same(t, "stopped with "+reloaded, c.Left(request), "global=9 changed=0") })
+	}
+}
+
+func (s stored) policy(window string) string { return fmt.Sprintf(storedPolicy, window) + s.buckets }
+
+// files returns a directory with the configuration of a node.
+func (s stored) files(t *testing.T, window string) string {
+	dir := t.TempDir()
+	putFile(t, dir+"/policy.yaml", s.policy(window))
+	putFile(t, dir+"/envoy/shop.yaml", s.domain)
+	putFile(t, dir+"/secret", "hash-key: 000102030405060708090a0b0c0d0e0f\nkey: "+strings.Repeat("01", 32)+"\n")
+	return dir
+}
+
+var storedField = regexp.MustCompile(`"(allowed|remaining|partition|caller_hash|retry_after|reset_after)":"?([\w.]+)`)
+
+// inspect returns a line with the state of each sample. Delays are rounded to hours.
+func (s stored) inspect(t *testing.T, admin, envoy string) (lines []string) {
+	for _, sample := range s.samples {
+		line := sample.path
+		if sample.path == "envoy" {
+			lines = append(lines, fmt.Sprint(line, " remaining=", hitDescriptor(t, envoy, sample.fields)))
+			continue
+		}
+		if operation, ok := strings.CutPrefix(sample.path, "allowances/"); ok {
+			sample.fields += `,"operation":"` + operation + `"`
+		}
+		for _, m := range storedField.FindAllStringSubmatch(postFields(t, admin, "inspect", sample.fields), -1) {
+			if seconds, err := strconv.ParseFloat(m[2], 64); err == nil && strings.HasSuffix(m[1], "_after") {
+				m[2] = fmt.Sprintf("%.0fh", seconds/3600)
+			}
+			line += " " + m[1] + "=" + m[2]
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// record has the binary spend the samples, block a caller, change a window, and restart.
+func (s stored) record(t *testing.T, data string) {
+	dir, net := s.files(t, "1d"), nodetest.NewLoopback()
+	api, admin, envoy := net.At(1, 8080), net.At(1, 8081), net.At(1, 8082)
+	flags := net.Flags(1, "--policy", dir+"/policy.yaml", "--snapshot", dir+"/snapshot", "--secret-file", dir+"/secret")
+	if s.domain != "" {
+		flags = append(flags, "--envoy", envoy, "--envoy-config", dir+"/envoy")
+	}
+	node := nodetest.Run(t, nil, flags...)
+	node.AwaitReady()
+	for _, sample := range s.samples {
+		if sample.path == "envoy" {
+			hitDescriptor(t, envoy, sample.fields+sample.spend)
+		} else {
+			postFields(t, api, sample.path, sample.fields+sample.spend)
+		}
+	}
+	postFields(t, admin, "block", `"caller":{"account":"blocked"},"for":"9h","reason":"spam"`)
+	putFile(t, dir+"/policy.yaml", s.policy("2d"))
+	postFields(t, admin, "policy/reload", "")
+	if err := node.Cmd.Process.Signal(syscall.SIGTERM); err != nil || node.Wait() != 0 {
+		t.Fatal("the node did not stop cleanly:", err)
+	}
+	putFile(t, data+".snapshot", nodetest.ReadFile(t, dir+"/snapshot"))
+	nodetest.Run(t, nil, flags...).AwaitReady()
+	putFile(t, data+".txt", strings.Join(s.inspect(t, admin, envoy), "\n")+"\n")
+}
+
+func postFields(t *testing.T, address, path, fields string) string {
+	t.Helper()
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	status, answer := nodetest.ReadAnswer(client.Post("http://"+address+"/v1/"+path, "application/json", strings.NewReader("{"+fields+"}")))
+	if status != http.StatusOK {
+		t.Fatalf("%s %s: HTTP %d: %s", path, fields, status, answer)
+	}
+	return answer
+}
+
+// hitDescriptor sends a request of Envoy, and returns what its descriptor has left.
+func hitDescriptor(t *testing.T, address, fields string) uint32 {
+	t.Helper()
+	var request rls.RateLimitRequest
+	if err := protojson.Unmarshal([]byte("{"+fields+"}"), &request); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	response, err := rls.NewRateLimitServiceClient(conn).ShouldRateLimit(t.Context(), &request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return response.Statuses[0].LimitRemaining
+}
+
+func putFile(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}

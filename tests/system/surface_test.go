@@ -1,0 +1,138 @@
+//go:build system
+
+package system
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"weir/internal/nodetest"
+)
+
+// surface is a set of things that programs may depend on, such as flags or fields of answers.
+type surface map[string]bool
+
+func expectSubset(t *testing.T, old, current surface) {
+	t.Helper()
+	if len(old) == 0 {
+		t.Fatal("nothing was found in the release")
+	}
+	for _, entry := range slices.Sorted(maps.Keys(old)) {
+		if !current[entry] {
+			t.Errorf("removed or changed: %s", entry)
+		}
+	}
+	t.Logf("the release has %d entries, the current binary %d", len(old), len(current))
+}
+
+var (
+	commandInHelp = regexp.MustCompile(`(?m)^  ([a-z]+(?: [a-z]+)?)  `)
+	flagInHelp    = regexp.MustCompile(`(?m)^ {2,6}(?:-\w, )?(--[][\w-]+=?)(.*(?:\n {8,}.*)*)`)
+	settingInHelp = regexp.MustCompile(`\$WEIR_\w+|\(default [^,)]+`)
+)
+
+// flags returns the commands, with their flags, variables and defaults.
+func (v version) flags(t *testing.T) surface {
+	s := surface{"weir decide --peek": true} // the help hides it; runCommandsOf uses it
+	for _, m := range commandInHelp.FindAllStringSubmatch(outputIn(t, ".", v.binary, "--help"), -1) {
+		help := outputIn(t, ".", v.binary, append(strings.Fields(m[1]), "--help")...)
+		for _, flag := range flagInHelp.FindAllStringSubmatch(help, -1) {
+			name := "weir " + m[1] + " " + flag[1]
+			s[name] = true
+			text := strings.ReplaceAll(strings.Join(strings.Fields(flag[2]), " "), "http://", "") // an address is the same without it
+			for _, setting := range settingInHelp.FindAllString(text, -1) {
+				s[name+" "+strings.TrimPrefix(setting, "(")] = true
+			}
+		}
+	}
+	if !s["weir serve --join= $WEIR_JOIN"] {
+		t.Fatalf("cannot read the help of %s", v.name)
+	}
+	return s
+}
+
+// answers returns the statuses and typed fields of some answers, and the metrics with their types and
+// labels. The node uses the policy file of the release.
+func (v version) answers(t *testing.T, release version) surface {
+	f, dir := newFleet(t, 0), t.TempDir()
+	saveText(t, dir+"/policy", outputIn(t, ".", release.binary, "policy", "show"))
+	flags := f.net.Flags(1, "--policy", dir+"/policy", "--snapshot", dir+"/snapshot")
+	if release.name != firstRelease {
+		domains := t.TempDir()
+		saveText(t, domains+"/shop.yaml", "domain: shop\ndescriptors: [{key: user, rate_limit: {unit: day, requests_per_unit: 8}}]\n")
+		flags = append(flags, "--envoy", f.net.At(1, 8082), "--envoy-config", domains)
+	}
+	nodetest.RunLine(t, nil, append([]string{v.binary}, flags...)...).AwaitReady()
+
+	const (
+		request = `{"route":"GET /users/@me","caller":{"account":"1","credential":"bot"}}`
+		checks  = `{"checks":[{"key":"k","limit":1,"window":"1d"}]}`
+		slow    = `"subject":{"channel":"7","account":"1","interval":3600}}`
+	)
+	s := surface{}
+	for i, call := range [][2]string{
+		{":8080/v1/decide", request},
+		{":8080/v1/decide", `[{"route":"GET /users/@me","caller":{}},{"route":"none"}]`},
+		{":8080/v1/check", checks},
+		{":8080/v1/check", checks},
+		{":8080/v1/refund", checks},
+		{":8080/v1/allowances/send_message", "{" + slow},
+		{":8080/v1/allowances/send_message", `{"action":"peek",` + slow},
+		{":8080/v1/allowances/send_message", `{"action":"reset",` + slow},
+		{":8081/v1/reset", `{"keys":[{"key":"k","window":"1d"}]}`},
+		{":8081/v1/inspect", request},
+		{":8081/v1/block", `{"caller":{"account":"1","credential":"bot"},"for":"1h","reason":"spam"}`},
+		{":8080/v1/decide", request},
+		{":8081/v1/why", `{"account":"1"}`},
+		{":8081/v1/blocks"},
+		{":8081/v1/unblock", `{"caller":{"account":"1","credential":"bot"}}`},
+		{":8081/v1/policy/reload", "{}"},
+		{":8081/v1/routes"},
+		{":8081/v1/cluster"},
+	} {
+		method := http.MethodPost
+		if call[1] == "" {
+			method = http.MethodGet
+		}
+		host, _, _ := strings.Cut(f.net.At(1, 0), ":")
+		status, text := nodetest.ReadAnswer(f.send(method, host+call[0], strings.NewReader(call[1])))
+		var answer any
+		if err := json.Unmarshal([]byte(text), &answer); err != nil {
+			t.Fatalf("%s: %v in %s", call[0], err, text)
+		}
+		if status != http.StatusNotFound { // else the version lacks the endpoint
+			s.addFields(fmt.Sprintf("call %d, %s: %d ", i+1, call[0], status), answer)
+		}
+	}
+	_, metrics := f.get(f.net.At(1, 8081) + "/metrics")
+	// Values of these labels depend on the policy, the build or the calls.
+	metrics = regexp.MustCompile(`\b(bucket|hash|version|endpoint|code)="[^"]*"`).ReplaceAllString(metrics, "$1")
+	for _, series := range regexp.MustCompile(`(?m)^# TYPE weir_.*|^weir_\w+({.*})?`).FindAllString(metrics, -1) {
+		s["metric "+series] = true
+	}
+	return s
+}
+
+func (s surface) addFields(path string, value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		for name, field := range value {
+			s.addFields(path+"."+name, field)
+		}
+	case []any:
+		s[path+"[]"] = true
+		for _, element := range value {
+			s.addFields(path+"[]", element)
+		}
+	case bool:
+		s[fmt.Sprint(path, " ", value)] = true
+	default:
+		s[fmt.Sprintf("%s %T", path, value)] = true
+	}
+}
