@@ -33,6 +33,7 @@ func TestNestingAndAliasesAreBounded(t *testing.T) {
 		strings.Repeat("- ", 50_000): "nested too deeply",
 		strings.Repeat("- ", 300):    "nested too deeply",
 		"a: &a {<<: *a}":             "contains itself",
+		strings.Repeat("a,", 1<<20):  "too many values",
 		doubling:                     "too many values",
 	} {
 		if got := refused(t, source); len(got) != 1 || !strings.Contains(got[0], want) {

@@ -136,6 +136,8 @@ func (t *translator) next() {
 		t.keep(1)
 	case c == '*' && t.has(1, blank+":"):
 		t.add(t.line, `* begins an alias in YAML; write "*" in quotes`)
+	case strings.HasPrefix(t.rest, "```"):
+		t.add(t.line, "the line is a code fence of Markdown; remove it")
 	case t.has(0, "&*!@`"):
 		t.keep(t.until(blank + ",]}"))
 	default:

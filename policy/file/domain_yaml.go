@@ -14,6 +14,9 @@ import (
 //
 // These files can use all that gopkg.in/yaml.v2 accepts. v3 has the same syntax; v4 is stricter.
 func (r *reader) domainDocument(source []byte) *value {
+	if !r.fits(source) {
+		return nil
+	}
 	decoder := yaml.NewDecoder(bytes.NewReader(source))
 	var first, second yaml.Node
 	if err := decoder.Decode(&first); err != nil && !errors.Is(err, io.EOF) {

@@ -61,9 +61,6 @@ type place struct {
 
 // domainFile adds a file to the reader of its domain.
 func (r *reader) domainFile(source []byte, readers map[string]*domainReader) {
-	if !r.fits(source) {
-		return
-	}
 	defer r.blameLookalikes(string(source))
 	root := r.domainDocument(source)
 	if root == nil {

@@ -56,7 +56,7 @@ const maxProblems = 10_000
 
 func (r *reader) add(line int, format string, args ...any) {
 	if len(r.errors) >= maxProblems {
-		r.errors = append(r.errors, Problem{r.file, line, "another error; correct the others first"})
+		r.errors = append(r.errors, Problem{r.file, line, "yet another error; correct the others first"})
 		return
 	}
 	r.errors = append(r.errors, r.problem(line, format, args))

@@ -58,14 +58,6 @@ type reader struct {
 	searches int                              // for misspelt buckets
 }
 
-// fits reports whether the file is short enough, and adds an error if not.
-func (r *reader) fits(source []byte) bool {
-	if len(source) > MaxSource {
-		r.add(1, "the file has %d bytes; write at most %d", len(source), MaxSource)
-	}
-	return len(source) <= MaxSource
-}
-
 func (r *reader) read(source []byte) {
 	if !r.fits(source) {
 		return
