@@ -37,6 +37,7 @@ type explainArgs struct {
 }
 
 type policyCmd struct {
+	Init  struct{}   `cmd:"" help:"Print a short policy to start from."`
 	Check checkFlags `cmd:"" help:"Check a policy file and list its mistakes."`
 	Show  showFlags  `cmd:"" help:"Print the policy that a node would load."`
 }

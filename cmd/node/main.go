@@ -64,6 +64,8 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 		good, err = flags.Decide.Run(stdout)
 	case "ready":
 		err = flags.Ready.Run()
+	case "policy init":
+		_, err = stdout.Write(starterPolicy)
 	case "policy check <file>":
 		return checkPolicy(flags.Policy.Check.File, stdout, stderr), nil
 	case "policy show":

@@ -1,12 +1,16 @@
 package main
 
 import (
+	_ "embed" // of the starter
 	"fmt"
 	"io"
 
 	"weir/policy"
 	"weir/policy/file"
 )
+
+//go:embed starter.yaml
+var starterPolicy []byte
 
 // checkPolicy prints whether a policy file or the files of domains are valid, and each mistake
 // with its line.
@@ -47,7 +51,11 @@ func summarize(path string) (string, []file.Problem, error) {
 	if err != nil {
 		return "", nil, err
 	}
-	return fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), len(p.Routes), p.Hash()), warnings, nil
+	routes := len(p.Routes)
+	if p.Fallback != nil {
+		routes++
+	}
+	return fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), routes, p.Hash()), warnings, nil
 }
 
 // summarizeDomains names no hash, because that of a node also depends on its policy file.

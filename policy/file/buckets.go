@@ -4,7 +4,6 @@ import (
 	"regexp"
 	"slices"
 
-	"weir/leaky"
 	"weir/policy"
 )
 
@@ -15,41 +14,44 @@ var (
 	lookalikePattern   = regexp.MustCompile(`(?:\$?[{<\[]+(?:\w+[:.])?|\$)([A-Za-z_]\w*)[}>\]]*`) // placeholders of other languages
 )
 
-// counting is a value of a bucket's field counts.
-type counting string
-
-const (
-	countsRequests counting = "requests"
-	countsCost     counting = "cost"
-)
-
-func (c counting) String() string { return string(c) }
-
-func (c counting) kind() leaky.Kind {
-	if c == countsCost {
-		return leaky.Meter
+func (r *reader) global(v *value) {
+	if v == nil {
+		return
 	}
-	return leaky.Bucket
+	b := &policy.Bucket{Name: policy.GlobalBucket, Scope: policy.ScopeGlobal}
+	r.policy.Global = b
+	f := r.fields(v, "limit", "window", "flags", "enforce", "effect")
+	if v.kind != mapping {
+		return
+	}
+	r.limits(b, v, f)
+	b.Shadow = !r.boolean(f["enforce"], true)
+	r.policy.KeepSessions = choice(r, f["effect"], "revoke_session", "none") == "none"
+}
+
+// isDeclared reports whether the file has such a bucket, even if with an error.
+func (r *reader) isDeclared(name string) bool {
+	_, ok := r.buckets[name]
+	return ok || name == policy.GlobalBucket && r.policy.Global != nil
 }
 
 // bucket reads one bucket. It returns nil after an error.
 func (r *reader) bucket(v *value) *policy.Bucket {
 	errors := len(r.errors)
-	f := r.fields(v, "limit", "window", "flags", "counts", "enforce", "exempt_from_global", "keyed_by", "scope", "section")
+	f := r.fields(v, "limit", "window", "period", "zone", "starts", "hold", "key", "optional", "flags", "counts", "status",
+		"enforce", "exempt_from_global", "keyed_by", "scope", "section")
 	if v.kind != mapping {
 		return nil
 	}
-	rule := r.rule(v, f, choice(r, f["counts"], countsRequests, countsCost).kind())
 	b := &policy.Bucket{
 		Name:             v.key,
-		Rule:             rule,
-		Flags:            r.flags(f["flags"], rule),
 		Shadow:           !r.boolean(f["enforce"], true),
 		ExemptFromGlobal: r.boolean(f["exempt_from_global"], false),
-		KeyedBy:          choice(r, f["keyed_by"], policy.ByCaller, policy.ByEmail),
-		Scope:            choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared),
+		Status:           r.status(f["status"]),
 		Section:          r.text(f["section"], textForm),
 	}
+	r.limits(b, v, f)
+	r.bucketKey(b, v, f)
 	if v.key == policy.GlobalBucket {
 		r.add(v.line, "%s has the name of the global bucket; write another name", v.name)
 	}

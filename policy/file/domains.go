@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"weir/leaky"
 	"weir/policy"
@@ -180,12 +179,12 @@ func (r *domainReader) requests(v *value) uint32 {
 
 // checkRate warns if a rule allows less than its author may expect.
 func (r *domainReader) checkRate(limit, requests *value, rule leaky.Rule) {
-	switch {
+	switch sustained, less := sustains(rule); {
 	case requests == nil:
 		r.warn(limit.line, "rate_limit has no requests_per_unit, so it refuses every request; write a number, or 0 for a ban")
-	case time.Duration(rule.Limit())*rule.Interval() > rule.Window()+rule.Window()/100:
+	case less:
 		r.warn(requests.line, "weir sustains only %d of these %d requests per unit, because it counts in whole nanoseconds; write that number, or unlimited: true",
-			int64(rule.Window()/rule.Interval()), rule.Limit())
+			sustained, rule.Limit())
 	}
 }
 

@@ -146,6 +146,7 @@ func (v *value) setScalar(n *yaml.Node) {
 	case n.Style&yaml.TaggedStyle != 0:
 		v.text = "a value with a YAML tag"
 	case n.Style == 0 && slices.Contains([]string{"", "~", "null", "Null", "NULL"}, n.Value):
+		v.isNull = n.Value != ""
 	case n.Style == 0 && literalPattern.MatchString(n.Value):
 		v.kind, v.text = literal, n.Value
 	default:

@@ -27,10 +27,10 @@ func (r *reader) fields(v *value, known ...string) fields {
 			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggest(field.key, known, "it may have "+strings.Join(known, ", ")))
 			continue
 		}
-		switch v.name {
-		case policyName:
+		switch {
+		case v.name == policyName:
 			field.name = field.key
-		case v.key: // a section
+		case !strings.Contains(v.name, " "): // a section
 			field.name = v.name + "." + field.key
 		default:
 			field.name = "the " + field.key + " of " + v.name
@@ -137,13 +137,13 @@ func (r *reader) boolean(v *value, otherwise bool) bool {
 }
 
 // choice reads one of several words. The first is the default.
-func choice[T fmt.Stringer](r *reader, v *value, values ...T) T {
+func choice[T any](r *reader, v *value, values ...T) T {
 	if v == nil {
 		return values[0]
 	}
 	words := make([]string, len(values))
 	for i, value := range values {
-		if words[i] = value.String(); v.text == words[i] {
+		if words[i] = fmt.Sprint(value); v.text == words[i] {
 			return value
 		}
 	}
@@ -205,13 +205,6 @@ func (r *reader) window(v *value) time.Duration {
 		r.wrong(v, "a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d")
 	}
 	return window
-}
-
-// rule reads the limit and the window of a bucket. It returns the zero rule after an error.
-func (r *reader) rule(of *value, f fields, kind leaky.Kind) leaky.Rule {
-	limit := r.integer(r.required(of, f, "limit", "60"), 0, leaky.MaxLimit)
-	window := r.window(r.required(of, f, "window", "10s"))
-	return r.newRule(of, kind, limit, window)
 }
 
 // newRule returns a rule, or the zero rule if its limit or its window is missing.

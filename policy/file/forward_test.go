@@ -34,7 +34,7 @@ func TestForwardAuth(t *testing.T) {
 	}
 
 	p, _ = parse("")
-	if got := fmt.Sprint(p.ForwardAuth, p.StripPrefixes, p.Fields); got != "{[] []} [/api /v<digits>] none" {
+	if got := fmt.Sprint(p.ForwardAuth, p.StripPrefixes, p.Fields); got != "{[] [] map[]} [/api /v<digits>] none" {
 		t.Errorf("left out: %s", got)
 	}
 	p, _ = parse("strip_prefixes: []\n")

@@ -36,9 +36,9 @@ var operationErrorCases = []errorCase{
 		`p.yaml:6: the kind of rule "a/t" is 7; write one of bucket, cooldown, cooldown_start, after_issue, quota, lockout, imposed, and "kind:name" to share a counter`,
 	}},
 	{"key", "version: 1\nallowances:\n  a:\n    r: {kind: bucket, key: user, limit: 5, window: 15m}\n    s: {kind: bucket, key: [], limit: 5, window: 15m}\n    t: {kind: bucket, key: [ip, {}, ip], limit: 5, window: 15m}\n", []string{
-		`p.yaml:4: the key of rule "a/r" is user; write one or a list of account, email, ip64, ip, subnet, ticket, channel, guild, message, reporter, phone, code`,
+		`p.yaml:4: the key of rule "a/r" is user; write one or a list of account, email, ip64, ip, subnet, ticket, channel, guild, message, reporter, phone, code, params.NAME`,
 		`p.yaml:5: the key of rule "a/s" has 0 parts; write 1 to 4`,
-		`p.yaml:6: a part of the key of rule "a/t" is a mapping; write one or a list of account, email, ip64, ip, subnet, ticket, channel, guild, message, reporter, phone, code`,
+		`p.yaml:6: a part of the key of rule "a/t" is a mapping; write one or a list of account, email, ip64, ip, subnet, ticket, channel, guild, message, reporter, phone, code, params.NAME`,
 		`p.yaml:6: the key of rule "a/t" has ip twice; keep one`,
 	}},
 	{"limit and window", "version: 1\nallowances:\n  a:\n    r: {kind: cooldown, key: ip, limit: 2, window: 15m}\n    s: {kind: quota, key: ip, limit: 1000, window: 15m}\n    t: {kind: bucket, key: ip, limit: 1000000, window: 1ms}\n    u: {kind: imposed, key: ip, window: 1m}\n    v: {kind: quota, key: ip, limit: 2, window: interval}\n", []string{

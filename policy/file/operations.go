@@ -10,10 +10,7 @@ import (
 	"weir/policy"
 )
 
-const (
-	maxRules    = 16 // of an operation
-	maxKeyParts = 4
-)
+const maxRules = 16 // of an operation
 
 // windowOfRequest is the window of slow mode, which each request gives.
 const windowOfRequest = "interval"
@@ -61,11 +58,13 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 	if v.kind != mapping {
 		return nil
 	}
+	key, params := r.key(r.required(v, f, "key", "account"), 1, ruleParts)
 	rule := &policy.OperationRule{
 		Operation:        o.Name,
 		Name:             v.key,
 		Label:            label,
-		Key:              r.keyParts(r.required(v, f, "key", "account")),
+		Key:              key,
+		KeyParams:        params,
 		Scope:            choice(r, f["scope"], policy.ScopeUser, policy.ScopeShared),
 		Optional:         r.boolean(f["optional"], false),
 		OffWith:          choice(r, f["off_with"], policy.OffNever, policy.OffDisabled, policy.OffRelaxedRegistration),
@@ -105,7 +104,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 func canShareCounter(a, b *policy.OperationRule) bool {
 	isCooldown := func(k policy.RuleKind) bool { return k == policy.CooldownRule || k == policy.CooldownStart }
 	return (a.Kind == b.Kind || isCooldown(a.Kind) && isCooldown(b.Kind)) &&
-		a.SlowMode == b.SlowMode && a.Limit() == b.Limit() && a.Window() == b.Window() && slices.Equal(a.Key, b.Key)
+		a.SlowMode == b.SlowMode && a.Limit() == b.Limit() && a.Window() == b.Window() && slices.Equal(a.Key, b.Key) && slices.Equal(a.KeyParams, b.KeyParams)
 }
 
 var kindPattern = regexp.MustCompile(`^[a-z_]+(:[A-Za-z_]\w*)?$`)
@@ -125,38 +124,6 @@ func (r *reader) ruleKind(rule *policy.OperationRule, v *value) bool {
 	}
 	r.wrong(v, "one of "+strings.Join(words, ", ")+`, and "kind:name" to share a counter`)
 	return false
-}
-
-// keyParts reads one part of a key, or a list of them.
-func (r *reader) keyParts(v *value) []policy.KeyPart {
-	if v == nil {
-		return nil
-	}
-	items := []*value{v}
-	if v.kind == list {
-		items = r.items(v, "part", "[account]")
-	}
-	if len(items) == 0 || len(items) > maxKeyParts {
-		r.add(v.line, "%s has %d parts; write 1 to %d", v.name, len(items), maxKeyParts)
-	}
-	var words []string
-	for part := policy.KeyAccount; part <= policy.KeyCode; part++ {
-		words = append(words, part.String())
-	}
-	var parts []policy.KeyPart
-	for _, item := range items {
-		i := slices.Index(words, item.text)
-		if i < 0 {
-			r.wrong(item, "one or a list of "+strings.Join(words, ", "))
-			continue
-		}
-		part := policy.KeyPart(i)
-		if slices.Contains(parts, part) {
-			r.add(item.line, "%s has %s twice; keep one", v.name, part)
-		}
-		parts = append(parts, part)
-	}
-	return parts
 }
 
 // ruleWindow reads the limit and the window.

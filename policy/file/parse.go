@@ -5,11 +5,9 @@ import (
 	"bytes"
 	"cmp"
 	_ "embed"
-	"net/netip"
 	"slices"
 	"strings"
 
-	"weir/leaky"
 	"weir/policy"
 )
 
@@ -22,6 +20,9 @@ const MaxSource = 4 << 20
 // Default returns the policy of a node without a policy file.
 func Default() (*policy.Policy, error) {
 	p, _, err := Parse("default.yaml", defaultSource)
+	if err == nil {
+		p.BuiltIn = true
+	}
 	return p, err
 }
 
@@ -48,14 +49,15 @@ func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, er
 
 // reader fills a policy. After an error it continues, to report as many as possible.
 type reader struct {
-	file     string
-	errors   Errors
-	warnings []Problem
-	policy   policy.Policy
-	buckets  map[string]*policy.Bucket        // nil for a bucket with an error
-	counters map[string]*policy.OperationRule // the first rule of each shared counter
-	aliases  map[string]*policy.Route         // by the spelling in the file
-	searches int                              // for misspelt buckets
+	file      string
+	errors    Errors
+	warnings  []Problem
+	policy    policy.Policy
+	buckets   map[string]*policy.Bucket        // nil for a bucket with an error
+	counters  map[string]*policy.OperationRule // the first rule of each shared counter
+	aliases   map[string]*policy.Route         // by the spelling in the file
+	unproxied map[*policy.Bucket]bool          // warned of as unfit for forward-auth; nil without that section
+	searches  int                              // for misspelt buckets
 }
 
 func (r *reader) read(source []byte) {
@@ -77,7 +79,7 @@ func (r *reader) read(source []byte) {
 
 func (r *reader) root(v *value) {
 	f := r.fields(v, "version", "test_mode", "switches", "client_ip", "forward_auth", "strip_prefixes", "ratelimit_headers",
-		"global", "bypass_flag", "on_unreachable", "on_full", "buckets", "routes", "allowances")
+		"global", "bypass_flag", "on_unreachable", "on_full", "buckets", "routes", "allowances", "credentials", "response")
 	if v.kind != mapping {
 		return
 	}
@@ -93,6 +95,7 @@ func (r *reader) root(v *value) {
 	switches := r.fields(f["switches"], "disable_rate_limits", "relax_registration_rate_limits")
 	p.Switches.DisableRateLimits = r.boolean(switches["disable_rate_limits"], false)
 	p.Switches.RelaxRegistrationRateLimits = r.boolean(switches["relax_registration_rate_limits"], false)
+	r.credentials(f["credentials"])
 	r.clientIP(f["client_ip"])
 	r.forwardAuth(f["forward_auth"])
 	r.stripPrefixes(f["strip_prefixes"])
@@ -101,44 +104,8 @@ func (r *reader) root(v *value) {
 		r.buckets[b.key] = r.bucket(b)
 	}
 	r.routes(f["routes"])
+	r.response(f["response"])
 	r.operations(f["allowances"])
-}
-
-func (r *reader) clientIP(v *value) {
-	f := r.fields(v, "required", "header", "trusted_hops")
-	c := &r.policy.ClientIP
-	c.Required = r.boolean(f["required"], false)
-	if name := r.text(f["header"], headerForm); name != "" {
-		c.Header = strings.ToLower(name)
-	}
-	if hops := r.integer(f["trusted_hops"], 1, 1000); hops != noNumber {
-		c.TrustedHops = int(hops)
-	}
-}
-
-func (r *reader) forwardAuth(v *value) {
-	f := r.fields(v, "from", "identity_headers")
-	a := &r.policy.ForwardAuth
-	for _, item := range r.oneOrMore(f["from"], "network", "[10.0.0.0/8]") {
-		network, err := netip.ParsePrefix(item.text)
-		if err != nil || network != network.Masked() || network.Addr().Is4In6() {
-			r.wrong(item, "a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32")
-			continue
-		}
-		a.From = append(a.From, network)
-	}
-	known := []string{policy.HeaderAccount, policy.HeaderCredential, policy.HeaderApplication, policy.HeaderBot, policy.HeaderFlags, policy.HeaderLocale}
-	for _, item := range r.oneOrMore(f["identity_headers"], "header", "["+policy.HeaderAccount+"]") {
-		header := strings.ToLower(item.text)
-		if !slices.Contains(known, header) {
-			r.add(item.line, "%s is %s; %s", item.name, item, suggest(header, known, "write one of "+strings.Join(known, ", ")))
-			continue
-		}
-		a.IdentityHeaders = append(a.IdentityHeaders, header)
-	}
-	if v != nil && (f["from"] == nil) != (f["identity_headers"] == nil) {
-		r.warn(v.line, "forward_auth has no effect without both from and identity_headers; write both, or leave it out")
-	}
 }
 
 func (r *reader) stripPrefixes(v *value) {
@@ -155,30 +122,4 @@ func (r *reader) stripPrefixes(v *value) {
 		}
 		r.policy.StripPrefixes = append(r.policy.StripPrefixes, item.text)
 	}
-}
-
-func (r *reader) global(v *value) {
-	if v == nil {
-		return
-	}
-	f := r.fields(v, "limit", "window", "flags", "enforce")
-	if v.kind != mapping {
-		return
-	}
-	rule := r.rule(v, f, leaky.Bucket)
-	r.policy.Global = &policy.Bucket{
-		Name: policy.GlobalBucket, Rule: rule, Flags: r.flags(f["flags"], rule), Scope: policy.ScopeGlobal, Shadow: !r.boolean(f["enforce"], true),
-	}
-}
-
-// flags reads the limits that replace that of a rule for accounts with a flag.
-func (r *reader) flags(v *value, rule leaky.Rule) (limits []policy.FlagLimit) {
-	for _, e := range r.entries(v, "flag", "SOME_FLAG: 1200") {
-		if !isFlag(e.key) {
-			r.add(e.line, "%s is malformed; write %s", e.name, flagForm.want)
-		}
-		limit := r.integer(e, 0, leaky.MaxLimit)
-		limits = append(limits, policy.FlagLimit{Flag: e.key, Rule: r.newRule(e, rule.Kind(), limit, rule.Window())})
-	}
-	return limits
 }

@@ -57,12 +57,12 @@ var errorCases = []errorCase{
 	{"version as float", "version: 1.0\n", []string{`p.yaml:1: version is 1.0; write version: 1`}},
 	{"version empty", "version:\n", []string{`p.yaml:1: version is empty; write version: 1`}},
 	{"unknown fields", "version: 1\ntestmode: true\nforward: 1\nswitches: {disable: true}\nclient_ip: {requird: true}\nglobal: {limit: 1, window: 1s, flag: {}}\nbuckets: {a: {limit: 1, window: 1s, name: a}}\n", []string{
-		"p.yaml:2: the policy has an unknown field \"testmode\"; did you mean test_mode?",
-		"p.yaml:3: the policy has an unknown field \"forward\"; it may have version, test_mode, switches, client_ip, forward_auth, strip_prefixes, ratelimit_headers, global, bypass_flag, on_unreachable, on_full, buckets, routes, allowances",
-		"p.yaml:4: switches has an unknown field \"disable\"; it may have disable_rate_limits, relax_registration_rate_limits",
-		"p.yaml:5: client_ip has an unknown field \"requird\"; did you mean required?",
-		"p.yaml:6: global has an unknown field \"flag\"; did you mean flags?",
-		"p.yaml:7: bucket \"a\" has an unknown field \"name\"; it may have limit, window, flags, counts, enforce, exempt_from_global, keyed_by, scope, section",
+		`p.yaml:2: the policy has an unknown field "testmode"; did you mean test_mode?`,
+		`p.yaml:3: the policy has an unknown field "forward"; it may have version, test_mode, switches, client_ip, forward_auth, strip_prefixes, ratelimit_headers, global, bypass_flag, on_unreachable, on_full, buckets, routes, allowances, credentials, response`,
+		`p.yaml:4: switches has an unknown field "disable"; it may have disable_rate_limits, relax_registration_rate_limits`,
+		`p.yaml:5: client_ip has an unknown field "requird"; did you mean required?`,
+		`p.yaml:6: global has an unknown field "flag"; did you mean flags?`,
+		`p.yaml:7: bucket "a" has an unknown field "name"; it may have limit, window, period, zone, starts, hold, key, optional, flags, counts, status, enforce, exempt_from_global, keyed_by, scope, section`,
 	}},
 	{"fields twice", "version: 1\nglobal:\n  limit: 1\n  window: 1s\n  limit: 2\n  flags: {A: 1, B: 2, A: 3}\n'version': 1\nbuckets: {a: {limit: 1, window: 1s, limit: 1}}\n", []string{
 		`p.yaml:5: field "limit" appears twice, first in line 3; keep one`,
@@ -82,7 +82,6 @@ var errorCases = []errorCase{
 		`p.yaml:4: the scope of bucket "a" is global; write user or shared`,
 	}},
 	{"what proxies are believed", "version: 1\nforward_auth:\n  from: [10.0.0.0/8, 10.0.0.1, 10.1.2.3/8, ::ffff:10.0.0.0/104, office, 7]\n  identity_headers: [X-Weir-Acount, x-user, X-Weir-Flags]\n", []string{
-		`p.yaml:3: a network of forward_auth.from is 10.0.0.1; write a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32`,
 		`p.yaml:3: a network of forward_auth.from is 10.1.2.3/8; write a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32`,
 		`p.yaml:3: a network of forward_auth.from is ::ffff:10.0.0.0/104; write a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32`,
 		`p.yaml:3: a network of forward_auth.from is office; write a network such as 10.0.0.0/8 or fd00::/8, or an address such as 192.0.2.1/32`,
@@ -110,8 +109,7 @@ var errorCases = []errorCase{
 	{"flags", "version: 1\nbypass_flag: \"A B\"\nglobal: {limit: 1, window: 1ms, flags: {\"A,B\": 1, C: 1001, D: none}}\n", []string{
 		`p.yaml:2: bypass_flag is "A B"; write a name without spaces and commas, such as SOME_FLAG`,
 		`p.yaml:3: flag "A,B" is malformed; write a name without spaces and commas, such as SOME_FLAG`,
-		`p.yaml:3: flag "C" allows 1001 per 1ms, more than one per microsecond; write a limit of at most 1000 or a window of at least 1.001ms`,
-		`p.yaml:3: flag "D" is none; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:3: flag "D" is none; write a number from 0 to 4294967295, in plain digits`,
 	}},
 	{"client_ip", "version: 1\nclient_ip: {header: \"x: y\", trusted_hops: 0}\n", []string{
 		`p.yaml:2: client_ip.header is "x: y"; write the name of a header, such as x-forwarded-for`,
@@ -129,22 +127,21 @@ var errorCases = []errorCase{
 	{"limits", "version: 1\nbuckets:\n  a: {limit: 1.5, window: 1s}\n  b: {limit: 1e3, window: 1s}\n  c: {limit: 0x10, window: 1s}\n  d: {limit: 0o7, window: 1s}\n" +
 		"  e: {limit: 1_000, window: 1s}\n  f: {limit: +5, window: 1s}\n  g: {limit: \"5\", window: 1s}\n  h: {limit: -5, window: 1s}\n  i: {limit: 010, window: 1s}\n" +
 		"  j: {limit: , window: 1s}\n  k: {limit: [5], window: 1s}\n  l: {limit: .inf, window: 1s}\n  m: {limit: 5 000, window: 1s}\n", []string{
-		`p.yaml:3: the limit of bucket "a" is 1.5; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:4: the limit of bucket "b" is 1e3; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:5: the limit of bucket "c" is 0x10; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:6: the limit of bucket "d" is 0o7; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:8: the limit of bucket "f" is +5; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:10: the limit of bucket "h" is -5; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:11: the limit of bucket "i" is 010; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:12: the limit of bucket "j" is empty; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:13: the limit of bucket "k" is a list; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:14: the limit of bucket "l" is .inf; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:3: the limit of bucket "a" is 1.5; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:4: the limit of bucket "b" is 1e3; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:5: the limit of bucket "c" is 0x10; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:6: the limit of bucket "d" is 0o7; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:8: the limit of bucket "f" is +5; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:10: the limit of bucket "h" is -5; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:11: the limit of bucket "i" is 010; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:12: the limit of bucket "j" is empty; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:13: the limit of bucket "k" is a list; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:14: the limit of bucket "l" is .inf; write a number from 0 to 4294967295, in plain digits`,
 		`p.yaml:15: the limit of bucket "m" is 5 000; write it without a thousands separator, or with _ as in 1_000`,
 	}},
 	{"limits out of range", "version: 1\nbuckets:\n  a: {limit: -1, window: 1s}\n  b: {limit: 1000000001, window: 366d}\n  c: {limit: 99999999999999999999, window: 1s}\n", []string{
-		`p.yaml:3: the limit of bucket "a" is -1; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:4: the limit of bucket "b" is 1000000001; write a number from 0 to 1000000000, in plain digits`,
-		`p.yaml:5: the limit of bucket "c" is 99999999999999999999; write a number from 0 to 1000000000, in plain digits`,
+		`p.yaml:3: the limit of bucket "a" is -1; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:5: the limit of bucket "c" is 99999999999999999999; write a number from 0 to 4294967295, in plain digits`,
 	}},
 	{"windows", "version: 1\nbuckets:\n  a: {limit: 1, window: 60}\n  b: {limit: 1, window: 999us}\n  c: {limit: 1, window: 366d1ns}\n  d: {limit: 1, window: 1 s}\n" +
 		"  e: {limit: 1, window: -1s}\n  f: {limit: 1, window: 1w}\n  g: {limit: 1, window: ~}\n  h: {limit: 1, window: {s: 1}}\n  i: {limit: 1, window: 99999999999999999999h}\n", []string{
@@ -156,9 +153,8 @@ var errorCases = []errorCase{
 		`p.yaml:10: the window of bucket "h" is a mapping; write a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d`,
 		`p.yaml:11: the window of bucket "i" is 99999999999999999999h; write a duration from 1ms to 366d, such as 10s, 1m, 1h or 1d`,
 	}},
-	{"under a microsecond", "version: 1\nglobal: {limit: 1000000000, window: 16m39s}\nbuckets:\n  a:\n    window: 1ms\n    limit: 1001\n", []string{
-		`p.yaml:2: global allows 1000000000 per 16m39s, more than one per microsecond; write a limit of at most 999000000 or a window of at least 16m40s`,
-		`p.yaml:4: bucket "a" allows 1001 per 1ms, more than one per microsecond; write a limit of at most 1000 or a window of at least 1.001ms`,
+	{"under a microsecond", "version: 1\nallowances: {a: {r: {kind: bucket, key: ip, limit: 1001, window: 1ms}}}\n", []string{
+		`p.yaml:2: rule "a/r" allows 1001 per 1ms, more than one per microsecond; write a limit of at most 1000 or a window of at least 1.001ms`,
 	}},
 	{"limit or window missing", "version: 1\nglobal: {flags: {A: 5}}\nbuckets:\n  a: {window: 1s}\n  b:\n    limit: 1\n  c: {}\n", []string{
 		"p.yaml:2: global has no limit; add one, such as limit: 60",
@@ -204,12 +200,12 @@ var errorCases = []errorCase{
 		`p.yaml:6: route "GET /a/:y/b" matches the same requests as route "GET /a/:x/b" in line 3; keep one`,
 	}},
 	{"methods", "version: 1\nroutes:\n  get /a: []\n  TRACE /a: []\n  /a: []\n  GET: []\n", []string{
-		`p.yaml:4: route "TRACE /a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /guilds/:guild_id`,
-		`p.yaml:5: route "/a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /guilds/:guild_id`,
-		`p.yaml:6: route "GET" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /guilds/:guild_id`,
+		`p.yaml:4: route "TRACE /a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /shops/:id, or "*" for all other routes`,
+		`p.yaml:5: route "/a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /shops/:id, or "*" for all other routes`,
+		`p.yaml:6: route "GET" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /shops/:id, or "*" for all other routes`,
 	}},
 	{"paths", "version: 1\nroutes:\n  GET a: []\n  GET  /a: []\n  GET /a//b: []\n  GET //: []\n  GET /a?b=c: []\n  \"GET /a#b\": []\n  GET /a b: []\n  GET /*/a: []\n  GET /a*: []\n  GET /**: []\n  GET /*/: []\n", []string{
-		`p.yaml:3: route "GET a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /guilds/:guild_id`,
+		`p.yaml:3: route "GET a" is malformed; write one of GET HEAD POST PUT PATCH DELETE OPTIONS, a space and a path such as /shops/:id, or "*" for all other routes`,
 		`p.yaml:5: route "GET /a//b" has the malformed segment ""; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:6: route "GET //" has the malformed segment ""; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:7: route "GET /a?b=c" has the malformed segment "a?b=c"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
@@ -239,9 +235,9 @@ var errorCases = []errorCase{
 		`p.yaml:9: a bucket of route "GET /a" is guild:emojis:list; did you mean guild:emojis:list::guild_id?`,
 		`p.yaml:10: a bucket of route "GET /a" is guild:stickers:list; write the name of a declared bucket`,
 		`p.yaml:11: a bucket of route "GET /a" is "?x"; write the name of a declared bucket`,
-		`p.yaml:12: a bucket of route "GET /b" is global; write the name of a declared bucket`,
+		`p.yaml:12: route "GET /b" counts in global, which the policy lacks; add it, such as global: {limit: 50, window: 1s}`,
 	}},
-	{"a bucket with an error is declared all the same", "version: 1\nbuckets: {a: {limit: -1, window: 1s}}\nroutes: {GET /: [a]}\n", []string{`p.yaml:2: the limit of bucket "a" is -1; write a number from 0 to 1000000000, in plain digits`}},
+	{"a bucket with an error is declared all the same", "version: 1\nbuckets: {a: {limit: -1, window: 1s}}\nroutes: {GET /: [a]}\n", []string{`p.yaml:2: the limit of bucket "a" is -1; write a number from 0 to 4294967295, in plain digits`}},
 	{"conditions and repeats", "version: 1\nbuckets: {a: {limit: 1, window: 1s}, b: {limit: 1, window: 1s}}\nroutes:\n  GET /a: [a, b, a]\n  GET /b: [\"a?x\", a?y]\n  GET /c: [\"a?\"]\n  GET /d: [a?X, a?1, a?x-y, a?x?y, a?_x]\n", []string{
 		`p.yaml:4: route "GET /a" has the bucket "a" twice; keep one`,
 		`p.yaml:5: route "GET /b" has the bucket "a" twice; keep one`,

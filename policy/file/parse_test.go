@@ -97,7 +97,7 @@ func TestParseCompilesEveryField(t *testing.T) {
 		{Flag: "PARTNER", Rule: rule(t, 7, year)},
 		{Flag: "Ünï", Rule: rule(t, 8, year)},
 	})
-	equal("global bucket", p.Global, &policy.Bucket{Index: 5, Name: "global", Rule: rule(t, 1_000_000_000, year), Flags: p.Global.Flags, Scope: policy.ScopeGlobal})
+	equal("global bucket", p.Global, &policy.Bucket{Index: 5, Name: "global", ID: "8001c27439650c5c", Rule: rule(t, 1_000_000_000, year), Flags: p.Global.Flags, Scope: policy.ScopeGlobal})
 
 	items := &policy.Bucket{Index: 0, Name: "items::shop_id", ID: "d6b424da9faaac25",
 		Rule: rule(t, 60, 10*time.Second), Placeholders: []string{"shop_id"}}
@@ -141,6 +141,7 @@ func TestParseCompilesEveryField(t *testing.T) {
 	want := []string{
 		`shop.yaml:13: route "DELETE /" has no parameter :shop_id for bucket "items::shop_id", so its requests share one bucket; rename a parameter of the path, or remove the placeholder from the bucket's name`,
 		`shop.yaml:16: route "HEAD /a:b/@41/:_x9/" has no parameter :shop_id and :item for bucket ":shop_id::item:end", so its requests share one bucket; rename a parameter of the path, or remove the placeholder from the bucket's name`,
+		`shop.yaml:31: bucket "writes" counts each caller separately, and scope: shared only changes a header; to share it, write a key without caller, such as key: [params.org]`,
 	}
 	got := make([]string, len(warnings))
 	for i, w := range warnings {
@@ -219,7 +220,7 @@ func TestErrorsAreCappedAtTwenty(t *testing.T) {
 		return s
 	}
 	line := func(i int) string {
-		return fmt.Sprintf(`p.yaml:%d: the limit of bucket "b%d" is -1; write a number from 0 to 1000000000, in plain digits`, i+3, i)
+		return fmt.Sprintf(`p.yaml:%d: the limit of bucket "b%d" is -1; write a number from 0 to 4294967295, in plain digits`, i+3, i)
 	}
 	all := refused(t, source(20))
 	if len(all) != 20 || all[0] != line(0) || all[19] != line(19) {

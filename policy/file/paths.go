@@ -62,7 +62,7 @@ func shapeOf(name string) string {
 func (r *reader) route(v *value, name string) *policy.Route {
 	method, path, _ := strings.Cut(name, " ")
 	if !slices.Contains(strings.Fields(methods), method) || !strings.HasPrefix(path, "/") {
-		r.add(v.line, "%s is malformed; write one of %s, a space and a path such as /guilds/:guild_id", v.name, methods)
+		r.add(v.line, `%s is malformed; write one of %s, a space and a path such as /shops/:id, or "*" for all other routes`, v.name, methods)
 		return nil
 	}
 	if len(path) > maxPathBytes || strings.Count(path, "/") > policy.MaxSegments {

@@ -16,6 +16,11 @@ func (r *reader) routes(v *value) {
 	}
 	shapes := map[string]*value{}
 	for _, e := range entries {
+		if e.key == policy.AnyRoute {
+			r.policy.Fallback = &policy.Route{Name: policy.AnyRoute}
+			r.routeBuckets(r.policy.Fallback, e)
+			continue
+		}
 		route := r.route(e, r.routeName(e, taken))
 		if route == nil {
 			continue
@@ -81,6 +86,12 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 		switch {
 		case isConditional && (!isName(condition) || condition != strings.ToLower(condition)):
 			r.wrong(item, "a condition of small letters, digits and _, such as ?group")
+		case name == policy.GlobalBucket && r.policy.Global == nil:
+			r.add(item.line, "%s counts in global, which the policy lacks; add it, such as global: {limit: 50, window: 1s}", v.name)
+		case name == policy.GlobalBucket && isConditional:
+			r.wrong(item, "global without a condition")
+		case name == policy.GlobalBucket:
+			route.Global = true
 		case !isDeclared:
 			r.add(item.line, "%s is %s; %s", item.name, item, r.suggestBucket(name))
 		case slices.ContainsFunc(route.Buckets, func(b policy.RouteBucket) bool { return b.Bucket == bucket }):
@@ -88,6 +99,9 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 		case bucket != nil:
 			route.Buckets = append(route.Buckets, policy.RouteBucket{Bucket: bucket, Condition: condition})
 			r.warnOfPlaceholders(item, route, bucket)
+			if !isConditional {
+				r.warnOfForwardAuth(item, route, bucket)
+			}
 		}
 	}
 }

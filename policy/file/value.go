@@ -22,6 +22,7 @@ type value struct {
 	quoted bool
 	values []*value // of a mapping or a list
 	scalar any      // in files of domains a string, bool, int64 or float64; nil for other values
+	isNull bool     // written as null or ~, rather than left out
 	merged bool     // a merge key (<<) has put it into its mapping
 }
 

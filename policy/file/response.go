@@ -1,0 +1,155 @@
+package file
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/internal/response"
+	"weir/policy"
+)
+
+// Bounds of templates. Every decision renders them, and proxies have small buffers for headers.
+const (
+	maxHeaders     = 32
+	maxHeaderBytes = 512
+	maxBodyBytes   = 8 << 10
+)
+
+const quotePlaceholders = `placeholders in quotes, as in "{remaining}"`
+
+func (r *reader) response(v *value) {
+	if v == nil {
+		return
+	}
+	f := r.fields(v, "headers", "refusal")
+	refusal := r.fields(f["refusal"], "status", "headers", "body")
+	format := &response.Format{Status: r.status(refusal["status"]), RefusalHeaders: r.headers(refusal["headers"], true)}
+	switch headers := f["headers"]; {
+	case headers == nil || headers.kind == mapping:
+		format.Headers = r.headers(headers, false)
+	case headers.text == "always":
+		format.Always = true
+	default:
+		r.wrong(headers, `"always", or a mapping such as X-RateLimit-Remaining: "{remaining}"`)
+	}
+	switch body := refusal["body"]; {
+	case body == nil:
+	case body.kind != mapping && body.kind != list:
+		r.wrong(body, `JSON such as {error: "{message}"}, without quotes around it`)
+	case body.size() > maxBodyBytes:
+		r.add(body.line, "%s is too long; write at most %d bytes", body.name, maxBodyBytes)
+	default:
+		format.Body = r.appendJSON(nil, body)
+	}
+	r.policy.Response = format
+}
+
+// status returns the status of a refusal, or 0 without one.
+func (r *reader) status(v *value) int { return int(max(0, r.integer(v, 400, 599))) }
+
+// headers reads the templates of headers. The result is nil only if the field is missing.
+func (r *reader) headers(v *value, ofRefusal bool) []response.Header {
+	if v == nil {
+		return nil
+	}
+	headers, entries := []response.Header{}, r.entries(v, "header", `X-RateLimit-Remaining: "{remaining}"`)
+	if len(entries) > maxHeaders {
+		r.add(v.line, "%s has %d headers; write at most %d", v.name, len(entries), maxHeaders)
+		return headers
+	}
+	for _, e := range entries {
+		switch owner := r.headerOwner(strings.ToLower(e.key), ofRefusal); {
+		case !headerForm.isValid(e.key) || len(e.key) > maxNameBytes:
+			r.add(e.line, "%s has a malformed name; write letters, digits and -", e.name)
+		case owner != "":
+			r.add(e.line, "%s is set by %s; leave it out", e.name, owner)
+		case slices.ContainsFunc(headers, func(h response.Header) bool { return strings.EqualFold(h.Name, e.key) }):
+			r.add(e.line, "%s appears twice, because letter case does not matter; keep one", e.name)
+		case !e.isScalar() || e.text == "":
+			r.wrong(e, "text, with "+quotePlaceholders)
+		case len(e.text) > maxHeaderBytes || strings.ContainsFunc(e.text, func(c rune) bool { return c < ' ' || c > '~' }):
+			r.add(e.line, "%s is %s; write up to %d printable ASCII characters", e.name, e, maxHeaderBytes)
+		default:
+			headers = append(headers, response.Header{Name: e.key, Value: r.template(e)})
+		}
+	}
+	return headers
+}
+
+var (
+	framingHeaders = []string{"connection", "content-encoding", "content-length", "keep-alive", "proxy-connection", "te", "trailer", "transfer-encoding", "upgrade"}
+	draft06Headers = []string{"ratelimit-limit", "ratelimit-remaining", "ratelimit-reset"}
+	draft10Headers = []string{"ratelimit", "ratelimit-policy"}
+)
+
+// headerOwner returns what else sets a header, or "" if templates may.
+func (r *reader) headerOwner(name string, ofRefusal bool) string {
+	switch draft := r.policy.Fields; {
+	case name == "retry-after", strings.HasPrefix(name, "x-weir-"):
+		return "weir"
+	case slices.Contains(framingHeaders, name), name == "content-type" && !ofRefusal:
+		return "the HTTP server"
+	case draft == policy.Fields06 && slices.Contains(draft06Headers, name), draft > policy.Fields06 && slices.Contains(draft10Headers, name):
+		return "ratelimit_headers"
+	}
+	return ""
+}
+
+func (r *reader) template(v *value) response.Template {
+	t, err := response.Parse(v.text, r.isDeclared)
+	switch unknown, _ := errors.AsType[*response.UnknownError](err); {
+	case err == nil:
+	case unknown == nil:
+		r.add(v.line, "%s has %v", v.name, err)
+	case unknown.Kind == "bucket":
+		r.add(v.line, "%s has %v; %s", v.name, err, r.suggestBucket(unknown.Name))
+	default:
+		r.add(v.line, "%s has %v; %s", v.name, err, suggest(unknown.Name, response.Values(), "write one of "+strings.Join(response.Values(), ", ")))
+	}
+	return t
+}
+
+// appendJSON appends a value of a body. Its strings are templates; its names are not.
+func (r *reader) appendJSON(t response.Template, v *value) response.Template {
+	switch {
+	case v.kind == text:
+		return t.AppendJSON(r.template(v))
+	case v.kind == literal:
+		return t.AppendText(v.text)
+	case v.isNull:
+		return t.AppendText("null")
+	case v.kind == other: // YAML reads {message} as a field without a value
+		r.wrong(v, "a value or null, and "+quotePlaceholders)
+		return t
+	}
+	brackets, parts := "[]", v.values
+	if v.kind == mapping {
+		brackets, parts = "{}", r.entries(v, "the body's field", "")
+	}
+	t = t.AppendText(brackets[:1])
+	for i, part := range parts {
+		if i > 0 {
+			t = t.AppendText(",")
+		}
+		if v.kind == mapping {
+			name, _ := jsontext.AppendQuote(nil, part.key) // replaces invalid UTF-8
+			t = t.AppendText(string(name) + ":")
+		} else {
+			part.name = v.name
+		}
+		t = r.appendJSON(t, part)
+	}
+	return t.AppendText(brackets[1:])
+}
+
+// size returns roughly how many bytes a value has as JSON.
+func (v *value) size() int {
+	n := len(v.key) + len(v.text) + 1
+	for _, part := range v.values {
+		n += part.size()
+	}
+	return n
+}
