@@ -338,6 +338,10 @@ paths:
             Makes every refusal a 403, with its own status in `X-Weir-Status` and a copy of its body in `X-Weir-Body`. nginx treats any
             other status as an error, and drops the body.
           schema: {type: string, const: '403'}
+        - name: unready
+          in: query
+          description: For Traefik. A starting node answers 502, and refusals with 401, 502 or 504 become 429.
+          schema: {type: string, const: '502'}
         - name: X-Forwarded-Method
           in: header
           description: The method that the client sent. Or use `X-Original-Method`.
@@ -373,6 +377,7 @@ paths:
         '429':
           description: A limit refuses the request.
           headers: &refusal
+            X-Weir-Status: {description: 'The status of the refusal, if it was changed for the proxy.', schema: {type: integer, minimum: 400, maximum: 599}}
             Retry-After: {$ref: '#/components/headers/Retry-After'}
             X-RateLimit-Scope: {$ref: '#/components/headers/X-RateLimit-Scope'}
             X-RateLimit-Global: {$ref: '#/components/headers/X-RateLimit-Global'}
@@ -383,7 +388,6 @@ paths:
         '403':
           description: The client has no usable address; or any refusal, with `refusal=403`; or the token's role is not sufficient.
           headers:
-            X-Weir-Status: {description: 'With `refusal=403`: the status of the refusal.', schema: {type: integer, enum: [400, 403, 429]}}
             X-Weir-Body: {description: 'With `refusal=403`: its body, in ASCII.', schema: {type: string}}
             <<: *refusal
           content:
@@ -394,6 +398,7 @@ paths:
         '413': {$ref: '#/components/responses/TooLong'}
         '431': {$ref: '#/components/responses/LongHeaders'}
         '500': {$ref: '#/components/responses/Fault'}
+        '502': {$ref: '#/components/responses/Unavailable'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/forward-auth/{path}:
@@ -482,6 +487,25 @@ paths:
       tags: [Health]
       summary: Is the node ready for traffic?
       description: Use it for load balancers. It depends on this node alone.
+      security: []
+      responses:
+        '200':
+          description: It is ready.
+          content: {text/plain: {schema: {type: string, const: "ready\n"}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '408': {$ref: '#/components/responses/Late'}
+        '413': {$ref: '#/components/responses/TooLong'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '500': {$ref: '#/components/responses/Fault'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /healthcheck:
+    servers: *both
+    get:
+      operationId: healthcheck
+      tags: [Health]
+      summary: Is the node ready for traffic?
+      description: The same as `/readyz`, at the path of envoyproxy/ratelimit.
       security: []
       responses:
         '200':
@@ -874,6 +898,22 @@ paths:
                 buckets:
                   - {bucket: search, params: [], window: 60, counts: requests}
                   - {bucket: 'search:fulltext', params: [], window: 3600, counts: cost}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /rlconfig:
+    servers: [*admin]
+    get:
+      operationId: getEnvoyRules
+      tags: [Policy]
+      summary: The rules for Envoy that are in force
+      responses:
+        '200':
+          description: A line for each limit.
+          content: {text/plain: {schema: {type: string}}}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}

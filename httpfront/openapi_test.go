@@ -142,6 +142,9 @@ func (s *sightings) ask() {
 			for range 3 { // of which two are allowed
 				send(e, address, "", "Authorization", asAdmin, "X-Forwarded-Method", "GET", "X-Forwarded-Uri", "/plain", "X-Forwarded-For", "192.0.2.1")
 			}
+			n.front.ready.Store(false)
+			s.add(e.Method, e.Path, n.sendAs("GET", address+e.Path+"?unready=502", "", askAs("Authorization", asAdmin)...))
+			n.front.ready.Store(true)
 		case "/v1/forward-auth/{path}":
 			for range 3 {
 				s.add(e.Method, e.Path, n.sendAs("GET", address+"/v1/forward-auth/plain", "", "Authorization", asAdmin, "X-Forwarded-For", "192.0.2.2"))
