@@ -398,7 +398,9 @@ paths:
         '413': {$ref: '#/components/responses/TooLong'}
         '431': {$ref: '#/components/responses/LongHeaders'}
         '500': {$ref: '#/components/responses/Fault'}
-        '502': {$ref: '#/components/responses/Unavailable'}
+        '502':
+          description: 'With `unready=502`: the node is not ready.'
+          content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/forward-auth/{path}:
