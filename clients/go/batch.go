@@ -13,7 +13,7 @@ import (
 // encoder is a request that can be written as JSON.
 type encoder interface{ appendJSON(to []byte) []byte }
 
-// do queues a request and waits until its answer has been read. It fails with a *Problem,
+// do sends a request and waits until its answer has been read. It fails with a *Problem,
 // with the context's error, or with ErrAway.
 func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answer) error {
 	r, _ := c.spare.Get().(*queuedRequest)
@@ -21,7 +21,9 @@ func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answ
 		r = &queuedRequest{done: make(chan struct{}, 1)}
 	}
 	r.ctx, r.queuedAt, r.kind, r.body, r.answer = ctx, time.Now(), kind, request.appendJSON(r.body[:0]), answer
-	c.queue.add(r)
+	if !c.sendAlone(r) {
+		c.queue.add(r)
+	}
 	select {
 	case <-r.done:
 	case <-ctx.Done():
@@ -32,6 +34,23 @@ func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answ
 	c.spare.Put(r)
 	c.reportAway(err)
 	return err
+}
+
+// sendAlone makes a call on the caller's goroutine if the client is idle, and reports whether it
+// did. Such a call ends with the caller's context. Calls that must run to their end go through
+// the queue: those that only change buckets or concern an allowance, and those that may have to
+// find out whether a node hangs.
+func (c *Client) sendAlone(r *queuedRequest) bool {
+	if r.kind.action != Take && r.kind.action != Peek || r.ctx.Err() != nil || !c.queue.enter(r.queuedAt) {
+		return false
+	}
+	defer c.queue.leave()
+	if !c.nodes.allAnswer() {
+		return false
+	}
+	nodes, _ := c.nodes.order(r.queuedAt, false)
+	c.send(r.ctx, []*queuedRequest{r}, nodes)
+	return true
 }
 
 // sendCalls makes calls until the queue has no requests for it.
@@ -48,12 +67,13 @@ func (c *Client) sendCalls() {
 			c.queue.putBack(batch[1:])
 			batch = batch[:1]
 		}
-		c.send(batch, nodes)
+		// The call belongs to the trace of the first request, but outlives its context.
+		c.send(context.WithoutCancel(batch[0].ctx), batch, nodes)
 	}
 }
 
 // send makes one call with requests of the same kind, and wakes their callers.
-func (c *Client) send(batch []*queuedRequest, nodes []*node) {
+func (c *Client) send(ctx context.Context, batch []*queuedRequest, nodes []*node) {
 	call := call{
 		path: batch[0].kind.path, body: join(batch), once: batch[0].kind.action.mustNotRepeat(),
 		requests: len(batch), waited: time.Since(batch[0].queuedAt),
@@ -61,8 +81,7 @@ func (c *Client) send(batch []*queuedRequest, nodes []*node) {
 	for _, r := range batch {
 		call.size += r.answer.size()
 	}
-	// The call belongs to the trace of the first request, but outlives its context.
-	err := c.try(context.WithoutCancel(batch[0].ctx), call, nodes, func(text []byte) bool {
+	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		return readAnswers(text, batch)
 	})
 	if len(batch) > 1 && blamesOneRequest(err) && call.mayRepeat(err) {

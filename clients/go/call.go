@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptrace"
+	"net/url"
 	"sync/atomic"
 	"time"
 )
@@ -37,11 +38,18 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 	// Requests are queued for milliseconds. If it took longer, this process got no CPU, so
 	// the call still gets half of the timeout.
 	left := c.timeout - min(call.waited, c.timeout/2)
+	twice := len(c.nodes.all) == 1 && len(nodes) == 1 // another connection may lead to another node
+	if twice {
+		nodes = []*node{nodes[0], nodes[0]}
+	}
 	for i, n := range nodes {
 		if left <= 0 {
 			break
 		}
 		share := min(left, max(left/time.Duration(len(nodes)-i), c.timeout/4))
+		if twice && call.once {
+			share = left // after a timeout it could not be sent again
+		}
 		began := time.Now()
 		nodeCtx, cancel := withTimeout(ctx, share)
 		c.nodes.begin(n)
@@ -61,10 +69,15 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 			return err
 		}
 		if ctx.Err() != nil {
+			c.nodes.abandon(n)
 			return fmt.Errorf("weir: %w", context.Cause(ctx))
 		}
 		now := time.Now()
 		left -= min(share, now.Sub(began)) // more than share has passed if this process was stopped
+		if twice && i == 0 && left > 0 && call.mayRepeat(err) {
+			c.Close() // idle connections may lead to the same node
+			continue
+		}
 		if c.nodes.failed(n, now, timedOut) {
 			c.log.Warn("weir node failed; trying others", "node", n.url, "error", err)
 		}
@@ -81,6 +94,9 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 func (c *Client) post(ctx context.Context, n *node, call call) ([]byte, error) {
 	for first := true; ; first = false {
 		resp, text, err := c.postOnce(ctx, n, call)
+		if err == nil && resp.StatusCode == http.StatusOK && allTurnedAway(text) {
+			return nil, unprocessedError{fmt.Errorf("%s is not ready", n.url)}
+		}
 		if err != nil || resp.StatusCode == http.StatusOK {
 			return text, err
 		}
@@ -96,10 +112,23 @@ func (c *Client) post(ctx context.Context, n *node, call call) ([]byte, error) {
 // postOnce returns the response and its body. It reads the body to the end, so that the
 // connection can be reused.
 func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Response, []byte, error) {
-	var connecting, connected atomic.Bool // another transport may report neither
+	if n.direct == nil || call.once || len(call.body) > maxText || httptrace.ContextClientTrace(ctx) != nil {
+		return c.postHTTP(ctx, n, call)
+	}
+	resp, text, err := n.direct.post(ctx, call)
+	if err != nil {
+		err = &url.Error{Op: "Post", URL: n.url + call.path, Err: err}
+	}
+	return resp, text, err
+}
+
+// postHTTP is postOnce with net/http.
+func (c *Client) postHTTP(ctx context.Context, n *node, call call) (*http.Response, []byte, error) {
+	var connecting atomic.Bool // another transport may report nothing
+	var connected atomic.Pointer[httptrace.GotConnInfo]
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GetConn: func(string) { connecting.Store(true) },
-		GotConn: func(httptrace.GotConnInfo) { connected.Store(true) },
+		GotConn: func(info httptrace.GotConnInfo) { connected.Store(&info) },
 	})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.url+call.path, bytes.NewReader(call.body))
 	if err != nil {
@@ -115,7 +144,10 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 		req.Header["Idempotency-Key"] = nil
 	}
 	resp, err := c.http.Do(req)
-	if err != nil && connecting.Load() && !connected.Load() {
+	if info := connected.Load(); info != nil && info.Conn != nil && (err != nil || resp.StatusCode >= http.StatusInternalServerError) {
+		c.dialer.avoid(info.Conn)
+	}
+	if err != nil && connecting.Load() && connected.Load() == nil {
 		if ctx.Err() != nil {
 			c.http.CloseIdleConnections() // also ends the dial, for which a user's transport may have no timeout
 		}
@@ -125,14 +157,23 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 		return nil, nil, err
 	}
 	defer resp.Body.Close()
-	limit := maxAnswer * call.size
+	text, err := call.readBody(resp)
+	if err != nil {
+		return nil, nil, fmt.Errorf("reading the answer of %s: %w", n.url, err)
+	}
+	return resp, text, nil
+}
+
+// readBody reads the body of the response to the call.
+func (c *call) readBody(resp *http.Response) ([]byte, error) {
+	limit := maxAnswer * c.size
 	var text bytes.Buffer
 	text.Grow(int(min(max(resp.ContentLength, 0), int64(limit))) + bytes.MinRead) // so that ReadFrom does not grow it again
 	if _, err := text.ReadFrom(io.LimitReader(resp.Body, int64(limit)+1)); err != nil {
-		return nil, nil, fmt.Errorf("reading the answer of %s: %w", n.url, err)
+		return nil, err
 	}
 	if text.Len() > limit {
-		return nil, nil, fmt.Errorf("%s sent an answer of more than %d bytes", n.url, limit)
+		return nil, fmt.Errorf("more than %d bytes", limit)
 	}
-	return resp, text.Bytes(), nil
+	return text.Bytes(), nil
 }

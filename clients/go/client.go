@@ -34,6 +34,7 @@ const DefaultTimeout = time.Second
 type Config struct {
 	// Nodes are the API addresses of some nodes, such as http://10.0.0.1:8080. Any node
 	// answers any request. Give at least two, so that the client survives a failure.
+	// A single address may stand for several nodes, so it is tried twice.
 	Nodes []string
 
 	// Token is a token of role decide, if the nodes have a --tokens-file. New removes
@@ -59,7 +60,8 @@ type Config struct {
 
 	// HTTPClient replaces the default client, which uses no proxy and keeps enough
 	// connections for a busy API. Set it to trust your own certificate authority or to
-	// trace calls. If its transport panics, the process ends.
+	// trace calls. If its transport panics, the process may end. The client closes its idle
+	// connections after some failures, so do not share it.
 	HTTPClient *http.Client
 }
 
@@ -72,6 +74,7 @@ type Client struct {
 	onAway   func(error)
 	log      *slog.Logger
 	http     *http.Client
+	dialer   dialer
 	queue    queue
 	spare    sync.Pool // of *queuedRequest
 	nodes    nodePool
@@ -83,6 +86,7 @@ func New(config Config) (*Client, error) {
 	c := &Client{
 		token: strings.TrimSpace(config.Token), timeout: config.Timeout, whenAway: config.WhenAway,
 		onAway: config.OnAway, log: config.Log, http: config.HTTPClient,
+		dialer: dialer{Dialer: net.Dialer{Timeout: dialTimeout, KeepAlive: 15 * time.Second}},
 	}
 	if len(config.Nodes) == 0 {
 		return nil, errors.New("weir: Config.Nodes is empty; add an address such as http://127.0.0.1:8080")
@@ -92,7 +96,11 @@ func New(config Config) (*Client, error) {
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || u.RawQuery != "" || u.Fragment != "" {
 			return nil, fmt.Errorf("weir: Config.Nodes: %q is not an address such as http://127.0.0.1:8080", address)
 		}
-		c.nodes.all = append(c.nodes.all, &node{url: strings.TrimRight(address, "/")})
+		n := &node{url: strings.TrimRight(address, "/")}
+		if c.http == nil {
+			n.direct = newDirectPool(u, c.token, &c.dialer)
+		}
+		c.nodes.all = append(c.nodes.all, n)
 	}
 	if strings.ContainsFunc(c.token, unicode.IsControl) {
 		// net/http would reject every call, which would look like an outage.
@@ -113,25 +121,29 @@ func New(config Config) (*Client, error) {
 		c.log = slog.Default()
 	}
 	if c.http == nil {
-		c.http = newHTTPClient()
+		c.http = newHTTPClient(&c.dialer)
 	}
 	return c, nil
 }
 
 // Close closes idle connections. A client that lives as long as its process does not need
 // it. Calls under way continue until they are answered or time out.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.http.CloseIdleConnections()
+	for _, n := range c.nodes.all {
+		if n.direct != nil {
+			n.direct.closeIdle()
+		}
+	}
+}
 
-// dialTimeout ends dials and handshakes, which net/http continues after their call has ended.
-const dialTimeout = 10 * time.Second
-
-func newHTTPClient() *http.Client {
+func newHTTPClient(d *dialer) *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
-			DialContext:         (&net.Dialer{Timeout: dialTimeout, KeepAlive: 15 * time.Second}).DialContext,
+			DialContext:         d.dial,
 			TLSHandshakeTimeout: dialTimeout,
-			MaxIdleConnsPerHost: 512,              // for many concurrent calls of DecideAll; the default of 2 would dial for nearly each
-			IdleConnTimeout:     90 * time.Second, // nodes close idle connections after two minutes; the client must be first
+			MaxIdleConnsPerHost: maxIdle,
+			IdleConnTimeout:     idleTimeout,
 		},
 		// Nodes never redirect, so a redirect is an error.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },

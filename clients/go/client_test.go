@@ -235,10 +235,12 @@ func TestRetriesOnClosedIdleConnection(t *testing.T) {
 			}
 		}
 		same(t, "connections", w.dialed.Load(), 3)
-		if _, err := c.Refund(t.Context(), Check{Key: "k", Limit: 1, Window: time.Second}); !errors.Is(err, ErrAway) {
-			t.Errorf("refund: %v", err)
+		for _, want := range []error{nil, ErrAway} { // refunds have a connection of their own
+			if _, err := c.Decide(t.Context(), Request{Action: Refund}); !errors.Is(err, want) {
+				t.Errorf("refund: %v, want %v", err, want)
+			}
 		}
-		same(t, "connections", w.dialed.Load(), 3)
+		same(t, "connections", w.dialed.Load(), 4)
 	})
 }
 
@@ -290,6 +292,8 @@ func TestSendsTokenWithoutLoggingIt(t *testing.T) {
 			t.Error(err)
 		}
 		same(t, "token", header.Load().(string), "Bearer secret")
+		w.client(Config{Token: "secret2"}, "a").Decide(t.Context(), request)
+		same(t, "token of a take", header.Load().(string), "Bearer secret2")
 		if bytes.Contains(w.log.Bytes(), []byte("secret")) {
 			t.Error(w.logged())
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"io"
 	"log/slog"
 	"net"
@@ -23,7 +24,10 @@ import (
 	"weir/internal/fabric"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	flag.Set("rapid.seed", "1") // the command line can override it
+	goleak.VerifyTestMain(m)
+}
 
 // world is a simulated network with virtual time. A test adds nodes that behave as it needs,
 // and clients.
@@ -33,6 +37,9 @@ type world struct {
 	dialed atomic.Int64 // connections of all clients
 	log    bytes.Buffer
 	away   atomic.Int64 // calls of OnAway
+
+	ownHTTPClient bool         // whether new clients get a Config.HTTPClient
+	beforeDial    func() error // may be nil
 }
 
 // simulate runs a test in virtual time.
@@ -75,16 +82,22 @@ func (w *world) client(config Config, nodes ...string) *Client {
 		config.Nodes = append(config.Nodes, "http://"+name+":8080")
 	}
 	dial := w.net.Dialer("api")
-	transport := newHTTPClient()
-	transport.Transport.(*http.Transport).DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-		conn, err := dial(ctx, address)
+	dialContext := func(ctx context.Context, _, address string) (conn net.Conn, err error) {
+		if w.beforeDial != nil {
+			err = w.beforeDial()
+		}
+		if err == nil {
+			conn, err = dial(ctx, address)
+		}
 		if err != nil {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: err} // as net.Dialer returns it
 		}
 		w.dialed.Add(1)
 		return conn, nil
 	}
-	config.HTTPClient = transport
+	if w.ownHTTPClient {
+		config.HTTPClient = newHTTPClient(new(dialer))
+	}
 	config.OnAway = func(err error) {
 		if !errors.Is(err, ErrAway) {
 			w.t.Errorf("OnAway got %v", err)
@@ -96,6 +109,12 @@ func (w *world) client(config Config, nodes ...string) *Client {
 	c, err := New(config)
 	if err != nil {
 		w.t.Fatal(err)
+	}
+	c.http.Transport.(*http.Transport).DialContext = dialContext
+	for _, n := range c.nodes.all {
+		if host := strings.Split(n.url, "/")[2]; n.direct != nil {
+			n.direct.dial = func(ctx context.Context) (net.Conn, error) { return dialContext(ctx, "tcp", host) }
+		}
 	}
 	c.nodes.next = 0
 	w.t.Cleanup(c.Close)

@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,6 +37,18 @@ var turnedAway = []string{
 	"too many connections",
 	"too many long bodies at once",
 	"the request did not arrive in time",
+}
+
+// allTurnedAway reports whether the body of a 200 turns each request of the call away.
+func allTurnedAway(text []byte) bool {
+	text = bytes.Trim(text, "[]\n")
+	if !bytes.HasPrefix(text, []byte(`{"error"`)) { // nearly always
+		return false
+	}
+	type answer struct{ Error Problem }
+	var all []answer
+	return json.Unmarshal(fmt.Appendf(nil, "[%s]", text), &all) == nil &&
+		!slices.ContainsFunc(all, func(a answer) bool { return !slices.Contains(turnedAway, a.Error.Detail) })
 }
 
 // notFromWeir begins the Detail of a Problem for the response of another server.

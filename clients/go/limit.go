@@ -33,8 +33,8 @@ type Options struct {
 
 	// Fail answers a request without a decision. err is a *Problem, for example because
 	// the policy lacks the route, ErrAway, or the error of the request's context. By default
-	// the answer is 503 with Retry-After for the latter two. For others it is 500, and the
-	// error is logged.
+	// the answer is 503 with Retry-After for the latter two, and 400 for a malformed path.
+	// For others it is 500, and the error is logged.
 	Fail func(w http.ResponseWriter, r *http.Request, err error)
 }
 
@@ -133,6 +133,9 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 // decide asks by the most exact name of the target that weir knows. A rejected request spends
 // nothing, so the request counts once.
 func (m *middleware) decide(ctx context.Context, request Request, method string, t target) (Decision, error) {
+	if isAmbiguous(t.path) {
+		return Decision{}, &Problem{Status: http.StatusBadRequest, Title: "Bad Request", Field: "path", Detail: "routers read it in different ways"}
+	}
 	if t.path != "" {
 		byPath := request
 		byPath.Route, byPath.Method, byPath.Path = "", method, t.path
@@ -162,7 +165,7 @@ func invalidField(err error) string {
 
 func lacksRouteOrParam(err error) bool {
 	field := invalidField(err)
-	return field == "route" || field == "path" || strings.HasPrefix(field, "params.")
+	return field == "route" || strings.HasPrefix(field, "params.")
 }
 
 // isFromOldNode reports whether a node has rejected a request because it cannot match paths.
@@ -182,6 +185,10 @@ func (c *Client) fail(w http.ResponseWriter, r *http.Request, route string, err 
 	if r.Context().Err() != nil || errors.Is(err, ErrAway) {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, http.StatusText(http.StatusServiceUnavailable), http.StatusServiceUnavailable)
+		return
+	}
+	if invalidField(err) == "path" { // the fault is the sender's
+		http.Error(w, http.StatusText(http.StatusBadRequest), http.StatusBadRequest)
 		return
 	}
 	c.log.Error("no decision from weir; answering 500", "route", route, "error", err)

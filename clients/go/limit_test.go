@@ -77,6 +77,7 @@ func TestRefuseReplacesLimitHeaders(t *testing.T) {
 func TestEncodesRequests(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		var sent string
+		w.ownHTTPClient = true
 		w.serve("a", allowAll)
 		w.serve("b", allowAll)
 		c := w.client(Config{}, "a", "b")

@@ -61,8 +61,10 @@ func (p *planner) RoundTrip(r *http.Request) (*http.Response, error) {
 		err = p.policy.Plan(&plan, keys, &sent.Request)
 	case p.old:
 		err = &policy.FieldError{Field: "method", Detail: "unknown member"}
-	case p.policy.PlanPath(&plan, keys, &sent.Request, sent.Method, sent.Path) != nil || len(plan.Buckets) == 0:
-		err = &policy.FieldError{Field: "path", Detail: "no route"}
+	case p.policy.PlanPath(&plan, keys, &sent.Request, sent.Method, sent.Path) != nil:
+		err = &policy.FieldError{Field: "path", Detail: "malformed"}
+	case len(plan.Buckets) == 0:
+		err = &policy.FieldError{Field: "route", Detail: "no route"}
 	}
 	w := httptest.NewRecorder()
 	if err != nil {
@@ -115,6 +117,8 @@ func TestLimitCountsRouteOfHandler(t *testing.T) {
 		"subtree, old node":     {subtree, mount("/api/", noContent), "/api/items/1", "204 [b]", true},
 		"any handler":           {item, noContent, "/api/items/%ff?q", "204 [a]", false},
 		"any handler, no route": {item, noContent, "/other", "500 []", false},
+		"malformed path":        {item, noContent, "/api/items/%2F%ff", "400 []", false},
+		"ambiguous path":        {subtree, noContent, "/api/a%2Fb/%2F", "400 []", false},
 		"long path":             {subtree, noContent, "/api" + strings.Repeat("/a", 5000), "414 []", false},
 	} {
 		node, client := newPlanner(t, c.routes)

@@ -16,17 +16,19 @@ const (
 
 // node is what the client knows about a node.
 type node struct {
-	url   string // without a slash at the end
-	calls int    // under way
+	url    string      // without a slash at the end
+	direct *directPool // nil if all calls go through net/http
+	calls  int         // under way
 
 	failed    bool      // whether the latest call failed
 	skipUntil time.Time // if it did
 	timeouts  int       // in a row
+	abandoned bool      // whether the caller of the latest call gave up waiting
 }
 
 // nodePool chooses the nodes for each call.
 type nodePool struct {
-	mu   sync.Mutex // also guards the fields of all nodes except url
+	mu   sync.Mutex // also guards the fields of all nodes except url and direct
 	all  []*node
 	next int // the node that the next call starts with
 }
@@ -72,12 +74,26 @@ func (p *nodePool) count(n *node, calls int) {
 	n.calls += calls
 }
 
+// abandon notes that a call ended before it showed whether the node hangs.
+func (p *nodePool) abandon(n *node) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	n.abandoned = true
+}
+
+// allAnswer reports whether every node has answered its latest call.
+func (p *nodePool) allAnswer() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return !slices.ContainsFunc(p.all, func(n *node) bool { return n.failed || n.abandoned })
+}
+
 // answered marks a node as healthy and reports whether it had failed before.
 func (p *nodePool) answered(n *node) (recovered bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	recovered = n.failed
-	n.failed, n.timeouts = false, 0
+	n.failed, n.abandoned, n.timeouts = false, false, 0
 	return recovered
 }
 

@@ -68,6 +68,25 @@ func (q *queue) add(r *queuedRequest) {
 	q.start()
 }
 
+// enter counts a call that bypasses the queue, if no other is under way. If it returns true,
+// leave must follow.
+func (q *queue) enter(now time.Time) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.calls > 0 {
+		return false
+	}
+	q.calls, q.latest = 1, now
+	return true
+}
+
+func (q *queue) leave() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.calls--
+	q.start()
+}
+
 // putBack returns requests from next to the front of the queue.
 func (q *queue) putBack(requests []*queuedRequest) {
 	q.mu.Lock()

@@ -119,7 +119,7 @@ type Caller struct {
 	Application string     `json:"application,omitempty"` // the application that a Bearer token belongs to
 	Bot         *bool      `json:"bot,omitempty"`         // nil means true if Credential is Bot
 	Flags       []string   `json:"flags,omitempty"`       // of the account
-	IP          string     `json:"ip,omitempty"`          // without a port
+	IP          string     `json:"ip,omitempty"`          // older nodes refuse one with a port
 }
 
 // Credential is the way an account is authenticated. Each kind has separate limits. A policy

@@ -51,12 +51,16 @@ func TestSettleSendsTheDifferenceOnce(t *testing.T) {
 		"degraded, more": {degraded, 20, 130, "20 110", "charge"},
 		"degraded, less": {degraded, 20, 5, "20", ""},
 		"taken, less":    {strings.Replace(anyJSON, "false", `true,"taken":true`, 1), 20, 5, "20 15", "refund"},
-		"away":           {"", 20, 5, "20 5", "charge"},
-		"away, unused":   {"", 20, 0, "20", ""},
+		"away":           {"", 20, 5, "20 20 5", "charge"},
+		"away, unused":   {"", 20, 0, "20 20", ""},
 	} {
 		for _, byRoute := range []bool{true, false} {
 			simulate(t, func(t *testing.T, w *world) {
-				requests, client := record(w, c.answer), w.client(Config{}, "a")
+				answers := []string{c.answer}
+				if c.answer == "" {
+					answers = append(answers, "") // the only address is tried twice
+				}
+				requests, client := record(w, answers...), w.client(Config{}, "a")
 				ctx, cancel := context.WithCancel(t.Context())
 				var r *Reservation
 				var err error

@@ -1,0 +1,151 @@
+package weir
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode"
+)
+
+const (
+	// maxIdle is enough connections to a node for many concurrent calls of DecideAll.
+	maxIdle = 512
+	// idleTimeout is below the two minutes after which nodes close idle connections.
+	idleTimeout = 90 * time.Second
+)
+
+// directPool makes calls to one node on the calling goroutine. http.Transport passes each call
+// through two more goroutines, which takes longer than the node needs to answer.
+//
+// Nothing watches idle connections, so only a call finds out that the node has closed one. The
+// pool is therefore for calls that may be repeated.
+type directPool struct {
+	dial          func(context.Context) (net.Conn, error)
+	avoid         func(net.Conn) // is told of connections that fail
+	before, after string         // the head of a request: up to the path, and from there to the length
+
+	mu   sync.Mutex
+	idle []*directConn // the oldest first
+}
+
+type directConn struct {
+	net.Conn
+	budget    io.LimitedReader // for one response, with its headers
+	in        *bufio.Reader
+	out       []byte
+	idleSince time.Time
+}
+
+// newDirectPool returns nil for addresses that need net/http: those with TLS, an international
+// name or an IPv6 zone.
+func newDirectPool(u *url.URL, token string, d *dialer) *directPool {
+	if u.Scheme != "http" || strings.ContainsFunc(u.Host, func(r rune) bool { return r > unicode.MaxASCII || r == '%' }) {
+		return nil
+	}
+	headers := "Host: " + u.Host + "\r\nUser-Agent: Go-http-client/1.1\r\nContent-Type: application/json\r\n"
+	if token != "" {
+		headers += "Authorization: Bearer " + token + "\r\n"
+	}
+	address := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "80"))
+	return &directPool{
+		dial:   func(ctx context.Context) (net.Conn, error) { return d.dial(ctx, "tcp", address) },
+		avoid:  d.avoid,
+		before: "POST " + strings.TrimRight(u.EscapedPath(), "/"),
+		after:  " HTTP/1.1\r\n" + headers + "Content-Length: ",
+	}
+}
+
+// post returns the response to a call, and its body.
+func (p *directPool) post(ctx context.Context, call call) (*http.Response, []byte, error) {
+	if c := p.get(); c != nil {
+		resp, text, err := p.exchange(ctx, c, call)
+		if resp != nil || ctx.Err() != nil {
+			return resp, text, err
+		}
+		p.closeIdle() // the node has probably restarted
+	}
+	conn, err := p.dial(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	c := &directConn{Conn: conn, budget: io.LimitedReader{R: conn}}
+	c.in = bufio.NewReader(&c.budget)
+	return p.exchange(ctx, c, call)
+}
+
+// exchange makes a call on a connection, and then keeps or closes that.
+func (p *directPool) exchange(ctx context.Context, c *directConn, call call) (resp *http.Response, text []byte, err error) {
+	stop := context.AfterFunc(ctx, func() { c.Close() })
+	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.after...)
+	c.out = strconv.AppendInt(c.out, int64(len(call.body)), 10)
+	c.out = append(append(c.out, "\r\n\r\n"...), call.body...)
+	_, unsent := c.Write(c.out) // a node that hangs up early may still have said why
+	c.budget.N = int64(maxAnswer * (call.size + 1))
+	for err == nil && (resp == nil || resp.StatusCode < http.StatusOK) {
+		resp, err = http.ReadResponse(c.in, nil)
+	}
+	if err == nil {
+		text, err = call.readBody(resp)
+	}
+	if err != nil || resp.StatusCode >= http.StatusInternalServerError {
+		p.avoid(c)
+	}
+	if stop() && unsent == nil && err == nil && !resp.Close && c.in.Buffered() == 0 {
+		p.put(c)
+	} else {
+		c.Close()
+	}
+	if err != nil {
+		err = fmt.Errorf("reading the answer: %w", cmp.Or(context.Cause(ctx), err))
+	}
+	return resp, text, err
+}
+
+// get returns the newest idle connection, or nil.
+func (p *directPool) get() *directConn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for len(p.idle) > 0 && time.Since(p.idle[0].idleSince) > idleTimeout {
+		p.remove(0).Close()
+	}
+	if len(p.idle) == 0 {
+		return nil
+	}
+	return p.remove(len(p.idle) - 1)
+}
+
+func (p *directPool) put(c *directConn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.idle) == maxIdle {
+		p.remove(0).Close()
+	}
+	c.idleSince = time.Now()
+	p.idle = append(p.idle, c)
+}
+
+func (p *directPool) closeIdle() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.idle {
+		c.Close()
+	}
+	p.idle = nil
+}
+
+// remove takes an idle connection out of the pool. The caller must hold p.mu.
+func (p *directPool) remove(i int) *directConn {
+	c := p.idle[i]
+	p.idle = slices.Delete(p.idle, i, i+1)
+	return c
+}

@@ -1,0 +1,131 @@
+package weir
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httptrace"
+	"runtime/debug"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/net/dns/dnsmessage"
+)
+
+func TestLoneRequestStaysOnCallersGoroutine(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.serve("a", func(rw http.ResponseWriter, r *http.Request) {
+			same(t, "target", r.Host+r.RequestURI, "a:8080/my%20weir/v1/decide")
+			rw.WriteHeader(http.StatusEarlyHints)
+			rw.(http.Flusher).Flush() // so that the body is chunked
+			allowAll(rw, r)
+		})
+		c := w.client(Config{Nodes: []string{"http://a:8080/my%20weir/"}, WhenAway: Failing})
+		w.beforeDial = func() error {
+			same(t, "Decide is on the stack", strings.Contains(string(debug.Stack()), "(*Client).Decide"), true)
+			return nil
+		}
+		for _, pause := range []time.Duration{0, idleTimeout, idleTimeout + 1} {
+			time.Sleep(pause)
+			_, err := c.Decide(t.Context(), request)
+			same(t, "error", err, nil)
+		}
+		same(t, "connections", w.dialed.Load(), 2)
+
+		w.beforeDial = nil
+		var traced atomic.Bool
+		c.Decide(httptrace.WithClientTrace(t.Context(), &httptrace.ClientTrace{WroteHeaders: func() { traced.Store(true) }}), request)
+		same(t, "traced", traced.Load(), true)
+	})
+}
+
+// Callers give up long before the client would. It must still find out that a node hangs.
+func TestImpatientCallersLeaveHangingNode(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		hangs := w.serve("a", hang)
+		w.serve("b", allowAll)
+		c := w.client(Config{}, "a", "b")
+		for range 100 {
+			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
+			c.Decide(ctx, request)
+			cancel()
+			time.Sleep(10 * time.Millisecond)
+		}
+		same(t, "calls to the node that hangs", hangs.Load(), 2)
+	})
+}
+
+// A load balancer has given all connections so far to a node that then hangs.
+func TestOneAddressIsRetriedOnNewConnection(t *testing.T) {
+	for _, own := range []bool{false, true} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.serve("a", func(rw http.ResponseWriter, r *http.Request) {
+				time.Sleep(time.Millisecond)
+				if r.Context().Value(onConnection{}).(*atomic.Int64).Add(1) > 1 {
+					hang(rw, r)
+				}
+				allowAll(rw, r)
+			})
+			w.ownHTTPClient = own
+			c := w.client(Config{WhenAway: Failing}, "a")
+			var callers sync.WaitGroup
+			for range 5 {
+				callers.Go(func() { c.DecideAll(t.Context(), []Request{request}) })
+			}
+			callers.Wait()
+			_, err := c.Decide(t.Context(), request)
+			same(t, "connections and error", fmt.Sprint(w.dialed.Load(), err), "6 <nil>")
+		})
+	}
+}
+
+// resolveToTwo answers one DNS query with 127.0.0.1 and 127.0.0.2.
+func resolveToTwo(conn net.Conn) {
+	defer conn.Close()
+	var length uint16
+	binary.Read(conn, binary.BigEndian, &length)
+	query, _ := io.ReadAll(io.LimitReader(conn, int64(length)))
+	var m dnsmessage.Message
+	if m.Unpack(query) != nil {
+		return
+	}
+	m.Response, m.Authoritative = true, true
+	for q, i := m.Questions[0], byte(1); q.Type == dnsmessage.TypeA && i <= 2; i++ {
+		m.Answers = append(m.Answers, dnsmessage.Resource{
+			Header: dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class}, Body: &dnsmessage.AResource{A: [4]byte{127, 0, 0, i}},
+		})
+	}
+	answer, _ := m.Pack()
+	conn.Write(append(binary.BigEndian.AppendUint16(nil, uint16(len(answer))), answer...))
+}
+
+func TestOneNameIsRetriedAtItsNextAddress(t *testing.T) {
+	first := httptest.NewServer(respond(503, "application/problem+json", `{"detail":"this node is not ready to decide"}`))
+	defer first.Close()
+	_, port, _ := net.SplitHostPort(first.Listener.Addr().String())
+	listener, err := net.Listen("tcp", "127.0.0.2:"+port)
+	if err != nil {
+		t.Skip("no second loopback address: ", err)
+	}
+	second := &httptest.Server{Listener: listener, Config: &http.Server{Handler: allowAny}}
+	second.Start()
+	defer second.Close()
+	for _, action := range []Action{Take, Charge} {
+		c, _ := New(Config{Nodes: []string{"http://weir.test.:" + port}, WhenAway: Failing, Timeout: time.Minute})
+		defer c.Close()
+		c.dialer.Resolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go resolveToTwo(server)
+			return client, nil
+		}}
+		_, err := c.Decide(t.Context(), Request{Action: action})
+		same(t, string(action), err, nil)
+	}
+}
