@@ -22,7 +22,8 @@ type Client struct {
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 
-	live atomic.Pointer[link] // the connection in use; changed with mu held
+	live         atomic.Pointer[link]         // the connection in use; changed with mu held
+	capabilities atomic.Pointer[Capabilities] // of the peer
 
 	mu      sync.Mutex
 	attempt *attempt      // to connect, or nil
@@ -41,7 +42,7 @@ type attempt struct {
 // NewClient returns a client of the peer at the address.
 func NewClient(cfg Config, peer Node, address string) *Client {
 	c := &Client{cfg: cfg.complete(), peer: peer, address: address}
-	c.calls.New = func() any { return newCall() }
+	c.calls.New = func() any { return newCall(c.cfg.Clock) }
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
@@ -62,7 +63,8 @@ func (c *Client) Decide(ctx context.Context, req *DecideRequest) (*DecideReply, 
 }
 
 // DecideInto is like Decide, but has a timeout of its own, and uses the memory of the
-// reply again. After an error the reply is useless.
+// reply again. After an error the reply is useless. Pauses of this process do not count
+// towards the timeout.
 func (c *Client) DecideInto(ctx context.Context, within time.Duration, req *DecideRequest, reply *DecideReply) error {
 	checks := 0
 	for _, group := range req.Groups {
@@ -89,9 +91,9 @@ func (c *Client) Query(ctx context.Context, subject, text string) (string, error
 func (c *Client) exchange(ctx context.Context, within time.Duration, x exchange) (string, error) {
 	call := c.calls.Get().(*call)
 	call.exchange = x
-	call.timer.Reset(within)
+	call.timeout.start(within)
 	err := c.await(ctx, call)
-	call.timer.Stop()
+	call.timeout.timer.Stop()
 	answer := call.answer
 	call.exchange, call.err = exchange{}, nil
 	c.calls.Put(call)
@@ -105,7 +107,7 @@ func (c *Client) exchange(ctx context.Context, within time.Duration, x exchange)
 // await returns once nothing else refers to the call.
 func (c *Client) await(ctx context.Context, call *call) *Error {
 	for ctx.Err() == nil {
-		l, err := c.connect(ctx, call.timer.C)
+		l, err := c.connect(ctx, &call.timeout)
 		if err != nil {
 			return err
 		}
@@ -119,11 +121,9 @@ func (c *Client) await(ctx context.Context, call *call) *Error {
 			// return an error.
 			continue
 		}
-		select {
-		case <-call.done:
+		call.timeout.awake = call.sent
+		if call.timeout.wait(ctx, call.done) {
 			return call.err
-		case <-ctx.Done():
-		case <-call.timer.C:
 		}
 		if l.abandon(call) {
 			return ended(ctx, c.peer.Name, true)
@@ -136,7 +136,7 @@ func (c *Client) await(ctx context.Context, call *call) *Error {
 
 // connect returns the live link, or waits for the attempt to open one, until ctx ends or
 // the time is over.
-func (c *Client) connect(ctx context.Context, over <-chan time.Time) (*link, *Error) {
+func (c *Client) connect(ctx context.Context, within *timeout) (*link, *Error) {
 	if l := c.live.Load(); l != nil {
 		return l, nil
 	}
@@ -144,11 +144,8 @@ func (c *Client) connect(ctx context.Context, over <-chan time.Time) (*link, *Er
 	if a == nil {
 		return l, err
 	}
-	select {
-	case <-a.done:
+	if within.wait(ctx, a.done) {
 		return a.link, a.err
-	case <-ctx.Done():
-	case <-over:
 	}
 	return nil, ended(ctx, c.peer.Name, false)
 }
@@ -224,6 +221,7 @@ func (c *Client) open() (*link, *Error) {
 		return nil, c.error(CodeUnavailable, "no hello", err)
 	}
 	c.measured(sent, received, clock)
+	c.capabilities.Store(new(h.capabilities))
 	return l, nil
 }
 

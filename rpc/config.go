@@ -20,6 +20,9 @@ func (n Node) IsZero() bool { return n == Node{} }
 type Config struct {
 	Self Node
 
+	// Capabilities are those that the server states.
+	Capabilities Capabilities
+
 	// Clock returns the time by which this node decides, in Unix nanoseconds, never
 	// negative. Each call reads it once or twice. The default is the system clock.
 	Clock func() int64

@@ -10,8 +10,7 @@ import (
 )
 
 // Protocol is the version of the frames in doc.go. Nodes of different versions refuse
-// each other. Raise it with every change of the frames, of what messages mean, or of
-// ring.Format.
+// each other. So it stays, and additions become [Capabilities].
 const Protocol = 6
 
 const maxHello = 4096 // bytes of a frame of the handshake
@@ -25,6 +24,8 @@ type handshake struct {
 	fr     *frameReader
 	server bool      // this node is the server
 	by     time.Time // deadline
+
+	capabilities Capabilities // of the server, after greetServer
 }
 
 // greetServer introduces this node to the server, which must be the wanted node. It
@@ -61,6 +62,9 @@ func (h *handshake) greetServer(want Node) (sent, received, clock int64, err err
 	err = h.receive(func(d *decoder) {
 		server = d.node("server")
 		clock = int64(d.uint("clock", maxInt64))
+		if d.left() > 0 {
+			h.capabilities = Capabilities(d.uint("capabilities", maxUint64))
+		}
 	})
 	received = h.cfg.Clock()
 	if err == nil && server != want {
@@ -95,9 +99,10 @@ func (h *handshake) greetClient() (client Node, err error) {
 	}); err != nil {
 		return
 	}
-	return client, h.send(4, kindHello, func(e *encoder) {
+	return client, h.send(5, kindHello, func(e *encoder) {
 		e.node(h.cfg.Self)
 		e.uint(uint64(h.cfg.Clock()))
+		e.uint(uint64(h.cfg.Capabilities))
 	})
 }
 

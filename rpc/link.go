@@ -37,17 +37,15 @@ type exchange struct {
 // the goroutine that has removed it, which either completes it or gives it back.
 type call struct {
 	exchange
-	id    uint64
-	sent  int64 // own clock
-	err   *Error
-	done  chan struct{} // receives once the call is complete
-	timer *time.Timer   // its caller's
+	id      uint64
+	sent    int64 // own clock
+	err     *Error
+	done    chan struct{} // receives once the call is complete
+	timeout timeout       // its caller's
 }
 
-func newCall() *call {
-	c := &call{done: make(chan struct{}, 1), timer: time.NewTimer(0)}
-	c.timer.Stop()
-	return c
+func newCall(clock func() int64) *call {
+	return &call{done: make(chan struct{}, 1), timeout: newTimeout(clock)}
 }
 
 func (c *call) complete(err *Error) {
@@ -132,7 +130,7 @@ func (l *link) abandon(c *call) bool {
 	}
 	l.mu.Lock()
 	now := time.Now()
-	if l.silent.IsZero() {
+	if l.silent.IsZero() || c.timeout.pauses > 0 { // after a pause, replies may wait to be read
 		l.silent = now
 	}
 	stalled := now.Sub(l.silent) >= stallTimeout

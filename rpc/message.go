@@ -87,7 +87,9 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 	if ctx.Err() != nil {
 		return 0, ended(ctx, c.peer.Name, false)
 	}
-	l, err := c.connect(ctx, time.After(DefaultTimeout))
+	within := newTimeout(c.cfg.Clock)
+	within.start(DefaultTimeout)
+	l, err := c.connect(ctx, &within)
 	if err != nil {
 		return 0, err
 	}

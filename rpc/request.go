@@ -49,7 +49,7 @@ type DecideReply struct {
 // GroupResult is the result of one group.
 type GroupResult struct {
 	NotHolder bool   // nothing was decided: ask Holder
-	Degraded  bool   // decided after a failure, so what only the failed node knew may be missing
+	Degraded  bool   // a failure may affect the results; with NotHolder: a silent node may have taken the units
 	Holder    string // name of the node to ask instead; may be empty
 	// Results holds a result for each check, in order. Takes may end with the first
 	// refused check.

@@ -1,0 +1,71 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+const (
+	timeoutParts = 4
+	maxPauses    = 16 // that one call does not count
+)
+
+// timeout limits a call by the time in which this process runs. After a pause, as under CPU
+// throttling, a plain timer fires before the waiting reply is read. The caller would then blame the
+// peer, and repeat what the peer has already done.
+//
+// So the time passes in parts, and a part that took much too long does not count.
+type timeout struct {
+	timer      *time.Timer
+	clock      func() int64
+	part, left time.Duration
+	awake      int64 // the latest reading of the clock, or 0
+	pauses     int
+}
+
+func newTimeout(clock func() int64) timeout {
+	t := timeout{timer: time.NewTimer(0), clock: clock}
+	t.timer.Stop()
+	return t
+}
+
+func (t *timeout) start(d time.Duration) {
+	t.part, t.left, t.awake, t.pauses = d/timeoutParts+1, d, 0, 0
+	t.timer.Reset(t.part)
+}
+
+// wait reports whether done receives before the time is over or ctx ends. If the deadline of ctx has
+// passed during a pause, the answer is late anyway, and wait allows one more part.
+func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
+	for ended := ctx.Done(); ; {
+		select {
+		case <-done:
+			return true
+		case <-ended:
+		case <-t.timer.C:
+		}
+		switch paused, err := t.paused(), ctx.Err(); {
+		case errors.Is(err, context.Canceled):
+			return false
+		case paused:
+			ended = nil // the timer of its deadline may fire a moment later
+		case err != nil || t.left <= t.part:
+			return false
+		default:
+			t.left, ended = t.left-t.part, ctx.Done()
+		}
+		t.timer.Reset(min(t.part, t.left))
+	}
+}
+
+// paused reports whether this process stood still in the last part.
+func (t *timeout) paused() bool {
+	before := t.awake
+	t.awake = t.clock()
+	if before == 0 || time.Duration(t.awake-before) <= 2*t.part {
+		return false
+	}
+	t.pauses++
+	return t.pauses <= maxPauses
+}
