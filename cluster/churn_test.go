@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	churnRounds = flag.Int("churn.rounds", 5, "changes of the membership in TestChurn")
+	churnRounds = flag.Int("churn.rounds", 6, "changes of the membership in TestChurn")
 	churnSeed   = flag.Uint64("churn.seed", 1, "seed of TestChurn; 0 picks one")
 )
 
@@ -39,6 +39,7 @@ type churn struct {
 	gone     []*gossipNode // since the last round
 	round    uint64
 	log      map[churnBucket][]time.Time // instants at which a unit was admitted
+	exact    []leaky.Check               // buckets that got a single take, whose result was not degraded
 	cut      cut
 	differed time.Time     // last instant at which views differed
 	slowest  time.Duration // greatest time until the views agreed after a cut
@@ -80,7 +81,10 @@ func TestChurn(t *testing.T) {
 				runtime.ReadMemStats(&before)
 				goroutines[0] = runtime.NumGoroutine() / len(c.nodes)
 			}
-			what := c.next()
+			what := "stalled link"
+			if i%10 > 0 {
+				what = c.next()
+			}
 			counts[what]++
 			extra += c.play(what)
 			if t.Failed() {
@@ -226,6 +230,15 @@ func (c *churn) change(what string) (costly []span) {
 		c.net.Reconnect(hostOf(n.self.Name))
 		c.cut = cut{costs: time.Now(), healed: time.Now()}
 		c.show(n)
+	case "stalled link": // all holders live, but calls time out
+		a, b := hostOf(c.nodes[0].self.Name), hostOf(c.nodes[1].self.Name)
+		for range 4 {
+			c.net.Cut(a, b)
+			time.Sleep(200 * time.Millisecond)
+			c.net.Heal(a, b)
+			time.Sleep(time.Second)
+		}
+		c.cut = cut{costs: began, healed: time.Now()}
 	case "split":
 		n := pick()
 		for _, other := range c.nodes {
@@ -319,11 +332,15 @@ func (c *churn) call(random *rand.Rand) {
 	n := c.nodes[random.IntN(len(c.nodes))]
 	bucket := check(uint32(random.IntN(churnParts)*ring.Partitions/churnParts), c.round, c.rule)
 	c.mu.Unlock()
-	began := time.Now()
-	out := n.Decide(c.t.Context(), one(bucket), take)[0]
+	began, single := time.Now(), check(bucket.Partition, random.Uint64(), c.rule)
+	results := n.Decide(c.t.Context(), [][]leaky.Check{{bucket}, {single}}, take)
+	out := results[0]
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.calls++
+	if !results[1].Degraded {
+		c.exact = append(c.exact, single)
+	}
 	switch {
 	case !slices.Contains(c.nodes, n): // the node is gone, and a real caller would retry elsewhere
 	case len(out.Results) == 0:
@@ -427,6 +444,7 @@ func (c *churn) apart() string {
 // and some earlier ones. Units admitted in the costly spans may be lost.
 func (c *churn) check(what string, costly []span) int {
 	synctest.Wait()
+	c.checkOnce(what)
 	extra := 0
 	for bucket, times := range c.log {
 		known := int64(-1)
@@ -462,4 +480,19 @@ func (c *churn) check(what string, costly []span) int {
 	}
 	c.failed = nil
 	return extra
+}
+
+// checkOnce checks that no take was applied twice, unless its result said that it was degraded.
+func (c *churn) checkOnce(what string) {
+	var groups [][]leaky.Check
+	for _, single := range c.exact {
+		groups = append(groups, []leaky.Check{single})
+	}
+	for i, out := range c.nodes[0].Decide(c.t.Context(), groups, Options{Action: leaky.Peek}) {
+		if len(out.Results) == 0 || c.rule.Used(out.Results[0]) > 1 {
+			c.t.Errorf("%s: one take in partition %d leaves %q of %d", what, c.exact[i].Partition, show([]GroupResult{out}), churnLimit)
+		}
+	}
+	c.nodes[0].Decide(c.t.Context(), groups, Options{Action: leaky.Reset}) // frees their memory
+	c.exact = nil
 }

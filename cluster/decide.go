@@ -41,8 +41,8 @@ type GroupResult struct {
 	// Results has the results of the checks in order. It ends with the first refusal if
 	// the action is Take, and is empty if the group was not decided.
 	Results []leaky.Result
-	// Degraded says that a failure may affect the results: a backup has just taken over,
-	// this node sees no other member, or Unreached is true.
+	// Degraded says that a failure may affect the results: a backup has just taken over, a take
+	// may count twice, the bucket was lost, this node sees no other member, or Unreached is true.
 	Degraded bool
 	// Unreached says that neither the holder nor its backup answered. With DecideAlone this
 	// node has decided the group with its own tables, else nothing was decided.
@@ -57,7 +57,6 @@ type Memory struct {
 	undecided    []*group
 	request      rpc.DecideRequest
 	reply        rpc.DecideReply
-	all          *takeAllMemory // nil before the first TakeAll of several groups
 }
 
 // reset returns results with room for all checks.
@@ -87,7 +86,7 @@ func (m *Memory) reset(groups [][]leaky.Check) []GroupResult {
 // another node has confirmed that it still holds their partitions.
 //
 // Decide never repeats a charge or a refund that a node may have received, so a failure can
-// lose one. A reset is safe to repeat.
+// lose one. A reset is safe to repeat. It repeats a take, and the result is then degraded.
 func (c *Cluster) Decide(ctx context.Context, groups [][]leaky.Check, opts Options) []GroupResult {
 	return c.DecideInto(ctx, new(Memory), groups, opts)
 }
@@ -227,7 +226,7 @@ func (c *Cluster) finish(ctx context.Context, g *group) (done bool) {
 		if g.path.FailedOver() {
 			c.stats.Backup.Add(1)
 		}
-		if g.route.Degraded {
+		if g.route.Degraded || g.maybeTaken {
 			g.output.Degraded = true
 			c.countDegraded(ReasonFailover, g)
 		}

@@ -192,7 +192,7 @@ func TestDecideEndsWithContext(t *testing.T) {
 // not know the others yet.
 func TestDecidesWithoutActiveMember(t *testing.T) {
 	for sees, want := range map[string]string{
-		"n1:leaving": "+1", "n1:leaving n2:failed": "+1",
+		"n1:leaving": "+1", "n1:leaving n2:failed": "+1 degraded",
 		"": "degraded", "n1:joining": "degraded", "n1:joining n2:joining": "degraded",
 	} {
 		virtually(t, func(t *testing.T, w *world) {

@@ -28,6 +28,8 @@ type group struct {
 	// maybeApplied says that a node has failed after it may have applied a charge or a refund.
 	// A retry could apply it twice.
 	maybeApplied bool
+	// maybeTaken says the same of a take. That is repeated, because the caller needs a decision.
+	maybeTaken bool
 
 	// On the first node.
 	output *GroupResult // for the caller of Decide
@@ -71,14 +73,17 @@ func (g *group) culprit() string {
 }
 
 // mustNotRetry reports whether a retry could charge or refund twice. A second refund would return
-// units of other callers, and a second charge could lock the caller out for hours. Takes and resets
-// are safe to repeat.
+// units of other callers, and a second charge could lock the caller out for hours. A second take
+// admits nothing extra, and the other actions are idempotent.
 func (g *group) mustNotRetry(err error) bool {
-	var failure *rpc.Error
-	if action := g.options.Action; action != leaky.Charge && action != leaky.Refund || !errors.As(err, &failure) || !failure.Sent {
-		return false
-	}
-	return slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 })
+	action := g.options.Action
+	return (action == leaky.Charge || action == leaky.Refund) && g.mayCount(err)
+}
+
+// mayCount reports whether the group's cost may have reached a node whose call has failed.
+func (g *group) mayCount(err error) bool {
+	failure, ok := errors.AsType[*rpc.Error](err)
+	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 })
 }
 
 // nextBatch returns as many groups as one request can carry, and the rest.
@@ -113,12 +118,15 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 		c.config.Log.Debug("a call to another node failed", "node", p.node.Name, "error", err)
 		for _, g := range groups {
 			g.maybeApplied = g.mustNotRetry(err)
+			g.maybeTaken = g.maybeTaken || g.options.Action.Takes() && g.mayCount(err)
 		}
 		return err
 	}
 	end("")
 	for i, g := range groups {
-		switch answer := &memory.reply.Groups[i]; {
+		answer := &memory.reply.Groups[i]
+		g.maybeTaken = g.maybeTaken || answer.NotHolder && answer.Degraded
+		switch {
 		case !answer.NotHolder:
 			g.results = append(g.results, answer.Results...)
 			g.route = holder.Route{Action: holder.Decide, Degraded: answer.Degraded}

@@ -28,6 +28,8 @@ const hop = time.Millisecond
 type world struct {
 	t   *testing.T
 	net *fabric.Network
+
+	beforeOpen func(*Cluster) // called for each node, if set
 }
 
 // virtually runs a test in virtual time.
@@ -108,6 +110,14 @@ func (w *world) config(name string, members Membership) Config {
 	}
 }
 
+func (w *world) newCluster(config Config) *Cluster {
+	c := New(config)
+	if w.beforeOpen != nil {
+		w.beforeOpen(c)
+	}
+	return c
+}
+
 // node starts a node with the View that the text describes.
 func (w *world) node(name, sees string, change ...func(*Config)) (*Cluster, *testMembers) {
 	w.t.Helper()
@@ -117,7 +127,7 @@ func (w *world) node(name, sees string, change ...func(*Config)) (*Cluster, *tes
 		f(&config)
 	}
 	d.view.Store(view(""))
-	c := New(config)
+	c := w.newCluster(config)
 	c.Open(w.net.Listen(rpcOf(name)))
 	w.t.Cleanup(func() {
 		if err := c.Close(); err != nil {
@@ -341,7 +351,7 @@ func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
 	}
 	config := w.config(name, r)
 	config.RPC.Self.Boot = boot
-	n := &gossipNode{Cluster: New(config), ring: r}
+	n := &gossipNode{Cluster: w.newCluster(config), ring: r}
 	w.t.Cleanup(n.stop)
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()

@@ -51,7 +51,7 @@ func (c *Cluster) endStep(p *partition, out *holder.Out) {
 	for _, ready := range out.Ready {
 		g := ready.Tag.(*group)
 		if ready.Action == holder.Decide {
-			p.decide(g, c.clock())
+			ready.Degraded = p.decide(g, c.clock()) || ready.Degraded
 		}
 		g.ready <- ready.Route
 	}
@@ -83,6 +83,9 @@ func (p *partition) decideNow(action leaky.Action, checks []leaky.Check, results
 		if p.NeedsFormer(&checks[i], at) { // this would change two words at once
 			return false
 		}
+		if p.Lost(&checks[i], at) {
+			return false
+		}
 	}
 	p.tickSoon()
 	*results = apply(action, p, checks, *results, at)
@@ -104,7 +107,7 @@ func (c *Cluster) routeGroup(g *group, at int64, out *holder.Out) {
 	g.route = p.Route(now, &g.call, out)
 	switch g.route.Action {
 	case holder.Decide:
-		p.decide(g, at)
+		g.route.Degraded = p.decide(g, at) || g.route.Degraded
 	case holder.Wait:
 		g.ready = make(chan holder.Route, 1)
 	}
@@ -142,10 +145,11 @@ func (c *Cluster) stopWaiting(g *group) {
 }
 
 // decide decides a group on the node that holds its partition. The caller must hold the lock for
-// writing.
-func (p *partition) decide(g *group, at int64) {
+// writing. It reports whether a bucket may lack units, because the partition was lost.
+func (p *partition) decide(g *group, at int64) (lost bool) {
 	for i := range g.checks {
 		p.MoveFormer(&g.checks[i], at)
+		lost = lost || p.Lost(&g.checks[i], at)
 	}
 	p.tickSoon()
 	g.results = apply(g.options.Action, p, g.checks, g.results, at)
@@ -153,6 +157,7 @@ func (p *partition) decide(g *group, at int64) {
 		g.copied = make(chan struct{})
 		p.refunds = append(p.refunds, pendingRefund{p.BatchNumber(), g.copied})
 	}
+	return lost
 }
 
 // stopAwaitingCopy forgets a refund, and reports whether the backup does not know of it yet.
@@ -183,6 +188,9 @@ func (c *Cluster) decideAlone(g *group) {
 		return
 	}
 	p.tickSoon()
+	if g.maybeTaken {
+		p.DelayLocal(c.now())
+	}
 	var table *shard.Table
 	for i := range g.checks {
 		table = p.LocalTable(g.checks[i].Fingerprint, at) // the same table each time

@@ -77,6 +77,6 @@ func TestWithoutReplicasCrashLosesWords(t *testing.T) {
 		seenByA.set(view(without))
 		seenByB.set(view(without))
 		w.settle(a, b)
-		same(t, "after the crash of the holder", show(a.Decide(t.Context(), bucket, take)), "+8")
+		same(t, "after the crash of the holder", show(a.Decide(t.Context(), bucket, take)), "+8 degraded")
 	})
 }

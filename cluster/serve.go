@@ -71,9 +71,9 @@ func fill(results []rpc.GroupResult, groups []*group) {
 	for i, g := range groups {
 		r := &results[i]
 		if g.route.Action == holder.Decide {
-			r.Results, r.Degraded = g.results, g.route.Degraded
+			r.Results, r.Degraded = g.results, g.route.Degraded || g.maybeTaken
 		} else {
-			r.NotHolder, r.Holder = true, g.route.To.Name
+			r.NotHolder, r.Holder, r.Degraded = true, g.route.To.Name, g.maybeTaken
 		}
 	}
 }

@@ -56,5 +56,3 @@ func (c *Cluster) TakeAll(ctx context.Context, memory *Memory, groups [][]leaky.
 	}
 	return results, t.Refusal() < 0
 }
-
-type takeAllMemory struct{}

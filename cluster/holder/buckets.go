@@ -16,11 +16,35 @@ func (p *Partition) Take(check *leaky.Check, at int64) leaky.Result {
 		p.change(check.Fingerprint, check.Cost)
 		p.changing.Unlock()
 	}
+	if full(check, res) {
+		return p.withExcess(check, res)
+	}
 	return res
 }
 
 // Peek returns the result that Take would.
-func (p *Partition) Peek(check *leaky.Check, at int64) leaky.Result { return p.table.Peek(check, at) }
+func (p *Partition) Peek(check *leaky.Check, at int64) leaky.Result {
+	res := p.table.Peek(check, at)
+	if full(check, res) {
+		return p.withExcess(check, res)
+	}
+	return res
+}
+
+// full reports whether a bucket with this result holds at least its whole limit.
+func full(check *leaky.Check, res leaky.Result) bool {
+	return res.Remaining == 0 && int64(res.ResetAfter) >= check.Rule.Limit()*int64(check.Rule.Interval())
+}
+
+// withExcess adds a debt that a former rule has left to the delays of a result. It reads the clock
+// again, because at an earlier instant a concurrent take looks like such a debt.
+func (p *Partition) withExcess(check *leaky.Check, res leaky.Result) leaky.Result {
+	excess := check.Rule.Excess(p.table.Get(check.Fingerprint), p.clock())
+	if res.ResetAfter += excess; res.RetryAfter > 0 {
+		res.RetryAfter += excess
+	}
+	return res
+}
 
 // Charge spends the check's cost, room or not. Like takes, charges may run at the same time.
 func (p *Partition) Charge(check *leaky.Check, at int64) leaky.Result {

@@ -55,6 +55,7 @@ type contact struct {
 	replaced   bool             // it was in a view, and a later run of the member is now
 	pingedAt   int64            // when the last heartbeat was sent
 	unanswered int64            // when the oldest unanswered heartbeat was sent, 0 if there is none
+	answered   int64            // when the latest answered heartbeat was sent
 	late       [lateBeats]int64 // when the last late answers arrived
 	trip       int64            // how long the last late answer took
 	slow       bool             // the last result of isSlow
@@ -160,6 +161,7 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		c := d.contact(from, now)
+		c.answered = max(c.answered, int64(m.Number))
 		if int64(m.Number) >= c.unanswered {
 			c.unanswered = 0
 		}

@@ -27,3 +27,12 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	}
 	return h
 }
+
+// hasRead reports whether the peer has read all calls that were sent before an instant. Heartbeats
+// share the connection of calls, so the answer to a later one proves it.
+func (d *Detector) hasRead(n rpc.Node, before int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.contacts[n]
+	return c != nil && c.answered >= before
+}

@@ -40,7 +40,7 @@ func (p *Partition) sendMerge() {
 
 func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
 	switch {
-	case p.role == roleGranting:
+	case p.role == roleGranting, p.role == roleHolder && len(p.waiting) > 0: // the words may include the waiting calls
 		return // the sender repeats it
 	case !p.hasLease():
 		if p.holder != from && !p.holder.IsZero() {
@@ -100,6 +100,11 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	return p.local
 }
 
+// DelayLocal keeps the local table from the holder until that has read all calls sent so far. Call it
+// for a take that is decided locally while it may still wait at the holder. A merge after the take
+// counts it once, but a merge before it twice.
+func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
+
 // mergeLocal merges the local table into the partition, of which this node is the holder now.
 func (p *Partition) mergeLocal() {
 	if p.local == nil {
@@ -130,7 +135,7 @@ func (p *Partition) sendLocal() {
 	}
 	s := &p.localStream
 	switch {
-	case to.IsZero() || to == p.peers.self || p.peers.unresponsive(p.now, to):
+	case to.IsZero() || to == p.peers.self || p.peers.unresponsive(p.now, to) || !p.peers.hasRead(to, p.localAfter):
 		return
 	case s.to != to:
 		*s = newStream(to)

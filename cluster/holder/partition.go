@@ -53,6 +53,7 @@ type Partition struct {
 	degradeNext      bool       // no other node confirmed that this one is the holder: the next decision is degraded
 	changing         sync.Mutex // held by concurrent decisions that call change
 	confirmedAtPause uint64     // CountPauses when the role was last known to be in force, or 0
+	lostAt           int64      // when this node opened the partition without its buckets, see Lost; 0 if it has them
 	peers            *Peers
 	table            *shard.Table
 
@@ -83,6 +84,7 @@ type Partition struct {
 
 	local       *shard.Table // decisions made while no holder could be reached; nil if there are none
 	localStream stream       // of these, to the holder
+	localAfter  int64        // see DelayLocal
 
 	situation Situation // without pauses, at the last call of maintain
 	waiting   []*Call
@@ -177,6 +179,7 @@ func (p *Partition) becomeHolder(epoch uint64) {
 func (p *Partition) open(epoch uint64) {
 	p.becomeHolder(epoch)
 	p.out.Opened++
+	p.lostAt = p.clock() // until maintain finds no failed member
 	p.begin()
 }
 

@@ -46,6 +46,10 @@ func (p *Placement) Owns(partition uint32, node rpc.Node) bool {
 	return owner == node
 }
 
+func (p *Placement) anyFailed() bool {
+	return slices.ContainsFunc(p.Others, func(m Member) bool { return m.State == Failed })
+}
+
 // Peers is what all partitions of a node share: the view, the failure detector, and the rate at
 // which the node builds copies. It is safe for concurrent use.
 type Peers struct {

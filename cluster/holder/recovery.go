@@ -3,6 +3,7 @@ package holder
 import (
 	"time"
 
+	"weir/leaky"
 	"weir/rpc"
 )
 
@@ -64,4 +65,10 @@ func (p *Partition) onAskBuckets(from rpc.Node, m *rpc.Message) {
 	default:
 		p.sendMessage(from, rpc.Message{Kind: mergeBuckets, Epoch: m.Epoch, Number: p.nextNumber(), Flags: flagLast})
 	}
+}
+
+// Lost reports whether the check's bucket may lack units that only failed members have: this node
+// opened the partition less than a window ago, and those members are neither back nor forgotten.
+func (p *Partition) Lost(check *leaky.Check, at int64) bool {
+	return p.lostAt != 0 && at-p.lostAt < int64(check.Rule.Window())
 }

@@ -113,6 +113,9 @@ func (p *Partition) maintain() {
 			s.hurry()
 		}
 	}
+	if p.lostAt != 0 && !p.peers.Placement().anyFailed() {
+		p.lostAt = 0
+	}
 	if p.role == roleHolder {
 		p.mergeLocal()
 	} else {
