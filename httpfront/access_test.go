@@ -72,7 +72,7 @@ func TestRoles(t *testing.T) {
 // without an Origin. Links to the status page itself are allowed, because it contains no data.
 func TestForeignPagesGetNothingFromAdminListener(t *testing.T) {
 	n := start(t, setup{rules: oneBucket})
-	open := []string{"/", "/page.css", "/page.js", "/limits.js", "/shared.js", "/healthz", "/readyz"}
+	open := []string{"/", "/page.css", "/page.js", "/limits.js", "/shared.js", "/healthz", "/readyz", "/healthcheck"}
 	for _, e := range n.front.endpoints() {
 		if e.Listener&server.OnAdmin == 0 {
 			continue

@@ -16,6 +16,7 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodPost, Path: "/v1/reset", Listener: server.OnAdmin, Role: server.RoleAdmin, Handle: server.WhenReady(f.ready.Load, f.reset)},
 		{Method: http.MethodGet, Path: "/healthz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.healthz},
 		{Method: http.MethodGet, Path: "/readyz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
+		{Method: http.MethodGet, Path: "/healthcheck", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz}, // as in envoyproxy/ratelimit
 		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: describeAPI},
 	}
 	if f.config.ForwardAuth {

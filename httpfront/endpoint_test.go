@@ -22,6 +22,8 @@ var served = []string{
 	"POST /v1/reset admin admin",
 	"GET /healthz api+admin none",
 	"GET /readyz api+admin none",
+	"GET /healthcheck api+admin none",
+	"GET /rlconfig admin admin",
 	"GET /openapi.json api none",
 	"GET /metrics admin metrics",
 	"GET / admin none",

@@ -26,6 +26,7 @@ func TestBeforeReady(t *testing.T) {
 	n := start(t, setup{rules: oneBucket, notReady: true})
 	for _, address := range []string{n.api, n.admin} {
 		checkUnready(t, "readyz", n.send("GET", address+"/readyz", ""), "joining")
+		checkUnready(t, "healthcheck", n.send("GET", address+"/healthcheck", ""), "joining")
 		r := n.send("GET", address+"/healthz", "")
 		same(t, "healthz", r.Status, 200)
 		same(t, "healthz", r.Body, "ok\n")

@@ -81,6 +81,7 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		post("/v1/policy/reload", a.reloadPolicy),
 		post("/v1/forget", a.forget),
 		get("/v1/routes", server.RoleAdmin, a.listRoutes),
+		get("/rlconfig", server.RoleAdmin, a.listDomains),
 		raw("/metrics", server.RoleMetrics, a.metricsHandler().ServeHTTP),
 		raw("/debug/pprof/cmdline", server.RoleAdmin, pprof.Cmdline),
 		raw("/debug/pprof/profile", server.RoleAdmin, pprof.Profile),
