@@ -6,8 +6,8 @@ import (
 	"weir/leaky"
 )
 
-// ParseAction returns the action that a request for buckets names: take, peek, charge, refund or
-// reset. The default is take. An error is of type *FieldError.
+// ParseAction returns the action that a request for buckets names: take, peek, charge, refund, reset,
+// release or renew. The default is take. An error is of type *FieldError.
 func ParseAction(text string) (leaky.Action, error) {
 	switch text {
 	case "", "take":
@@ -20,8 +20,12 @@ func ParseAction(text string) (leaky.Action, error) {
 		return leaky.Refund, nil
 	case "reset":
 		return leaky.Reset, nil
+	case "release":
+		return leaky.Release, nil
+	case "renew":
+		return leaky.Renew, nil
 	}
-	return 0, fieldErrorf("action", "unknown action %.120q; use one of take, peek, charge, refund, reset", text)
+	return 0, fieldErrorf("action", "unknown action %.120q; use one of take, peek, charge, refund, reset, release, renew", text)
 }
 
 // action returns what the members action and mode ask for together.
@@ -46,10 +50,14 @@ func (r *Request) action() (leaky.Action, error) {
 // touches reports whether the action applies to the bucket. A charge or a refund is either about a
 // cost or about one request, because settling a response is no second request.
 func (r *Request) touches(b *Bucket, action leaky.Action) bool {
-	if action != leaky.Charge && action != leaky.Refund {
+	switch {
+	case action == leaky.Release || action == leaky.Renew:
+		return b.Rule.Kind() == leaky.Slots
+	case action != leaky.Charge && action != leaky.Refund:
 		return true
-	}
-	if !b.CountsCost() {
+	case b.Rule.Kind() == leaky.Slots:
+		return false
+	case !b.CountsCost():
 		return r.Cost == nil && r.Costs == nil
 	}
 	_, named := r.Costs[b.Cost]

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/calendar"
 	"weir/leaky"
 )
 
@@ -21,13 +22,14 @@ type Bucket struct {
 	ExemptFromGlobal bool
 	KeyedBy          KeyedBy
 	Scope            Scope
-	Placeholders     []string  // parameter names, in the order of the name
-	Key              []KeyPart // if nil, KeyedBy applies; if empty, all requests share one bucket
-	KeyParams        []string  // name of each [KeyParam] in Key
-	Optional         bool      // skip the bucket if a request lacks a part of Key
-	Metered          bool      // counts cost, whatever the kind of Rule is
-	Cost             string    // the entry of a request's costs that it counts; if empty, the field cost
-	Status           int       // of its refusals; 0 leaves it to the policy
+	Placeholders     []string        // parameter names, in the order of the name
+	Key              []KeyPart       // if nil, KeyedBy applies; if empty, all requests share one bucket
+	KeyParams        []string        // name of each [KeyParam] in Key
+	Optional         bool            // skip the bucket if a request lacks a part of Key
+	Metered          bool            // counts cost, whatever the kind of Rule is
+	Cost             string          // the entry of a request's costs that it counts; if empty, the field cost
+	Period           calendar.Period // of a rule with the kind [leaky.Period]
+	Status           int             // of its refusals; 0 leaves it to the policy
 }
 
 var byCaller, byEmail = []KeyPart{KeyCaller}, []KeyPart{KeyEmail}
@@ -53,6 +55,14 @@ func (b *Bucket) Limit() int64 { return b.Rule.Limit() }
 
 // Window returns the time in which a full bucket drains.
 func (b *Bucket) Window() time.Duration { return b.Rule.Window() }
+
+// keyWindow returns the window that is a part of the key. Slots stay occupied when their hold changes.
+func keyWindow(rule leaky.Rule) time.Duration {
+	if rule.Kind() == leaky.Slots {
+		return 0
+	}
+	return rule.Window()
+}
 
 // CountsCost reports whether the bucket counts the cost of each request, instead of requests.
 func (b *Bucket) CountsCost() bool { return b.Metered || b.Rule.Kind() == leaky.Meter }

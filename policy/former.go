@@ -51,7 +51,9 @@ func (p *Policy) namedRules() (rules []namedRule) {
 		rules = append(rules, namedRule{name, binary.BigEndian.Uint64(sum[:]), rule})
 	}
 	for _, b := range p.Buckets {
-		add("bucket", b.Name, b.Rule)
+		if !b.Rule.Kind().Extended() {
+			add("bucket", b.Name, b.Rule)
+		}
 	}
 	if p.Global != nil {
 		add("bucket", GlobalBucket, p.Global.Rule)

@@ -20,6 +20,7 @@ type Plan struct {
 	Route    string            // name of the route; empty if there is none
 	Params   map[string]string // of the request and its path
 	Unlisted bool              // the request has fallen to [Policy].Fallback
+	Extended bool              // some checks still need their period or their ticket
 
 	matches []match // of a path
 }

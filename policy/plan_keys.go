@@ -36,8 +36,9 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 			}
 			subject, anonymous = p.keys.hashSubject(key[:first]), p.isInventable(b)
 		}
-		check := p.keys.check(subject, appendBucket(key, b, b.Window(), p.route, plan.Params), anonymous, b.ruleFor(req), p.policy.formers[b.Name])
+		check := p.keys.check(subject, appendBucket(key, b, keyWindow(b.Rule), p.route, plan.Params), anonymous, b.ruleFor(req), p.policy.formers[b.Name])
 		check.Cost, check.Shadow = req.units(b), b.Shadow
+		plan.Extended = plan.Extended || b.Rule.Kind().Extended()
 		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
 	}
 	return nil

@@ -30,6 +30,10 @@ type Request struct {
 	Path   string           `json:"path,omitzero"`
 	Costs  map[string]int64 `json:"costs,omitzero"` // for buckets that count costs.NAME; 1 if absent
 
+	BillingDay *int64 `json:"billing_day,omitzero"` // on which monthly periods start, 1 to 31
+	ReservedAt string `json:"reserved_at,omitzero"` // of the take that a charge or a refund settles
+	Hold       string `json:"hold,omitzero"`        // of the take whose slots to release or renew
+
 	// Peek is the same as the action "peek".
 	//
 	// Deprecated: Use Action.
@@ -151,6 +155,8 @@ func (r *Request) check(credentials []string) error {
 		return fieldErrorf("buckets", "%d buckets, at most %d", len(r.Buckets), maxAsked)
 	case len(r.Params) > maxParams:
 		return fieldErrorf("params", "%d values, at most %d", len(r.Params), maxParams)
+	case r.BillingDay != nil && (*r.BillingDay < 1 || *r.BillingDay > 31):
+		return fieldErrorf("billing_day", "%d is not between 1 and 31", *r.BillingDay)
 	case r.Cost != nil && *r.Cost < 0:
 		return fieldErrorf("cost", "%d is below 0", *r.Cost)
 	}

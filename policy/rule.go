@@ -75,6 +75,9 @@ func (p *Policy) checkLimit(bucket string, limit int64) error {
 
 // withLimit returns the bucket's rule with another limit.
 func (b *Bucket) withLimit(limit int64) (leaky.Rule, error) {
+	if b.Rule.Kind().Extended() {
+		return newRule(b.Rule.Kind(), limit, b.Window())
+	}
 	rule, err := NewBucketRule(b.CountsCost(), limit, b.Window())
 	if err != nil {
 		return rule, fmt.Errorf("%d is not between 0 and %d", limit, int64(MaxBucketLimit))
@@ -100,11 +103,16 @@ func NewBucketRule(countsCost bool, limit int64, window time.Duration) (leaky.Ru
 // newRule returns the rule for a limit in a request. The window must be within bounds.
 func newRule(kind leaky.Kind, limit int64, window time.Duration) (leaky.Rule, error) {
 	rule, err := leaky.NewRule(kind, limit, window)
+	highest := int64(leaky.MaxLimit)
 	switch {
 	case err == nil:
 		return rule, nil
 	case errors.Is(err, leaky.ErrInterval):
 		return rule, fmt.Errorf("%d in %s is more than one each microsecond", limit, window)
+	case kind == leaky.Period:
+		highest = leaky.MaxPeriodLimit
+	case kind == leaky.Slots:
+		highest = leaky.MaxSlots
 	}
-	return rule, fmt.Errorf("%d is not between 0 and %d", limit, leaky.MaxLimit)
+	return rule, fmt.Errorf("%d is not between 0 and %d", limit, highest)
 }
