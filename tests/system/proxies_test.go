@@ -38,6 +38,7 @@ func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, fla
 	p := &proxied{t: t, net: nodetest.NewLoopback()}
 	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
 	rules := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })].Text
+	rules = strings.Replace(rules, "window: 1m", "window: 5h", 1) // no unit drains during a test
 	var many []string
 	for i := range 16 {
 		many = append(many, fmt.Sprintf("%q", strings.Repeat("x", 200)+fmt.Sprint(i)))
@@ -213,8 +214,8 @@ func TestProxiesLimitAnAPI(t *testing.T) {
 			same(t, "allowed", resp.Status, "200 OK")
 			same(t, "what the API gets", body, "GET "+orders+"?page=%32 Basic eA== what is sent")
 			if !kind.dropsHeaders {
-				same(t, "its policies", resp.Header.Get("RateLimit-Policy"), `"global";q=50;w=1,"orders:list::shop_id";q=5;w=60`)
-				if got := resp.Header.Get("RateLimit"); !strings.Contains(got, `,"orders:list::shop_id";r=4;t=12`) {
+				same(t, "its policies", resp.Header.Get("RateLimit-Policy"), `"global";q=50;w=1,"orders:list::shop_id";q=5;w=18000`)
+				if got := resp.Header.Get("RateLimit"); !strings.Contains(got, `,"orders:list::shop_id";r=4;t=3600`) {
 					t.Errorf("RateLimit: %s", got)
 				}
 				same(t, "no other header", strings.Join(resp.Header["X-Ratelimit-Limit"], "|"), "")
@@ -287,7 +288,7 @@ func checkRefusal(t *testing.T, p *proxied, language, message string) {
 		t.Fatalf("%v in %s", err, body)
 	}
 	same(t, "code and message", refusal.Code+" "+refusal.Message, "RATE_LIMITED "+message)
-	if refusal.Global || refusal.RetryAfter <= 0 || refusal.RetryAfter > 12 {
+	if refusal.Global || refusal.RetryAfter <= 0 || refusal.RetryAfter > 3600 {
 		t.Errorf("body: %s", body)
 	}
 	same(t, "wait", resp.Header.Get("Retry-After"), fmt.Sprint(int(refusal.RetryAfter+0.999)))
