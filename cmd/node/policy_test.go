@@ -4,8 +4,23 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+
+	"weir/policy/file"
 )
+
+func TestStarterPolicyIsValid(t *testing.T) {
+	t.Parallel()
+	expect(t, exitOK, string(starterPolicy), "", "policy", "init")
+	withExamples := strings.ReplaceAll(string(starterPolicy), "\n  # ", "\n  ")
+	for _, source := range []string{string(starterPolicy), withExamples} {
+		p, warnings, err := file.Parse("starter", []byte(source))
+		if err != nil || len(warnings) > 0 || p.Fallback == nil || !p.Response.Always || !p.KeepSessions {
+			t.Errorf("got %+v, warnings %v, error %v", p, warnings, err)
+		}
+	}
+}
 
 func TestCommandsCheckFilesOfDomains(t *testing.T) {
 	t.Parallel()

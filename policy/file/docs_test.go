@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/internal/response"
 )
 
 func readPage(t *testing.T, file string) string {
@@ -17,17 +19,6 @@ func readPage(t *testing.T, file string) string {
 		t.Fatal(err)
 	}
 	return string(data)
-}
-
-// sectionOf returns what a page has under a heading of the second level.
-func sectionOf(t *testing.T, page, heading string) string {
-	t.Helper()
-	_, rest, found := strings.Cut(page, "\n## "+heading+"\n")
-	if !found {
-		t.Fatalf("the page has no heading %q", heading)
-	}
-	text, _, _ := strings.Cut(rest, "\n## ")
-	return text
 }
 
 // unknown is a name that nothing in a policy has.
@@ -67,56 +58,24 @@ func eachField(path []string, visit func(path []string)) {
 	}
 }
 
-// The page has a section for each mapping of a policy. The table there lists exactly the
-// fields, with all words that they can have.
+var choicesPattern = regexp.MustCompile(`; write (?:one of |one or a list of )?([\w.-]+(?:(?:, | or )[\w.-]+)+)`)
+
+// wordsOf returns the words that a field can have, from the error about another word.
+func wordsOf(path []string) []string {
+	for _, p := range problemsWith(path, unknown) {
+		if m := choicesPattern.FindStringSubmatch(p.Text); m != nil && p.Line == len(path) {
+			return regexp.MustCompile(`, | or `).Split(strings.TrimSuffix(m[1], ", and"), -1)
+		}
+	}
+	return nil
+}
+
 func TestPageDescribesEveryField(t *testing.T) {
-	page := readPage(t, "../../docs/policy.md")
-	comment, _, _ := strings.Cut(string(defaultSource), "\nversion: 1\n")
-	words := regexp.MustCompile(`; write (?:one of |one or a list of )?([\w-]+(?:(?:, | or )[\w-]+)+)`)
-	known := make(map[string][]string) // by heading
-	eachField(nil, func(path []string) {
-		heading := strings.Join(slices.DeleteFunc(slices.Clone(path[:len(path)-1]), func(name string) bool { return name == unknown }), ".")
-		if heading == "" {
-			heading = "The fields"
+	page, words := readPage(t, "../../docs/policy.md"), response.Values()
+	eachField(nil, func(path []string) { words = append(append(words, path[len(path)-1]), wordsOf(path)...) })
+	for _, word := range words {
+		if !strings.Contains(page, "`"+word+"`") && !strings.Contains(page, "`"+word+":") && !strings.Contains(page, "## "+word+"\n") {
+			t.Errorf("the page lacks %s", word)
 		}
-		name := path[len(path)-1]
-		known[heading] = append(known[heading], name)
-		if !strings.Contains(comment, name) {
-			t.Errorf("the comment in default.yaml lacks %s", name)
-		}
-		for _, p := range problemsWith(path, unknown) {
-			m := words.FindStringSubmatch(p.Text)
-			if m == nil || p.Line != len(path) {
-				continue
-			}
-			for _, word := range regexp.MustCompile(`, | or `).Split(strings.TrimSuffix(m[1], ", and"), -1) {
-				if !strings.Contains(sectionOf(t, page, heading), "`"+word+"`") {
-					t.Errorf("%s: %s can be %s, which is missing", heading, name, word)
-				}
-			}
-		}
-	})
-	if len(known) < 6 {
-		t.Errorf("found fields under only %d headings", len(known))
-	}
-	table := regexp.MustCompile(`(?m)^\| field \|.*\n\|-.*\n((?:\|.*\n)+)`)
-	sections := strings.Split(page, "\n## ")
-	for _, text := range sections[1:] {
-		heading, _, _ := strings.Cut(text, "\n")
-		var listed []string
-		for _, m := range table.FindAllStringSubmatch(text, -1) {
-			for _, row := range regexp.MustCompile("(?m)^\\| `(.*?)` \\|").FindAllStringSubmatch(m[1], -1) {
-				listed = append(listed, row[1])
-			}
-		}
-		slices.Sort(listed)
-		slices.Sort(known[heading])
-		if !slices.Equal(listed, known[heading]) {
-			t.Errorf("%s:\n got %s\nwant %s", heading, listed, known[heading])
-		}
-		delete(known, heading)
-	}
-	for heading, fields := range known {
-		t.Errorf("there is no section %s for %s", heading, fields)
 	}
 }

@@ -2,6 +2,7 @@ package file_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"os"
 	"slices"
@@ -20,6 +21,10 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Add(whole[bytes.Index(whole, []byte("\nversion: 1")):][:6000])
 	f.Add([]byte(custom))
+	f.Add([]byte(pricing))
+	for source := range mistakes {
+		f.Add([]byte(source))
+	}
 	for _, source := range sameMeaning {
 		f.Add([]byte(source))
 	}
@@ -42,6 +47,11 @@ func FuzzParse(f *testing.F) {
 					if p.Buckets[rb.Bucket.Index] != rb.Bucket || rb.Bucket.Limit() < 0 {
 						t.Fatalf("route %s has a bucket that is not declared", r.Name)
 					}
+				}
+			}
+			if p.Response != nil && p.Response.Body != nil {
+				if body := rendered(p.Response.Body); !json.Valid([]byte(body)) {
+					t.Fatalf("the body %s is not JSON", body)
 				}
 			}
 			checkProblems(t, data, warnings)

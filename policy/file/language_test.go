@@ -1,0 +1,111 @@
+package file_test
+
+import (
+	_ "embed"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/response"
+	"weir/policy/file"
+)
+
+//go:embed testdata/pricing.yaml
+var pricing string
+
+func rendered(t response.Template) string {
+	buckets := []response.Bucket{{Name: "all", Limit: 5, Remaining: 2}}
+	text, _ := t.Render(nil, &response.Facts{Buckets: buckets, Main: &buckets[0], Status: 429, RetryAfter: 3 * time.Second, Message: `"no"`})
+	return string(text)
+}
+
+func TestParseCompilesKeysPeriodsAndResponses(t *testing.T) {
+	p, warnings := accepted(t, pricing)
+	equal := func(want string, values ...any) {
+		t.Helper()
+		if got := strings.TrimSpace(fmt.Sprintln(values...)); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+	team, all, budget, running, format := p.Buckets[0], p.Buckets[1], p.Buckets[2], p.Buckets[3], p.Response
+	equal("", warnings)
+	equal("[api_key] 56 [10.0.0.0/8 ::1/128] true false", p.Credentials, p.ClientIP.IPv6Prefix, p.ExemptNetworks, p.KeepSessions, p.BuiltIn)
+	equal("[10.0.0.1/32] map[org:x-org]", p.ForwardAuth.From, p.ForwardAuth.Params)
+	equal("[params route params] [org model] prompt true short_meter meter", team.Key, team.KeyParams, team.Cost, team.Metered, team.Rule.Kind(), team.Flags[0].Rule.Kind())
+	equal("[] 503", all.Parts(), all.Status)
+	equal("month Asia/Tokyo 31", budget.Period, budget.Period.Zone(), budget.Period.Starts())
+	equal("period period 50000000000 true", budget.Rule.Kind(), budget.Flags[0].Rule.Kind(), budget.Limit(), budget.Metered)
+	equal("slots 2m0s [account] true", running.Rule.Kind(), running.Window(), running.Key, running.Optional)
+	equal("1 true [] all", len(p.Routes), p.Routes[0].Global, p.Routes[0].Buckets, p.Fallback.Buckets[0].Bucket.Name)
+	equal("[account params] [org]", p.OperationRules[0].Key, p.OperationRules[0].KeyParams)
+	equal("403 X-Left 2/5 88", format.Status, format.Headers[0].Name, rendered(format.Headers[0].Value), rendered(format.RefusalHeaders[0].Value))
+	equal(`{"errors":[{"code":88,"id":"88","a\"b":null,"wait":3},"{\"no\"}"],"ok":false,"none":{}}`, rendered(format.Body))
+}
+
+func withBucket(fields string) string {
+	return "version: 1\nbuckets: {a: {limit: 5, " + fields + "}}\n"
+}
+func withResponse(fields string) string { return "version: 1\nresponse: {" + fields + "}\n" }
+func behindProxy(fields string) string {
+	return withBucket(fields) + "routes: {GET /:id: a, PUT /:id: a}\nforward_auth: {from: 10.0.0.1, params: {org: x-org}}"
+}
+
+// mistakes are files with one problem each: its severity and line, then a part of its text.
+var mistakes = map[string][2]string{
+	withBucket("window: 1s, key: org"):                   {"error 2", "route, params.NAME"},
+	withBucket("window: 1s, key: [params.a, params.a]"):  {"error 2", "has params.a twice"},
+	withBucket("window: 1s, key: [], keyed_by: email"):   {"error 2", "belongs to buckets without a key"},
+	withBucket("window: 1s, optional: true"):             {"error 2", "belongs to buckets with a key"},
+	withBucket("window: 1s, key: caller, scope: shared"): {"error 2", "counts each caller separately"},
+	withBucket("window: 1s, scope: shared"):              {"warning 2", "counts each caller separately"},
+	withBucket("window: 1s, key: ip"):                    {"warning 2", "write ip64"},
+	withBucket("window: 1s, counts: tokens"):             {"error 2", "or costs.NAME"},
+	withBucket("window: 1s, status: 200"):                {"error 2", "from 400 to 599"},
+	withBucket("window: 1s, flags: {A: 30_000_000}"):     {"warning 2", "sustains only 29411764"},
+	withBucket("window: 1s, period: day"):                {"error 2", "belongs to buckets without a period"},
+	withBucket("window: 1s, zone: UTC"):                  {"error 2", "belongs to buckets with a period"},
+	withBucket("period: day,\n zone: Mars"):              {"error 3", "unknown time zone"},
+	withBucket("period: day, starts: 3"):                 {"error 2", "only a week or a month"},
+	withBucket("period: 1w"):                             {"error 2", "is not minute, hour, day, week"},
+	withBucket("hold: 1m, counts: cost"):                 {"error 2", "belongs to buckets without hold"},
+	withBucket("hold: 1m, flags: {A: 1001}"):             {"error 2", "from 0 to 1000"},
+
+	behindProxy("hold: 1m"): {"warning 3", "cannot release slots"},
+	behindProxy("window: 1s, key: [params.id, params.org, params.model]"): {"warning 3", "knows no params.model"},
+	behindProxy("window: 1s, key: account, optional: true"):               {"warning 3", "add x-weir-account"},
+	behindProxy("window: 1s, key: application"):                           {"warning 3", "add x-weir-application"},
+	behindProxy("window: 1s, keyed_by: email"):                            {"warning 3", "knows no e-mail address"},
+	behindProxy("window: 1s, counts: costs.a"):                            {"warning 3", "knows no costs"},
+	"version: 1\nforward_auth: {params: {org: x-org}}":                    {"error 2", "has no from"},
+	"version: 1\nclient_ip: {ipv6_prefix: 128}":                           {"warning 2", "at most 64"},
+
+	withResponse("headers: true"):                           {"error 2", `write "always"`},
+	withResponse("headers: {A: {limit}}"):                   {"error 2", "placeholders in quotes"},
+	withResponse("headers: {A: '{remainig}'}"):              {"error 2", "did you mean remaining?"},
+	withResponse("headers: {A: '{global.limit}'}"):          {"error 2", `unknown bucket "global"`},
+	withResponse("headers: {A: '{limit'}"):                  {"error 2", "a brace without its partner"},
+	withResponse(`headers: {A: "a\r\nB: b"}`):               {"error 2", "printable ASCII"},
+	withResponse("headers: {A: 1, a: 2}"):                   {"error 2", "appears twice"},
+	withResponse("headers: {A B: 1}"):                       {"error 2", "malformed name"},
+	withResponse("headers: {Retry-After: 1}"):               {"error 2", "is set by weir"},
+	withResponse("refusal: {headers: {Content-Length: 1}}"): {"error 2", "is set by the HTTP server"},
+	withResponse("refusal: {body: {error: {message}}}"):     {"error 2", "placeholders in quotes"},
+	withResponse("refusal: {body: slow down}"):              {"error 2", "response.refusal.body is slow down; write JSON"},
+
+	withResponse("headers: {RateLimit: 1}") + "ratelimit_headers: draft-10": {"error 2", "is set by ratelimit_headers"},
+	withResponse("refusal: {body: [" + strings.Repeat("a", 9000) + "]}"):    {"error 2", "at most 8192 bytes"},
+}
+
+func TestCheckFindsWhatWouldMiscount(t *testing.T) {
+	for source, want := range mistakes {
+		severity := "warning"
+		_, problems, err := file.Parse("p.yaml", []byte(source))
+		if err != nil {
+			severity, problems = "error", err.(file.Errors)
+		}
+		if len(problems) != 1 || fmt.Sprint(severity, " ", problems[0].Line) != want[0] || !strings.Contains(problems[0].Text, want[1]) {
+			t.Errorf("%.200s\n got %s %v\nwant %s", source, severity, problems, want)
+		}
+	}
+}
