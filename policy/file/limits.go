@@ -19,8 +19,8 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 	switch {
 	case f["period"] != nil:
 		r.forbid(f, "buckets without a period", "window", "hold")
-		period := r.period(f)
-		kind, most, window = leaky.Period, leaky.MaxPeriodLimit, period.Length()
+		b.Period = r.period(f)
+		kind, most, window = leaky.Period, leaky.MaxPeriodLimit, b.Period.Length()
 	case f["hold"] != nil:
 		r.forbid(f, "buckets without hold", "window", "counts")
 		kind, most, window = leaky.Slots, leaky.MaxSlots, r.window(f["hold"])
