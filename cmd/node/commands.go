@@ -37,10 +37,12 @@ type explainArgs struct {
 }
 
 type policyCmd struct {
-	Init  struct{}   `cmd:"" help:"Print a short policy to start from."`
+	Init  initFlags  `cmd:"" help:"Print a short policy to start from."`
 	Check checkFlags `cmd:"" help:"Check a policy file and list its mistakes."`
 	Show  showFlags  `cmd:"" help:"Print the policy that a node would load."`
 }
+
+type initFlags struct{}
 
 type checkFlags struct {
 	File string `arg:"" help:"Policy file, or a file or directory for --envoy-config."`

@@ -63,7 +63,7 @@ Example:
 
 // Help implements kong.HelpProvider.
 func (*showFlags) Help() string {
-	return `Example, to start your own policy:
+	return `Example, to adapt the built-in policy:
 
 	weir policy show > limits.yaml`
 }
@@ -73,4 +73,11 @@ func (*newSecretFlags) Help() string {
 	return `Example; all nodes of the cluster need the same file:
 
 	(umask 077; weir secret new > secret)`
+}
+
+// Help implements kong.HelpProvider.
+func (*initFlags) Help() string {
+	return `Example:
+
+	weir policy init > limits.yaml`
 }
