@@ -122,9 +122,9 @@ func TestWhyShowsEachReason(t *testing.T) {
 	})
 	t.Run("no identity", func(t *testing.T) {
 		n := start(t, setup{rules: oneBucket + "client_ip: {required: true}\n"})
-		n.decide(plainOf("1001", `,"ip":"10.0.3.17:5555"`))
+		n.decide(plainOf("1001", `,"ip":"unknown"`))
 		n.decide(`{"route":"GET /plain","caller":{}}`) // no operator can ask about this caller
-		same(t, "refused", n.why(account), explained("", refusedBy("no_identity", "", "session", "10.0.3.17:5555", 1, "00:00:00", "0"), ""))
+		same(t, "refused", n.why(account), explained("", refusedBy("no_identity", "", "session", "unknown", 1, "00:00:00", "0"), ""))
 	})
 	t.Run("full", func(t *testing.T) {
 		n := start(t, smallRoom("refuse", 2))
@@ -160,7 +160,7 @@ func TestWhyRefusesBadPersons(t *testing.T) {
 		{`"account":"1","caller_hash":"0123456789abcdef"`, "caller_hash", "give only one of account, ip and caller_hash"},
 		{`"caller_hash":"123"`, "caller_hash", "write 16 hex digits, as in the answer of /v1/top"},
 		{`"ip":"example.org"`, "ip", "not an IP address"},
-		{`"account":1`, "account", "a string is wanted, not a number"},
+		{`"account":true`, "account", "a string is wanted, not a boolean"},
 		{`"acount":"1"`, "acount", "unknown member"},
 	} {
 		same(t, bad.person, n.why(bad.person), `400 {"type":"about:blank","title":"Bad Request","status":400,"detail":"`+bad.detail+`","field":"`+bad.field+`"}`)

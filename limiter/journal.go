@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/clientip"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -110,7 +111,7 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 	if len(r.values) > 0 {
 		id += r.check.Fingerprint
 	}
-	for _, text := range [...]string{string(r.reason), r.bucket, r.route, r.from.IP} {
+	for _, text := range [...]string{string(r.reason), r.bucket, r.route, clientip.Trim(r.from.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(j.seed, text)
 	}
 	now := at.UnixNano()
@@ -161,7 +162,7 @@ func (p *journalPage) begin(i int, id uint64) int {
 
 // record returns the record that begins with this request.
 func (r *refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
-	ip := r.from.IP
+	ip := clientip.Trim(r.from.IP)
 	if len(ip) > maxAddress {
 		ip = ""
 	}

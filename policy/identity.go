@@ -3,42 +3,20 @@ package policy
 import (
 	"cmp"
 	"net/netip"
-	"strconv"
 	"strings"
+
+	"weir/internal/clientip"
 )
 
 // parseIP returns the same address for all its spellings. It ignores ports, brackets, zones,
 // surrounding space and letter case, and returns IPv4-mapped addresses as IPv4.
 func parseIP(text string) (addr netip.Addr, ok bool) {
-	if text = trimPort(strings.TrimSpace(text)); text == "" {
+	if text = clientip.Trim(text); text == "" {
 		return netip.Addr{}, false // ParseAddr would allocate an error
-	}
-	if inner, found := strings.CutPrefix(text, "["); found {
-		if text, found = strings.CutSuffix(inner, "]"); !found {
-			return netip.Addr{}, false
-		}
 	}
 	text, _, _ = strings.Cut(text, "%")
 	parsed, err := netip.ParseAddr(text)
 	return parsed.Unmap(), err == nil
-}
-
-// trimPort removes the port from an address, unless it could be the last group of an IPv6 address.
-// RFC 7239 lets proxies replace a port by a name that begins with an underscore.
-func trimPort(text string) string {
-	colon := strings.LastIndexByte(text, ':')
-	if colon < 0 {
-		return text
-	}
-	host, port := text[:colon], text[colon+1:]
-	eightGroups := strings.Count(host, ":") == 7 && !strings.Contains(text, "::")
-	if !eightGroups && !strings.ContainsAny(host, ".]") {
-		return text
-	}
-	if _, err := strconv.ParseUint(port, 10, 16); err != nil && !strings.HasPrefix(port, "_") {
-		return text
-	}
-	return host
 }
 
 // network returns the first address of the network that contains the address. The length

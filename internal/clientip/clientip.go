@@ -1,0 +1,34 @@
+// Package clientip finds a client's IP address in what gateways write.
+package clientip
+
+import (
+	"strconv"
+	"strings"
+)
+
+// Trim returns an address without surrounding space, port and brackets. It does not validate the rest.
+func Trim(text string) string {
+	text = trimPort(strings.TrimSpace(text))
+	if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
+		return text[1 : len(text)-1]
+	}
+	return text
+}
+
+// trimPort removes the port from an address, unless it could be the last group of an IPv6 address.
+// RFC 7239 lets proxies replace a port by a name that begins with an underscore.
+func trimPort(text string) string {
+	colon := strings.LastIndexByte(text, ':')
+	if colon < 0 {
+		return text
+	}
+	host, port := text[:colon], text[colon+1:]
+	eightGroups := strings.Count(host, ":") == 7 && !strings.Contains(text, "::")
+	if !eightGroups && !strings.ContainsAny(host, ".]") {
+		return text
+	}
+	if _, err := strconv.ParseUint(port, 10, 16); err != nil && !strings.HasPrefix(port, "_") {
+		return text
+	}
+	return host
+}
