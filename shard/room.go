@@ -23,6 +23,8 @@ type Room struct {
 	admitted atomic.Int64 // decisions without room, by result
 	refused  atomic.Int64
 	full     chan struct{}
+
+	tallies atomic.Int64 // the latest expiry of any tally that a table has stored
 }
 
 // NewRoom returns room for that many buckets; 0 means no limit.
@@ -47,6 +49,15 @@ func (r *Room) TurnedAway() (admitted, refused int64) { return r.admitted.Load()
 // Full receives a value after a decision has found no room. The owner of the tables should
 // then sweep them.
 func (r *Room) Full() <-chan struct{} { return r.full }
+
+// HoldsExtended reports whether the tables may hold live words of periods or slots.
+func (r *Room) HoldsExtended(now int64) bool { return r.tallies.Load() > now }
+
+func (r *Room) noteTally(expiry int64) {
+	for latest := r.tallies.Load(); expiry > latest && !r.tallies.CompareAndSwap(latest, expiry); {
+		latest = r.tallies.Load()
+	}
+}
 
 // reserve takes room for one bucket, if there is any.
 func (r *Room) reserve(fingerprint uint64) bool {

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -75,6 +76,9 @@ const (
 
 // store replaces the word at p, unless it has changed since p was read.
 func (t *Table) store(p place, fingerprint uint64, word leaky.Word, from source) storeResult {
+	if tally.Is(word) {
+		t.room.noteTally(tally.Expiry(word))
+	}
 	if p.claimed {
 		if p.slot.swap(p.word, word) {
 			return storeDone

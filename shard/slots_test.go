@@ -1,0 +1,66 @@
+package shard_test
+
+import (
+	"maps"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"weir/leaky"
+	"weir/shard"
+)
+
+func slotCheck(limit int64, ticket uint64) *leaky.Check {
+	rule, _ := leaky.NewRule(leaky.Slots, limit, time.Minute)
+	return &leaky.Check{Fingerprint: 2, Rule: rule, Cost: 1, Ticket: ticket}
+}
+
+// The model is a map from ticket to expiry. The table swaps places with a copy that gets only the
+// reported changes. Limits vary, and half of the tickets share their last digits.
+func TestSlotsEqualSetOfTickets(t *testing.T) {
+	actions := []leaky.Action{leaky.Take, leaky.Take, leaky.Release, leaky.TakeAll, leaky.Renew, leaky.Peek, leaky.Refund, leaky.Charge, leaky.Reset}
+	rapid.Check(t, func(t *rapid.T) {
+		table, backup := shard.NewTable(shard.NewRoom(0)), shard.NewTable(shard.NewRoom(0))
+		held, now := map[uint64]int64{}, int64(1_800_000_000e9)
+		for range 100 {
+			now += rapid.Int64Range(0, 3).Draw(t, "wait") * 5e9
+			table.Sweep(now)
+			maps.DeleteFunc(held, func(_ uint64, expiry int64) bool { return expiry <= now })
+			action, limit := rapid.SampledFrom(actions).Draw(t, "action"), rapid.Int64Range(1, 5).Draw(t, "limit")
+			ticket := 500 * rapid.Uint64Range(1, 9).Draw(t, "ticket")
+			_, has := held[ticket]
+			allowed := true
+			switch action {
+			case leaky.Take, leaky.TakeAll, leaky.Peek:
+				if allowed = has || int64(len(held)) < limit; allowed && !has && action != leaky.Peek {
+					held[ticket] = now + 60e9
+				}
+			case leaky.Renew:
+				if allowed = has; has {
+					held[ticket] = now + 60e9
+				}
+			case leaky.Release, leaky.Refund:
+				delete(held, ticket)
+			case leaky.Reset:
+				clear(held)
+			}
+			got := table.ApplySlots(action, slotCheck(limit, ticket), now, func(f uint64) { backup.Set(f, table.Get(f), now) })
+			if got.Allowed != allowed || got.Remaining != limit-int64(len(held)) {
+				t.Fatalf("got %+v, want allowed %t with %d of %d", got, allowed, len(held), limit)
+			}
+			table, backup = backup, table
+		}
+	})
+}
+
+func TestSlotsNeedRoom(t *testing.T) {
+	room := shard.NewRoom(3)
+	room.SetRefuse(true)
+	table := shard.NewTable(room)
+	for i, want := range []leaky.Flags{{Allowed: true}, {NoRoom: true}} {
+		if got := table.ApplySlots(leaky.Take, slotCheck(9, uint64(i+1)), 1e18, func(uint64) {}); got.Flags != want || room.Held() != 3 {
+			t.Errorf("take %d: %+v with %d words", i, got, room.Held())
+		}
+	}
+}
