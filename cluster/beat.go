@@ -17,6 +17,8 @@ func (c *Cluster) follow() {
 			return
 		case <-c.config.Members.Changed():
 			c.adoptView()
+		case <-c.reassign:
+			c.adoptView()
 		}
 	}
 }
@@ -27,7 +29,7 @@ func (c *Cluster) adoptView() {
 	current := c.newMembers(old)
 	c.members.Store(current)
 	now := c.now()
-	c.peers.SetPlacement(now, placement(current.view, c.self))
+	c.peers.SetPlacement(now, placement(current.view, c.self, current.sidelined))
 	c.tick(now, func(*partition) bool { return true })
 	c.notify()
 	current.closeReplaced(old)
@@ -46,6 +48,7 @@ func (c *Cluster) sendHeartbeats() {
 		case <-due.C:
 		}
 		due.Reset(holder.Beat)
+		c.reviewCapabilities()
 		var out holder.Out
 		now := c.now()
 		c.peers.Tick(now, &out)

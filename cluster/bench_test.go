@@ -14,9 +14,8 @@ import (
 	"weir/rpc"
 )
 
-// BenchmarkDecide decides one group of two checks, on this node or on another one over loopback, for one
-// caller or 64.
-func BenchmarkDecide(b *testing.B) {
+// benchNodes starts two nodes on loopback.
+func benchNodes(b *testing.B) []*Cluster {
 	names := []string{"n1", "n2"}
 	listeners := make([]net.Listener, len(names))
 	members := make([]ring.Member, len(names))
@@ -48,6 +47,14 @@ func BenchmarkDecide(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
+	return clusters
+}
+
+// BenchmarkDecide decides one group of two checks, on this node or on another one over loopback, for one
+// caller or 64.
+func BenchmarkDecide(b *testing.B) {
+	clusters, ctx := benchNodes(b), b.Context()
+	sees := clusters[0].View()
 	r, err := leaky.NewRule(leaky.Bucket, leaky.MaxLimit, time.Hour)
 	if err != nil {
 		b.Fatal(err)
@@ -62,7 +69,7 @@ func BenchmarkDecide(b *testing.B) {
 		}
 		return groups
 	}
-	for _, owner := range names {
+	for _, owner := range []string{"n1", "n2"} {
 		for _, callers := range []int{1, 64} {
 			b.Run(fmt.Sprintf("owner=%s/callers=%d", owner, callers), func(b *testing.B) {
 				groups := of(owner)
@@ -86,5 +93,44 @@ func BenchmarkDecide(b *testing.B) {
 				all.Wait()
 			})
 		}
+	}
+}
+
+// BenchmarkKinds compares a take from a bucket, one from a period, and the take and release of a slot.
+// 64 callers use a thousand keys on two nodes.
+func BenchmarkKinds(b *testing.B) {
+	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Period, leaky.Slots} {
+		b.Run(kind.String(), func(b *testing.B) {
+			limit, actions := int64(1_000_000), []leaky.Action{leaky.Take}
+			if kind == leaky.Slots {
+				limit, actions = 100, append(actions, leaky.Release)
+			}
+			r, _ := leaky.NewRule(kind, limit, leaky.MaxWindow)
+			node, now := benchNodes(b)[0], time.Now()
+			var next atomic.Int64
+			var all sync.WaitGroup
+			b.ReportAllocs()
+			b.ResetTimer()
+			for range 64 {
+				all.Go(func() {
+					var memory Memory
+					group := one(leaky.Check{})
+					for n := next.Add(1); n <= int64(b.N); n = next.Add(1) {
+						group[0][0] = leaky.Check{Partition: uint32(n % 1000), Fingerprint: 2, Rule: r, Cost: 1, Ticket: uint64(n)}
+						if kind == leaky.Period {
+							group[0][0].InPeriod(now.Add(time.Hour), now)
+						}
+						for _, action := range actions {
+							if out := node.DecideInto(b.Context(), &memory, group, Options{Action: action})[0]; out.Unreached || !out.Results[0].Allowed {
+								b.Errorf("%+v", out)
+								return
+							}
+						}
+					}
+				})
+			}
+			all.Wait()
+			b.ReportMetric(float64(node.Room().Held())/1000, "words/key")
+		})
 	}
 }

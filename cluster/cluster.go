@@ -61,6 +61,11 @@ type Cluster struct {
 	observer   observer
 	takeovers  takeovers
 
+	opened   atomic.Int64  // when Open was called
+	required atomic.Bool   // see Require
+	extended atomic.Bool   // some node uses periods or slots
+	reassign chan struct{} // receives when other members are to be sidelined
+
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when members change, and with each beat
 
@@ -86,12 +91,14 @@ func New(config Config) *Cluster {
 	if config.RPC.Stats == nil {
 		config.RPC.Stats = new(rpc.Stats)
 	}
+	config.RPC.Capabilities = rpc.ExtendedKinds
 	c := &Cluster{
 		config:   config,
 		self:     config.RPC.Self,
 		clock:    config.RPC.Clock,
 		started:  time.Now().Add(-time.Hour), // so that now is never 0
 		changed:  make(chan struct{}),
+		reassign: make(chan struct{}, 1),
 		stop:     make(chan struct{}),
 		observer: observer{log: config.Log, replicas: config.Replicas, members: make(map[string]*observed)},
 	}
@@ -110,6 +117,7 @@ func New(config Config) *Cluster {
 // later. The node must have joined the membership before it becomes active: an active node that
 // sees no other member opens all partitions.
 func (c *Cluster) Open(listener net.Listener) {
+	c.opened.Store(c.now())
 	c.adoptView()
 	c.workers.Go(func() {
 		if err := c.server.Serve(listener); err != nil {

@@ -107,7 +107,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 		c.send(ctx, undecided, memory)
 		undecided = slices.DeleteFunc(undecided, func(g *group) bool { return c.finish(ctx, g) })
 	}
-	if opts.Action.GivesBack() {
+	if opts.Action.GivesBack() && opts.Action != leaky.Release { // refusals of slots are not cached
 		c.ForgetRefusals()
 	}
 	if c.config.Members.Alone() {
@@ -131,6 +131,11 @@ func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memor
 			continue
 		}
 		number, result := checks[0].Partition, &memory.results[i]
+		if c.undecidable(checks) {
+			result.Degraded, result.Unreached = true, true
+			c.stats.Degraded[ReasonNoHolder].Add(1)
+			continue
+		}
 		if inOrder && placement.Owns(number, c.self) {
 			if inOrder = c.partitions[number].decideNow(opts.Action, checks, &result.Results, at, c.now); inOrder {
 				local++

@@ -80,10 +80,11 @@ func (g *group) mustNotRetry(err error) bool {
 	return (action == leaky.Charge || action == leaky.Refund) && g.mayCount(err)
 }
 
-// mayCount reports whether the group's cost may have reached a node whose call has failed.
+// mayCount reports whether the group's cost may have reached a node whose call has failed. A ticket
+// counts once, however often it arrives.
 func (g *group) mayCount(err error) bool {
 	failure, ok := errors.AsType[*rpc.Error](err)
-	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 })
+	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && c.Rule.Kind() != leaky.Slots })
 }
 
 // nextBatch returns as many groups as one request can carry, and the rest.

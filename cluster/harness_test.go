@@ -29,7 +29,9 @@ type world struct {
 	t   *testing.T
 	net *fabric.Network
 
-	beforeOpen func(*Cluster) // called for each node, if set
+	// Called for each node, if set.
+	configure  func(*Config)
+	beforeOpen func(*Cluster)
 }
 
 // virtually runs a test in virtual time.
@@ -111,6 +113,9 @@ func (w *world) config(name string, members Membership) Config {
 }
 
 func (w *world) newCluster(config Config) *Cluster {
+	if w.configure != nil {
+		w.configure(&config)
+	}
 	c := New(config)
 	if w.beforeOpen != nil {
 		w.beforeOpen(c)

@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"slices"
+
 	"weir/cluster/holder"
 	"weir/ring"
 	"weir/rpc"
@@ -8,8 +10,9 @@ import (
 
 // members is a View with connections to its members. It is immutable.
 type members struct {
-	view   *ring.View
-	byName map[string]*peer // all members except this node
+	view      *ring.View
+	byName    map[string]*peer // all members except this node
+	sidelined []string         // active members to which the view assigns nothing, see capabilities.go
 }
 
 // newMembers returns the members of the current View. It reuses the peers of old. Failed members
@@ -31,6 +34,8 @@ func (c *Cluster) newMembers(old *members) *members {
 		p.failed.Store(failed)
 		current.byName[m.Name] = p
 	}
+	current.sidelined = c.sidelined(current)
+	current.view = current.view.Without(current.sidelined)
 	return current
 }
 
@@ -88,7 +93,7 @@ var states = [...]holder.State{
 }
 
 // placement converts a View for the protocol.
-func placement(view *ring.View, self rpc.Node) *holder.Placement {
+func placement(view *ring.View, self rpc.Node, sidelined []string) *holder.Placement {
 	members := view.Members()
 	nodes := make([]rpc.Node, len(members))
 	out := &holder.Placement{
@@ -101,6 +106,9 @@ func placement(view *ring.View, self rpc.Node) *holder.Placement {
 			nodes[i] = self
 			out.Leaving = m.State == ring.Leaving
 			continue
+		}
+		if slices.Contains(sidelined, m.Name) {
+			m.State = ring.Leaving // it may hold partitions, but must not stand in for a backup
 		}
 		out.Others = append(out.Others, holder.Member{Node: nodes[i], State: states[m.State]})
 	}

@@ -80,7 +80,7 @@ func (p *partition) decideNow(action leaky.Action, checks []leaky.Check, results
 		return false
 	}
 	for i := range checks {
-		if p.NeedsFormer(&checks[i], at) { // this would change two words at once
+		if p.NeedsFormer(&checks[i], at) || checks[i].Rule.Kind() == leaky.Slots { // these change several words at once
 			return false
 		}
 		if p.Lost(&checks[i], at) {
@@ -195,5 +195,5 @@ func (c *Cluster) decideAlone(g *group) {
 	for i := range g.checks {
 		table = p.LocalTable(g.checks[i].Fingerprint, at) // the same table each time
 	}
-	g.results = apply(g.options.Action, table, g.checks, g.results, at)
+	g.results = apply(g.options.Action, localStore{table}, g.checks, g.results, at)
 }

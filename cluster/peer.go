@@ -15,10 +15,11 @@ import (
 // peer has the connections to another node. One is for calls and heartbeats, the other for all
 // other messages, so that copies of partitions do not delay decisions.
 type peer struct {
-	node    rpc.Node
-	address string
-	failed  atomic.Bool           // according to gossip, which may be wrong
-	failure atomic.Pointer[error] // of the latest call, until one succeeds
+	node     rpc.Node
+	address  string
+	failed   atomic.Bool           // according to gossip, which may be wrong
+	failure  atomic.Pointer[error] // of the latest call, until one succeeds
+	reported atomic.Bool           // the log says that it is sidelined
 
 	calls      *rpc.Client
 	heartbeats chan []rpc.Message // sent by calls

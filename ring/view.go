@@ -65,6 +65,22 @@ func NewView(members []Member) *View {
 	return v
 }
 
+// Without returns a view with the same members, in which the named ones own and back up nothing.
+func (v *View) Without(names []string) *View {
+	if len(names) == 0 {
+		return v
+	}
+	members := slices.Clone(v.members)
+	for i, m := range members {
+		if slices.Contains(names, m.Name) {
+			members[i].State = Joining
+		}
+	}
+	without := NewView(members)
+	without.members = v.members
+	return without
+}
+
 // WithOtherPolicy returns the active members whose policy differs from that of the named one.
 func (v *View) WithOtherPolicy(name string) (others []Member) {
 	member, _ := v.Member(name)

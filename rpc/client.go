@@ -221,6 +221,7 @@ func (c *Client) open() (*link, *Error) {
 		return nil, c.error(CodeUnavailable, "no hello", err)
 	}
 	c.measured(sent, received, clock)
+	l.capabilities = h.capabilities
 	c.capabilities.Store(new(h.capabilities))
 	return l, nil
 }

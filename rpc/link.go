@@ -15,6 +15,8 @@ type link struct {
 	w      *writer
 	fr     *frameReader
 
+	capabilities Capabilities // of the peer
+
 	mu     sync.Mutex
 	calls  map[uint64]*call // those that wait for a reply, by id
 	last   uint64           // the latest id
@@ -86,6 +88,9 @@ func (c *call) decode(d *decoder) (failure *Error, err error) {
 // start sends the request. Without an error the link completes the call, unless it is
 // abandoned. If the link has ended already, start sends nothing and returns false.
 func (l *link) start(c *call) (ok bool, err *Error) {
+	if l.capabilities&ExtendedKinds == 0 && c.request != nil && c.request.extended() {
+		return true, l.client.error(CodeInvalid, "its release has no periods and concurrency limits", nil)
+	}
 	c.sent = l.client.cfg.Clock()
 
 	l.mu.Lock()

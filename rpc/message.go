@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -93,6 +94,9 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 	if err != nil {
 		return 0, err
 	}
+	if l.capabilities&ExtendedKinds == 0 {
+		messages = withoutExtended(messages)
+	}
 	clock := c.clock.best()
 	shift := clock.shift()
 	for queued < len(messages) {
@@ -144,8 +148,10 @@ func shifted(w leaky.Word, shift int64) leaky.Word {
 	switch {
 	case w <= 0:
 		return 0
-	case shift > 0 && int64(w) > maxInt64-shift:
-		return maxInt64
+	case tally.Is(w):
+		return tally.Shift(w, shift)
+	case shift > tally.MaxInstant-int64(w):
+		return tally.MaxInstant
 	}
 	return max(w+leaky.Word(shift), 0)
 }

@@ -115,15 +115,18 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 	e.end()
 }
 
-// Elements of a check, without and with a former bucket.
+// Elements of a check, without and with a former bucket, and of a period or slots.
 const (
-	shortCheck = 7
-	longCheck  = 9
+	shortCheck    = 7
+	longCheck     = 9
+	extendedCheck = 8
 )
 
 func (e *encoder) check(c *leaky.Check) {
 	size := shortCheck
-	if c.Former.Window != 0 {
+	if c.Rule.Kind().Extended() {
+		size = extendedCheck
+	} else if c.Former.Window != 0 {
 		size = longCheck
 	}
 	e.array(size)
@@ -134,7 +137,12 @@ func (e *encoder) check(c *leaky.Check) {
 	e.uint(uint64(c.Rule.Window()))
 	e.uint(uint64(c.Cost))
 	e.flags(c.PeekOnly, c.Shadow)
-	if size == longCheck {
+	switch {
+	case c.Rule.Kind() == leaky.Period:
+		e.uint(uint64(c.Rule.Interval()))
+	case c.Rule.Kind() == leaky.Slots:
+		e.uint(c.Ticket)
+	case size == longCheck:
 		e.uint(c.Former.Fingerprint)
 		e.uint(uint64(c.Former.Window))
 	}
@@ -150,7 +158,7 @@ type job struct {
 // request reads what follows the id.
 func (d *decoder) request(j *job) error {
 	j.request.Hop = uint8(d.uint("hop", math.MaxUint8))
-	j.request.Action = leaky.Action(d.uint("action", uint64(leaky.Charge)))
+	j.request.Action = leaky.Action(d.uint("action", uint64(leaky.Renew)))
 	j.request.Failed = d.node("failed")
 	n := d.array("groups", 0, MaxGroups, 1+minCheck)
 	j.request.Groups = grow(j.request.Groups, n)
@@ -179,7 +187,13 @@ func (d *decoder) check() leaky.Check {
 	window := d.uint("window", maxInt64)
 	c.Cost = int64(d.uint("cost", maxInt64))
 	d.flags("flags", &c.PeekOnly, &c.Shadow)
-	if size > shortCheck {
+	var left time.Duration
+	switch {
+	case kind == leaky.Period:
+		left = time.Duration(d.uint("time left", uint64(leaky.MaxWindow)))
+	case kind == leaky.Slots:
+		c.Ticket = d.uint("ticket", maxUint64)
+	case size > shortCheck:
 		c.Former.Fingerprint = d.uint("former fingerprint", maxUint64)
 		c.Former.Window = time.Duration(d.uint("former window", uint64(leaky.MaxWindow)))
 		if c.Former.Window < leaky.MinWindow {
@@ -196,6 +210,7 @@ func (d *decoder) check() leaky.Check {
 	if c.Rule, err = leaky.NewRule(kind, int64(limit), time.Duration(window)); err != nil {
 		d.fail("rule", err)
 	}
+	c.Rule = c.Rule.EndingIn(left)
 	return c
 }
 
@@ -220,8 +235,8 @@ func (e *encoder) reply(id uint64, clock int64, reply *DecideReply) {
 		for j := range g.Results {
 			r := &g.Results[j]
 			e.array(4)
-			e.flags(r.Allowed, r.Never, r.NoRoom, r.ShadowRefused)
-			e.uint(uint64(r.Remaining))
+			e.flags(r.Allowed, r.Never, r.NoRoom, r.ShadowRefused, r.Remaining < 0)
+			e.uint(uint64(max(r.Remaining, -r.Remaining)))
 			e.uint(uint64(r.RetryAfter))
 			e.uint(uint64(r.ResetAfter))
 		}
@@ -251,8 +266,12 @@ func (d *decoder) reply(reply *DecideReply) error {
 
 func (d *decoder) result() (r leaky.Result) {
 	d.array("result", 4, 4, 1)
-	d.flags("flags", &r.Allowed, &r.Never, &r.NoRoom, &r.ShadowRefused)
+	var negative bool
+	d.flags("flags", &r.Allowed, &r.Never, &r.NoRoom, &r.ShadowRefused, &negative)
 	r.Remaining = int64(d.uint("remaining", maxInt64))
+	if negative {
+		r.Remaining = -r.Remaining
+	}
 	r.RetryAfter = time.Duration(d.uint("retry after", maxInt64))
 	r.ResetAfter = time.Duration(d.uint("reset after", maxInt64))
 	return r

@@ -78,6 +78,19 @@ func (p *Partition) Reset(check *leaky.Check, at int64) leaky.Result {
 	return check.Rule.Balance(0, at)
 }
 
+// Slots applies an action to a bucket of [leaky.Slots]. No other decision may run at the same time.
+func (p *Partition) Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	changed := false
+	res := p.table.ApplySlots(action, check, at, func(fingerprint uint64) {
+		p.change(fingerprint, 0)
+		changed = true
+	})
+	if changed && action.GivesBack() {
+		p.change(check.Fingerprint, 0) // it has no word, but stands for the others in BackupHas
+	}
+	return res
+}
+
 // empty removes a bucket, if there is one.
 func (p *Partition) empty(fingerprint uint64, at int64) {
 	if p.table.Get(fingerprint) != 0 {
@@ -89,7 +102,8 @@ func (p *Partition) empty(fingerprint uint64, at int64) {
 // NeedsFormer reports whether the check's bucket is empty, and the bucket under its former
 // window is not.
 func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
-	return check.Former.Window != 0 && !leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
+	return check.Former.Window != 0 && !check.Rule.Kind().Extended() &&
+		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
 }
 
 // MoveFormer moves the used share of the former bucket to the check's bucket, if NeedsFormer. A

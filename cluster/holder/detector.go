@@ -44,7 +44,8 @@ type Detector struct {
 	mu       sync.Mutex
 	members  []Member // all others in the view
 	contacts map[rpc.Node]*contact
-	suspects bool // the last result of checkItself
+	suspects bool  // the last result of checkItself
+	flags    uint8 // of the pings of this node
 }
 
 // contact is what the detector knows about one run of a member.
@@ -59,6 +60,7 @@ type contact struct {
 	late       [lateBeats]int64 // when the last late answers arrived
 	trip       int64            // how long the last late answer took
 	slow       bool             // the last result of isSlow
+	flags      uint8            // of its last ping
 }
 
 // reachability divides the active members by whether they have answered a heartbeat in the
@@ -131,7 +133,7 @@ func (d *Detector) Tick(now int64, out *Out) {
 		}
 		if m.State != Failed || !unresponsive || now-c.pingedAt >= int64(failedBeat) {
 			c.pingedAt = now
-			out.send(m.Node, rpc.Message{Kind: ping, Number: uint64(now)})
+			out.send(m.Node, rpc.Message{Kind: ping, Flags: d.flags, Number: uint64(now)})
 		}
 		if c.unanswered == 0 {
 			c.unanswered = now
@@ -154,13 +156,13 @@ func (d *Detector) Tick(now int64, out *Out) {
 // Receive handles a heartbeat or the answer to one.
 func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 	d.MarkAlive(now, from)
-	switch m.Kind {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch c := d.contact(from, now); m.Kind {
 	case ping:
+		c.flags = m.Flags
 		out.send(from, rpc.Message{Kind: pong, Number: m.Number})
 	case pong:
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		c := d.contact(from, now)
 		c.answered = max(c.answered, int64(m.Number))
 		if int64(m.Number) >= c.unanswered {
 			c.unanswered = 0

@@ -36,3 +36,17 @@ func (d *Detector) hasRead(n rpc.Node, before int64) bool {
 	c := d.contacts[n]
 	return c != nil && c.answered >= before
 }
+
+// ShareExtended sets whether heartbeats say that this node uses periods or slots. It reports whether
+// this node or any living member does.
+func (d *Detector) ShareExtended(uses bool) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.flags = 0; uses {
+		d.flags = flagExtended
+	}
+	for _, c := range d.contacts {
+		uses = uses || c.alive && c.flags&flagExtended != 0
+	}
+	return uses
+}

@@ -56,6 +56,9 @@ const (
 	flagReplaced   = 32 // statusReply: the holder it names has started again since
 )
 
+// flagExtended is the only flag of a ping: the sender uses periods or slots.
+const flagExtended = 1
+
 // AboutPartition reports whether the message is for a partition, not for the failure detector.
 func AboutPartition(m *rpc.Message) bool { return m.Kind > pong && m.Kind < lastKind }
 

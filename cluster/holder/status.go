@@ -50,7 +50,7 @@ func (p *Partition) BatchNumber() uint64 { return p.number }
 // bucket changes all the time.
 func (p *Partition) Replicated(number uint64) bool {
 	b := &p.lease.backup
-	return !b.exists() || b.acknowledged > number
+	return !b.exists() || b.acknowledged > number || len(b.dirty) == 0
 }
 
 // Flush sends changes to the backup without waiting for the next beat.

@@ -18,6 +18,8 @@ const (
 
 	// Max is the highest count.
 	Max = 1<<36 - 1
+	// MaxInstant is the highest word that is no tally.
+	MaxInstant = tag - 1
 )
 
 // Is reports whether the word is a tally.

@@ -10,8 +10,11 @@ import (
 // Outcome is what became of one check.
 type Outcome struct {
 	leaky.Result
-	Cause Cause
+	Cause  Cause
+	Excess int64 // units of a period or slots beyond the limit; Remaining is then 0, never negative
 }
+
+func (o *Outcome) setRemaining(units int64) { o.Remaining, o.Excess = max(units, 0), max(-units, 0) }
 
 // Cause says where the result of an outcome comes from.
 type Cause uint8
@@ -71,6 +74,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 		switch {
 		case i < len(reply.Results):
 			o.Result, o.Cause = reply.Results[i], Decided
+			o.setRemaining(o.Remaining)
 			if o.NoRoom {
 				o.Cause, t.Degraded = Full, true
 				o.Allowed = o.Allowed && !(round.Action == leaky.Charge && round.ChargesRefuse && round.RefuseFull)
@@ -97,12 +101,14 @@ func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	case action.Adjusts():
 		r.Allowed = true
 	case c.Impossible():
-		return Outcome{c.Rule.Peek(0, 0, c.Cost), DecidedAlone}
+		return Outcome{Result: c.Rule.Peek(0, 0, c.Cost), Cause: DecidedAlone}
 	case o.FailClosed && c.Cost > 0:
 	case action == leaky.Take:
 		_, r = c.Rule.Take(0, 0, c.Cost)
 	default:
 		r = c.Rule.Peek(0, 0, c.Cost)
 	}
-	return Outcome{c.Enforced(r), Unreachable}
+	outcome := Outcome{Result: c.Enforced(r), Cause: Unreachable}
+	outcome.setRemaining(r.Remaining)
+	return outcome
 }

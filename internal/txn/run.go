@@ -49,6 +49,9 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 			e.addAll(txns[:n])
 			e.send(ctx, Round{Options: opts, Action: first.Action})
 		}
+		if first.Action.Takes() {
+			e.releaseRefused(ctx, txns[:n], opts)
+		}
 		txns = txns[n:]
 	}
 }

@@ -113,3 +113,13 @@ func TestLoserOfRaceRefundsAndTriesAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestOutcomeStatesExcessOfPeriod(t *testing.T) {
+	rule, _ := leaky.NewRule(leaky.Period, 10, time.Hour)
+	s, peek := newStore(), &Txn{Action: leaky.Peek, Checks: []leaky.Check{{Fingerprint: 2, Rule: rule, Cost: 1}}}
+	s.words[2] = rule.Charge(0, 0, 13)
+	NewExecutor(s).Run(t.Context(), []*Txn{peek}, Options{})
+	if o := peek.Outcomes[0]; o.Allowed || o.Remaining != 0 || o.Excess != 3 {
+		t.Errorf("got %+v, want a refusal with an excess of 3", o)
+	}
+}

@@ -12,7 +12,8 @@ import (
 )
 
 // Txn applies one action to a list of checks. [leaky.Take] takes them in order, up to the first refusal.
-// [leaky.TakeAll] takes all or none; after a refusal the outcomes are those of a peek.
+// [leaky.TakeAll] takes all or none; after a refusal the outcomes are those of a peek. A refused
+// transaction keeps none of its [leaky.Slots].
 type Txn struct {
 	Checks []leaky.Check
 	Action leaky.Action

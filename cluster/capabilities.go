@@ -1,0 +1,124 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/leaky"
+	"weir/ring"
+	"weir/rpc"
+)
+
+// Periods and slots need [rpc.ExtendedKinds] of every node that has a partition or a copy. Whoever comes
+// first prevails. While an older node is a member, the cluster does not begin to use them. Once it uses
+// them, an older node that joins is sidelined: the others assign partitions as if it were not there. It
+// still serves its own callers, because the protocol finds the holder even if views differ.
+
+// requireTimeout is how long Require waits for handshakes and heartbeats.
+const requireTimeout = time.Second
+
+// Lacking returns the name of a member whose release keeps the cluster from using periods and slots,
+// or "". While there is one, no node decides such checks.
+func (c *Cluster) Lacking() (name string) {
+	if c.extended.Load() {
+		return ""
+	}
+	for _, p := range c.members.Load().byName {
+		if p.older() && (name == "" || p.node.Name < name) {
+			name = p.node.Name
+		}
+	}
+	return name
+}
+
+// Require says whether this node's policy needs periods or slots. While it does, older nodes that join
+// get no partitions. If one is a member already, Require changes nothing, and names it in the error.
+func (c *Cluster) Require(ctx context.Context, needed bool) error {
+	if needed {
+		ctx, cancel := context.WithTimeout(ctx, requireTimeout)
+		defer cancel()
+		// A node that has just started knows neither its peers, nor whether they have sidelined one.
+		_ = c.Await(ctx, func(*ring.View) bool { return c.extended.Load() || c.knowsAllCapable() })
+		if name := c.Lacking(); name != "" {
+			return fmt.Errorf("node %q runs a release without periods and concurrency limits; upgrade it first", name)
+		}
+	}
+	c.required.Store(needed)
+	return nil
+}
+
+func (c *Cluster) knowsAllCapable() bool {
+	living := c.members.Load().living()
+	if len(living) == 0 {
+		return time.Duration(c.now()-c.opened.Load()) >= firstView
+	}
+	return !slices.ContainsFunc(living, func(p *peer) bool { return !p.capable() })
+}
+
+// firstView is how long the View may take to show the members that a node has joined.
+const firstView = 300 * time.Millisecond
+
+// undecidable reports whether the checks need a capability that a member lacks.
+func (c *Cluster) undecidable(checks []leaky.Check) bool {
+	for i := range checks {
+		if checks[i].Rule.Kind().Extended() {
+			return c.Lacking() != ""
+		}
+	}
+	return false
+}
+
+// reviewCapabilities notes whether any node uses periods or slots, and has the partitions assigned anew
+// if that sidelines other members than before. It runs before each heartbeat.
+func (c *Cluster) reviewCapabilities() {
+	own := c.required.Load() || c.config.Room.HoldsExtended(c.clock())
+	c.extended.Store(c.peers.ShareExtended(own))
+	m := c.members.Load()
+	if !slices.Equal(m.sidelined, c.sidelined(m)) {
+		select {
+		case c.reassign <- struct{}{}:
+		default:
+		}
+	}
+	for _, name := range m.sidelined {
+		if p := m.byName[name]; p.older() && !p.reported.Swap(true) {
+			c.config.Log.Error("a node runs a release without periods and concurrency limits, which this cluster uses, so it gets no partitions; upgrade it", "node", name)
+		}
+	}
+}
+
+// sidelined returns the active members that must get no partitions. Until its handshake, any member
+// may be an older one.
+func (c *Cluster) sidelined(m *members) (names []string) {
+	if !c.extended.Load() {
+		return nil
+	}
+	for _, member := range m.view.Members() {
+		if p := m.byName[member.Name]; p != nil && member.State == ring.Active && !p.capable() {
+			names = append(names, member.Name)
+		}
+	}
+	return names
+}
+
+// capabilities returns what the peer has stated on either connection.
+func (p *peer) capabilities() (set rpc.Capabilities, known bool) {
+	if set, known = p.calls.Capabilities(); known {
+		return set, true
+	}
+	return p.messages.Capabilities()
+}
+
+// capable reports whether the peer is known to understand periods and slots.
+func (p *peer) capable() bool {
+	set, _ := p.capabilities()
+	return set&rpc.ExtendedKinds != 0
+}
+
+// older reports whether the peer lives, and is known not to understand them.
+func (p *peer) older() bool {
+	set, known := p.capabilities()
+	return known && set&rpc.ExtendedKinds == 0 && !p.failed.Load()
+}

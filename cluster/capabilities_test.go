@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/leaky"
+	"weir/rpc"
+)
+
+// older makes the node state no capabilities, and fails the test if it ever has a word that needs one.
+func (w *world) older(name string) {
+	w.beforeOpen = func(c *Cluster) {
+		if c.Self() == name {
+			c.config.RPC.Capabilities = 0
+			c.server = rpc.NewServer(c.config.RPC, handler{c})
+			w.t.Cleanup(func() { same(w.t, name+" got extended words", c.Room().HoldsExtended(0), false) })
+		}
+	}
+}
+
+func TestOlderMemberHoldsPeriodsBack(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.older("n3")
+		nodes, views := w.nodes(three, "n1", "n2", "n3")
+		n, p := nodes[0], owned(t, three, "n1 n3")
+		same(t, "a policy", fmt.Sprint(n.Require(t.Context(), true)), `node "n3" runs a release without periods and concurrency limits; upgrade it first`)
+		same(t, "a policy without them", n.Require(t.Context(), false), nil)
+		same(t, "lacking", n.Lacking(), "n3")
+		same(t, "a check", act(t, n, leaky.Take, daily(t, p, 9, 1)), "degraded")
+		_, err := n.members.Load().byName["n3"].calls.Decide(t.Context(), &rpc.DecideRequest{Groups: one(slot(t, p, 1, 1))})
+		same(t, "a call", rpc.CodeOf(err), rpc.CodeInvalid)
+
+		nodes[2].Close()
+		for _, v := range views[:2] {
+			v.set(view(both))
+		}
+		w.settle(nodes[:2]...)
+		same(t, "a policy afterwards", n.Require(t.Context(), true), nil)
+		same(t, "a check afterwards", act(t, n, leaky.Take, daily(t, p, 9, 1)), "+8")
+	})
+}
+
+func TestOlderNodeThatJoinsGetsNoPartitions(t *testing.T) {
+	for _, use := range []string{"words", "policy"} {
+		t.Run(use, func(t *testing.T) {
+			long(t, func(t *testing.T, w *world) {
+				var log strings.Builder
+				w.older("n3")
+				n1, v1 := w.node("n1", both)
+				n2, v2 := w.node("n2", both, func(c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+				b := books{t: t}
+				if w.settle(n1, n2); use == "words" {
+					b.take("before", n1)
+				} else {
+					same(t, "require", n1.Require(t.Context(), true), nil)
+				}
+				plain := check(owned(t, three, "n3"), 6, rule(t, 9, 300*time.Hour))
+				same(t, "a bucket before", act(t, n1, leaky.Take, plain), "+8")
+				time.Sleep(200 * time.Millisecond)
+
+				n3, _ := w.node("n3", three)
+				v1.set(view(three))
+				v2.set(view(three))
+				time.Sleep(time.Second)
+				synctest.Wait()
+				same(t, "log lines", strings.Count(log.String(), `gets no partitions; upgrade it" node=n3`), 1)
+				same(t, "held", n3.Replication().Held, 0)
+				same(t, "lacking", n2.Lacking(), "")
+				same(t, "a bucket through the older node", act(t, n3, leaky.Take, plain), "+7")
+				if use == "policy" {
+					same(t, "rolled back", n1.Require(t.Context(), false), nil)
+					w.settle(n1, n2, n3)
+					same(t, "lacking then", n2.Lacking(), "n3")
+					return
+				}
+				b.take("after the join", n2)
+				w.settle(n1, n2)
+				w.net.Crash(hostOf("n2"))
+				b.take("after a crash", n1)
+			})
+		})
+	}
+}

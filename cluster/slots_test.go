@@ -1,0 +1,143 @@
+package cluster
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/txn"
+	"weir/leaky"
+)
+
+const hold = 2 * time.Second
+
+func slot(t *testing.T, partition uint32, limit int64, ticket uint64) leaky.Check {
+	return leaky.Check{Partition: partition, Fingerprint: 4, Rule: ruleOf(t, leaky.Slots, limit, hold), Cost: 1, Ticket: ticket}
+}
+
+func act(t *testing.T, n *Cluster, action leaky.Action, checks ...leaky.Check) string {
+	return show(n.Decide(t.Context(), one(checks...), Options{Action: action, Unreachable: DecideAlone, CachedRefusals: true}))
+}
+
+func TestSlotBelongsToItsTicket(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.skew()
+		nodes, p := w.together(three, "n1", "n2", "n3"), owned(t, three, "n2 n3")
+		for i, step := range []struct {
+			what   string
+			after  time.Duration
+			action leaky.Action
+			ticket uint64
+			want   string
+		}{
+			{"take", 0, leaky.Take, 1, "+0"},
+			{"repeated take", 0, leaky.Take, 1, "+0"},
+			{"another request", 0, leaky.Take, 2, "-0"},
+			{"release", 0, leaky.Release, 1, "+1"},
+			{"next request", 0, leaky.Take, 2, "+0"},
+			{"repeated release", 0, leaky.Release, 1, "+0"},
+			{"renewal", hold / 2, leaky.Renew, 2, "+0"},
+			{"just before the end", hold - 10*hop, leaky.Take, 3, "-0"},
+			{"never released", 10 * hop, leaky.Take, 3, "+0"},
+			{"late release", 0, leaky.Release, 2, "+0"},
+			{"late renewal", 0, leaky.Renew, 2, "-0"},
+			{"last release", hold / 10, leaky.Release, 3, "+1"},
+		} {
+			time.Sleep(step.after)
+			same(t, step.what, act(t, nodes[i%3], step.action, slot(t, p, 1, step.ticket)), step.want)
+		}
+		w.net.Crash(hostOf("n2"))
+		synctest.Wait()
+		same(t, "the backup knows of the release", act(t, nodes[0], leaky.Take, slot(t, p, 1, 4)), "+0 degraded")
+		same(t, "wait", nodes[0].Decide(t.Context(), one(slot(t, p, 1, 5)), take)[0].Results[0].RetryAfter, time.Second)
+	})
+}
+
+func TestRefusedRequestKeepsNoSlot(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n, p := w.together(both, "n1", "n2")[0], owned(t, both, "n2")
+		for mode, request := range map[string]txn.Txn{"in order": {}, "each": {Each: true}, "all": {Action: leaky.TakeAll}} {
+			for _, other := range []uint32{p, p + 1} {
+				twice := check(other, rand.Uint64(), rule(t, 1, time.Hour)) // passes a peek
+				request.Checks = []leaky.Check{slot(t, p, 1, 7), twice, twice}
+				txn.NewExecutor(n.NewStore()).Run(t.Context(), []*txn.Txn{&request}, txn.Options{})
+				same(t, mode+": refusal", request.Refusal(), 2)
+				same(t, mode+": shown as free", request.Outcomes[0].Remaining, 1)
+				same(t, mode+": free", act(t, n, leaky.Peek, slot(t, p, 1, 8)), "+1")
+			}
+		}
+	})
+}
+
+func TestSlotsTakenAloneStayApart(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes, p := w.together(three, "n1", "n2", "n3"), owned(t, three, "n2 n3")
+		late, cancel := context.WithTimeout(t.Context(), 0)
+		defer cancel()
+		same(t, "alone", show(nodes[0].Decide(late, [][]leaky.Check{{slot(t, p, 1, 1)}, {slot(t, p, 1, 2)}}, takeAlone)), "+0 degraded; -0 degraded")
+		same(t, "release", act(t, nodes[2], leaky.Release, slot(t, p, 1, 1)), "+1")
+		w.settle(nodes...)
+		same(t, "after the merge", act(t, nodes[0], leaky.Take, slot(t, p, 1, 3)), "+0")
+	})
+}
+
+func TestCallersNeverExceedSlotsInRollingRestart(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		const callers, limit = 500, 20
+		w.skew()
+		c := &churn{world: w, boots: map[string]uint64{}}
+		for range 3 {
+			c.join()
+		}
+		c.rest()
+		ask := func(random *rand.Rand, action leaky.Action, ticket uint64) bool {
+			c.mu.Lock()
+			n := c.nodes[random.IntN(len(c.nodes))]
+			c.mu.Unlock()
+			out := n.Decide(t.Context(), one(slot(t, 7, limit, ticket)), Options{Action: action})[0]
+			same(t, "unreached", out.Unreached, false)
+			return !out.Unreached && out.Results[0].Allowed
+		}
+		var inside, timesFull atomic.Int64
+		var done atomic.Bool
+		var running, stopping sync.WaitGroup
+		for i := range uint64(callers) {
+			running.Go(func() {
+				for random := rand.New(rand.NewPCG(i, 1)); !done.Load(); time.Sleep(time.Duration(random.IntN(500)) * time.Millisecond) {
+					ticket := random.Uint64()
+					if !ask(random, leaky.Take, ticket) {
+						continue
+					}
+					if n := inside.Add(1); n > limit {
+						t.Errorf("%d requests in progress", n)
+					} else if n == limit {
+						timesFull.Add(1)
+					}
+					time.Sleep(time.Duration(random.IntN(200)) * time.Millisecond)
+					inside.Add(-1)
+					ask(random, leaky.Release, ticket)
+					ask(random, leaky.Release, ticket)
+				}
+			})
+		}
+		for i := range 3 {
+			n := c.nodes[i]
+			c.drain(n)
+			c.hide(n)
+			w.mustSoon("leave", n.ring.Leave)
+			stopping.Go(n.stop)
+			time.Sleep(100 * time.Millisecond)
+			c.join()
+			c.rest()
+		}
+		done.Store(true)
+		running.Wait()
+		same(t, "the limit was reached often", timesFull.Load() > 100, true)
+		same(t, "at the end", act(t, c.nodes[0].Cluster, leaky.Peek, slot(t, 7, limit, 0)), "+20")
+		stopping.Wait()
+	})
+}
