@@ -37,7 +37,7 @@ func faultsAt(t *testing.T, admin string) string {
 	var texts []string
 	for _, m := range regexp.MustCompile(`"member": "(.*?)",\s*"kind": "(.*?)",\s*"text": "(.*?)"`).FindAllStringSubmatch(list, -1) {
 		// A busy machine makes nodes slow, and may take the time after which a seed counts as absent.
-		if kind := faults.Kind(m[2]); kind != faults.Slow && kind != faults.Absent {
+		if kind := faults.Kind(m[2]); kind != faults.Slow && !strings.HasPrefix(m[3], "is a seed") {
 			texts = append(texts, m[2]+": "+m[1]+" "+m[3])
 		}
 	}
