@@ -204,7 +204,7 @@ func TestRefusesBadChecks(t *testing.T) {
 		called{"check", `{"checks":[` + good + `],"mode":"some"}`, problem(400, "Bad Request", `"some" is neither all nor each`, "mode")},
 		called{"check", `{"checks":[` + good + `],"more":1}`, problem(400, "Bad Request", "unknown member", "more")},
 		called{"check", `[]`, problem(400, "Bad Request", "an empty array asks nothing", "")},
-		called{"check", `{"action":"Take","checks":[` + good + `]}`, problem(400, "Bad Request", `unknown action "Take"; use one of take, peek, charge, refund, reset`, "action")},
+		called{"check", `{"action":"Take","checks":[` + good + `]}`, problem(400, "Bad Request", `unknown action "Take"; use one of take, peek, charge, refund, reset, release, renew`, "action")},
 		called{"check", `{"checks":[` + good + `]}`, checked(true, oneChecked(true, 5, 4, "0", "1"))},
 		called{"check", `{"checks":` + elements(1000, `{"key":"many","limit":1000,"window":"1000s"}`) + `}`,
 			checked(true, strings.Split(strings.TrimSuffix(strings.Repeat(oneChecked(true, 1000, 0, "0", "1000")+" ", 1000), " "), " ")...)},

@@ -111,7 +111,7 @@ func TestShowsFailover(t *testing.T) {
 		w.net.Crash("n2")
 		names := []string{"weir_calls_total", "weir_circuit_open", "weir_degraded_total", `weir_handoff_partitions{state="taken"}`, `weir_handoff_partitions{state="given"}`}
 		for _, step := range []struct{ name, answer, says string }{
-			{"the first asks in vain", plainSays(0, true), "backup=1 forwarded=2 local=0"},
+			{"the first asks in vain", strings.Replace(plainSays(0, true), `,"buckets"`, `,"taken":true,"buckets"`, 1), "backup=1 forwarded=2 local=0"},
 			{"the next goes to the backup at once", plainRefused, "backup=2 forwarded=2 local=1"},
 			{"and so on", plainRefused, "backup=3 forwarded=2 local=2"},
 		} {

@@ -59,7 +59,7 @@ func TestBadBodiesNameTheFault(t *testing.T) {
 		{"wrong type: cost", with(`"cost":1.5`), 400, "cost"},
 		{"own limit of an unknown bucket", with(`"limits":{"ordres":5}`), 400, "limits.ordres"},
 		{"negative own limit", with(`"limits":{"global":-1}`), 400, "limits.global"},
-		{"own limit too high for the window", with(`"limits":{"global":1000001}`), 400, "limits.global"},
+		{"own limit too high", with(`"limits":{"global":4294967296}`), 400, "limits.global"},
 		{"wrong type: own limit", with(`"limits":{"global":"5"}`), 400, "limits.global"},
 		{"wrong type: buckets", `{"buckets":"default"}`, 400, "buckets"},
 		{"wrong type: flags", `{"route":"GET /experiments","caller":{"account":"bad","flags":["a",7]}}`, 400, "caller.flags[1]"},
