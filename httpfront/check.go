@@ -15,6 +15,7 @@ func (f *Front) check(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	c.Action, c.Limits, c.Each = body.Action, body.Limits, body.Each
+	c.Settles = limiter.Receipt{Hold: body.Hold, ReservedAt: body.ReservedAt}
 	if err := f.limiter.Check(r.Context, c); err != nil {
 		return server.BadRequest(err).Answer()
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"weir/internal/fastjson"
 	"weir/internal/txn"
@@ -16,13 +17,15 @@ import (
 // Checks asks about limits that the caller brings along. The zero value is ready to use, and
 // its memory serves one call after another.
 type Checks struct {
-	Action leaky.Action // default: take
-	Limits []policy.Limit
-	Each   bool // decide every limit for itself; default: take all or nothing
+	Action  leaky.Action // default: take
+	Limits  []policy.Limit
+	Each    bool    // decide every limit for itself; default: take all or nothing
+	Settles Receipt // of an earlier take: Hold for a release or a renewal, ReservedAt for a charge or a refund
 
 	Degraded bool   // a failure in the cluster may have made the answer less exact
 	Taken    bool   // the take is degraded, but all its units were taken, so a refund is safe
 	Reason   Reason // why a limit refuses; [ReasonBucket] if that is one of several reasons
+	Receipt  Receipt
 
 	checks   []leaky.Check // by partition; one for each bucket unless Each is set
 	at       []int         // for each limit, the index of its check
@@ -36,7 +39,20 @@ type Checks struct {
 // Check applies the action to the limits. A take spends from all limits or from none, unless c.Each
 // is set. If a limit is invalid, Check changes nothing and returns a *[policy.FieldError].
 func (l *Limiter) Check(ctx context.Context, c *Checks) error {
-	if err := c.plan(l.keys); err != nil {
+	var now time.Time
+	extended := slices.IndexFunc(c.Limits, func(l policy.Limit) bool { return l.Period != "" || l.Hold != "" })
+	if extended >= 0 || c.Settles.ReservedAt != "" {
+		now = l.now()
+	}
+	if err := c.plan(l.keys, now); err != nil {
+		return err
+	}
+	if extended >= 0 {
+		if old := l.cluster.Lacking(); old != "" {
+			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", extended), Detail: fmt.Sprintf("the node %q cannot count periods and slots; upgrade it first", old)}
+		}
+	}
+	if err := l.setTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return err
 	}
 	t := &c.txn
@@ -50,8 +66,8 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 		t.Action = leaky.Peek
 	}
 	l.run(ctx, l.inForce.Load(), txn.Options{}, t)
-	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t.Outcomes, t.Refusal())
-	c.outcomes = c.outcomes[:0]
+	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t, t.Refusal())
+	c.Receipt, c.outcomes = l.receipt(t, now), c.outcomes[:0]
 	for _, at := range c.at {
 		c.outcomes = append(c.outcomes, t.Outcomes[at])
 	}
@@ -71,7 +87,7 @@ func (c *Checks) record(l *Limiter, from, to, at int) {
 	t := take{outcomes: c.outcomes[from:to], degraded: c.Degraded}
 	if !c.outcomes[at].Allowed {
 		key := append(c.refused.values[:0], policy.Entry{Value: c.Limits[at].Key})
-		c.refused = refused{reason: reasonOf(c.outcomes, at), check: &c.checks[c.at[at]], ownLimit: true, from: &noCaller, values: key}
+		c.refused = refused{reason: reasonOf(&c.txn, c.at[at]), check: &c.checks[c.at[at]], ownLimit: true, from: &noCaller, values: key}
 		t.refused = &c.refused
 	}
 	l.record(&t, func(i int) *Outcomes {
@@ -99,10 +115,14 @@ func inList(i int, err error) error {
 
 // plan makes the checks. Limits with the same bucket become one check, whose cost is the sum
 // of theirs, unless each is decided for itself.
-func (c *Checks) plan(keys policy.Keys) error {
+func (c *Checks) plan(keys policy.Keys, now time.Time) error {
+	at, err := countedAt(c.Action, c.Settles.ReservedAt, now)
+	if err != nil {
+		return err
+	}
 	c.checks, c.order, c.at = c.checks[:0], c.order[:0], c.at[:0]
 	for i := range c.Limits {
-		check, err := keys.Check(&c.Limits[i])
+		check, err := keys.CheckAt(&c.Limits[i], at, now)
 		if err != nil {
 			return inList(i, err)
 		}
@@ -165,9 +185,10 @@ func (c *Checks) AppendJSON(dst []byte) []byte {
 	if c.Taken {
 		dst = append(dst, `,"taken":true`...)
 	}
-	dst = append(dst, `,"checks":[`...)
+	dst = append(c.Receipt.appendMembers(dst), `,"checks":[`...)
 	for i, at := range c.at {
-		r := Result{Limit: c.checks[at].Rule.Limit(), Result: c.Result(i), Debt: debt(&c.checks[at].Rule, &c.outcomes[i])}
+		r := Result{Result: c.Result(i)}
+		r.describe(&c.checks[at].Rule, &c.outcomes[i])
 		dst = r.appendMembers(append(fastjson.AppendComma(dst, i), '{'))
 		dst = append(strconv.AppendBool(append(dst, `,"never":`...), r.Never), '}')
 	}

@@ -22,6 +22,7 @@ type Decision struct {
 	Degraded bool     // a failure in the cluster may have made the answer less exact
 	Taken    bool     // the take is degraded, but all its units were taken, so a refund is safe
 	Results  []Result // of the buckets that were evaluated, in order
+	Receipt
 
 	slowMode *slowMode
 }
@@ -36,6 +37,7 @@ const (
 	ReasonNoIdentity  Reason = "no_identity" // the caller has no account, or no usable address
 	ReasonFull        Reason = "full"        // a node has no room for the bucket
 	ReasonUnreachable Reason = "unreachable" // no node could decide a bucket
+	ReasonConcurrency Reason = "concurrency" // all slots of a bucket are held, or a renewal comes too late
 )
 
 // Allowed reports whether the request may go ahead.
@@ -51,6 +53,9 @@ type Result struct {
 	Shadow bool // the policy does not enforce this limit; Allowed shows what the bucket would decide
 	leaky.Result
 	Debt int64 // units spent beyond the limit, rounded up
+	Used int64 // units spent in a period, or slots held; 0 in other buckets
+
+	hasUsed bool
 }
 
 // slowMode is what a peek at an operation with slow mode answers beside its results.
@@ -75,15 +80,28 @@ func (d *Decision) reset() {
 // add lists the outcome of a bucket if a node has answered.
 func (d *Decision) add(bucket string, check *leaky.Check, o *txn.Outcome) {
 	if o.Answered() {
-		d.Results = append(d.Results, Result{Bucket: bucket, Limit: check.Rule.Limit(), Shadow: check.Shadow, Result: o.Result, Debt: debt(&check.Rule, o)})
-		d.Results[len(d.Results)-1].Allowed = o.Allowed && !o.ShadowRefused // show what the bucket would decide
+		d.Results = append(d.Results, Result{Bucket: bucket, Shadow: check.Shadow, Result: o.Result})
+		d.Results[len(d.Results)-1].describe(&check.Rule, o)
 	}
 }
+
+// describe sets the fields that follow from the rule and the outcome.
+func (r *Result) describe(rule *leaky.Rule, o *txn.Outcome) {
+	r.Allowed = o.Allowed && !o.ShadowRefused // show what the bucket would decide
+	if r.Limit = rule.Limit(); o.Remaining == 0 {
+		r.Debt = debt(rule, o)
+	}
+	if r.hasUsed = rule.Kind().Extended(); r.hasUsed && o.Answered() {
+		r.Used = used(rule, o)
+	}
+}
+
+func used(rule *leaky.Rule, o *txn.Outcome) int64 { return rule.Limit() - o.Remaining + debt(rule, o) }
 
 // debt returns the units that a bucket holds beyond its limit, rounded up.
 func debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 	if o.Remaining > 0 || o.ResetAfter <= rule.Window() || rule.Kind() != leaky.Meter && rule.Kind() != leaky.ShortMeter {
-		return 0
+		return o.Excess
 	}
 	return max(0, int64((o.ResetAfter-1)/rule.Interval())+1-rule.Limit())
 }
@@ -133,8 +151,10 @@ func (l *Limiter) resetSecond(resetAfter millis) int64 {
 // Instant returns the instant that lies so far ahead, as answers write it.
 func (l *Limiter) Instant(wait time.Duration) string {
 	at := l.now().Add(ceilMillis(wait).duration()).UTC()
-	return at.Format("2006-01-02T15:04:05.999Z07:00")
+	return at.Format(instantLayout)
 }
+
+const instantLayout = "2006-01-02T15:04:05.999Z07:00"
 
 // AppendJSON appends the decision as POST /v1/decide answers it.
 func (d *Decision) AppendJSON(dst []byte) []byte {
@@ -160,7 +180,7 @@ func (d *Decision) AppendJSON(dst []byte) []byte {
 	if d.Taken {
 		dst = append(dst, `,"taken":true`...)
 	}
-	dst = append(dst, `,"buckets":[`...)
+	dst = append(d.Receipt.appendMembers(dst), `,"buckets":[`...)
 	for i := range d.Results {
 		r := &d.Results[i]
 		dst = fastjson.AppendString(append(fastjson.AppendComma(dst, i), `{"bucket":`...), r.Bucket)
@@ -192,6 +212,9 @@ func (r *Result) appendMembers(dst []byte) []byte {
 	dst = strconv.AppendInt(append(dst, `,"remaining":`...), r.Remaining, 10)
 	dst = ceilMillis(r.RetryAfter).appendSeconds(append(dst, `,"retry_after":`...))
 	dst = ceilMillis(r.ResetAfter).appendSeconds(append(dst, `,"reset_after":`...))
+	if r.hasUsed {
+		dst = strconv.AppendInt(append(dst, `,"used":`...), r.Used, 10)
+	}
 	if r.Debt > 0 {
 		dst = strconv.AppendInt(append(dst, `,"debt":`...), r.Debt, 10)
 	}

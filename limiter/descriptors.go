@@ -116,7 +116,8 @@ func (c *descriptorCall) record() {
 	for i := range c.Results {
 		r := &c.Results[i]
 		if c.outcomes[i].Result = r.Result; r == refusal {
-			t.refused = &refused{reason: reasonOf(c.outcomes, i), check: &r.Check, ownLimit: r.Rule == nil, from: &noCaller, values: c.descriptors[i].Entries}
+			alone := txn.Txn{Checks: []leaky.Check{r.Check}, Outcomes: c.outcomes[i:]}
+			t.refused = &refused{reason: reasonOf(&alone, 0), check: &r.Check, ownLimit: r.Rule == nil, from: &noCaller, values: c.descriptors[i].Entries}
 			if r.Rule != nil {
 				t.refused.bucket = r.Rule.Bucket
 			}

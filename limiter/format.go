@@ -24,7 +24,7 @@ func (l *Limiter) format(f *formatter, to *response.Format, item *Item, refusal 
 	} else if main >= 0 && !item.txn.Outcomes[main].Computed() {
 		main = -1
 	}
-	if to.Always && main >= 0 && d.Reason != ReasonBucket { // which has them already
+	if to.Always && main >= 0 && (d.Allowed() || d.Reason == ReasonGlobal) { // other refusals have them already
 		d.Headers = l.bucketHeaders(d.Headers, &item.plan, main, item.txn.Outcomes[main].Result)
 	}
 	if to.Headers != nil {
@@ -32,7 +32,10 @@ func (l *Limiter) format(f *formatter, to *response.Format, item *Item, refusal 
 	} else if d.Allowed() {
 		return
 	}
-	f.Now, f.Status, f.RetryAfter, f.Message = l.now(), d.Status, wait.duration(), message
+	f.Now, f.Status, f.RetryAfter, f.Message = item.now, d.Status, wait.duration(), message
+	if !item.plan.Extended {
+		f.Now = l.now()
+	}
 	f.collect(item, main)
 	d.Headers = f.appendHeaders(d.Headers, to.Headers)
 	if d.Allowed() {
@@ -56,7 +59,7 @@ func (f *formatter) collect(item *Item, main int) {
 			continue
 		}
 		f.Buckets = append(f.Buckets, response.Bucket{
-			Name: b.Name, Limit: rule.Limit(), Used: rule.Limit() - o.Remaining + debt(rule, o), Remaining: o.Remaining,
+			Name: b.Name, Limit: rule.Limit(), Used: used(rule, o), Remaining: o.Remaining,
 			RetryAfter: retryAfter(*rule, o.Result), ResetAfter: o.ResetAfter,
 		})
 		if i == main {

@@ -117,7 +117,7 @@ func (c *operationCall) decision(at int) Decision {
 	for i := range upTo(&c.Txn, at) {
 		d.add(c.plan.Checks[i].Rule.Label, &c.Checks[i], &c.Outcomes[i])
 	}
-	switch reason := reasonOf(c.Outcomes, at); reason {
+	switch reason := reasonOf(&c.Txn, at); reason {
 	case ReasonFull, ReasonUnreachable:
 		d.refuse(reason, c.texts.plain[messageRateLimited], uncomputedWait)
 	case ReasonBucket:

@@ -28,7 +28,10 @@ func (l *Limiter) Refusals(ctx context.Context, hash uint64) []Refusal {
 	txns := make([]*txn.Txn, len(records))
 	for i := range records {
 		txns[i] = &txn.Txn{Action: leaky.Peek}
-		if check, ok := p.current(&records[i]); ok {
+		r := &records[i]
+		left := r.check.Rule.Interval() - l.now().Sub(r.Last) // of a period
+		if check, ok := p.current(r); ok && (left > 0 || check.Rule.Kind() != leaky.Period) {
+			check.Rule, check.Ticket = check.Rule.EndingIn(left), 0
 			txns[i].Checks = []leaky.Check{check}
 		}
 	}
@@ -70,11 +73,11 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 		}
 	}
 	b, ok := f.BucketOrGlobal(r.Bucket)
-	if !ok || f.Switches.DisableRateLimits {
+	if !ok || f.Switches.DisableRateLimits || b.Rule.Kind() != check.Rule.Kind() && (b.Rule.Kind().Extended() || check.Rule.Kind().Extended()) {
 		return check, false
 	}
 	check.Shadow = b.Shadow
-	flagged := slices.ContainsFunc(b.Flags, func(l policy.FlagLimit) bool { return l.Rule == check.Rule })
+	flagged := slices.ContainsFunc(b.Flags, func(l policy.FlagLimit) bool { return l.Rule.Limit() == check.Rule.Limit() })
 	if !flagged && !r.ownLimit {
 		check.Rule = b.Rule
 	}

@@ -20,6 +20,9 @@ func (l *Limiter) render(p *inForce, f *formatter, item *Item, refusal int) {
 	if d.Degraded = item.txn.Degraded; d.Degraded {
 		d.Taken = item.txn.Taken()
 	}
+	if plan.Extended {
+		d.Receipt = l.receipt(&item.txn, item.now)
+	}
 	for i := range outcomes {
 		d.add(plan.Buckets[i].Name, &plan.Checks[i], &outcomes[i])
 	}
@@ -54,8 +57,8 @@ func (l *Limiter) render(p *inForce, f *formatter, item *Item, refusal int) {
 
 // refuse writes the default refusal of the bucket at that index, or of a block, and returns its wait.
 func (l *Limiter) refuse(item *Item, at int, message string) millis {
-	reason, wait := reasonOf(item.txn.Outcomes, at), uncomputedWait
-	if reason == ReasonBucket {
+	reason, wait := reasonOf(&item.txn, at), uncomputedWait
+	if reason == ReasonBucket || reason == ReasonConcurrency {
 		return l.refuseByBucket(&item.Decision, item, at, message)
 	}
 	if at < 0 {
@@ -68,6 +71,9 @@ func (l *Limiter) refuse(item *Item, at int, message string) millis {
 // retryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
 // Such a client gets one window, like a banned one, so that it does not retry in a loop.
 func retryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
+	if r.Never && rule.Kind() == leaky.Period {
+		return r.ResetAfter
+	}
 	if r.Never {
 		return rule.Window()
 	}
@@ -80,7 +86,7 @@ func (l *Limiter) refuseByBucket(d *Decision, item *Item, at int, message string
 	r.Remaining = 0 // in the header; some units may be left, but not enough for this request
 	wait := ceilMillis(retryAfter(b.Rule, r))
 	global := b.Scope == policy.ScopeGlobal
-	d.Status, d.Reason = http.StatusTooManyRequests, ReasonBucket
+	d.Status, d.Reason = http.StatusTooManyRequests, reasonOf(&item.txn, at)
 	d.Headers = append(d.Headers, Header{"Retry-After", wait.wholeSeconds()}, Header{"X-RateLimit-Scope", b.Scope.String()})
 	if global {
 		d.Reason = ReasonGlobal

@@ -35,6 +35,7 @@ type Item struct {
 	plan    policy.Plan
 	txn     txn.Txn
 	blocked time.Duration
+	now     time.Time // that has chosen the periods of an extended plan
 }
 
 // Reset empties the batch.
@@ -118,6 +119,9 @@ func (l *Limiter) plan(p *inForce, i *Item) (err error) {
 		err = p.PlanPath(&i.plan, l.keys, i.Request, i.Method, i.Target)
 	} else {
 		err = p.Plan(&i.plan, l.keys, i.Request)
+	}
+	if err == nil && (i.plan.Extended || i.plan.Action.Adjusts() || i.Request.Hold != "" || i.Request.ReservedAt != "") {
+		err = l.bind(i)
 	}
 	i.blocked = 0
 	if !i.plan.Action.Adjusts() { // a block does not forgive what the caller has used before

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weir/internal/txn"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -19,14 +20,16 @@ func (l *Limiter) run(ctx context.Context, p *inForce, opts txn.Options, txns ..
 }
 
 // reasonOf returns why the outcome at that index refuses. It is empty for the index -1.
-func reasonOf(outcomes []txn.Outcome, at int) Reason {
+func reasonOf(t *txn.Txn, at int) Reason {
 	switch {
 	case at < 0:
 		return ""
-	case outcomes[at].Cause == txn.Full:
+	case t.Outcomes[at].Cause == txn.Full:
 		return ReasonFull
-	case outcomes[at].Cause == txn.Unreachable:
+	case t.Outcomes[at].Cause == txn.Unreachable:
 		return ReasonUnreachable
+	case t.Checks[at].Rule.Kind() == leaky.Slots && !t.Checks[at].Rule.Bans():
+		return ReasonConcurrency
 	}
 	return ReasonBucket
 }

@@ -1,8 +1,11 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"maps"
+	"slices"
+	"time"
 
 	"weir/cluster/faults"
 	"weir/policy"
@@ -76,6 +79,9 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 		applied: current,
 		apply: func(files map[string][]byte) ([]file.Problem, error) {
 			p, warnings, err := c.parsePolicy(files)
+			if err == nil {
+				err = n.prepareFor(context.Background(), p)
+			}
 			if err != nil {
 				return nil, err
 			}
@@ -99,6 +105,20 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. "+restart+" until this is mended: "+problem)
 		},
 	}
+}
+
+// prepareFor returns an error if a member cannot count the policy's buckets. It warns of counts that a stop
+// of all nodes would lose.
+func (n *Node) prepareFor(ctx context.Context, p *policy.Policy) error {
+	extended := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Rule.Kind().Extended() })
+	if err := n.cluster.Require(ctx, extended); err != nil {
+		return err
+	}
+	long := slices.IndexFunc(p.Buckets, func(b *policy.Bucket) bool { return !b.Period.IsZero() && b.Window() >= 24*time.Hour })
+	if long >= 0 && n.config.Snapshot == "" {
+		n.config.Log.Warn("a bucket counts a day or more, and starts anew if all nodes stop; set --snapshot", "bucket", p.Buckets[long].Name)
+	}
+	return nil
 }
 
 // readPolicy returns the policy file and the files of domains, as far as they are configured.

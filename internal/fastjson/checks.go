@@ -16,12 +16,14 @@ type Checks struct {
 	Action leaky.Action
 	Limits []policy.Limit // they refer to the body
 	Each   bool           // every check is decided on its own
+
+	Hold, ReservedAt string // of an earlier take
 }
 
 // rawChecks has the members of such a body before they are checked.
 type rawChecks struct {
-	action, mode string
-	limits       []policy.Limit
+	action, mode, hold, reservedAt string
+	limits                         []policy.Limit
 }
 
 // ReadChecks reads the body of POST /v1/check. It appends the limits to the given list.
@@ -39,7 +41,7 @@ func ReadChecks(body []byte, to []policy.Limit) (c Checks, err error) {
 	if err != nil {
 		return c, err
 	}
-	return Checks{action, raw.limits, raw.mode == "each"}, CheckLength("checks", len(raw.limits))
+	return Checks{action, raw.limits, raw.mode == "each", raw.hold, raw.reservedAt}, CheckLength("checks", len(raw.limits))
 }
 
 func readChecksFast(text string, to []policy.Limit) (raw rawChecks, ok bool) {
@@ -57,7 +59,9 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 			Units *int64 `json:"limit"` // required, because 0 is a ban
 			Cost  *int64 `json:"cost"`  // default 1
 		}] `json:"checks"`
-		Mode string `json:"mode"`
+		Mode       string `json:"mode"`
+		Hold       string `json:"hold"`
+		ReservedAt string `json:"reserved_at"`
 	}
 	if err := Decode(body, &b); err != nil {
 		return rawChecks{}, err
@@ -76,7 +80,7 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		}
 		to = append(to, limit)
 	}
-	return rawChecks{b.Action, b.Mode, to}, nil
+	return rawChecks{b.Action, b.Mode, b.Hold, b.ReservedAt, to}, nil
 }
 
 // List is a list that stops growing at MaxElements+1: a longer one is an error anyway, and

@@ -16,7 +16,7 @@ type id string
 // isID reports whether a field is an [id].
 func isID(field jsontext.Pointer) bool {
 	switch field.LastToken() {
-	case "account", "application", "ticket", "channel", "guild", "message", "reporter", "phone", "code", "key", "group":
+	case "account", "application", "ticket", "channel", "guild", "message", "reporter", "phone", "code", "key", "group", "starts":
 		return true
 	}
 	return field.Parent() == "/params"

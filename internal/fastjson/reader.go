@@ -31,6 +31,7 @@ func (r *reader) request(q *policy.Request) bool {
 		{"email", &q.Email}, {"locale", &q.Locale}, {"accept_language", &q.AcceptLanguage},
 		{"action", &q.Action}, {"cost", &q.Cost}, {"limits", &q.Limits}, {"mode", &q.Mode},
 		{"method", &q.Method}, {"path", &q.Path}, {"costs", &q.Costs},
+		{"billing_day", &q.BillingDay}, {"reserved_at", &q.ReservedAt}, {"hold", &q.Hold},
 		//lint:ignore SA1019 clients still send it
 		{"peek", &q.Peek},
 	})
@@ -61,7 +62,7 @@ func (r *reader) subject(s *policy.Subject) bool {
 
 // checks reads into an empty list.
 func (r *reader) checks(c *rawChecks) bool {
-	return r.object([]member{{"checks", &c.limits}, {"mode", &c.mode}, {"action", &c.action}})
+	return r.object([]member{{"checks", &c.limits}, {"mode", &c.mode}, {"action", &c.action}, {"hold", &c.hold}, {"reserved_at", &c.reservedAt}})
 }
 
 func (r *reader) limits(list *[]policy.Limit) bool {
@@ -72,7 +73,10 @@ func (r *reader) limits(list *[]policy.Limit) bool {
 	for len(*list) < MaxElements {
 		*list = append(*list, policy.Limit{Limit: missing, Cost: 1})
 		l := &(*list)[len(*list)-1]
-		if !r.object([]member{{"key", (*id)(&l.Key)}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", (*id)(&l.Group)}}) || l.Limit == missing {
+		if !r.object([]member{
+			{"key", (*id)(&l.Key)}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", (*id)(&l.Group)},
+			{"period", &l.Period}, {"zone", &l.Zone}, {"starts", (*id)(&l.Starts)}, {"hold", &l.Hold},
+		}) || l.Limit == missing {
 			return false
 		}
 		if !r.eat(',') {
