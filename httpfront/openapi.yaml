@@ -1,6 +1,7 @@
 # The HTTP API of a node, served as JSON at GET /openapi.json. Tests compare it with the table
 # of endpoints and with real requests and answers, and report missing parts. The schemas of
 # answers allow further members, because later versions may add some; the tests do not.
+# openapi-custom.yaml opens the types that a policy can change.
 openapi: 3.1.0
 info:
   title: weir
@@ -19,6 +20,9 @@ info:
     **Requests are checked strictly.** An unknown or duplicate member is a 400 whose `field` names it; `null` counts as left out.
     Later versions may add fields and values to answers, so ignore unknown ones. An ID that this document types as a string may
     also be sent as an integer.
+
+    **A policy can add credentials, and choose the headers, status and body of its responses.** A node with such a policy serves this
+    document with open types for them. So generate clients from a node that runs your policy.
 
     Every `GET` also serves `HEAD`. An unknown path is a 404. A wrong method is a 405 whose `Allow` lists the right ones. The admin
     port answers malformed HTTP in plain text, also with 417, 501 or 505.
@@ -329,7 +333,7 @@ paths:
         Only nodes with `--forward-auth` serve it.
 
         For an allowed request the answer has the headers to send to the client. Otherwise it is the refusal itself, or a 400 if weir
-        cannot decide about the request.
+        cannot decide about the request. A policy can choose other headers, and any status from 400 to 599.
       security: [token: [decide]]
       parameters:
         - name: refusal
@@ -1316,7 +1320,7 @@ components:
           type: string
           maxLength: 256
         credential:
-          description: The credential of the account, by default `session`. Each kind has its own buckets.
+          description: The credential of the account, by default `session`. Each kind has its own buckets. A policy can declare more.
           type: string
           enum: [session, bot, bearer, admin_api_key]
         application:
@@ -1338,17 +1342,18 @@ components:
         - {account: '1001', credential: bot, flags: [HIGH_GLOBAL_RATE_LIMIT], ip: 203.0.113.7}
 
     DecideRequest:
-      description: One request to your API. Send the `caller`, and either `route` or `buckets`.
+      description: One request to your API. Send the `caller` if a bucket needs one, and one of `route`, `path` and `buckets`.
       type: object
       additionalProperties: false
       if: {required: [route]}
       then: {properties: {buckets: false}}
-      else: {required: [buckets]}
       properties:
         route:
-          description: A route, written as in the policy. The request counts in all its buckets, in order.
+          description: A route, written as in the policy. The request counts in all its buckets, in order. `"*"` of the policy serves all others.
           type: string
           examples: ['GET /guilds/:guild_id/emojis']
+        method: {description: 'With `path`: the method that the client sent.', type: string}
+        path: {description: 'Instead of `route`: the path as the client sent it. weir finds its route and parameters.', type: string}
         buckets:
           description: 'Instead of `route`: the names of buckets of the policy, to count in this order.'
           type: array
@@ -1358,7 +1363,7 @@ components:
           items: {type: string}
         params:
           description: |-
-            The values of path parameters. Those in the names of counted buckets are required, others are ignored. A name or a value has at
+            Values from the path or elsewhere. Those in the keys and names of counted buckets are required, others are ignored. A name or a value has at
             most 256 bytes.
           type: object
           maxProperties: 256
@@ -1370,7 +1375,7 @@ components:
           maxItems: 1024
           items: {type: string}
         email:
-          description: The address that the request is about, for buckets `keyed_by` `email`. Without it they are skipped.
+          description: The address that the request is about, for keys with `email`. Without it buckets `keyed_by` `email` are skipped.
           type: string
         action: {$ref: '#/components/schemas/BucketAction'}
         peek: {description: '`true` is the action `peek`.', type: boolean, deprecated: true}
@@ -1380,11 +1385,18 @@ components:
             one it touches only the others, by one request.
           type: integer
           minimum: 0
+        costs:
+          description: 'Like `cost`, for buckets with `counts: costs.NAME`. An unknown name is an error.'
+          type: object
+          additionalProperties: {type: integer, format: int64, minimum: 0}
+        billing_day: {description: The day on which this customer's monthly periods start., type: integer, minimum: 1, maximum: 31}
+        reserved_at: {$ref: '#/components/schemas/ReservedAt'}
+        hold: {$ref: '#/components/schemas/Hold'}
         limits:
           description: |-
             The caller's own limits, by the name of a bucket or `global`. They replace those of the policy and of flags. 0 is a ban.
           type: object
-          additionalProperties: {type: integer, minimum: 0, maximum: 1000000000}
+          additionalProperties: {type: integer, minimum: 0, maximum: 50000000000}
         mode:
           description: '`all`: a refused `take` spends nothing. By default, units taken before the refusal stay spent.'
           $ref: '#/components/schemas/Mode'
@@ -1405,11 +1417,12 @@ components:
         - `charge`: spend units that were already used, room or not. What exceeds the limit is a debt.
         - `refund`: give units back.
         - `reset`: empty the buckets.
+        - `release`, `renew`: free or extend the slots of a `hold`. Both are safe to repeat. A late renewal is not `allowed`.
 
-        The last three are allowed, and show what a `peek` of one unit would show afterwards. Never repeat a `charge` or a `refund` that
+        `charge`, `refund` and `reset` are allowed, and show what a `peek` of one unit would show afterwards. Never repeat a `charge` or a `refund` that
         a node may have received.
       type: string
-      enum: [take, peek, charge, refund, reset]
+      enum: [take, peek, charge, refund, reset, release, renew]
 
     DecideRequests:
       type: array
@@ -1453,7 +1466,7 @@ components:
         allowed: {description: Whether the request may go ahead., type: boolean}
         reason: {$ref: '#/components/schemas/Reason'}
         status:
-          description: 'Only in refusals: 429, or 403 if the caller has neither an account nor a usable address.'
+          description: 'Only in refusals: 429, or 403 if the caller has neither an account nor a usable address. A policy can replace 429.'
           type: integer
           enum: [403, 429]
         headers: {$ref: '#/components/schemas/DecisionHeaders'}
@@ -1465,6 +1478,9 @@ components:
           items: {type: string, enum: [revoke_session]}
         degraded: {$ref: '#/components/schemas/Degraded'}
         taken: {$ref: '#/components/schemas/Taken'}
+        reserved_at: {$ref: '#/components/schemas/ReservedAt'}
+        hold: {$ref: '#/components/schemas/Hold'}
+        hold_for: {$ref: '#/components/schemas/HoldFor'}
         buckets: {$ref: '#/components/schemas/Buckets'}
       if: {properties: {allowed: {const: true}}}
       then: {properties: {reason: false, status: false, body: false, effects: {maxItems: 0}}}
@@ -1516,12 +1532,13 @@ components:
 
         - `bucket`: a bucket is exhausted.
         - `global`: the global bucket is exhausted.
+        - `concurrency`: all slots of a bucket are held, or a renewal has come too late.
         - `blocked`: an operator has blocked the caller.
         - `no_identity`: the caller has no usable address, and needs one because it has no account or the policy requires one.
         - `full`: a node has no room for the bucket, and the policy's `on_full` refuses.
         - `unreachable`: no node could decide a bucket, and the policy's `on_unreachable` refuses.
       type: string
-      enum: [bucket, global, blocked, no_identity, full, unreachable]
+      enum: [bucket, global, blocked, no_identity, full, unreachable, concurrency]
 
     Degraded:
       description: |-
@@ -1537,6 +1554,18 @@ components:
       type: integer
       format: int64
       minimum: 1
+    Used: {description: 'Only for periods and slots: the units spent, or the slots held.', type: integer, format: int64, minimum: 0}
+    ReservedAt:
+      description: The instant of a take that counted in a period (RFC 3339). Send it with `charge` and `refund` to settle in that period.
+      type: string
+    Hold:
+      description: Identifies the slots of a take. Send it with the same request and the action `release` or `renew`.
+      type: string
+    HoldFor: {description: Seconds until the first of these slots frees itself. Renew after a third of that., type: number, minimum: 0}
+    Params:
+      description: The values for keys with `params.NAME`.
+      type: object
+      additionalProperties: {type: string, minLength: 1, maxLength: 256}
     DecisionHeaders:
       description: The headers to send to your client. Often there are none.
       type: object
@@ -1578,6 +1607,7 @@ components:
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
         debt: {$ref: '#/components/schemas/Debt'}
+        used: {$ref: '#/components/schemas/Used'}
         never:
           description: 'Only present as `true`: the cost is above the limit, so waiting does not help.'
           type: boolean
@@ -1593,6 +1623,7 @@ components:
       properties:
         action: {$ref: '#/components/schemas/Action'}
         subject: {$ref: '#/components/schemas/Subject'}
+        params: {$ref: '#/components/schemas/Params'}
         delay:
           description: For `impose`; 1ms to 366d.
           $ref: '#/components/schemas/Duration'
@@ -1719,6 +1750,8 @@ components:
       required: [checks]
       properties:
         action: {$ref: '#/components/schemas/BucketAction'}
+        reserved_at: {$ref: '#/components/schemas/ReservedAt'}
+        hold: {$ref: '#/components/schemas/Hold'}
         checks:
           type: array
           minItems: 1
@@ -1741,21 +1774,31 @@ components:
         - $ref: '#/components/schemas/CheckRequests'
 
     Check:
+      description: Give one of `window`, `period` and `hold`.
       type: object
       additionalProperties: false
-      required: [key, limit, window]
+      required: [key, limit]
       properties:
         key: {$ref: '#/components/schemas/CheckKey'}
         limit:
           description: |-
             The number of units that the bucket admits at once. You may change it at any time; spent units stay spent. 0 is a ban.
+            At most 1000000000 with a `window`, and 1000 with a `hold`.
           type: integer
           minimum: 0
-          maximum: 1000000000
+          maximum: 50000000000
         window:
           description: |-
             The time in which the whole limit drains: 1ms to 366d, and at least a microsecond for each unit. The same key with another
             window is another bucket.
+          $ref: '#/components/schemas/Duration'
+        period:
+          description: A calendar quota, which returns at the end of each `minute`, `hour`, `day`, `week`, `month`, or duration such as `15m`.
+          type: string
+        zone: {description: 'The IANA time zone of the period, UTC by default.', type: string}
+        starts: {description: 'The weekday on which the period starts, or its day of the month as a number or a string.'}
+        hold:
+          description: A concurrency limit, whose slots free themselves after this time.
           $ref: '#/components/schemas/Duration'
         cost:
           description: The units to take, charge or refund, 1 by default. 0 takes nothing and returns the current state.
@@ -1782,6 +1825,9 @@ components:
         reason: {$ref: '#/components/schemas/Reason'}
         degraded: {$ref: '#/components/schemas/Degraded'}
         taken: {$ref: '#/components/schemas/Taken'}
+        reserved_at: {$ref: '#/components/schemas/ReservedAt'}
+        hold: {$ref: '#/components/schemas/Hold'}
+        hold_for: {$ref: '#/components/schemas/HoldFor'}
         checks:
           description: One result for each check, in the same order.
           type: array
@@ -1816,6 +1862,7 @@ components:
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
         debt: {$ref: '#/components/schemas/Debt'}
+        used: {$ref: '#/components/schemas/Used'}
         never: {description: 'The cost is above the limit, so waiting does not help.', type: boolean}
 
     InspectAllowance:
@@ -1826,6 +1873,7 @@ components:
         operation: {description: One of the policy's `allowances`., type: string}
         action: {description: 'weir ignores the action, and takes nothing.'}
         subject: {$ref: '#/components/schemas/Subject'}
+        params: {$ref: '#/components/schemas/Params'}
         delay: {type: string}
         locale: {$ref: '#/components/schemas/Locale'}
         accept_language: {$ref: '#/components/schemas/AcceptLanguage'}

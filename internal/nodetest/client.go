@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/apitest"
+	"weir/internal/yamljson"
 )
 
 // Client asks nodes over HTTP, each call another one. The test fails if an answer is not as
@@ -28,10 +29,10 @@ type Client struct {
 // NewClient returns a client of the nodes whose HTTP APIs have these addresses.
 func NewClient(t testing.TB, addresses ...string) *Client {
 	t.Helper()
-	return clientOf(t, func() []string { return addresses })
+	return clientOf(t, customDocument, func() []string { return addresses })
 }
 
-func clientOf(t testing.TB, nodes func() []string) *Client {
+func clientOf(t testing.TB, document func() (*apitest.Document, error), nodes func() []string) *Client {
 	t.Helper()
 	d, err := document()
 	if err != nil {
@@ -46,18 +47,29 @@ func clientOf(t testing.TB, nodes func() []string) *Client {
 	return c
 }
 
-// document reads the description of the API once.
-var document = sync.OnceValues(func() (*apitest.Document, error) {
+// The description of the API for the built-in policy, and for any policy.
+var (
+	strictDocument = sync.OnceValues(func() (*apitest.Document, error) { return readDocument("openapi.yaml") })
+	customDocument = sync.OnceValues(func() (*apitest.Document, error) { return readDocument("openapi.yaml", "openapi-custom.yaml") })
+)
+
+func readDocument(names ...string) (*apitest.Document, error) {
 	root, err := moduleRoot()
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(filepath.Join(root, "httpfront", "openapi.yaml"))
+	files := make([][]byte, len(names))
+	for i, name := range names {
+		if files[i], err = os.ReadFile(filepath.Join(root, "httpfront", name)); err != nil {
+			return nil, err
+		}
+	}
+	text, err := yamljson.Merge(files...)
 	if err != nil {
 		return nil, err
 	}
 	return apitest.Read(text)
-})
+}
 
 // Next returns the address of the node that is next to be asked.
 func (c *Client) Next() string {
@@ -140,7 +152,12 @@ type Decision struct {
 	Effects  []string          `json:"effects"`
 	Degraded bool              `json:"degraded"`
 	Taken    bool              `json:"taken"`
-	Buckets  []struct {
+
+	ReservedAt string  `json:"reserved_at"`
+	Hold       string  `json:"hold"`
+	HoldFor    float64 `json:"hold_for"`
+
+	Buckets []struct {
 		Bucket     string  `json:"bucket"`
 		Allowed    bool    `json:"allowed"`
 		Limit      int64   `json:"limit"`
@@ -148,6 +165,8 @@ type Decision struct {
 		RetryAfter float64 `json:"retry_after"`
 		ResetAfter float64 `json:"reset_after"`
 		Debt       int64   `json:"debt"`
+		Used       int64   `json:"used"`
+		Enforced   *bool   `json:"enforced"`
 		Never      bool    `json:"never"`
 	} `json:"buckets"`
 	Error map[string]any `json:"error"`

@@ -32,7 +32,11 @@ func Start(t testing.TB, n int, rules *policy.Policy, clock *testclock.Clock, ch
 	t.Helper()
 	c := &Cluster{Clock: clock, rules: rules}
 	t.Cleanup(c.kill)
-	c.Client = clientOf(t, c.Addresses)
+	document := customDocument
+	if rules != nil && rules.BuiltIn {
+		document = strictDocument
+	}
+	c.Client = clientOf(t, document, c.Addresses)
 	for range n {
 		c.start(change)
 	}
