@@ -1,6 +1,7 @@
 package httpfront
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"strings"
@@ -32,30 +33,46 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 	defer f.calls.Put(c)
 	c.batch.Reset()
 	item := c.batch.Add(new(policy.Request))
-	readForwarded(r, f.limiter.Policy(), item)
+	rules := f.limiter.Policy()
+	readForwarded(r, rules, item)
 	f.decideBatch(r, &c.batch)
 	if item.Err != nil {
 		p := server.BadRequest(item.Err)
-		if of, ok := strings.CutPrefix(p.Field, "caller."); ok {
-			p.Field = "x-weir-" + of
-		}
+		p.Field = headerOf(p.Field, rules)
 		return disguise(p.Answer(), as)
 	}
 	d := &item.Decision
 	// Copy the headers: another call may reuse the decision before the answer is written.
-	out := server.Answer{Status: http.StatusOK, Headers: make([]server.Header, len(d.Headers), len(d.Headers)+2)}
-	for i, h := range d.Headers {
-		out.Headers[i] = server.Header(h)
+	out := server.Answer{Status: http.StatusOK, Headers: make([]server.Header, 0, len(d.Headers)+2)}
+	for _, h := range d.Headers {
+		if strings.EqualFold(h.Name, "Content-Type") {
+			out.ContentType = h.Value
+		} else {
+			out.Headers = append(out.Headers, server.Header(h))
+		}
 	}
 	if d.Allowed() {
 		return out
 	}
 	r.Scratch = append(r.Scratch[:0], d.Body...)
-	out.Status, out.ContentType, out.Body = d.Status, server.TypeJSON, r.Scratch
+	out.Status, out.ContentType, out.Body = d.Status, cmp.Or(out.ContentType, server.TypeJSON), r.Scratch
 	if as == "" {
 		return unlikeFailure(r, out)
 	}
 	return disguise(out, as)
+}
+
+// headerOf returns the header that fills a field of a request, or else the field.
+func headerOf(field string, p *policy.Policy) string {
+	switch object, name, _ := strings.Cut(field, "."); {
+	case field == "caller.ip":
+		return p.ClientIP.Header
+	case object == "caller" && name != "":
+		return "x-weir-" + name
+	case object == "params":
+		return cmp.Or(p.ForwardAuth.Params[name], field)
+	}
+	return field
 }
 
 // disguise converts a refusal for proxies that understand only 403 and drop the body. It moves
@@ -94,7 +111,7 @@ func readForwarded(r *server.Request, p *policy.Policy, into *limiter.Item) {
 	into.Request.AcceptLanguage = r.Header("Accept-Language")
 	into.Request.Caller.IP = clientAddress(r, p.ClientIP)
 	if p.ForwardAuth.Believes(r.Peer()) {
-		into.Err = readIdentity(r, p.ForwardAuth.IdentityHeaders, into.Request)
+		into.Err = cmp.Or(readIdentity(r, p.ForwardAuth.IdentityHeaders, into.Request), readParams(r, p.ForwardAuth.Params, into.Request))
 	}
 }
 
@@ -148,6 +165,24 @@ func readIdentity(r *server.Request, headers []string, into *policy.Request) err
 			}
 		case policy.HeaderLocale:
 			into.Locale = value
+		}
+	}
+	return nil
+}
+
+// readParams reads parameters from their headers. An empty header counts as missing.
+func readParams(r *server.Request, headers map[string]string, into *policy.Request) error {
+	if len(headers) == 0 {
+		return nil
+	}
+	into.Params = make(map[string]string, len(headers))
+	for name, header := range headers {
+		value, err := single(r, header)
+		if err != nil {
+			return err
+		}
+		if value != "" {
+			into.Params[name] = value
 		}
 	}
 	return nil

@@ -64,6 +64,10 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 			dst = p.matcher.appendMatches(dst, method, h.read(segments))
 		}
 	}
+	if last := len(segments) - 1; segments[last] == "/" { // to Go's ServeMux, a slash at the end
+		segments[last] = ""
+		dst = p.matcher.appendMatches(dst, method, segments)
+	}
 	return dst, nil
 }
 

@@ -75,7 +75,8 @@ func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 // PlanPath is [Policy.Plan] for a request that has neither a route nor buckets. The target is
 // the path from the client, optionally with a query. The request counts against the buckets of
 // all routes that servers can find for it, but only once against each bucket. Without a route
-// and a fallback, only the global bucket counts. It sets the route and the parameters of the request.
+// and a fallback, only the global bucket counts. It sets the route of the request, and adds the
+// parameters of the path, which replace others of the same name.
 func (p *Policy) PlanPath(plan *Plan, keys Keys, req *Request, method, target string) error {
 	var err error
 	if plan.matches, err = p.appendMatches(plan.matches, method, target); err != nil {

@@ -37,6 +37,11 @@ func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error
 		if p.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil {
 			return fieldErrorf("route", "no route matches the path%s", cmp.Or(p.builtInHint(), `; add one to the policy, or "*" for all others`))
 		}
+		for _, m := range plan.matches { // the API server may know a better value, such as the ID for a name
+			if m.params != nil {
+				maps.Copy(m.params, req.Params)
+			}
+		}
 		err = p.planPath(plan, keys, req)
 	}
 	if err == errPath || err == errAmbiguous {
@@ -60,6 +65,10 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	}
 	segments := make([]string, 0, 16)
 	for segment := range strings.SplitSeq(path, "/") {
+		if before, _, query := strings.Cut(segment, "?"); query && paramName(segment) == "" {
+			segments = append(segments, before)
+			break
+		}
 		segments = append(segments, segment)
 	}
 	route, values := p.matcher.find(strings.ToUpper(method), segments)
@@ -68,8 +77,8 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	}
 	m := match{params: make(map[string]string)}
 	for i, value := range values {
-		if strings.ContainsAny(value[:1], ":{<") {
-			value = req.Params[strings.Trim(value, ":{}<>?")]
+		if name := paramName(value); name != "" {
+			value = req.Params[name]
 		}
 		if value != "" {
 			m.params[route.Params[i]] = value
@@ -79,6 +88,21 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	return route, nil
 }
 
+// paramName returns the name in a segment such as :id, {id:[0-9]+}, <int:id> or [id], and "" for a literal.
+func paramName(segment string) string {
+	if strings.IndexAny(segment, ":{<[*") != 0 {
+		return ""
+	}
+	if segment[0] == '<' {
+		segment = segment[strings.LastIndexByte(segment, ':')+1:]
+	}
+	name := strings.TrimLeft(segment, ":{<[*.")
+	if end := strings.IndexAny(name, ":{}>](?.*"); end >= 0 {
+		name = name[:end]
+	}
+	return cmp.Or(name, "*")
+}
+
 func (p *Policy) builtInHint() string {
 	if !p.BuiltIn {
 		return ""
@@ -86,12 +110,16 @@ func (p *Policy) builtInHint() string {
 	return "; the built-in policy is in force: write your own with `weir policy init`, and start weir with --policy"
 }
 
-// withParams returns the parameters of the path together with those of the request, which win.
+// withParams returns the parameters of the path together with the other ones of the request.
 func (m *match) withParams(params map[string]string) map[string]string {
 	if m.params == nil {
 		return params
 	}
-	maps.Copy(m.params, params)
+	for name, value := range params {
+		if _, ok := m.params[name]; !ok {
+			m.params[name] = value
+		}
+	}
 	return m.params
 }
 
