@@ -10,14 +10,19 @@ import (
 // A bucket of [leaky.Slots] is a row of seats, so named to tell them from the slots of a generation.
 // Its words have fingerprints that derive from the bucket's:
 //
-//	0       a tally: the length of the row
-//	2i+1    the instant at which seat i is free again; its last three digits are those of the ticket
-//	2i+2    a tally: 36 further bits of that ticket
+//	0             a tally: the length of the row
+//	4i+1 … 4i+4   seat i: the instant at which it is free again, each with one digit of the ticket
 //
-// A take gets the first free seat, so the row is about as long as the number of occupants. If a merge
-// pairs the words of two occupants, neither ticket fits, and the seat expires.
+// Only the nanoseconds below a microsecond survive a shift to another clock, so they hold the digit.
+// A take gets the first free seat, so the row is about as long as the number of occupants.
+//
+// The words of a seat rise with each take, renewal and release. So a merge with an old copy, as from a
+// snapshot, brings no former occupant back.
 const (
-	digits = 1000 // the part of an instant that survives a shift to another clock
+	tick         = int64(time.Microsecond)
+	ticketDigits = 4
+	ticketBase   = uint64(tick - 1)
+	vacated      = tick - 1 // in place of the first digit
 
 	// seatWait bounds the RetryAfter of a refusal, because a release may come at any time.
 	seatWait = time.Second
@@ -92,11 +97,10 @@ func (r *row) result(o occupancy) leaky.Result {
 // free seat, because a copy of the length may lag behind those of the seats.
 func (r *row) survey() occupancy {
 	o := occupancy{free: -1, own: -1}
-	low, high := r.ticket()
 	for seat, length := int64(0), tally.Count(r.get(0)); ; seat++ {
-		w := r.get(2*seat + 1)
-		expiry := w - w%digits
-		if expiry <= r.now {
+		w := r.get(firstWord(seat))
+		expiry := w - w%tick
+		if expiry <= r.now || w%tick == vacated {
 			if o.free < 0 {
 				o.free = seat
 			}
@@ -109,33 +113,45 @@ func (r *row) survey() occupancy {
 			o.first = expiry
 		}
 		o.used, o.length, o.last = o.used+1, seat+1, max(o.last, expiry)
-		if r.check.Ticket != 0 && w%digits == low && tally.Count(r.get(2*seat+2)) == high {
+		if uint64(w%tick) == r.check.Ticket%ticketBase && r.owns(seat) {
 			o.own = seat
 		}
 	}
 }
 
-// ticket returns the two parts of the check's ticket that a seat keeps.
-func (r *row) ticket() (low, high int64) {
-	return int64(r.check.Ticket % digits), int64(r.check.Ticket / digits & tally.Max)
+func firstWord(seat int64) int64 { return 1 + seat*ticketDigits }
+
+// owns reports whether the seat has the check's ticket.
+func (r *row) owns(seat int64) bool {
+	for i, rest := int64(0), r.check.Ticket; i < ticketDigits; i, rest = i+1, rest/ticketBase {
+		if uint64(r.get(firstWord(seat)+i)%tick) != rest%ticketBase {
+			return false
+		}
+	}
+	return r.check.Ticket != 0
 }
+
+// expiry returns when a seat that is taken now is free again.
+func (r *row) expiry() int64 { return (r.now + int64(r.check.Rule.Window())) / tick * tick }
 
 func (r *row) occupy(seat int64, o *occupancy) {
-	low, high := r.ticket()
-	expiry := (r.now + int64(r.check.Rule.Window())) / digits * digits
-	o.length, o.last = max(o.length, seat+1), max(o.last, expiry)
+	o.length, o.last = max(o.length, seat+1), max(o.last, r.expiry())
 	r.set(0, tally.New(o.length, o.last))
-	r.set(2*seat+1, expiry+low)
-	r.set(2*seat+2, tally.New(high, expiry))
+	for i, rest := int64(0), r.check.Ticket; i < ticketDigits; i, rest = i+1, rest/ticketBase {
+		r.set(firstWord(seat)+i, r.expiry()+int64(rest%ticketBase))
+	}
 }
 
+// vacate frees a seat. Its word goes halfway between those of this occupant and the next one, so that
+// copies keep their order although shifts are inexact.
 func (r *row) vacate(seat int64) {
-	r.set(2*seat+1, 0)
-	r.set(2*seat+2, 0)
+	if w := r.get(firstWord(seat)); w > r.now {
+		r.set(firstWord(seat), (w/tick+r.expiry()/tick)/2*tick+vacated)
+	}
 }
 
 func (r *row) lacksRoom(seat int64) bool {
-	fingerprint := r.fingerprint(2*seat + 1)
+	fingerprint := r.fingerprint(firstWord(seat))
 	return r.table.room.lacks(fingerprint) && !r.table.first.Load().locate(valid(fingerprint)).claimed
 }
 

@@ -17,7 +17,7 @@ func slotCheck(limit int64, ticket uint64) *leaky.Check {
 }
 
 // The model is a map from ticket to expiry. The table swaps places with a copy that gets only the
-// reported changes. Limits vary, and half of the tickets share their last digits.
+// reported changes. Limits vary, and several tickets share their first digit.
 func TestSlotsEqualSetOfTickets(t *testing.T) {
 	actions := []leaky.Action{leaky.Take, leaky.Take, leaky.Release, leaky.TakeAll, leaky.Renew, leaky.Peek, leaky.Refund, leaky.Charge, leaky.Reset}
 	rapid.Check(t, func(t *rapid.T) {
@@ -28,7 +28,7 @@ func TestSlotsEqualSetOfTickets(t *testing.T) {
 			table.Sweep(now)
 			maps.DeleteFunc(held, func(_ uint64, expiry int64) bool { return expiry <= now })
 			action, limit := rapid.SampledFrom(actions).Draw(t, "action"), rapid.Int64Range(1, 5).Draw(t, "limit")
-			ticket := 500 * rapid.Uint64Range(1, 9).Draw(t, "ticket")
+			ticket := 333 * rapid.Uint64Range(1, 9).Draw(t, "ticket")
 			_, has := held[ticket]
 			allowed := true
 			switch action {
@@ -55,12 +55,33 @@ func TestSlotsEqualSetOfTickets(t *testing.T) {
 }
 
 func TestSlotsNeedRoom(t *testing.T) {
-	room := shard.NewRoom(3)
+	room := shard.NewRoom(5)
 	room.SetRefuse(true)
 	table := shard.NewTable(room)
 	for i, want := range []leaky.Flags{{Allowed: true}, {NoRoom: true}} {
-		if got := table.ApplySlots(leaky.Take, slotCheck(9, uint64(i+1)), 1e18, func(uint64) {}); got.Flags != want || room.Held() != 3 {
+		if got := table.ApplySlots(leaky.Take, slotCheck(9, uint64(i+1)), 1e18, func(uint64) {}); got.Flags != want || room.Held() != 5 {
 			t.Errorf("take %d: %+v with %d words", i, got, room.Held())
 		}
+	}
+}
+
+// A node that was killed brings its last snapshot back, shifted a little.
+func TestOldCopyBringsNoOccupantBack(t *testing.T) {
+	table, now := shard.NewTable(shard.NewRoom(0)), int64(1e18)
+	apply := func(action leaky.Action, ticket uint64) int64 {
+		now += int64(10 * time.Millisecond)
+		return table.ApplySlots(action, slotCheck(2, ticket), now, func(uint64) {}).Remaining
+	}
+	apply(leaky.Take, 9_000_001)
+	apply(leaky.Take, 9_000_002)
+	old := maps.Collect(func(yield func(uint64, leaky.Word) bool) { table.Range(now, yield) })
+	apply(leaky.Release, 9_000_001)
+	apply(leaky.Release, 9_000_002)
+	apply(leaky.Take, 3)
+	for fingerprint, word := range old {
+		table.Merge(fingerprint, word+leaky.Word(time.Millisecond), now)
+	}
+	if before, after := apply(leaky.Release, 9_000_001), apply(leaky.Release, 3); before != 1 || after != 2 {
+		t.Errorf("%d slots are free, and %d after the last release; want 1 and 2", before, after)
 	}
 }
