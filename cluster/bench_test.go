@@ -106,7 +106,7 @@ func BenchmarkKinds(b *testing.B) {
 				limit, actions = 100, append(actions, leaky.Release)
 			}
 			r, _ := leaky.NewRule(kind, limit, leaky.MaxWindow)
-			node, now := benchNodes(b)[0], time.Now()
+			nodes, now := benchNodes(b), time.Now()
 			var next atomic.Int64
 			var all sync.WaitGroup
 			b.ReportAllocs()
@@ -121,7 +121,7 @@ func BenchmarkKinds(b *testing.B) {
 							group[0][0].InPeriod(now.Add(time.Hour), now)
 						}
 						for _, action := range actions {
-							if out := node.DecideInto(b.Context(), &memory, group, Options{Action: action})[0]; out.Unreached || !out.Results[0].Allowed {
+							if out := nodes[0].DecideInto(b.Context(), &memory, group, Options{Action: action})[0]; out.Unreached || !out.Results[0].Allowed {
 								b.Errorf("%+v", out)
 								return
 							}
@@ -130,7 +130,7 @@ func BenchmarkKinds(b *testing.B) {
 				})
 			}
 			all.Wait()
-			b.ReportMetric(float64(node.Room().Held())/1000, "words/key")
+			b.ReportMetric(float64(nodes[0].LiveBuckets()+nodes[1].LiveBuckets())/1000, "words/key")
 		})
 	}
 }

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -82,6 +83,8 @@ func TestPeriodsAndSlotsSurviveSnapshot(t *testing.T) {
 		same(t, "a slot", act(t, n, leaky.Take, slot(t, 1, 1, 7)), "+0")
 		_, err := n.Save(path)
 		same(t, "save", err, nil)
+		file, _ := os.ReadFile(path)
+		same(t, "a version that older nodes refuse", string(file[8:12]), "\x00\x00\x00\x03")
 		n.Close()
 		time.Sleep(hold / 2)
 		w.beforeOpen = func(c *Cluster) {

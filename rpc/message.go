@@ -88,11 +88,13 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 	if ctx.Err() != nil {
 		return 0, ended(ctx, c.peer.Name, false)
 	}
-	within := newTimeout(c.cfg.Clock)
-	within.start(DefaultTimeout)
-	l, err := c.connect(ctx, &within)
-	if err != nil {
-		return 0, err
+	l := c.live.Load()
+	if l == nil {
+		within := newTimeout(c.cfg.Clock)
+		within.start(DefaultTimeout)
+		if l, err = c.connect(ctx, &within); err != nil {
+			return 0, err
+		}
 	}
 	if l.capabilities&ExtendedKinds == 0 {
 		messages = withoutExtended(messages)

@@ -36,4 +36,7 @@
 // Words come in any order. Their number follows from the size of the file. Every version of
 // the format begins with the magic and the version. The SHA-256 detects accidents, not
 // forgeries.
+//
+// The version is 3 if there are words of periods or slots, whose counts older releases would shift like
+// instants. Every other file has version 2, which they can read.
 package snapshot

@@ -11,6 +11,7 @@ import (
 	"os"
 	"time"
 
+	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -63,8 +64,8 @@ func read(r io.Reader, origin Origin, now Clock, add func(Entry)) (Info, error) 
 	switch {
 	case h.Magic != magic:
 		return Info{}, fmt.Errorf("%w: the file has another format", ErrDamaged)
-	case h.Version != version:
-		return Info{}, fmt.Errorf("the file has version %d, this node reads version %d", h.Version, version)
+	case h.Version != version && h.Version != tallyVersion:
+		return Info{}, fmt.Errorf("the file has version %d, this node reads version %d or %d", h.Version, version, tallyVersion)
 	case h.Origin.HashKey != origin.HashKey:
 		return Info{}, errors.New("its keys are hashed with another hash key; check --secret-file first")
 	case h.Origin != origin:
@@ -89,7 +90,11 @@ func read(r io.Reader, origin Origin, now Clock, add func(Entry)) (Info, error) 
 			return Info{}, fmt.Errorf("%w: the last word is cut: %w", ErrDamaged, err)
 		}
 		if e := decodeEntry(raw); !leaky.Expired(e.Word, from) {
-			e.Word += leaky.Word(shift)
+			if tally.Is(e.Word) {
+				e.Word = tally.Shift(e.Word, shift)
+			} else {
+				e.Word += leaky.Word(shift)
+			}
 			add(e)
 			info.Words++
 		}

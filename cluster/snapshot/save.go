@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -20,7 +21,8 @@ import (
 // final sync of the directory has failed. Only the owner can read the file. Two saves to the
 // same path must not overlap.
 //
-// Save writes to the disk while it iterates over entries, so the iterator should hold no lock.
+// Save writes to the disk while it iterates over entries, so the iterator should hold no lock. It
+// starts over at the first word of a period or slots.
 func Save(path string, origin Origin, at Clock, text string, entries iter.Seq[Entry]) (n int, err error) {
 	defer func() {
 		if err != nil {
@@ -36,7 +38,12 @@ func Save(path string, origin Origin, at Clock, text string, entries iter.Seq[En
 	if err != nil {
 		return 0, err
 	}
-	n, err = write(f, origin, at, text, entries)
+	n, err = write(f, version, origin, at, text, entries)
+	if errors.Is(err, errTally) {
+		if err = f.Truncate(0); err == nil {
+			n, err = write(io.NewOffsetWriter(f, 0), tallyVersion, origin, at, text, entries)
+		}
+	}
 	if err == nil {
 		err = f.Sync()
 	}
@@ -50,8 +57,10 @@ func Save(path string, origin Origin, at Clock, text string, entries iter.Seq[En
 	return n, syncDirectory(filepath.Dir(path))
 }
 
+var errTally = errors.New("this version cannot hold a tally")
+
 // write writes the content of a snapshot.
-func write(w io.Writer, origin Origin, at Clock, text string, entries iter.Seq[Entry]) (n int, err error) {
+func write(w io.Writer, version uint32, origin Origin, at Clock, text string, entries iter.Seq[Entry]) (n int, err error) {
 	digest := sha256.New()
 	content := bufio.NewWriterSize(io.MultiWriter(w, digest), bufferSize)
 	if err := binary.Write(content, binary.BigEndian, head{magic, version, origin, at, uint32(len(text))}); err != nil {
@@ -64,6 +73,9 @@ func write(w io.Writer, origin Origin, at Clock, text string, entries iter.Seq[E
 	for e := range entries {
 		if leaky.Expired(e.Word, at.Deciding) {
 			continue
+		}
+		if tally.Is(e.Word) && version < tallyVersion {
+			return 0, errTally
 		}
 		buffer = e.append(buffer[:0])
 		if _, err := content.Write(buffer); err != nil {
