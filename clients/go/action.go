@@ -12,6 +12,12 @@ const (
 	Reset  Action = "reset"  // forget everything counted so far
 )
 
+// The actions of a [Request] with a Hold. [Client.Keep] sends them.
+const (
+	Release Action = "release" // free the slots
+	Renew   Action = "renew"   // extend them; refused if they have expired
+)
+
 // The other actions of an [AllowanceRequest].
 const (
 	Succeed Action = "succeed" // a code was right: forget earlier attempts
@@ -26,4 +32,6 @@ func (a Action) mustNotRepeat() bool { return a == Charge || a == Refund }
 
 // needsNode reports whether the action only changes buckets, so that WhenAway cannot answer
 // in place of a node.
-func (a Action) needsNode() bool { return a == Charge || a == Refund || a == Reset }
+func (a Action) needsNode() bool {
+	return a == Charge || a == Refund || a == Reset || a == Release || a == Renew
+}

@@ -13,6 +13,14 @@ type Check struct {
 	Window time.Duration `json:"-"`               // 1 ms to 366 days
 	Cost   *int          `json:"cost,omitempty"`  // units to take, charge or refund: nil is 1, new(0) is none
 	Group  string        `json:"group,omitempty"` // one node keeps all buckets of a group, so that a call needs only that node
+
+	// Period replaces Window for a calendar quota: minute, hour, day, week, month, or a duration such as 15m.
+	Period string `json:"period,omitempty"`
+	Zone   string `json:"zone,omitempty"`   // an IANA name; the default is UTC
+	Starts string `json:"starts,omitempty"` // a weekday, or a day of the month
+
+	// Hold replaces Window for a concurrency limit. A slot frees itself after that time; see [Client.KeepChecks].
+	Hold time.Duration `json:"-"`
 }
 
 // MarshalJSON encodes the check for POST /v1/check.
@@ -25,7 +33,15 @@ func (c *Check) appendJSON(to []byte) []byte {
 	w.int("limit", &c.Limit)
 	w.int("cost", c.Cost)
 	w.text("group", c.Group)
-	w.text("window", c.Window.String())
+	if c.Window != 0 || c.Period == "" && c.Hold == 0 {
+		w.text("window", c.Window.String())
+	}
+	w.text("period", c.Period)
+	w.text("zone", c.Zone)
+	w.text("starts", c.Starts)
+	if c.Hold != 0 {
+		w.text("hold", c.Hold.String())
+	}
 	return append(w, '}')
 }
 
@@ -41,9 +57,13 @@ const (
 // Checked is the result of several checks.
 type Checked struct {
 	Allowed  bool     `json:"allowed"`  // whether all of them were
-	Reason   string   `json:"reason"`   // why not: bucket, full or unreachable
+	Reason   string   `json:"reason"`   // why not: bucket, concurrency, full or unreachable
 	Degraded bool     `json:"degraded"` // whether a failure among the nodes may have affected the result
 	Checks   []Result `json:"checks"`   // in the order of the request
+
+	ReservedAt string `json:"reserved_at,omitempty"` // when a period counted the take
+	Hold       string `json:"hold,omitempty"`        // names the slots that were taken
+	HoldFor    Delay  `json:"hold_for,omitzero"`     // until the first of them expires
 
 	// Taken is set if a Degraded take has spent all its units, so that a refund is safe.
 	Taken bool `json:"taken,omitempty"`
@@ -58,6 +78,7 @@ type Result struct {
 	Allowed    bool  `json:"allowed"`
 	Limit      int   `json:"limit"`
 	Remaining  int   `json:"remaining"`
+	Used       int   `json:"used,omitempty"` // of a period or of slots
 	Debt       int   `json:"debt,omitempty"` // units charged beyond the limit
 	RetryAfter Delay `json:"retry_after"`    // until it is allowed
 	ResetAfter Delay `json:"reset_after"`    // until the bucket is empty
@@ -77,6 +98,8 @@ func (r *Result) read(from *reader) {
 			r.RetryAfter = from.delay()
 		case "reset_after":
 			r.ResetAfter = from.delay()
+		case "used":
+			r.Used = from.int()
 		case "debt":
 			r.Debt = from.int()
 		case "never":
@@ -106,6 +129,12 @@ func (a *checkAnswer) read(from *reader) {
 			a.Allowed = from.bool()
 		case "reason":
 			a.Reason = from.string()
+		case "reserved_at":
+			a.ReservedAt = from.string()
+		case "hold":
+			a.Hold = from.string()
+		case "hold_for":
+			a.HoldFor = from.delay()
 		case "taken":
 			a.Taken = from.bool()
 		case "degraded":
@@ -157,11 +186,15 @@ func (c *Client) Reset(ctx context.Context, checks ...Check) (Checked, error) {
 }
 
 func (c *Client) check(ctx context.Context, action Action, mode Mode, checks []Check) (Checked, error) {
-	answer := &checkAnswer{count: len(checks)}
-	err := c.do(ctx, kind{path: "/v1/check", action: action}, checkRequest{checks, action, mode}, answer)
+	return c.sendChecks(ctx, checkRequest{checks: checks, action: action, mode: mode})
+}
+
+func (c *Client) sendChecks(ctx context.Context, r checkRequest) (Checked, error) {
+	answer := &checkAnswer{count: len(r.checks)}
+	err := c.do(ctx, kind{path: "/v1/check", action: r.action}, r, answer)
 	switch {
-	case c.hasFallback(err) && !action.needsNode():
-		return c.checkFallback(checks), nil
+	case c.hasFallback(err) && !r.action.needsNode():
+		return c.checkFallback(r.checks), nil
 	case err != nil:
 		return Checked{}, err
 	}
@@ -186,9 +219,10 @@ func (c *Client) checkFallback(checks []Check) Checked {
 
 // checkRequest is the body of POST /v1/check.
 type checkRequest struct {
-	checks []Check
-	action Action
-	mode   Mode
+	checks           []Check
+	action           Action
+	mode             Mode
+	reservedAt, hold string
 }
 
 func (r checkRequest) appendJSON(to []byte) []byte {
@@ -204,5 +238,7 @@ func (r checkRequest) appendJSON(to []byte) []byte {
 		w.text("action", string(r.action))
 	}
 	w.text("mode", string(r.mode))
+	w.text("reserved_at", r.reservedAt)
+	w.text("hold", r.hold)
 	return append(w, '}')
 }

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 	"unicode"
 )
@@ -79,6 +80,9 @@ type Client struct {
 	spare    sync.Pool // of *queuedRequest
 	nodes    nodePool
 	outage   outage
+
+	hasSlots  atomic.Bool // whether a decision of Limit has taken slots
+	releasing sync.Map    // by caller, a context that ends with its latest release
 }
 
 // New returns a client. It fails only if config is invalid: it does not call any node.

@@ -16,13 +16,17 @@ import (
 // Status, Headers and Body.
 type Decision struct {
 	Allowed  bool              `json:"allowed"`
-	Reason   string            `json:"reason"`   // of a refusal: bucket, global, blocked, no_identity, full or unreachable
+	Reason   string            `json:"reason"`   // of a refusal: bucket, concurrency, global, blocked, no_identity, full or unreachable
 	Status   int               `json:"status"`   // of a refusal: 400 to 599, usually 429
 	Headers  map[string]string `json:"headers"`  // for the response, whether allowed or refused
 	Body     json.RawMessage   `json:"body"`     // of a refusal
 	Effects  []string          `json:"effects"`  // what else the API must do, such as RevokeSession
 	Degraded bool              `json:"degraded"` // whether a failure among the nodes may have affected the decision
 	Buckets  []Bucket          `json:"buckets"`  // the result of each bucket or rule, up to the first refusal
+
+	ReservedAt string `json:"reserved_at,omitempty"` // when a period counted the take
+	Hold       string `json:"hold,omitempty"`        // names the slots that were taken
+	HoldFor    Delay  `json:"hold_for,omitzero"`     // until the first of them expires
 
 	// Taken is set if a Degraded take has spent all its units, so that a refund is safe.
 	Taken bool `json:"taken,omitempty"`
@@ -65,6 +69,7 @@ type Bucket struct {
 	Never      bool   `json:"never"` // whether the cost is above the limit, so that waiting does not help
 	Limit      int    `json:"limit"`
 	Remaining  int    `json:"remaining"`
+	Used       int    `json:"used,omitempty"` // of a period or of slots
 	Debt       int    `json:"debt,omitempty"` // units charged beyond the limit
 	RetryAfter Delay  `json:"retry_after"`    // until it admits another request
 	ResetAfter Delay  `json:"reset_after"`    // until it is empty
@@ -122,7 +127,7 @@ func (d *Decision) size() int         { return 1 }
 func (d *Decision) problem() *Problem { return d.Error }
 
 func (d *Decision) valid() bool {
-	return d.Buckets != nil && d.Allowed == (d.Status == 0) && d.Allowed == (d.Body == nil)
+	return d.Buckets != nil && (!d.Allowed || d.Status == 0 && d.Body == nil) // a refused renewal needs no status
 }
 
 func (d *Decision) read(from *reader) {
@@ -147,6 +152,12 @@ func (d *Decision) read(from *reader) {
 		case "effects":
 			d.Effects = []string{}
 			from.array(func() { d.Effects = append(d.Effects, from.string()) })
+		case "reserved_at":
+			d.ReservedAt = from.string()
+		case "hold":
+			d.Hold = from.string()
+		case "hold_for":
+			d.HoldFor = from.delay()
 		case "taken":
 			d.Taken = from.bool()
 		case "degraded":
@@ -186,6 +197,8 @@ func (b *Bucket) read(from *reader) {
 			b.Bucket = from.string()
 		case "allowed":
 			b.Allowed = from.bool()
+		case "used":
+			b.Used = from.int()
 		case "debt":
 			b.Debt = from.int()
 		case "never":

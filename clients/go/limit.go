@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -46,7 +47,8 @@ type Options struct {
 // that match no pattern go ahead, and the mux answers them with 404 or 405. For any other
 // handler, and below a pattern such as /api/, weir finds the route by method and path.
 //
-// A CORS preflight needs no route in the policy.
+// A CORS preflight needs no route in the policy. A request keeps its slots in concurrency
+// limits until next returns or panics, or the request's context ends.
 func (c *Client) Limit(next http.Handler, options Options) http.Handler {
 	return &middleware{options, c, next}
 }
@@ -79,15 +81,18 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, http.StatusText(http.StatusRequestURITooLong), http.StatusRequestURITooLong)
 		return
 	}
-	d, err := m.decide(r.Context(), request, r.Method, t)
+	d, err := m.take(r, &request, t)
 	switch {
 	case lacksRouteOrParam(err) && (t.missing || isPreflight(r)):
 		m.next.ServeHTTP(w, r)
 	case err != nil && m.Fail != nil:
 		m.Fail(w, r, err)
 	case err != nil:
-		m.client.fail(w, r, request.Route, err)
+		m.client.fail(w, r, cmp.Or(t.route, request.Route), err)
 	case d.Allowed:
+		if d.Hold != "" {
+			defer m.keep(r.Context(), request, d)()
+		}
 		d.setHeaders(w)
 		m.next.ServeHTTP(w, r)
 	default:
@@ -131,23 +136,24 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 }
 
 // decide asks by the most exact name of the target that weir knows. A rejected request spends
-// nothing, so the request counts once.
-func (m *middleware) decide(ctx context.Context, request Request, method string, t target) (Decision, error) {
+// nothing, so the request counts once. decide leaves that name in the request.
+func (m *middleware) decide(ctx context.Context, request *Request, method string, t target) (Decision, error) {
 	if isAmbiguous(t.path) {
 		return Decision{}, &Problem{Status: http.StatusBadRequest, Title: "Bad Request", Field: "path", Detail: "routers read it in different ways"}
 	}
 	if t.path != "" {
-		byPath := request
+		byPath := *request
 		byPath.Route, byPath.Method, byPath.Path = "", method, t.path
 		d, err := m.client.Decide(ctx, byPath)
 		if t.route == "" || !isFromOldNode(err) {
+			*request = byPath
 			return d, err
 		}
 	}
-	d, err := m.client.Decide(ctx, request)
+	d, err := m.client.Decide(ctx, *request)
 	if invalidField(err) == "route" {
 		for _, request.Route = range slices.Backward(t.mounts) {
-			if d, err := m.client.Decide(ctx, request); invalidField(err) != "route" {
+			if d, err := m.client.Decide(ctx, *request); invalidField(err) != "route" {
 				return d, err
 			}
 		}

@@ -18,11 +18,6 @@ func TestRequestsHaveEveryMember(t *testing.T) {
 	fill(reflect.ValueOf(&allowance).Elem())
 	allowance.Delay = 90 * time.Minute
 	for request, read := range map[any]any{&request: new(policy.Request), &allowance: new(policy.OperationRequest)} {
-		for _, name := range []string{"Peek", "Method", "Path", "Costs", "Params"} { // not in all releases
-			if field := reflect.ValueOf(request).Elem().FieldByName(name); field.IsValid() && !reflect.ValueOf(read).Elem().FieldByName(name).IsValid() {
-				field.SetZero()
-			}
-		}
 		text, err := json.Marshal(request)
 		if err != nil {
 			t.Fatal(err)

@@ -10,18 +10,21 @@ import (
 // Request describes a request to the API. Set Route, or Method and Path, or Buckets.
 // docs/api.md explains the members under POST /v1/decide.
 type Request struct {
-	Route   string            `json:"route,omitempty"`   // as in the policy: GET /guilds/:guild_id/emojis
-	Method  string            `json:"method,omitempty"`  // such as GET
-	Path    string            `json:"path,omitempty"`    // still escaped; weir finds its route and parameters
-	Buckets []string          `json:"buckets,omitempty"` // names from the policy
-	Params  map[string]string `json:"params,omitempty"`  // from the path or elsewhere; values must not be empty
-	When    []string          `json:"when,omitempty"`    // conditions that are true, for buckets declared as name?condition
-	Email   string            `json:"email,omitempty"`   // the address that the request concerns, for buckets keyed by e-mail
-	Action  Action            `json:"action,omitempty"`  // Take, Peek, Charge, Refund or Reset
-	Cost    *int              `json:"cost,omitempty"`    // units for buckets with counts: cost; without it, Charge and Refund change only the other buckets
-	Costs   map[string]int    `json:"costs,omitempty"`   // units for buckets with counts: costs.NAME
-	Limits  map[string]int    `json:"limits,omitempty"`  // the caller's own limits by bucket name or "global"; 0 is a ban
-	Mode    Mode              `json:"mode,omitempty"`    // All: a refused request spends nothing; empty: units spent before the refusal stay spent
+	Route      string            `json:"route,omitempty"`       // as in the policy: GET /guilds/:guild_id/emojis
+	Method     string            `json:"method,omitempty"`      // such as GET
+	Path       string            `json:"path,omitempty"`        // still escaped; weir finds its route and parameters
+	Buckets    []string          `json:"buckets,omitempty"`     // names from the policy
+	Params     map[string]string `json:"params,omitempty"`      // from the path or elsewhere; values must not be empty
+	When       []string          `json:"when,omitempty"`        // conditions that are true, for buckets declared as name?condition
+	Email      string            `json:"email,omitempty"`       // the address that the request concerns, for buckets keyed by e-mail
+	Action     Action            `json:"action,omitempty"`      // Take, Peek, Charge, Refund, Reset, Release or Renew
+	Cost       *int              `json:"cost,omitempty"`        // units for buckets with counts: cost; without it, Charge and Refund change only the other buckets
+	Costs      map[string]int    `json:"costs,omitempty"`       // units for buckets with counts: costs.NAME
+	Limits     map[string]int    `json:"limits,omitempty"`      // the caller's own limits by bucket name or "global"; 0 is a ban
+	Mode       Mode              `json:"mode,omitempty"`        // All: a refused request spends nothing; empty: units spent before the refusal stay spent
+	BillingDay int               `json:"billing_day,omitempty"` // on which the caller's monthly periods start, 1 to 31
+	ReservedAt string            `json:"reserved_at,omitempty"` // of the decision that a Charge or Refund settles
+	Hold       string            `json:"hold,omitempty"`        // of the decision whose slots to Release or Renew
 
 	// Peek overrides Action.
 	//
@@ -61,6 +64,11 @@ func (r *Request) appendJSON(to []byte) []byte {
 	w.units("costs", r.Costs)
 	w.units("limits", r.Limits)
 	w.text("mode", string(r.Mode))
+	if r.BillingDay != 0 {
+		w.int("billing_day", &r.BillingDay)
+	}
+	w.text("reserved_at", r.ReservedAt)
+	w.text("hold", r.Hold)
 	w.member("caller")
 	w = append(w, '{')
 	w.text("account", r.Caller.Account)

@@ -41,7 +41,8 @@ func (c *Client) reserve(ctx context.Context, request Request, estimates map[str
 	request = request.clone() // Settle must send the same params, flags and limits
 	request.Action, request.Peek, request.Mode = Take, false, All
 	d, err := c.Decide(ctx, request)
-	r := &Reservation{estimates: estimates, allowed: d.Allowed, taken: !d.Degraded || d.Taken, away: d.Away}
+	r := &Reservation{estimates: estimates, allowed: d.Allowed, taken: !d.Degraded || d.Taken, away: d.Away, slots: c.slotsOf(request, d)}
+	request.ReservedAt = d.ReservedAt
 	r.send = func(ctx context.Context, action Action, costs map[string]int) error {
 		request.Action, request.Mode, request.Cost, request.Costs = action, "", nil, costs
 		if cost, ok := costs[unnamed]; ok {
@@ -54,21 +55,21 @@ func (c *Client) reserve(ctx context.Context, request Request, estimates map[str
 }
 
 // ReserveChecks is like [Client.Reserve] for limits that are not in the policy. Checks without
-// a Cost take the estimate and are settled. The others take their Cost and are not settled, so
+// a Cost or Hold take the estimate and are settled. The others take their Cost and are not settled, so
 // a check with a Cost of 1 counts requests.
 func (c *Client) ReserveChecks(ctx context.Context, estimate int, checks ...Check) (Checked, *Reservation, error) {
 	estimate = cmp.Or(estimate, 1)
 	result, err := c.Check(ctx, All, withCost(checks, estimate)...)
-	estimated := slices.DeleteFunc(slices.Clone(checks), func(c Check) bool { return c.Cost != nil })
+	estimated := slices.DeleteFunc(slices.Clone(checks), func(c Check) bool { return c.Cost != nil || c.Hold != 0 })
 	r := &Reservation{
 		estimates: map[string]int{unnamed: estimate},
-		allowed:   result.Allowed, taken: !result.Degraded || result.Taken, away: result.Away,
+		allowed:   result.Allowed, taken: !result.Degraded || result.Taken, away: result.Away, slots: c.slotsOfChecks(checks, result),
 	}
 	r.send = func(ctx context.Context, action Action, costs map[string]int) error {
 		if len(estimated) == 0 {
 			return nil
 		}
-		_, err := c.check(ctx, action, "", withCost(estimated, costs[unnamed]))
+		_, err := c.sendChecks(ctx, checkRequest{checks: withCost(estimated, costs[unnamed]), action: action, reservedAt: result.ReservedAt})
 		return err
 	}
 	return result, r, err
@@ -78,22 +79,27 @@ func (c *Client) ReserveChecks(ctx context.Context, estimate int, checks ...Chec
 func withCost(checks []Check, cost int) []Check {
 	checks = slices.Clone(checks)
 	for i := range checks {
-		checks[i].Cost = cmp.Or(checks[i].Cost, &cost)
+		if checks[i].Cost == nil && checks[i].Hold == 0 {
+			checks[i].Cost = &cost
+		}
 	}
 	return checks
 }
 
 // Reservation is an estimate that waits for the real cost. It holds no resources: if it is
-// never settled, the estimate stays spent and drains like any other units.
+// never settled, the estimate stays spent and drains like any other units, and slots expire.
 type Reservation struct {
 	estimates            map[string]int
 	allowed, taken, away bool // of the answer to the take
 	send                 func(ctx context.Context, action Action, costs map[string]int) error
+	slots                *slots // nil without any
 	settled              atomic.Bool
 }
 
 // Settle charges or refunds the difference between the units used and the estimate. It does so
 // even if ctx has ended, so that a caller who disconnects still pays. [Config.Timeout] applies.
+// The difference counts in the period of the reservation. Settle also releases its slots; for
+// work that can outlast their hold, call [Client.Keep] as well.
 //
 // Settle does nothing if the reservation was not allowed or Settle has run before. That includes
 // a run that returned ErrAway, because a node may have processed its call.
@@ -108,7 +114,7 @@ func (r *Reservation) Settle(ctx context.Context, used int) error {
 }
 
 // SettleCosts is like [Reservation.Settle] for [Client.ReserveCosts]. A cost that used omits
-// stays as estimated. It sends at most one charge and one refund, and returns the errors of both.
+// stays as estimated. It sends at most one charge and one refund, and returns the first error.
 func (r *Reservation) SettleCosts(ctx context.Context, used map[string]int) error {
 	for name, units := range used {
 		if units < 0 {
@@ -138,13 +144,15 @@ func (r *Reservation) SettleCosts(ctx context.Context, used map[string]int) erro
 		}
 	}
 	ctx = context.WithoutCancel(ctx)
-	switch {
-	case len(charges) > 0 && len(refunds) > 0:
-		return errors.Join(r.send(ctx, Charge, charges), r.send(ctx, Refund, refunds))
-	case len(charges) > 0:
-		return r.send(ctx, Charge, charges)
-	case len(refunds) > 0:
-		return r.send(ctx, Refund, refunds)
+	var charged, refunded, released error
+	if len(charges) > 0 {
+		charged = r.send(ctx, Charge, charges)
 	}
-	return nil
+	if len(refunds) > 0 {
+		refunded = r.send(ctx, Refund, refunds)
+	}
+	if r.slots != nil {
+		_, released = r.slots.send(ctx, Release)
+	}
+	return cmp.Or(charged, refunded, released)
 }

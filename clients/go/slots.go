@@ -1,0 +1,128 @@
+package weir
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// Keep renews the slots that a decision has taken in concurrency limits, until ctx ends or
+// release is called. It then releases them in the background. It does nothing for a decision
+// without slots. [Client.Limit] does the same for its requests.
+func (c *Client) Keep(ctx context.Context, request Request, d Decision) (release func()) {
+	release, _ = c.keep(ctx, c.slotsOf(request, d))
+	return release
+}
+
+// KeepChecks is like [Client.Keep] for the result of [Client.Check].
+func (c *Client) KeepChecks(ctx context.Context, result Checked, checks ...Check) (release func()) {
+	release, _ = c.keep(ctx, c.slotsOfChecks(checks, result))
+	return release
+}
+
+// slots are those of one take.
+type slots struct {
+	holdFor time.Duration
+	send    func(context.Context, Action) (expired bool, err error)
+}
+
+// slotsOf returns nil if the decision has taken none.
+func (c *Client) slotsOf(request Request, d Decision) *slots {
+	if d.Hold == "" {
+		return nil
+	}
+	held := request.clone()
+	held.Hold, held.Mode = d.Hold, ""
+	return &slots{d.HoldFor.Duration, func(ctx context.Context, action Action) (bool, error) {
+		held.Action = action
+		d, err := c.Decide(ctx, held)
+		return !d.Allowed && !d.Degraded, err
+	}}
+}
+
+func (c *Client) slotsOfChecks(checks []Check, result Checked) *slots {
+	if result.Hold == "" {
+		return nil
+	}
+	held := checkRequest{checks: slices.Clone(checks), hold: result.Hold}
+	return &slots{result.HoldFor.Duration, func(ctx context.Context, action Action) (bool, error) {
+		held.action = action
+		result, err := c.sendChecks(ctx, held)
+		return !result.Allowed && !result.Degraded, err
+	}}
+}
+
+// keep is Keep. released ends when the release has been answered or has failed.
+func (c *Client) keep(ctx context.Context, s *slots) (release func(), released context.Context) {
+	if s == nil {
+		return func() {}, nil
+	}
+	ctx, release = context.WithCancel(ctx)
+	released, done := context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		defer done()
+		c.renew(ctx, s)
+		<-ctx.Done()
+		if _, err := s.send(released, Release); invalidField(err) != "" { // outages are logged anyway
+			c.log.Error("cannot release slots; they will expire", "error", err)
+		}
+	}()
+	return release, released
+}
+
+// renew renews slots until ctx ends or they have expired. They survive one failed renewal.
+func (c *Client) renew(ctx context.Context, s *slots) {
+	tick := time.Tick(max(s.holdFor/3, time.Millisecond))
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+		}
+		if expired, err := s.send(ctx, Renew); expired && err == nil {
+			c.log.Warn("a slot has expired while its request is in progress", "hold", s.holdFor)
+			return
+		}
+	}
+}
+
+// maxReleaseWait is how long a request waits for the release of its caller's previous one.
+const maxReleaseWait = 50 * time.Millisecond
+
+func (c *Caller) key() string { return cmp.Or(c.Account, c.IP) }
+
+// take asks for a decision. Once the policy is known to have slots, it waits for the answer even
+// if the sender disconnects: only the answer can release them.
+func (m *middleware) take(r *http.Request, request *Request, t target) (Decision, error) {
+	ctx := r.Context()
+	if !m.client.hasSlots.Load() || ctx.Err() != nil {
+		return m.decide(ctx, request, r.Method, t)
+	}
+	// A caller who sends one request after another must not be refused for the previous one.
+	if released, ok := m.client.releasing.Load(request.Caller.key()); ok {
+		select {
+		case <-released.(context.Context).Done():
+		case <-time.After(maxReleaseWait):
+		}
+	}
+	d, err := m.decide(context.WithoutCancel(ctx), request, r.Method, t)
+	if ctx.Err() != nil {
+		m.client.Keep(ctx, *request, d)()
+		return Decision{}, context.Cause(ctx)
+	}
+	return d, err
+}
+
+// keep is Keep for a request that the middleware has allowed with slots.
+func (m *middleware) keep(ctx context.Context, request Request, d Decision) (release func()) {
+	c, caller := m.client, request.Caller.key()
+	c.hasSlots.Store(true)
+	stop, released := c.keep(ctx, c.slotsOf(request, d))
+	return func() {
+		stop()
+		c.releasing.Store(caller, released)
+		context.AfterFunc(released, func() { c.releasing.CompareAndDelete(caller, released) })
+	}
+}

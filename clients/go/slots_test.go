@@ -1,0 +1,106 @@
+package weir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+const heldJSON = `{"allowed":true,"buckets":[],"checks":[{},{}],"hold":"h","hold_for":30,"reserved_at":"2026-01-01T00:00:00Z"}`
+
+// serveSlots starts a node that takes 10 ms for an answer. The function that it returns waits
+// for all calls, and lists when they arrived.
+func serveSlots(w *world, renewal string) (calls func() string) {
+	var mu sync.Mutex
+	var list []string
+	began := time.Now()
+	w.serve("a", answerEach(func(text string) string {
+		r := decode[Request](w.t, []byte(text))
+		same(w.t, "path", r.Path, "/a")
+		same(w.t, "has the hold", r.Hold == "h", r.Action != "")
+		mu.Lock()
+		list = append(list, fmt.Sprint(cmp.Or(r.Action, Take), " ", time.Since(began)))
+		mu.Unlock()
+		time.Sleep(10 * time.Millisecond)
+		if r.Action == Renew {
+			return renewal
+		}
+		return heldJSON
+	}))
+	return func() string {
+		time.Sleep(time.Minute)
+		mu.Lock()
+		defer mu.Unlock()
+		return strings.Join(list, ", ")
+	}
+}
+
+func TestLimitRenewsAndReleasesSlots(t *testing.T) {
+	for name, c := range map[string]struct {
+		renewal    string
+		disconnect time.Duration
+		panics     bool
+		want       string
+	}{
+		"ends":          {anyJSON, time.Hour, false, "take 0s, renew 10.01s, renew 20.01s, release 25.01s"},
+		"panics":        {anyJSON, time.Hour, true, "take 0s, renew 10.01s, renew 20.01s, release 25.01s"},
+		"disconnects":   {anyJSON, time.Second, false, "take 0s, release 1s"},
+		"expires":       {`{"allowed":false,"buckets":[]}`, time.Hour, false, "take 0s, renew 10.01s, release 25.01s"},
+		"renewal fails": {"", time.Hour, false, "take 0s, renew 10.01s, renew 10.02s, renew 20.01s, renew 20.02s, release 25.01s"},
+	} {
+		simulate(t, func(t *testing.T, w *world) {
+			calls := serveSlots(w, c.renewal)
+			api := w.client(Config{}, "a").Limit(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+				if time.Sleep(25 * time.Second); c.panics {
+					panic(http.ErrAbortHandler)
+				}
+			}), Options{})
+			ctx, cancel := context.WithTimeout(t.Context(), c.disconnect)
+			defer cancel()
+			same(t, "time for the response", elapsed(func() {
+				defer func() { same(t, "panic", recover() != nil, c.panics) }()
+				serve(api, httptest.NewRequestWithContext(ctx, "GET", "/a", nil))
+			}), 25010*time.Millisecond)
+			same(t, name, calls(), c.want)
+		})
+	}
+}
+
+// The second request waits for the first one's release. Its sender disconnects during the take.
+func TestLimitReleasesSlotsOfAbandonedTake(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		calls, api := serveSlots(w, ""), w.client(Config{}, "a").Limit(noContent, Options{})
+		ctx, cancel := context.WithTimeout(t.Context(), 25*time.Millisecond)
+		defer cancel()
+		for _, want := range []string{"204", "503"} {
+			same(t, "status", serve(api, httptest.NewRequestWithContext(ctx, "GET", "/a", nil))[:3], want)
+		}
+		same(t, "calls", calls(), "take 0s, release 10ms, take 20ms, release 30ms")
+	})
+}
+
+func TestSettleNamesPeriodAndReleasesSlots(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		requests, c, ctx := record(w, heldJSON, anyJSON, anyJSON, heldJSON, anyJSON, heldJSON, heldJSON), w.client(Config{}, "a"), t.Context()
+		_, r, _ := c.Reserve(ctx, Request{}, 5)
+		same(t, "error", r.Settle(ctx, 2), nil)
+		checks := []Check{{Key: "d", Limit: 9, Period: "day"}, {Key: "s", Limit: 1, Hold: time.Second}}
+		result, r, _ := c.ReserveChecks(ctx, 5, checks...)
+		same(t, "error", r.Settle(ctx, 7), nil)
+		c.KeepChecks(ctx, result, checks...)()
+		time.Sleep(time.Minute)
+		const slot = `{"key":"s","limit":1,"hold":"1s"}`
+		same(t, "requests", requests(), `{"action":"take","cost":5,"mode":"all","caller":{}}
+{"action":"refund","cost":3,"reserved_at":"2026-01-01T00:00:00Z","caller":{}}
+{"action":"release","cost":5,"hold":"h","caller":{}}
+{"checks":[{"key":"d","limit":9,"cost":5,"period":"day"},`+slot+`],"mode":"all"}
+{"checks":[{"key":"d","limit":9,"cost":2,"period":"day"}],"action":"charge","reserved_at":"2026-01-01T00:00:00Z"}
+`+strings.Repeat(`{"checks":[{"key":"d","limit":9,"period":"day"},`+slot+`],"action":"release","hold":"h"}`+"\n", 2))
+	})
+}
