@@ -44,7 +44,7 @@ var clientTargets = []struct {
 	{512, weirJS, ioredis, "decisions/s", decisions, 1.5, 0},
 	{64, weirGo, goRedis, "decisions/s", decisions, 0, 0},
 	{512, weirGo, goRedis, "decisions/s", decisions, 0, 0},
-	{1, weirGo, rueidis, "p50 (µs)", p50, 0, 0},
+	{1, weirGo, rueidis, "p50 (µs)", p50, 0, 1.1},
 	{1, weirGo, goRedis, "p50 (µs)", p50, 0, 0},
 	{1, weirJS, ioredis, "p50 (µs)", p50, 0, 0},
 }
@@ -172,7 +172,7 @@ func (a *apiClient) run(r route) func(context.Context, load.Config) (*load.Resul
 	return func(_ context.Context, config load.Config) (*load.Result, error) {
 		err := json.NewEncoder(a.runs).Encode(client.Run{
 			Route: r.name, Limit: r.model.Limit, Every: r.model.Window.Microseconds() / r.model.Limit,
-			Keys: config.Keys, First: config.First, AtOnce: config.Connections,
+			Keys: config.Keys, First: config.First, AtOnce: config.Connections, Pause: config.Pause.Milliseconds(),
 			Warmup: config.Warmup.Milliseconds(), Duration: config.Duration.Milliseconds(),
 		})
 		result := new(load.Result)

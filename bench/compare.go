@@ -21,7 +21,7 @@ import (
 
 // compareFlags are the flags of the comparison.
 type compareFlags struct {
-	Quick    bool   `help:"The same table from short runs, within a minute: a look, not a figure to quote."`
+	Quick    bool   `help:"The same table from short runs, within two minutes: a look, not a figure to quote."`
 	Programs string `default:"bin" help:"Directory with the programs weir, null and table."`
 	Redis    string `default:"redis-server" help:"Redis's server." placeholder:"PATH"`
 	Script   string `default:"bench/client/client.js" help:"What asks through clients in JavaScript." placeholder:"PATH"`
@@ -58,6 +58,7 @@ type part struct {
 
 func parts() []part {
 	return []part{
+		{"deployed", (*comparison).deployed},
 		{"clients", (*comparison).clients},
 		{"http", (*comparison).againstHTTP},
 		{"callers", (*comparison).ofCallers},

@@ -1,7 +1,7 @@
 // Command bench measures weir over HTTP, and compares it with alternatives.
 //
-//	go run ./bench load --target http://127.0.0.1:8080 ...   one run against a server
-//	bench/run                                                the whole comparison
+//	go -C bench run . load --target http://127.0.0.1:8080 ...   one run against a server
+//	bench/run                                                   the whole comparison
 package main
 
 import (
@@ -24,7 +24,7 @@ type commandLine struct {
 	Compare compareFlags `cmd:"" help:"Start weir and its peers on this machine and compare them in turn."`
 	Client  struct {
 		Name    string `arg:"" help:"weir, go-redis or rueidis."`
-		Address string `arg:"" help:"Of the server, host:port."`
+		Address string `arg:"" help:"Of the server, host:port; several nodes of weir with commas."`
 	} `cmd:"" hidden:"" help:"Ask through a client, as compare says on standard input."`
 }
 

@@ -170,7 +170,7 @@ func (p programs) startNull(answer string) (*target, error) {
 }
 
 // startRedis starts Redis without persistence.
-func (p programs) startRedis() (*target, error) {
+func (p programs) startRedis(args ...string) (*target, error) {
 	at, err := process.FreeAddresses(1)
 	if err != nil {
 		return nil, err
@@ -182,7 +182,7 @@ func (p programs) startRedis() (*target, error) {
 	t := &target{name: "Redis", close: func() { os.RemoveAll(directory) }}
 	host, port, _ := strings.Cut(at[0].HTTP, ":")
 	server, err := process.Start("redis", "Ready to accept connections", p.redis,
-		"--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", directory)
+		append([]string{"--bind", host, "--port", port, "--save", "", "--appendonly", "no", "--dir", directory}, args...)...)
 	if err != nil {
 		t.close()
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/rueidis"
@@ -36,7 +37,11 @@ func newClient(name, address string) (ask, error) {
 }
 
 func newWeir(address string) (ask, error) {
-	client, err := weir.New(weir.Config{Nodes: []string{"http://" + address}, WhenAway: weir.Closed})
+	var nodes []string
+	for host := range strings.SplitSeq(address, ",") {
+		nodes = append(nodes, "http://"+host)
+	}
+	client, err := weir.New(weir.Config{Nodes: nodes, WhenAway: weir.Closed})
 	if err != nil {
 		return nil, err
 	}

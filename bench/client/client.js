@@ -4,6 +4,7 @@
 import { readFileSync } from "node:fs";
 import { createHistogram } from "node:perf_hooks";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 
 const [name, address] = process.argv.slice(2);
 
@@ -11,7 +12,7 @@ const [name, address] = process.argv.slice(2);
 const clients = {
   async weir() {
     const { Client } = await import("../../clients/js/dist/index.js");
-    const weir = new Client({ nodes: [`http://${address}`], whenAway: "closed" });
+    const weir = new Client({ nodes: address.split(",").map((host) => `http://${host}`), whenAway: "closed" });
     return async ({ route }, account) => {
       const caller = { account, credential: "session", ip: "203.0.113.7" };
       const decision = await weir.decide({ route, params: { guild_id: "42" }, caller });
@@ -48,6 +49,7 @@ async function make(run) {
         } catch (error) {
           errors[error.message] = (errors[error.message] ?? 0) + 1;
         }
+        if (run.pause) await setTimeout(run.pause * (0.5 + Math.random()));
       }
     };
     await Promise.all(Array.from({ length: run.at_once }, worker));

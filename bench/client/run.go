@@ -19,6 +19,7 @@ type Run struct {
 	Keys   uint64 `json:"keys"`
 	First  uint64 `json:"first"`   // number of the first key
 	AtOnce int    `json:"at_once"` // concurrent requests, at most 512
+	Pause  int64  `json:"pause"`   // mean milliseconds that each caller waits before a request
 
 	// Milliseconds before and during the measurement.
 	Warmup   int64 `json:"warmup"`
@@ -44,7 +45,8 @@ func Serve(ctx context.Context, name, address string, runs io.Reader, results io
 		}
 		result, err := load.Run(ctx, load.Config{
 			Dial:        func(int) (load.Caller, error) { return newWorker(client, run), nil },
-			Connections: run.AtOnce, Batch: 1, Spread: load.Uniform, Keys: run.Keys, First: run.First, Seed: run.First, Fill: true,
+			Connections: run.AtOnce, Batch: 1, Spread: load.Uniform, Keys: run.Keys, First: run.First, Seed: run.First, Fill: run.Pause == 0,
+			Pause:    time.Duration(run.Pause) * time.Millisecond,
 			Warmup:   time.Duration(run.Warmup) * time.Millisecond,
 			Duration: time.Duration(run.Duration) * time.Millisecond,
 			Model:    load.Model{Limit: run.Limit, Window: time.Duration(run.Limit*run.Every) * time.Microsecond},

@@ -76,7 +76,8 @@ func (s *setup) startEnvoy(timeout time.Duration, keys ...string) error {
 		descriptors = append(descriptors, `{actions: [{request_headers: {header_name: ":path", descriptor_key: `+key+`}}]}`)
 	}
 	config := regexp.MustCompile(`rate_limits:(\s+- actions.*)+`).ReplaceAllString(string(documented), "rate_limits: ["+strings.Join(descriptors, ", ")+"]")
-	config = strings.NewReplacer("127.0.0.", network, "0.0.0.0", network+"1", "timeout: 0.02s", fmt.Sprintf("timeout: %gs", timeout.Seconds())).Replace(config)
+	config = strings.NewReplacer("127.0.0.", network, "0.0.0.0", network+"1").Replace(config)
+	config = strings.Replace(config, "timeout: 0.25s", fmt.Sprintf("timeout: %gs", timeout.Seconds()), 1) // the filter's, not the health check's
 	s.envoy, err = process.Start("Envoy", "starting workers", "envoy", "--config-yaml", config, "--disable-hot-restart")
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ type Config struct {
 	Dial        func(worker int) (Caller, error) // each worker has its own caller
 	Connections int                              // workers
 	Rate        float64                          // calls a second of all workers (open loop); 0: as fast as the target answers (closed loop)
+	Pause       time.Duration                    // mean time that each worker of a closed loop waits before a call
 	Warmup      time.Duration                    // not measured, but verified
 	Duration    time.Duration                    // measured
 	Batch       int                              // decisions in one call
@@ -171,6 +172,9 @@ func (w *worker) fill(ctx context.Context) {
 // closed runs a closed loop.
 func (w *worker) closed(ctx context.Context) {
 	for ctx.Err() == nil {
+		if w.Pause > 0 {
+			time.Sleep(w.Pause/2 + rand.N(w.Pause)) // varied, so that the workers do not call in step
+		}
 		sent := time.Since(w.began)
 		if sent >= w.to {
 			return

@@ -2,7 +2,7 @@
 // memory of a bucket, and the latency of decisions while the table grows. It prints one line of JSON
 // for each figure.
 //
-//	go run ./bench/table
+//	go -C bench run ./table
 //
 // Each measurement runs in its own process, so that none reuses the memory of another.
 package main
