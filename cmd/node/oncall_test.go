@@ -125,7 +125,7 @@ func TestReloadShowsWhetherTheFileIsGood(t *testing.T) {
 	write("version: 1\nbuckets: {a: {limit: 20, window: 10h}}\n")
 	expect(t, exitOK, "The node uses its policy file now: policy 049f9224\n", "", admin("reload")...)
 	write("version: 1\nbuckets: {a: {limit: many, window: 10h}}\n")
-	expect(t, exitUsage, "", "weir: http://"+c.Nodes[0].Self().Admin+": HTTP 400: "+file+`:2: the limit of bucket "a" is many; write a number from 0 to 1000000000, in plain digits`+"\n", admin("reload")...)
+	expect(t, exitUsage, "", "weir: http://"+c.Nodes[0].Self().Admin+": HTTP 400: "+file+`:2: the limit of bucket "a" is many; write a number from 0 to 4294967295, in plain digits`+"\n", admin("reload")...)
 }
 
 func TestWrongUsageIsExplained(t *testing.T) {

@@ -67,7 +67,10 @@ func FuzzParse(f *testing.F) {
 
 func checkProblems(t *testing.T, data []byte, problems []file.Problem) {
 	t.Helper()
-	lines := 1 + bytes.Count(data, []byte("\n")) + bytes.Count(data, []byte("\r"))
+	lines := 1
+	for _, lineBreak := range "\n\r\u0085\u2028\u2029" { // of YAML 1.1
+		lines += bytes.Count(data, []byte(string(lineBreak)))
+	}
 	last := 1
 	for _, p := range problems {
 		if p.File != "p.yaml" || p.Line < last || p.Line > lines {

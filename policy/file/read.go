@@ -32,7 +32,7 @@ func (r *reader) fits(source []byte) bool {
 	switch {
 	case len(source) > MaxSource:
 		r.add(1, "the file has %d bytes; write at most %d", len(source), MaxSource)
-	case items > maxValues/2:
+	case max(items, bytes.Count(source, []byte(": "))) > maxValues/2:
 		r.add(1, tooManyValues)
 	default:
 		return true
