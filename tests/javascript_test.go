@@ -20,9 +20,9 @@ func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {
 			in, name, below := strings.Cut(strings.Split(member, "`")[1], ".")
 			text := declared[strings.ToUpper(in[:1])+in[1:]] // caller.ip is in Caller
 			if !below {
-				name, text = in, declared[of]
+				name, text = in, declared[of]+declared["Api"+of]
 				if of == "ApiRequest" {
-					text += declared["Details"] + nodetest.ReadFile(t, "../clients/js/src/deprecated.ts")
+					text += declared["Details"] + declared["Receipt"] + nodetest.ReadFile(t, "../clients/js/src/deprecated.ts")
 				}
 			}
 			if !regexp.MustCompile(`\b` + name + `\??: `).MatchString(text) {

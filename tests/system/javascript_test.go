@@ -4,11 +4,16 @@ package system
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,12 +52,63 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 	}
 	npm("run", "pretest")
 	t.Run("gateway", testJavaScriptGateway)
-	f := newFleet(t, 3, "--policy", "../../policy/file/default.yaml")
-	f.awaitAgreement(3, 1, 2, 3)
-	env = []string{
-		"LIMITER_NODES=http://" + f.net.At(1, 8080) + ",http://" + f.net.At(2, 8080) + ",http://" + f.net.At(3, 8080),
-		"WEIR_KILL=" + strconv.Itoa(f.shown[2].Cmd.Process.Pid),
+	start := func(policy string) *fleet {
+		f := newFleet(t, 3, "--policy", policy)
+		f.awaitAgreement(3, 1, 2, 3)
+		env = []string{
+			"LIMITER_NODES=http://" + f.net.At(1, 8080) + ",http://" + f.net.At(2, 8080) + ",http://" + f.net.At(3, 8080),
+			"WEIR_KILL=" + strconv.Itoa(f.shown[2].Cmd.Process.Pid),
+		}
+		return f
 	}
+	f := start(client + "/test/policy.yaml")
+	npm("run", "test:policy")
+	testJavaScriptWorkers(t, f, env)
+	start("../../policy/file/default.yaml")
 	npm("test", "--ignore-scripts") // pretest has already run
 	npm("run", "test:kill")
+}
+
+// testJavaScriptWorkers checks that four processes admit exactly their stores' limit together,
+// while a node restarts.
+func testJavaScriptWorkers(t *testing.T, f *fleet, env []string) {
+	api := exec.Command("node", client+"/build/workers.js")
+	api.Env, api.Stderr = append(api.Environ(), env...), t.Output()
+	in, inErr := api.StdinPipe()
+	out, outErr := api.StdoutPipe()
+	if err := errors.Join(inErr, outErr, api.Start()); err != nil {
+		t.Fatal(err)
+	}
+	defer api.Wait()
+	defer in.Close()
+	var port string
+	if _, err := fmt.Fscan(out, &port); err != nil {
+		t.Fatal(err)
+	}
+
+	var mu sync.Mutex
+	got := make(map[string]int)
+	callDuring := func(event func()) {
+		var callers sync.WaitGroup
+		defer callers.Wait()
+		for _, path := range slices.Repeat([]string{"/express", "/fastify"}, 4) {
+			callers.Go(func() {
+				for range 20 {
+					status, _ := f.get("127.0.0.1:" + port + path)
+					mu.Lock()
+					got[fmt.Sprint(path, " ", status)]++
+					mu.Unlock()
+					time.Sleep(10 * time.Millisecond) // spreads the calls over the event
+				}
+			})
+		}
+		event()
+	}
+	callDuring(func() {})
+	callDuring(func() { f.leave(2) })
+	callDuring(func() { f.start(2) })
+	want := map[string]int{"/express 200": 200, "/express 429": 40, "/fastify 200": 200, "/fastify 429": 40}
+	if !maps.Equal(got, want) {
+		t.Errorf("responses: %v, want %v", got, want)
+	}
 }

@@ -6,7 +6,9 @@ import { connectBy } from "./fetch.js";
 import { Nodes } from "./nodes.js";
 import { type Kind, Queue } from "./queue.js";
 import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
-import type { AllowanceDecision, AllowanceRequest, ApiRequest, Check, CheckAnswer, CheckOptions, Costs, Decision, Problem } from "./types.js";
+import { keep, type Release } from "./slots.js";
+import type { AllowanceDecision, AllowanceRequest, ApiCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Problem } from "./types.js";
+import { warner } from "./warn.js";
 
 /** The options of a {@link Client}. */
 export interface ClientOptions {
@@ -85,8 +87,18 @@ export class Client extends DeprecatedClient {
   }
 
   /** Takes units from buckets that are not in the policy, or applies another `action` to them. */
-  check(checks: readonly Check[], { action, mode = "all" }: CheckOptions = {}): Promise<CheckAnswer> {
-    return this.#request({ path: "v1/check", action: action ?? "take" }, { checks, action, mode }, () => this.#checkFallback(checks));
+  check(checks: readonly ApiCheck[], { action, mode = "all", hold, reserved_at }: CheckOptions = {}): Promise<CheckAnswer> {
+    const request = { checks, action, mode, hold, reserved_at };
+    return this.#request({ path: "v1/check", action: action ?? "take" }, request, () => this.#checkFallback(checks));
+  }
+
+  /**
+   * Renews the slots that `decide`, `check` or a reservation has taken for this request or these checks. Call the result when
+   * the work ends, in a `finally`: until then the slots stay occupied.
+   */
+  keep(request: ApiRequest | readonly ApiCheck[], answer: Decision | CheckAnswer): Release {
+    const copy: ApiRequest | ApiCheck[] = JSON.parse(JSON.stringify(request));
+    return keep(answer, (fields) => (Array.isArray(copy) ? this.check(copy, fields) : this.decide({ ...copy, ...fields, mode: undefined })));
   }
 
   /**
@@ -103,26 +115,28 @@ export class Client extends DeprecatedClient {
     const { cost, costs, ...copy }: ApiRequest = JSON.parse(JSON.stringify(request));
     const take = { ...copy, cost, costs, action: "take", mode: "all" } as const;
     if (typeof estimate !== "object" || !estimate) {
-      return reserve(estimate, (cost) => this.decide({ ...take, cost }), (action, cost) => this.decide({ ...copy, action, cost }));
+      return reserve(estimate, (cost) => this.decide({ ...take, cost }), (fields, cost) => this.decide({ ...copy, ...fields, cost }));
     }
     return reserveCosts(
       estimate,
       (estimated) => this.decide({ ...take, costs: { ...costs, ...estimated } }),
-      (action, costs) => this.decide({ ...copy, action, costs }),
+      (fields, costs) => this.decide({ ...copy, ...fields, costs }),
     );
   }
 
   /**
-   * Like `reserve`, for limits that are not in the policy. Checks without a `cost` take the estimate and are settled. The
-   * others take their `cost` and are not settled, so a check with a `cost` of 1 counts requests.
+   * Like `reserve`, for limits that are not in the policy. Checks without `cost` or `hold` take the estimate and are settled.
+   * The others take their `cost` and are not settled, so a check with a `cost` of 1 counts requests.
    */
-  async reserveChecks(checks: readonly Check[], estimate: number): Promise<CheckAnswer & Reservation> {
-    const estimated = checks.filter(({ cost }) => cost == null).map((check) => ({ ...check }));
+  async reserveChecks(checks: readonly ApiCheck[], estimate: number): Promise<CheckAnswer & Reservation> {
+    const copy = checks.map((check) => ({ ...check }));
+    const estimated = copy.filter(({ cost, hold }) => cost == null && !hold);
     return reserve(
       estimate,
-      (cost) => this.check(checks.map((check) => ({ ...check, cost: check.cost ?? cost }))),
-      async (action, cost) => {
-        if (estimated.length > 0) await this.check(estimated.map((check) => ({ ...check, cost })), { action });
+      (cost) => this.check(copy.map((check) => (estimated.includes(check) ? { ...check, cost } : check))),
+      async (fields, cost) => {
+        if (fields.hold) await this.check(copy, fields);
+        else if (estimated.length > 0) await this.check(estimated.map((check) => ({ ...check, cost })), fields);
       },
     );
   }
@@ -147,7 +161,7 @@ export class Client extends DeprecatedClient {
     return { allowed: false, reason: "unreachable", status: 503, headers: { "Retry-After": "1" }, body, ...rest };
   }
 
-  #checkFallback(checks: readonly Check[]): CheckAnswer {
+  #checkFallback(checks: readonly ApiCheck[]): CheckAnswer {
     const [allowed, retry_after] = this.#whenAway === "open" ? [true, 0] : [false, 1];
     const results = checks.map(({ limit }) => ({ allowed, limit, remaining: 0, retry_after, reset_after: 0, never: false }));
     const answer: CheckAnswer = { allowed, degraded: true, checks: results, away: true };
@@ -159,14 +173,4 @@ export class Client extends DeprecatedClient {
 function throwProblem<T extends object>(answer: T): T {
   if ("error" in answer) throw new RequestError(answer.error as Problem);
   return answer;
-}
-
-/** Returns a function that writes a warning to the console, every ten seconds at most. */
-function warner(effect: string): (error: Error) => void {
-  let warned = -Infinity;
-  return (error) => {
-    if (performance.now() - warned < 10_000) return;
-    warned = performance.now();
-    console.warn(`weir: requests ${effect}: ${error.message}`);
-  };
 }

@@ -1,5 +1,5 @@
 // Adapters from the names of earlier releases to actions.
-import type { Check, CheckAnswer, CheckOptions, Details } from "./types.js";
+import type { ApiRequest, Check, CheckAnswer, CheckOptions } from "./types.js";
 
 /** The deprecated fields of a request. */
 export interface DeprecatedDetails {
@@ -18,7 +18,7 @@ export abstract class DeprecatedClient {
 }
 
 /** Replaces `peek`, which not all nodes know, with an action. If it contradicts the action, it stays for the node to reject. */
-export function withoutPeek<Request extends Details>(request: Request): Request {
+export function withoutPeek(request: ApiRequest): ApiRequest {
   if (request?.peek === undefined) return request;
   if (!request.peek) return { ...request, peek: undefined };
   return (request.action ?? "peek") === "peek" ? { ...request, peek: undefined, action: "peek" } : request;

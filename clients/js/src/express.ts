@@ -1,6 +1,7 @@
 import type { Client } from "./client.js";
 import { badPath, decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
 import { matcher, named } from "./routes.js";
+import { type Closing, releaseOnClose } from "./slots.js";
 import type { Refused } from "./types.js";
 
 export type { LimitOptions } from "./limit.js";
@@ -19,7 +20,7 @@ export interface ExpressRequest {
 }
 
 /** The part of Express' `Response` that the middleware uses. */
-export interface ExpressResponse {
+export interface ExpressResponse extends Closing {
   statusCode: number;
   getHeaderNames(): string[];
   setHeader(name: string, value: string): unknown;
@@ -58,6 +59,7 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
   async function isAllowed(req: Request, res: ExpressResponse, match: Target): Promise<boolean> {
     const connection = { ip: () => address(req), acceptLanguage: req.headers["accept-language"] };
     const decision = await decide(client, options, req, { ...match, ...connection, preflight: req.method === "OPTIONS" });
+    if (decision.release && !releaseOnClose(res, decision.release)) return false;
     if (!decision.allowed) refuse(res, decision);
     else for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
     return decision.allowed;

@@ -1,5 +1,6 @@
 import type { Client } from "./client.js";
 import { handlerOf, type HonoRoute, isWildcard, plainPath, takesNext, unwrap } from "./hono-routes.js";
+import { serveWithSlots } from "./hono-slots.js";
 import { decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
 import { named } from "./routes.js";
 import type { Refused } from "./types.js";
@@ -9,7 +10,9 @@ export type { LimitOptions } from "./limit.js";
 /** The part of Hono's `Context` that the middleware uses. */
 export interface HonoContext {
   env: any; // depends on the platform
+  executionCtx?: { waitUntil(work: Promise<unknown>): void };
   req: {
+    raw?: { signal: AbortSignal };
     method?: string;
     path?: string;
     routeIndex: number;
@@ -54,7 +57,7 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const connection = { ip: () => socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
       const decision = await decide(client, options, c, { ...match, ...connection, preflight: c.req.method === "OPTIONS" });
       if (!decision.allowed) return refuse(c, decision);
-      await next();
+      await (decision.release ? serveWithSlots(c, next, decision.release) : next());
       if ([...c.res.headers.keys()].some(isLimitHeader)) return;
       for (const [name, value] of Object.entries(decision.headers)) if (!c.res.headers.has(name)) c.header(name, value);
     };

@@ -2,6 +2,7 @@ import { checkUnits } from "./actions.js";
 import type { Client } from "./client.js";
 import { RequestError } from "./errors.js";
 import { type Match, wellFormed } from "./routes.js";
+import type { Release } from "./slots.js";
 import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from "./types.js";
 
 /** The options of the middleware. `Context` is Hono's context or Express' request. */
@@ -49,14 +50,15 @@ const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
 /** Refuses a request whose route cannot be told from its path. */
 export const badPath: Refused = { ...uncounted, allowed: false, status: 400, body: { code: "BAD_REQUEST", message: "The path is malformed." } };
 
-/** Asks weir about a request. If the decision demands it, revokes the session before returning. */
+/** Asks weir about a request. If the decision demands it, revokes the session before returning. Slots need a `release`. */
 export async function decide<Context>(
   client: Client,
   options: LimitOptions<Context>,
   context: Context,
   info: RequestInfo,
-): Promise<Decision> {
-  const decision = await client.decide(await describe(options, context, info)).catch((error): Decision => {
+): Promise<Decision & { release?: Release }> {
+  const request = await describe(options, context, info);
+  const decision = await client.decide(request).catch((error): Decision => {
     const field = (error instanceof RequestError && error.problem.field) || "";
     if (field === "path") return badPath;
     const excused = info.preflight ? /^(route|params|costs|caller|email)\b/.test(field) : info.optional && field === "route";
@@ -64,7 +66,7 @@ export async function decide<Context>(
     throw error;
   });
   if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
-  return decision;
+  return decision.allowed && decision.hold ? { ...decision, release: client.keep(request, decision) } : decision;
 }
 
 /** Collects what the framework and the options know about a request. */
@@ -128,7 +130,7 @@ export function isLimitHeader(header: string): boolean {
  * Replaces the values of secret tokens, and those too long for weir, with their hashes. The client for Go does the same, so
  * that both use the same buckets.
  */
-async function hashUnsafe(params: Record<string, string>): Promise<Record<string, string>> {
+export async function hashUnsafe(params: Record<string, string>): Promise<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const [name, value] of Object.entries(params)) {
     const bytes = new TextEncoder().encode(value);

@@ -2,7 +2,7 @@ import { mustNotRepeat } from "./actions.js";
 import { AwayError, RequestError } from "./errors.js";
 import { type Answer, type Nodes, ProxyError, statusOf } from "./nodes.js";
 import { afterReading } from "./timeout.js";
-import type { Action } from "./types.js";
+import type { ApiAction } from "./types.js";
 
 /** How many calls are under way at once while nodes answer fast. */
 const maxCalls = 2;
@@ -22,7 +22,7 @@ const isolated = "WebSocketPair" in globalThis;
 export interface Kind {
   readonly path: string;
   /** Missing for allowances. */
-  readonly action?: Action;
+  readonly action?: ApiAction;
   /** Missing for allowances and checks. */
   readonly mode?: "all";
 }

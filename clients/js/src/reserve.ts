@@ -1,13 +1,14 @@
 import { checkUnits } from "./actions.js";
-import type { CheckAnswer, Costs, Decision } from "./types.js";
+import { release } from "./slots.js";
+import type { CheckAnswer, CheckOptions, Costs, Decision } from "./types.js";
 
 /**
  * An estimate that waits for the real cost. It holds no resources: if it is never settled, the estimate stays spent and drains
- * like any other units.
+ * like any other units, and slots expire.
  */
 export interface Reservation {
   /**
-   * Charges or refunds the difference between the units used and the estimate.
+   * Charges or refunds the difference between the units used and the estimate, in the period of the reservation. Releases its slots.
    *
    * It does nothing if the reservation was not allowed or `settle` has run before. That includes a run that threw an
    * AwayError, because a node may have processed its call.
@@ -24,11 +25,13 @@ export interface CostsReservation<Name extends string = string> {
   settle(used: Partial<Costs<Name>>): Promise<void>;
 }
 
+type Fields = Omit<CheckOptions, "mode">;
+
 /** Takes the estimates, and returns the answer with a `settle` that passes the differences to `send`. */
 export async function reserveCosts<Answer extends Decision | CheckAnswer>(
   estimates: Costs,
   take: (costs: Costs) => Promise<Answer>,
-  send: (action: "charge" | "refund", costs: Costs) => Promise<unknown>,
+  send: (fields: Fields, costs?: Costs) => Promise<unknown>,
 ): Promise<Answer & CostsReservation> {
   const reserved = new Map<string, number>();
   for (const [name, units] of Object.entries(estimates)) {
@@ -52,11 +55,12 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
       if (excess > 0) charges[name] = excess;
       else if (excess < 0 && (!answer.degraded || answer.taken)) refunds[name] = -excess;
     }
-    try {
-      if (Object.keys(charges).length > 0) await send("charge", charges);
-    } finally {
-      if (Object.keys(refunds).length > 0) await send("refund", refunds);
+    const errors: unknown[] = [];
+    for (const [action, costs] of [["charge", charges], ["refund", refunds]] as const) {
+      if (Object.keys(costs).length > 0) await send({ action, reserved_at: answer.reserved_at }, costs).catch((error) => errors.push(error));
     }
+    await release(answer.hold, send);
+    if (errors.length > 0) throw errors[0];
   };
   return { ...answer, settle };
 }
@@ -65,10 +69,10 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
 export async function reserve<Answer extends Decision | CheckAnswer>(
   estimate: number,
   take: (cost: number) => Promise<Answer>,
-  send: (action: "charge" | "refund", cost: number) => Promise<unknown>,
+  send: (fields: Fields, cost?: number) => Promise<unknown>,
 ): Promise<Answer & Reservation> {
   checkUnits("estimate", estimate);
-  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (action, { cost }) => send(action, cost!));
+  const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (fields, costs) => send(fields, costs?.cost));
   const settle = async (used: number) => {
     checkUnits("used", used);
     await reservation.settle({ cost: used });

@@ -76,9 +76,12 @@ function parse(name: string): Route {
   return { name, method: method.toUpperCase(), segments: patternOf(path) };
 }
 
-/** Returns the segments of a route. Like a policy, it reads `{id}`, `[id]`, `<id>` and `<int:id>` as `:id`. */
+/** Like a policy, routes may spell a parameter as `:id(\d+)`, `{id}`, `[id]` or `<int:id>`, and the final `*` as `*rest`. */
+const parameter = /^(?::(\w+)[({<].*|\{(\w+)(?::.+)?\}|\[(\w+)\]|<(?:\w+:)?(\w+)>)$/;
+const wildcard = /\/(\*\*|\*\w+|\{\*\w+\}|:\w+([*+]|[({]\.[*+][)}]))$/;
+
 function patternOf(path: string): string[] {
-  return split(path.replace(/\/$/, "")).map((part) => decode(part).replace(/^(?:\{(\w+)\}|\[(\w+)\]|<(?:\w+:)?(\w+)>)$/, ":$1$2$3"));
+  return split(path.replace(/\/$/, "").replace(wildcard, "/*")).map((part) => decode(part).replace(parameter, ":$1$2$3$4"));
 }
 
 function split(path: string): string[] {

@@ -37,6 +37,17 @@ export interface Test {
  */
 export type Action = "take" | "peek" | "charge" | "refund" | "reset";
 
+/** An {@link Action}, or one that extends or frees slots. */
+export type ApiAction = Action | "renew" | "release";
+
+/** What the answer to a take has for later actions. Send it back with them. */
+export interface Receipt {
+  /** For `charge` and `refund`, which then count in the period of the take. */
+  reserved_at?: string;
+  /** For `renew` and `release`. */
+  hold?: string;
+}
+
 /** Optional members of a request. */
 export interface Details extends DeprecatedDetails {
   /** Values from the path or elsewhere. Buckets with a placeholder or with `params.NAME` in their key count each separately. */
@@ -51,6 +62,8 @@ export interface Details extends DeprecatedDetails {
   cost?: number;
   /** A `charge` or `refund` changes only the buckets that count these entries. */
   costs?: Costs;
+  /** The day from 1 to 31 on which the customer's monthly periods start. */
+  billing_day?: number;
   /** The caller's own limits by bucket name or `global`. 0 is a ban. */
   limits?: Readonly<Record<string, number>>;
   /** With `all`, a refused request spends nothing. By default, units spent before the refusal stay spent. */
@@ -71,7 +84,7 @@ export type DecideRequest = Details & { caller: Caller } & (
  * Any request to the API. Unlike a {@link DecideRequest} it may lack the `caller`, and may have a `method` and a percent-encoded
  * `path`, for which the node finds the route.
  */
-export type ApiRequest = Details & { caller?: ApiCaller } & (
+export type ApiRequest = Omit<Details, "action"> & Receipt & { action?: ApiAction; caller?: ApiCaller } & (
     | { route: string; buckets?: never }
     | { buckets: readonly string[]; route?: never }
     | { method: string; path: string; route?: never; buckets?: never }
@@ -89,6 +102,8 @@ export interface Bucket {
   reset_after: number;
   /** Whole units beyond the limit, if there are any. */
   debt?: number;
+  /** The count of a period, or the occupied slots. */
+  used?: number;
   /** `false` if the policy only tests this limit and does not refuse requests because of it. */
   enforced?: false;
   /** Set if the cost is above the limit, so that waiting does not help. */
@@ -98,10 +113,13 @@ export interface Bucket {
 /**
  * Why a request is refused: its bucket or the global one is exhausted, an operator has blocked the caller, the caller has
  * no usable address and needs one, a node has no room for the bucket, or no node could decide.
+ *
+ * A refusal by slots has the reason `concurrency`. The type omits it, so that exhaustive switches of programs without slots
+ * compile; compare `String(reason)`.
  */
 export type Reason = "bucket" | "global" | "blocked" | "no_identity" | "full" | "unreachable";
 
-interface Answer {
+interface Answer extends Receipt {
   /** Headers for the API's response, whether the request is allowed or refused. */
   headers: Record<string, string>;
   /** What else the API must do. With `revoke_session` it revokes the session's token before it writes the refusal. */
@@ -110,6 +128,8 @@ interface Answer {
   degraded: boolean;
   /** Set on a degraded take if all its units were taken nevertheless, so that a refund is safe. */
   taken?: true;
+  /** Seconds until the first of the slots expires. */
+  hold_for?: number;
   /** The results up to the first refusal. */
   buckets: Bucket[];
   /** Set if no node answered. Then the decision follows `whenAway`, and nothing was counted. */
@@ -214,10 +234,17 @@ export interface Check {
   group?: string;
 }
 
+/** A {@link Check}, or one that counts in calendar periods, or one that limits concurrent requests. */
+export type ApiCheck = Omit<Check, "window"> & (
+    | { window: string; period?: never; hold?: never }
+    | { period: string; zone?: string; starts?: string | number; window?: never; hold?: never }
+    | { hold: string; window?: never; period?: never }
+  );
+
 /** What to do with several checks. */
-export interface CheckOptions {
+export interface CheckOptions extends Receipt {
   /** The default is `take`. */
-  action?: Action;
+  action?: ApiAction;
   /** With `all` (the default), no check takes units if one is refused. With `each`, the others still take theirs. */
   mode?: "all" | "each";
 }
@@ -231,12 +258,14 @@ export interface Checked {
   reset_after: number;
   /** Whole units beyond the limit, if there are any. */
   debt?: number;
+  /** The count of a period, or the occupied slots. */
+  used?: number;
   /** Whether the cost is above the limit, so that waiting does not help. */
   never: boolean;
 }
 
 /** The result of several checks. */
-export interface CheckAnswer {
+export interface CheckAnswer extends Receipt {
   /** Whether all checks were allowed. */
   allowed: boolean;
   /** Set if they were not. */
@@ -244,6 +273,8 @@ export interface CheckAnswer {
   degraded: boolean;
   /** Set on a degraded take if all its units were taken nevertheless, so that a refund is safe. */
   taken?: true;
+  /** Seconds until the first of the slots expires. */
+  hold_for?: number;
   /** In the order of the request. */
   checks: Checked[];
   /** Set if no node answered. Then `allowed` follows `whenAway`, and nothing was counted. */

@@ -4,6 +4,7 @@ import { createServer, type RequestListener, request } from "node:http";
 import { createRequire } from "node:module";
 import type { AddressInfo } from "node:net";
 import type { TestContext } from "node:test";
+import { setTimeout as pause } from "node:timers/promises";
 import express from "express";
 import { type ApiRequest, Client } from "weir-client";
 import { allowed } from "./fake.js";
@@ -45,4 +46,12 @@ export function recorder(answer: (request: Sent) => object = () => allowed) {
 /** Returns a node's answer to a request with an invalid field. */
 export function invalid(field: string) {
   return { error: { type: "about:blank", title: "Bad Request", status: 400, detail: "invalid", field } };
+}
+
+/** Waits for a condition, and fails if it seems never to hold. */
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  for (let tries = 0; !(await condition()); tries++) {
+    if (tries === 3000) throw new Error(`never true: ${condition}`);
+    await pause(10);
+  }
 }

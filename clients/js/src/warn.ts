@@ -1,0 +1,9 @@
+/** Returns a function that writes a warning to the console, every ten seconds at most. */
+export function warner(effect: string): (error: Error) => void {
+  let warned = -Infinity;
+  return (error) => {
+    if (performance.now() - warned < 10_000) return;
+    warned = performance.now();
+    console.warn(`weir: requests ${effect}: ${error.message}`);
+  };
+}
