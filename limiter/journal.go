@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"hash/maphash"
 	"iter"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -19,7 +20,7 @@ import (
 //
 // It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
 // displaces no record of an account. A caller belongs to one page of its half. In a full page, a new
-// record replaces the one whose latest refusal is oldest. A full journal takes about 10 MB.
+// record replaces the one whose latest refusal is oldest. A full journal takes 10 to 20 MB.
 type journal struct {
 	seed                maphash.Seed
 	accounts, addresses [journalPages]journalPage
@@ -31,6 +32,7 @@ const (
 	remembered   = 10 * time.Minute // after the latest refusal
 	maxListed    = 100              // refusals in one answer
 	maxValues    = 8                // by which a record can be found
+	maxParams    = 128              // bytes of Refusal.Params
 	maxAddress   = 64               // bytes; a longer text is no address
 )
 
@@ -54,7 +56,8 @@ type record struct {
 	Refusal
 	caller   uint64
 	owner    uint64      // hash of the account, whatever the credential is; otherwise the caller
-	values   []uint64    // hashes of each value of the bucket's key, and of all together
+	address  uint64      // hash of the client's address, if the bucket counts by it
+	values   []uint64    // hashes of each value of the bucket's key
 	check    leaky.Check // of the latest refusal; zero without a bucket
 	ownLimit bool        // the request brought the limit of the check along
 }
@@ -71,6 +74,10 @@ type Refusal struct {
 	First       time.Time `json:"first"`
 	Last        time.Time `json:"last"`
 	RetryAfter  float64   `json:"retry_after"` // seconds for which such a request would be refused now
+
+	// Params are the parts params.NAME of the bucket's key, in the form of a URL's query. They are left
+	// out if they are long, or if one may be an e-mail address.
+	Params string `json:"params,omitempty"`
 }
 
 // refused is a request that has just been refused. Its texts may change after the call.
@@ -82,8 +89,33 @@ type refused struct {
 	route      string
 	credential string
 	from       *policy.Caller
-	caller     uint64         // its hash, which covers account, credential and application; add computes it if it is 0
-	values     []policy.Entry // of the bucket's key, besides the caller
+	caller     uint64           // its hash, which covers account, credential and application; add computes it if it is 0
+	values     []policy.Entry   // of the bucket's key, besides the caller
+	parts      []policy.KeyPart // of that key; nil for checks and descriptors
+	unlisted   []byte           // replaces the route, unless it is empty
+}
+
+// setKey notes the key of a bucket or an operation's rule, and the params that it names.
+func (r *refused) setKey(parts []policy.KeyPart, names []string, params policy.Params) {
+	r.parts = parts
+	for _, name := range names {
+		r.values = append(r.values, policy.Entry{Key: name, Value: params[name]})
+	}
+}
+
+// params returns the values that may be kept as text, see [Refusal].
+func (r *refused) params() string {
+	var pairs []string
+	for _, v := range r.values {
+		if r.parts == nil || strings.Contains(v.Value, "@") {
+			return ""
+		}
+		pairs = append(pairs, url.QueryEscape(v.Key)+"="+url.QueryEscape(v.Value))
+	}
+	if text := strings.ReplaceAll(strings.Join(pairs, "&"), "+", "%20"); len(text) <= maxParams {
+		return text
+	}
+	return ""
 }
 
 // noCaller is the caller of checks and descriptors.
@@ -91,17 +123,17 @@ var noCaller policy.Caller
 
 func newJournal() *journal { return &journal{seed: maphash.MakeSeed()} }
 
-// add records a refused request.
-func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys policy.Keys) {
+// add records a refused request, and returns the Params of its record.
+func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys policy.Keys) string {
 	if r.caller == 0 && (r.from.Account != "" || r.from.IP != "") {
 		r.caller, _ = rules.Caller(keys, r.from)
 	}
 	subject := r.caller
-	if len(r.values) > 0 {
+	if r.check != nil {
 		subject = cmp.Or(subject, r.check.Fingerprint>>1)
 	}
 	if subject == 0 {
-		return // no operator could ask for it
+		return "" // no operator could ask for it
 	}
 	half := &j.accounts
 	if r.from.Account == "" {
@@ -113,6 +145,9 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 	}
 	for _, text := range [...]string{string(r.reason), r.bucket, r.route, clientip.Trim(r.from.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(j.seed, text)
+	}
+	if len(r.unlisted) > 0 {
+		id += maphash.Bytes(j.seed, r.unlisted)
 	}
 	now := at.UnixNano()
 	p := &half[subject%journalPages]
@@ -129,6 +164,7 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 	if r.check != nil {
 		p.records[i].check, p.records[i].ownLimit = *r.check, r.ownLimit
 	}
+	return p.records[i].Params
 }
 
 // find returns the index of the record with that ID, or -1.
@@ -167,15 +203,16 @@ func (r *refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) r
 		ip = ""
 	}
 	var values []uint64
-	if len(r.values) > 0 {
-		values = []uint64{keys.Values(r.values...)}
-	}
 	for _, v := range r.values[:min(len(r.values), maxValues)] {
 		values = append(values, keys.Values(v))
 	}
-	return record{caller: r.caller, values: values, owner: rules.Owner(keys, r.from), Refusal: Refusal{
-		Reason: r.reason, Bucket: r.bucket, Route: strings.Clone(r.route), IP: strings.Clone(ip), First: at,
-		Credential: strings.Clone(r.credential), Application: strings.Clone(r.from.Application),
+	var address uint64
+	if slices.ContainsFunc(r.parts, func(p policy.KeyPart) bool { return p == policy.KeyIP || p == policy.KeyIP64 || p == policy.KeySubnet }) {
+		address = rules.Owner(keys, &policy.Caller{IP: ip})
+	}
+	return record{caller: r.caller, address: address, values: values, owner: rules.Owner(keys, r.from), Refusal: Refusal{
+		Reason: r.reason, Bucket: r.bucket, Route: strings.Clone(cmp.Or(string(r.unlisted), r.route)), IP: strings.Clone(ip), First: at,
+		Credential: strings.Clone(r.credential), Application: strings.Clone(r.from.Application), Params: r.params(),
 	}}
 }
 
@@ -203,26 +240,27 @@ func (j *journal) erase(now time.Time) {
 	}
 }
 
-// of returns the records of a caller or an owner, the latest first.
+// of returns the records of a caller, an owner or an address, the latest first.
 func (j *journal) of(hash uint64, now time.Time) []record {
-	var found []record
-	for p := range j.pages() {
-		found = p.appendOf(found, hash, now)
-	}
-	slices.SortStableFunc(found, func(a, b record) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket)) })
-	return found[:min(len(found), maxListed)]
+	return j.latest(now, func(r *record) bool { return r.owner == hash || r.caller == hash || r.address == hash })
 }
 
-func (p *journalPage) appendOf(found []record, hash uint64, now time.Time) []record {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i, r := range p.records {
-		t := &p.tallies[i]
-		if r.Last = time.Unix(0, t.last); r.owner != hash && r.caller != hash && !slices.Contains(r.values, hash) || now.Sub(r.Last) >= remembered {
-			continue
+// latest returns the records that match, the latest first.
+func (j *journal) latest(now time.Time, match func(*record) bool) []record {
+	order := func(a, b record) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket), -1) }
+	var found []record
+	for p := range j.pages() {
+		p.mu.Lock()
+		for i, t := range p.tallies {
+			if now.UnixNano()-t.last >= int64(remembered) || !match(&p.records[i]) {
+				continue
+			}
+			r := p.records[i]
+			r.Last, r.Count = time.Unix(0, t.last), t.count
+			at, _ := slices.BinarySearchFunc(found, r, order)
+			found = slices.Insert(found, at, r)[:min(len(found)+1, maxListed)]
 		}
-		r.Count = t.count
-		found = append(found, r)
+		p.mu.Unlock()
 	}
 	return found
 }

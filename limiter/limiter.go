@@ -36,8 +36,8 @@ type Limiter struct {
 	now     func() time.Time
 	texts   catalogue
 
-	executors  sync.Pool // of *txn.Executor
-	onDecision atomic.Pointer[func(caller uint64, allowed, degraded bool)]
+	executors sync.Pool // of *txn.Executor
+	observer  atomic.Pointer[Observer]
 
 	inForce atomic.Pointer[inForce]
 	reloads Reloads

@@ -6,15 +6,30 @@ import (
 	"weir/internal/txn"
 )
 
-// OnDecision makes the limiter call f for each take, whichever way it came in. The caller is a hash, or
-// 0. A further call replaces f.
-func (l *Limiter) OnDecision(f func(caller uint64, allowed, degraded bool)) { l.onDecision.Store(&f) }
+// Observer learns of each take, whichever way it came in. Its methods must be quick.
+type Observer interface {
+	Record(caller uint64, allowed, degraded bool) // the caller is a hash, or 0
+	RecordParams(params string)                   // of a [Refusal] that has any
+	RecordUnlisted(route []byte)                  // the shape of a route that falls to "*"; valid during the call
+	RecordCall(took time.Duration)
+}
+
+// Observe replaces the limiter's observer.
+func (l *Limiter) Observe(o Observer) { l.observer.Store(&o) }
+
+// RecordCall tells the observer how long a front took to answer a call.
+func (l *Limiter) RecordCall(took time.Duration) {
+	if o := l.observer.Load(); o != nil {
+		(*o).RecordCall(took)
+	}
+}
 
 // take is a decided take of any way in.
 type take struct {
 	outcomes []txn.Outcome
 	caller   uint64 // its hash, if operators can block it
 	degraded bool
+	unlisted []byte    // the shape of its route, if that falls to "*"
 	refused  *refused  // nil if it is allowed
 	at       time.Time // of a refusal; default: now
 }
@@ -27,8 +42,12 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 			c.add(o.Result)
 		}
 	}
-	if f := l.onDecision.Load(); f != nil {
-		(*f)(t.caller, t.refused == nil, t.degraded)
+	observer := l.observer.Load()
+	if observer != nil {
+		(*observer).Record(t.caller, t.refused == nil, t.degraded)
+		if len(t.unlisted) > 0 {
+			(*observer).RecordUnlisted(t.unlisted)
+		}
 	}
 	if t.refused == nil {
 		return
@@ -39,5 +58,8 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	if t.at.IsZero() {
 		t.at = l.now()
 	}
-	l.journal.add(t.refused, t.at, l.Policy(), l.keys)
+	t.refused.unlisted = t.unlisted
+	if params := l.journal.add(t.refused, t.at, l.Policy(), l.keys); params != "" && observer != nil {
+		(*observer).RecordParams(params)
+	}
 }

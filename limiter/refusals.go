@@ -13,9 +13,33 @@ import (
 // Owner returns the hash of an account or an address, for [Limiter.Refusals].
 func (l *Limiter) Owner(c *policy.Caller) uint64 { return l.Policy().Owner(l.keys, c) }
 
-// Values returns the hash of named values, for [Limiter.Refusals]: one entry of a descriptor or all of
-// them, or the key of a check as a value without name.
-func (l *Limiter) Values(values ...policy.Entry) uint64 { return l.keys.Values(values...) }
+// Value returns the hash of a param or a descriptor's entry, for a [Search]. The key of a check is a value
+// without name.
+func (l *Limiter) Value(name, value string) uint64 {
+	return l.keys.Values(policy.Entry{Key: name, Value: value})
+}
+
+// Search selects refusals by their bucket. An empty field selects all.
+type Search struct {
+	Bucket string   `json:"bucket"`
+	Values []uint64 `json:"values"` // the bucket's key has all of them, or some and no others
+}
+
+func (s Search) matches(r *record) bool {
+	if s.Bucket != "" && s.Bucket != r.Bucket {
+		return false
+	}
+	return containsAll(r.values, s.Values) || len(r.values) > 0 && containsAll(s.Values, r.values)
+}
+
+func containsAll(set, values []uint64) bool {
+	return !slices.ContainsFunc(values, func(v uint64) bool { return !slices.Contains(set, v) })
+}
+
+// Search is like [Limiter.Refusals], whoever the callers are.
+func (l *Limiter) Search(ctx context.Context, s Search) []Refusal {
+	return l.explain(ctx, l.journal.latest(l.now(), s.matches))
+}
 
 // EraseRefusals erases what this node has refused more than ten minutes ago. Call it regularly.
 func (l *Limiter) EraseRefusals() { l.journal.erase(l.now()) }
@@ -23,8 +47,12 @@ func (l *Limiter) EraseRefusals() { l.journal.erase(l.now()) }
 // Refusals returns what this node has refused in the last ten minutes, the latest first. The hash is that of
 // a caller, or of an owner, which covers all credentials of an account.
 func (l *Limiter) Refusals(ctx context.Context, hash uint64) []Refusal {
+	return l.explain(ctx, l.journal.of(hash, l.now()))
+}
+
+// explain returns the refusals of records, each with the wait that it would get now.
+func (l *Limiter) explain(ctx context.Context, records []record) []Refusal {
 	p := l.inForce.Load()
-	records := l.journal.of(hash, l.now())
 	txns := make([]*txn.Txn, len(records))
 	for i := range records {
 		txns[i] = &txn.Txn{Action: leaky.Peek}

@@ -17,6 +17,7 @@ type Batch struct {
 	txns      []*txn.Txn
 	refused   refused
 	formatter formatter
+	shape     []byte
 }
 
 // Item is one request of a [Batch].
@@ -108,6 +109,10 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 		l.render(p, &b.formatter, item, refusal)
 		if item.Takes() {
 			t.outcomes, t.caller, t.degraded, t.refused = upTo(&item.txn, refusal), item.Caller(), item.txn.Degraded, item.refusal(&b.refused, refusal)
+			if t.unlisted = nil; item.plan.Unlisted {
+				b.shape = item.appendShape(b.shape[:0])
+				t.unlisted = b.shape
+			}
 			l.record(&t, func(i int) *Outcomes { return p.counters[item.plan.Buckets[i].Index].Outcomes })
 		}
 	}
@@ -144,9 +149,7 @@ func (i *Item) refusal(r *refused, at int) *refused {
 	if at >= 0 {
 		r.bucket, r.check = i.plan.Buckets[at].Name, &i.plan.Checks[at]
 		_, r.ownLimit = i.Request.OwnLimit(i.plan.Buckets[at])
-		for _, name := range i.plan.Buckets[at].KeyParams {
-			r.values = append(r.values, policy.Entry{Key: name, Value: i.plan.Params[name]})
-		}
+		r.setKey(i.plan.Buckets[at].Key, i.plan.Buckets[at].KeyParams, i.plan.Params)
 	}
 	return r
 }

@@ -8,6 +8,8 @@
 package activity
 
 import (
+	"fmt"
+	"hash/maphash"
 	"maps"
 	"sync"
 	"sync/atomic"
@@ -40,6 +42,9 @@ type Recorder struct {
 	refused  atomic.Uint64
 	degraded atomic.Uint64
 	callers  callers
+	keys     callers
+	unlisted callers
+	seed     maphash.Seed
 
 	mu      sync.Mutex
 	calls   [len(bounds) + 1]uint64 // at the last update
@@ -51,7 +56,7 @@ type Recorder struct {
 
 // New returns a recorder with an empty history.
 func New(config Config) *Recorder {
-	return &Recorder{config: config, current: stepOf(config.Now()), peers: make(map[string]*peer)}
+	return &Recorder{config: config, seed: maphash.MakeSeed(), current: stepOf(config.Now()), peers: make(map[string]*peer)}
 }
 
 // Record counts a decision. The caller is a hash, or 0 if there is none.
@@ -65,9 +70,20 @@ func (r *Recorder) Record(caller uint64, allowed, degraded bool) {
 	}
 	r.refused.Add(1)
 	if caller != 0 {
-		r.callers.add(caller)
+		r.callers.add(caller, nil)
 	}
 }
+
+// RecordCall counts the duration of a call.
+func (r *Recorder) RecordCall(took time.Duration) { r.Calls.Add(took) }
+
+// RecordParams counts a refusal by a bucket whose key has these params.
+func (r *Recorder) RecordParams(params string) {
+	r.keys.add(maphash.String(r.seed, params), []byte(params))
+}
+
+// RecordUnlisted counts a request for a route that the policy does not list.
+func (r *Recorder) RecordUnlisted(route []byte) { r.unlisted.add(maphash.Bytes(r.seed, route), route) }
 
 // Update moves the counts since the last update to the history. They belong to the step
 // of the last update, because an update follows soon after each step begins. If the
@@ -92,7 +108,9 @@ func (r *Recorder) Update() {
 		s.Buckets.add(bucket, n)
 	}
 	r.buckets = buckets
-	r.callers.drain(s.Callers.add)
+	r.callers.drain(func(hash uint64, _ []byte, n uint64) { s.Callers.add(fmt.Sprintf("%016x", hash), n) })
+	r.keys.drain(func(_ uint64, params []byte, n uint64) { s.Keys.add(string(params), n) })
+	r.unlisted.drain(func(_ uint64, route []byte, n uint64) { s.Unlisted.add(string(route), n) })
 	if step := stepOf(r.config.Now()); step != r.current {
 		s.trim()
 		r.current = step

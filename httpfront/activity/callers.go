@@ -1,14 +1,13 @@
 package activity
 
 import (
-	"fmt"
 	"sync"
 	"sync/atomic"
 )
 
 // callers counts the refusals of the callers with the most refusals, by the Space-Saving
 // algorithm. Each set runs it for a part of the callers. Counting a known caller takes one
-// atomic addition; only a new caller needs the lock of its set.
+// atomic addition; only a new caller needs the lock of its set. It counts names by their hash, too.
 type callers [callerSets]callerSet
 
 const (
@@ -24,9 +23,10 @@ type callerSet struct {
 	counts [callerWays]atomic.Uint64
 	mu     sync.Mutex         // held to change hashes
 	start  [callerWays]uint64 // count with which each caller began
+	names  [callerWays][]byte
 }
 
-func (c *callers) add(hash uint64) {
+func (c *callers) add(hash uint64, name []byte) {
 	s := &c[hash%callerSets]
 	if s.count(hash) {
 		return
@@ -45,6 +45,7 @@ func (c *callers) add(hash uint64) {
 	// A goroutine that has just found the old hash here may still count for the new one.
 	// That misplaces at most one refusal for each core.
 	s.start[lowest] = s.counts[lowest].Load()
+	s.names[lowest] = append(s.names[lowest][:0], name...)
 	s.hashes[lowest].Store(hash)
 	s.counts[lowest].Add(1)
 }
@@ -60,15 +61,18 @@ func (s *callerSet) count(hash uint64) bool {
 }
 
 // drain passes all counts to take and resets them. They are never too high.
-func (c *callers) drain(take func(name string, refused uint64)) {
+func (c *callers) drain(take func(hash uint64, name []byte, n uint64)) {
 	for i := range c {
 		s := &c[i]
 		s.mu.Lock()
 		for j := range s.counts {
 			n := s.counts[j].Swap(0) - s.start[j]
 			s.start[j] = 0
-			if n > 0 {
-				take(fmt.Sprintf("%016x", s.hashes[j].Load()), n)
+			if hash := s.hashes[j].Load(); n > 0 && hash != 0 {
+				take(hash, s.names[j], n)
+			} else { // a name may be private
+				s.hashes[j].Store(0)
+				s.names[j] = nil
 			}
 		}
 		s.mu.Unlock()

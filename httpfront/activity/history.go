@@ -11,9 +11,11 @@ type step struct {
 	Allowed  uint64   `json:"allowed,omitzero"`
 	Refused  uint64   `json:"refused,omitzero"`
 	Degraded uint64   `json:"degraded,omitzero"`
-	Calls    []uint64 `json:"calls,omitempty"`   // by duration, see [Durations]
-	Buckets  counts   `json:"buckets,omitempty"` // refusals
-	Callers  counts   `json:"callers,omitempty"` // refusals, by hash
+	Calls    []uint64 `json:"calls,omitempty"`    // by duration, see [Durations]
+	Buckets  counts   `json:"buckets,omitempty"`  // refusals
+	Callers  counts   `json:"callers,omitempty"`  // refusals, by hash
+	Keys     counts   `json:"keys,omitempty"`     // refusals, by params
+	Unlisted counts   `json:"unlisted,omitempty"` // requests, by route
 }
 
 // perStep is the number of buckets, and of callers, that a finished step keeps.
@@ -23,6 +25,8 @@ const perStep = 32
 func (s *step) trim() {
 	s.Buckets = s.Buckets.top(perStep)
 	s.Callers = s.Callers.top(perStep)
+	s.Keys = s.Keys.top(perStep)
+	s.Unlisted = s.Unlisted.top(perStep)
 }
 
 func (s *step) addCalls(i int, n uint64) {
@@ -74,6 +78,12 @@ func (c *counts) add(name string, n uint64) {
 		*c = make(counts)
 	}
 	(*c)[name] += n
+}
+
+func (c *counts) addAll(other counts) {
+	for name, n := range other {
+		c.add(name, n)
+	}
 }
 
 // ranked returns the n names with the most refusals in falling order.

@@ -86,9 +86,23 @@ func (r *Recorder) decided(h *history) (n uint64) {
 
 // Top lists the callers and buckets with the most refusals.
 type Top struct {
-	Seconds int64    `json:"seconds"` // length of the history
-	Callers []Caller `json:"callers"`
-	Buckets []Bucket `json:"buckets"`
+	Seconds  int64    `json:"seconds"` // length of the history
+	Callers  []Caller `json:"callers"`
+	Buckets  []Bucket `json:"buckets"`
+	Keys     []Key    `json:"keys,omitempty"`
+	Unlisted []Route  `json:"unlisted,omitempty"`
+}
+
+// Key has the refusals by the buckets whose key has certain params.
+type Key struct {
+	Params  string `json:"params"` // such as org=acme&model=large
+	Refused uint64 `json:"refused"`
+}
+
+// Route has the requests of one route that the policy does not list.
+type Route struct {
+	Route    string `json:"route"`
+	Requests uint64 `json:"requests"`
 }
 
 // Caller has the refusals of one caller.
@@ -103,20 +117,19 @@ type Bucket struct {
 	Refused uint64 `json:"refused"`
 }
 
-// Top returns the 20 callers and the 20 buckets with the most refusals on all nodes. The
+// Top returns the first 20 entries of each list, over all nodes. The
 // counts may be too low, because each step keeps only its own top entries.
 func (r *Recorder) Top() *Top {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var callers, buckets counts
+	var callers, buckets, keys, unlisted counts
 	for _, h := range r.histories() {
 		for number := r.current - Steps; number < r.current; number++ {
-			for name, n := range h.at(number).Callers {
-				callers.add(name, n)
-			}
-			for name, n := range h.at(number).Buckets {
-				buckets.add(name, n)
-			}
+			s := h.at(number)
+			callers.addAll(s.Callers)
+			buckets.addAll(s.Buckets)
+			keys.addAll(s.Keys)
+			unlisted.addAll(s.Unlisted)
 		}
 	}
 	t := &Top{Seconds: int64(Steps * Step / time.Second), Callers: []Caller{}, Buckets: []Bucket{}}
@@ -125,6 +138,12 @@ func (r *Recorder) Top() *Top {
 	}
 	for _, name := range buckets.ranked(20) {
 		t.Buckets = append(t.Buckets, Bucket{name, buckets[name]})
+	}
+	for _, params := range keys.ranked(20) {
+		t.Keys = append(t.Keys, Key{params, keys[params]})
+	}
+	for _, route := range unlisted.ranked(20) {
+		t.Unlisted = append(t.Unlisted, Route{route, unlisted[route]})
 	}
 	return t
 }

@@ -46,9 +46,10 @@ func New(config Config) *Admin {
 	a := &Admin{Config: config}
 	a.Metrics = a.newRegistry()
 	a.Activity = activity.New(activity.Config{Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals})
-	a.Limiter.OnDecision(a.Activity.Record)
+	a.Limiter.Observe(a.Activity)
 	a.Cluster.HandleQueries(activitySubject, a.answerActivity)
 	a.Cluster.HandleQueries(refusalsSubject, a.answerRefusals)
+	a.Cluster.HandleQueries(searchSubject, a.answerSearch)
 	return a
 }
 

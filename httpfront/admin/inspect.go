@@ -24,6 +24,7 @@ type place struct {
 	Partition uint32 `json:"partition"`
 	Owner     string `json:"owner"`  // in this node's view; another node may hold the partition while it moves
 	Backup    string `json:"backup"` // empty if there is none
+	traits
 }
 
 // inspect serves POST /v1/inspect. It returns what weir would answer now to a request, to an
@@ -37,6 +38,9 @@ func (a *Admin) inspect(r *server.Request) server.Answer {
 	view := a.Cluster.View()
 	add := func(bucket string, check *leaky.Check) {
 		p := place{Bucket: bucket, Partition: check.Partition}
+		if b, ok := a.Limiter.Policy().Bucket(bucket); ok && members["checks"] == nil && members["operation"] == nil {
+			p.traits = traitsOf(b)
+		}
 		if at, ok := view.Owner(check.Partition); ok {
 			p.Owner = view.Members()[at].Name
 		}
@@ -67,7 +71,7 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 	if err := fastjson.Decode(r.Body, &request); err != nil {
 		return nil, "", err
 	}
-	request.Action = "peek"
+	request.Action, request.Hold, request.ReservedAt = "peek", "", ""
 	var b limiter.Batch
 	item := b.Add(&request)
 	a.Limiter.DecideBatch(r.Context, &b)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/httpfront/server"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -34,11 +35,43 @@ type bucket struct {
 	Params []string `json:"params"` // placeholders of the name
 	Window float64  `json:"window"` // in seconds
 	Counts string   `json:"counts"`
+	traits
+}
+
+// traits are the settings in which a bucket differs from a leaky one for each caller.
+type traits struct {
+	Key      []string `json:"key,omitzero"` // empty: one bucket for everybody
+	Optional bool     `json:"optional,omitzero"`
+	Period   string   `json:"period,omitzero"`
+	Zone     string   `json:"zone,omitzero"`
+	Starts   string   `json:"starts,omitzero"`
+	Hold     float64  `json:"hold,omitzero"` // in seconds
+}
+
+func traitsOf(b *policy.Bucket) traits {
+	t, params := traits{Optional: b.Optional}, b.KeyParams
+	if b.Key != nil {
+		t.Key = make([]string, len(b.Key))
+	}
+	for i, part := range b.Key {
+		if t.Key[i] = part.String(); part == policy.KeyParam {
+			t.Key[i], params = "params."+params[0], params[1:]
+		}
+	}
+	switch b.Rule.Kind() {
+	case leaky.Period:
+		t.Period, t.Zone, t.Starts = b.Period.String(), b.Period.Zone(), b.Period.Starts()
+	case leaky.Slots:
+		t.Hold = b.Window().Seconds()
+	}
+	return t
 }
 
 func describeBucket(b *policy.Bucket) bucket {
-	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests"}
-	if b.CountsCost() {
+	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", traits: traitsOf(b)}
+	if b.Cost != "" {
+		described.Counts = "costs." + b.Cost
+	} else if b.CountsCost() {
 		described.Counts = "cost"
 	}
 	return described
@@ -47,11 +80,17 @@ func describeBucket(b *policy.Bucket) bucket {
 // listRoutes serves GET /v1/routes: the routes and buckets of the policy in force.
 func (a *Admin) listRoutes(*server.Request) server.Answer {
 	var list struct {
-		Routes  []route  `json:"routes"`
-		Buckets []bucket `json:"buckets"`
+		Routes      []route  `json:"routes"`
+		Buckets     []bucket `json:"buckets"`
+		Credentials []string `json:"credentials,omitempty"` // besides the built-in ones
 	}
 	p := a.Limiter.Policy()
-	for _, r := range p.Routes {
+	list.Credentials = p.Credentials
+	routes := p.Routes
+	if p.Fallback != nil {
+		routes = append(slices.Clip(routes), p.Fallback)
+	}
+	for _, r := range routes {
 		described := route{Name: r.Name, Params: r.Params}
 		for _, b := range r.Buckets {
 			described.Buckets = append(described.Buckets, b.Bucket.Name)

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -17,6 +18,10 @@ const (
 	// refusalsSubject is the subject of queries between nodes for their latest refusals. The text is the
 	// hash of a caller or an owner.
 	refusalsSubject = "refusals"
+	// searchSubject is the same for a [limiter.Search] in JSON. Earlier versions do not answer it.
+	searchSubject = "refusals by key"
+	// maxParams is the number of params in a search.
+	maxParams = 64
 	// refusalsTimeout is longer than other queries may take, because each node looks at buckets of others.
 	refusalsTimeout = time.Second
 )
@@ -27,6 +32,15 @@ func (a *Admin) answerRefusals(ctx context.Context, text string) (string, error)
 		return "", err
 	}
 	refusals, err := json.Marshal(a.Limiter.Refusals(ctx, hash))
+	return string(refusals), err
+}
+
+func (a *Admin) answerSearch(ctx context.Context, text string) (string, error) {
+	var search limiter.Search
+	if err := json.Unmarshal([]byte(text), &search); err != nil {
+		return "", err
+	}
+	refusals, err := json.Marshal(a.Limiter.Search(ctx, search))
 	return string(refusals), err
 }
 
@@ -47,17 +61,57 @@ type callerBlock struct {
 // why serves POST /v1/why. It returns what refuses a caller now, and what has refused it in the last ten
 // minutes, whichever credential and node it used.
 func (a *Admin) why(r *server.Request) server.Answer {
-	var who person
-	if err := fastjson.Decode(r.Body, &who); err != nil {
+	var req struct {
+		person
+		selector
+	}
+	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
+	}
+	who := req.person
+	if req.Bucket != "" || req.Key != "" || len(req.Params) > 0 {
+		if who != (person{}) {
+			return badRequest("", "give either a caller, or params, key and bucket").Answer()
+		}
+		return a.search(r.Context, &req.selector)
 	}
 	hash, err := a.hashOf(&who)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
 	var e explanation
-	e.Refusals, e.Missing = a.collectRefusals(r.Context, hash)
-	e.Blocks = a.blocksOf(who.callers(e.Refusals), hash)
+	e.Refusals, e.Missing = a.collectRefusals(r.Context, refusalsSubject, hashText(hash), a.Limiter.Refusals(r.Context, hash))
+	e.Blocks = a.blocksOf(who.callers(e.Refusals, a.Limiter.Policy().Credentials), hash)
+	return answer(e)
+}
+
+// selector selects refusals by their bucket, whoever the caller is.
+type selector struct {
+	Bucket string            `json:"bucket"`
+	Key    string            `json:"key"`    // of a check
+	Params map[string]string `json:"params"` // or entries of a descriptor
+}
+
+func (a *Admin) search(ctx context.Context, s *selector) server.Answer {
+	known := s.Bucket == ""
+	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = known || name == s.Bucket })
+	switch {
+	case !known:
+		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q", s.Bucket)).Answer()
+	case s.Key != "" && (s.Bucket != "" || len(s.Params) > 0):
+		return badRequest("key", "a check has neither params nor a bucket; give its key alone").Answer()
+	case len(s.Params) > maxParams:
+		return badRequest("params", fmt.Sprintf("%d values, at most %d", len(s.Params), maxParams)).Answer()
+	case s.Key != "":
+		s.Params = map[string]string{"": s.Key}
+	}
+	search := limiter.Search{Bucket: s.Bucket}
+	for name, value := range s.Params {
+		search.Values = append(search.Values, a.Limiter.Value(name, value))
+	}
+	text, _ := json.Marshal(search) // it cannot fail
+	var e explanation
+	e.Refusals, e.Missing = a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
 	return answer(e)
 }
 
@@ -91,12 +145,12 @@ func (a *Admin) hashOf(who *person) (uint64, error) {
 }
 
 // callers returns the person with each credential. Refusals show the applications of its bearer tokens.
-func (p *person) callers(refusals []limiter.Refusal) []policy.Caller {
+func (p *person) callers(refusals []limiter.Refusal, declared []string) []policy.Caller {
 	if p.Account == "" {
 		return []policy.Caller{{IP: p.IP}}
 	}
 	var all []policy.Caller
-	for _, credential := range []string{policy.CredentialSession, policy.CredentialBot, policy.CredentialAdminKey, policy.CredentialBearer} {
+	for _, credential := range append([]string{policy.CredentialSession, policy.CredentialBot, policy.CredentialAdminKey, policy.CredentialBearer}, declared...) {
 		all = append(all, policy.Caller{Account: p.Account, Credential: &credential})
 	}
 	for _, r := range refusals {
@@ -128,11 +182,13 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64) []callerBlock {
 
 // collectRefusals returns the refusals of all members, the latest first, and the members that did not
 // answer.
-func (a *Admin) collectRefusals(ctx context.Context, hash uint64) (all []limiter.Refusal, missing []string) {
+func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own []limiter.Refusal) (all []limiter.Refusal, missing []string) {
 	limited, cancel := context.WithTimeout(ctx, refusalsTimeout)
 	defer cancel()
-	replies := a.Cluster.QueryAll(limited, refusalsSubject, hashText(hash))
-	all, missing = a.Limiter.Refusals(ctx, hash), []string{}
+	replies := a.Cluster.QueryAll(limited, subject, query)
+	for _, r := range own {
+		all = addRefusal(all, r)
+	}
 	for _, m := range a.Cluster.View().Members() {
 		if m.Name == a.Cluster.Self() {
 			continue
@@ -150,11 +206,11 @@ func (a *Admin) collectRefusals(ctx context.Context, hash uint64) (all []limiter
 	return all, missing
 }
 
-// addRefusal adds a refusal of another node to the list.
+// addRefusal adds a refusal to the list, or to an entry that looks the same.
 func addRefusal(all []limiter.Refusal, r limiter.Refusal) []limiter.Refusal {
 	i := slices.IndexFunc(all, func(k limiter.Refusal) bool {
 		return k.Reason == r.Reason && k.Bucket == r.Bucket && k.Credential == r.Credential &&
-			k.Application == r.Application && k.Route == r.Route && k.IP == r.IP
+			k.Application == r.Application && k.Route == r.Route && k.IP == r.IP && k.Params == r.Params
 	})
 	if i < 0 {
 		return append(all, r)

@@ -49,7 +49,8 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			CertificateExpiry: n.CertificateExpiry,
 		})
 		if c.Envoy != "" {
-			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Record: web.Record}
+			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log()}
+			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().RecordCall(took) }
 			if !c.EnvoyNoToken {
 				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
 			}

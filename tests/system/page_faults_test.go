@@ -21,6 +21,18 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+const ordinaryLimits = `
+version: 1
+buckets:
+  reads:   {limit: 3000, window: 1m}
+  writes:  {limit: 1200, window: 1m}
+  exports: {limit: 10, window: 1h, key: [params.org]}
+routes:
+  POST /channels/:channel_id/messages: [writes]
+  POST /exports: [exports]
+  "*": [reads]
+`
+
 // scene is a cluster of which a browser shows the page of the first node. The nodes run in the process
 // of the test, where a clock can run ahead: with -pictures the page shows ten minutes of history.
 type scene struct {
@@ -44,7 +56,7 @@ func (b *browser) scene(t *testing.T, n int, change ...func(*program.Config)) *s
 	if *pictures != "" {
 		s.past.Store(time.Now().Add(-10 * time.Minute).UnixNano())
 	}
-	s.nodes = nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, append([]func(*program.Config){s.configure}, change...)...)
+	s.nodes = nodetest.Start(t, 1, nodetest.ParsePolicy(t, ordinaryLimits), nil, append([]func(*program.Config){s.configure}, change...)...)
 	if *pictures != "" {
 		s.remember()
 	}
@@ -205,13 +217,13 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 
 	t.Run("caller", func(t *testing.T) {
 		s := b.scene(t, 2)
-		const account, route = "5005", "DELETE /oauth2/applications/:id"
-		const request = `{"route":"` + route + `","params":{"id":"5"},"caller":{"account":"` + account + `","credential":"bot","ip":"10.0.3.17"}}`
+		const account, route = "5005", "POST /exports"
+		const request = `{"route":"` + route + `","params":{"org":"acme"},"caller":{"account":"` + account + `","credential":"bot","ip":"10.0.3.17"}}`
 		s.post(1, 8080, "/v1/decide", nodetest.Array(40, request))
 		b.tabTo("whom")
 		b.press(account + "\r")
-		s.says("#reason", "Limited now: refused by oauth_dev:clients:delete::client_id, free again in N ("+route+" as bot from 10.0.3.17, 30 times since N).")
-		same(t, "refusals", changing.ReplaceAllString(b.table("#refusals tbody"), "N"), "oauth_dev:clients:delete::client_id|30|N|N|"+route+"|bot|10.0.3.17")
+		s.says("#reason", "Limited now: refused by exports (org=acme), free again in N ("+route+" as bot from 10.0.3.17, 30 times since N).")
+		same(t, "refusals", changing.ReplaceAllString(b.table("#refusals tbody"), "N"), "exports (org=acme)|30|N|N|"+route+"|bot|10.0.3.17")
 		b.legible("a caller is explained")
 		b.size(1040, 300)
 		s.picture("status-page-caller", "#why")

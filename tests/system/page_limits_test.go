@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/httpfront/activity"
 	"weir/internal/nodetest"
 	"weir/internal/testclock"
 
@@ -96,7 +97,67 @@ func TestStatusPageShowsRefundsAndResets(t *testing.T) {
 	if !seen[bool](b, `document.querySelector("#changes").hidden`) {
 		t.Error("the buttons stay after the form has changed")
 	}
+	b.managesOrganisation()
 	same(t, "complaints of the browser", strings.Join(b.complaints(), "\n"), "")
+}
+
+const teamLimits = `
+version: 1
+credentials: [api_key]
+buckets:
+  team:    {limit: 2, window: 1h, key: [params.org]}
+  prompt:  {limit: 1000, period: month, key: [params.org], counts: costs.prompt}
+  running: {limit: 5, hold: 2m, key: [params.org]}
+routes:
+  POST /chat: [team, prompt, running]
+  "*": [team]
+`
+
+// managesOrganisation finds an organisation among the keys refused most, and changes each kind of bucket.
+func (b *browser) managesOrganisation() {
+	t := b.t
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, teamLimits), testclock.New())
+	const org = `"params":{"org":"<b>a+b & c"}}`
+	const chat = `{"route":"POST /chat","costs":{"prompt":300},"billing_day":17,` + org
+	_, hold, _ := strings.Cut(c.Decide(chat), `"hold":"`)
+	hold, _, _ = strings.Cut(hold, `"`)
+	c.DecideMany(9, `{"method":"GET","path":"/users/anna",`+org)
+	c.Clock.Advance(activity.Step)
+	b.do(chromedp.Navigate("http://" + c.Nodes[0].Self().Admin + "/"))
+	soon(b, "unlisted routes", b.table, "#top-unlisted tbody", "GET /users/*|9")
+	same(t, "scales", seen[string](b, `["allowed", "refused"].map((id) => document.getElementById(id + "-chart").parentElement.dataset.top).join()`), "2,2")
+	same(t, "declared credential", b.text("#credential :last-child"), "api_key")
+
+	b.click("#top-keys a")
+	b.click("#refusals a")
+	b.showsLeft("0 of 2|29.9 min|")
+	b.click("#reset")
+	same(t, "question", b.text("#proposal"), "Reset the count in team for org <b>a+b & c? Several callers share team.")
+	b.click("#confirm")
+	b.showsLeft("2 of 2|now|")
+
+	left := func(want string) {
+		t.Helper()
+		soon(b, "what is left", func(string) string {
+			return seen[string](b, `[...document.querySelectorAll("#parts:not([hidden]) #asked th + td")].map((cell) => cell.textContent).join("|")`)
+		}, "", want)
+	}
+	b.enter("route", "POST /chat")
+	left("2 of 2|1,000 of 1,000|4 of 5")
+	b.enter("billing-day", "17")
+	left("2 of 2|700 of 1,000|4 of 5")
+	period, _, _ := strings.Cut(b.first("#notes"), " at ")
+	same(t, "notes", period+"|"+b.text("#notes :last-child"), "prompt: 300 used. The period (month, UTC) ends|running: 1 in progress.")
+	b.legible("an organisation is shown")
+	b.enter("units", "100")
+	b.click("#confirm")
+	left("2 of 2|800 of 1,000|4 of 5")
+	b.enter("hold", hold)
+	b.click("#confirm")
+	left("2 of 2|800 of 1,000|5 of 5")
+	b.click("#slots [value=Renew]")
+	b.click("#confirm")
+	soon(b, "a late renewal", b.text, "#changed", "Too late: the hold has no slot any more.")
 }
 
 // reportsFailedRefunds replaces the answers of /v1/decide with those that a healthy node does not give.

@@ -37,6 +37,8 @@ type Access struct {
 
 const maxAnswer = 8 << 20 // bytes; a cluster of a thousand members takes less
 
+var errNotFound = errors.New("HTTP 404: this is the other port of the node, or an earlier version")
+
 // send sends a request to the node and returns the body of the answer. The method is POST if
 // there is a body. The node accepts tokens of the given roles.
 func (a *Access) send(address, path string, body []byte, roles ...string) ([]byte, error) {
@@ -65,6 +67,9 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 	answer, err := a.receive(client.Do(req))
+	if err == errNotFound {
+		return nil, fmt.Errorf("%s: %w", node.Redacted(), err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", node.Redacted(), printable(a.explain(err, node).Error()))
 	}
@@ -150,7 +155,7 @@ func (a *Access) receive(resp *http.Response, err error) ([]byte, error) {
 		return body, err
 	}
 	if resp.StatusCode == http.StatusNotFound {
-		return nil, errors.New("HTTP 404: this is the other port of the node, or an earlier version")
+		return nil, errNotFound
 	}
 	var problem struct {
 		Detail string `json:"detail"`

@@ -22,7 +22,7 @@ type Block struct {
 
 // Help implements kong.HelpProvider.
 func (*Block) Help() string {
-	return `Blocking an account covers its sessions, its bot, its admin API keys, and bearer tokens that name no application. Add --application to block the tokens of one. Blocking an address covers requests without an account.
+	return `Blocking an account covers its sessions, its bot, its admin API keys, the credentials that the policy declares, and bearer tokens that name no application. Add --application to block the tokens of one. Blocking an address covers requests without an account.
 
 Example:
 
@@ -34,7 +34,7 @@ func (b *Block) Run(stdout io.Writer) error {
 	if b.For == "" {
 		return errors.New("--for: say for how long, such as 1h")
 	}
-	callers, err := refs(&b.Caller, &b.Credential)
+	callers, err := b.refs(&b.Caller, &b.Credential)
 	if err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ Example:
 
 // Run lifts the block.
 func (u *Unblock) Run(stdout io.Writer) error {
-	callers, err := refs(&u.Caller, &u.Credential)
+	callers, err := u.refs(&u.Caller, &u.Credential)
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,9 @@ package ask
 
 import (
 	"fmt"
-	"math"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // bucket is the result of one bucket in a decision.
@@ -15,6 +15,8 @@ type bucket struct {
 	Remaining  int64   `json:"remaining"`
 	RetryAfter float64 `json:"retry_after"`
 	ResetAfter float64 `json:"reset_after"`
+	Used       *int64  `json:"used"` // of a period, or slots
+	Debt       int64   `json:"debt"`
 	Never      bool    `json:"never"`
 	Enforced   *bool   `json:"enforced"` // true if absent
 }
@@ -29,35 +31,27 @@ func (b *bucket) outlook() string {
 	return "free again in " + wait(b.RetryAfter)
 }
 
-// debt estimates the units spent above the limit, if RetryAfter is the wait for cost units.
-// A decision does not name the window, but limit-cost units drain between RetryAfter and ResetAfter.
-func (b *bucket) debt(cost int64) int64 {
-	const rounding = 0.001 // of both delays; it must not look like a debt
-	if b.Remaining > 0 || b.RetryAfter == 0 || cost < 1 || cost >= b.Limit {
-		return 0
-	}
-	perSecond := float64(b.Limit-cost) / (b.ResetAfter - b.RetryAfter + rounding)
-	return max(0, int64(math.Round((b.RetryAfter-rounding)*perSecond))-cost)
-}
-
 // note explains a state that the numbers do not show well. It is empty for most buckets.
-func (b *bucket) note(cost int64) string {
-	switch debt := b.debt(cost); {
+func (b *bucket) note(now time.Time) string {
+	switch {
 	case !b.isEnforced():
 		return "not enforced, so it refuses nothing"
 	case b.Limit == 0:
 		return "the limit 0 is a ban; only another limit lifts it"
 	case b.Never:
 		return "the cost is above the limit, so it never fits"
-	case debt > 0:
-		return fmt.Sprintf("in debt by about %d, %s", debt, b.outlook())
+	case b.Debt > 0:
+		return fmt.Sprintf("in debt by about %d, %s", b.Debt, b.outlook())
+	case b.Used != nil && b.ResetAfter > 0:
+		end := now.Add(time.Duration(b.ResetAfter * float64(time.Second))).Round(time.Second)
+		return fmt.Sprintf("%d used, all back by %s", *b.Used, instant(end, now))
 	}
 	return ""
 }
 
 // describeBuckets returns a table of the buckets and their notes, each after an empty line.
 // After a charge, refund or reset, the table shows whether they would admit one unit.
-func describeBuckets(buckets []bucket, cost int64, changed bool) string {
+func describeBuckets(buckets []bucket, changed bool) string {
 	if len(buckets) == 0 {
 		return ""
 	}
@@ -75,7 +69,7 @@ func describeBuckets(buckets []bucket, cost int64, changed bool) string {
 			retry = "never"
 		}
 		t.add(printable(b.Bucket), allowed, strconv.FormatInt(b.Limit, 10), strconv.FormatInt(b.Remaining, 10), retry, reset)
-		if note := b.note(cost); note != "" {
+		if note := b.note(time.Now()); note != "" {
 			notes.WriteString(printable(b.Bucket) + ": " + note + "\n")
 		}
 	}

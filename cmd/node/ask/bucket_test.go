@@ -1,22 +1,19 @@
 package ask
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
-func TestDebtFollowsFromTheDelays(t *testing.T) {
-	for _, tt := range []struct {
-		name       string
-		bucket     bucket
-		cost, want int64
-	}{
-		{"one unit", bucket{Limit: 100, RetryAfter: 5436, ResetAfter: 9000}, 1, 150},
-		{"many units", bucket{Limit: 100, RetryAfter: 7200, ResetAfter: 9000}, 50, 150},
-		{"full", bucket{Limit: 100, RetryAfter: 1800, ResetAfter: 3600}, 50, 0},
-		{"full of requests", bucket{Limit: 100, RetryAfter: 36, ResetAfter: 3600}, 50, 0},
-		{"full, with a rounded delay", bucket{Limit: 1e6, RetryAfter: 0.001, ResetAfter: 1}, 1, 0},
-		{"the whole limit", bucket{Limit: 1, RetryAfter: 10, ResetAfter: 10}, 1, 0},
+func TestNoteStatesDebtAndEndOfPeriod(t *testing.T) {
+	now := time.Date(2026, 1, 1, 12, 0, 0, 3e6, time.Local)
+	for want, b := range map[string]bucket{
+		"in debt by about 3, free again in 40s": {Limit: 1, Debt: 3, RetryAfter: 40, ResetAfter: 40},
+		"":                                      {Limit: 100, RetryAfter: 1800, ResetAfter: 3600},
+		"7 used, all back by 2026-01-02 00:00:00 " + now.Format("MST"): {Limit: 10, Used: new(int64(7)), ResetAfter: 43200},
 	} {
-		if got := tt.bucket.debt(tt.cost); got != tt.want {
-			t.Errorf("%s: got %d, want %d", tt.name, got, tt.want)
+		if got := b.note(now); got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

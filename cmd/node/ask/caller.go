@@ -38,14 +38,14 @@ func (c *Caller) name() string {
 	return "Caller " + printable(c.Hash)
 }
 
-// allKinds returns the credentials that an account can have.
+// allKinds returns the built-in credentials.
 func allKinds() []string {
 	return []string{policy.CredentialSession, policy.CredentialBot, policy.CredentialBearer, policy.CredentialAdminKey}
 }
 
 // Credential holds the flags that limit a command to one credential of an account.
 type Credential struct {
-	Kind        string `name:"credential" help:"Only this credential of the account: session, bot, bearer or admin_api_key. All if not given." env:"-" placeholder:"KIND" group:"Caller:"`
+	Kind        string `name:"credential" help:"Only this credential of the account: session, bot, bearer, admin_api_key or one that the policy declares. All if not given." env:"-" placeholder:"KIND" group:"Caller:"`
 	Application string `help:"Only bearer tokens of this application." env:"-" placeholder:"ID" group:"Caller:"`
 }
 
@@ -95,9 +95,16 @@ type callerRef struct {
 	Hash   string         `json:"caller_hash"`
 }
 
+// declared is the part of GET /v1/routes with the credentials that the policy adds.
+type declared struct {
+	Credentials []string `json:"credentials"`
+}
+
+func (*declared) isComplete() bool { return true }
+
 // refs returns the callers that the flags stand for: each credential of an account is a caller of
 // its own.
-func refs(caller *Caller, credential *Credential) ([]callerRef, error) {
+func (p *AdminPort) refs(caller *Caller, credential *Credential) ([]callerRef, error) {
 	if err := errors.Join(caller.check(), credential.check(caller)); err != nil {
 		return nil, err
 	}
@@ -107,8 +114,14 @@ func refs(caller *Caller, credential *Credential) ([]callerRef, error) {
 	case caller.IP != "":
 		return []callerRef{{Caller: &policy.Caller{IP: caller.IP}}}, nil
 	}
+	var more declared
+	if len(credential.kinds()) > 1 {
+		if _, err := p.ask("/v1/routes", nil, &more); err != nil && !errors.Is(err, errNotFound) {
+			return nil, err
+		}
+	}
 	var all []callerRef
-	for _, kind := range credential.kinds() {
+	for _, kind := range append(credential.kinds(), more.Credentials...) {
 		all = append(all, callerRef{Caller: &policy.Caller{Account: caller.Account, Credential: &kind, Application: credential.Application}})
 	}
 	return all, nil

@@ -1,8 +1,10 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 
 	"weir/policy"
 )
@@ -10,23 +12,29 @@ import (
 // Decide requests one decision and prints it. Its flags have the names of the members of
 // POST /v1/decide, in the singular. The environment does not set them.
 type Decide struct {
-	Action string `help:"take, peek (show what is left), charge, refund or reset." enum:"take,peek,charge,refund,reset" default:"take" env:"-" placeholder:"ACTION" group:"Action:"`
-	Cost   *int64 `help:"Units for the buckets that count cost. Without it, charge and refund change the other buckets, by one request." env:"-" placeholder:"N" group:"Action:"`
-	Mode   string `help:"With all, a refused take spends nothing." env:"-" placeholder:"all" group:"Action:"`
-	Peek   bool   `help:"Deprecated: use --action peek." env:"-" hidden:""`
+	Action     string           `help:"take, peek (show what is left), charge, refund, reset, release or renew." enum:"take,peek,charge,refund,reset,release,renew" default:"take" env:"-" placeholder:"ACTION" group:"Action:"`
+	Cost       *int64           `help:"Units for the buckets that count cost. Without it, charge and refund change the other buckets, by one request." env:"-" placeholder:"N" group:"Action:"`
+	Costs      map[string]int64 `help:"Units for the buckets that count costs.NAME; repeatable." env:"-" mapsep:"none" placeholder:"NAME=N" group:"Action:"`
+	Hold       string           `help:"Hold of the take whose slots to release or renew." env:"-" placeholder:"HOLD" group:"Action:"`
+	ReservedAt string           `help:"Instant in the period that a charge or refund belongs to, RFC 3339." env:"-" placeholder:"TIME" group:"Action:"`
+	Mode       string           `help:"With all, a refused take spends nothing." env:"-" placeholder:"all" group:"Action:"`
+	Peek       bool             `help:"Deprecated: use --action peek." env:"-" hidden:""`
 
 	Route  string            `help:"Route of the policy, such as 'GET /users/:id'." env:"-" placeholder:"ROUTE" group:"Request:"`
+	Path   string            `help:"Path of the request, instead of a route." env:"-" placeholder:"PATH" group:"Request:"`
+	Method string            `help:"Method for --path; GET if not given." env:"-" placeholder:"METHOD" group:"Request:"`
 	Bucket []string          `help:"Bucket of the policy, instead of a route; repeatable." env:"-" sep:"none" placeholder:"NAME" group:"Request:"`
-	Param  map[string]string `help:"Value of a placeholder; repeatable." env:"-" mapsep:"none" placeholder:"NAME=VALUE" group:"Request:"`
+	Param  map[string]string `help:"Value of a placeholder, or of the key part params.NAME; repeatable." env:"-" mapsep:"none" placeholder:"NAME=VALUE" group:"Request:"`
 	When   []string          `help:"Condition that holds; repeatable." env:"-" sep:"none" placeholder:"CONDITION" group:"Request:"`
 	Email  string            `help:"E-mail address, for buckets keyed by it." env:"-" placeholder:"ADDRESS" group:"Request:"`
 
 	Account     string           `help:"Account of the caller." env:"-" placeholder:"ID" group:"Caller:"`
-	Credential  *string          `help:"session, bot, bearer or admin_api_key; session if not given." env:"-" placeholder:"KIND" group:"Caller:"`
+	Credential  *string          `help:"session, bot, bearer, admin_api_key or one that the policy declares; session if not given." env:"-" placeholder:"KIND" group:"Caller:"`
 	Application string           `help:"Application that the bearer token belongs to." env:"-" placeholder:"ID" group:"Caller:"`
 	Bot         *bool            `help:"Whether the account is a bot; if not given, the credential decides." env:"-" negatable:"" group:"Caller:"`
 	Flag        []string         `help:"Flag of the account; repeatable." env:"-" sep:"none" placeholder:"FLAG" group:"Caller:"`
 	Limit       map[string]int64 `help:"The caller's own limit of a bucket, or of global; repeatable." env:"-" mapsep:"none" placeholder:"BUCKET=N" group:"Caller:"`
+	BillingDay  *int64           `help:"Day on which the caller's monthly periods start." env:"-" placeholder:"DAY" group:"Caller:"`
 	IP          string           `name:"ip" help:"Client address." env:"-" placeholder:"ADDRESS" group:"Caller:"`
 
 	Locale          string `help:"Language of the message." env:"-" placeholder:"LOCALE" group:"Request:"`
@@ -59,10 +67,17 @@ func (d *Decide) request() *policy.Request {
 	r := &policy.Request{
 		Route: d.Route, Buckets: d.Bucket, Params: d.Param, When: d.When, Email: d.Email,
 		Action: d.Action, Cost: d.Cost, Limits: d.Limit, Mode: d.Mode,
+		Method: strings.ToUpper(d.Method), Path: d.Path, Costs: d.Costs, Hold: d.Hold, ReservedAt: d.ReservedAt, BillingDay: d.BillingDay,
 		Caller: policy.Caller{
 			Account: d.Account, Credential: d.Credential, Application: d.Application, Bot: d.Bot, Flags: d.Flag, IP: d.IP,
 		},
 		Locale: d.Locale, AcceptLanguage: d.AcceptLanguage,
+	}
+	if d.Path != "" {
+		r.Method = cmp.Or(r.Method, "GET")
+	}
+	if len(d.Costs) == 0 {
+		r.Costs = nil // earlier versions refuse the field
 	}
 	if d.TestEnforce || d.TestGlobalLimit != nil {
 		r.Test = &policy.Test{Enforce: d.TestEnforce, GlobalLimit: d.TestGlobalLimit}
@@ -89,19 +104,21 @@ func (d *Decide) Run(stdout io.Writer) (good bool, err error) {
 }
 
 func (d *Decide) describe(found *decision) (text string, good bool) {
+	if d.Action == "renew" && found.Reason == "concurrency" {
+		return "too late: the hold has no slot any more\n" + describeBuckets(found.Buckets, true), false
+	}
 	if d.Action != "take" && d.Action != "peek" && *found.Allowed {
-		text, good = found.describeChange(d.Action, d.caller(), d.Cost != nil)
-		return text + "\n" + describeBuckets(found.Buckets, 1, true), good
+		text, good = found.describeChange(d.Action, d.caller(), d.Cost != nil || len(d.Costs) > 0)
+		return text + "\n" + describeBuckets(found.Buckets, true), good
 	}
-	cost := int64(1)
-	if d.Cost != nil {
-		cost = *d.Cost
-	}
-	return found.describe() + describeBuckets(found.Buckets, cost, false), *found.Allowed
+	return found.describe() + describeBuckets(found.Buckets, false), *found.Allowed
 }
 
 // caller names the caller with its credential, because each credential has its own buckets.
 func (d *Decide) caller() string {
+	if d.Account == "" && d.IP == "" {
+		return cmp.Or(describeParams(d.Param), "All callers")
+	}
 	caller := Caller{Account: d.Account, IP: d.IP}
 	if d.Account == "" {
 		return caller.name()

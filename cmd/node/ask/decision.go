@@ -20,6 +20,10 @@ type decision struct {
 	Effects  []string       `json:"effects"`
 	Degraded bool           `json:"degraded"`
 	Buckets  []bucket       `json:"buckets"`
+
+	ReservedAt string  `json:"reserved_at"`
+	Hold       string  `json:"hold"`
+	HoldFor    float64 `json:"hold_for"`
 }
 
 func (d *decision) isComplete() bool { return d.Allowed != nil }
@@ -42,6 +46,12 @@ func (d *decision) describe() string {
 	b.WriteString("\n")
 	if d.Degraded {
 		b.WriteString("A node did not answer or had no room, so buckets may be wrong or missing; see weir status\n")
+	}
+	if d.Hold != "" {
+		fmt.Fprintf(&b, "Release or renew its slots within %s: --hold %s\n", wait(d.HoldFor), printable(d.Hold))
+	}
+	if d.ReservedAt != "" {
+		fmt.Fprintf(&b, "Charge or refund it in the same period: --reserved-at %s\n", printable(d.ReservedAt))
 	}
 	if !*d.Allowed {
 		fmt.Fprintf(&b, "\nHTTP/1.1 %d %s\n", d.Status, http.StatusText(d.Status))
@@ -72,6 +82,8 @@ func (d *decision) describeRefusal() string {
 	switch {
 	case d.Reason == "blocked":
 		return "refused " + cause(d.Reason, "") + "; weir why shows whose, why and until when"
+	case refused >= 0 && d.Reason == "concurrency": // nobody knows when a slot is released
+		return "refused " + cause(d.Reason, d.Buckets[refused].Bucket)
 	case refused >= 0:
 		by := d.Buckets[refused]
 		return "refused " + cause(d.Reason, by.Bucket) + ", " + by.outlook()
@@ -90,7 +102,7 @@ func (d *decision) describeChange(action, caller string, hasCost bool) (text str
 		return "nothing changed: no bucket counts the cost of this request. Leave out --cost to " + action + " one request", false
 	case len(d.Buckets) == 0:
 		return "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost", false
-	case action != "reset" && !slices.ContainsFunc(d.Buckets, func(b bucket) bool { return b.Limit > 0 }):
+	case (action == "charge" || action == "refund") && !slices.ContainsFunc(d.Buckets, func(b bucket) bool { return b.Limit > 0 }):
 		return "nothing changed: a " + action + " does not affect a bucket with the limit 0", false
 	}
 	return caller + ": " + action + " done in these buckets", true

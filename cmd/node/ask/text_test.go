@@ -61,7 +61,7 @@ func TestAnswersAreEscaped(t *testing.T) {
 	}{
 		{10, c.describe()}, {6, d.describe()}, {9, r.describe(caller)}, {5, limited.describe(caller)}, {4, last.describe(caller)},
 		{9, top.describe()}, {2, (&reloaded{Policy: evil, Warnings: []string{evil}}).describe()},
-		{2, (&forgotten{evil, 1}).describe()}, {5, describeBuckets(d.Buckets, 1, false)},
+		{2, (&forgotten{evil, 1}).describe()}, {5, describeBuckets(d.Buckets, false)},
 	} {
 		if strings.ContainsFunc(strings.ReplaceAll(tt.text, "\n", ""), isCommand) || !strings.Contains(tt.text, `\u001b]0;x\u0007\u000a`) {
 			t.Errorf("prints %q", tt.text)

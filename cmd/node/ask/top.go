@@ -19,7 +19,7 @@ Example:
 	weir top`
 }
 
-// Run prints the callers and buckets in two tables.
+// Run prints the callers and buckets in tables.
 func (t *Top) Run(stdout io.Writer) error {
 	var found top
 	line, err := t.ask("/v1/top", nil, &found)
@@ -34,6 +34,14 @@ type top struct {
 	Seconds float64     `json:"seconds"`
 	Callers []topCaller `json:"callers"`
 	Buckets []topBucket `json:"buckets"`
+	Keys    []struct {
+		Params  string `json:"params"`
+		Refused int64  `json:"refused"`
+	} `json:"keys"`
+	Unlisted []struct {
+		Route    string `json:"route"`
+		Requests int64  `json:"requests"`
+	} `json:"unlisted"`
 }
 
 type topCaller struct {
@@ -49,24 +57,37 @@ type topBucket struct {
 func (t *top) isComplete() bool { return t.Seconds > 0 }
 
 func (t *top) describe() string {
-	period := "the last " + wait(t.Seconds)
-	if len(t.Callers) == 0 && len(t.Buckets) == 0 {
-		return "No request was refused in " + period + "; those of the last 5 seconds are not counted yet\n"
-	}
-	callers, buckets := table{numbers: []bool{false, true}}, table{numbers: []bool{false, true}}
-	callers.add("CALLER", "REFUSED")
-	for _, c := range t.Callers {
-		callers.add(printable(c.Hash), strconv.FormatInt(c.Refused, 10))
-	}
-	buckets.add("BUCKET", "REFUSED")
-	for _, b := range t.Buckets {
-		buckets.add(printable(b.Bucket), strconv.FormatInt(b.Refused, 10))
-	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "Most refusals in %s, on all nodes\n\n", period)
-	buckets.write(&b)
-	b.WriteString("\n")
-	callers.write(&b)
-	b.WriteString("\nWhat a caller requests: weir why --caller HASH\n")
+	var rows [][]string
+	add := func(name string, n int64) { rows = append(rows, []string{printable(name), strconv.FormatInt(n, 10)}) }
+	flush := func(name, number, hint string) {
+		if len(rows) > 0 {
+			b.WriteString("\n")
+			(&table{[]bool{false, true}, append([][]string{{name, number}}, rows...)}).write(&b)
+			b.WriteString(hint)
+		}
+		rows = nil
+	}
+	if len(t.Callers)+len(t.Buckets)+len(t.Keys) == 0 {
+		fmt.Fprintf(&b, "No request was refused in the last %s; those of the last 5 seconds are not counted yet\n", wait(t.Seconds))
+	} else {
+		fmt.Fprintf(&b, "Most refusals in the last %s, on all nodes\n", wait(t.Seconds))
+	}
+	for _, bucket := range t.Buckets {
+		add(bucket.Bucket, bucket.Refused)
+	}
+	flush("BUCKET", "REFUSED", "")
+	for _, c := range t.Callers {
+		add(c.Hash, c.Refused)
+	}
+	flush("CALLER", "REFUSED", "\nWhat a caller requests: weir why --caller HASH\n")
+	for _, k := range t.Keys {
+		add(describeQuery(k.Params), k.Refused)
+	}
+	flush("PARAMS", "REFUSED", "\nWho requests them: weir why --param NAME=VALUE\n")
+	for _, u := range t.Unlisted {
+		add(u.Route, u.Requests)
+	}
+	flush(`FALLS TO "*"`, "REQUESTS", "")
 	return b.String()
 }

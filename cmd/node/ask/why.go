@@ -2,6 +2,7 @@ package ask
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -13,6 +14,7 @@ import (
 // Why shows what refuses a caller, or did so a short while ago.
 type Why struct {
 	Caller
+	Search *search `embed:""` // a pointer, so that commands are comparable
 	AdminPort
 }
 
@@ -23,26 +25,32 @@ func (*Why) Help() string {
 Examples:
 
 	weir why --account 1001
-	weir why --ip 203.0.113.7`
+	weir why --ip 203.0.113.7
+	weir why --param org=acme`
 }
 
 // Run prints the reason, and a table of the refusals. It reports whether the caller is free of
 // limits now.
 func (w *Why) Run(stdout io.Writer) (free bool, err error) {
-	if err := w.check(); err != nil {
-		return false, err
+	search := cmp.Or(w.Search, new(search))
+	caller := search.name()
+	if caller == "" && w.check() != nil || caller != "" && w.Caller != (Caller{}) {
+		return false, errors.New("name the caller with one of --account ID, --ip ADDRESS and --caller HASH, or else give --param, --descriptor, --key or --bucket")
 	}
 	var found reasons
 	line, err := w.ask("/v1/why", struct {
-		Account string `json:"account"`
-		IP      string `json:"ip"`
-		Hash    string `json:"caller_hash"`
-	}{w.Account, w.IP, w.Hash}, &found)
+		Account string            `json:"account"`
+		IP      string            `json:"ip"`
+		Hash    string            `json:"caller_hash"`
+		Bucket  string            `json:"bucket"`
+		Key     string            `json:"key"`
+		Params  map[string]string `json:"params,omitempty"`
+	}{w.Account, w.IP, w.Hash, search.Bucket, search.Key, search.params()}, &found)
 	if err != nil {
 		return false, err
 	}
-	caller := w.name()
-	if w.IP != "" {
+	caller = cmp.Or(caller, w.name())
+	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r refusal) bool { return r.Credential != "" }) {
 		caller += " (without an account)"
 	}
 	return len(found.Blocks) == 0 && len(found.current()) == 0, w.print(stdout, found.describe(caller), line)
@@ -68,6 +76,7 @@ type block struct {
 type refusal struct {
 	Reason      string    `json:"reason"`
 	Bucket      string    `json:"bucket"`
+	Params      string    `json:"params"`
 	Credential  string    `json:"credential"`
 	Application string    `json:"application"`
 	Route       string    `json:"route"`
@@ -75,6 +84,14 @@ type refusal struct {
 	Count       int64     `json:"count"`
 	Last        time.Time `json:"last"`
 	RetryAfter  float64   `json:"retry_after"` // above 0: refused now as well
+}
+
+// bucket returns the name of the bucket, with the params that select it.
+func (r *refusal) bucket() string {
+	if r.Params == "" {
+		return r.Bucket
+	}
+	return r.Bucket + " (" + describeQuery(r.Params) + ")"
 }
 
 func (r *reasons) isComplete() bool { return r.Blocks != nil && r.Refusals != nil }
@@ -102,7 +119,7 @@ func (r *reasons) describe(caller string) string {
 		if last.Reason != "no_identity" { // which refuses until the API server sends an address
 			caller += " is not limited now. It"
 		}
-		fmt.Fprintf(&b, "%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, last.Bucket))
+		fmt.Fprintf(&b, "%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, last.bucket()))
 	default:
 		fmt.Fprintf(&b, "%s is not limited now, and was not refused in the last ten minutes\n", caller)
 	}
@@ -127,7 +144,7 @@ func describeBlocks(caller string, blocks []block) string {
 			kinds = append(kinds, describeCredential(b.Credential, b.Application))
 		}
 	}
-	if 0 < len(kinds) && len(kinds) < len(allKinds()) {
+	if 0 < len(kinds) && slices.ContainsFunc(allKinds(), func(kind string) bool { return !slices.Contains(kinds, kind) }) {
 		caller += " (" + strings.Join(kinds, ", ") + ")"
 	}
 	text := caller + " is blocked"
@@ -150,24 +167,34 @@ func (b *block) end() string {
 func describeCurrent(refusals []refusal) string {
 	var causes []string
 	waits := make(map[string]float64)
+	slots := make(map[string]bool) // nobody knows when one is released
 	for _, r := range refusals {
-		by := cause(r.Reason, r.Bucket)
+		by := cause(r.Reason, r.bucket())
 		if waits[by] == 0 {
 			causes = append(causes, by)
 		}
 		waits[by] = max(waits[by], r.RetryAfter)
+		slots[by] = r.Reason == "concurrency"
 	}
 	for i, by := range causes {
-		causes[i] = by + ", free again in " + wait(waits[by])
+		if !slots[by] {
+			causes[i] = by + ", free again in " + wait(waits[by])
+		}
 	}
 	return strings.Join(causes, "; ")
 }
 
 // cause returns the end of a sentence that begins with "refused".
 func cause(reason, bucket string) string {
+	by := "by bucket " + printable(bucket)
+	if bucket == "" {
+		by = "by the limit in the request"
+	}
 	switch reason {
 	case "bucket":
-		return "by bucket " + printable(bucket)
+		return by
+	case "concurrency":
+		return by + ", with too many requests in progress"
 	case "global":
 		return "by the global limit"
 	case "blocked":
@@ -196,12 +223,12 @@ func tableOfRefusals(refusals []refusal) *table {
 	t := &table{numbers: []bool{false, true, false, false, false, false}}
 	t.add("LAST", "TIMES", "CREDENTIAL", "ADDRESS", "BUCKET", "ROUTE")
 	for _, r := range refusals {
-		bucket := r.Bucket
-		if r.Reason != "bucket" && r.Reason != "global" {
+		bucket := r.bucket()
+		if r.Reason != "bucket" && r.Reason != "global" && r.Reason != "concurrency" {
 			bucket = "(" + r.Reason + ")" // not exhausted, whichever bucket it was
 		}
 		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatInt(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
-			printable(bucket), orDash(r.Route))
+			orDash(bucket), orDash(r.Route))
 	}
 	return t
 }

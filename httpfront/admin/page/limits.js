@@ -1,6 +1,6 @@
 // This part of the status page shows what a caller has left, and refunds or resets it.
 
-import { $, AccessError, call, children, create, duration, get, list, login, mark, question, rows, whole, write } from "./shared.js";
+import { $, AccessError, call, children, create, duration, get, list, login, mark, moment, question, rows, whole, write } from "./shared.js";
 
 // ---- the form ----
 
@@ -18,22 +18,45 @@ export async function learn({ name, members }) {
   policy = hash;
   const names = [...routes.map((r) => r.route), ...buckets.keys()].filter((name) => name !== "global");
   children($("routes"), names, () => create("option"), (option, name) => mark(option, "value", name));
+  options("credential", ["session", "bot", "bearer", "admin_api_key", ...(answer.credentials ?? [])]);
   if (names.includes($("route").value) || $("ask").contains(document.activeElement)) return;
   $("route").value = routes.find((r) => r.buckets.length)?.route ?? names[0] ?? "";
   compose();
 }
 
-const countsCost = (name) => buckets.get(name)?.counts === "cost";
+const options = (id, names) => children($(id), names, () => create("option"), write);
+const unique = (names) => [...new Set(names)];
+const suffixes = (words, prefix) => unique(words.filter((word) => word.startsWith(prefix)).map((word) => word.slice(prefix.length)));
+const counts = (name) => buckets.get(name)?.counts ?? "requests";
+const keyOf = (name) => buckets.get(name)?.key ?? ["caller"];
+export const isBucket = (name) => buckets.has(name);
+
+// offer shows a field only if it is needed, and then returns its value.
+function offer(id, needed) {
+  $(id).parentElement.hidden = $(id).disabled = !needed;
+  return (needed && $(id).value.trim()) || undefined;
+}
+
+// showBucket fills in the form for a bucket, and shows its state unless that depends on the caller.
+export function showBucket(name, params) {
+  $("route").value = name;
+  compose();
+  for (const input of $("params").querySelectorAll("input")) input.value = params[input.labels[0].textContent] ?? "";
+  compose();
+  $("parts").hidden = true;
+  write($("outcome"), "");
+  if ($("account").disabled) $("ask").requestSubmit();
+}
 
 // fields shows an input for each name, and returns the names and values of those that are filled in.
-function fields(kind, names, title, attributes) {
+function fields(kind, names, title, attributes, initial = () => "") {
   children($(kind + "s"), names, () => {
     const field = create("p");
     field.append(create("label"), create("input", { autocomplete: "off", spellcheck: "false", ...attributes }));
     return field;
   }, ({ children: [label, input] }, name) => {
     const id = `${kind}-${name}`;
-    if (input.id !== id) input.value = input.defaultValue; // it was for another name
+    if (input.id !== id) input.value = initial(name); // it was for another name
     write(label, title + name);
     mark(label, "for", id);
     mark(input, "id", id);
@@ -62,23 +85,32 @@ function conditions(when) {
 function compose() {
   const name = $("route").value.trim();
   const bucket = buckets.get(name);
-  const route = routes.find((r) => r.route === name) ?? { params: bucket?.params ?? [], when: [], buckets: [name] };
-  const counted = [...new Set([...route.buckets, "global"])].filter((name) => buckets.has(name));
-  const params = fields("param", route.params, "", { value: "1" });
-  const limits = fields("limit", counted, "Own limit of ", { type: "number", min: 0 });
-  const when = conditions(route.when);
+  const listed = routes.find((r) => r.route === name);
+  // Other names and paths may match any route.
+  const others = [...buckets.values()].filter((b) => b.key || b.period || b.counts !== "requests").map((b) => b.bucket);
+  const route = listed ?? { params: bucket?.params ?? [], when: [], buckets: bucket ? [name] : others };
   const flags = $("flags").value.split(/[\s,]+/).filter(Boolean);
-  $("cost").parentElement.hidden = $("cost").disabled = !counted.some(countsCost);
+  const needsCaller = !bucket || flags.length > 0 || keyOf(name).some((part) => !part.startsWith("params."));
+  const counted = unique([...route.buckets, needsCaller && "global"]).filter(isBucket);
+  const parts = counted.flatMap(keyOf);
+  const object = (entries, convert) => (entries.length ? Object.fromEntries(entries.map(([name, value]) => [name, convert(value)])) : undefined);
+  const numeric = (text) => text && Number(text);
 
-  const request = bucket ? { buckets: [name] } : { route: name };
-  if (params.length) request.params = Object.fromEntries(params);
+  const [, method, path] = name.match(/^(\w+) +(\/.*)/) ?? [];
+  const isPath = offer("is-path", path && !listed && !bucket) && $("is-path").checked;
+  const request = bucket ? { buckets: [name] } : isPath ? { method: method.toUpperCase(), path } : { route: name };
+  const params = unique([...route.params, ...suffixes(parts, "params.")]);
+  request.params = object(fields("param", params, "", {}, (name) => (route.params.includes(name) ? "1" : "")), String);
+  const when = conditions(route.when);
   if (when.length) request.when = when;
-  $("application").parentElement.hidden = $("application").disabled = $("credential").value !== "bearer";
-  const identity = $("account").value.trim() ? ["account", "credential", "application", "ip"] : ["ip"];
-  request.caller = Object.fromEntries(given(identity.filter((id) => !$(id).disabled).map((id) => [id, $(id).value.trim()])));
-  if (flags.length) request.caller.flags = flags;
-  if (limits.length) request.limits = Object.fromEntries(limits.map(([name, limit]) => [name, Number(limit)]));
-  if ($("cost").value && !$("cost").disabled) request.cost = Number($("cost").value);
+  const [account, credential, ip] = ["account", "credential", "ip"].map((id) => offer(id, needsCaller));
+  const application = offer("application", credential === "bearer" || parts.includes("application"));
+  if (needsCaller) request.caller = { account, credential: account && credential, application, ip, flags: flags.length ? flags : undefined };
+  request.email = offer("email", parts.includes("email"));
+  request.billing_day = numeric(offer("billing-day", counted.some((name) => buckets.get(name).period === "month")));
+  request.limits = object(fields("limit", counted, "Own limit of ", { type: "number", min: 0 }), Number);
+  request.cost = numeric(offer("cost", counted.map(counts).includes("cost")));
+  request.costs = object(fields("cost", suffixes(counted.map(counts), "costs."), "Cost: ", { type: "number", min: 0 }), Number);
   $("body").value = JSON.stringify(request, null, 2);
 }
 
@@ -98,18 +130,27 @@ $("ask").addEventListener("submit", (event) => {
 function inspect(body) {
   $("parts").hidden = true;
   question("v1/inspect", body, $("outcome"), (answer) => {
+    // The answer to checks has their results under another name, and no response.
+    answer.decision.buckets ??= answer.decision.checks.map((c, i) => ({ bucket: JSON.parse(body).checks[i].key, ...c }));
     explain(answer);
     offerChanges(body, answer.decision.buckets);
   });
 }
 
 // note explains a state of a bucket that its numbers do not show well.
-function note({ bucket, limit, never, enforced, reset_after: used }) {
+function note({ bucket, limit, never, enforced, debt }) {
   if (enforced === false) return `${bucket}: not enforced, so it refuses nothing.`;
   if (limit === 0) return `${bucket}: the limit 0 is a ban; only another limit lifts it.`;
   if (never) return `${bucket}: the cost is above the limit, so it never fits.`;
-  const debt = countsCost(bucket) ? Math.round(limit * (used / buckets.get(bucket).window - 1)) : 0;
   return debt > 0 && `${bucket}: in debt by about ${whole.format(debt)}.`;
+}
+
+// usage describes a period or slots.
+function usage({ bucket, used, reset_after: rest }) {
+  if (used === undefined) return "";
+  const { period, zone, hold } = buckets.get(bucket) ?? {};
+  const end = moment(new Date(Date.now() + rest * 1000 + 30000).toISOString()); // to the nearest minute
+  return `${bucket}: ${whole.format(used)} ${period ? `used. The period (${period}, ${zone}) ends at ${end}, your time` : hold ? "in progress" : "used"}.`;
 }
 
 const notes = ({ degraded, reason, buckets }) => [
@@ -117,11 +158,11 @@ const notes = ({ degraded, reason, buckets }) => [
   reason === "blocked" && "An operator has blocked this caller. A reset does not lift the block.",
   reason === "no_identity" && "The request needs a usable address of the client.",
   !degraded && !reason && !buckets.length && "No bucket counts this request.",
-  ...buckets.map(note),
+  ...buckets.flatMap((b) => [usage(b), note(b)]),
 ].filter(Boolean);
 
 function explain({ decision, keys, caller_hash: caller }) {
-  const outcome = decision.allowed ? "Allowed" : `Refused with ${decision.status}`;
+  const outcome = decision.allowed ? "Allowed" : decision.status ? `Refused with ${decision.status}` : "Refused";
   write($("outcome"), outcome + (decision.degraded ? ", degraded" : ""));
   mark($("outcome"), "class", decision.allowed ? "" : "refusal");
   const place = (b) => keys.find((key) => key.bucket === b.bucket);
@@ -134,10 +175,10 @@ function explain({ decision, keys, caller_hash: caller }) {
     { text: place(b)?.backup || "–", kind: "word" },
   ]));
   children($("notes"), notes(decision), () => create("p"), write);
-  const headers = Object.entries(decision.headers);
+  const headers = Object.entries(decision.headers ?? {});
   write($("headers"), headers.length ? headers.map(([name, value]) => `${name}: ${value}`).join("\n") : "none");
   write($("said"), decision.body ? JSON.stringify(decision.body, null, 2) : "the API's own");
-  write($("who"), caller ?? "none; nothing counts for this caller");
+  write($("who"), caller ?? "none");
   $("parts").hidden = false;
 }
 
@@ -149,27 +190,36 @@ let pending = null; // the change that the dialog asks about
 // offerChanges shows the buttons that would change a bucket in the table.
 function offerChanges(body, results) {
   const request = JSON.parse(body);
-  const refundable = results.filter((b) => b.limit > 0).map((b) => b.bucket);
+  const refundable = results.filter((b) => b.limit > 0 && !buckets.get(b.bucket)?.hold).map((b) => b.bucket);
   shown = {
     body, request, all: results.map((b) => b.bucket),
-    byCost: refundable.filter(countsCost), byRequest: refundable.filter((name) => !countsCost(name)),
+    counting: (what) => refundable.filter((name) => counts(name) === what),
+    slots: results.map((b) => b.bucket).filter((name) => buckets.get(name)?.hold),
   };
-  $("changes").hidden = !request.caller || !results.length || body !== $("body").value;
-  $("refund-cost").hidden = !shown.byCost.length;
-  $("refund-request").hidden = !shown.byRequest.length;
-  $("units").value = "";
+  const costs = unique(refundable.map(counts)).filter((what) => what !== "requests");
+  options("counted", costs);
+  offer("counted", costs.some((what) => what !== "cost"));
+  offer("reserved-at", refundable.some((name) => buckets.get(name)?.period));
+  $("changes").hidden = "operation" in request || "checks" in request || !results.length || body !== $("body").value;
+  $("refund-cost").hidden = !costs.length;
+  $("refund-request").hidden = !shown.counting("requests").length;
+  $("slots").hidden = !shown.slots.length;
+  $("units").value = $("reserved-at").value = "";
 }
 
 // describe names the caller and all else that selects its buckets.
-function describe({ caller: { account, credential, application, ip }, params, email }) {
-  const caller = account ? `account ${account} (${[credential ?? "session", application].filter(Boolean).join(" ")})` : `address ${ip}`;
-  return [caller, ...Object.entries(params ?? {}).map((param) => param.join(" ")), email].filter(Boolean).join(", ");
+function describe({ caller: { account, credential, application, ip } = {}, params, email }) {
+  const caller = account ? `account ${account} (${[credential ?? "session", application].filter(Boolean).join(" ")})` : ip && `address ${ip}`;
+  return [caller, ...Object.entries(params ?? {}).map((param) => param.join(" ")), email].filter(Boolean).join(", ") || "everybody";
 }
 
 // propose asks whether to make a change. The dialog begins with the focus on Cancel.
-function propose(title, action, cost, names) {
-  pending = { title, body: shown.body, request: { ...shown.request, action, cost } };
-  write($("proposal"), `${title} in ${list(names)} for ${describe(shown.request)}?`);
+function propose(title, action, fields, names) {
+  const reserved = (action === "refund" && $("reserved-at").value.trim()) || undefined;
+  const request = { ...shown.request, action, cost: undefined, costs: undefined, hold: undefined, reserved_at: reserved, ...fields };
+  pending = { title, body: shown.body, request };
+  const shared = names.filter((name) => !keyOf(name).some((part) => part === "caller" || part === "account"));
+  write($("proposal"), `${title} in ${list(names)} for ${describe(request)}?${shared.length ? ` Several callers share ${list(shared)}.` : ""}`);
   write($("confirm"), title);
   $("dialog").showModal();
 }
@@ -183,6 +233,7 @@ async function change({ title, request }) {
     if (response.status >= 500) return { text: "No answer: " + unsure }; // perhaps from a proxy
     if (!response.ok) return { text: `Nothing changed: ${answer.detail}.` };
     if (answer.degraded) return { text: "Degraded: " + unsure };
+    if (answer.reason === "concurrency") return { text: "Too late: the hold has no slot any more." };
     if (!answer.buckets.length) return { text: `Nothing changed: the ${request.action} touched no bucket.` };
     return { text: `${title}: done in ${list(answer.buckets.map((b) => b.bucket))} for ${describe(request)}.`, done: true };
   } catch (error) {
@@ -195,10 +246,16 @@ async function change({ title, request }) {
 $("refund-cost").addEventListener("submit", (event) => {
   event.preventDefault();
   const cost = Number($("units").value);
-  propose(`Refund ${whole.format(cost)}`, "refund", cost, shown.byCost);
+  const [name] = suffixes([$("counted").value], "costs.");
+  propose(`Refund ${whole.format(cost)}`, "refund", name ? { costs: { [name]: cost } } : { cost }, shown.counting($("counted").value));
 });
-$("refund-request").addEventListener("click", () => propose("Refund one request", "refund", undefined, shown.byRequest));
-$("reset").addEventListener("click", () => propose("Reset the count", "reset", undefined, shown.all));
+$("slots").addEventListener("submit", (event) => {
+  event.preventDefault();
+  const verb = event.submitter.value;
+  propose(`${verb} the slot`, verb.toLowerCase(), { hold: $("hold").value.trim() }, shown.slots);
+});
+$("refund-request").addEventListener("click", () => propose("Refund one request", "refund", {}, shown.counting("requests")));
+$("reset").addEventListener("click", () => propose("Reset the count", "reset", {}, shown.all));
 $("cancel").addEventListener("click", () => $("dialog").close());
 $("confirm").addEventListener("click", async ({ detail: clicks }) => {
   if (clicks > 1) return; // the first click of a double click has opened the dialog

@@ -1,7 +1,7 @@
 // The status page fetches its data from its node every two seconds, and updates the elements
 // that have changed. It stores only the token, until the tab closes.
 
-import { learn } from "./limits.js";
+import { isBucket, learn, showBucket } from "./limits.js";
 import {
   $, AccessError, children, clock, create, draw, duration, exact, get, hour, list, login, mark, moment, number, percent, question, rows, tenth, whole, write,
 } from "./shared.js";
@@ -65,7 +65,7 @@ function strips({ activity: a }) {
   const rate = (counts) => counts.map((n) => n / a.step);
   const at = pointed ?? a.allowed.length - 1;
   const ended = a.end - (a.allowed.length - 1 - at) * a.step;
-  write($("when"), pointed === null ? "a second, of the whole cluster" : "a second, at " + clock(ended, exact));
+  write($("when"), pointed === null ? `a second, of the whole cluster, in the last ${a.step} seconds` : "a second, at " + clock(ended, exact));
   const [allowed, refused, degraded] = [rate(a.allowed), rate(a.refused), rate(a.degraded)];
   write($("allowed"), number(allowed[at]));
   write($("refused"), number(refused[at]));
@@ -73,8 +73,10 @@ function strips({ activity: a }) {
   write($("degraded"), number(degraded[at]));
   write($("p99"), duration(pointed === null ? a.minute.p99 : a.p99[at]));
   write($("p50"), "p50 " + duration(pointed === null ? a.minute.p50 : a.p50[at]));
-  chart($("allowed-chart"), [allowed], number);
-  chart($("refused-chart"), [refused], number);
+  write($("time-span"), pointed === null ? "in the last minute" : `in ${a.step} seconds`);
+  const most = Math.max(...allowed, ...refused); // one scale for both
+  chart($("allowed-chart"), [allowed], number, most);
+  chart($("refused-chart"), [refused], number, most);
   chart($("degraded-chart"), [degraded], number, Math.max(...allowed) / 100); // so that a few stay small
   chart($("time-chart"), [a.p99, a.p50], duration);
 
@@ -208,8 +210,12 @@ function members({ cluster, activity }) {
 function top({ top: t, blocks }) {
   const empty = [["None", ""]];
   const caller = (hash) => ({ text: hash, kind: "hash", link: "#why" });
-  rows("top-buckets", t.buckets.length ? t.buckets.slice(0, 10).map((b) => [b.bucket, number(b.refused)]) : empty);
+  rows("top-buckets", t.buckets.length ? t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: "#why" }, number(b.refused)]) : empty);
   rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [caller(c.caller_hash), number(c.refused)]) : empty);
+  $("keys").hidden = !t.keys;
+  rows("top-keys", (t.keys ?? []).slice(0, 10).map((k) => [{ text: k.params, link: "#why" }, number(k.refused)]));
+  $("unlisted").hidden = !t.unlisted;
+  rows("top-unlisted", (t.unlisted ?? []).slice(0, 10).map((u) => [u.route, number(u.requests)]));
   $("blocked").hidden = blocks.length === 0;
   rows("blocks", blocks.map((b) => [caller(b.caller_hash), moment(b.ends_at), { text: [b.by, b.reason].filter(Boolean).join(": ") || "–", kind: "word" }]));
   for (const node of document.querySelectorAll(".span")) write(node, `in ${t.seconds / 60} minutes`);
@@ -217,13 +223,23 @@ function top({ top: t, blocks }) {
 
 // ---- why a caller is limited ----
 
+let refusals = []; // in the table
+
+// parseParams reads name=value&name=value. People type values as they are, so a plus stays a plus.
+const parseParams = (text) => Object.fromEntries(new URLSearchParams(text.replaceAll("+", "%2B")));
+const bucketOf = ({ bucket, params }) => (params ? `${bucket} (${params})` : bucket || "the limit in the request");
+
 function why() {
   $("refusals").hidden = true;
-  question("v1/why", JSON.stringify({ [$("by").value]: $("whom").value.trim() }), $("reason"), (answer) => {
+  const [by, text] = [$("by").value, $("whom").value.trim()];
+  if (by === "params" && !text.includes("=")) return write($("reason"), "Write name=value, and & between several.");
+  question("v1/why", JSON.stringify({ [by]: by === "params" ? parseParams(text) : text }), $("reason"), (answer) => {
+    refusals = answer.refusals;
     write($("reason"), sentence(answer) + (answer.missing.length ? ` ${has(answer.missing, "does", "do")} not answer, so refusals may be missing.` : ""));
     mark($("reason"), "class", answer.blocks.length || answer.refusals.some((r) => r.retry_after > 0) ? "refusal" : "");
     rows("refusals", answer.refusals.map((r) => [
-      ["bucket", "global"].includes(r.reason) ? r.bucket : `(${r.reason})`, number(r.count), hour(r.last, exact),
+      ["bucket", "global", "concurrency"].includes(r.reason) ? { text: bucketOf(r), link: r.params && isBucket(r.bucket) && "#try" } : `(${r.reason})`,
+      number(r.count), hour(r.last, exact),
       r.retry_after > 0 ? duration(r.retry_after) : r.reason === "no_identity" ? "–" : "now",
       ...[r.route, [r.credential, r.application].filter(Boolean).join(" "), r.ip].map((text) => ({ text: text || "–", kind: "word" })),
     ]));
@@ -232,12 +248,13 @@ function why() {
 }
 
 // cause returns the end of a sentence that begins with "refused".
-function cause({ reason, bucket }) {
-  const others = {
+function cause(r) {
+  const causes = {
+    bucket: `by ${bucketOf(r)}`, concurrency: `by ${bucketOf(r)}, with too many requests in progress`,
     global: "by the global limit", blocked: "by a block", full: "because a node had no room for another bucket", unreachable: "because no node could decide",
     no_identity: "because the request had no usable address of the client",
   };
-  return others[reason] ?? (bucket ? `by ${bucket}` : `for the reason ${reason}`);
+  return causes[r.reason] ?? `for the reason ${r.reason}`;
 }
 
 // sentence answers in one: a block comes first, then what refuses now, most often, or did last.
@@ -253,7 +270,8 @@ function sentence({ blocks, refusals }) {
   const who = [r.route, r.credential && `as ${r.credential}`, r.ip && `from ${r.ip}`].filter(Boolean).join(" ");
   const details = [who, `${number(r.count)} ${r.count === 1 ? "time" : "times"} since ${hour(r.first)}`].filter(Boolean);
   const free = r.reason === "no_identity" ? "" : "Not limited now. "; // without an address, weir refuses whatever comes
-  return (now ? `Limited now: refused ${cause(r)}, free again in ${duration(r.retry_after)}` : `${free}Last refused at ${hour(r.last)} ${cause(r)}`) +
+  const wait = r.reason === "concurrency" ? "" : `, free again in ${duration(r.retry_after)}`;
+  return (now ? `Limited now: refused ${cause(r)}${wait}` : `${free}Last refused at ${hour(r.last)} ${cause(r)}`) +
     ` (${details.join(", ")}).`;
 }
 
@@ -261,9 +279,14 @@ $("explain").addEventListener("submit", (event) => {
   event.preventDefault();
   why();
 });
-document.addEventListener("click", ({ target }) => { // a caller in a table
+$("by").addEventListener("change", () => mark($("whom"), "placeholder", $("by").value === "params" && "org=acme&model=large"));
+document.addEventListener("click", ({ target }) => { // a link in a table
+  if (target.hash === "#try") {
+    const { bucket, params } = refusals[target.closest("tr").sectionRowIndex];
+    showBucket(bucket, parseParams(params));
+  }
   if (target.hash !== "#why") return;
-  $("by").value = "caller_hash";
+  $("by").value = target.closest("table").dataset.by ?? "caller_hash";
   $("whom").value = target.textContent;
   why();
 });

@@ -1,0 +1,56 @@
+package ask
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+// search holds the flags that select refusals by their bucket, whoever the caller is.
+type search struct {
+	Param      map[string]string `help:"Value of the key part params.NAME; repeatable." env:"-" mapsep:"none" placeholder:"NAME=VALUE" group:"Instead of a caller:"`
+	Descriptor map[string]string `help:"Entry of an Envoy descriptor; repeatable." env:"-" mapsep:"none" placeholder:"KEY=VALUE" group:"Instead of a caller:"`
+	Key        string            `help:"Key of /v1/check." env:"-" placeholder:"KEY" group:"Instead of a caller:"`
+	Bucket     string            `help:"Bucket, as weir top names it." env:"-" placeholder:"NAME" group:"Instead of a caller:"`
+}
+
+// params returns the params and the entries, which nodes do not tell apart.
+func (s *search) params() map[string]string {
+	all := make(map[string]string)
+	maps.Copy(all, s.Param)
+	maps.Copy(all, s.Descriptor)
+	return all
+}
+
+// name returns the subject of a sentence, or "" if no flag is given.
+func (s *search) name() string {
+	var words []string
+	if s.Bucket != "" {
+		words = append(words, "Bucket "+printable(s.Bucket))
+	}
+	if s.Key != "" {
+		words = append(words, "Key "+printable(s.Key))
+	}
+	if params := describeParams(s.params()); params != "" {
+		words = append(words, params)
+	}
+	return strings.Join(words, " for ")
+}
+
+func describeParams(params map[string]string) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		pairs = append(pairs, name+"="+params[name])
+	}
+	return printable(strings.Join(pairs, ", "))
+}
+
+// describeQuery decodes the params of an answer, which have the form of a URL's query.
+func describeQuery(query string) string {
+	text, err := url.QueryUnescape(strings.ReplaceAll(query, "&", ", "))
+	if err != nil {
+		return query
+	}
+	return text
+}

@@ -1,0 +1,26 @@
+package httpfront
+
+import (
+	"strings"
+	"testing"
+)
+
+const sharedBuckets = `
+version: 1
+credentials: [api_key]
+buckets:
+  prompt:  {limit: 9, period: month, starts: 17, zone: Europe/Berlin, key: [params.org, ip64], optional: true, counts: costs.prompt}
+  running: {limit: 2, hold: 2m, key: []}
+routes: {"*": [prompt, running]}
+`
+
+func TestRoutesAndInspectDescribeKeysPeriodsAndSlots(t *testing.T) {
+	n := start(t, setup{rules: sharedBuckets})
+	same(t, "routes", n.send("GET", n.admin+"/v1/routes", "").Body,
+		`{"routes":[{"route":"*","params":[],"buckets":["prompt","running"],"when":[]}],"buckets":[`+
+			`{"bucket":"prompt","params":[],"window":2678400,"counts":"costs.prompt","key":["params.org","ip64"],"optional":true,`+
+			`"period":"month","zone":"Europe/Berlin","starts":"17"},`+
+			`{"bucket":"running","params":[],"window":120,"counts":"requests","key":[],"hold":120}],"credentials":["api_key"]}`+"\n")
+	_, place, _ := strings.Cut(n.post("/v1/inspect", `{"route":"GET /a","action":"release","hold":"00"}`), `"backup":"",`)
+	same(t, "inspected", place, `"key":[],"hold":120}]}`)
+}
