@@ -4,7 +4,7 @@ import "github.com/go-json-experiment/json/jsontext"
 
 // AppendString appends s as a JSON string.
 func AppendString(dst []byte, s string) []byte {
-	if isPlain(s) {
+	if plainLength(s) == len(s) {
 		dst = append(dst, '"')
 		dst = append(dst, s...)
 		return append(dst, '"')
@@ -13,14 +13,22 @@ func AppendString(dst []byte, s string) []byte {
 	return dst
 }
 
-// isPlain reports whether s needs no escapes, like nearly all strings in answers.
-func isPlain(s string) bool {
+// isPlain marks the ASCII characters that need no escape. Nearly all strings have no others.
+var isPlain = func() (plain [256]bool) {
+	for c := ' '; c <= '~'; c++ {
+		plain[c] = c != '"' && c != '\\'
+	}
+	return plain
+}()
+
+// plainLength returns the number of plain characters that s begins with.
+func plainLength(s string) int {
 	for i := range len(s) {
-		if c := s[i]; c < ' ' || c >= 0x7f || c == '"' || c == '\\' {
-			return false
+		if !isPlain[s[i]] {
+			return i
 		}
 	}
-	return true
+	return len(s)
 }
 
 // AppendComma appends the comma before element i of a list, if it needs one.

@@ -196,7 +196,7 @@ func (r *reader) string(into *string) bool {
 	}
 	from := r.at
 	ascii := true
-	for ; r.at < len(r.text); r.at++ {
+	for r.at += plainLength(r.text[from:]); r.at < len(r.text); r.at++ {
 		switch c := r.text[r.at]; {
 		case c == '"':
 			*into = r.text[from:r.at]
