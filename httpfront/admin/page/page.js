@@ -213,7 +213,7 @@ function top({ top: t, blocks }) {
   rows("top-buckets", t.buckets.length ? t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: "#why" }, number(b.refused)]) : empty);
   rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [caller(c.caller_hash), number(c.refused)]) : empty);
   $("keys").hidden = !t.keys;
-  rows("top-keys", (t.keys ?? []).slice(0, 10).map((k) => [{ text: k.params, link: "#why" }, number(k.refused)]));
+  rows("top-keys", (t.keys ?? []).slice(0, 10).map((k) => [{ text: readable(k.params), link: "#why" }, number(k.refused)]));
   $("unlisted").hidden = !t.unlisted;
   rows("top-unlisted", (t.unlisted ?? []).slice(0, 10).map((u) => [u.route, number(u.requests)]));
   $("blocked").hidden = blocks.length === 0;
@@ -227,7 +227,8 @@ let refusals = []; // in the table
 
 // parseParams reads name=value&name=value. People type values as they are, so a plus stays a plus.
 const parseParams = (text) => Object.fromEntries(new URLSearchParams(text.replaceAll("+", "%2B")));
-const bucketOf = ({ bucket, params }) => (params ? `${bucket} (${params})` : bucket || "the limit in the request");
+const readable = (params) => [...new URLSearchParams(params)].map((pair) => pair.join("=").replace(/[%&]/g, encodeURIComponent)).join("&");
+const bucketOf = ({ bucket, params }) => (params ? `${bucket} (${readable(params)})` : bucket || "the limit in the request");
 
 function why() {
   $("refusals").hidden = true;
