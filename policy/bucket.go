@@ -47,7 +47,7 @@ func (b *Bucket) Parts() []KeyPart {
 
 // needsCaller reports whether a request without account and address is forbidden.
 func (b *Bucket) needsCaller() bool {
-	return b.Key == nil || !b.Optional && slices.Contains(b.Key, KeyCaller)
+	return b.Key == nil || !b.Optional && (slices.Contains(b.Key, KeyCaller) || slices.Contains(b.Key, KeyAnonymous))
 }
 
 // Limit returns how many units an empty bucket admits at once.

@@ -21,7 +21,7 @@ type planner struct {
 func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 	plan, req := p.plan, p.req
 	for _, b := range buckets {
-		if !req.touches(b, plan.Action) {
+		if !req.touches(b, plan.Action) || req.Caller.Account != "" && slices.Contains(b.Key, KeyAnonymous) {
 			continue
 		}
 		key, subject, anonymous := caller, plan.Caller, req.Caller.Account == ""
@@ -55,7 +55,7 @@ func (p *planner) appendKey(key []byte, b *Bucket, caller []byte) (_ []byte, fir
 	for i, part := range parts {
 		ok, name := false, ""
 		switch part {
-		case KeyCaller:
+		case KeyCaller, KeyAnonymous:
 			key, ok = append(key, caller...), len(caller) > 0
 		case KeyIP, KeyIP64, KeySubnet:
 			key, ok = part.appendAddress(key, p.addr), p.addr.IsValid()

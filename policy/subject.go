@@ -73,6 +73,7 @@ const (
 	KeyCaller // an account with its credential, or else an address
 	KeyApplication
 	KeyRoute
+	KeyAnonymous // the address as in KeyCaller; requests with an account skip the bucket
 )
 
 // String returns the word in the policy file.
@@ -80,7 +81,7 @@ func (k KeyPart) String() string {
 	return keyPartNames[k]
 }
 
-var keyPartNames = [...]string{"account", "email", "ip64", "ip", "subnet", "ticket", "channel", "guild", "message", "reporter", "phone", "code", "params", "caller", "application", "route"}
+var keyPartNames = [...]string{"account", "email", "ip64", "ip", "subnet", "ticket", "channel", "guild", "message", "reporter", "phone", "code", "params", "caller", "application", "route", "anonymous"}
 
 // field returns the name of the part's member in a subject.
 func (k KeyPart) field() string {

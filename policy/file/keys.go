@@ -12,7 +12,8 @@ const maxKeyParts = 4
 // The parts that keys can have besides params.NAME.
 var (
 	bucketParts = []policy.KeyPart{
-		policy.KeyCaller, policy.KeyAccount, policy.KeyApplication, policy.KeyIP, policy.KeyIP64, policy.KeySubnet, policy.KeyEmail, policy.KeyRoute,
+		policy.KeyCaller, policy.KeyAccount, policy.KeyApplication, policy.KeyAnonymous,
+		policy.KeyIP, policy.KeyIP64, policy.KeySubnet, policy.KeyEmail, policy.KeyRoute,
 	}
 	ruleParts = []policy.KeyPart{
 		policy.KeyAccount, policy.KeyEmail, policy.KeyIP64, policy.KeyIP, policy.KeySubnet, policy.KeyTicket,
