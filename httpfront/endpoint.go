@@ -17,7 +17,7 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodGet, Path: "/healthz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.healthz},
 		{Method: http.MethodGet, Path: "/readyz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
 		{Method: http.MethodGet, Path: "/healthcheck", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz}, // as in envoyproxy/ratelimit
-		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: describeAPI},
+		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: f.describeAPI},
 	}
 	if f.config.ForwardAuth {
 		table = append(table,

@@ -3,10 +3,12 @@ package httpfront
 import (
 	_ "embed" // of the document
 	"net/http"
+	"slices"
 	"sync"
 
 	"weir/httpfront/server"
 	"weir/internal/yamljson"
+	"weir/policy"
 )
 
 // openAPI describes the API of both listeners. The file is YAML for people; tools get JSON.
@@ -14,12 +16,30 @@ import (
 //go:embed openapi.yaml
 var openAPI []byte
 
-// apiDescription returns the answer of GET /openapi.json, which most nodes never need.
-var apiDescription = sync.OnceValue(func() server.Answer {
-	if document, err := yamljson.Convert(openAPI); err == nil {
+//go:embed openapi-custom.yaml
+var openAPIPatch []byte
+
+// The documents of GET /openapi.json, which most nodes never need.
+var (
+	exactAPI  = sync.OnceValues(func() ([]byte, error) { return yamljson.Convert(openAPI) })
+	customAPI = sync.OnceValues(func() ([]byte, error) { return yamljson.Merge(openAPI, openAPIPatch) })
+)
+
+func (f *Front) describeAPI(*server.Request) server.Answer {
+	describe := exactAPI
+	if changesTypes(f.limiter.Policy()) {
+		describe = customAPI
+	}
+	if document, err := describe(); err == nil {
 		return server.Answer{Status: http.StatusOK, ContentType: server.TypeJSON, Headers: []server.Header{{Name: "Cache-Control", Value: "no-cache"}}, Body: document}
 	}
 	return (&server.Problem{Status: http.StatusInternalServerError, Detail: "the description of the API cannot be read"}).Answer()
-})
+}
 
-func describeAPI(*server.Request) server.Answer { return apiDescription() }
+// changesTypes reports whether the policy has credentials or responses that openapi.yaml rules out.
+func changesTypes(p *policy.Policy) bool {
+	if r := p.Response; r != nil && (r.Headers != nil || r.Status != 0 || r.RefusalHeaders != nil || r.Body != nil) {
+		return true
+	}
+	return len(p.Credentials) > 0 || slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Status != 0 })
+}
