@@ -67,7 +67,10 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	}
 	l.run(ctx, l.inForce.Load(), txn.Options{}, t)
 	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t, t.Refusal())
-	c.Receipt, c.outcomes = l.receipt(t, now), c.outcomes[:0]
+	c.Receipt, c.outcomes = Receipt{}, c.outcomes[:0]
+	if c.Action.Takes() { // even of no units, which a charge may settle
+		c.Receipt = l.receipt(t, now)
+	}
 	for _, at := range c.at {
 		c.outcomes = append(c.outcomes, t.Outcomes[at])
 	}

@@ -1,9 +1,8 @@
 package limiter
 
 import (
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/internal/fastjson"
@@ -19,9 +18,9 @@ type Receipt struct {
 	HoldFor    time.Duration // until the first of these slots frees itself
 }
 
-// receipt returns the receipt of a transaction that was planned at that instant.
+// receipt returns the receipt of a take that was planned at that instant.
 func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
-	if !t.Action.Takes() || !t.Each && t.Refusal() >= 0 {
+	if !t.Each && t.Refusal() >= 0 {
 		return r
 	}
 	for i := range t.Checks {
@@ -45,46 +44,6 @@ func (r *Receipt) appendMembers(dst []byte) []byte {
 		dst = ceilMillis(r.HoldFor).appendSeconds(append(dst, `,"hold_for":`...))
 	}
 	return dst
-}
-
-// hold returns the ticket in hex, followed by a checksum that ties it to the slots among the checks.
-func (l *Limiter) hold(ticket uint64, checks []leaky.Check) string {
-	sum := ticket
-	for i := range checks {
-		if checks[i].Rule.Kind() == leaky.Slots {
-			sum += checks[i].Fingerprint
-		}
-	}
-	var b [16]byte
-	binary.BigEndian.PutUint64(b[:], ticket)
-	binary.BigEndian.PutUint64(b[8:], sum)
-	binary.BigEndian.PutUint64(b[8:], l.keys.Values(policy.Entry{Key: "hold", Value: string(b[:])})) // hides the fingerprints
-	return hex.EncodeToString(b[:])
-}
-
-// setTickets gives the slots among the checks a new ticket, or for a release or a renewal that of the hold.
-func (l *Limiter) setTickets(checks []leaky.Check, action leaky.Action, hold string) error {
-	var ticket uint64
-	switch {
-	case action == leaky.Release || action == leaky.Renew:
-		b, err := hex.DecodeString(hold)
-		if err != nil || len(b) != 16 {
-			return &policy.FieldError{Field: "hold", Detail: "missing or malformed; send the hold that the take has answered"}
-		}
-		if ticket = binary.BigEndian.Uint64(b); hold != l.hold(ticket, checks) {
-			return &policy.FieldError{Field: "hold", Detail: "it belongs to other buckets; send it with the request that has taken it"}
-		}
-	case hold != "":
-		return &policy.FieldError{Field: "hold", Detail: "only the actions release and renew have one"}
-	case action.Takes():
-		ticket = leaky.NewTicket()
-	}
-	for i := range checks {
-		if checks[i].Rule.Kind() == leaky.Slots {
-			checks[i].Ticket = ticket
-		}
-	}
-	return nil
 }
 
 // countedAt returns the instant whose periods an action counts in: that of its reservation, or else now.
@@ -120,5 +79,12 @@ func (l *Limiter) bind(i *Item) error {
 			i.plan.Checks[n].InPeriod(period.End(at), i.now)
 		}
 	}
-	return l.setTickets(i.plan.Checks, i.plan.Action, i.Request.Hold)
+	plan := &i.plan
+	err = l.setTickets(plan.Checks, plan.Action, i.Request.Hold)
+	for n := len(plan.Checks) - 1; n >= 0 && plan.Action == leaky.Renew; n-- {
+		if plan.Checks[n].Ticket == 0 { // the policy has gained this bucket since the take
+			plan.Checks, plan.Buckets = slices.Delete(plan.Checks, n, n+1), slices.Delete(plan.Buckets, n, n+1)
+		}
+	}
+	return err
 }

@@ -20,7 +20,7 @@ func (l *Limiter) render(p *inForce, f *formatter, item *Item, refusal int) {
 	if d.Degraded = item.txn.Degraded; d.Degraded {
 		d.Taken = item.txn.Taken()
 	}
-	if plan.Extended {
+	if plan.Extended && item.Takes() {
 		d.Receipt = l.receipt(&item.txn, item.now)
 	}
 	for i := range outcomes {

@@ -1,0 +1,62 @@
+package limiter
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/cluster"
+	"weir/policy"
+)
+
+// Time passes between the plan of a request and its headers.
+func TestPeriodResetsExactlyAtItsEnd(t *testing.T) {
+	for headers, want := range map[string]Header{
+		`{Reset: "{reset_rfc3339}"}`: {"Reset", "1970-01-02T00:00:00Z"},
+		"always":                     {"X-RateLimit-Reset", "86400"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, _, _ := start(t, "version: 1\nbuckets: {b: {limit: 1, period: day, key: []}}\nroutes: {'*': [b]}\nresponse: {headers: "+headers+"}", "a")
+			now := time.Unix(1000, 0)
+			l.now = func() time.Time { now = now.Add(1234 * time.Microsecond); return now }
+			d, err := l.Decide(t.Context(), &policy.Request{Route: "GET /"})
+			if err != nil || d.Headers[len(d.Headers)/2] != want {
+				t.Errorf("got %v, %v, want %v", d.Headers, err, want)
+			}
+		})
+	}
+}
+
+func TestTemplatesApplyToRefusalsWithoutAResult(t *testing.T) {
+	const rules = `version: 1
+on_unreachable: deny
+on_full: refuse
+buckets: {b: {limit: 1, window: 1h}}
+routes: {"*": [b]}
+response: {headers: {Left: "{remaining}"}, refusal: {status: 503, body: ["{retry_after}", "{limit}"]}}`
+	synctest.Test(t, func(t *testing.T) {
+		l, c, network := start(t, rules, "a", "b")
+		var b Batch
+		decide := func(account int) *Item {
+			b.Reset()
+			item := b.Add(&policy.Request{Route: "GET /", Caller: policy.Caller{Account: fmt.Sprint(account)}})
+			l.DecideBatch(t.Context(), &b)
+			return item
+		}
+		if _, err := c.Block(t.Context(), cluster.Block{Caller: decide(0).Caller(), Rest: time.Hour}); err != nil {
+			t.Fatal(err)
+		}
+		network.Crash("b")
+		seen := make(map[Reason]string)
+		for account := range 3000 {
+			d := &decide(account).Decision
+			seen[d.Reason] = fmt.Sprintf("%d %v %s", d.Status, d.Headers, d.Body)
+		}
+		for reason, wait := range map[Reason]int{ReasonBlocked: 3600, ReasonFull: 1, ReasonUnreachable: 1} {
+			if want := fmt.Sprintf("503 [{Retry-After %d}] [%[1]d,null]", wait); seen[reason] != want {
+				t.Errorf("%s: got %s, want %s", reason, seen[reason], want)
+			}
+		}
+	})
+}
