@@ -33,6 +33,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 			}
 			if commit == lastRelease {
 				t.Run("upgrade and back", func(t *testing.T) { upgradeAndGoBack(t, old, current) })
+				t.Run("new policies", func(t *testing.T) { mixWith(t, old) })
 			}
 		})
 	}
