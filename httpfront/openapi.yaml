@@ -614,19 +614,22 @@ paths:
       summary: Why a caller is limited
       description: |-
         What refuses the caller now, and what has refused it in the last ten minutes, over all nodes and all credentials of an account.
-        Peeks are not included, and `/v1/check` neither.
+        Peeks are not included.
       requestBody:
         required: true
         content:
           application/json:
             schema:
-              description: Give exactly one member. An empty text counts as left out.
+              description: Give exactly one field, or `bucket` with `params`. An empty string counts as left out.
               type: object
               additionalProperties: false
               properties:
                 account: {description: An account with all its credentials., type: string}
-                ip: {description: 'The address of a caller without account; a port is ignored.', type: string}
+                ip: {description: 'The address of a caller without account, or in a bucket keyed by address; a port is ignored.', type: string}
                 caller_hash: {description: 'One credential of an account, or an address, as in `/v1/top`.', type: string}
+                params: {description: 'Key parts `params.NAME`, or entries of an Envoy descriptor.', type: object, maxProperties: 64, additionalProperties: {type: string}}
+                key: {description: A key of `/v1/check`., type: string}
+                bucket: {description: 'A bucket, as in `/v1/top`.', type: string}
             example: {account: '1001'}
       responses:
         '200':
@@ -897,7 +900,14 @@ paths:
                         bucket: {description: 'Its name, as `/v1/decide` expects it.', type: string}
                         params: {description: The placeholders in its name., type: array, items: {type: string}}
                         window: {description: Its window in seconds., type: number, format: double}
-                        counts: {description: 'What it counts: `requests` or `cost`.', type: string}
+                        counts: {description: 'What it counts: `requests`, `cost` or `costs.NAME`.', type: string}
+                        key: {description: 'The parts of its key, if the policy lists them.', type: array, items: {type: string}}
+                        optional: {description: Requests without a part of the key skip it., type: boolean}
+                        period: {description: As in the policy., type: string}
+                        zone: {description: The time zone of the period., type: string}
+                        starts: {description: The first day of a week or month., type: string}
+                        hold: {description: Seconds after which a slot frees itself., type: number, format: double}
+                  credentials: {description: Those that the policy declares., type: array, items: {type: string}}
               example:
                 routes:
                   - {route: GET /search/:shop_id, params: [shop_id], buckets: [search, 'search:fulltext'], when: [fulltext]}
@@ -1902,6 +1912,12 @@ components:
               partition: {type: integer, minimum: 0, maximum: 1020}
               owner: {description: The member that owns the partition., type: string}
               backup: {description: The member with the copy; empty if there is none., type: string}
+              key: {description: 'The parts of its key, if the policy lists them.', type: array, items: {type: string}}
+              optional: {description: Requests without a part of the key skip it., type: boolean}
+              period: {description: As in the policy., type: string}
+              zone: {description: The time zone of the period., type: string}
+              starts: {description: The first day of a week or month., type: string}
+              hold: {description: Seconds after which a slot frees itself., type: number, format: double}
         caller_hash:
           description: Only for decisions. `/v1/top` and `/v1/blocks` show this hash of the caller.
           $ref: '#/components/schemas/CallerHash'
@@ -1942,6 +1958,7 @@ components:
         application: {description: The application of a bearer token., type: string}
         route: {description: Empty for operations and for requests that name buckets., type: string}
         ip: {description: The address of the client as the API server sent it., type: string}
+        params: {description: 'The params of the key as a URL query, unless they have an @ or over 128 bytes.', type: string}
         count: {description: The number of refusals since `first`., type: integer, minimum: 1}
         first: {type: string, format: date-time}
         last: {type: string, format: date-time}
@@ -2092,6 +2109,26 @@ components:
             properties:
               bucket: {type: string}
               refused: {type: integer, minimum: 1}
+        keys:
+          description: The params of keys with the most refusals, each as a URL query.
+          type: array
+          maxItems: 20
+          items:
+            type: object
+            required: [params, refused]
+            properties:
+              params: {type: string}
+              refused: {type: integer, minimum: 1}
+        unlisted:
+          description: The routes that fall to `"*"` most, with `*` for segments that may be IDs or secrets.
+          type: array
+          maxItems: 20
+          items:
+            type: object
+            required: [route, requests]
+            properties:
+              route: {type: string}
+              requests: {type: integer, minimum: 1}
       examples:
         - {seconds: 600, callers: [{caller_hash: cd9428c0bcc2636d, refused: 1}], buckets: [{bucket: export, refused: 1}]}
 
