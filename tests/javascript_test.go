@@ -17,7 +17,8 @@ func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {
 	}
 	for of, request := range map[string]any{"ApiRequest": policy.Request{}, "AllowanceRequest": policy.OperationRequest{}, "Check": policy.Limit{}} {
 		for _, member := range members("", reflect.TypeOf(request)) {
-			in, name, below := strings.Cut(strings.Split(member, "`")[1], ".")
+			field := strings.ReplaceAll(strings.Split(member, "`")[1], ",omitzero", "")
+			in, name, below := strings.Cut(field, ".")
 			text := declared[strings.ToUpper(in[:1])+in[1:]] // caller.ip is in Caller
 			if !below {
 				name, text = in, declared[of]+declared["Api"+of]

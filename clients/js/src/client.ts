@@ -1,6 +1,7 @@
 import { connect } from "#connect";
 import { mustNotRepeat, needsNode } from "./actions.js";
 import { DeprecatedClient, withoutPeek } from "./deprecated.js";
+import { connectThrough, type Dispatcher } from "./dispatcher.js";
 import { AwayError, RequestError } from "./errors.js";
 import { connectBy } from "./fetch.js";
 import { Nodes } from "./nodes.js";
@@ -34,6 +35,8 @@ export interface ClientOptions {
   onAway?: (error: AwayError) => void;
   /** Sends the calls. The default is Node's HTTP client, and on other platforms their `fetch`. */
   fetch?: typeof fetch;
+  /** Sends the calls with less CPU time, unless `fetch` is set: an `Agent` of undici 7. It must not retry. */
+  dispatcher?: Dispatcher;
 }
 
 /**
@@ -52,10 +55,10 @@ export class Client extends DeprecatedClient {
   readonly #whenAway: ClientOptions["whenAway"];
   readonly #onAway: (error: AwayError) => void;
 
-  constructor({ nodes, whenAway, token, timeout = 1000, onAway, fetch }: ClientOptions) {
+  constructor({ nodes, whenAway, token, timeout = 1000, onAway, fetch, dispatcher }: ClientOptions) {
     super();
     if (!["open", "closed", "throw"].includes(whenAway)) throw new TypeError('whenAway: must be "open", "closed" or "throw"');
-    this.#nodes = new Nodes(nodes, token, timeout, fetch ? connectBy(fetch) : connect);
+    this.#nodes = new Nodes(nodes, token, timeout, fetch ? connectBy(fetch) : dispatcher ? connectThrough(dispatcher) : connect);
     this.#queue = new Queue(this.#nodes);
     this.#whenAway = whenAway;
     this.#onAway = onAway ?? (whenAway === "throw" ? () => {} : warner(whenAway === "open" ? "go ahead uncounted" : "are refused"));

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import dns from "node:dns";
 import type { ServerResponse } from "node:http";
 import { type TestContext, test } from "node:test";
+import { Agent } from "undici";
 import { AwayError, Client } from "weir-client";
 import { allowed } from "./fake.js";
 import { serve } from "./harness.js";
@@ -65,4 +66,33 @@ test("if a name has several addresses and the first hangs, another is tried", as
   const found = ["127.0.0.1", "127.0.0.2"].map((address) => ({ address, family: 4 }));
   resolveBy(t, (done) => done(null, found));
   assert.deepEqual(await new Client({ nodes: [`http://weir.test:${port}`], whenAway: "throw", timeout: 400 }).decide(take), allowed);
+});
+
+test("a dispatcher does not send a charge on a connection that opens too late", async (t) => {
+  let calls = 0;
+  const port = await serve(t, (_, response) => ++calls && allow(response));
+  let resolve = () => {};
+  resolveBy(t, (done) => {
+    resolve = () => done(null, [{ address: "127.0.0.1", family: 4 }]);
+  });
+  const dispatcher = new Agent();
+  await dispatcher.request({ origin: `http://127.0.0.1:${port}`, path: "/", method: "HEAD" }); // loads undici's parser
+  const weir = new Client({ nodes: [`http://slow.test:${port}`, `http://127.0.0.1:${port}`], whenAway: "throw", timeout: 400, dispatcher });
+  assert.deepEqual(await weir.decide(charge), allowed);
+  resolve();
+  await dispatcher.close();
+  assert.equal(calls, 2);
+});
+
+test("a dispatcher repeats a charge after weir's 503, but not after a timeout", async (t) => {
+  let calls = 0;
+  const port = await serve(t, (_, response) => {
+    if (++calls < 3) response.writeHead(503, { "Content-Type": "application/problem+json" }).end('{"detail": "too many connections"}');
+  });
+  const [origin, dispatcher] = [`http://127.0.0.1:${port}`, new Agent()];
+  await dispatcher.request({ origin, path: "/", method: "HEAD" }); // loads undici's parser
+  const weir = new Client({ nodes: [origin, origin, origin], whenAway: "throw", timeout: 400, dispatcher });
+  await assert.rejects(weir.decide(charge), /too many connections; \S+ did not answer within \d+ ms$/);
+  await dispatcher.close();
+  assert.equal(calls, 3);
 });

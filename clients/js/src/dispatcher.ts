@@ -1,0 +1,53 @@
+import type { Connect } from "./connect.js";
+import { startTimeout } from "./timeout.js";
+import { NotProcessed } from "./unprocessed.js";
+
+/** The part of undici's `Dispatcher` that the client uses. */
+export interface Dispatcher {
+  dispatch(options: object, handler: object): unknown;
+}
+
+interface Controller {
+  abort(reason: Error): void;
+}
+
+/** Makes calls with a dispatcher of undici 7. It needs less CPU time than Node's HTTP client, because it creates no streams. */
+export function connectThrough(dispatcher: Dispatcher): Connect {
+  return (url, headers) => {
+    const { origin, pathname } = new URL(url);
+    return (path, body, ms) =>
+      new Promise((resolve, reject) => {
+        let started: Controller | undefined;
+        let failure: Error | undefined;
+        let status = 0;
+        let type: string | undefined;
+        const parts: Uint8Array[] = [];
+        const fail = (error: Error) => {
+          cancel();
+          failure = error;
+          reject(started ? error : new NotProcessed(error.message));
+        };
+        const cancel = startTimeout(ms, (error) => {
+          fail(error);
+          started?.abort(error);
+        });
+        const handler = {
+          onRequestStart(controller: Controller) {
+            started = controller;
+            if (failure) controller.abort(failure); // the call has gone to another node
+          },
+          onResponseStart(_: Controller, code: number, fields: Record<string, string | string[]>) {
+            status = code;
+            type = fields["content-type"]?.toString();
+          },
+          onResponseData: (_: Controller, part: Uint8Array) => parts.push(part),
+          onResponseEnd() {
+            cancel();
+            resolve({ status, type, text: Buffer.concat(parts).toString() });
+          },
+          onResponseError: (_: Controller, error: Error) => fail(error),
+        };
+        dispatcher.dispatch({ origin, path: pathname + path, method: "POST", headers, body }, handler);
+      });
+  };
+}
