@@ -36,9 +36,14 @@ func proxyKinds() map[string]proxyKind {
 		"nginx": {
 			program: "nginx", files: []string{"nginx.conf"}, address: hostAndPort,
 			command: func(p *proxied, file string) *exec.Cmd {
-				return exec.Command("nginx", "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
+				return exec.Command("nginx", "-p", p.t.TempDir(), "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
 			},
-			bind: func(host string) [][2]string { return [][2]string{{"listen 8000;", "listen " + host + ":8000;"}} },
+			bind: func(host string) [][2]string {
+				// Only root may write to the default paths. These are below the directory of -p.
+				const paths = "access_log off; client_body_temp_path body; proxy_temp_path proxy; " +
+					"fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;"
+				return [][2]string{{"listen 8000;", "listen " + host + ":8000;"}, {"\nhttp {", "\nhttp { " + paths}}
+			},
 			away: []int{500}, oddHost: 429,
 			hops:    1,
 			node:    "server 127.0.0.1:8080 fail_timeout=3s; server 127.0.0.1:8080 backup max_fails=0;\n",
