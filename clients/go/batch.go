@@ -74,7 +74,7 @@ func (c *Client) sendCalls() {
 
 // send makes one call with requests of the same kind, and wakes their callers.
 func (c *Client) send(ctx context.Context, batch []*queuedRequest, nodes []*node) {
-	call := call{
+	call := &call{
 		path: batch[0].kind.path, body: join(batch), once: batch[0].kind.action.mustNotRepeat(),
 		requests: len(batch), waited: time.Since(batch[0].queuedAt),
 	}
@@ -95,6 +95,9 @@ func (c *Client) send(ctx context.Context, batch []*queuedRequest, nodes []*node
 		r.err = err
 		if p := r.answer.problem(); err == nil && p != nil {
 			r.err = p
+		}
+		if call.doubtful {
+			r.answer.repeated(r.kind.action)
 		}
 		r.done <- struct{}{}
 	}

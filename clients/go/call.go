@@ -25,6 +25,7 @@ type call struct {
 	requests int           // the number of queued requests in the body
 	waited   time.Duration // how long the oldest of them was queued
 	once     bool          // at most one node may process it
+	doubtful bool          // a node may have processed a try that failed
 }
 
 // mayRepeat reports whether the call may be sent again after it has failed with err.
@@ -33,7 +34,7 @@ func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err)
 // try sends a call to one node after another until one answers or the time is over. read
 // reads the answer and reports whether it is valid. try fails with a *Problem, with the
 // context's error, or with ErrAway.
-func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(text []byte) bool) error {
+func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(text []byte) bool) error {
 	reason := errors.New("all nodes have timed out repeatedly; another call is testing them")
 	// Requests are queued for milliseconds. If it took longer, this process got no CPU, so
 	// the call still gets half of the timeout.
@@ -72,6 +73,7 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 			c.nodes.abandon(n)
 			return fmt.Errorf("weir: %w", context.Cause(ctx))
 		}
+		call.doubtful = call.doubtful || !neverProcessed(err)
 		now := time.Now()
 		left -= min(share, now.Sub(began)) // more than share has passed if this process was stopped
 		if twice && i == 0 && left > 0 && call.mayRepeat(err) {
@@ -91,7 +93,7 @@ func (c *Client) try(ctx context.Context, call call, nodes []*node, read func(te
 }
 
 // post sends a call to a node and returns the body of a 200.
-func (c *Client) post(ctx context.Context, n *node, call call) ([]byte, error) {
+func (c *Client) post(ctx context.Context, n *node, call *call) ([]byte, error) {
 	for first := true; ; first = false {
 		resp, text, err := c.postOnce(ctx, n, call)
 		if err == nil && resp.StatusCode == http.StatusOK && allTurnedAway(text) {
@@ -106,12 +108,13 @@ func (c *Client) post(ctx context.Context, n *node, call call) ([]byte, error) {
 		if !first || resp.StatusCode != http.StatusRequestTimeout || !call.mayRepeat(err) {
 			return nil, err
 		}
+		call.doubtful = call.doubtful || !neverProcessed(err)
 	}
 }
 
 // postOnce returns the response and its body. It reads the body to the end, so that the
 // connection can be reused.
-func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Response, []byte, error) {
+func (c *Client) postOnce(ctx context.Context, n *node, call *call) (*http.Response, []byte, error) {
 	if n.direct == nil || call.once || len(call.body) > maxText || httptrace.ContextClientTrace(ctx) != nil {
 		return c.postHTTP(ctx, n, call)
 	}
@@ -123,11 +126,11 @@ func (c *Client) postOnce(ctx context.Context, n *node, call call) (*http.Respon
 }
 
 // postHTTP is postOnce with net/http.
-func (c *Client) postHTTP(ctx context.Context, n *node, call call) (*http.Response, []byte, error) {
-	var connecting atomic.Bool // another transport may report nothing
+func (c *Client) postHTTP(ctx context.Context, n *node, call *call) (*http.Response, []byte, error) {
+	var tries atomic.Int32 // another transport may report nothing
 	var connected atomic.Pointer[httptrace.GotConnInfo]
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GetConn: func(string) { connecting.Store(true) },
+		GetConn: func(string) { tries.Add(1) },
 		GotConn: func(info httptrace.GotConnInfo) { connected.Store(&info) },
 	})
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, n.url+call.path, bytes.NewReader(call.body))
@@ -144,10 +147,11 @@ func (c *Client) postHTTP(ctx context.Context, n *node, call call) (*http.Respon
 		req.Header["Idempotency-Key"] = nil
 	}
 	resp, err := c.http.Do(req)
+	call.doubtful = call.doubtful || tries.Load() > 1
 	if info := connected.Load(); info != nil && info.Conn != nil && (err != nil || resp.StatusCode >= http.StatusInternalServerError) {
 		c.dialer.avoid(info.Conn)
 	}
-	if err != nil && connecting.Load() && connected.Load() == nil {
+	if err != nil && tries.Load() > 0 && connected.Load() == nil {
 		if ctx.Err() != nil {
 			c.http.CloseIdleConnections() // also ends the dial, for which a user's transport may have no timeout
 		}

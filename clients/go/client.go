@@ -198,7 +198,7 @@ func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision,
 	}
 	var all []Decision
 	nodes, _ := c.nodes.order(time.Now(), once)
-	call := call{path: "/v1/decide", body: append(body, ']'), size: max(1, len(requests)), requests: 1, once: once}
+	call := &call{path: "/v1/decide", body: append(body, ']'), size: max(1, len(requests)), requests: 1, once: once}
 	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		all = make([]Decision, 0, len(requests))
 		r := reader{text: text}
@@ -220,6 +220,10 @@ func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision,
 		}
 	case err != nil:
 		return nil, err
+	case call.doubtful:
+		for i := range all {
+			all[i].repeated(cmp.Or(requests[i].action(), Take))
+		}
 	}
 	return all, nil
 }

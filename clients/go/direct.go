@@ -66,13 +66,14 @@ func newDirectPool(u *url.URL, token string, d *dialer) *directPool {
 }
 
 // post returns the response to a call, and its body.
-func (p *directPool) post(ctx context.Context, call call) (*http.Response, []byte, error) {
+func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []byte, error) {
 	if c := p.get(); c != nil {
 		resp, text, err := p.exchange(ctx, c, call)
 		if resp != nil || ctx.Err() != nil {
 			return resp, text, err
 		}
 		p.closeIdle() // the node has probably restarted
+		call.doubtful = true
 	}
 	conn, err := p.dial(ctx)
 	if err != nil {
@@ -84,7 +85,7 @@ func (p *directPool) post(ctx context.Context, call call) (*http.Response, []byt
 }
 
 // exchange makes a call on a connection, and then keeps or closes that.
-func (p *directPool) exchange(ctx context.Context, c *directConn, call call) (resp *http.Response, text []byte, err error) {
+func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (resp *http.Response, text []byte, err error) {
 	stop := context.AfterFunc(ctx, func() { c.Close() })
 	c.out = append(append(append(c.out[:0], p.before...), call.path...), p.after...)
 	c.out = strconv.AppendInt(c.out, int64(len(call.body)), 10)

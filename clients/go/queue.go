@@ -44,6 +44,7 @@ type kind struct {
 // answer is the result of one request, a decision or that of several checks.
 type answer interface {
 	read(*reader)
+	repeated(Action)   // an earlier try may have counted, too
 	size() int         // the number of API requests or checks that it is about
 	problem() *Problem // why weir rejected the request, or nil
 	valid() bool       // false if JSON of another server was read

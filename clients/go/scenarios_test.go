@@ -27,6 +27,11 @@ type scenarios struct {
 		Replies   []string
 		Result    string
 	}
+	Repeats []struct {
+		Action          Action
+		Replies         []string
+		Degraded, Taken bool
+	}
 	Settling []struct {
 		Name           string
 		Estimate, Used json.RawMessage
@@ -114,6 +119,43 @@ func TestFailoverScenarios(t *testing.T) {
 				})
 			}
 		}
+	}
+}
+
+func TestRepeatScenarios(t *testing.T) {
+	s := readScenarios(t)
+	for _, c := range s.Repeats {
+		t.Run(fmt.Sprint(c.Action, c.Replies), func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				client, request := s.play(w, Config{}, 2, slices.Repeat(c.Replies, 2), nil), request
+				request.Action = c.Action
+				d, err := client.Decide(t.Context(), request)
+				all, allErr := client.DecideAll(t.Context(), []Request{request})
+				same(t, "error", errors.Join(err, allErr), nil)
+				for _, d := range append(all, d) {
+					same(t, "degraded and taken", [2]bool{d.Degraded, d.Taken}, [2]bool{c.Degraded, c.Taken})
+				}
+			})
+		})
+	}
+}
+
+func TestTakeRepeatedAfterAKeptConnectionBreaksIsDegraded(t *testing.T) {
+	allow := answerEach(func(string) string { return `{"allowed":true,"buckets":[]}` })
+	for _, own := range []bool{false, true} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.ownHTTPClient = own
+			replies := make(chan http.HandlerFunc, 3)
+			replies <- allow
+			replies <- hangUp
+			replies <- allow
+			w.serve("a", func(rw http.ResponseWriter, r *http.Request) { (<-replies)(rw, r) })
+			client := w.client(Config{}, "a")
+			for _, want := range []bool{false, true} {
+				d, _ := client.Decide(t.Context(), request)
+				same(t, "degraded and taken", [2]bool{d.Degraded, d.Taken}, [2]bool{want, want})
+			}
+		})
 	}
 }
 

@@ -16,7 +16,7 @@ interface Node {
 }
 
 /** The answer to one request. */
-export type Answer = { allowed: boolean } | { error: Problem };
+export type Answer = { allowed: boolean; degraded?: boolean; taken?: true } | { error: Problem };
 
 /** A 4xx that is not weir's. It does not prove that no node has processed the call. */
 export class ProxyError extends RequestError {}
@@ -82,6 +82,7 @@ export class Nodes {
     const alone = nodes.length === 1;
     if (alone && !this.#lost) nodes.push(...nodes); // the address may stand for several nodes, so try another connection
     const failures: string[] = [];
+    let doubtful = false; // whether a node may have processed a try that failed
     // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
     let left = this.#timeout - Math.min(waited, this.#timeout / 2);
     for (const [i, node] of nodes.entries()) {
@@ -90,9 +91,9 @@ export class Nodes {
       const sent = performance.now();
       node.calls++;
       try {
-        const answers = await post(node, path, bodies, once, share);
+        const answers = await post(node, path, bodies, share);
         this.#succeeded(node);
-        return answers;
+        return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
         if (error instanceof RequestError) {
           this.#succeeded(node);
@@ -102,7 +103,8 @@ export class Nodes {
         left -= Math.min(share, now - sent); // more than share has passed if this process was busy
         node.skipUntil = now + skipTime;
         failures.push(`${node.url} ${(error as Error).message}`);
-        if (once && !(error instanceof NotProcessed)) throw away(failures);
+        doubtful ||= !(error instanceof NotProcessed);
+        if (once && doubtful) throw away(failures);
       } finally {
         node.calls--;
       }
@@ -133,11 +135,11 @@ export class Nodes {
 }
 
 /** Sends requests to one node and returns their answers. */
-async function post({ url, send }: Node, path: string, bodies: readonly string[], once: boolean, ms: number): Promise<Answer[]> {
+async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number): Promise<Answer[]> {
   const body = `[${bodies.join()}]`;
   let response = await send(path, body, ms).catch(explain);
   // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
-  if (response.status === 408 && (!once || turnedAway(response))) response = await send(path, body, ms).catch(explain);
+  if (response.status === 408 && turnedAway(response)) response = await send(path, body, ms).catch(explain);
   const { status, text } = response;
   const reason = turnedAway(response);
   if (reason) throw new NotProcessed(reason);
@@ -149,6 +151,14 @@ async function post({ url, send }: Node, path: string, bodies: readonly string[]
   }
   if (answers.every((answer) => statusOf(answer) === 503)) throw new NotProcessed("is not ready");
   return answers;
+}
+
+/** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
+function repeated(answer: Answer, path: string, body: string): Answer {
+  if ("error" in answer || answer.degraded) return answer;
+  if (path.startsWith("v1/allowances/")) return { ...answer, degraded: true };
+  if ((JSON.parse(body).action ?? "take") !== "take") return answer;
+  return { ...answer, degraded: true, ...(answer.allowed && { taken: true }) };
 }
 
 /** Reports whether a node has failed and should be tried again. */

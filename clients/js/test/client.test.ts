@@ -115,7 +115,7 @@ test("the client skips nodes that are absent, hang or fail", async (t) => {
       asked.push(name);
       await (name === "absent" ? call.lose() : name === "hangs" ? pass(40) : name === "fails" ? call.answer({}, 503) : call.answer());
     }
-    assert.deepEqual(await answer, allowed);
+    assert.deepEqual(await answer, i > 0 ? allowed : { ...allowed, degraded: true, taken: true });
   }
   assert.deepEqual(asked, ["absent", "hangs", "fails", ...Array(20).fill("works")]);
 });

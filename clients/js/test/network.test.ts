@@ -10,6 +10,7 @@ import { serve } from "./harness.js";
 
 const take = { route: "GET /" };
 const charge = { ...take, action: "charge" } as const;
+const repeated = { ...allowed, degraded: true, taken: true };
 const allow = (response: ServerResponse) => response.end(JSON.stringify([allowed]));
 
 /** Replaces the resolver, and makes clients begin with their first node. */
@@ -56,7 +57,7 @@ for (const [name, fail] of Object.entries({
     const weir = new Client({ nodes: [`http://127.0.0.1:${port}`], whenAway: "throw", timeout: 400 });
     await Promise.all([1, 2, 3].map(() => weir.decideAll([take])));
     failing = true;
-    assert.deepEqual(await weir.decide(take), allowed);
+    assert.deepEqual(await weir.decide(take), repeated);
   });
 }
 
@@ -65,7 +66,7 @@ test("if a name has several addresses and the first hangs, another is tried", as
   await serve(t, (_, response) => allow(response), "127.0.0.2", port);
   const found = ["127.0.0.1", "127.0.0.2"].map((address) => ({ address, family: 4 }));
   resolveBy(t, (done) => done(null, found));
-  assert.deepEqual(await new Client({ nodes: [`http://weir.test:${port}`], whenAway: "throw", timeout: 400 }).decide(take), allowed);
+  assert.deepEqual(await new Client({ nodes: [`http://weir.test:${port}`], whenAway: "throw", timeout: 400 }).decide(take), repeated);
 });
 
 test("a dispatcher does not send a charge on a connection that opens too late", async (t) => {

@@ -144,7 +144,7 @@ test("calls go to the node with the fewest calls, and to another one if it fails
   assert.deepEqual(calls.map(({ node, requests }) => [node, requests.length]), [[first!.node, 1], [first!.node, 99]]);
   await calls[1]!.answer();
   await calls[0]!.answer();
-  assert.deepEqual(await Promise.all(answers), Array(100).fill(allowed));
+  assert.deepEqual(await Promise.all(answers), [allowed, ...Array(99).fill({ ...allowed, degraded: true, taken: true })]);
 });
 
 test("the client tests a failed node with one request", async (t) => {

@@ -5,9 +5,10 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { type Action, AwayError, Client, type Costs, RequestError } from "weir-client";
 
-const { replies, failover, settling } = JSON.parse(readFileSync("../scenarios.json", "utf8")) as {
+const { replies, failover, repeats, settling } = JSON.parse(readFileSync("../scenarios.json", "utf8")) as {
   replies: Record<string, { answer?: object; status?: number; type?: string; body?: unknown; fault?: keyof typeof codes }>;
   failover: { addresses: number; actions: Action[]; replies: string[]; result: string }[];
+  repeats: { action: Action; replies: string[]; degraded: boolean; taken: boolean }[];
   settling: { name: string; estimate: Costs; used: Costs; replies: string[]; sent: object[]; fails?: true }[];
 };
 const codes = { refused: "ECONNREFUSED", unresolved: "ENOTFOUND", lost: "ECONNRESET", hang: "ABORT_ERR" };
@@ -42,6 +43,13 @@ for (const { addresses, actions, replies, result } of failover) {
       const { weir, sent } = scripted(addresses, replies, "throw");
       assert.deepEqual([await resultOf(weir.decide({ route: "GET /", action })), sent.length], [result, replies.length], action);
     }
+  });
+}
+
+for (const { action, replies, ...want } of repeats) {
+  test(`a repeated ${action}: ${replies.join("; ")}`, async () => {
+    const { degraded, taken = false } = await scripted(2, replies, "throw").weir.decide({ route: "GET /", action });
+    assert.deepEqual({ degraded, taken }, want);
   });
 }
 
