@@ -24,3 +24,14 @@ func TestRoutesAndInspectDescribeKeysPeriodsAndSlots(t *testing.T) {
 	_, place, _ := strings.Cut(n.post("/v1/inspect", `{"route":"GET /a","action":"release","hold":"00"}`), `"backup":"",`)
 	same(t, "inspected", place, `"key":[],"hold":120}]}`)
 }
+
+func TestWhyFindsOperationsByParamsAndAddress(t *testing.T) {
+	n := start(t, setup{rules: "version: 1\nallowances: {invite: {r: {kind: bucket, key: [params.org, ip64], limit: 1, window: 9s}}}"})
+	for range 2 {
+		n.send("POST", n.api+"/v1/allowances/invite", `{"subject":{"account":"7","ip":"192.0.2.1"},"params":{"org":"a b"}}`)
+	}
+	want := strings.Replace(refusedBy("bucket", "invite/r", "", "192.0.2.1", 1, "00:00:00", `9,"params":"org=a%20b"`), "GET /plain", "", 1)
+	for _, by := range []string{`"ip":"192.0.2.1"`, `"params":{"org":"a b"}`, `"bucket":"invite/r"`} {
+		same(t, by, n.why(by), explained("", want, ""))
+	}
+}

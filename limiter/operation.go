@@ -1,6 +1,7 @@
 package limiter
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -50,7 +51,9 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 		t := take{outcomes: upTo(&c.Txn, refusal), degraded: d.Degraded}
 		if refusal >= 0 {
 			from := &policy.Caller{Account: request.Subject.Account, IP: request.Subject.IP}
-			t.refused = &refused{reason: d.Reason, bucket: plan.Checks[refusal].Rule.Label, check: &c.Checks[refusal], from: from}
+			rule := plan.Checks[refusal].Rule
+			t.refused = &refused{reason: d.Reason, bucket: rule.Label, check: &c.Checks[refusal], from: from}
+			t.refused.setKey(rule.Key, rule.KeyParams, *cmp.Or(request.Params, new(policy.Params)))
 		}
 		l.record(&t, func(i int) *Outcomes { return p.counters[len(p.Buckets)+1+plan.Checks[i].Rule.Index].Outcomes })
 	}

@@ -4,6 +4,7 @@ package system
 
 import (
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,8 +25,8 @@ import (
 const ordinaryLimits = `
 version: 1
 buckets:
-  reads:   {limit: 3000, window: 1m}
-  writes:  {limit: 1200, window: 1m}
+  reads:   {limit: 600, window: 1m}
+  writes:  {limit: 120, window: 1m}
   exports: {limit: 10, window: 1h, key: [params.org]}
 routes:
   POST /channels/:channel_id/messages: [writes]
@@ -117,7 +118,7 @@ func (b *browser) dir(t *testing.T) string {
 func (s *scene) remember() {
 	for s.past.Load() < time.Now().UnixNano() {
 		for range 30 {
-			s.callers.call(1, 150)
+			s.callers.call(1, 150+int(40*math.Sin(time.Duration(s.past.Load()-time.Now().UnixNano()).Minutes())))
 		}
 		s.past.Add(int64(activity.Step))
 		s.get(s.net.At(1, 8081) + "/v1/activity") // ends the step
@@ -172,6 +173,10 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
+		if *pictures != "" {
+			time.Sleep(time.Minute) // until all members were asked equally
+		}
+		b.size(1040, 826)
 		s.picture("status-page", "body")
 		b.scheme("dark")
 		s.picture("status-page-dark", "body")

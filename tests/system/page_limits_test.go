@@ -135,6 +135,7 @@ func (b *browser) managesOrganisation() {
 	same(t, "question", b.text("#proposal"), "Reset the count in team for org <b>a+b & c? Several callers share team.")
 	b.click("#confirm")
 	b.showsLeft("2 of 2|now|")
+	soon(b, "the explanation follows", b.text, "#refusals td:nth-child(4)", "now")
 
 	left := func(want string) {
 		t.Helper()
@@ -158,6 +159,10 @@ func (b *browser) managesOrganisation() {
 	b.click("#slots [value=Renew]")
 	b.click("#confirm")
 	soon(b, "a late renewal", b.text, "#changed", "Too late: the hold has no slot any more.")
+
+	seen[bool](b, `document.querySelector("#body").value = '{"checks":[{"key":"k","limit":3,"window":"1m"}]}', true`)
+	b.click("#ask > button")
+	left("3 of 3")
 }
 
 // reportsFailedRefunds replaces the answers of /v1/decide with those that a healthy node does not give.

@@ -170,6 +170,9 @@ func (a *Access) receive(resp *http.Response, err error) ([]byte, error) {
 			text += ": " + part
 		}
 	}
+	if problem.Detail == "unknown member" {
+		text += "; the node runs an earlier version, so ask another one"
+	}
 	if resp.StatusCode == http.StatusUnauthorized && a.TokenFile == "" {
 		text += "; --token-file reads the token from a file"
 	}

@@ -181,6 +181,10 @@ func describeCurrent(refusals []refusal) string {
 			causes[i] = by + ", free again in " + wait(waits[by])
 		}
 	}
+	const most = 8 // a bucket can refuse very many keys
+	if len(causes) > most {
+		causes = append(causes[:most], "and more, see below")
+	}
 	return strings.Join(causes, "; ")
 }
 

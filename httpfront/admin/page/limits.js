@@ -267,4 +267,5 @@ $("confirm").addEventListener("click", async ({ detail: clicks }) => {
   write($("changed"), text);
   mark($("changed"), "class", !done && "broken");
   inspect(body);
+  if (!$("refusals").hidden) $("explain").requestSubmit(); // its answer may be out of date
 });

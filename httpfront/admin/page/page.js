@@ -77,7 +77,7 @@ function strips({ activity: a }) {
   const most = Math.max(...allowed, ...refused); // one scale for both
   chart($("allowed-chart"), [allowed], number, most);
   chart($("refused-chart"), [refused], number, most);
-  chart($("degraded-chart"), [degraded], number, Math.max(...allowed) / 100); // so that a few stay small
+  chart($("degraded-chart"), [degraded], number, most && Math.max(1, most / 100)); // so that a few stay small
   chart($("time-chart"), [a.p99, a.p50], duration);
 
   const marks = [];
