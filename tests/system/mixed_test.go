@@ -69,9 +69,8 @@ func mixWith(t *testing.T, old version) {
 	log := f.shown[2].Stderr
 	nodetest.Eventually(t, "the node asks for snapshots", func() bool { return strings.Contains(log.String(), "set --snapshot") })
 	f.binary = old.binary
-	late := f.launch(4, "--name", "latecomer")
-	nodetest.Eventually(t, "the log names the old node", func() bool { return strings.Contains(log.String(), "latecomer") })
-	t.Log(log, late.Stderr)
+	f.start(4, "--name", "latecomer")
+	nodetest.Eventually(t, "the log names the old node", func() bool { return strings.Contains(log.String(), `upgrade it" node=latecomer`) })
 	expect(`"buckets":["yearly"],"action":"peek"`, `"remaining":8,`)
 	expect(`"buckets":["running"]`, `"reason":"concurrency"`)
 	expect(`"route":"POST /chat"`, `"status":402`)
