@@ -1,0 +1,27 @@
+"""Clients for weir, a distributed rate limiter.
+
+The modules asgi and wsgi have middleware, and limits has a storage for Flask-Limiter and slowapi.
+"""
+
+from ._async_client import AsyncClient, AsyncReservation
+from ._client import Client, Reservation
+from ._errors import AwayError, RequestError, WeirError
+from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Request, Result
+
+__all__ = [
+    "Action",
+    "AllowanceRequest",
+    "AsyncClient",
+    "AsyncReservation",
+    "AwayError",
+    "Caller",
+    "Check",
+    "Client",
+    "Decision",
+    "Details",
+    "Request",
+    "RequestError",
+    "Reservation",
+    "Result",
+    "WeirError",
+]

@@ -1,0 +1,115 @@
+"""The client for asyncio."""
+
+import asyncio
+from collections.abc import AsyncIterator, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
+from typing import Self, Unpack
+from urllib.parse import quote
+
+from ._base import RENEWALS, BaseClient
+from ._errors import WeirError
+from ._queue import Job
+from ._reserve import Costs, Estimate, snapshot, with_hold
+from ._sender import AsyncSender
+from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
+from ._wire import ALLOWANCES, CHECK, DECIDE
+
+
+class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
+    """Like Client, for asyncio. It can be created at import, and used in several event loops and after a fork."""
+
+    async def decide(self, request: Request) -> Decision:
+        """Ask whether a request to the API may go ahead."""
+        return await self._ask(DECIDE, request)
+
+    async def decide_all(self, requests: Sequence[Request]) -> list[Decision]:
+        """Decide up to 1000 requests in order, in one call. An invalid one is not allowed and has an error."""
+        if not requests:
+            return []
+        await self._sender().send(job := Job(DECIDE, *requests))
+        return self._results(job)
+
+    async def allowance(self, operation: str, request: AllowanceRequest) -> Decision:
+        """Ask about a limit inside a handler, such as log-ins for each e-mail address."""
+        return await self._ask(ALLOWANCES + quote(operation, safe=""), request)
+
+    async def check(self, checks: Sequence[Check], **options: Unpack[CheckOptions]) -> Decision:
+        """Take units from limits that are not in the policy, or apply another action to them."""
+        return await self._ask(CHECK, {"checks": checks, **options})
+
+    async def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "AsyncReservation":
+        """Take an estimate of a cost that is known only afterwards, as Client.reserve does."""
+        plan = Estimate(request, estimate)
+        return AsyncReservation(self, plan, await self._ask(plan.path, plan.take()))
+
+    @asynccontextmanager
+    async def keep(self, request: Request | Sequence[Check], decision: Decision) -> AsyncIterator[None]:
+        """Renew the slots that a decision has taken while the block runs, and release them even if it is cancelled."""
+        if not decision.hold:
+            yield
+            return
+        path, body = snapshot(request)
+
+        async def renew() -> None:
+            while True:
+                await asyncio.sleep(decision.hold_for / RENEWALS)
+                with suppress(WeirError):
+                    if self._has_expired(await self._ask(path, with_hold(body, "renew", decision))):
+                        return
+
+        renewing = asyncio.create_task(renew())
+        try:
+            yield
+        finally:
+            renewing.cancel()
+            await asyncio.shield(self._sender().spawn(self._release(path, body, decision)))
+
+    async def aclose(self) -> None:
+        """Wait for the calls of this event loop, and close its connections. A later call opens new ones."""
+        await self._sender().aclose()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    async def _ask(self, path: str, request: JSON) -> Decision:
+        await self._sender().send(job := Job(path, request))
+        return self._decision(job)
+
+    async def _release(self, path: str, request: JSON, decision: Decision) -> None:
+        if decision.hold:
+            with suppress(WeirError):  # it is logged, and the slots expire
+                await self._ask(path, with_hold(request, "release", decision))
+
+    def _sender(self) -> AsyncSender:
+        loop = asyncio.get_running_loop()
+        if loop not in self._senders:
+            for other in self._senders.copy():
+                if other.is_closed():
+                    self._senders.pop(other, None)
+            self._senders[loop] = AsyncSender(self._addresses, self._timeout)
+        return self._senders[loop]
+
+
+class AsyncReservation:
+    """Like Reservation, for asyncio."""
+
+    def __init__(self, client: AsyncClient, estimate: Estimate, decision: Decision) -> None:
+        self.decision = decision
+        self._client = client
+        self._estimate = estimate
+
+    def __bool__(self) -> bool:
+        return self.decision.allowed
+
+    async def settle(self, used: Costs) -> None:
+        """Like Reservation.settle. It goes on if the caller is cancelled, as it is when a client disconnects."""
+        client, estimate = self._client, self._estimate
+        if (requests := estimate.settle(self.decision, used)) is not None:
+            calls = AsyncExitStack()  # makes all calls, the last first, even if one fails
+            calls.push_async_callback(client._release, estimate.path, estimate.request, self.decision)
+            for request in reversed(requests):
+                calls.push_async_callback(client._ask, estimate.path, request)
+            await asyncio.shield(client._sender().spawn(calls.aclose()))

@@ -1,0 +1,118 @@
+"""What both clients have in common: options, fallbacks and the log."""
+
+import logging
+import math
+import ssl
+from collections.abc import Callable, Sequence
+from time import monotonic
+from typing import Generic, Literal, TypeVar
+
+from ._errors import AwayError, RequestError
+from ._http import Address
+from ._queue import Job
+from ._types import JSON, Decision, Result
+
+RENEWALS = 3  # in each hold, so that one may fail
+
+_LOG_INTERVAL = 10.0  # seconds between two warnings with the same cause
+_CONSEQUENCES = {"open": "requests go ahead uncounted", "closed": "requests are refused", "raise": "calls fail"}
+_log = logging.getLogger("weir_client")
+
+Owner = TypeVar("Owner")
+S = TypeVar("S")
+
+
+class BaseClient(Generic[Owner, S]):
+    def __init__(
+        self,
+        nodes: str | Sequence[str],
+        *,
+        when_away: Literal["open", "closed", "raise"],
+        token: str | None = None,
+        timeout: float = 1.0,
+        tls: ssl.SSLContext | None = None,
+        on_away: Callable[[AwayError], object] | None = None,
+    ) -> None:
+        """Check the options. The client connects at its first call.
+
+        Args:
+            nodes: API addresses such as "http://10.0.0.1:8080", in a list or separated by commas.
+            when_away: While no node answers, "open" allows requests uncounted, "closed" refuses them
+                with a 503, and "raise" raises AwayError.
+            token: A token of role decide, if the nodes have a --tokens-file.
+            timeout: Seconds for a whole call. Each node gets an equal share, but at least a quarter.
+            tls: Certificates for https addresses, by default those of the system.
+            on_away: Called for each request that no node answered, instead of logging a warning.
+        """
+        if when_away not in _CONSEQUENCES:
+            raise ValueError('when_away: must be "open", "closed" or "raise"')
+        if not 0 < timeout < math.inf:
+            raise ValueError(f"timeout: {timeout} is not a positive number of seconds")
+        urls = nodes.split(",") if isinstance(nodes, str) else nodes
+        self._addresses = [Address(url.strip(), token, tls) for url in urls if url.strip()]
+        if not self._addresses:
+            raise ValueError("nodes: must contain at least one address")
+        self._when_away = when_away
+        self._timeout = timeout
+        self._on_away = on_away
+        self._warned: dict[object, float] = {}  # when, by cause
+        self._senders: dict[Owner, S] = {}  # processes and event loops cannot share connections
+
+    def _decision(self, job: Job) -> Decision:
+        result = self._result(job, 0)
+        if result.error:
+            raise result.error
+        return result
+
+    def _result(self, job: Job, index: int) -> Decision:
+        answer, request = job.answers[index], job.requests[index]
+        if isinstance(answer, Decision):
+            return answer
+        if isinstance(answer, RequestError):
+            if answer.status in (401, 403):
+                self._warn("token", f"weir rejected the token: {answer}")
+            elif answer.field != "path" and request.get("method") != "OPTIONS":  # the middleware expects these
+                self._warn("request", f"weir rejected a request: {answer}")
+            return Decision(allowed=False, error=answer)
+        assert isinstance(answer, AwayError)
+        when_away = "raise" if job.needs_node else self._when_away
+        if self._on_away:
+            self._on_away(answer)
+        else:
+            self._warn(when_away, f"{answer}; {_CONSEQUENCES[when_away]}")
+        if when_away == "raise":
+            raise answer
+        return _fallback(request, allowed=when_away == "open")
+
+    def _results(self, job: Job) -> list[Decision]:
+        if job.failed and isinstance(job.answers[0], RequestError):
+            self._decision(job)  # raises the error of the whole call
+        return [self._result(job, index) for index in range(len(job.answers))]
+
+    def _has_expired(self, renewal: Decision) -> bool:
+        expired = not renewal.allowed and not renewal.degraded
+        if expired:
+            self._warn("renewal", "a request lost its slots in weir, as a renewal came too late; use a longer hold")
+        return expired
+
+    def _warn(self, cause: str, message: str) -> None:
+        now = monotonic()
+        if now - self._warned.get(cause, -math.inf) >= _LOG_INTERVAL:
+            self._warned[cause] = now
+            _log.warning("%s", message if message.isprintable() else ascii(message))
+
+
+def _fallback(request: JSON, allowed: bool) -> Decision:
+    decision = Decision(allowed=allowed, reason="" if allowed else "unreachable", degraded=True, away=True)
+    if "checks" in request:
+        wait = 0 if allowed else 1
+        decision.checks = [
+            Result(allowed=allowed, limit=c.get("limit", 0), retry_after=wait) for c in request["checks"]
+        ]
+    elif not allowed:
+        decision.status, decision.headers = 503, {"Retry-After": "1"}
+        decision.body = {
+            "code": "SERVICE_UNAVAILABLE",
+            "message": "This cannot be done right now. Please try again in a moment.",
+        }
+    return decision

@@ -1,0 +1,125 @@
+"""The blocking client."""
+
+import os
+import threading
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager, suppress
+from typing import Self, Unpack
+from urllib.parse import quote
+
+from ._base import RENEWALS, BaseClient
+from ._errors import WeirError
+from ._queue import Job
+from ._reserve import Costs, Estimate, snapshot, with_hold
+from ._sender import Sender
+from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
+from ._wire import ALLOWANCES, CHECK, DECIDE
+
+
+class Client(BaseClient[int, Sender]):
+    """Asks a cluster of weir for decisions. Create one for the application: it is safe with threads and fork.
+
+    Methods raise RequestError for an invalid request or token, whatever when_away is. If no node answers,
+    actions other than take and peek always raise AwayError. Do not repeat a charge or refund then, because
+    a node may have processed it.
+    """
+
+    def decide(self, request: Request) -> Decision:
+        """Ask whether a request to the API may go ahead."""
+        return self._ask(DECIDE, request)
+
+    def decide_all(self, requests: Sequence[Request]) -> list[Decision]:
+        """Decide up to 1000 requests in order, in one call. An invalid one is not allowed and has an error."""
+        if not requests:
+            return []
+        self._sender().send(job := Job(DECIDE, *requests))
+        return self._results(job)
+
+    def allowance(self, operation: str, request: AllowanceRequest) -> Decision:
+        """Ask about a limit inside a handler, such as log-ins for each e-mail address."""
+        return self._ask(ALLOWANCES + quote(operation, safe=""), request)
+
+    def check(self, checks: Sequence[Check], **options: Unpack[CheckOptions]) -> Decision:
+        """Take units from limits that are not in the policy, or apply another action to them."""
+        return self._ask(CHECK, {"checks": checks, **options})
+
+    def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "Reservation":
+        """Take an estimate of a cost that is known only afterwards. A refusal spends nothing.
+
+        The estimate is a number for buckets with `counts: cost` and for checks without cost or hold, or a
+        mapping for buckets with `counts: costs.NAME`. An estimate of 0 reserves one unit.
+        """
+        plan = Estimate(request, estimate)
+        return Reservation(self, plan, self._ask(plan.path, plan.take()))
+
+    @contextmanager
+    def keep(self, request: Request | Sequence[Check], decision: Decision) -> Iterator[None]:
+        """Renew the slots that a decision has taken while the block runs, and release them at its end."""
+        if not decision.hold:
+            yield
+            return
+        path, body = snapshot(request)
+        ended = threading.Event()
+
+        def renew() -> None:
+            while not ended.wait(decision.hold_for / RENEWALS):
+                with suppress(WeirError):
+                    renewal = self._ask(path, with_hold(body, "renew", decision))
+                    if ended.is_set() or self._has_expired(renewal):
+                        return
+
+        try:
+            threading.Thread(target=renew, name="weir-renew", daemon=True).start()
+            yield
+        finally:
+            ended.set()
+            self._release(path, body, decision)
+
+    def close(self) -> None:
+        """Close idle connections. A later call opens new ones."""
+        self._sender().close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def _ask(self, path: str, request: JSON) -> Decision:
+        self._sender().send(job := Job(path, request))
+        return self._decision(job)
+
+    def _release(self, path: str, request: JSON, decision: Decision) -> None:
+        if decision.hold:
+            with suppress(WeirError):  # it is logged, and the slots expire
+                self._ask(path, with_hold(request, "release", decision))
+
+    def _sender(self) -> Sender:
+        pid = os.getpid()  # servers that fork in C, such as uWSGI, skip the hooks of os.register_at_fork
+        return self._senders.get(pid) or self._senders.setdefault(pid, Sender(self._addresses, self._timeout))
+
+
+class Reservation:
+    """An estimate that waits for the real cost, true if it was allowed. Unless it is settled, it stays spent."""
+
+    def __init__(self, client: Client, estimate: Estimate, decision: Decision) -> None:
+        self.decision = decision
+        self._client = client
+        self._estimate = estimate
+
+    def __bool__(self) -> bool:
+        return self.decision.allowed
+
+    def settle(self, used: Costs) -> None:
+        """Charge or refund the difference to the estimate, in the period of the reservation, and release slots.
+
+        It does nothing after a refusal or an earlier settle, even one that raised AwayError. A named cost
+        that is left out stays as estimated. If the decision is away, it charges all units used; if it is
+        degraded but not taken, it refunds nothing.
+        """
+        client, estimate = self._client, self._estimate
+        if (requests := estimate.settle(self.decision, used)) is not None:
+            with ExitStack() as calls:  # makes all calls, the last first, even if one fails
+                calls.callback(client._release, estimate.path, estimate.request, self.decision)
+                for request in reversed(requests):
+                    calls.callback(client._ask, estimate.path, request)

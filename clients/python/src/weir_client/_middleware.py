@@ -1,0 +1,76 @@
+"""What the middleware for ASGI and WSGI has in common."""
+
+from collections.abc import Mapping
+from typing import Any, cast
+from urllib.parse import quote
+
+from ._errors import RequestError
+from ._types import Caller, Decision, Details, Request
+from ._wire import encode, identifier, units
+
+Params = Mapping[str, object]
+
+_MAX_TEXT = 1024  # characters of Accept-Language; e-mail addresses are shorter
+
+
+def describe(
+    method: str,
+    path: bytes,
+    ip: str | None,
+    language: str | None,
+    *,
+    caller: Caller | None = None,
+    params: Params | None = None,
+    costs: Mapping[str, int] | None = None,
+    details: Details | None = None,
+) -> Request:
+    """Return the request for weir. The path is decoded, as the application's router sees it."""
+    request: dict[str, Any] = {**(details or {}), "method": method, "path": quote(path, "/@:*") or "/"}
+    request["caller"] = {**(caller or {}), "ip": (caller or {}).get("ip") or ip}
+    request["accept_language"] = request.get("accept_language") or (language or "")[:_MAX_TEXT]
+    # Clients choose these values. If weir rejected one, the request would not be counted.
+    for name in ("email", "locale", "accept_language"):
+        value = request.pop(name, None)
+        if isinstance(value, str) and 0 < len(data := value.strip().encode(errors="replace")) <= _MAX_TEXT:
+            request[name] = data.decode()
+    if "cost" in request:
+        units("cost", request["cost"])
+    if costs:
+        request["costs"] = {name: units(f"costs.{name}", cost) for name, cost in costs.items()}
+    if params:  # absent and empty values must not share a bucket
+        texts = {name: _text(value) for name, value in params.items() if value is not None}
+        request["params"] = {name: identifier(text, secret=name == "token") for name, text in texts.items() if text}
+    return cast(Request, request)
+
+
+def _text(value: object) -> str:
+    return value.decode(errors="backslashreplace") if isinstance(value, bytes) else str(value)
+
+
+def recover(error: RequestError, preflight: bool) -> Decision:
+    """Return the decision for a rejected request, or raise the error if it is the application's fault."""
+    if error.field == "path":
+        return Decision(allowed=False, status=400, body={"code": "BAD_REQUEST", "message": "The path is malformed."})
+    # Browsers send preflight requests without credentials.
+    if preflight and error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email"):
+        return Decision(allowed=True)
+    raise error
+
+
+def refusal(decision: Decision, method: str) -> tuple[list[tuple[str, str]], bytes]:
+    """Return the headers and body of a refusal. The policy may set its own Content-Type."""
+    body = encode(decision.body)
+    headers = [*decision.headers.items(), ("Content-Length", str(len(body)))]
+    if "content-type" not in map(str.lower, decision.headers):
+        headers.append(("Content-Type", "application/json"))
+    return headers, b"" if method == "HEAD" else body
+
+
+def further_headers(decision: Decision, present: set[str]) -> list[tuple[str, str]]:
+    """Return the headers to add to a response, whose own names are given in lower case.
+
+    If a handler refuses by a limit of its own, headers about the route's limit would contradict it.
+    """
+    if "retry-after" in present:
+        return []
+    return [(name, value) for name, value in decision.headers.items() if name.lower() not in present]

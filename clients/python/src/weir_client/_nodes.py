@@ -1,0 +1,125 @@
+"""Failover, without I/O, so that both clients share it."""
+
+import math
+import random
+from collections import deque
+from collections.abc import Generator, Sequence
+from dataclasses import dataclass
+from time import monotonic
+from typing import Generic, Protocol, TypeVar
+
+from ._errors import AwayError, NotProcessedError, RequestError
+from ._http import Response
+from ._wire import Answer, mark_repeated, read_answers
+
+SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
+
+
+class Closable(Protocol):
+    def close(self) -> None: ...
+
+
+P = TypeVar("P", bound=Closable)
+T = TypeVar("T")
+
+# Steps yield a pool with the arguments for its post. The caller sends back the response or throws in the OSError.
+Steps = Generator[tuple[P, str, bytes, float], Response, T]
+
+
+@dataclass(slots=True)
+class Node(Generic[P]):
+    url: str
+    pool: P
+    calls: int = 0  # under way
+    skip_until: float = 0  # 0 if the latest call succeeded
+
+
+class Nodes(Generic[P]):
+    """The nodes of a cluster. Any of them answers any request. Threads must hold a lock during each step."""
+
+    def __init__(self, nodes: Sequence[Node[P]], timeout: float) -> None:
+        self.lost = False  # no node answered a whole call; one call at a time tests them, and others fail at once
+        self._nodes = deque(nodes)
+        self._nodes.rotate(random.SystemRandom().randrange(len(nodes)))  # workers begin at different nodes
+        self._timeout = timeout
+        self._answered = -math.inf  # when a node answered last
+        self._searching = False
+
+    def close(self) -> None:
+        for node in self._nodes:
+            node.pool.close()
+
+    def is_probing(self, once: bool) -> bool:
+        """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
+        return self.lost or (not once and self._due() is not None)
+
+    def call(self, path: str, bodies: Sequence[bytes], once: bool, since: float) -> Steps[P, list[Answer]]:
+        """Send requests to one node after another, or raise WeirError. With once, only one may process them."""
+        if not self.lost:
+            return (yield from self._try_nodes(path, bodies, once, since))
+        if self._searching:
+            raise AwayError("no weir node has answered lately")
+        self._searching = True
+        try:
+            return (yield from self._try_nodes(path, bodies, once, since))
+        finally:
+            self._searching = False
+
+    def _try_nodes(self, path: str, bodies: Sequence[bytes], once: bool, since: float) -> Steps[P, list[Answer]]:
+        began, body, failures = monotonic(), b"[%b]" % b",".join(bodies), {}
+        nodes = self._order(once)
+        alone = len(nodes) == 1
+        if alone and not self.lost:
+            nodes *= 2  # the address may stand for several nodes, so try another connection
+        # Requests wait for milliseconds. If it took longer, this process was busy, so the call still gets half.
+        left = self._timeout - min(began - since, self._timeout / 2)
+        doubtful = False  # whether a node may have processed a try that failed
+        while nodes and left > 0:
+            share = left if alone and once else min(left, max(left / len(nodes), self._timeout / 4))
+            node, sent = nodes.pop(0), monotonic()
+            node.calls += 1
+            try:
+                answers = read_answers((yield node.pool, path, body, share), len(bodies), node.url)
+            except RequestError:
+                self._succeeded(node)
+                raise
+            except OSError as error:
+                left -= min(share, monotonic() - sent)
+                node.skip_until = monotonic() + SKIP_TIME
+                node.pool.close()
+                failures[node.url] = str(error) or "timed out"
+                doubtful |= not isinstance(error, NotProcessedError)
+                if once and doubtful:
+                    raise _away(failures) from error
+            else:
+                self._succeeded(node)
+                if doubtful:
+                    mark_repeated(path, bodies, answers)
+                return answers
+            finally:
+                node.calls -= 1
+        self.lost |= self._answered < began
+        raise _away(failures)
+
+    def _order(self, once: bool) -> list[Node[P]]:
+        """Return a failed node that is due for a test, then healthy nodes by their calls, then failed nodes.
+
+        A call that can be sent only once would be lost at a node that still hangs, so it tests none.
+        """
+        self._nodes.rotate()
+        if due := None if once else self._due():
+            due.skip_until = monotonic() + SKIP_TIME  # other calls keep skipping it
+        return sorted(self._nodes, key=lambda node: -1 if node is due else math.inf if node.skip_until else node.calls)
+
+    def _due(self) -> Node[P] | None:
+        for node in self._nodes:
+            if 0 < node.skip_until <= monotonic():
+                return node
+        return None
+
+    def _succeeded(self, node: Node[P]) -> None:
+        node.skip_until, self._answered, self.lost = 0, monotonic(), False
+
+
+def _away(failures: dict[str, str]) -> AwayError:
+    return AwayError("no weir node answered: " + "; ".join(f"{url}: {why}" for url, why in failures.items()))

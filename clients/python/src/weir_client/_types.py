@@ -1,0 +1,135 @@
+"""Requests and answers. Their fields are those of the HTTP API, which docs/api.md explains."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Any, Literal, Required, TypedDict
+
+from ._errors import RequestError
+
+JSON = Mapping[str, Any]
+Action = Literal["take", "peek", "charge", "refund", "reset", "renew", "release"]
+
+
+class Caller(TypedDict, total=False):
+    """The sender of a request. Without an account, its address counts."""
+
+    account: str | int | None
+    credential: str
+    application: str | int | None
+    bot: bool
+    flags: Sequence[str]
+    ip: str | None
+
+
+class Details(TypedDict, total=False):
+    """The fields of a request that neither its path nor its caller determines."""
+
+    when: Sequence[str]
+    email: str | None
+    cost: int
+    limits: Mapping[str, int]
+    billing_day: int
+    mode: Literal["all"]
+    locale: str | None
+    accept_language: str | None
+    test: Mapping[str, int]
+
+
+class Request(Details, total=False):
+    """A request to the API. It has a route, or buckets, or a method and a percent-encoded path."""
+
+    route: str
+    buckets: Sequence[str]
+    method: str
+    path: str
+    caller: Caller
+    params: Mapping[str, str | int]
+    costs: Mapping[str, int]
+    action: Action
+    hold: str
+    reserved_at: str
+
+
+class AllowanceRequest(TypedDict, total=False):
+    """A request about a limit inside a handler."""
+
+    action: Literal["take", "peek", "succeed", "fail", "issue", "impose", "reset"]
+    subject: Mapping[str, str | int]
+    params: Mapping[str, str | int]
+    delay: str
+    locale: str | None
+    accept_language: str | None
+    test: Mapping[str, int]
+
+
+class Check(TypedDict, total=False):
+    """A limit that is not in the policy. It has a window, a period or a hold."""
+
+    key: Required[str | int]
+    limit: Required[int]
+    window: str
+    period: str
+    zone: str
+    starts: str | int
+    hold: str
+    cost: int
+    group: str | int
+
+
+class CheckOptions(TypedDict, total=False):
+    """The fields that apply to all checks of a call."""
+
+    action: Action
+    mode: Literal["all", "each"]
+    hold: str
+    reserved_at: str
+
+
+@dataclass(slots=True, kw_only=True)
+class Result:
+    """The state of one bucket, true if it allows the request. Times are in seconds."""
+
+    allowed: bool
+    bucket: str = ""
+    limit: int = 0
+    remaining: int = 0
+    retry_after: float = 0
+    reset_after: float = 0
+    used: int = 0  # only of periods and slots
+    debt: int = 0
+    never: bool = False
+    enforced: bool = True
+
+    def __bool__(self) -> bool:
+        return self.allowed
+
+
+@dataclass(slots=True, kw_only=True)
+class Decision:
+    """Weir's answer, true if the request may go ahead. Otherwise send its status, headers and body.
+
+    An answer to checks has no response, and has its results in checks instead of buckets.
+    """
+
+    allowed: bool
+    reason: str = ""
+    status: int = 0
+    headers: dict[str, str] = field(default_factory=dict)
+    body: Any = None
+    effects: Sequence[str] = ()
+    buckets: Sequence[Result] = ()
+    checks: Sequence[Result] = ()
+    degraded: bool = False
+    taken: bool = False
+    away: bool = False  # no node answered, so when_away has decided
+    error: RequestError | None = None  # only from decide_all; other methods raise it
+    reserved_at: str = ""
+    hold: str = ""
+    hold_for: float = 0
+    # Only for a peek at slow mode:
+    retry_after: float = 0
+    next_allowed_at: str | None = None
+    can_bypass: bool = False
+
+    def __bool__(self) -> bool:
+        return self.allowed

@@ -1,0 +1,112 @@
+"""The JSON of calls, and what each response means."""
+
+import hashlib
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from typing import Any, TypeVar
+
+import orjson
+
+from ._errors import AwayError, NotProcessedError, ProxyError, RequestError, WeirError
+from ._http import Response
+from ._types import JSON, Decision, Result
+
+T = TypeVar("T", Decision, Result)
+Answer = Decision | WeirError
+
+DECIDE = "v1/decide"
+CHECK = "v1/check"
+ALLOWANCES = "v1/allowances/"
+MAX_ID = 256  # bytes
+
+# A second charge would double a debt, and a second refund would admit more than the limit.
+MUST_NOT_REPEAT = ("charge", "refund")
+# These actions only change buckets, so when_away cannot answer in place of a node.
+NEEDS_NODE = ("charge", "refund", "reset", "renew", "release")
+
+# The details with which nodes turn a call away. A proxy may send the same status after forwarding it.
+_TURNED_AWAY = (
+    "this node is not ready to decide",
+    "too many connections",
+    "too many long bodies at once",
+    "the request did not arrive in time",
+)
+
+
+def encode(value: object) -> bytes:
+    return orjson.dumps(value, _plain, orjson.OPT_NON_STR_KEYS)  # the option admits keys of a StrEnum
+
+
+def _plain(value: Any) -> object:
+    return dict(value) if isinstance(value, Mapping) else sorted(value)
+
+
+def units(name: str, value: object) -> int:
+    """Return a valid cost. JSON would turn None and NaN into null, which means the default cost."""
+    if not isinstance(value, int) or isinstance(value, bool) or value < 0:
+        raise ValueError(f"{name}: must be an int, 0 or more")
+    return value
+
+
+def identifier(text: str, secret: bool = False) -> str:
+    """Return a value that weir accepts. All clients hash secrets and long values alike, so they share buckets."""
+    data = text.encode(errors="backslashreplace")
+    return hashlib.sha256(data).hexdigest() if secret or len(data) > MAX_ID else data.decode()
+
+
+def read_answers(response: Response, count: int, url: str) -> list[Answer]:
+    """Return an answer for each request. Raise RequestError for a rejected call, or OSError if the node failed."""
+    if response.status != 200:
+        raise _failure(response, url)
+    with suppress(ValueError, TypeError, KeyError, AttributeError):
+        items = orjson.loads(response.body)
+        if len(items) == count:
+            if all("error" in item and item["error"]["status"] == 503 for item in items):
+                raise NotProcessedError("the node is not ready")
+            return [_answer(item) for item in items]
+    raise ConnectionError("the answer is not weir's")
+
+
+def mark_repeated(path: str, bodies: Sequence[bytes], answers: Sequence[Answer]) -> None:
+    """Mark the answers to takes and allowances as degraded, because an earlier try may have counted, too."""
+    for body, answer in zip(bodies, answers, strict=True):
+        if not isinstance(answer, Decision) or answer.degraded:
+            continue
+        if path.startswith(ALLOWANCES):
+            answer.degraded = True
+        elif (orjson.loads(body).get("action") or "take") == "take":
+            answer.degraded, answer.taken = True, answer.allowed
+
+
+def _failure(response: Response, url: str) -> Exception:
+    status, problem = response.status, None
+    if response.content_type.startswith(b"application/problem+json"):
+        with suppress(ValueError, TypeError, KeyError):
+            problem = _problem(orjson.loads(response.body))
+    if status in (408, 503) and problem and problem.detail in _TURNED_AWAY:
+        return NotProcessedError(problem.detail)
+    if 400 <= status < 500 and status != 408:
+        return problem or ProxyError(status, f"HTTP {status}, but not from weir; check what listens at {url}")
+    return ConnectionError(f"HTTP {status}")
+
+
+def _problem(fields: JSON) -> RequestError:
+    return RequestError(fields["status"], fields["detail"], fields.get("field", ""))
+
+
+def _answer(fields: dict[str, Any]) -> Answer:
+    if "error" in fields:
+        problem = _problem(fields["error"])
+        return problem if problem.status < 500 else AwayError(f"a weir node failed to decide: {problem}")
+    if not isinstance(fields["allowed"], bool):
+        raise TypeError("allowed: not a boolean")
+    results = "checks" if "checks" in fields else "buckets"
+    fields[results] = [_build(Result, result) for result in fields[results]]
+    return _build(Decision, fields)
+
+
+def _build(kind: type[T], fields: JSON) -> T:
+    try:
+        return kind(**fields)
+    except TypeError:  # a newer node sends more fields
+        return kind(**{name: value for name, value in fields.items() if name in kind.__dataclass_fields__})

@@ -1,0 +1,103 @@
+"""Middleware for FastAPI, Starlette and other ASGI applications."""
+
+import inspect
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
+from contextlib import AsyncExitStack
+from typing import Any, TypeVar
+
+from ._async_client import AsyncClient
+from ._errors import RequestError
+from ._middleware import Params, describe, further_headers, recover, refusal
+from ._types import Caller, Decision, Details, Request
+
+__all__ = ["WeirMiddleware"]
+
+_T = TypeVar("_T")
+_Scope = MutableMapping[str, Any]
+_Message = MutableMapping[str, Any]
+_Receive = Callable[[], Awaitable[_Message]]
+_Send = Callable[[_Message], Awaitable[None]]
+_Part = Callable[[_Scope], _T | Awaitable[_T | None] | None]
+
+
+class WeirMiddleware:
+    """Limits every request by the policy's route for its method and path. A WebSocket counts as one GET.
+
+    caller, params, costs and details get the scope and return those parts of the request to weir. The
+    caller's ip is that of the scope's client by default. revoke_session runs before a refusal with that
+    effect is sent. All of them may be coroutine functions.
+    """
+
+    def __init__(
+        self,
+        app: Callable[[_Scope, _Receive, _Send], Awaitable[None]],
+        client: AsyncClient,
+        *,
+        caller: _Part[Caller] | None = None,
+        params: _Part[Params] | None = None,
+        costs: _Part[Mapping[str, int]] | None = None,
+        details: _Part[Details] | None = None,
+        revoke_session: Callable[[_Scope, Decision], object] | None = None,
+    ) -> None:
+        if not isinstance(client, AsyncClient):
+            raise TypeError("client: ASGI needs a weir_client.AsyncClient")
+        self.app = app
+        self._client = client
+        self._parts: dict[str, Any] = {"caller": caller, "params": params, "costs": costs, "details": details}
+        self._revoke_session = revoke_session
+
+    async def __call__(self, scope: _Scope, receive: _Receive, send: _Send) -> None:
+        if scope["type"] not in ("http", "websocket"):
+            return await self.app(scope, receive, send)
+        request, decision = await self._decide(scope)
+        if self._revoke_session and "revoke_session" in decision.effects:
+            await _awaited(self._revoke_session(scope, decision))
+        if not decision:
+            return await _refuse(scope, send, decision)
+
+        async def respond(message: _Message) -> None:
+            if decision.headers and message["type"] in ("http.response.start", "websocket.accept"):
+                headers = list(message.get("headers") or ())
+                further = further_headers(decision, {name.decode("latin-1").lower() for name, _ in headers})
+                message = {**message, "headers": headers + _encoded(further)}
+            await send(message)
+            if message["type"] == "http.response.body" and not message.get("more_body"):
+                await slots.aclose()  # the application may go on with background tasks
+
+        async with AsyncExitStack() as slots:
+            if decision.hold:
+                await slots.enter_async_context(self._client.keep(request, decision))
+            await self.app(scope, receive, respond)
+
+    async def _decide(self, scope: _Scope) -> tuple[Request, Decision]:
+        method, headers = scope.get("method", "GET"), dict(scope["headers"])
+        path, root = scope["path"], scope.get("root_path", "")
+        if f"{path}/".startswith(f"{root}/"):  # routers serve a path with and without this prefix
+            path = path.removeprefix(root)
+        ip, _ = scope.get("client") or (None, None)
+        language = headers.get(b"accept-language", b"").decode("latin-1")
+        parts = {name: await _awaited(part(scope)) for name, part in self._parts.items() if part}
+        request = describe(method, path.encode(errors="surrogatepass"), ip, language, **parts)
+        try:
+            return request, await self._client.decide(request)
+        except RequestError as error:
+            return request, recover(error, method == "OPTIONS" and b"access-control-request-method" in headers)
+
+
+async def _refuse(scope: _Scope, send: _Send, decision: Decision) -> None:
+    kind = "http.response"
+    if scope["type"] == "websocket":
+        kind = "websocket.http.response"
+        if kind not in (scope.get("extensions") or ()):
+            return await send({"type": "websocket.close"})  # the server answers with a 403
+    headers, body = refusal(decision, scope.get("method", "GET"))
+    await send({"type": f"{kind}.start", "status": decision.status, "headers": _encoded(headers)})
+    await send({"type": f"{kind}.body", "body": body})
+
+
+def _encoded(headers: Iterable[tuple[str, str]]) -> list[tuple[bytes, bytes]]:
+    return [(name.lower().encode(), value.encode()) for name, value in headers]
+
+
+async def _awaited(value: Any) -> Any:
+    return await value if inspect.isawaitable(value) else value

@@ -1,0 +1,114 @@
+"""Real and fake nodes, and a way to run one test with both clients."""
+
+import asyncio
+import inspect
+import json
+import socket
+import subprocess
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
+
+from weir_client import AsyncReservation
+
+HERE = Path(__file__).parent
+PATIENCE = 60  # seconds; only a failing test waits that long
+ALLOWED = {"allowed": True, "degraded": False, "headers": {}, "effects": [], "buckets": []}
+
+Connect = Callable[..., Any]
+
+
+class Node:
+    """A process of weir with policy.yaml."""
+
+    def __init__(self, binary: str, *flags: str) -> None:
+        self._command = [binary, "serve", f"--policy={HERE / 'policy.yaml'}", "--log-level=error", *flags]
+        self.addresses = dict.fromkeys(("http", "admin", "gossip", "rpc"), "127.0.0.1:0")
+
+    def __enter__(self) -> "Node":
+        self.start()
+        return self
+
+    def start(self) -> None:
+        flags = [f"--{name}={address}" for name, address in self.addresses.items()]
+        self._process = subprocess.Popen(self._command + flags, stdout=subprocess.PIPE, text=True)
+        assert self._process.stdout
+        ready = self._process.stdout.readline()
+        assert " ready " in ready
+        self.addresses = dict(word.split("=") for word in ready.split() if "=" in word)
+        self.host = self.addresses["http"]
+        self.url = f"http://{self.host}"
+
+    def __exit__(self, *_: object) -> None:
+        self._process.kill()
+        self._process.communicate()
+
+    def stop(self) -> None:
+        self._process.terminate()
+        self._process.communicate(timeout=PATIENCE)
+
+
+def response(body: object, status: int = 200, content_type: str = "application/json") -> bytes:
+    text = body if isinstance(body, str) else json.dumps(body)
+    return f"HTTP/1.1 {status} -\r\nContent-Type: {content_type}\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
+
+
+class Fake(ThreadingHTTPServer):
+    """Records calls and answers them with reply. A reply without Content-Length ends the connection."""
+
+    request_queue_size = 128
+
+    def __init__(self) -> None:
+        super().__init__(("127.0.0.1", 0), _Handler)
+        self.url = f"http://127.0.0.1:{self.server_port}"
+        self.calls: list[Any] = []
+        self.ports: list[int] = []
+        self.reply: Callable[[Any], bytes] = lambda requests: response([ALLOWED] * len(requests))
+        threading.Thread(target=self.serve_forever, args=(0.002,)).start()
+
+
+class _Handler(BaseHTTPRequestHandler):
+    server: Fake
+
+    def do_POST(self) -> None:
+        requests = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        self.server.calls.append(requests)
+        self.server.ports.append(self.client_address[1])
+        reply = self.server.reply(requests)
+        self.close_connection = b"Content-Length" not in reply
+        with suppress(ConnectionError):
+            self.wfile.write(reply)
+
+
+def host_of(listener: socket.socket) -> str:
+    return f"127.0.0.1:{listener.getsockname()[1]}"
+
+
+class Blocking:
+    """Gives an AsyncClient the interface of a Client. Its loop runs in another thread."""
+
+    def __init__(self, target: Any, loop: asyncio.AbstractEventLoop) -> None:
+        self._target, self._loop = target, loop
+
+    def __getattr__(self, name: str) -> Any:
+        member = getattr(self._target, "aclose" if name == "close" else name)
+
+        def call(*args: Any, **options: Any) -> Any:
+            result = member(*args, **options)
+            if inspect.iscoroutine(result):
+                result = asyncio.run_coroutine_threadsafe(result, self._loop).result(PATIENCE)
+            return Blocking(result, self._loop) if name == "keep" or isinstance(result, AsyncReservation) else result
+
+        return call if callable(member) else member
+
+    def __bool__(self) -> bool:
+        return bool(self._target)
+
+    def __enter__(self) -> Any:
+        return self.__aenter__()
+
+    def __exit__(self, *error: object) -> Any:
+        return self.__aexit__(*error)

@@ -1,0 +1,156 @@
+import asyncio
+import hashlib
+from collections.abc import Iterator
+from contextlib import ExitStack, suppress
+from typing import Any
+
+import fastapi
+import flask
+import httpx
+import pytest
+from django.conf import settings  # type: ignore[import-untyped]
+from django.core.wsgi import get_wsgi_application  # type: ignore[import-untyped]
+from django.http import HttpResponse  # type: ignore[import-untyped]
+from django.urls import re_path  # type: ignore[import-untyped]
+from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
+from starlette.testclient import TestClient, WebSocketDenialResponse
+
+from weir_client import AsyncClient, Client, Request, RequestError, asgi, wsgi
+
+METHODS = ["GET", "POST", "OPTIONS"]
+urlpatterns = [re_path("", lambda _: HttpResponse("ok"))]
+settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], LOGGING_CONFIG=None)
+
+
+@pytest.fixture(params=["fastapi", "flask", "django"])
+def serve(request: pytest.FixtureRequest, key: str) -> Iterator[Connect]:
+    """Creates an application that answers every path, and returns a client that calls it in this process."""
+
+    def serve(url: str, **options: Any) -> Any:
+        options = {"caller": lambda _: {"account": key}, **options}
+        app: Any
+        if request.param == "fastapi":
+            app = fastapi.FastAPI()
+            app.add_api_route("/{path:path}", lambda: "ok", methods=METHODS)
+            weir = AsyncClient(url, when_away="closed", timeout=PATIENCE)
+            app.add_middleware(asgi.WeirMiddleware, client=weir, **options)
+            return stack.enter_context(TestClient(app, client=("203.0.113.7", 1)))
+        if request.param == "flask":
+            app = flask.Flask(__name__)
+            app.add_url_rule("/<path:path>", "all", lambda path: "ok", methods=METHODS)
+        else:
+            app = get_wsgi_application()
+        app = wsgi.WeirMiddleware(
+            app, stack.enter_context(Client(url, when_away="closed", timeout=PATIENCE)), **options
+        )
+        return httpx.Client(transport=httpx.WSGITransport(app, remote_addr="203.0.113.7"), base_url="http://testserver")
+
+    with ExitStack() as stack:
+        yield serve
+
+
+def test_limits_by_method_and_path(serve: Connect, node: Node) -> None:
+    api = serve(node.url)
+    answers = [api.post(path) for path in ("/login", "/%6cogin", "/login?again")]
+    assert [(a.status_code, a.headers["X-Left"]) for a in answers] == [(200, "1"), (200, "0"), (429, "0")]
+    assert (answers[2].json()["code"], answers[2].headers["Content-Type"]) == ("RATE_LIMITED", "application/json")
+    assert [api.get(f"/items/{i}").status_code for i in ("a", "a%3F", "a%25", "a", "%00")] == [200, 200, 200, 429, 400]
+    assert api.head("/items/a").status_code == 429
+
+
+def test_params_and_costs(serve: Connect, node: Node, key: str) -> None:
+    api = serve(
+        node.url, params=lambda _: {"org": key * 20}, costs=lambda _: {"rows": 4}, details=lambda _: {"email": 5}
+    )
+    answers = [api.get("/team", headers={"Accept-Language": "de," * 1000}) for _ in range(3)]
+    assert [a.status_code for a in answers] == [200, 200, 503]
+
+
+def test_faults_of_the_application_do_not_pass(serve: Connect, node: Node) -> None:
+    with pytest.raises(RequestError, match="org"):
+        serve(node.url, params=lambda _: {"org": ""}).get("/team")
+    with pytest.raises(ValueError, match="rows"):
+        serve(node.url, costs=lambda _: {"rows": None}).get("/team")
+    with pytest.raises(RequestError, match="route"):
+        serve(node.url).options("/unlisted")
+    assert serve(node.url).options("/unlisted", headers={"Access-Control-Request-Method": "GET"}).status_code == 200
+
+
+def test_request_and_revocation(serve: Connect, fake: Fake) -> None:
+    revoked: list[int] = []
+    refusal = {
+        "allowed": False,
+        "status": 420,
+        "body": [],
+        "effects": ["revoke_session"],
+        "headers": {"content-type": "a/b"},
+    }
+    fake.reply = lambda _: response([ALLOWED | refusal])
+    params = {"token": b"secret", "id": 0, "absent": None}
+    api = serve(fake.url, caller=None, params=lambda _: params, revoke_session=lambda _, d: revoked.append(d.status))
+    answer = api.get("/a%20b?secret", headers={"X-Forwarded-For": "198.51.100.1"})
+    assert (answer.status_code, answer.headers["Content-Type"], answer.text, revoked) == (420, "a/b", "[]", [420])
+    sent = {"token": hashlib.sha256(b"secret").hexdigest(), "id": "0"}
+    assert fake.calls == [[{"method": "GET", "path": "/a%20b", "caller": {"ip": "203.0.113.7"}, "params": sent}]]
+
+
+def test_fails_closed(serve: Connect, dead: str) -> None:
+    answer = serve(f"http://{dead}").post("/login")
+    assert (answer.status_code, answer.headers["Retry-After"]) == (503, "1")
+
+
+def test_root_path_and_websockets(node: Node, key: str) -> None:
+    app, weir = fastapi.FastAPI(), AsyncClient(node.url, when_away="raise", timeout=PATIENCE)
+    app.add_middleware(asgi.WeirMiddleware, client=weir, caller=lambda _: {"account": key})
+    app.post("/login")(lambda: "ok")
+    app.router.add_websocket_route("/items/1", lambda socket: socket.accept())
+    with TestClient(app, root_path="/api") as api:
+        assert [api.post(path).status_code for path in ("/login", "/api/login", "/api/login")] == [200, 200, 429]
+        with pytest.raises(WebSocketDenialResponse) as denial, api.websocket_connect("/items/1"):
+            api.websocket_connect("/items/1").__enter__()
+        assert denial.value.status_code == 429
+
+
+@pytest.mark.parametrize("end", ["complete", "failure", "disconnect"])
+def test_wsgi_holds_a_slot_while_it_streams(node: Node, key: str, end: str) -> None:
+    peek: Request = {"route": "GET /stream", "caller": {"account": key}, "action": "peek"}
+    weir = Client(node.url, when_away="raise", timeout=PATIENCE)
+
+    def app(*_: Any) -> Iterator[bytes]:
+        if end == "failure":
+            raise KeyError
+        return (weir.decide(peek).reason.encode() for _ in range(2))
+
+    limited: Any = wsgi.WeirMiddleware(app, weir, caller=lambda _: {"account": key})
+    with suppress(KeyError):
+        body = limited({"REQUEST_METHOD": "GET", "PATH_INFO": "/stream"}, None)
+        if end == "complete":
+            assert list(body) == [b"concurrency"] * 2
+        body.close()
+    assert weir.decide(peek)
+
+
+@pytest.mark.parametrize("error", [None, OSError, asyncio.CancelledError])
+def test_asgi_holds_a_slot_while_it_streams(node: Node, key: str, error: type[BaseException] | None) -> None:
+    peek: Request = {"route": "GET /stream", "caller": {"account": key}, "action": "peek"}
+    weir, free = AsyncClient(node.url, when_away="raise", timeout=PATIENCE), []
+
+    async def observe(_: object = None) -> Any:
+        free.append((await weir.decide(peek)).allowed)
+
+    async def app(scope: Any, receive: Any, send: Any) -> None:
+        await send({"type": "http.response.body", "more_body": True})
+        if error:
+            raise error
+        await send({"type": "http.response.body"})
+        await observe()  # a background task
+
+    async def main() -> None:
+        limited = asgi.WeirMiddleware(app, weir, caller=lambda _: asyncio.sleep(0, peek["caller"]))
+        async with weir:
+            with suppress(OSError, asyncio.CancelledError):
+                await limited({"type": "http", "method": "GET", "path": "/stream", "headers": []}, observe, observe)
+            await observe()
+
+    asyncio.run(main())
+    assert free == ([False, True] if error else [False, False, True, True])
