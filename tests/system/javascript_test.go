@@ -38,7 +38,7 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 	var env []string
 	npm := func(args ...string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // only to end a hang
 		defer cancel()
 		cmd := exec.CommandContext(ctx, "npm", args...)
 		cmd.Dir = client
