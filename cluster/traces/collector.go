@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
 // Collector describes an OTLP collector.
@@ -23,10 +23,10 @@ type Collector struct {
 	Authorities  *x509.CertPool    // trusted for TLS; nil: the system's
 	Certificates []tls.Certificate // of this node, if the collector demands one
 
-	// NewUploader, if set, returns the OTLP client, such as that of package otlptracehttp. The
+	// NewExporter, if set, returns the exporter, such as that of package otlptracehttp. The
 	// HTTP client sends all its requests to URL, with Headers. By default each batch is posted
 	// once, uncompressed.
-	NewUploader func(*http.Client) otlptrace.Client
+	NewExporter func(*http.Client) (sdktrace.SpanExporter, error)
 }
 
 // FromEnvironment returns the collector that the standard variables of OpenTelemetry name, or
@@ -128,7 +128,7 @@ func (c *Collector) client() (*http.Client, error) {
 	}, nil
 }
 
-// transport sends every request to the collector. Uploaders never see its URL, so they can
+// transport sends every request to the collector. Exporters never see its URL, so they can
 // neither drop a password or query from it nor show them in errors.
 type transport struct {
 	*http.Transport

@@ -5,13 +5,12 @@ import (
 	"log/slog"
 	"net/http"
 
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 )
 
-// exporter gives OpenTelemetry's exporter a deadline and the node's log.
+// exporter gives another exporter a deadline and the node's log.
 type exporter struct {
-	otlp   *otlptrace.Exporter
+	otlp   sdktrace.SpanExporter
 	to     *Collector
 	client *http.Client
 	log    *slog.Logger
@@ -26,13 +25,11 @@ func newExporter(to *Collector, log *slog.Logger) (*exporter, error) {
 	if err != nil {
 		return nil, err
 	}
-	var uploader otlptrace.Client = plainUploader{client}
-	if to.NewUploader != nil {
-		uploader = to.NewUploader(client)
-	}
-	e := &exporter{to: to, client: client, log: log, closed: make(chan struct{})}
-	if e.otlp, err = otlptrace.New(context.Background(), uploader); err != nil {
-		return nil, err
+	e := &exporter{otlp: plainExporter{client}, to: to, client: client, log: log, closed: make(chan struct{})}
+	if to.NewExporter != nil {
+		if e.otlp, err = to.NewExporter(client); err != nil {
+			return nil, err
+		}
 	}
 	e.ending, e.giveUp = context.WithCancel(context.Background())
 	return e, nil

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
+	collectorpb "go.opentelemetry.io/proto/slim/otlp/collector/trace/v1"
 	"go.uber.org/goleak"
 	"google.golang.org/protobuf/proto"
 )
@@ -120,9 +120,9 @@ func TestLogsRejectionByCollector(t *testing.T) {
 		{200, nil, ""},
 		{202, &collectorpb.ExportTraceServiceResponse{PartialSuccess: &collectorpb.ExportTracePartialSuccess{ErrorMessage: "well"}}, ""},
 		{200, &collectorpb.ExportTraceServiceResponse{PartialSuccess: &collectorpb.ExportTracePartialSuccess{RejectedSpans: 1, ErrorMessage: "too old"}},
-			`"traces export: 1 spans were rejected: \"too old\""`},
-		{302, nil, `"traces export: HTTP 302"`},
-		{401, nil, `"traces export: HTTP 401"`},
+			`"1 of 1 spans were rejected: \"too old\""`},
+		{302, nil, `"HTTP 302"`},
+		{401, nil, `"HTTP 401"`},
 	} {
 		if got := send(t, tt.status, tt.reply); got != tt.want {
 			t.Errorf("after %d %v: %s, want %s", tt.status, tt.reply, got, tt.want)

@@ -3,11 +3,12 @@
 package otlp
 
 import (
+	"context"
 	"net/http"
 	"time"
 
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace"
 	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	sdktrace "go.opentelemetry.io/otel/sdk/trace"
 
 	"weir/cluster/traces"
 )
@@ -18,8 +19,8 @@ func WithUploader(c *traces.Collector) *traces.Collector {
 		return nil
 	}
 	with := *c
-	with.NewUploader = func(client *http.Client) otlptrace.Client {
-		return otlptracehttp.NewClient(
+	with.NewExporter = func(client *http.Client) (sdktrace.SpanExporter, error) {
+		return otlptracehttp.New(context.Background(),
 			otlptracehttp.WithHTTPClient(client),
 			// The client has the real URL and TLS. Errors show this URL, which holds no secret.
 			otlptracehttp.WithEndpointURL("https://collector/v1/traces"),
