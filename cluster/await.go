@@ -61,11 +61,11 @@ func (c *Cluster) AwaitEmpty(ctx context.Context) error {
 // without loss.
 func (c *Cluster) Retire(ctx context.Context) error {
 	now := c.now()
-	var out holder.Out
+	out := newOutput()
 	for i := range c.partitions {
-		c.step(uint32(i), &out, func(p *holder.Partition) { p.Retire(now, &out) })
+		c.step(uint32(i), &out.Out, func(p *holder.Partition) { p.Retire(now, &out.Out) })
 	}
-	c.emit(&out)
+	c.emit(out)
 	return c.Await(ctx, func(*ring.View) bool {
 		return c.all(func(_ uint32, s holder.Status) bool { return !s.BackupLags })
 	})

@@ -35,6 +35,12 @@ func (c *Cluster) adoptView() {
 	current.closeReplaced(old)
 }
 
+// untilNext returns the time until periodic work is due again. All periods count from the first
+// heartbeat, so that an idle node wakes up once for all its work.
+func (c *Cluster) untilNext(period time.Duration) time.Duration {
+	return period - (time.Duration(c.now()-c.opened.Load())+period-shortBeat)%period
+}
+
 // sendHeartbeats sends heartbeats. It has its own goroutine, because tickPartitions waits for locks of
 // partitions, and long calculations can hold these.
 func (c *Cluster) sendHeartbeats() {
@@ -47,12 +53,12 @@ func (c *Cluster) sendHeartbeats() {
 			return
 		case <-due.C:
 		}
-		due.Reset(holder.Beat)
+		due.Reset(c.untilNext(holder.Beat))
 		c.reviewCapabilities()
-		var out holder.Out
+		out := newOutput()
 		now := c.now()
-		c.peers.Tick(now, &out)
-		c.emit(&out)
+		c.peers.Tick(now, &out.Out)
+		c.emit(out)
 		if by := time.Duration(now - last); by >= longPause {
 			c.logPause(by)
 		}
@@ -62,22 +68,17 @@ func (c *Cluster) sendHeartbeats() {
 
 // tickPartitions ticks the partitions that have something to do.
 func (c *Cluster) tickPartitions() {
-	ticker := time.NewTicker(shortBeat)
-	defer ticker.Stop()
-	last := int64(0)
+	due := time.NewTimer(shortBeat)
+	defer due.Stop()
 	var before holder.Situation
 	for {
 		select {
 		case <-c.stop:
 			return
-		case <-ticker.C:
+		case <-due.C:
 		}
 		now := c.now()
-		if now-last < int64(holder.Beat) {
-			c.tick(now, func(p *partition) bool { return p.busy.Load() })
-			continue
-		}
-		last = now
+		due.Reset(holder.Beat) // not sooner, or a partition would hold its next batch back for a whole beat
 		situation := c.peers.Situation(now)
 		c.tick(now, func(p *partition) bool { return situation != before || now >= p.idleUntil.Load() })
 		before = situation
@@ -86,15 +87,32 @@ func (c *Cluster) tickPartitions() {
 	}
 }
 
+// tickBusy ticks the busy partitions, and sleeps while there are none.
+func (c *Cluster) tickBusy() {
+	for {
+		select {
+		case <-c.stop:
+			return
+		case <-c.busy:
+		}
+		select {
+		case <-c.stop:
+			return
+		case <-time.After(c.untilNext(shortBeat)):
+		}
+		c.tick(c.now(), func(p *partition) bool { return p.busy.Load() })
+	}
+}
+
 // tick ticks the partitions that are due.
 func (c *Cluster) tick(now int64, due func(*partition) bool) {
-	var out holder.Out
+	out := newOutput()
 	for i := range c.partitions {
 		if due(&c.partitions[i]) {
-			c.step(uint32(i), &out, func(p *holder.Partition) { p.Tick(now, &out) })
+			c.step(uint32(i), &out.Out, func(p *holder.Partition) { p.Tick(now, &out.Out) })
 		}
 	}
-	c.emit(&out)
+	c.emit(out)
 }
 
 // fellBehind is called when this node's clock has stood still while a peer's clock went on. This

@@ -66,6 +66,8 @@ type Cluster struct {
 	extended atomic.Bool   // some node uses periods or slots
 	reassign chan struct{} // receives when other members are to be sidelined
 
+	busy chan struct{} // receives when a step leaves a partition busy
+
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced when members change, and with each beat
 
@@ -99,6 +101,7 @@ func New(config Config) *Cluster {
 		started:  time.Now().Add(-time.Hour), // so that now is never 0
 		changed:  make(chan struct{}),
 		reassign: make(chan struct{}, 1),
+		busy:     make(chan struct{}, 1),
 		stop:     make(chan struct{}),
 		observer: observer{log: config.Log, replicas: config.Replicas, members: make(map[string]*observed)},
 	}
@@ -127,6 +130,7 @@ func (c *Cluster) Open(listener net.Listener) {
 	c.workers.Go(c.follow)
 	c.workers.Go(c.sendHeartbeats)
 	c.workers.Go(c.tickPartitions)
+	c.workers.Go(c.tickBusy)
 	c.workers.Go(c.sweep)
 	c.workers.Go(c.exchangeBlocks)
 }

@@ -55,8 +55,33 @@ type Memory struct {
 	checkResults []leaky.Result // the memory behind results
 	groups       []group
 	undecided    []*group
-	request      rpc.DecideRequest
-	reply        rpc.DecideReply
+	parcels      []parcel
+}
+
+// parcel is the groups for one receiver, with the memory of their calls.
+type parcel struct {
+	to      receiver
+	groups  []*group
+	request rpc.DecideRequest
+	reply   rpc.DecideReply
+}
+
+// pack sorts groups by their next receivers.
+func (m *Memory) pack(groups []*group) []parcel {
+	parcels := m.parcels[:0]
+	for _, g := range groups {
+		to, i := g.next(), 0
+		for i < len(parcels) && parcels[i].to != to {
+			i++
+		}
+		if i == len(parcels) {
+			parcels = slices.Grow(parcels, 1)[:i+1]
+			parcels[i].to, parcels[i].groups = to, parcels[i].groups[:0]
+		}
+		parcels[i].groups = append(parcels[i].groups, g)
+	}
+	m.parcels = parcels
+	return parcels
 }
 
 // reset returns results with room for all checks.
@@ -104,7 +129,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 		}
 	}
 	for len(undecided) > 0 { // at most four times, see holder.Path
-		c.send(ctx, undecided, memory)
+		c.send(ctx, memory.pack(undecided))
 		undecided = slices.DeleteFunc(undecided, func(g *group) bool { return c.finish(ctx, g) })
 	}
 	if opts.Action.GivesBack() && opts.Action != leaky.Release { // refusals of slots are not cached
@@ -167,28 +192,23 @@ func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memor
 	return memory.undecided
 }
 
-// send sends each group to the next node on its path.
-func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
-	first := groups[0].next()
-	if !slices.ContainsFunc(groups, func(g *group) bool { return g.next() != first }) {
-		c.sendTo(ctx, first, groups, memory) // the usual case needs no goroutine
-		return
+// send sends the parcels at the same time.
+func (c *Cluster) send(ctx context.Context, parcels []parcel) {
+	if others := parcels[1:]; len(others) > 0 {
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		for i := range others {
+			calls.Go(func() { c.sendTo(ctx, &others[i]) })
+		}
 	}
-	byReceiver := make(map[receiver][]*group)
-	for _, g := range groups {
-		byReceiver[g.next()] = append(byReceiver[g.next()], g)
-	}
-	var calls sync.WaitGroup
-	for to, groups := range byReceiver {
-		calls.Go(func() { c.sendTo(ctx, to, groups, new(Memory)) })
-	}
-	calls.Wait()
+	c.sendTo(ctx, &parcels[0])
 }
 
 // sendTo sends groups to one node, which may be this one.
-func (c *Cluster) sendTo(ctx context.Context, to receiver, groups []*group, memory *Memory) {
+func (c *Cluster) sendTo(ctx context.Context, p *parcel) {
+	to, groups := p.to, p.groups
 	if to.node != c.self {
-		c.forward(ctx, to, groups, memory)
+		c.forward(ctx, to, groups, p)
 		return
 	}
 	for _, g := range groups {
@@ -202,7 +222,7 @@ func (c *Cluster) sendTo(ctx context.Context, to receiver, groups []*group, memo
 
 // forward sends groups to another node, with as few calls as possible. The calls follow one
 // another, so that the node decides the groups in order.
-func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, memory *Memory) {
+func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, memory *parcel) {
 	for len(groups) > 0 {
 		batch, rest := nextBatch(groups)
 		version, sent := c.refusals.version.Load(), c.now()

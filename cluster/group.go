@@ -102,7 +102,7 @@ func nextBatch(groups []*group) (batch, rest []*group) {
 var errNoMember = errors.New("no such member")
 
 // call sends groups to another node, and stores its answer in them.
-func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeout time.Duration, memory *Memory) error {
+func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeout time.Duration, memory *parcel) error {
 	p := c.members.Load().peer(to.node)
 	if p == nil {
 		return &rpc.Error{Code: rpc.CodeUnavailable, Peer: to.node.Name, Err: errNoMember}

@@ -56,7 +56,12 @@ func (c *Cluster) endStep(p *partition, out *holder.Out) {
 		g.ready <- ready.Route
 	}
 	out.Ready = out.Ready[:0]
-	p.busy.Store(p.Busy())
+	if p.busy.Store(p.Busy()); p.Busy() {
+		select {
+		case c.busy <- struct{}{}:
+		default:
+		}
+	}
 	n := 0
 	for ; n < len(p.refunds) && p.Replicated(p.refunds[n].batch); n++ {
 		close(p.refunds[n].copied)
@@ -67,29 +72,39 @@ func (c *Cluster) endStep(p *partition, out *holder.Out) {
 	p.idleUntil.Store(p.IdleUntil())
 }
 
-// decideNow decides checks if this node holds their partition. It changes nothing else, so
-// groups can be decided at the same time. It returns false if the action needs the partition
-// for itself.
+// decideNow decides checks if this node holds their partition. It returns false if that takes a step
+// of the protocol. Most groups can be decided at the same time.
 func (p *partition) decideNow(action leaky.Action, checks []leaky.Check, results *[]leaky.Result, at int64, now func() int64) bool {
-	if action == leaky.TakeAll || action.GivesBack() {
+	switch {
+	case action.GivesBack():
 		return false
+	case action == leaky.TakeAll || hasSlots(checks): // these change several words at once
+		p.mu.Lock()
+		defer p.mu.Unlock()
+	default:
+		p.mu.RLock()
+		defer p.mu.RUnlock()
 	}
-	p.mu.RLock()
-	defer p.mu.RUnlock()
 	if !p.Decides(now()) { // read the clock after the lock, which may have taken long
 		return false
 	}
 	for i := range checks {
-		if p.NeedsFormer(&checks[i], at) || checks[i].Rule.Kind() == leaky.Slots { // these change several words at once
-			return false
-		}
-		if p.Lost(&checks[i], at) {
+		if p.NeedsFormer(&checks[i], at) || p.Lost(&checks[i], at) {
 			return false
 		}
 	}
 	p.tickSoon()
 	*results = apply(action, p, checks, *results, at)
 	return true
+}
+
+func hasSlots(checks []leaky.Check) bool {
+	for i := range checks {
+		if checks[i].Rule.Kind() == leaky.Slots {
+			return true
+		}
+	}
+	return false
 }
 
 // routeGroup decides the group if this node holds its partition, at that reading of the deciding

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,13 +22,21 @@ type peer struct {
 	failure  atomic.Pointer[error] // of the latest call, until one succeeds
 	reported atomic.Bool           // the log says that it is sidelined
 
-	calls      *rpc.Client
-	heartbeats chan []rpc.Message // sent by calls
-	messages   *rpc.Client
-	queue      chan []rpc.Message // sent by messages
+	calls, messages *line
 
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
+}
+
+// line is a connection to a peer, with the messages that wait until it is open.
+type line struct {
+	*rpc.Client
+	queue  chan []rpc.Message
+	unsent atomic.Int32 // batches in the queue, or just taken from it
+}
+
+func newLine(config rpc.Config, node rpc.Node, address string) *line {
+	return &line{Client: rpc.NewClient(config, node, address), queue: make(chan []rpc.Message, queueSize)}
 }
 
 const (
@@ -44,17 +53,15 @@ func (c *Cluster) newPeer(m ring.Member) *peer {
 	forCalls.Behind = nil // messages notices a pause as well
 	ctx, cancel := context.WithCancel(context.Background())
 	p := &peer{
-		node:       node,
-		address:    m.RPC,
-		calls:      rpc.NewClient(forCalls, node, m.RPC),
-		heartbeats: make(chan []rpc.Message, queueSize),
-		messages:   rpc.NewClient(config, node, m.RPC),
-		queue:      make(chan []rpc.Message, queueSize),
-		cancel:     cancel,
+		node:     node,
+		address:  m.RPC,
+		calls:    newLine(forCalls, node, m.RPC),
+		messages: newLine(config, node, m.RPC),
+		cancel:   cancel,
 	}
 	p.failed.Store(m.State == ring.Failed)
-	p.workers.Go(func() { c.sendQueue(ctx, p, p.calls, p.heartbeats) })
-	p.workers.Go(func() { c.sendQueue(ctx, p, p.messages, p.queue) })
+	p.workers.Go(func() { c.sendQueue(ctx, p, p.calls) })
+	p.workers.Go(func() { c.sendQueue(ctx, p, p.messages) })
 	p.workers.Go(func() { c.measureClock(ctx, p) })
 	return p
 }
@@ -74,31 +81,40 @@ func (p *peer) endBackOff() {
 	p.messages.EndBackOff()
 }
 
-// enqueue queues messages, and reports whether there was room.
-func (p *peer) enqueue(messages []rpc.Message) bool {
-	queue := p.queue
+// post sends messages of one line to a peer, without waiting. It does not keep the slice.
+func (c *Cluster) post(p *peer, messages []rpc.Message) (accepted bool) {
+	l := p.messages
 	if !holder.AboutPartition(&messages[0]) {
-		queue = p.heartbeats
+		l = p.calls
 	}
+	if l.unsent.Load() == 0 {
+		if connected, err := l.TrySend(messages); connected {
+			c.noteError(p, err)
+			return true
+		}
+	}
+	l.unsent.Add(1)
 	select {
-	case queue <- messages:
+	case l.queue <- slices.Clone(messages):
 		return true
 	default:
+		l.unsent.Add(-1)
 		return false
 	}
 }
 
 // sendQueue sends the queued messages in order.
-func (c *Cluster) sendQueue(ctx context.Context, p *peer, client *rpc.Client, queue <-chan []rpc.Message) {
+func (c *Cluster) sendQueue(ctx context.Context, p *peer, l *line) {
 	for {
 		var messages []rpc.Message
 		select {
 		case <-ctx.Done():
 			return
-		case messages = <-queue:
+		case messages = <-l.queue:
 		}
 		sending, cancel := context.WithTimeout(ctx, sendTimeout)
-		err := client.Send(sending, messages)
+		err := l.Send(sending, messages)
+		l.unsent.Add(-1)
 		cancel()
 		c.noteError(p, err)
 	}
@@ -107,7 +123,7 @@ func (c *Cluster) sendQueue(ctx context.Context, p *peer, client *rpc.Client, qu
 // noteFailure keeps the error of a call, if there is one, for the observer.
 func (p *peer) noteFailure(err error) {
 	if err != nil && !errors.Is(err, rpc.CodeCanceled) {
-		p.failure.Store(&err)
+		p.failure.Store(new(err))
 	}
 }
 
@@ -126,13 +142,12 @@ func (c *Cluster) noteError(p *peer, err error) {
 // measureClock compares the clocks of the two nodes again and again, by an empty call. Words that
 // go to the peer are moved by the difference. A sudden change reveals that this machine was paused.
 func (c *Cluster) measureClock(ctx context.Context, p *peer) {
+	var request rpc.DecideRequest
+	var reply rpc.DecideReply
 	for {
 		next := measureEvery
 		if !p.failed.Load() { // a failed node would add errors to the metrics for ever
-			calling, cancel := context.WithTimeout(ctx, sendTimeout)
-			_, err := p.messages.Decide(calling, &rpc.DecideRequest{})
-			cancel()
-			switch {
+			switch err := p.messages.DecideInto(ctx, sendTimeout, &request, &reply); {
 			case err == nil:
 				p.failure.Store(nil)
 			case ctx.Err() == nil:
@@ -144,35 +159,7 @@ func (c *Cluster) measureClock(ctx context.Context, p *peer) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(next):
-		}
-	}
-}
-
-// emit counts and sends the output of the protocol.
-func (c *Cluster) emit(out *holder.Out) {
-	c.stats.BucketsCopied.Add(int64(out.Copied))
-	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))
-	c.stats.Opened.Add(int64(out.Opened))
-	c.stats.HandedOver.Add(int64(out.HandedOver))
-	c.takeovers.add(c.now(), out)
-	if len(out.Messages) == 0 {
-		return
-	}
-	type batch struct {
-		to        rpc.Node
-		heartbeat bool
-	}
-	members := c.members.Load()
-	batches := make(map[batch][]rpc.Message)
-	for i := range out.Messages {
-		m := &out.Messages[i]
-		b := batch{m.To, !holder.AboutPartition(&m.Message)}
-		batches[b] = append(batches[b], m.Message)
-	}
-	for b, messages := range batches {
-		if p := members.peer(b.to); p == nil || !p.enqueue(messages) {
-			c.config.RPC.Stats.MessagesDropped.Add(uint64(len(messages)))
+		case <-time.After(c.untilNext(next)):
 		}
 	}
 }

@@ -12,13 +12,13 @@ import (
 // route decides each group if this node holds its partition, and else finds out where the group
 // must go. It reports whether all groups are done here, so that [Cluster.complete] is not needed.
 func (c *Cluster) route(groups []*group, at int64) (done bool) {
-	var out holder.Out
+	out := newOutput()
 	done = true
 	for _, g := range groups {
-		c.routeGroup(g, at, &out)
+		c.routeGroup(g, at, &out.Out)
 		done = done && g.route.Action != holder.Wait && !g.mustPassOn() && g.copied == nil
 	}
-	c.emit(&out)
+	c.emit(out)
 	return done
 }
 
@@ -73,14 +73,14 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 		batch, groups = nextBatch(groups)
 		sent := c.now()
 		pauses := c.peers.CountPauses(sent)
-		err := c.call(ctx, to, batch, c.peers.RelayTimeout(), new(Memory))
+		err := c.call(ctx, to, batch, c.peers.RelayTimeout(), new(parcel))
 		paused := c.peers.CountPauses(c.now()) != pauses
 		code := rpc.CodeOf(err)
 		tooMany := code == rpc.CodeTimeout && len(batch) > maxQuick
 		if errors.Is(err, errNoMember) {
 			sent = 0
 		}
-		var out holder.Out
+		out := newOutput()
 		for _, g := range batch {
 			switch {
 			case err == nil && g.route.Action == holder.Decide:
@@ -91,13 +91,13 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 				continue
 			}
 			g.call.RecordFailure(to.node, sent)
-			c.routeGroup(g, c.clock(), &out)
+			c.routeGroup(g, c.clock(), &out.Out)
 			// Call the same node again only after a timeout that this node itself may have caused.
 			if g.route.Action == holder.Forward && g.route.To == to.node && (code != rpc.CodeTimeout || !c.peers.SuspectsItself()) {
 				g.route = holder.Route{Action: holder.Fail}
 			}
 		}
-		c.emit(&out)
+		c.emit(out)
 	}
 }
 

@@ -87,15 +87,15 @@ func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 		}
 	}
 	h.peers.MarkAlive(now, node)
-	var out holder.Out
+	out := newOutput()
 	for i := range messages {
 		m := &messages[i]
 		switch {
 		case !holder.AboutPartition(m):
-			h.peers.Receive(now, node, m, &out)
+			h.peers.Receive(now, node, m, &out.Out)
 		case m.Partition < ring.Partitions:
-			h.step(m.Partition, &out, func(p *holder.Partition) { p.Receive(now, node, m, &out) })
+			h.step(m.Partition, &out.Out, func(p *holder.Partition) { p.Receive(now, node, m, &out.Out) })
 		}
 	}
-	h.emit(&out)
+	h.emit(out)
 }

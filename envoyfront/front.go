@@ -24,6 +24,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"weir/internal/fair"
+	"weir/internal/socket"
 	"weir/limiter"
 )
 
@@ -113,7 +114,7 @@ func (f *Front) Metrics() prometheus.Collector { return f.metrics }
 // Serve starts to serve the listener, which the front closes.
 func (f *Front) Serve(l net.Listener) {
 	f.running.Go(func() {
-		if err := f.server.Serve(listener{f.conns.Listen(l), &f.budget}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
+		if err := f.server.Serve(listener{f.conns.Listen(socket.Listener{Listener: l}), &f.budget}); err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			f.config.Log.Error("this node cannot accept calls of gateways any more; restart it", "error", err)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"net"
 	"time"
+
+	"weir/internal/socket"
 )
 
 // Node identifies one run of a node. The zero Node means no node.
@@ -82,7 +84,8 @@ func (c Config) complete() Config {
 	}
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, address string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", address)
+			nc, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+			return socket.Wrap(nc), err
 		}
 	}
 	if c.MaxInFlight <= 0 {

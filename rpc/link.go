@@ -105,6 +105,7 @@ func (l *link) start(c *call) (ok bool, err *Error) {
 	l.last++
 	c.id = l.last
 	l.calls[c.id] = c
+	busy := len(l.calls) > 1
 	if l.silent.IsZero() {
 		l.silent = time.Now()
 	}
@@ -114,6 +115,7 @@ func (l *link) start(c *call) (ok bool, err *Error) {
 	if err := l.w.put(false, maxQueue, c.encode); err == errQueueFull && l.remove(c.id) {
 		return true, l.client.error(CodeOverloaded, "", err)
 	}
+	l.w.flush(busy)
 	return true, nil
 }
 

@@ -73,6 +73,20 @@ func fitting(messages []Message) int {
 // keep the messages.
 func (c *Client) Send(ctx context.Context, messages []Message) error {
 	queued, err := c.send(ctx, messages)
+	return c.countSent(messages, queued, err)
+}
+
+// TrySend is like Send, but never waits. Without a connection it does nothing, and returns false.
+func (c *Client) TrySend(messages []Message) (bool, error) {
+	l := c.live.Load()
+	if l == nil {
+		return false, nil
+	}
+	queued, err := c.sendOn(l, messages)
+	return true, c.countSent(messages, queued, err)
+}
+
+func (c *Client) countSent(messages []Message, queued int, err *Error) error {
 	c.cfg.Stats.MessagesSent.Add(uint64(queued))
 	c.cfg.Stats.MessagesDropped.Add(uint64(len(messages) - queued))
 	if err != nil {
@@ -96,6 +110,10 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 			return 0, err
 		}
 	}
+	return c.sendOn(l, messages)
+}
+
+func (c *Client) sendOn(l *link, messages []Message) (queued int, err *Error) {
 	if l.capabilities&ExtendedKinds == 0 {
 		messages = withoutExtended(messages)
 	}
@@ -117,6 +135,7 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 			return queued, dropped
 		}
 		queued += len(frame)
+		l.w.flush(queued < len(messages))
 	}
 	return queued, nil
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/fair"
+	"weir/internal/socket"
 )
 
 // Handler answers peers. Decide and Receive run in the goroutine that reads the connection,
@@ -77,7 +78,7 @@ func (s *Server) Serve(listener net.Listener) error {
 		nc, err := listener.Accept()
 		if err == nil {
 			delay = least
-			s.accept(nc)
+			s.accept(socket.Wrap(nc))
 			continue
 		}
 		if s.ctx.Err() != nil {

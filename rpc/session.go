@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -22,6 +23,7 @@ type session struct {
 	ctx    context.Context // ends with the session
 	cancel context.CancelFunc
 
+	backlog atomic.Bool    // further frames have arrived behind the current one
 	waiting sync.WaitGroup // for requests that have a goroutine of their own
 }
 
@@ -86,6 +88,7 @@ func (ss *session) read() {
 		if err != nil {
 			return
 		}
+		ss.backlog.Store(ss.fr.start < ss.fr.end)
 		d.reset(frame)
 		switch d.begin() {
 		case kindRequest:
@@ -202,7 +205,11 @@ func (ss *session) fail(id uint64, err error) bool {
 
 // put queues a frame and reports whether the connection is still good. It waits while the
 // peer does not read, so that no more is read from it.
-func (ss *session) put(build func(*encoder)) bool { return ss.w.put(true, maxQueue, build) == nil }
+func (ss *session) put(build func(*encoder)) bool {
+	err := ss.w.put(true, maxQueue, build)
+	ss.w.flush(ss.backlog.Load())
+	return err == nil
+}
 
 // badFrame returns false: the connection is of no more use.
 func (ss *session) badFrame(err error) bool {

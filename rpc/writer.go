@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"sync"
 	"time"
+
+	"weir/internal/socket"
 )
 
 var (
@@ -23,6 +25,7 @@ type writer struct {
 	room      sync.Cond // the queue is empty again, or ended is set
 	queue     *encoder
 	by        time.Time // deadline of all writes, if set
+	writing   bool      // run is awake, and its frames must leave first
 	finishing bool      // run returns once the queue is empty
 	ended     bool      // run has returned
 }
@@ -35,7 +38,7 @@ func newWriter(nc net.Conn) *writer {
 
 // put appends a frame to the queue with build. If the queue has most bytes or more, put waits
 // for room, or returns errQueueFull if it must not wait. It returns errEnded after run has
-// returned.
+// returned. The caller must then call flush.
 func (w *writer) put(wait bool, most int, build func(*encoder)) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -48,11 +51,24 @@ func (w *writer) put(wait bool, most int, build func(*encoder)) error {
 	if w.ended {
 		return errEnded
 	}
-	if len(w.queue.buf) == 0 {
-		w.work.Signal()
-	}
 	build(w.queue)
 	return nil
+}
+
+// flush has the queue written, and never waits for the peer. Unless more frames are likely to follow, it
+// tries to write them itself, because waking run takes longer than that.
+func (w *writer) flush(more bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if queued := w.queue.buf; !more && !w.writing {
+		if n := socket.TryWrite(w.nc, queued); n > 0 {
+			w.queue.buf = queued[:copy(queued, queued[n:])]
+			w.room.Broadcast()
+		}
+	}
+	if len(w.queue.buf) > 0 {
+		w.work.Signal()
+	}
 }
 
 // run writes until finish was called and nothing is queued, or until a write
@@ -79,10 +95,12 @@ func (w *writer) run() error {
 func (w *writer) await() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	w.writing = false
 	for len(w.queue.buf) == 0 && !w.finishing {
 		w.work.Wait()
 	}
-	return len(w.queue.buf) > 0
+	w.writing = len(w.queue.buf) > 0
+	return w.writing
 }
 
 // take returns the queue, which uses the spare memory from now on, and sets the deadline for

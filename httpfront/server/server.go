@@ -24,6 +24,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weir/cluster/traces"
+	"weir/internal/socket"
 	"weir/internal/tokens"
 )
 
@@ -94,7 +95,7 @@ func New(config Config) *Server {
 func (s *Server) Serve(api, admin net.Listener) {
 	refused := func(status int) { s.count(nil, status) }
 	apiTimeouts := timeouts{idle: s.config.IdleTimeout, reading: readTimeout, writing: writeTimeout}
-	callers := newLimitedListener(api, s.config.MaxConnections, apiTimeouts, s.config.Log, refused)
+	callers := newLimitedListener(socket.Listener{Listener: api}, s.config.MaxConnections, apiTimeouts, s.config.Log, refused)
 	operators := newLimitedListener(admin, maxAdminConnections, timeouts{}, s.config.Log, refused) // net/http has deadlines
 	s.listeners = []*limitedListener{callers, operators}
 	watching, stop := context.WithCancel(context.Background())

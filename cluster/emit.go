@@ -1,0 +1,48 @@
+package cluster
+
+import (
+	"sync"
+
+	"weir/cluster/holder"
+	"weir/rpc"
+)
+
+// output collects the output of steps of the protocol, in memory that is used again.
+type output struct {
+	holder.Out
+	batch []rpc.Message
+}
+
+var outputs = sync.Pool{New: func() any { return new(output) }}
+
+// newOutput returns an empty output, for one call of [Cluster.emit].
+func newOutput() *output { return outputs.Get().(*output) }
+
+// emit counts and sends the output, in one batch for each line of a peer.
+func (c *Cluster) emit(out *output) {
+	c.stats.BucketsCopied.Add(int64(out.Copied))
+	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))
+	c.stats.Opened.Add(int64(out.Opened))
+	c.stats.HandedOver.Add(int64(out.HandedOver))
+	c.takeovers.add(c.now(), &out.Out)
+	members := c.members.Load()
+	for left := out.Messages; len(left) > 0; {
+		to, aboutPartition := left[0].To, holder.AboutPartition(&left[0].Message)
+		batch, others := out.batch[:0], left[:0]
+		for i := range left {
+			if m := &left[i]; m.To == to && holder.AboutPartition(&m.Message) == aboutPartition {
+				batch = append(batch, m.Message)
+			} else {
+				others = append(others, *m)
+			}
+		}
+		if p := members.peer(to); p == nil || !c.post(p, batch) {
+			c.config.RPC.Stats.MessagesDropped.Add(uint64(len(batch)))
+		}
+		clear(batch)
+		out.batch, left = batch, others
+	}
+	clear(out.Messages)
+	out.Out = holder.Out{Messages: out.Messages[:0]}
+	outputs.Put(out)
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package socket
+
+import "errors"
+
+func read(uintptr, []byte) (int, error)  { return 0, errors.ErrUnsupported }
+func write(uintptr, []byte) (int, error) { return 0, errors.ErrUnsupported }

@@ -1,0 +1,10 @@
+//go:build race
+
+package socket
+
+import "syscall"
+
+// The race detector does not see raw system calls.
+
+func read(fd uintptr, b []byte) (int, error)  { return syscall.Read(int(fd), b) }
+func write(fd uintptr, b []byte) (int, error) { return syscall.Write(int(fd), b) }
