@@ -11,6 +11,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/cluster/faults"
 	"weir/cluster/holder"
+	"weir/internal/txn"
 	"weir/ring"
 	"weir/rpc"
 	"weir/shard"
@@ -54,6 +55,7 @@ type Cluster struct {
 	partitions [ring.Partitions]partition
 	members    atomic.Pointer[members]
 	refusals   refusals
+	scarce     txn.Scarce
 	blocks     blocks.Set
 	faults     faults.Board
 	saved      atomic.Int64 // Unix time in ns, see Saved

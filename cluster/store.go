@@ -18,6 +18,8 @@ type txnStore struct {
 // NewStore returns a store for one of the limiter's executors.
 func (c *Cluster) NewStore() txn.Store { return &txnStore{cluster: c, memory: new(Memory)} }
 
+func (s *txnStore) Scarce() *txn.Scarce { return &s.cluster.scarce }
+
 func (s *txnStore) Decide(ctx context.Context, groups [][]leaky.Check, round txn.Round) []txn.Reply {
 	opts := Options{
 		Action: round.Action, CachedRefusals: round.Cached, MoreFollows: round.MoreFollows,

@@ -42,3 +42,27 @@ func TestTakeAllRefundsWhatItCannotComplete(t *testing.T) {
 		same(t, "left of the narrow one", left[1].Results[0].Remaining, 5-pairs.Load())
 	})
 }
+
+// The callers begin while both buckets have plenty, and each reaches the nearer one first.
+func TestRaceForTwoLargeBucketsAdmitsTheLimit(t *testing.T) {
+	for _, count := range []int{100, 130, 400} {
+		virtually(t, func(t *testing.T, w *world) {
+			nodes, r := w.together(three, "n1", "n2", "n3"), rule(t, 100, 300*time.Hour)
+			groups := [][]leaky.Check{{check(owned(t, three, "n1 n2"), 2, r)}, {check(owned(t, three, "n2 n3"), 4, r)}}
+			var admitted atomic.Int64
+			var callers sync.WaitGroup
+			for i := range count {
+				callers.Go(func() {
+					if _, taken := nodes[i%3].TakeAll(t.Context(), new(Memory), groups, Options{}); taken {
+						admitted.Add(1)
+					}
+				})
+			}
+			callers.Wait()
+			same(t, "admitted", admitted.Load(), 100)
+			for _, left := range nodes[0].Decide(t.Context(), groups, peek) {
+				same(t, "left", left.Results[0].Remaining, 0)
+			}
+		})
+	}
+}

@@ -12,6 +12,25 @@ import (
 // maxLosses is how many races a transaction may lose before it is refused.
 const maxLosses = 3
 
+// part is the state of a check while takeAll works on its transaction.
+type part struct {
+	taken bool
+	shown Outcome // if the transaction is refused
+}
+
+func (g *group) keepParts(action leaky.Action) {
+	t := g.txn
+	refused := t.groupRefused(g.from)
+	for i := g.from; i < g.to; i++ {
+		switch {
+		case action == leaky.Peek, action.Takes() && refused:
+			t.parts[i].shown = t.Outcomes[i]
+		case action.Takes():
+			t.parts[i].taken = true
+		}
+	}
+}
+
 // takeAll takes all checks of each transaction, or none of them.
 //
 // The store takes one group as a whole. Several groups are peeked at first, which answers nearly every
@@ -20,18 +39,34 @@ const maxLosses = 3
 //
 // The order matters when many callers race for the same buckets. Whoever gets the scarcest one finds
 // enough in the others. If each began with another bucket, all could end up with a part and refund it.
+//
+// With plenty of units the first round is enough, see plenty.go.
 func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 	take, peek := Round{Options: opts, Action: leaky.TakeAll}, Round{Options: opts, Action: leaky.Peek}
 	peek.MoreFollows = true
 	if slices.ContainsFunc(txns, func(t *Txn) bool { return t.groupEnd(0) < len(t.Checks) }) {
 		e.open = append(e.open, txns...)
+		for _, t := range txns {
+			t.parts = append(t.parts, make([]part, len(t.Checks))...)
+		}
 	} else {
 		e.addAll(txns)
 		e.send(ctx, take)
 	}
-	for len(e.open) > 0 {
-		e.addAll(e.open)
-		e.send(ctx, peek)
+	for first := true; len(e.open) > 0; first = false {
+		began := time.Now()
+		for _, t := range e.open {
+			for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
+				if !t.parts[from].taken {
+					e.add(t, from, t.groupEnd(from))
+				}
+			}
+		}
+		if first && e.expectsPlenty() {
+			e.sendGuarded(ctx, peek)
+		} else {
+			e.send(ctx, peek)
+		}
 		e.choose()
 		for _, scarcest := range []bool{true, false} {
 			for _, t := range e.taking {
@@ -43,9 +78,12 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 			}
 			e.send(ctx, take)
 		}
-		e.undo(ctx)
+		e.undo(ctx, began)
 	}
 	for _, t := range txns {
+		if len(t.parts) > 0 {
+			e.store.Scarce().note(t)
+		}
 		for i := 0; t.Degraded && !t.refused && i < len(t.Checks); i++ {
 			if t.Outcomes[i].Cause == Unreachable {
 				t.Outcomes[i] = opts.unreachable(&t.Checks[i], leaky.Take)
@@ -55,18 +93,19 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 }
 
 // choose moves those open transactions to e.taking that fit even if all earlier ones are taken, and finds
-// their scarcest groups. The others stay open, unless the peek has refused them.
+// their scarcest groups. It also moves those that the peek has refused.
 func (e *Executor) choose() {
 	clear(e.claims)
-	e.taking, e.peeked = e.taking[:0], e.peeked[:0]
+	e.taking = e.taking[:0]
 	last := e.open[len(e.open)-1]
 	e.open = slices.DeleteFunc(e.open, func(t *Txn) bool {
 		if t.refused {
+			e.taking = append(e.taking, t)
 			return true
 		}
 		fits := true
 		for i := range t.Checks {
-			if c, o := &t.Checks[i], &t.Outcomes[i]; e.isClaimed(*c) && c.Cost > 0 && !c.Shadow && o.Computed() {
+			if c, o := &t.Checks[i], &t.Outcomes[i]; !t.parts[i].taken && e.isClaimed(*c) && c.Cost > 0 && !c.Shadow && o.Computed() {
 				fits = fits && e.claims[c.Fingerprint]+c.Cost <= o.Remaining
 			}
 		}
@@ -75,7 +114,7 @@ func (e *Executor) choose() {
 		}
 		if fits {
 			t.next = t.scarcest()
-			e.taking, e.peeked = append(e.taking, t), append(e.peeked, t.Outcomes...)
+			e.taking = append(e.taking, t)
 		}
 		return fits
 	})
@@ -96,7 +135,7 @@ func (t *Txn) scarcest() (at int) {
 func (t *Txn) supply(from int) (n int64, takes bool) {
 	n = math.MaxInt64
 	for i, to := from, t.groupEnd(from); i < to; i++ {
-		if c, o := &t.Checks[i], &t.Outcomes[i]; c.Cost > 0 && !c.PeekOnly && o.Answered() {
+		if c, o := &t.Checks[i], &t.Outcomes[i]; c.Cost > 0 && !c.PeekOnly && o.Answered() && !t.parts[i].taken {
 			if takes = true; !c.Shadow && o.Cause != DecidedAlone { // a silent node must not delay the others
 				n = min(n, o.Remaining/c.Cost)
 			}
@@ -112,25 +151,18 @@ func (t *Txn) supply(from int) (n int64, takes bool) {
 // backup may refund units of other callers. But the crash has then lost the take as well, so both together
 // stay within what any crash may lose. Units that a silent node may have taken, and those that this node
 // decided alone, stay spent. A bucket is never emptier after the refund than without the transaction.
-func (e *Executor) undo(ctx context.Context) {
+func (e *Executor) undo(ctx context.Context, began time.Time) {
 	var losers []*Txn
-	var shown [][]Outcome
-	peeked := e.peeked
 	for _, t := range e.taking {
-		before := peeked[:len(t.Checks)]
-		if peeked = peeked[len(before):]; !t.refused || t.groupRefused(t.next) {
+		if !t.refused || !slices.ContainsFunc(t.parts, func(p part) bool { return p.taken }) {
 			continue // it has taken all, or nothing
 		}
-		for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
-			for i, refused := from, t.groupRefused(from); i < t.groupEnd(from); i++ {
-				if o := t.Outcomes[i]; refused {
-					before[i] = o
-				} else if o.Cause == Decided && t.Checks[i].Refundable(o.Result) {
-					e.add(t, i, i+1)
-				}
+		for i, o := range t.Outcomes {
+			if t.parts[i].taken && o.Cause == Decided && t.Checks[i].Refundable(o.Result) {
+				e.add(t, i, i+1)
 			}
 		}
-		losers, shown = append(losers, t), append(shown, before)
+		losers = append(losers, t)
 	}
 	if len(losers) == 0 {
 		return
@@ -139,9 +171,11 @@ func (e *Executor) undo(ctx context.Context) {
 	defer cancel()
 	e.send(undoing, Round{Action: leaky.Refund, Undoes: true})
 	deadline, hurried := ctx.Deadline()
-	hurried = hurried && time.Until(deadline) < time.Second // a retry that runs out of time could fail open
-	for i, t := range slices.Backward(losers) {
-		copy(t.Outcomes, shown[i])
+	hurried = hurried && time.Until(deadline) < min(time.Second, 10*time.Since(began)) // a retry that runs out of time could fail open
+	for _, t := range slices.Backward(losers) {
+		for i := range t.parts {
+			t.Outcomes[i], t.parts[i].taken = t.parts[i].shown, false
+		}
 		if t.losses++; t.losses < maxLosses && !t.Degraded && !hurried && ctx.Err() == nil {
 			t.refused, e.open = false, slices.Insert(e.open, 0, t)
 		}

@@ -88,6 +88,9 @@ func (g *group) keep(reply *Reply, round *Round) {
 		}
 		t.refused = t.refused || !o.Allowed
 	}
+	if len(t.parts) > 0 {
+		g.keepParts(round.Action)
+	}
 }
 
 // unreachable returns the outcome of a check that no node has decided: a refusal if the options fail

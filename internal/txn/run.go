@@ -14,8 +14,8 @@ type Executor struct {
 	checks [][]leaky.Check  // of these groups
 	claims map[uint64]int64 // by fingerprint, the units that earlier transactions are about to take
 
-	open, taking []*Txn    // see takeAll
-	peeked       []Outcome // of the transactions in taking
+	open, taking []*Txn        // see takeAll
+	guarded      []leaky.Check // see sendGuarded
 }
 
 // group is a range of a transaction's checks.
@@ -38,7 +38,7 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 			t := txns[n]
 			t.Outcomes = slices.Grow(t.Outcomes[:0], len(t.Checks))[:len(t.Checks)]
 			clear(t.Outcomes)
-			t.Degraded, t.refused, t.losses, t.next = false, false, 0, 0
+			t.Degraded, t.refused, t.losses, t.next, t.parts = false, false, 0, 0, t.parts[:0]
 		}
 		switch {
 		case first.Action == leaky.TakeAll:

@@ -17,10 +17,13 @@ import (
 type mapStore struct {
 	words  map[uint64]leaky.Word
 	rounds int
+	scarce Scarce
 	before func(round int) // runs before each round
 }
 
 func newStore() *mapStore { return &mapStore{words: map[uint64]leaky.Word{}, before: func(int) {}} }
+
+func (s *mapStore) Scarce() *Scarce { return &s.scarce }
 
 func (s *mapStore) Decide(_ context.Context, groups [][]leaky.Check, round Round) []Reply {
 	s.rounds++
@@ -36,7 +39,7 @@ func (s *mapStore) Decide(_ context.Context, groups [][]leaky.Check, round Round
 			w, r := s.words[c.Fingerprint], peek(c)
 			if action == leaky.Refund {
 				s.words[c.Fingerprint], r.Allowed = c.Rule.Refund(w, 0, c.Cost), true
-			} else if action.Takes() && r.Allowed {
+			} else if action.Takes() && r.Allowed && !c.PeekOnly {
 				s.words[c.Fingerprint], r = c.Rule.Take(w, 0, c.Cost)
 			}
 			if replies[i].Results = append(replies[i].Results, r); action == leaky.Take && !r.Allowed {

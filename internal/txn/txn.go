@@ -24,13 +24,15 @@ type Txn struct {
 	Outcomes []Outcome // of each check
 
 	refused bool
-	losses  uint8 // races that a TakeAll has lost
-	next    int   // first check of the next group to take
+	losses  uint8  // races that a TakeAll has lost
+	parts   []part // of each check, in a TakeAll of several groups
+	next    int    // first check of the next group to take
 }
 
 // Store decides groups of checks. The replies are valid until its next call.
 type Store interface {
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
+	Scarce() *Scarce // shared by the executors of a node
 }
 
 // Round says how a store decides groups.
