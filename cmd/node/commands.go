@@ -25,6 +25,7 @@ type commandLine struct {
 
 	Ready   ask.Ready   `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
 	Policy  policyCmd   `cmd:"" help:"Work with policy files." group:"Other commands:"`
+	Replay  replayFlags `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
 	Secret  secretCmd   `cmd:"" help:"Work with secret files." group:"Other commands:"`
 	Explain explainArgs `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
 	Version struct{}    `cmd:"" help:"Print the version." group:"Other commands:"`

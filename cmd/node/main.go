@@ -1,5 +1,5 @@
 // Command weir runs a node of a distributed in-memory rate limiter. Its other commands ask a
-// running node, check policies and create secrets.
+// running node, check policies, replay logs and create secrets.
 package main
 
 import (
@@ -70,6 +70,8 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 		return checkPolicy(flags.Policy.Check.File, stdout, stderr), nil
 	case "policy show":
 		err = showPolicy(flags.Policy.Show.Policy, stdout)
+	case "replay", "replay <log>":
+		return flags.Replay.run(stdout, stderr)
 	case "secret new":
 		fmt.Fprint(stdout, node.NewSecret())
 	case "version":

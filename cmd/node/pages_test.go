@@ -134,12 +134,14 @@ func readFromEnvironment(t *testing.T, command []string, flag *kong.Flag) {
 	})
 }
 
-// knownFlags returns the flags in the help of weir serve.
+// knownFlags returns the flags in the help of weir serve and weir replay.
 func knownFlags(t *testing.T) map[string]bool {
 	t.Helper()
 	var help bytes.Buffer
-	if _, _, err := parseFlags([]string{"serve", "--help"}, &help); err != nil {
-		t.Fatal(err)
+	for _, command := range []string{"serve", "replay"} {
+		if _, _, err := parseFlags([]string{command, "--help"}, &help); err != nil {
+			t.Fatal(err)
+		}
 	}
 	known := make(map[string]bool)
 	for _, m := range regexp.MustCompile(`--([a-z-]+)`).FindAllStringSubmatch(help.String(), -1) {

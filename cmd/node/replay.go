@@ -1,0 +1,191 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/internal/replay"
+	"weir/policy"
+)
+
+type replayFlags struct {
+	Log []string `arg:"" optional:"" help:"Access logs, plain or gzip. Standard input for - or none."`
+
+	Policy     string  `help:"Policy file to try; required." placeholder:"FILE"`
+	Compare    string  `help:"Older policy file: show who is newly refused, and who no longer is." placeholder:"FILE" env:"-"`
+	MaxRefused *string `help:"Exit with status 1 if more requests are refused, such as 0.1%." placeholder:"PERCENT" env:"-"`
+
+	Reorder        time.Duration `help:"How far lines may be out of order." default:"1m" env:"-"`
+	ForwardedFor   bool          `help:"In the combined format, read X-Forwarded-For after the user agent." env:"-"`
+	IgnoreAccounts bool          `help:"Know callers only by address, even if the log names a user." env:"-"`
+
+	TimeField    string   `help:"Time, instead of ts." group:"Fields of JSON lines:" placeholder:"FIELD" env:"-"`
+	MethodField  string   `help:"Method, instead of request.method." group:"Fields of JSON lines:" placeholder:"FIELD" env:"-"`
+	PathField    string   `help:"Path or URL, instead of request.uri." group:"Fields of JSON lines:" placeholder:"FIELD" env:"-"`
+	AddressField string   `help:"Client address, instead of request.client_ip." group:"Fields of JSON lines:" placeholder:"FIELD" env:"-"`
+	AccountField string   `help:"Account, instead of user_id." group:"Fields of JSON lines:" placeholder:"FIELD" env:"-"`
+	ParamField   []string `help:"Value of params.NAME." group:"Fields of JSON lines:" placeholder:"NAME=FIELD" env:"-"`
+	CostField    []string `help:"Cost, or costs.NAME." group:"Fields of JSON lines:" placeholder:"[NAME=]FIELD" env:"-"`
+
+	JSON bool `help:"Print the report as JSON." group:"Output:" env:"-"`
+}
+
+// Help implements kong.HelpProvider.
+func (*replayFlags) Help() string {
+	return `It needs no node, and detects the common and combined log formats, Envoy's default format and JSON lines.
+
+Exit status: 0, or 1 above --max-refused, or 2 after an error.
+
+Examples:
+
+	weir replay --policy limits.yaml access.log access.log.2.gz
+	weir replay --policy limits.yaml --compare old.yaml --max-refused 0.1% access.log`
+}
+
+// run prints the report, and returns the exit status.
+func (f *replayFlags) run(stdout, stderr io.Writer) (status int, err error) {
+	tolerated, err := f.tolerated()
+	if err != nil {
+		return exitUsage, err
+	}
+	report, err := f.replay(stderr)
+	if err != nil {
+		return exitUsage, err
+	}
+	if f.JSON {
+		err = json.MarshalWrite(stdout, report)
+		fmt.Fprintln(stdout)
+	} else {
+		_, err = fmt.Fprint(stdout, report)
+	}
+	switch {
+	case err != nil:
+		return exitUsage, err
+	case tolerated == nil:
+	case report.Undecided == report.Requests:
+		return exitUsage, errors.New("--max-refused: no request could be decided; see the warnings")
+	case big.NewRat(100*report.Refused, report.Requests).Cmp(tolerated) > 0:
+		return exitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Requests, *f.MaxRefused)
+	}
+	return exitOK, nil
+}
+
+var percentage = regexp.MustCompile(`^(0|\d*\.?\d+ ?%)$`)
+
+// tolerated returns the percentage of --max-refused, or nil. A bare 1 could be one request, 1% or all.
+func (f *replayFlags) tolerated() (*big.Rat, error) {
+	if f.MaxRefused == nil {
+		return nil, nil
+	}
+	if text := strings.TrimSpace(*f.MaxRefused); percentage.MatchString(text) {
+		if p, ok := new(big.Rat).SetString(strings.TrimRight(text, " %")); ok && p.Cmp(big.NewRat(100, 1)) <= 0 {
+			return p, nil
+		}
+	}
+	return nil, fmt.Errorf("--max-refused: %q is not between 0%% and 100%%; write for example 0.1%%", *f.MaxRefused)
+}
+
+func (f *replayFlags) replay(stderr io.Writer) (*replay.Report, error) {
+	opts, err := f.options(stderr)
+	if err != nil {
+		return nil, err
+	}
+	if len(f.Log) == 0 {
+		if isTerminal(os.Stdin) {
+			return nil, errors.New("name an access log, or pipe one in; see weir help replay")
+		}
+		f.Log = []string{"-"}
+	}
+	var logs []replay.Log
+	var opened []os.FileInfo
+	for _, name := range f.Log {
+		file := os.Stdin
+		if name == "-" {
+			name = "standard input"
+		} else {
+			if file, err = os.Open(name); err != nil {
+				return nil, err
+			}
+			defer file.Close()
+		}
+		info, err := file.Stat()
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(opened, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+			return nil, fmt.Errorf("%s is given twice, which would double its requests", name)
+		}
+		logs, opened = append(logs, replay.Log{Name: name, Reader: file}), append(opened, info)
+	}
+	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
+		opts.Progress = func(requests int64, at time.Time) {
+			fmt.Fprintf(stderr, "\r%.2f million requests, at %s UTC", float64(requests)/1e6, at.Format(time.DateTime))
+		}
+		defer fmt.Fprintf(stderr, "\r%60s\r", "")
+	}
+	return replay.Run(logs, opts)
+}
+
+func isTerminal(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+func (f *replayFlags) options(stderr io.Writer) (replay.Options, error) {
+	var errs []error
+	load := func(flag, path string) *policy.Policy {
+		if path == "" {
+			return nil
+		}
+		p, warnings, err := loadPolicy(path)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", flag, err))
+		}
+		for _, w := range warnings {
+			fmt.Fprintln(stderr, "weir: warning:", w)
+		}
+		return p
+	}
+	if f.Policy == "" {
+		errs = append(errs, errors.New("--policy is missing; weir policy init prints one to start from"))
+	}
+	if f.Reorder < 0 {
+		errs = append(errs, fmt.Errorf("--reorder: %s is negative", f.Reorder))
+	}
+	params, paramsErr := fieldsByName("param", f.ParamField)
+	costs, costsErr := fieldsByName("cost", f.CostField)
+	opts := replay.Options{
+		Policy: load("--policy", f.Policy), Compare: load("--compare", f.Compare), Reorder: f.Reorder,
+		Format: replay.Format{
+			Time: f.TimeField, Method: f.MethodField, Path: f.PathField, Address: f.AddressField, Account: f.AccountField,
+			Params: params, Costs: costs, ForwardedFor: f.ForwardedFor, IgnoreAccounts: f.IgnoreAccounts,
+		},
+	}
+	return opts, errors.Join(append(errs, paramsErr, costsErr)...)
+}
+
+// fieldsByName reads the values of --param-field or --cost-field. Only a cost may lack its name.
+func fieldsByName(kind string, values []string) (map[string]string, error) {
+	fields := make(map[string]string)
+	for _, value := range values {
+		name, field, named := strings.Cut(value, "=")
+		if !named {
+			name, field = "", value
+		}
+		name = strings.TrimPrefix(strings.TrimSpace(name), kind+"s.") // as the policy spells it
+		if field = strings.TrimSpace(field); field == "" || name == "" && kind != "cost" || fields[name] != "" {
+			return nil, fmt.Errorf("--%s-field %q: write NAME=FIELD, once for each name", kind, value)
+		}
+		fields[name] = field
+	}
+	return fields, nil
+}

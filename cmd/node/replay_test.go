@@ -1,0 +1,50 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/internal/nodetest"
+)
+
+func TestReplayCommand(t *testing.T) {
+	t.Parallel()
+	const sample = "../../examples/access.log"
+	_, blocks := nodetest.ReadPage(t, "../../docs/replay.md")
+	for _, tt := range []struct {
+		args   string
+		status int
+		says   string
+	}{
+		{"", exitOK, blocks[1].Text},
+		{"", exitOK, "refused   ········▂█▅···············▅······  peak 13/15s at Mar  2 09:03:15\n"},
+		{"", exitOK, "  118  GET /orders/:id\n   28  GET /search\n"},
+		{"--json", exitOK, `{"requests":313,"refused":32,"skipped":0,`},
+		{"--ignore-accounts", exitOK, "8  192.0.2.8\n"},
+		{"--compare starter.yaml", exitOK, "Newly refused: 0 requests"},
+		{"--max-refused 10.23%", exitOK, "(10.2%)"},
+		{"--max-refused 10.22%", exitFailed, "32 of 313 requests are refused"},
+		{"--max-refused 0", exitFailed, "32 of 313 requests are refused"},
+		{"--max-refused 0.1", exitUsage, "write for example 0.1%"},
+		{"--max-refused=", exitUsage, "--max-refused"},
+		{"--param-field org", exitUsage, "write NAME=FIELD"},
+		{"--policy=", exitUsage, "--policy"},
+		{sample, exitUsage, "given twice"},
+		{"starter.yaml", exitUsage, "starter.yaml has no readable line"},
+	} {
+		status, stdout, stderr := command(strings.Fields("replay --policy starter.yaml " + tt.args + " " + sample)...)
+		if status != tt.status || !strings.Contains(stdout+stderr, tt.says) {
+			t.Errorf("%s: status %d, want %d and %q in\n%s%s", tt.args, status, tt.status, tt.says, stdout, stderr)
+		}
+	}
+}
+
+func TestReplayReadsNamedFieldsFromStandardInput(t *testing.T) {
+	t.Parallel()
+	for flag, want := range map[string]int{"--address-field=a": exitOK, "--account-field=a": exitOK, "--address-field=typo": exitUsage} {
+		p := nodetest.RunBehind(t, []string{"/bin/sh", "-c", `echo '{"t":1,"m":"GET","p":"/","a":"::1"}' | "$@"`, "sh"}, nil,
+			"replay", "--policy=starter.yaml", "--time-field=t", "--method-field=m", "--path-field=p", "--max-refused=0%", flag)
+		same(t, flag, fmt.Sprint(p.Wait()), fmt.Sprint(want))
+	}
+}

@@ -1,0 +1,220 @@
+// Package replay runs access logs through a policy, at their logged times and without a node.
+//
+// Sources parse lines into entries, merge orders them by time, and a decider passes them to the planner,
+// the executor and the table that nodes use. Memory grows with callers and keys, not with lines.
+package replay
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"time"
+
+	"weir/internal/clientip"
+	"weir/policy"
+)
+
+// Options configure [Run].
+type Options struct {
+	Policy   *policy.Policy
+	Compare  *policy.Policy // an older policy; may be nil
+	Format   Format
+	Reorder  time.Duration                      // how far lines may be out of order
+	Progress func(requests int64, at time.Time) // called now and then; may be nil
+}
+
+const (
+	progressEvery = 250_000 // requests
+	batchSize     = 256     // entries
+)
+
+// Run replays the logs together. It fails if one of them has no readable line.
+func Run(logs []Log, opts Options) (*Report, error) {
+	r, err := newRun(opts)
+	if err != nil {
+		return nil, err
+	}
+	for _, log := range logs {
+		s, err := newSource(log, r.parser)
+		if err != nil {
+			return nil, err
+		}
+		r.sources = append(r.sources, s)
+	}
+	// Parsing takes about as long as deciding, so each has a goroutine.
+	batches := make(chan []*entry, 4)
+	go func() {
+		defer close(batches)
+		var batch []*entry
+		r.report.Late, err = merge(r.sources, opts.Reorder, func(e *entry) {
+			if batch = append(batch, e); len(batch) == batchSize {
+				batches <- batch
+				batch = make([]*entry, 0, batchSize)
+			}
+		})
+		batches <- batch
+	}()
+	for batch := range batches {
+		for _, e := range batch {
+			r.add(e)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.finish(), nil
+}
+
+// run holds the counts of a replay.
+type run struct {
+	Options
+	parser       *parser
+	sources      []*source
+	current, old *decider // old may be nil
+
+	report                              Report
+	buckets                             []*bucketCounts   // by index; nil until a request concerns one
+	callers                             map[uint64]bool   // by hash
+	names                               map[uint64]string // of the callers in a tally
+	refused, newlyRefused, newlyAllowed tally
+	address                             majority
+	unrouted, undecided                 frequent
+	scratch                             []byte
+}
+
+// tally counts requests by the hash of their caller.
+type tally map[uint64]int64
+
+type bucketCounts struct {
+	*ladder
+	requests                   int64
+	refused                    tally
+	noKey, noCost, noCondition int64 // requests for which the log lacks it
+}
+
+func newRun(opts Options) (r *run, err error) {
+	r = &run{
+		Options: opts, parser: newParser(opts.Format),
+		buckets: make([]*bucketCounts, len(opts.Policy.Buckets)+1), callers: make(map[uint64]bool), names: make(map[uint64]string),
+		refused: tally{}, newlyRefused: tally{}, newlyAllowed: tally{},
+		unrouted: frequent{}, undecided: frequent{},
+	}
+	if r.current, err = newDecider(opts.Policy); err == nil && opts.Compare != nil {
+		r.old, err = newDecider(opts.Compare)
+	}
+	return r, err
+}
+
+// add decides and counts an entry.
+func (r *run) add(e *entry) {
+	refused, err := r.current.decide(e)
+	caller := r.current.caller()
+	if caller != 0 {
+		r.callers[caller] = true
+	}
+	r.countRequest(e)
+	if err != nil {
+		r.report.Undecided++
+		r.undecided.add([]byte(err.Error()))
+	} else {
+		r.countChecks(e, caller)
+		r.countRoute(e)
+	}
+	if refused {
+		r.report.Timeline.column(e.at).Refused++
+		r.count(r.refused, caller)
+	}
+	if r.old != nil {
+		if before, _ := r.old.decide(e); refused && !before {
+			r.count(r.newlyRefused, caller)
+		} else if before && !refused && err == nil {
+			r.count(r.newlyAllowed, caller)
+		}
+	}
+}
+
+func (r *run) countRequest(e *entry) {
+	report := &r.report
+	if report.To = time.Unix(0, e.at).UTC(); report.Requests == 0 {
+		report.From = report.To
+	}
+	report.Requests++
+	report.Timeline.column(e.at).Requests++
+	if address := clientip.Trim(r.current.request.Caller.IP); address != "" {
+		r.address.add(address)
+	}
+	if r.Progress != nil && report.Requests%progressEvery == 0 {
+		r.Progress(report.Requests, report.To)
+	}
+}
+
+func (r *run) countChecks(e *entry, caller uint64) {
+	plan := &r.current.plan
+	if len(plan.Checks) > 0 {
+		r.report.Counted++
+	}
+	for i, b := range plan.Buckets {
+		counts := r.bucket(b)
+		counts.requests++
+		counts.add(&plan.Checks[i], e.at)
+		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
+			r.count(counts.refused, caller)
+		}
+		if _, logged := e.costs[b.Cost]; b.CountsCost() && !logged {
+			counts.noCost++
+		}
+	}
+}
+
+// countRoute counts a path without a route, and the buckets of a route that the plan has left out.
+func (r *run) countRoute(e *entry) {
+	plan := &r.current.plan
+	route, ok := r.current.policy.Route(plan.Route)
+	if !ok || route.Name == policy.AnyRoute {
+		r.scratch = appendShape(r.scratch[:0], e)
+		r.unrouted.add(r.scratch)
+	}
+	if !ok || len(plan.Checks) == 0 && r.isExempt() {
+		return
+	}
+	for _, b := range route.Buckets {
+		if b.Condition != "" {
+			r.bucket(b.Bucket).noCondition++
+		} else if !slices.Contains(plan.Buckets, b.Bucket) {
+			r.bucket(b.Bucket).noKey++
+		}
+	}
+}
+
+// isExempt reports whether the policy, rather than the log, is the reason for a plan without checks.
+func (r *run) isExempt() bool {
+	return limitsAreOff(r.Policy) || slices.ContainsFunc(r.Policy.ExemptNetworks, func(n netip.Prefix) bool { return n.Contains(r.current.address()) })
+}
+
+func limitsAreOff(p *policy.Policy) bool { return p.TestMode || p.Switches.DisableRateLimits }
+
+func (r *run) bucket(b *policy.Bucket) *bucketCounts {
+	if r.buckets[b.Index] == nil {
+		r.buckets[b.Index] = &bucketCounts{ladder: newLadder(b), refused: tally{}}
+	}
+	return r.buckets[b.Index]
+}
+
+// count adds the latest request to a tally.
+func (r *run) count(t tally, caller uint64) {
+	if t[caller]++; r.names[caller] == "" {
+		r.names[caller] = r.callerName()
+	}
+}
+
+func (r *run) callerName() string {
+	switch account, addr := r.current.request.Caller.Account, r.current.address(); {
+	case account != "":
+		return "account " + account
+	case addr.Is4():
+		return addr.String()
+	case addr.Is6():
+		return netip.PrefixFrom(addr, cmp.Or(r.Policy.ClientIP.IPv6Prefix, 64)).Masked().String()
+	}
+	return "unknown"
+}

@@ -1,0 +1,159 @@
+package replay
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
+
+// Report is the result of a replay. Its strings are safe to print.
+type Report struct {
+	Requests  int64 `json:"requests"`
+	Refused   int64 `json:"refused"`
+	Skipped   int64 `json:"skipped"`   // unreadable lines
+	Late      int64 `json:"late"`      // lines that were too far out of order; not among Requests
+	Counted   int64 `json:"counted"`   // requests to which a bucket applies
+	Undecided int64 `json:"undecided"` // requests that are invalid or have no caller
+	Callers   int64 `json:"callers"`
+
+	From time.Time `json:"from"`
+	To   time.Time `json:"to"`
+
+	Refusals     impact         `json:"refusals"`
+	NewlyRefused *impact        `json:"newly_refused,omitzero"` // with [Options].Compare
+	NewlyAllowed *impact        `json:"newly_allowed,omitzero"`
+	Buckets      []bucketReport `json:"buckets"` // that requests concern
+	Timeline     timeline       `json:"timeline"`
+	Unrouted     []row          `json:"unrouted"`
+	Warnings     []string       `json:"warnings"`
+	Problems     []problem      `json:"skipped_lines"` // the first few
+}
+
+// impact describes some requests and their callers.
+type impact struct {
+	Requests int64 `json:"requests"`
+	Callers  int64 `json:"callers"`
+	Top      []row `json:"top"`
+}
+
+type row struct {
+	Name     string `json:"name"`
+	Requests int64  `json:"requests"`
+}
+
+type bucketReport struct {
+	Name      string     `json:"name"`
+	Limit     int64      `json:"limit"`
+	Per       string     `json:"per,omitzero"`    // window or period; slots have none
+	Shadow    bool       `json:"shadow,omitzero"` // its refusals are not among those of the report
+	Requests  int64      `json:"requests"`        // including those that an earlier bucket has refused
+	Keys      int64      `json:"keys"`
+	Refusals  impact     `json:"refusals"`
+	Suggested suggestion `json:"suggested"`
+}
+
+// suggestion has the lowest round limits that leave a share of the keys unrefused; 0 if there is none.
+type suggestion struct {
+	P99  int64 `json:"p99,omitzero"`
+	P999 int64 `json:"p999,omitzero"`
+	All  int64 `json:"all,omitzero"`
+}
+
+type problem struct {
+	File  string `json:"file"`
+	Line  int64  `json:"line"`
+	Cause string `json:"cause"`
+}
+
+func (r *run) finish() *Report {
+	report := &r.report
+	report.Refusals, report.Unrouted = r.impact(r.refused), r.unrouted.top()
+	report.Refused, report.Callers = report.Refusals.Requests, int64(len(r.callers))
+	if r.old != nil {
+		report.NewlyRefused, report.NewlyAllowed = new(r.impact(r.newlyRefused)), new(r.impact(r.newlyAllowed))
+	}
+	var resolution time.Duration
+	for _, s := range r.sources {
+		resolution = max(resolution, s.resolution)
+		report.Skipped += s.skipped
+		report.Problems = append(report.Problems, s.problems[:min(len(s.problems), maxProblems-len(report.Problems))]...)
+	}
+	r.warnOfInput()
+	for _, b := range r.buckets {
+		if b != nil {
+			report.Buckets = append(report.Buckets, r.describe(b))
+			r.warnOfBucket(b, resolution)
+		}
+	}
+	return new(*report) // a copy does not keep the run alive
+}
+
+func (r *run) impact(t tally) impact {
+	var sum int64
+	var rows []row
+	for caller, n := range t {
+		sum, rows = sum+n, append(rows, row{r.names[caller], n})
+	}
+	return impact{Requests: sum, Callers: int64(len(t)), Top: top(rows)}
+}
+
+func (r *run) describe(c *bucketCounts) bucketReport {
+	b, per := c.bucket, ""
+	if !b.Period.IsZero() {
+		per = b.Period.String()
+	} else if b.Rule.Kind() != leaky.Slots {
+		per = duration(b.Window())
+	}
+	return bucketReport{
+		Name: printable(b.Name), Limit: b.Limit(), Per: per, Shadow: b.Shadow,
+		Requests: c.requests, Keys: int64(len(c.keys)), Refusals: r.impact(c.refused),
+		Suggested: suggestion{c.limit(990), c.limit(999), c.limit(1000)},
+	}
+}
+
+func (r *run) warn(format string, args ...any) {
+	r.report.Warnings = append(r.report.Warnings, fmt.Sprintf(format, args...))
+}
+
+func (r *run) warnIf(condition bool, format string, args ...any) {
+	if condition {
+		r.warn(format, args...)
+	}
+}
+
+func (r *run) warnOfInput() {
+	report := &r.report
+	r.warnIf(limitsAreOff(r.Policy), "test_mode or disable_rate_limits turns all buckets off")
+	r.warnIf(report.Counted == 0, "no request counts in any bucket")
+	r.warnIf(report.Late > 0, "left out %s too far out of order; raise --reorder, or pass concatenated logs as separate files", plural(report.Late, "line"))
+	for _, cause := range r.undecided.top() {
+		r.warn("%s not decided: %s", plural(cause.Requests, "request"), cause.Name)
+	}
+	if n := r.address.count; n >= 20 && n*10 >= report.Requests*9 {
+		r.warn("%s of the requests come from %s, which is probably a proxy; see --forwarded-for, --address-field and client_ip.trusted_hops",
+			percent(n, report.Requests), printable(r.address.name))
+	}
+	for _, name := range slices.Compact(r.Format.named()) {
+		r.warnIf(!r.parser.json.named[name].seen, "no line has the JSON field %q", name)
+	}
+	r.warnIf(len(r.Policy.Operations) > 0, "allowances are not replayed: the log does not show what handlers ask")
+}
+
+// warnOfBucket names what the log cannot tell about a bucket.
+func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
+	b, name, span := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
+	if b.Rule.Kind() == leaky.Slots {
+		r.warn("%s: the log does not show concurrent requests, so its slots are always free", name)
+		return
+	}
+	r.warnIf(c.noKey > 0, "%s: left out %s whose key is missing from the log", name, plural(c.noKey, "request"))
+	r.warnIf(c.noCondition > 0, "%s: left out %s whose condition is missing from the log", name, plural(c.noCondition, "request"))
+	r.warnIf(c.noCost > 0, "%s: assumed 1 for %s whose cost is missing from the log; see --cost-field", name, plural(c.noCost, "request"))
+	if c.requests > 0 {
+		r.warnIf(len(b.Flags) > 0, "%s: the log has no flags, so all callers have the ordinary limit", name)
+		r.warnIf(b.Period.IsZero() && b.Window() <= resolution, "%s: timestamps with a resolution of %s are too coarse for its window of %s", name, resolution, b.Window())
+		r.warnIf(span < b.Window()/10*9, "%s: the log is shorter than its window or period, so real usage may be higher", name)
+	}
+}
