@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -8,9 +9,8 @@ import (
 	"math"
 	"slices"
 	"strconv"
-	"strings"
 
-	"github.com/tidwall/gjson"
+	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/leaky"
 )
@@ -55,7 +55,7 @@ func (f *Format) named() []string {
 
 var errJSON = errors.New("not one whole JSON object")
 
-func (p *parser) parseJSON(e *entry, line string) (err error) {
+func (p *parser) parseJSON(e *entry, line []byte) (err error) {
 	if !p.json.extract(line) {
 		return errJSON
 	}
@@ -97,6 +97,9 @@ type extractor struct {
 	fields []*field
 	named  map[string]*field // also has the objects around the fields
 	root   field
+
+	input   bytes.Buffer
+	decoder jsontext.Decoder
 }
 
 type field struct {
@@ -135,45 +138,62 @@ func (x *extractor) field(name string) *field {
 	return f
 }
 
+var lenient = []jsontext.Options{jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)}
+
 // extract sets the values of the fields, and reports whether the line is valid.
-func (x *extractor) extract(line string) bool {
-	if !gjson.Valid(line) {
-		return false
-	}
+func (x *extractor) extract(line []byte) bool {
 	for _, f := range x.fields {
 		f.value = ""
 	}
-	x.root.read(gjson.Parse(line))
-	return true
+	x.input = *bytes.NewBuffer(line)
+	x.decoder.Reset(&x.input, lenient...)
+	return x.root.read(&x.decoder) == nil && x.decoder.InputOffset() == int64(len(line))
 }
 
-func (f *field) read(value gjson.Result) {
-	if !value.IsObject() {
-		f.value = valueText(value)
-		f.seen = f.seen || f.value != ""
-		return
+// read reads the field's value. It ignores null and booleans.
+func (f *field) read(d *jsontext.Decoder) error {
+	token, err := d.ReadToken()
+	switch token.Kind() {
+	case '"', '0':
+		f.value = present(token.String())
+	case '[':
+		f.value, err = readList(d)
+	case '{':
+		err = f.readMembers(d)
 	}
-	value.ForEach(func(key, value gjson.Result) bool {
-		for _, m := range f.members {
-			if m.key == key.Str {
-				m.read(value)
-			}
-		}
-		return true
-	})
+	f.seen = f.seen || f.value != ""
+	return err
 }
 
-// valueText returns a string or a number. Commas join the strings of an array, as in an HTTP header.
-func valueText(value gjson.Result) string {
-	switch {
-	case value.Type == gjson.Number:
-		return value.Raw
-	case value.IsArray():
-		var list []string
-		for _, v := range value.Array() {
-			list = append(list, v.Str)
+func (f *field) readMembers(d *jsontext.Decoder) error {
+	for {
+		token, err := d.ReadToken()
+		if token.Kind() != '"' {
+			return err
 		}
-		return strings.Trim(strings.Join(list, ","), ",")
+		key := token.String()
+		if i := slices.IndexFunc(f.members, func(m member) bool { return m.key == key }); i >= 0 {
+			err = f.members[i].read(d)
+		} else {
+			_, err = d.ReadValue()
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return present(value.Str)
+}
+
+// readList joins the strings of an array with commas, like the values of an HTTP header.
+func readList(d *jsontext.Decoder) (string, error) {
+	var list []byte
+	for depth := d.StackDepth(); d.StackDepth() >= depth; {
+		token, err := d.ReadToken()
+		if err != nil {
+			return "", err
+		}
+		if token.Kind() == '"' {
+			list = append(append(list, token.String()...), ',')
+		}
+	}
+	return string(bytes.Trim(list, ",")), nil
 }

@@ -44,7 +44,7 @@ func (p *parser) parse(line []byte) (e *entry, err error) {
 	const overhead = 128
 	e = &entry{size: overhead + len(line)}
 	if line[0] == '{' {
-		err = p.parseJSON(e, string(line))
+		err = p.parseJSON(e, line)
 	} else {
 		err = p.parseText(e, string(line))
 	}

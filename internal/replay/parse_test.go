@@ -89,7 +89,7 @@ func FuzzLine(f *testing.F) {
 			if err == nil && (e.at < 0 || e.method == "" || e.target == "" || e.costs[""] < 0) {
 				t.Errorf("invalid entry %+v", e)
 			}
-			if err == nil && line[0] == '{' && !jsontext.Value(line).IsValid(jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true)) {
+			if err == nil && line[0] == '{' && !jsontext.Value(line).IsValid(lenient...) {
 				t.Error("accepted invalid JSON")
 			}
 			// No line changes the meaning of another.
