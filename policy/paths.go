@@ -47,13 +47,13 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 	if path == "*" { // OPTIONS for the whole server
 		return append(dst, match{}), nil
 	}
+	method = strings.ToUpper(method)
+	if segments, ok := splitPlain(make([]string, 0, 8), path); ok {
+		return p.matcher.appendMatches(dst, method, segments), nil
+	}
 	segments, err := decodePath(path)
 	if err != nil {
 		return dst, err
-	}
-	method = strings.ToUpper(method)
-	if !strings.ContainsAny(path, `;%\`) && !strings.Contains(path, "//") && !strings.Contains(path, "/.") {
-		return p.matcher.appendMatches(dst, method, segments), nil
 	}
 	relevant, length := habitsFor(segments)
 	if relevant != 0 && length > MaxSegments {
@@ -69,6 +69,24 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 		dst = p.matcher.appendMatches(dst, method, segments)
 	}
 	return dst, nil
+}
+
+// splitPlain appends the segments of a path that needs no decoding, and that all servers read alike.
+// It returns false for other paths.
+func splitPlain(dst []string, path string) ([]string, bool) {
+	if !strings.HasPrefix(path, "/") {
+		return nil, false
+	}
+	start := 1
+	for i := 1; i < len(path); i++ {
+		switch c := path[i]; {
+		case c < ' ', c > '~', c == '#', c == '%', c == ';', c == '\\', i == start && (c == '/' || c == '.'):
+			return nil, false
+		case c == '/':
+			dst, start = append(dst, path[start:i]), i+1
+		}
+	}
+	return append(dst, path[start:]), true
 }
 
 // decodePath returns the decoded segments of a path. An encoded slash remains in its segment.

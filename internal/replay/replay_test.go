@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 
-	"weir/internal/nodetest"
+	"weir/policy/file"
 )
 
 func same(t testing.TB, got any, want string) {
@@ -21,7 +21,12 @@ func same(t testing.TB, got any, want string) {
 }
 
 func options(t testing.TB, policy string) Options {
-	return Options{Policy: nodetest.ParsePolicy(t, "version: 1\n"+policy), Reorder: time.Minute}
+	t.Helper()
+	p, _, err := file.Parse("policy", []byte("version: 1\n"+policy))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Options{Policy: p, Reorder: time.Minute}
 }
 
 // oneBucket returns options in which all requests count in a bucket with these fields.
