@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -189,7 +188,7 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 		t.Fatal(err)
 	}
 	k.run("kubectl create namespace weir && kubectl label namespace weir pod-security.kubernetes.io/enforce=restricted")
-	k.run("kubectl apply -k " + copyFolder(t, false) + " && kubectl scale statefulset/weir --replicas=3")
+	k.run("kubectl apply -k " + copyFolder(t, false)) // installations may have begun without --server-side
 	k.eventually("there are three pods", func() bool {
 		return k.run("kubectl get pods -o name") == "pod/weir-0\npod/weir-1\npod/weir-2\n"
 	})
@@ -199,7 +198,6 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 	}
 
 	k.checkDrain()
-	k.run("kubectl scale statefulset/weir --replicas=5")
 
 	k.addKinds("github.com/prometheus-operator/prometheus-operator@v0.85.0",
 		"example/prometheus-operator-crd/monitoring.coreos.com_podmonitors.yaml",
@@ -207,22 +205,22 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 	k.addKinds("github.com/cert-manager/cert-manager@v1.19.0",
 		"deploy/crds/cert-manager.io_certificates.yaml", "deploy/crds/cert-manager.io_issuers.yaml")
 	k.run("cd " + folder + "\n" + commandsIn(t, "monitoring.yaml"))
-	changed := k.run("kubectl apply -k " + copyFolder(t, true))
-	for _, line := range []string{"podmonitor.monitoring.coreos.com/weir created", "certificate.cert-manager.io/weir created", "statefulset.apps/weir configured", "service/weir-nodes unchanged"} {
-		if !strings.Contains(changed, line+"\n") {
-			t.Errorf("no %q in\n%s", line, changed)
-		}
-	}
-	k.expect("statefulset/weir", "{.spec.replicas}", "5")
+	dir := copyFolder(t, true)
+	apply := "kubectl apply --server-side -k " + dir
+	k.run(apply + " --force-conflicts && " + apply)
+	k.expect("certificate/weir", "{.spec.uris[0]}", "weir:weir")
+	k.expect("statefulset/weir", "{.spec.replicas} {.metadata.generation}", "3 2")
 	k.expect("service/weir", "{.spec.ports[*].port}", "8082 8080")
 	k.expect("podmonitor/weir", "{.spec.podMetricsEndpoints[0]['scheme','relabelings']}", `https [{"action":"labeldrop","regex":"endpoint"}]`)
 
-	// The last command of kustomization.yaml keeps the pods of a set that was applied with replicas.
-	plain := copyFolder(t, false)
-	k.run("kubectl kustomize " + plain + ` | sed 's/^  serviceName:/  replicas: 4\n&/' | kubectl apply -f -`)
-	commands := commandsIn(t, "kustomization.yaml")
-	k.run(regexp.MustCompile("kubectl annotate.*").FindString(commands) + " && kubectl apply -k " + plain)
-	k.expect("statefulset/weir", "{.spec.replicas}", "4")
+	k.run("kubectl scale statefulset/weir --replicas=5")
+	if out := k.run("! " + apply + " 2>&1"); !strings.Contains(out, ".spec.replicas") {
+		t.Errorf("no conflict about the replicas in\n%s", out)
+	}
+	k.expect("statefulset/weir", "{.spec.replicas}", "5")
+	k.run("sed -i 's/replicas: 3/replicas: 5/' " + dir + "/weir.yaml && " + apply)
+	k.run("kubectl scale statefulset/weir --replicas=0 && " + apply + " --force-conflicts")
+	k.expect("statefulset/weir", "{.spec.replicas}", "5")
 }
 
 // get returns fields of objects.

@@ -5,14 +5,12 @@
 #   for role in decide metrics admin; do echo "$role $(openssl rand -hex 32)"; done > tokens
 #   sed -n 's/^metrics //p' tokens | tr -d '\n' > metrics-token
 #   kubectl create secret generic weir --from-file=secret --from-file=tokens --from-file=metrics-token
-#   kubectl apply -k .
-#   kubectl scale statefulset/weir --replicas=3
 #
-# After each change: kubectl apply -k .
+# Then, and after each change: kubectl apply --server-side -k .
 #
-# If you have applied a weir.yaml with "replicas", run this first, or Kubernetes scales down to one pod:
-#
-#   kubectl annotate statefulset/weir kubectl.kubernetes.io/last-applied-configuration-
+# After "kubectl scale", write the same number into weir.yaml. Until then --server-side reports a
+# conflict. Without that flag, kubectl would undo the scaling and could end several pods at once.
+# If you have installed without it, check the number and add --force-conflicts once.
 #
 # API servers use http://weir:8080.
 apiVersion: kustomize.config.k8s.io/v1beta1

@@ -82,8 +82,7 @@ metadata:
   name: weir
   labels: {app.kubernetes.io/name: weir}
 spec:
-  # No replicas here: "kubectl apply" would undo "kubectl scale", and could end several pods at once.
-  # If your copy had them, read kustomization.yaml first.
+  replicas: 3 # to scale, see kustomization.yaml
   serviceName: weir-nodes
   podManagementPolicy: Parallel # no node is ready alone, see WEIR_EXPECT. Upgrades still replace one pod after another
   minReadySeconds: 5
