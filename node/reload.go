@@ -31,6 +31,7 @@ type reloader struct {
 	applied  map[string][]byte // the files in force
 	refused  map[string][]byte // the last files that failed, nil if one could not be read
 	failures int               // of these, in a row
+	invalid  file.Errors       // of these, if they cannot be parsed
 }
 
 // readFiles returns the contents of files by name. It omits those without a path.
@@ -50,7 +51,8 @@ func readFiles(paths map[string]string) (map[string][]byte, error) {
 }
 
 // reload applies the files if they have changed, or if force is set. It tries refused files again,
-// because they may become valid without a change: a certificate can begin tomorrow.
+// because they may become valid without a change: a certificate can begin tomorrow. But it does
+// not parse the same invalid policy again, which can take seconds.
 func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -59,7 +61,14 @@ func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 		if !force && r.failures == 0 && maps.EqualFunc(files, r.applied, bytes.Equal) {
 			return nil, nil
 		}
-		warnings, err = r.apply(files)
+		if !force && r.invalid != nil && maps.EqualFunc(files, r.refused, bytes.Equal) {
+			err = r.invalid
+		} else {
+			warnings, err = r.apply(files)
+		}
+	}
+	if r.invalid = nil; files != nil {
+		r.invalid, _ = errors.AsType[file.Errors](err)
 	}
 	if err == nil {
 		r.applied, r.failures = files, 0

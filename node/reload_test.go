@@ -97,3 +97,19 @@ func TestRefusedFilesAreAppliedWhenTheyBecomeValid(t *testing.T) {
 	}
 	same(t, "reloads", fmt.Sprintf("%d applied, %d refused", applied, refused), "1 applied, 1 refused")
 }
+
+func TestInvalidPolicyIsParsedOnce(t *testing.T) {
+	source, parsed, refused := "a", 0, 0
+	r := reloader{
+		read: func() (map[string][]byte, error) { return map[string][]byte{"": []byte(source)}, nil },
+		apply: func(map[string][]byte) ([]file.Problem, error) {
+			parsed++
+			return nil, file.Errors{{Text: "invalid"}}
+		},
+		refuse: func(string) { refused++ },
+	}
+	for _, source = range []string{"a", "a", "a", "b", "b", "b"} {
+		_, _ = r.reload(false)
+	}
+	same(t, "parsed and refused", fmt.Sprint(parsed, refused), "2 2")
+}

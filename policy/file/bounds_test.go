@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/policy"
 	"weir/policy/file"
 )
 
@@ -55,5 +56,43 @@ func TestOnlyShownErrorsSearchForABucket(t *testing.T) {
 	list, _ := errors.AsType[file.Errors](err)
 	if len(list) != 100 || !strings.HasSuffix(list[19].Text, "did you mean orders19?") || strings.Contains(list[20].Text, "did you mean") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestItemsCountWithAnyLineBreak(t *testing.T) {
+	for _, item := range []string{"-\r", "a:\r", "a:\t\n", "-\u0085", "a:\nb: \n"} {
+		source := "@" + strings.Repeat(item, 550_000) // the library would refuse the first byte
+		if got := describeDomains(source); !strings.Contains(got, "too many values") {
+			t.Errorf("%q: %s", item, got)
+		}
+	}
+}
+
+func TestFilesOfADirectoryShareTheBounds(t *testing.T) {
+	long, children := strings.Repeat("a", 100_000), ""
+	for i := range 200 {
+		children += fmt.Sprintf("{key: k%d},", i)
+	}
+	for name, descriptor := range map[string]string{
+		"aliases": "{key: a, metadata: {a: [&a " + long + strings.Repeat(", *a", 100) + "]}}",
+		"items":   "{key: '" + strings.Repeat(",", 300_000) + "'}",
+		"labels":  "{key: " + long + ", descriptors: [" + children + "]}",
+	} {
+		files := map[string][]byte{}
+		for _, domain := range []string{"a", "b", "c"} {
+			files[domain] = []byte("{domain: " + domain + ", descriptors: [" + descriptor + "]}")
+		}
+		_, _, err := file.ParseDomains(new(policy.Policy), files)
+		if list, _ := errors.AsType[file.Errors](err); len(list) != 1 || list[0].File != "b" {
+			t.Errorf("%s: got %v, want one error in b", name, err)
+		}
+	}
+}
+
+func TestSyntaxErrorInALargeFileHasItsLine(t *testing.T) {
+	padding := strings.Repeat("\n", 300_000)
+	_, _, err := file.Parse("p", []byte("version: 1"+padding+"a: [b]]\nc: d\ne: f\n"+padding))
+	if list, _ := errors.AsType[file.Errors](err); len(list) != 1 || list[0].Line < 300_001 || list[0].Line > 300_002 {
+		t.Errorf("got %v, want line 300001 or the next", err)
 	}
 }

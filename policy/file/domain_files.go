@@ -1,6 +1,7 @@
 package file
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,7 +11,7 @@ import (
 
 // Bounds of a directory of domains. Links can make a small directory appear endless.
 const (
-	maxTreeBytes   = 16 * MaxSource
+	maxTreeBytes   = 8 * MaxSource
 	maxTreeEntries = 1 << 16
 )
 
@@ -58,6 +59,9 @@ func (t *tree) read(path string) error {
 
 // IsDomain reports whether a file is meant for [ParseDomains] rather than for [Parse].
 func IsDomain(source []byte) bool {
+	if bytes.HasPrefix(source, []byte("version:")) || bytes.Contains(source, []byte("\nversion:")) {
+		return false // without parsing a policy twice
+	}
 	root := new(reader).domainDocument(source)
 	has := func(name string) bool {
 		return slices.ContainsFunc(root.values, func(v *value) bool { return v.key == name })

@@ -21,7 +21,9 @@ func ParseDomains(base *policy.Policy, files map[string][]byte) (*policy.Policy,
 	readers := map[string]*domainReader{}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		r.file = path
-		r.domainFile(files[path], readers)
+		if r.domainFile(files[path], readers); r.used.exceeded() && len(r.errors) > 0 {
+			break
+		}
 		source = fmt.Appendf(source, "\x00%d\n%s", len(files[path]), files[path])
 	}
 	if len(r.errors) > 0 {
@@ -76,7 +78,20 @@ func (r *reader) domainFile(source []byte, readers map[string]*domainReader) {
 		d = &domainReader{reader: r, places: map[string]place{}, names: map[string]bool{}, replaces: map[string][]place{}}
 		readers[name] = d
 	}
-	d.rules = append(d.rules, d.descriptors(f["descriptors"], d.places)...)
+	rules := d.descriptors(f["descriptors"], d.places)
+	if r.used.addLabels(len(name), rules); r.used.labelBytes > maxLabelBytes {
+		r.add(root.line, "the descriptors have over %d MiB of keys and values, counting those of their parents; shorten them", maxLabelBytes>>20)
+	}
+	d.rules = append(d.rules, rules...)
+}
+
+// addLabels counts the labels of rules below a label of that length.
+func (b *budget) addLabels(parent int, rules []*policy.DescriptorRule) {
+	for _, rule := range rules {
+		length := parent + len(rule.Key) + len(rule.Value) + len("._")
+		b.labelBytes = min(b.labelBytes+length, maxLabelBytes+1)
+		b.addLabels(length, rule.Rules)
+	}
 }
 
 // descriptors reads a list of rules. places has those that the list must not repeat.

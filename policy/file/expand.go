@@ -7,13 +7,13 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Bounds of a file after its aliases are expanded.
+// Bounds after aliases are expanded.
 const (
 	maxValues  = 1 << 20
 	valueBytes = 16 // of text count as one more value
 	maxDepth   = 256
 
-	tooManyValues = "the file has too many values; shorten it, or use fewer aliases"
+	tooManyValues = "the file has too many values, alone or with the others of its directory; shorten it, or use fewer aliases"
 	tooDeep       = "lists and mappings are nested too deeply; check the brackets and the indentation"
 )
 
@@ -22,7 +22,6 @@ type expander struct {
 	*reader
 	isPolicy bool         // or else a domain's file
 	open     []*yaml.Node // the parents of the current node
-	count    int
 	stopped  bool
 }
 
@@ -37,9 +36,9 @@ func (e *expander) root(document *yaml.Node) *value {
 
 // admits reports whether the node is within the bounds, and all before it were.
 func (e *expander) admits(n *yaml.Node, line int) bool {
-	switch e.count += 1 + len(n.Value)/valueBytes; {
+	switch e.used.values += 1 + len(n.Value)/valueBytes; {
 	case e.stopped:
-	case e.count >= maxValues:
+	case e.used.exceeded():
 		e.add(line, tooManyValues)
 	case len(e.open) > maxDepth:
 		e.add(line, tooDeep)
@@ -118,7 +117,7 @@ func (e *expander) merge(into, from *value) {
 		if source.kind != mapping {
 			e.add(source.line, "<< merges %s; write the alias of a mapping, or a list of them", source)
 		}
-		e.count += len(source.values)
+		e.used.values += len(source.values)
 		for _, entry := range source.values {
 			entry.merged = true
 			into.values = append(into.values, entry)

@@ -52,6 +52,7 @@ type reader struct {
 	file      string
 	errors    Errors
 	warnings  []Problem
+	used      budget
 	policy    policy.Policy
 	buckets   map[string]*policy.Bucket        // nil for a bucket with an error
 	counters  map[string]*policy.OperationRule // the first rule of each shared counter

@@ -1,7 +1,6 @@
 package file
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"os"
@@ -22,20 +21,43 @@ func Read(path string) ([]byte, error) {
 	return source, err
 }
 
-// fits reports whether the file is small enough, and adds an error if not. It estimates the
-// number of items, because the YAML library allocates all of them before they can be counted.
+// fits reports whether the file is small enough, and adds an error if not.
 func (r *reader) fits(source []byte) bool {
-	items := 0
-	for _, mark := range []string{",", "[", "{", "- ", "-\n", "? ", "?\n", ":\n"} {
-		items += bytes.Count(source, []byte(mark))
-	}
-	switch {
-	case len(source) > MaxSource:
+	if len(source) > MaxSource {
 		r.add(1, "the file has %d bytes; write at most %d", len(source), MaxSource)
-	case max(items, bytes.Count(source, []byte(": "))) > maxValues/2:
-		r.add(1, tooManyValues)
-	default:
-		return true
+		return false
 	}
-	return false
+	if r.used.estimate(source); r.used.exceeded() {
+		r.add(1, tooManyValues)
+		return false
+	}
+	return true
+}
+
+// budget is what a policy has used of its bounds, or all files of domains together.
+type budget struct {
+	items, fields int // estimated
+	values        int // after aliases are expanded
+	labelBytes    int // of descriptors, which repeat the keys and values of their parents
+}
+
+const maxLabelBytes = 32 << 20
+
+func (b *budget) exceeded() bool {
+	return max(b.items, b.fields) > maxValues/2 || b.items+b.fields > maxValues*7/8 ||
+		b.values >= maxValues || b.labelBytes > maxLabelBytes
+}
+
+// estimate counts punctuation, because the YAML library allocates all values before they can be counted.
+func (b *budget) estimate(source []byte) {
+	for i, c := range source {
+		// Line breaks include U+0085, U+2028 and U+2029. In UTF-16, a zero byte or a space follows.
+		spaced := i+1 == len(source) || source[i+1] <= ' ' || source[i+1] == 0xc2 || source[i+1] == 0xe2
+		switch {
+		case c == ',', c == '[', c == '{', c == '-' && spaced:
+			b.items++
+		case (c == ':' || c == '?') && spaced:
+			b.fields++
+		}
+	}
 }

@@ -9,8 +9,18 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// colonPattern matches the colon after a key, which can be in a later line.
-var colonPattern = regexp.MustCompile(`^(?:\s|#.*\n)*:`)
+// colon returns the text up to and with the colon after a key, which can be in a later line, or "".
+func (t *translator) colon() string {
+	rest := strings.TrimLeft(t.rest, blank)
+	for strings.HasPrefix(rest, "#") {
+		_, rest, _ = strings.Cut(rest, "\n")
+		rest = strings.TrimLeft(rest, blank)
+	}
+	if !strings.HasPrefix(rest, ":") {
+		return ""
+	}
+	return t.rest[:len(t.rest)-len(rest)+1]
+}
 
 // scalar translates a value, or a key with its colon.
 func (t *translator) scalar(column int) {
@@ -20,7 +30,7 @@ func (t *translator) scalar(column int) {
 	} else {
 		t.plain()
 	}
-	colon := colonPattern.FindString(t.rest)
+	colon := t.colon()
 	if colon == "" || t.last == '?' || !t.has(len(colon), blank) && len(t.open) == 0 {
 		t.indent(at, column)
 		t.last = 0

@@ -21,7 +21,7 @@ func (r *reader) document(source string) *value {
 		return nil
 	}
 	input := bytes.NewReader(t.out)
-	documents, err := decode(input)
+	documents, err := decode(byteReader{input})
 	switch {
 	case err != nil:
 		r.syntaxError(t.out[:len(t.out)-input.Len()], err)
@@ -36,6 +36,11 @@ func (r *reader) document(source string) *value {
 	}
 	return nil
 }
+
+// byteReader keeps the library from reading ahead, so that its position shows where an error is.
+type byteReader struct{ io.Reader }
+
+func (r byteReader) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 1)]) }
 
 // decode returns up to two documents that are not empty.
 func decode(input io.Reader) (documents []*yaml.Node, err error) {
@@ -82,9 +87,13 @@ func (r *reader) addSyntax(line int, message, remedy string) {
 }
 
 // lineOf returns the first line with which the library fails like this. Its own message often
-// names the start of the enclosing mapping, hundreds of lines earlier.
+// names the start of the enclosing mapping, hundreds of lines earlier. Each try parses the file again,
+// so in a large one lineOf returns the last line read, which can be a token too late.
 func lineOf(read []byte, err error) int {
 	const lookahead = 2048 // more than the library reads past an error
+	if len(read) > MaxSource/16 {
+		return 1 + bytes.Count(read[:len(read)-1], []byte("\n"))
+	}
 	lines := slices.Collect(bytes.Lines(read))
 	skipped := bytes.Count(read[:max(0, len(read)-lookahead)], []byte("\n"))
 	return skipped + 1 + sort.Search(len(lines)-skipped-1, func(i int) bool {
@@ -121,6 +130,9 @@ func (r *reader) blameLookalikes(source string) {
 			break
 		}
 		failed[p.Line] = true
+	}
+	if len(failed) == 0 {
+		return
 	}
 	number := 0
 	for line := range strings.Lines(source) {
