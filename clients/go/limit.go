@@ -138,9 +138,6 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 // decide asks by the most exact name of the target that weir knows. A rejected request spends
 // nothing, so the request counts once. decide leaves that name in the request.
 func (m *middleware) decide(ctx context.Context, request *Request, method string, t target) (Decision, error) {
-	if isAmbiguous(t.path) {
-		return Decision{}, &Problem{Status: http.StatusBadRequest, Title: "Bad Request", Field: "path", Detail: "routers read it in different ways"}
-	}
 	if t.path != "" {
 		byPath := *request
 		byPath.Route, byPath.Method, byPath.Path = "", method, t.path

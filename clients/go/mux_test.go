@@ -118,7 +118,7 @@ func TestLimitCountsRouteOfHandler(t *testing.T) {
 		"any handler":           {item, noContent, "/api/items/%ff?q", "204 [a]", false},
 		"any handler, no route": {item, noContent, "/other", "500 []", false},
 		"malformed path":        {item, noContent, "/api/items/%2F%ff", "400 []", false},
-		"ambiguous path":        {subtree, noContent, "/api/a%2Fb/%2F", "400 []", false},
+		"encoded final slash":   {item, noContent, "/api/items/a%2Fb/%2F", "204 [a]", false},
 		"long path":             {subtree, noContent, "/api" + strings.Repeat("/a", 5000), "414 []", false},
 	} {
 		node, client := newPlanner(t, c.routes)

@@ -94,14 +94,6 @@ func isBelow(escaped, route string) bool {
 	})
 }
 
-// isAmbiguous reports whether weir would miss the route that a ServeMux finds for a path. The mux
-// reads a last segment %2F as a trailing slash. So does weir, but only by resolving all other
-// encoded slashes and dots, too.
-func isAmbiguous(escaped string) bool {
-	rest, ok := strings.CutSuffix(strings.ToLower(escaped), "/%2f")
-	return ok && (strings.Contains(rest, "%2f") || strings.Contains(rest, "%2e"))
-}
-
 // safePath returns a path with hashes in place of the segments that weir would reject, and of
 // the route's token.
 func safePath(escaped, route string) string {
