@@ -27,6 +27,9 @@ func (r *reader) looseFields(v *value, known ...string) fields {
 	}
 	found := fields{}
 	for _, field := range v.values {
+		if r.hasEnough() {
+			return nil
+		}
 		field.name = field.key
 		if !slices.Contains(known, field.key) {
 			r.strayField(v, field, known)

@@ -1,7 +1,6 @@
 package file
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -59,8 +58,15 @@ func (t *tree) read(path string) error {
 
 // IsDomain reports whether a file is meant for [ParseDomains] rather than for [Parse].
 func IsDomain(source []byte) bool {
-	if bytes.HasPrefix(source, []byte("version:")) || bytes.Contains(source, []byte("\nversion:")) {
-		return false // without parsing a policy twice
+	// The usual cases need no parser, which takes seconds for the largest files.
+	lines := "\n" + string(source)
+	switch {
+	case strings.Contains(lines, "\nversion:"):
+		return false
+	case strings.Contains(lines, "\ndomain:") && !strings.Contains(lines, "version"):
+		return true
+	case !strings.Contains(lines, "domain") && !strings.Contains(lines, "descriptors") && !strings.Contains(lines, "\x00"): // as in UTF-16
+		return false
 	}
 	root := new(reader).domainDocument(source)
 	has := func(name string) bool {

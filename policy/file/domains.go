@@ -21,7 +21,7 @@ func ParseDomains(base *policy.Policy, files map[string][]byte) (*policy.Policy,
 	readers := map[string]*domainReader{}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		r.file = path
-		if r.domainFile(files[path], readers); r.used.exceeded() && len(r.errors) > 0 {
+		if r.domainFile(files[path], readers); r.hasEnough() || r.used.exceeded() && len(r.errors) > 0 {
 			break
 		}
 		source = fmt.Appendf(source, "\x00%d\n%s", len(files[path]), files[path])

@@ -50,17 +50,18 @@ func suggest(name string, known []string, otherwise string) string {
 	return "did you mean " + found + "?"
 }
 
-// maxProblems is how many errors, and how many warnings, get their own text. Aliases can
+// maxProblems is how many errors, and how many warnings, are kept. Aliases can
 // multiply one slip by a million.
 const maxProblems = 10_000
 
 func (r *reader) add(line int, format string, args ...any) {
-	if len(r.errors) >= maxProblems {
-		r.errors = append(r.errors, Problem{r.file, line, "yet another error; correct the others first"})
-		return
+	if !r.hasEnough() {
+		r.errors = append(r.errors, r.problem(line, format, args))
 	}
-	r.errors = append(r.errors, r.problem(line, format, args))
 }
+
+// hasEnough reports whether further errors are dropped, so that reading on is useless.
+func (r *reader) hasEnough() bool { return len(r.errors) >= maxProblems }
 
 func (r *reader) warn(line int, format string, args ...any) {
 	if len(r.warnings) < maxProblems {

@@ -23,6 +23,9 @@ const policyName = "the policy"
 func (r *reader) fields(v *value, known ...string) fields {
 	found := fields{}
 	for _, field := range r.entries(v, "field", known[0]+": …") {
+		if r.hasEnough() {
+			break
+		}
 		if !slices.Contains(known, field.key) {
 			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggest(field.key, known, "it may have "+strings.Join(known, ", ")))
 			continue
