@@ -7,10 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/getkin/kin-openapi/openapi3"
-
-	"weir/internal/yamljson"
 )
 
 func description(t *testing.T) string {
@@ -22,20 +18,9 @@ func description(t *testing.T) string {
 	return string(text)
 }
 
-// lint returns the errors of a document itself.
+// lint returns the errors of a document's examples.
 func lint(t *testing.T, text string) error {
 	t.Helper()
-	data, err := yamljson.Convert([]byte(text))
-	if err != nil {
-		return err
-	}
-	known, err := openapi3.NewLoader().LoadFromData(data)
-	if err != nil {
-		return err
-	}
-	if err := known.Validate(t.Context()); err != nil {
-		return err
-	}
 	d, err := Read([]byte(text))
 	if err != nil {
 		return err
@@ -81,7 +66,7 @@ func (d *Document) checkExamples(at string, node any) error {
 	return errors.Join(wrong...)
 }
 
-// The description is valid OpenAPI 3.1, and its examples match their schemas.
+// The examples match their schemas. A system test checks that the rest is valid OpenAPI.
 func TestDescriptionIsValid(t *testing.T) {
 	if err := lint(t, description(t)); err != nil {
 		t.Fatal(err)
@@ -120,11 +105,6 @@ func TestLintFindsFaults(t *testing.T) {
 		{"an example with a member too many", "size: 3", "size: 3, colour: red"},
 		{"an example of a schema that is too large", "size: 4", "size: 10"},
 		{"an example of a schema without its member", "size: 4", ""},
-		{"an unknown keyword", "maximum", "most"},
-		{"an unknown type", "'null'", "nil"},
-		{"an undescribed parameter", "name: name", "name: nam"},
-		{"two operations with one name", "putThing", "getThing"},
-		{"an answer without description", "description: A thing.", ""},
 	} {
 		if lint(t, strings.Replace(small, fault.of, fault.to, 1)) == nil {
 			t.Errorf("%s is not found", fault.what)
