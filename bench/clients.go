@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
+	"strings"
 	"time"
 
 	"weir/bench/client"
@@ -51,6 +51,16 @@ var clientTargets = []struct {
 
 // clients compares what a decision costs an API server with weir and with a script in Redis.
 func (c *comparison) clients() error {
+	return c.withClients(func(_ *target, all []*apiClient) error {
+		if err := c.compareClients(all, 64); err != nil {
+			return err
+		}
+		return c.compareClients(all, 512)
+	})
+}
+
+// withClients runs a comparison of the clients of one node and of one Redis.
+func (c *comparison) withClients(compare func(weir *target, all []*apiClient) error) error {
 	weir, err := c.startWeir(c.ctx, 1, c.policy)
 	if err != nil {
 		return err
@@ -61,16 +71,12 @@ func (c *comparison) clients() error {
 		return err
 	}
 	defer redis.stop()
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	all := []*apiClient{
-		weirGo:  newAPIClient(c.ctx, "weir's Go client", self, "client", "weir", weir.hosts[0]),
-		rueidis: newAPIClient(c.ctx, "rueidis", self, "client", "rueidis", redis.hosts[0]),
-		goRedis: newAPIClient(c.ctx, "go-redis", self, "client", "go-redis", redis.hosts[0]),
-		weirJS:  newAPIClient(c.ctx, "weir's JavaScript client", "node", c.script, "weir", weir.hosts[0]),
-		ioredis: newAPIClient(c.ctx, "ioredis with auto pipelining", "node", c.script, "ioredis", redis.hosts[0]),
+		weirGo:  c.goClient("weir's Go client", "weir", weir),
+		rueidis: c.goClient("rueidis", "rueidis", redis),
+		goRedis: c.goClient("go-redis", "go-redis", redis),
+		weirJS:  c.jsClient("weir's JavaScript client", "weir", weir),
+		ioredis: c.jsClient("ioredis with auto pipelining", "ioredis", redis),
 	}
 	for _, client := range all {
 		if err := client.start(); err != nil {
@@ -78,19 +84,24 @@ func (c *comparison) clients() error {
 		}
 		defer client.stop()
 	}
-	measured := make(map[int]results) // by number of concurrent requests
-	for _, atOnce := range []int{1, 64, 512} {
-		if measured[atOnce], err = c.measureClients(all, atOnce); err != nil {
-			return err
-		}
+	return compare(weir, all)
+}
+
+// compareClients adds the rows for a number of concurrent requests.
+func (c *comparison) compareClients(all []*apiClient, atOnce int) error {
+	runs, err := c.measureClients(all, atOnce)
+	if err != nil {
+		return err
 	}
 	for _, t := range clientTargets {
+		if t.atOnce != atOnce {
+			continue
+		}
 		how := fmt.Sprintf("%d requests at once", t.atOnce)
 		if t.atOnce == 1 {
 			how = "one request at a time"
 		}
-		runs := measured[t.atOnce]
-		c.row(report.Ratio(fmt.Sprintf("%s against %s, %s: %s", all[t.client].name, all[t.other].name, how, t.what),
+		c.row(report.Ratio(fmt.Sprintf("one node, %s against %s, %s: %s", all[t.client].name, all[t.other].name, how, t.what),
 			runs.of(t.client, t.figure), runs.of(t.other, t.figure)), t.atLeast, t.atMost)
 	}
 	return nil
@@ -132,6 +143,14 @@ func newAPIClient(ctx context.Context, name, program string, args ...string) *ap
 	return &apiClient{name: name, process: exec.CommandContext(ctx, program, args...)}
 }
 
+func (c *comparison) goClient(name, library string, of *target) *apiClient {
+	return newAPIClient(c.ctx, name, c.self, "client", library, strings.Join(of.hosts, ","))
+}
+
+func (c *comparison) jsClient(name, library string, of *target) *apiClient {
+	return newAPIClient(c.ctx, name, "node", c.script, library, strings.Join(of.hosts, ","))
+}
+
 func (a *apiClient) start() error {
 	a.process.Stderr = &a.diagnosis
 	runs, err := a.process.StdinPipe()
@@ -171,7 +190,7 @@ func (a *apiClient) verified(atOnce int) subject {
 func (a *apiClient) run(r route) func(context.Context, load.Config) (*load.Result, error) {
 	return func(_ context.Context, config load.Config) (*load.Result, error) {
 		err := json.NewEncoder(a.runs).Encode(client.Run{
-			Route: r.name, Limit: r.model.Limit, Every: r.model.Window.Microseconds() / r.model.Limit,
+			Route: r.name, Teams: r == team, Limit: r.model.Limit, Every: r.model.Window.Microseconds() / r.model.Limit,
 			Keys: config.Keys, First: config.First, AtOnce: config.Connections, Pause: config.Pause.Milliseconds(),
 			Warmup: config.Warmup.Milliseconds(), Duration: config.Duration.Milliseconds(),
 		})

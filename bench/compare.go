@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -21,12 +22,15 @@ import (
 
 // compareFlags are the flags of the comparison.
 type compareFlags struct {
-	Quick    bool   `help:"The same table from short runs, within two minutes: a look, not a figure to quote."`
-	Programs string `default:"bin" help:"Directory with the programs weir, null and table."`
-	Redis    string `default:"redis-server" help:"Redis's server." placeholder:"PATH"`
-	Script   string `default:"bench/client/client.js" help:"What asks through clients in JavaScript." placeholder:"PATH"`
-	Out      string `default:"bin/bench" help:"Directory to write report.json and report.md to."`
-	Only     string `help:"Make only the comparison of this name." placeholder:"NAME"`
+	Quick    bool     `help:"The same table from short runs, within two minutes: a look, not a figure to quote."`
+	Programs string   `default:"bin" help:"Directory with the programs weir, null and table."`
+	Redis    string   `default:"redis-server" help:"Redis's server." placeholder:"PATH"`
+	Script   string   `default:"bench/client/client.js" help:"What asks through clients in JavaScript." placeholder:"PATH"`
+	Out      string   `default:"bin/bench" help:"Directory to write report.json and report.md to."`
+	Only     []string `help:"Make only the comparisons of these names." placeholder:"NAME"`
+
+	Baseline     string `help:"Also compare with this other build of weir." placeholder:"PATH"`
+	Throttlecrab string `help:"Also compare with this throttlecrab-server." placeholder:"PATH"`
 }
 
 // comparison is a running comparison.
@@ -59,6 +63,9 @@ type part struct {
 func parts() []part {
 	return []part{
 		{"deployed", (*comparison).deployed},
+		{"python", (*comparison).python},
+		{"kinds", (*comparison).kinds},
+		{"baseline", (*comparison).againstBaseline},
 		{"clients", (*comparison).clients},
 		{"http", (*comparison).againstHTTP},
 		{"callers", (*comparison).ofCallers},
@@ -79,7 +86,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	defer os.RemoveAll(directory)
 	c := &comparison{
 		ctx: ctx, policy: filepath.Join(directory, "policy.yaml"), progress: stderr,
-		warmup: 500 * time.Millisecond, duration: 2 * time.Second, pairs: 5, keys: 20_000, inTable: 10_000_000, drain: time.Minute, first: keysOfARun,
+		warmup: 250 * time.Millisecond, duration: time.Second, pairs: 5, keys: 20_000, inTable: 10_000_000, drain: time.Minute, first: keysOfARun,
 	}
 	if f.Quick {
 		c.warmup, c.duration, c.pairs, c.keys, c.inTable, c.drain = 50*time.Millisecond, 100*time.Millisecond, 3, 2_000, 600_000, 12*time.Second
@@ -87,7 +94,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	if err := os.WriteFile(c.policy, []byte(policyText), 0o600); err != nil {
 		return err
 	}
-	c.redis, c.script = f.Redis, f.Script
+	c.redis, c.script, c.baseline, c.throttlecrab = f.Redis, f.Script, f.Baseline, f.Throttlecrab
 	if err := c.find(f.Programs); err != nil {
 		return err
 	}
@@ -96,19 +103,22 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	if f.Quick {
 		c.report.Command += " --quick"
 	}
-	made := 0
+	for _, name := range f.Only {
+		if !slices.ContainsFunc(parts(), func(p part) bool { return p.name == name }) {
+			return fmt.Errorf("--only: there is no %q", name)
+		}
+	}
+	if len(f.Only) > 0 {
+		c.report.Command += " --only " + strings.Join(f.Only, ",")
+	}
 	for _, p := range parts() {
-		if f.Only != "" && f.Only != p.name {
+		if len(f.Only) > 0 && !slices.Contains(f.Only, p.name) {
 			continue
 		}
-		made++
 		fmt.Fprintf(stderr, "%4.0f s  %s\n", time.Since(began).Seconds(), p.name)
 		if err := p.run(c); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
-	}
-	if made == 0 {
-		return fmt.Errorf("--only: there is no %q", f.Only)
 	}
 	c.report.Took = time.Since(began).Round(time.Second).String()
 	if err := os.MkdirAll(f.Out, 0o755); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
@@ -14,8 +13,20 @@ import (
 	"weir/bench/report"
 )
 
-// deployed compares setups that survive the loss of a machine: three nodes, and Redis with a replica.
+// deployed compares setups that survive the loss of a machine, and then a lone request.
 func (c *comparison) deployed() error {
+	if err := c.withReplicas(c.replicated); err != nil {
+		return err
+	}
+	return c.lone()
+}
+
+func (c *comparison) python() error {
+	return c.withReplicas(func(weir, redis *target) error { return c.comparePython(strings.Join(weir.hosts, ","), redis.hosts[0]) })
+}
+
+// withReplicas runs a comparison of three nodes with Redis and a replica.
+func (c *comparison) withReplicas(compare func(weir, redis *target) error) error {
 	weir, err := c.startWeir(c.ctx, 3, c.policy)
 	if err != nil {
 		return err
@@ -35,29 +46,37 @@ func (c *comparison) deployed() error {
 	if err := awaitReplica(c.ctx, primary.hosts[0]); err != nil {
 		return err
 	}
-	both := &target{name: "Redis with a replica", processes: append(primary.processes, replica.processes...)}
-	if err := errors.Join(c.idle(weir, 5), c.idle(both, 0)); err != nil {
+	return compare(weir, &target{name: "Redis with a replica", hosts: primary.hosts, processes: append(primary.processes, replica.processes...)})
+}
+
+func (c *comparison) replicated(weir, redis *target) error {
+	if err := errors.Join(c.idle(redis, 0), c.idle(weir, 5)); err != nil {
 		return err
 	}
-	self, err := os.Executable()
-	if err != nil {
-		return err
-	}
-	nodes := strings.Join(weir.hosts, ",")
 	for _, p := range []pairing{{
-		weir:  newAPIClient(c.ctx, "three nodes (Go)", self, "client", "weir", nodes),
-		redis: newAPIClient(c.ctx, "Redis with a replica (rueidis)", self, "client", "rueidis", primary.hosts[0]),
+		weir:  c.goClient("three nodes (Go)", "weir", weir),
+		redis: c.goClient("Redis with a replica (rueidis)", "rueidis", redis),
 		p50:   1.2, cpu: 2, decisions: map[int]float64{64: 1.5, 512: 2},
 	}, {
-		weir:  newAPIClient(c.ctx, "three nodes (JavaScript)", "node", c.script, "weir", nodes),
-		redis: newAPIClient(c.ctx, "Redis with a replica (ioredis)", "node", c.script, "ioredis", primary.hosts[0]),
+		weir:  c.jsClient("three nodes (JavaScript)", "weir", weir),
+		redis: c.jsClient("Redis with a replica (ioredis)", "ioredis", redis),
 		p50:   1.5, decisions: map[int]float64{64: 1.5},
 	}} {
-		if err := c.comparePairing(p, weir, both); err != nil {
+		if err := c.comparePairing(p, weir, redis); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// lone compares one node with one Redis, for one request at a time.
+func (c *comparison) lone() error {
+	return c.withClients(func(weir *target, all []*apiClient) error {
+		if err := c.compareClients(all, 1); err != nil {
+			return err
+		}
+		return c.againstThrottlecrab(weir)
+	})
 }
 
 // pairing is two clients in one language, with the targets for the ratios of their figures.
@@ -95,25 +114,24 @@ func (c *comparison) comparePairing(p pairing, nodes, redis *target) error {
 	return nil
 }
 
-// ordinary returns a subject with eight callers that pause between requests. It has no warm-up,
-// so all CPU time of the servers belongs to measured calls.
+// ordinary returns a subject with eight callers that pause between requests.
 func (a *apiClient) ordinary(servers *target) subject {
-	return subject{
-		name: a.name + ", ordinary load",
-		change: func(config *load.Config) {
-			config.Connections, config.Pause, config.Keys = 8, 8*time.Millisecond, 1000
-			config.Warmup, config.Duration = 0, 2*config.Duration // CPU time comes in steps of 10 ms
-		},
-		run: func(ctx context.Context, config load.Config) (*load.Result, error) {
-			before, errBefore := servers.cpu()
-			result, err := a.run(open)(ctx, config)
-			after, errAfter := servers.cpu()
-			if err := errors.Join(errBefore, err, errAfter); err != nil {
-				return nil, err
-			}
-			result.ServerCPU = float64((after - before).Microseconds()) / float64(max(result.Calls, 1))
-			return result, nil
-		},
+	return subject{name: a.name + ", ordinary load", run: a.runAt(servers, open), change: func(config *load.Config) {
+		config.Connections, config.Pause, config.Keys, config.Duration = 8, 8*time.Millisecond, 1000, 2*config.Duration
+	}}
+}
+
+// runAt is like run, and also measures the servers' CPU time, including that of the warm-up.
+func (a *apiClient) runAt(servers *target, r route) func(context.Context, load.Config) (*load.Result, error) {
+	return func(ctx context.Context, config load.Config) (*load.Result, error) {
+		before, errBefore := servers.cpu()
+		result, err := a.run(r)(ctx, config)
+		after, errAfter := servers.cpu()
+		if err := errors.Join(errBefore, err, errAfter); err != nil {
+			return nil, err
+		}
+		result.ServerCPU = float64((after - before).Microseconds()) / float64(max(result.Admitted+result.Refused, 1))
+		return result, nil
 	}
 }
 

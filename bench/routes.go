@@ -28,6 +28,13 @@ var (
 	alone  = route{"GET /guilds/:guild_id/widget", load.Model{Limit: 1, Window: window}} // without the global bucket
 )
 
+// Routes of kinds.yaml and team.yaml. They admit every request of a run.
+var (
+	period = route{"GET /guilds/:guild_id/events", open.model}
+	slots  = route{"GET /guilds/:guild_id/export", open.model}
+	team   = route{"GET /orgs/:org/projects", open.model}
+)
+
 func routeOf(limit string) (route, error) {
 	switch limit {
 	case "open":

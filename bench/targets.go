@@ -51,7 +51,7 @@ func (t *target) stop() {
 }
 
 // programs are the paths of the programs to measure, and of the client in JavaScript.
-type programs struct{ weir, null, redis, table, script string }
+type programs struct{ weir, null, redis, table, script, self, baseline, throttlecrab string }
 
 // startWeir starts a cluster and waits until all partitions have their backups.
 func (p programs) startWeir(ctx context.Context, nodes int, policy string, args ...string) (*target, error) {
@@ -196,7 +196,7 @@ func (p programs) startRedis(args ...string) (*target, error) {
 }
 
 // find checks that all programs exist.
-func (p *programs) find(directory string) error {
+func (p *programs) find(directory string) (err error) {
 	for _, b := range []struct {
 		path *string
 		name string
@@ -206,5 +206,6 @@ func (p *programs) find(directory string) error {
 			return errors.Join(err, errors.New("bench/run builds what is compared"))
 		}
 	}
-	return nil
+	p.self, err = os.Executable()
+	return err
 }

@@ -47,10 +47,18 @@ func newWeir(address string) (ask, error) {
 	}
 	params := map[string]string{"guild_id": "42"}
 	return func(ctx context.Context, run *Run, key string) (load.Verdict, error) {
-		d, err := client.Decide(ctx, weir.Request{
+		request := weir.Request{
 			Route: run.Route, Params: params,
 			Caller: weir.Caller{Account: key, Credential: weir.Session, IP: "203.0.113.7"},
-		})
+		}
+		if run.Teams {
+			request.Params, request.Caller.IP = map[string]string{"org": key[:10]}, "2001:"+key[:4]+":"+key[4:8]+":"+key[8:12]+"::1"
+		}
+		d, err := client.Decide(ctx, request)
+		if d.Hold != "" && !d.Degraded {
+			request.Action, request.Hold = weir.Release, d.Hold
+			d, err = client.Decide(ctx, request)
+		}
 		switch {
 		case err != nil:
 			return 0, err

@@ -16,6 +16,7 @@ type Run struct {
 	Route  string `json:"route"` // of the policy; its bucket has the limit below
 	Limit  int64  `json:"limit"` // of each key; weir reads it from the policy, the Redis script from here
 	Every  int64  `json:"every"` // microseconds until a unit drains; also for the Redis script
+	Teams  bool   `json:"teams"` // each key has its own address, and a hundred share an organisation; in Go only
 	Keys   uint64 `json:"keys"`
 	First  uint64 `json:"first"`   // number of the first key
 	AtOnce int    `json:"at_once"` // concurrent requests, at most 512

@@ -18,6 +18,7 @@ import (
 // options are the flags.
 type options struct {
 	Only     string        `enum:"speed,failures," default:"" help:"Measure only speed or failures."`
+	Nodes    []int         `default:"1,3" enum:"1,3" help:"The sizes of the clusters whose speed is measured."`
 	Rounds   int           `default:"5" help:"How often to repeat each measurement."`
 	Duration time.Duration `default:"4s" help:"The length of one measurement of speed."`
 	Timeout  time.Duration `default:"20ms" help:"How long Envoy waits for weir while a node fails."`

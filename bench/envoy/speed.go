@@ -12,9 +12,12 @@ import (
 // figures has a value for each round.
 type figures struct{ rate, p99, cpu []float64 }
 
+// cpuTargets has the most CPU time of weir as a share of the original's, by the number of nodes.
+var cpuTargets = map[int]float64{1: 0.5, 3: 0.7}
+
 func (o *options) compareSpeed(ctx context.Context) error {
 	fmt.Println("| nodes | descriptors | requests/s | p99 (ms) | processor µs for each request | met |\n|---|---|---|---|---|---|")
-	for _, nodes := range []int{1, 3} {
+	for _, nodes := range o.Nodes {
 		for _, keys := range [][]string{{"api_key"}, {"api_key", "path"}} {
 			var weir, original figures
 			for range o.Rounds {
@@ -26,7 +29,7 @@ func (o *options) compareSpeed(ctx context.Context) error {
 				}
 			}
 			met := "no"
-			if report.Ratio("", weir.rate, original.rate).Value >= 1.5 || report.Ratio("", weir.cpu, original.cpu).Value <= 0.5 {
+			if report.Ratio("", weir.cpu, original.cpu).Value <= cpuTargets[nodes] {
 				met = "yes"
 			}
 			fmt.Printf("| %d | %d | %s | %s | %s | %s |\n", nodes, len(keys),

@@ -6,11 +6,12 @@ import (
 	"os"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Process is a running program.
@@ -96,13 +97,11 @@ func (p *Process) Kill() {
 // Signal sends a signal to the process.
 func (p *Process) Signal(s os.Signal) error { return p.command.Process.Signal(s) }
 
-// tick is the unit of CPU time in /proc, the same on all Linux systems.
-const tick = 10 * time.Millisecond
-
-// CPU returns the processor time of the process in user and system mode.
+// CPU returns the processor time of the process in user and system mode. It works on Linux only.
 func (p *Process) CPU() (time.Duration, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.command.Process.Pid))
-	if err != nil {
+	var used unix.Timespec
+	clock := ^int32(p.command.Process.Pid)<<3 | 2 // what clock_getcpuclockid(3) returns
+	if err := unix.ClockGettime(clock, &used); err != nil {
 		select {
 		case <-p.exited:
 			return 0, p.ended()
@@ -110,19 +109,5 @@ func (p *Process) CPU() (time.Duration, error) {
 			return 0, fmt.Errorf("CPU time of %s: %w", p.name, err)
 		}
 	}
-	// The name of the program, in parentheses, can contain spaces.
-	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
-	const user, system = 14 - 3, 15 - 3
-	if len(fields) <= system {
-		return 0, fmt.Errorf("CPU time of %s: %q is too short", p.name, text)
-	}
-	var ticks int64
-	for _, field := range []string{fields[user], fields[system]} {
-		v, err := strconv.ParseInt(field, 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("CPU time of %s: %w", p.name, err)
-		}
-		ticks += v
-	}
-	return time.Duration(ticks) * tick, nil
+	return time.Duration(used.Nano()), nil
 }

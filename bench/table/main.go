@@ -45,6 +45,7 @@ func measurements() []measurement {
 		{"takes", takes},
 		{"hot", hot},
 		{"memory", memory},
+		{"periods", periods},
 		{"growth", growth},
 		{"draining", draining},
 		{"sizes", sizes},

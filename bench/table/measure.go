@@ -95,14 +95,15 @@ func hot(of size) []figure {
 }
 
 // memory fills a node and measures its memory.
-func memory(of size) []figure {
-	keys := of.keys
+func memory(of size) []figure { return memoryOf(of.keys, ruleOf(1_000_000, leaky.MaxWindow)) }
+
+func memoryOf(keys uint64, rule leaky.Rule) []figure {
 	n, err := openNode()
 	if err != nil {
 		panic(err) // the benchmark cannot continue
 	}
 	empty, before := collect(), resident()
-	if err := fill(n.Cluster(), keys, ruleOf(1_000_000, leaky.MaxWindow)); err != nil {
+	if err := fill(n.Cluster(), keys, rule); err != nil {
 		panic(err)
 	}
 	most := peak() - before
@@ -121,6 +122,17 @@ func memory(of size) []figure {
 		{What: "the same, processor time of the collector", Value: full.processor / empty.processor, Unit: "x",
 			Note: fmt.Sprintf("%.2f ms against %.2f ms, means of 21", full.processor, empty.processor)},
 	}
+}
+
+// periods measures the memory of counters of calendar periods.
+func periods(of size) []figure {
+	rule, err := leaky.NewRule(leaky.Period, 1_000_000, 24*time.Hour)
+	if err != nil {
+		panic(err)
+	}
+	held := memoryOf(of.keys, rule)[0]
+	held.What = fmt.Sprintf("%d counters of a period: resident bytes each", of.keys)
+	return []figure{held}
 }
 
 // collection is the duration of a full garbage collection in milliseconds.
@@ -284,8 +296,9 @@ func draining(of size) []figure {
 			runtime.GC()
 		}
 		time.Sleep(time.Until(began.Add(time.Duration(second+1) * time.Second)))
-		if left = resident() - before; took == 0 && left <= added/20 {
+		if left = resident() - before; left <= added/20 {
 			took = time.Since(began)
+			break
 		}
 	}
 	return []figure{{
