@@ -129,7 +129,7 @@ func (s *scene) remember() {
 // process starts one more node, as a process.
 func (s *scene) process(node int) *nodetest.Process {
 	s.t.Helper()
-	p := s.launch(node, "--name", fmt.Sprint("weir-", node), "--cluster", "production", "--policy=",
+	p := s.launch(node, "--name", fmt.Sprint("weir-", node), "--cluster", "production", "--policy", s.files.Path("policy-1"),
 		"--tls-cert", s.files.Path("cert-1"), "--tls-key", s.files.Path("cert-1"), "--tls-ca", s.files.Path("ca"))
 	p.AwaitReady()
 	s.show(node, p)
