@@ -177,3 +177,12 @@ def test_invalid_options(name: str, value: Any) -> None:
     options: Any = {"nodes": "http://host", "when_away": "open", name: value}
     with pytest.raises(ValueError, match=f"^{name}: (?!.*secret)"):
         Client(**options)
+
+
+def test_settles_in_the_period_of_the_reservation(connect: Connect, fake: Fake) -> None:
+    fake.reply = lambda _: response([ALLOWED | {"reserved_at": "then"}])
+    request: Any = {"params": {"org": "acme"}}
+    reservation = connect(fake.url).reserve(request, 5)
+    request["params"]["org"] = "changed"
+    reservation.settle(7)
+    assert fake.calls[1] == [{"params": {"org": "acme"}, "action": "charge", "cost": 2, "reserved_at": "then"}]

@@ -104,8 +104,8 @@ def test_root_path_and_websockets(node: Node, key: str) -> None:
     app.add_middleware(asgi.WeirMiddleware, client=weir, caller=lambda _: {"account": key})
     app.post("/login")(lambda: "ok")
     app.router.add_websocket_route("/items/1", lambda socket: socket.accept())
-    with TestClient(app, root_path="/api") as api:
-        assert [api.post(path).status_code for path in ("/login", "/api/login", "/api/login")] == [200, 200, 429]
+    with TestClient(app, root_path="/shop") as api:
+        assert [api.post(path).status_code for path in ("/login", "/shop/login", "/shop/login")] == [200, 200, 429]
         with pytest.raises(WebSocketDenialResponse) as denial, api.websocket_connect("/items/1"):
             api.websocket_connect("/items/1").__enter__()
         assert denial.value.status_code == 429

@@ -85,7 +85,7 @@ class CheckOptions(TypedDict, total=False):
     reserved_at: str
 
 
-@dataclass(slots=True, kw_only=True)
+@dataclass(kw_only=True)
 class Result:
     """The state of one bucket, true if it allows the request. Times are in seconds."""
 
@@ -104,7 +104,7 @@ class Result:
         return self.allowed
 
 
-@dataclass(slots=True, kw_only=True)
+@dataclass(kw_only=True)
 class Decision:
     """Weir's answer, true if the request may go ahead. Otherwise send its status, headers and body.
 

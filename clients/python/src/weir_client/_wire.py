@@ -61,7 +61,7 @@ def read_answers(response: Response, count: int, url: str) -> list[Answer]:
     with suppress(ValueError, TypeError, KeyError, AttributeError):
         items = orjson.loads(response.body)
         if len(items) == count:
-            if all("error" in item and item["error"]["status"] == 503 for item in items):
+            if "error" in items[0] and all("error" in item and item["error"]["status"] == 503 for item in items):
                 raise NotProcessedError("the node is not ready")
             return [_answer(item) for item in items]
     raise ConnectionError("the answer is not weir's")
@@ -102,11 +102,12 @@ def _answer(fields: dict[str, Any]) -> Answer:
         raise TypeError("allowed: not a boolean")
     results = "checks" if "checks" in fields else "buckets"
     fields[results] = [_build(Result, result) for result in fields[results]]
+    fields.setdefault("headers", {})  # the class has the other defaults
     return _build(Decision, fields)
 
 
-def _build(kind: type[T], fields: JSON) -> T:
-    try:
-        return kind(**fields)
-    except TypeError:  # a newer node sends more fields
-        return kind(**{name: value for name, value in fields.items() if name in kind.__dataclass_fields__})
+def _build(kind: type[T], fields: dict[str, Any]) -> T:
+    """Adopt fields as attributes. Unlike the constructor, this is fast and accepts the fields of newer nodes."""
+    value = object.__new__(kind)
+    value.__dict__ = fields
+    return value
