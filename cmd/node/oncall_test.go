@@ -129,7 +129,7 @@ func TestReloadShowsWhetherTheFileIsGood(t *testing.T) {
 }
 
 func TestWrongUsageIsExplained(t *testing.T) {
-	const commands = "; commands: serve, status, why, decide, top, block, unblock, reload, forget, ready, policy, secret, help, version\n"
+	const commands = "; commands: serve, status, why, decide, top, block, unblock, reload, forget, ready, policy, replay, secret, help, version\n"
 	for _, tt := range []struct{ args, says string }{
 		{"status now", "unexpected argument now; see weir help status\n"},
 		{"forget", `expected "<name>"; see weir help forget` + "\n"},
