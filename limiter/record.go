@@ -29,9 +29,8 @@ type take struct {
 	outcomes []txn.Outcome
 	caller   uint64 // its hash, if operators can block it
 	degraded bool
-	unlisted []byte    // the shape of its route, if that falls to "*"
-	refused  *refused  // nil if it is allowed
-	at       time.Time // of a refusal; default: now
+	unlisted []byte   // the shape of its route, if that falls to "*"
+	refused  *refused // nil if it is allowed
 }
 
 // record writes a take to the counters, the activity and the journal of refusals. counter returns the
@@ -55,11 +54,8 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	if t.refused.reason == ReasonBlocked {
 		l.blocked.Add(1)
 	}
-	if t.at.IsZero() {
-		t.at = l.now()
-	}
 	t.refused.unlisted = t.unlisted
-	if params := l.journal.add(t.refused, t.at, l.Policy(), l.keys); params != "" && observer != nil {
+	if params := l.journal.add(t.refused, l.now(), l.Policy(), l.keys); params != "" && observer != nil {
 		(*observer).RecordParams(params)
 	}
 }
