@@ -127,7 +127,7 @@ func callAs(c *nodetest.Cluster, port, path, body string) (status int, answer st
 
 func TestExamplesOfGuidesWork(t *testing.T) {
 	t.Parallel()
-	for _, file := range []string{"../docs/migration.md", "../docs/asking.md"} {
+	for _, file := range []string{"../docs/migration.md", "../docs/built-in.md"} {
 		_, blocks := nodetest.ReadPage(t, file)
 		if n := runExamples(t, one(t), blocks); n == 0 {
 			t.Errorf("%s: no example was found", file)
@@ -138,7 +138,7 @@ func TestExamplesOfGuidesWork(t *testing.T) {
 func TestExamplesOfOperationsWork(t *testing.T) {
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, allowancesPage)
-	if n := runExamples(t, three(t), blocks); n == 0 {
+	if n := runExamples(t, oneBy(t, blocks[0].Text), blocks); n == 0 {
 		t.Errorf("%d examples were found", n)
 	}
 }

@@ -27,7 +27,8 @@ func TestPythonProgramOfPagePrintsWhatItSays(t *testing.T) {
 	}
 	_, blocks := nodetest.ReadPage(t, "../../docs/asking.md")
 	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "python" })
-	printed, err := exec.CommandContext(t.Context(), "python3", "-c", strings.ReplaceAll(blocks[at].Text, "127.0.0.1:8080", node(t))).CombinedOutput()
+	api := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New()).Nodes[0].Self().HTTP
+	printed, err := exec.CommandContext(t.Context(), "python3", "-c", strings.ReplaceAll(blocks[at].Text, "127.0.0.1:8080", api)).CombinedOutput()
 	if want := blocks[at+1].Text; err != nil || string(printed) != want {
 		t.Errorf("%v\n got %s\nwant %s", err, printed, want)
 	}
