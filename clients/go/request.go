@@ -148,7 +148,7 @@ type Test struct {
 }
 
 // AllowanceRequest describes a use of an operation, which the policy limits.
-// docs/handlers.md lists the operations and the fields that each needs.
+// docs/built-in.md lists the built-in operations and the fields that each needs.
 type AllowanceRequest struct {
 	Action         Action             `json:"action,omitempty"`
 	Subject        Subject            `json:"subject"`
