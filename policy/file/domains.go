@@ -26,6 +26,7 @@ func ParseDomains(base *policy.Policy, files map[string][]byte) (*policy.Policy,
 		}
 		source = fmt.Appendf(source, "\x00%d\n%s", len(files[path]), files[path])
 	}
+	r.used.collect()
 	if len(r.errors) > 0 {
 		return nil, nil, Errors(sortProblems(r.errors))
 	}

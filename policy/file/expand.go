@@ -61,7 +61,12 @@ func (e *expander) expand(n *yaml.Node) *value {
 		return v
 	}
 	e.open = append(e.open, n)
-	for _, child := range n.Content {
+	// Free the nodes that neither an alias nor pair needs. They are half of the memory.
+	free := len(n.Content) > 0 && !slices.ContainsFunc(e.open, func(n *yaml.Node) bool { return n.Anchor != "" })
+	for i, child := range n.Content {
+		if free && !isMergeKey(child) {
+			n.Content[i] = nil
+		}
 		if v.values = append(v.values, e.expand(child)); e.stopped {
 			return v
 		}
@@ -85,6 +90,8 @@ func (e *expander) expand(n *yaml.Node) *value {
 	return v
 }
 
+func isMergeKey(n *yaml.Node) bool { return n != nil && n.ShortTag() == "!!merge" }
+
 // pair makes a mapping of a value that has names and entries in turn.
 func (e *expander) pair(v *value, n *yaml.Node) {
 	children, merges := v.values, false
@@ -93,7 +100,7 @@ func (e *expander) pair(v *value, n *yaml.Node) {
 		name, entry := children[i], children[i+1]
 		entry.key, entry.line = name.text, name.line
 		switch {
-		case n.Content[i].ShortTag() == "!!merge":
+		case isMergeKey(n.Content[i]):
 			e.merge(v, entry)
 			merges = true
 		case e.isPolicy && !name.isScalar():

@@ -38,6 +38,7 @@ func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, er
 		counters: map[string]*policy.OperationRule{},
 	}
 	r.read(source)
+	r.used.collect()
 	byLine := func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) }
 	if len(r.errors) > 0 {
 		slices.SortStableFunc(r.errors, byLine)

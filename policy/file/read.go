@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 )
 
 // Read returns the source for [Parse]. It refuses a file of more than [MaxSource] bytes without
@@ -46,6 +47,14 @@ const maxLabelBytes = 32 << 20
 func (b *budget) exceeded() bool {
 	return max(b.items, b.fields) > maxValues/2 || b.items+b.fields > maxValues*7/8 ||
 		b.values >= maxValues || b.labelBytes > maxLabelBytes
+}
+
+// collect frees the garbage of large files. Otherwise the collector would wait for twice their
+// memory, and the next file would add to it.
+func (b *budget) collect() {
+	if b.items+b.fields > maxValues/8 {
+		runtime.GC()
+	}
 }
 
 // estimate counts punctuation, because the YAML library allocates all values before they can be counted.
