@@ -114,9 +114,11 @@ func (c *comparison) comparePairing(p pairing, nodes, redis *target) error {
 	return nil
 }
 
-// ordinary returns a subject with eight callers that pause between requests.
+// ordinary returns a subject with eight callers that pause between requests. All its runs have the
+// same accounts, as an API server does.
 func (a *apiClient) ordinary(servers *target) subject {
 	return subject{name: a.name + ", ordinary load", run: a.runAt(servers, open), change: func(config *load.Config) {
+		config.First = 0
 		config.Connections, config.Pause, config.Keys, config.Duration = 8, 8*time.Millisecond, 1000, 2*config.Duration
 	}}
 }

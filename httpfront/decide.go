@@ -47,12 +47,15 @@ func (f *Front) decide(r *server.Request) server.Answer {
 	}
 	f.decideBatch(r, &c.batch)
 	items := c.batch.Items()
+	answer := server.JSON(nil)
+	answer.Headers = f.hint(items)
 	if !c.body.IsArray {
 		if items[0].Err != nil {
 			return server.BadRequest(items[0].Err).Answer()
 		}
 		r.Scratch = items[0].Decision.AppendJSON(r.Scratch[:0])
-		return server.JSON(r.Scratch)
+		answer.Body = r.Scratch
+		return answer
 	}
 	body := append(r.Scratch[:0], '[')
 	for i := range items {
@@ -65,7 +68,8 @@ func (f *Front) decide(r *server.Request) server.Answer {
 		body = items[i].Decision.AppendJSON(body)
 	}
 	r.Scratch = append(body, ']')
-	return server.JSON(r.Scratch)
+	answer.Body = r.Scratch
+	return answer
 }
 
 // decideBatch decides the requests, and adds the decisions to the span.

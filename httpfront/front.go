@@ -56,6 +56,7 @@ type Front struct {
 	server  *server.Server
 	ready   atomic.Bool
 	calls   sync.Pool // of *decideCall
+	hints   hints
 	checks  sync.Pool // of *limiter.Checks
 
 	stopWatch context.CancelFunc // ends WatchActivity; nil before Serve

@@ -89,6 +89,12 @@ paths:
       responses:
         '200':
           description: A decision, or a list of them.
+          headers:
+            Weir-Hop:
+              description: >-
+                If another node owns the first bucket of a single request: the names of this node and of that one,
+                URL-encoded, with a space between them. Asking that node saves a hop.
+              schema: {type: string}
           content:
             application/json:
               schema: {$ref: '#/components/schemas/DecideAnswer'}

@@ -21,6 +21,7 @@ func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answ
 		r = &queuedRequest{done: make(chan struct{}, 1)}
 	}
 	r.ctx, r.queuedAt, r.kind, r.body, r.answer = ctx, time.Now(), kind, request.appendJSON(r.body[:0]), answer
+	r.hint = hintOf(request)
 	if !c.sendAlone(r) {
 		c.queue.add(r)
 	}
@@ -80,6 +81,10 @@ func (c *Client) send(ctx context.Context, batch []*queuedRequest, nodes []*node
 	}
 	for _, r := range batch {
 		call.size += r.answer.size()
+	}
+	if len(batch) == 1 && !call.once {
+		call.hint = batch[0].hint
+		c.nodes.prefer(nodes, call.hint)
 	}
 	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		return readAnswers(text, batch)

@@ -24,6 +24,7 @@ type call struct {
 	size     int           // the number of API requests or checks in the body
 	requests int           // the number of queued requests in the body
 	waited   time.Duration // how long the oldest of them was queued
+	hint     hint          // of a single request
 	once     bool          // at most one node may process it
 	doubtful bool          // a node may have processed a try that failed
 }
@@ -98,6 +99,9 @@ func (c *Client) post(ctx context.Context, n *node, call *call) ([]byte, error) 
 		resp, text, err := c.postOnce(ctx, n, call)
 		if err == nil && resp.StatusCode == http.StatusOK && allTurnedAway(text) {
 			return nil, unprocessedError{fmt.Errorf("%s is not ready", n.url)}
+		}
+		if err == nil {
+			c.nodes.learn(n, call.hint, resp.Header.Get("Weir-Hop"))
 		}
 		if err != nil || resp.StatusCode == http.StatusOK {
 			return text, err

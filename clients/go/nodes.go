@@ -18,6 +18,7 @@ const (
 type node struct {
 	url    string      // without a slash at the end
 	direct *directPool // nil if all calls go through net/http
+	name   string      // if it has told
 	calls  int         // under way
 
 	failed    bool      // whether the latest call failed
@@ -31,6 +32,8 @@ type nodePool struct {
 	mu   sync.Mutex // also guards the fields of all nodes except url and direct
 	all  []*node
 	next int // the node that the next call starts with
+
+	owners *[1 << 16]uint8 // by hint, 1 + the index of a node; nil before the first
 }
 
 // order returns the nodes for a call, in the order to try them: first a failed node that is

@@ -25,6 +25,7 @@ type queuedRequest struct {
 	ctx      context.Context // of the caller
 	queuedAt time.Time
 	kind     kind
+	hint     hint
 	body     []byte
 	answer   answer
 	alone    bool          // a node rejected a call that included this request, so it gets its own call

@@ -3,6 +3,8 @@ export interface Response {
   status: number;
   /** The `Content-Type`. */
   type: string | null | undefined;
+  /** The header `Weir-Hop`. */
+  hop: string | null | undefined;
   text: string;
 }
 

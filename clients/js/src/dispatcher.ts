@@ -21,6 +21,7 @@ export function connectThrough(dispatcher: Dispatcher): Connect {
         let failure: Error | undefined;
         let status = 0;
         let type: string | undefined;
+        let hop: string | undefined;
         const parts: Uint8Array[] = [];
         const fail = (error: Error) => {
           cancel();
@@ -39,11 +40,12 @@ export function connectThrough(dispatcher: Dispatcher): Connect {
           onResponseStart(_: Controller, code: number, fields: Record<string, string | string[]>) {
             status = code;
             type = fields["content-type"]?.toString();
+            hop = fields["weir-hop"]?.toString();
           },
           onResponseData: (_: Controller, part: Uint8Array) => parts.push(part),
           onResponseEnd() {
             cancel();
-            resolve({ status, type, text: Buffer.concat(parts).toString() });
+            resolve({ status, type, hop, text: Buffer.concat(parts).toString() });
           },
           onResponseError: (_: Controller, error: Error) => fail(error),
         };

@@ -8,7 +8,8 @@ export function connectBy(fetch: typeof globalThis.fetch): Connect {
     const cancel = startTimeout(ms, (error) => controller.abort(error));
     try {
       const response = await fetch(url + path, { method: "POST", headers, body, redirect: "manual", signal: controller.signal });
-      return { status: response.status, type: response.headers.get("Content-Type"), text: await response.text() };
+      const [type, hop] = [response.headers.get("Content-Type"), response.headers.get("Weir-Hop")];
+      return { status: response.status, type, hop, text: await response.text() };
     } finally {
       cancel();
     }

@@ -22,7 +22,7 @@ export const connect: Connect = (url, headers) => {
         response.on("end", () => {
           cancel();
           if (response.statusCode! >= 500) process.nextTick(() => pool.avoid(address)); // once this connection is idle, too
-          resolve({ status: response.statusCode!, type: response.headers["content-type"], text });
+          resolve({ status: response.statusCode!, type: response.headers["content-type"], hop: response.headers["weir-hop"]?.toString(), text });
         });
       });
       const cancel = startTimeout(ms, (error) => call.destroy(error));

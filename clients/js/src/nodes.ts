@@ -1,5 +1,6 @@
 import type { Connect, Response, Send } from "./connect.js";
 import { AwayError, RequestError } from "./errors.js";
+import { Hints } from "./hints.js";
 import type { Problem } from "./types.js";
 import { explain, NotProcessed, turnedAway } from "./unprocessed.js";
 
@@ -24,6 +25,7 @@ export class ProxyError extends RequestError {}
 /** The nodes of a cluster. Any of them answers any request. */
 export class Nodes {
   readonly #nodes: Node[];
+  readonly #hints: Hints<Node>;
   readonly #timeout: number;
   #next: number; // the node that the next call starts with
   #answered = 0; // when a node answered last
@@ -41,6 +43,7 @@ export class Nodes {
     if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
     const send = (url: string) => connect(url, Object.fromEntries(headers));
     this.#nodes = urls.map(base).map((url) => ({ url, send: send(url), calls: 0, skipUntil: 0 }));
+    this.#hints = new Hints(this.#nodes);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
@@ -62,23 +65,24 @@ export class Nodes {
    * @param bodies - the requests as JSON
    * @param once - whether at most one node may process the call
    * @param waited - milliseconds that the oldest request was queued
+   * @param caller - of the first request
    * @throws RequestError if a node rejects the whole call
    * @throws AwayError if no node answers in time
    */
-  async call(path: string, bodies: readonly string[], once: boolean, waited = 0): Promise<Answer[]> {
-    if (!this.#lost) return this.#tryNodes(path, bodies, once, waited);
+  async call(path: string, bodies: readonly string[], once: boolean, waited = 0, caller = ""): Promise<Answer[]> {
+    if (!this.#lost) return this.#tryNodes(path, bodies, once, waited, caller);
     if (performance.now() < this.#searchUntil) throw new AwayError("no weir node has answered lately");
     this.#searchUntil = performance.now() + this.#timeout;
     try {
-      return await this.#tryNodes(path, bodies, once, waited);
+      return await this.#tryNodes(path, bodies, once, waited, caller);
     } finally {
       this.#searchUntil = 0;
     }
   }
 
-  async #tryNodes(path: string, bodies: readonly string[], once: boolean, waited: number): Promise<Answer[]> {
+  async #tryNodes(path: string, bodies: readonly string[], once: boolean, waited: number, caller: string): Promise<Answer[]> {
     const began = performance.now();
-    const nodes = this.#order(began, once);
+    const nodes = this.#order(began, once, caller && bodies.length === 1 && !once ? this.#hints.ownerOf(caller) : undefined);
     const alone = nodes.length === 1;
     if (alone && !this.#lost) nodes.push(...nodes); // the address may stand for several nodes, so try another connection
     const failures: string[] = [];
@@ -91,7 +95,8 @@ export class Nodes {
       const sent = performance.now();
       node.calls++;
       try {
-        const answers = await post(node, path, bodies, share);
+        const [answers, hop] = await post(node, path, bodies, share);
+        if (hop) this.#hints.learn(node, caller, hop);
         this.#succeeded(node);
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
@@ -116,14 +121,15 @@ export class Nodes {
   /**
    * Returns all nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
    * fewest calls first, then nodes that failed lately. A call that can be sent only once would be lost at a node that still
-   * hangs, so it tries all failed nodes last.
+   * hangs, so it tries all failed nodes last. The owner leads the healthy nodes, unless calls pile up there.
    */
-  #order(now: number, once: boolean): Node[] {
+  #order(now: number, once: boolean, owner: Node | undefined): Node[] {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = once ? undefined : nodes.find((node) => isDue(node, now));
     if (due) due.skipUntil = now + skipTime; // other calls keep skipping it
-    const rank = (node: Node) => (node === due ? -1 : node.skipUntil === 0 ? node.calls : Infinity);
+    const load = (node: Node) => (node === owner && node.calls < 2 ? -1 : node.calls);
+    const rank = (node: Node) => (node === due ? -2 : node.skipUntil === 0 ? load(node) : Infinity);
     return nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
   }
 
@@ -134,8 +140,8 @@ export class Nodes {
   }
 }
 
-/** Sends requests to one node and returns their answers. */
-async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number): Promise<Answer[]> {
+/** Sends requests to one node and returns their answers, and its hint. */
+async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number): Promise<[Answer[], Response["hop"]]> {
   const body = `[${bodies.join()}]`;
   let response = await send(path, body, ms).catch(explain);
   // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
@@ -150,7 +156,7 @@ async function post({ url, send }: Node, path: string, bodies: readonly string[]
     throw new Error("sent an answer that is not weir's");
   }
   if (answers.every((answer) => statusOf(answer) === 503)) throw new NotProcessed("is not ready");
-  return answers;
+  return [answers, response.hop];
 }
 
 /** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
