@@ -78,7 +78,7 @@ func (c *Cluster) tickPartitions() {
 		case <-due.C:
 		}
 		now := c.now()
-		due.Reset(holder.Beat) // not sooner, or a partition would hold its next batch back for a whole beat
+		due.Reset(max(c.untilNext(holder.Beat), holder.MinBeat))
 		situation := c.peers.Situation(now)
 		c.tick(now, func(p *partition) bool { return situation != before || now >= p.idleUntil.Load() })
 		before = situation

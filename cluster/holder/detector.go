@@ -13,6 +13,8 @@ import (
 const (
 	// Beat is the time between two heartbeats, and between two batches to a backup.
 	Beat = 50 * time.Millisecond
+	// MinBeat is the least time between two ticks that both send a batch. Timers are not exact.
+	MinBeat = Beat - 5*time.Millisecond
 	// SilenceLimit is how long a peer may be silent before it counts as failed. A longer
 	// forward timeout raises the limit.
 	SilenceLimit = 100 * time.Millisecond

@@ -53,7 +53,7 @@ func (p *Partition) maintainLease() {
 		p.handOver(want)
 	}
 	if s := &l.backup; p.role == roleHolder && s.exists() && !s.revoked && s.to != l.next.to {
-		if s.overdue(p.now) || s.inFlight == 0 && len(s.dirty) > 0 && p.now-s.sentAt >= int64(Beat) {
+		if s.overdue(p.now) || s.inFlight == 0 && len(s.dirty) > 0 && p.now-s.sentAt >= int64(MinBeat) {
 			p.sendUpdate(s)
 		}
 	}
