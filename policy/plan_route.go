@@ -59,17 +59,19 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	if len(req.Route) > maxRoute {
 		return nil, fieldErrorf("route", "%d bytes, at most %d", len(req.Route), maxRoute)
 	}
-	method, path, ok := strings.Cut(req.Route, " /")
-	if !ok {
-		return p.Fallback, nil
-	}
-	segments := make([]string, 0, 16)
-	for segment := range strings.SplitSeq(path, "/") {
-		if before, _, query := strings.Cut(segment, "?"); query && paramName(segment) == "" {
-			segments = append(segments, before)
-			break
+	method, path := "", strings.TrimSpace(req.Route)
+	if !strings.HasPrefix(path, "/") {
+		if method, path, _ = strings.Cut(path, " "); path == "" {
+			return p.Fallback, nil
 		}
-		segments = append(segments, segment)
+	}
+	segments, unfilled := fillPattern(make([]string, 0, 16), make([]string, 0, 8), strings.TrimSpace(path), req.Params)
+	if method == "" {
+		for _, method := range slices.Sorted(maps.Keys(p.matcher.roots)) {
+			if route, _ := p.matcher.find(method, segments); route != nil {
+				return nil, fieldErrorf("route", "%.120q has no method; write it as in %q", req.Route, route.Name)
+			}
+		}
 	}
 	route, values := p.matcher.find(strings.ToUpper(method), segments)
 	if route == nil {
@@ -77,15 +79,31 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	}
 	m := match{params: make(map[string]string)}
 	for i, value := range values {
-		if name := paramName(value); name != "" {
-			value = req.Params[name]
-		}
-		if value != "" {
+		if !slices.Contains(unfilled, value) {
 			m.params[route.Params[i]] = value
 		}
 	}
 	plan.Route, plan.Params = route.Name, m.withParams(req.Params)
 	return route, nil
+}
+
+// fillPattern appends the segments of a pattern, with values in place of parameters. Parameters without
+// a value remain, and are also appended to unfilled. The patterns of Django and Laravel lack the first slash.
+func fillPattern(segments, unfilled []string, pattern string, params map[string]string) (_, _ []string) {
+	for segment := range strings.SplitSeq(strings.TrimPrefix(pattern, "/"), "/") {
+		switch name := paramName(segment); {
+		case name == "":
+			if before, _, query := strings.Cut(segment, "?"); query {
+				return append(segments, before), unfilled
+			}
+		case params[name] == "":
+			unfilled = append(unfilled, segment)
+		default:
+			segment = params[name]
+		}
+		segments = append(segments, segment)
+	}
+	return segments, unfilled
 }
 
 // paramName returns the name in a segment such as :id, {id:[0-9]+}, <int:id> or [id], and "" for a literal.
