@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/spelling"
 	"weir/policy"
 )
 
@@ -99,6 +100,7 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 		case bucket != nil:
 			route.Buckets = append(route.Buckets, policy.RouteBucket{Bucket: bucket, Condition: condition})
 			r.warnOfPlaceholders(item, route, bucket)
+			r.warnOfKeyParams(item, route, bucket)
 			if !isConditional {
 				r.warnOfForwardAuth(item, route, bucket)
 			}
@@ -114,6 +116,24 @@ func (r *reader) suggestBucket(name string) string {
 		return otherwise
 	}
 	return suggest(name, slices.Sorted(maps.Keys(r.buckets)), otherwise)
+}
+
+// warnOfKeyParams warns if a key names a parameter that the path lacks, and the path has a similar one.
+// Other parameters may well come with the request.
+func (r *reader) warnOfKeyParams(v *value, route *policy.Route, b *policy.Bucket) {
+	stem := func(name string) string {
+		return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), "id"), "_")
+	}
+	for _, name := range b.KeyParams {
+		if route.HasParam(name) {
+			continue
+		}
+		for _, param := range route.Params {
+			if !slices.Contains(b.KeyParams, param) && spelling.Closest(stem(name), []string{stem(param)}) != "" {
+				r.warn(v.line, "bucket %q counts by params.%s, but route %q has :%s; write the same name in both, unless requests send that value", b.Name, name, route.Name, param)
+			}
+		}
+	}
 }
 
 // warnOfPlaceholders warns if a route does not have all parameters that a bucket refers to.
