@@ -58,7 +58,7 @@ func TestOperatorFindsAndResetsSharedBuckets(t *testing.T) {
 	const team = " is limited now: refused by bucket team (org=a&b), free again in 1h"
 	run("why --param org=a&b", exitFailed, "org=a&b"+team)
 	run("why --param org=a&b --param model=large", exitFailed, "model=large, org=a&b"+team)
-	run("why --param org=b", exitOK, "org=b is not limited now, and was not refused in the last ten minutes")
+	run("why --param org=b", exitOK, "org=b was not refused in the last ten minutes; a peek shows what it has left")
 	run("why --param org=ann@example.com", exitFailed, "org=ann@example.com is limited now: refused by bucket team, free again in 1h")
 	run("why --bucket all", exitFailed, "Bucket all is limited now: refused by bucket all, free again in 1h")
 	for _, bad := range []string{"", "--bucket al", "--bucket all --account 7", "--bucket all --key k"} {

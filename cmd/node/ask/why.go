@@ -53,7 +53,11 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r refusal) bool { return r.Credential != "" }) {
 		caller += " (without an account)"
 	}
-	return len(found.Blocks) == 0 && len(found.current()) == 0, w.print(stdout, found.describe(caller), line)
+	text := found.describe(caller)
+	if search.name() != "" && len(found.Refusals)+len(found.Missing) == 0 { // a quota can be spent without a refusal
+		text = caller + " was not refused in the last ten minutes; a peek shows what it has left\n"
+	}
+	return len(found.Blocks) == 0 && len(found.current()) == 0, w.print(stdout, text, line)
 }
 
 // reasons is the answer of POST /v1/why.
