@@ -149,8 +149,50 @@ def test_asgi_holds_a_slot_while_it_streams(node: Node, key: str, error: type[Ba
         limited = asgi.WeirMiddleware(app, weir, caller=lambda _: asyncio.sleep(0, peek["caller"]))
         async with weir:
             with suppress(OSError, asyncio.CancelledError):
-                await limited({"type": "http", "method": "GET", "path": "/stream", "headers": []}, observe, observe)
+                await limited({"type": "http", "path": "/stream", "headers": []}, asyncio.Future, observe)
             await observe()
 
     asyncio.run(main())
     assert free == ([False, True] if error else [False, False, True, True])
+
+
+def test_asgi_frees_the_slot_of_a_client_that_has_left(node: Node, key: str) -> None:
+    peek: Request = {"route": "GET /stream", "caller": {"account": key}, "action": "peek"}
+    weir = AsyncClient(node.url, when_away="raise", timeout=PATIENCE)
+    incoming: asyncio.Queue[Any] = asyncio.Queue()
+    body, gone = {"type": "http.request", "body": b"1"}, {"type": "http.disconnect"}
+    received: list[Any] = []
+
+    async def app(scope: Any, receive: Any, send: Any) -> None:
+        incoming.put_nowait(body)
+        assert not await weir.decide(peek)
+        incoming.put_nowait(gone)
+        while not await weir.decide(peek):
+            pass
+        received.extend([await receive() for _ in range(3)])
+
+    async def main() -> None:
+        limited = asgi.WeirMiddleware(app, weir, caller=lambda _: peek["caller"])
+        async with weir, asyncio.timeout(PATIENCE):
+            await limited({"type": "http", "path": "/stream", "headers": []}, incoming.get, incoming.put)
+
+    asyncio.run(main())
+    assert received == [body, gone, gone]
+
+
+@pytest.mark.parametrize("root", ["", "/shop"])
+def test_path_includes_the_mount(node: Node, key: str, root: str) -> None:
+    app, items = fastapi.FastAPI(), fastapi.FastAPI()
+    weir = AsyncClient(node.url, when_away="raise", timeout=PATIENCE)
+    items.add_middleware(asgi.WeirMiddleware, client=weir, caller=lambda _: {"account": key})
+    items.post("/")(lambda: "ok")
+    app.mount("/login", items)
+    with TestClient(app, root_path=root) as api:
+        assert [api.post(f"{root}/login/").status_code for _ in range(3)] == [200, 200, 429]
+
+
+def test_request_with_a_body_is_no_preflight(serve: Connect, node: Node) -> None:
+    api, headers = serve(node.url, costs=lambda _: {"unknown": 1}), {"Access-Control-Request-Method": "POST"}
+    assert api.options("/login", headers=headers).status_code == 200
+    with pytest.raises(RequestError):
+        api.request("OPTIONS", "/login", headers=headers, content=b"password=guess")

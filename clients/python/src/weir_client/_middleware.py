@@ -1,6 +1,6 @@
 """What the middleware for ASGI and WSGI has in common."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
@@ -45,6 +45,12 @@ def describe(
 
 def _text(value: object) -> str:
     return value.decode(errors="backslashreplace") if isinstance(value, bytes) else str(value)
+
+
+def is_preflight(method: str, header: Callable[[str], str | None]) -> bool:
+    """Report whether a request is a CORS preflight. One with a body is not: a handler might do its work."""
+    has_body = header("transfer-encoding") or (header("content-length") or "0") != "0"
+    return method == "OPTIONS" and bool(header("access-control-request-method")) and not has_body
 
 
 def recover(error: RequestError, preflight: bool) -> Decision:

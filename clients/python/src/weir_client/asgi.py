@@ -2,12 +2,13 @@
 
 import inspect
 from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping
-from contextlib import AsyncExitStack
+from contextlib import AsyncExitStack, closing
 from typing import Any, TypeVar
 
 from ._async_client import AsyncClient
+from ._disconnect import Listener
 from ._errors import RequestError
-from ._middleware import Params, describe, further_headers, recover, refusal
+from ._middleware import Params, describe, further_headers, is_preflight, recover, refusal
 from ._types import Caller, Decision, Details, Request
 
 __all__ = ["WeirMiddleware"]
@@ -64,14 +65,17 @@ class WeirMiddleware:
             if message["type"] == "http.response.body" and not message.get("more_body"):
                 await slots.aclose()  # the application may go on with background tasks
 
-        async with AsyncExitStack() as slots:
+        async with AsyncExitStack() as slots, AsyncExitStack() as listening:
             if decision.hold:
                 await slots.enter_async_context(self._client.keep(request, decision))
+                if scope["type"] == "http":
+                    receive = listening.enter_context(closing(Listener(receive, slots.aclose))).receive
             await self.app(scope, receive, respond)
 
     async def _decide(self, scope: _Scope) -> tuple[Request, Decision]:
         method, headers = scope.get("method", "GET"), dict(scope["headers"])
-        path, root = scope["path"], scope.get("root_path", "")
+        # Starlette appends mounts to root_path, and keeps the prefix of the deployment in app_root_path.
+        path, root = scope["path"], scope.get("app_root_path", scope.get("root_path", ""))
         if f"{path}/".startswith(f"{root}/"):  # routers serve a path with and without this prefix
             path = path.removeprefix(root)
         ip, _ = scope.get("client") or (None, None)
@@ -81,7 +85,8 @@ class WeirMiddleware:
         try:
             return request, await self._client.decide(request)
         except RequestError as error:
-            return request, recover(error, method == "OPTIONS" and b"access-control-request-method" in headers)
+            preflight = is_preflight(method, lambda name: headers.get(name.encode(), b"").decode("latin-1"))
+            return request, recover(error, preflight)
 
 
 async def _refuse(scope: _Scope, send: _Send, decision: Decision) -> None:

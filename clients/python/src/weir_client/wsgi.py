@@ -9,7 +9,7 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 
 from ._client import Client
 from ._errors import RequestError
-from ._middleware import Params, describe, further_headers, recover, refusal
+from ._middleware import Params, describe, further_headers, is_preflight, recover, refusal
 from ._types import Caller, Decision, Details
 
 __all__ = ["WeirMiddleware"]
@@ -47,7 +47,7 @@ class WeirMiddleware:
         try:
             decision = self._client.decide(request)
         except RequestError as error:
-            decision = recover(error, method == "OPTIONS" and "HTTP_ACCESS_CONTROL_REQUEST_METHOD" in environ)
+            decision = recover(error, is_preflight(method, lambda name: _header(environ, name)))
         if self._revoke_session and "revoke_session" in decision.effects:
             self._revoke_session(environ, decision)
         if not decision:
@@ -67,6 +67,11 @@ class WeirMiddleware:
             if hasattr(chunks, "close"):
                 stack.callback(chunks.close)
             return _Body(chunks, stack.pop_all().close)
+
+
+def _header(environ: WSGIEnvironment, name: str) -> str | None:
+    key = name.upper().replace("-", "_")
+    return environ.get(key if key == "CONTENT_LENGTH" else f"HTTP_{key}")
 
 
 @dataclass

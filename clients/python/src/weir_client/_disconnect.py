@@ -1,0 +1,36 @@
+"""Notices that an ASGI client has left, even if the application is not listening."""
+
+import asyncio
+from collections.abc import Awaitable, Callable, MutableMapping
+from typing import Any
+
+_Message = MutableMapping[str, Any]
+_Receive = Callable[[], Awaitable[_Message]]
+
+
+class Listener:
+    """Reads at most two messages ahead of the application, so an unread upload can hide a disconnect."""
+
+    def __init__(self, receive: _Receive, on_disconnect: Callable[[], Awaitable[None]]) -> None:
+        self._messages: asyncio.Queue[_Message | Exception] = asyncio.Queue(1)
+        self._task = asyncio.create_task(self._listen(receive, on_disconnect))
+
+    async def receive(self) -> _Message:
+        message = await self._messages.get()
+        if isinstance(message, Exception):
+            raise message
+        return message
+
+    def close(self) -> None:
+        self._task.cancel()
+
+    async def _listen(self, receive: _Receive, on_disconnect: Callable[[], Awaitable[None]]) -> None:
+        last: _Message | Exception
+        try:
+            while (last := await receive())["type"] != "http.disconnect":
+                await self._messages.put(last)
+            await on_disconnect()
+        except Exception as error:  # the application would have got it
+            last = error
+        while True:
+            await self._messages.put(last)
