@@ -1,5 +1,5 @@
 import type { Client } from "./client.js";
-import { badPath, decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
+import { badPath, decide, excuses, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
 import { matcher, named } from "./routes.js";
 import { type Closing, releaseOnClose } from "./slots.js";
 import type { Refused } from "./types.js";
@@ -58,7 +58,8 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
 
   async function isAllowed(req: Request, res: ExpressResponse, match: Target): Promise<boolean> {
     const connection = { ip: () => address(req), acceptLanguage: req.headers["accept-language"] };
-    const decision = await decide(client, options, req, { ...match, ...connection, preflight: req.method === "OPTIONS" });
+    const excused = excuses(match, req.method, (name) => Reflect.get(req.headers, name));
+    const decision = await decide(client, options, req, { ...match, ...connection, ...excused });
     if (decision.release && !releaseOnClose(res, decision.release)) return false;
     if (!decision.allowed) refuse(res, decision);
     else for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);

@@ -1,7 +1,7 @@
 import type { Client } from "./client.js";
 import { handlerOf, type HonoRoute, isWildcard, plainPath, takesNext, unwrap } from "./hono-routes.js";
 import { serveWithSlots } from "./hono-slots.js";
-import { decide, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
+import { decide, excuses, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
 import { named } from "./routes.js";
 import type { Refused } from "./types.js";
 
@@ -55,7 +55,8 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const match = find(c);
       if (!match) return next(); // a 404, or a preflight request
       const connection = { ip: () => socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
-      const decision = await decide(client, options, c, { ...match, ...connection, preflight: c.req.method === "OPTIONS" });
+      const excused = excuses(match, c.req.method ?? "", (name) => c.req.header(name));
+      const decision = await decide(client, options, c, { ...match, ...connection, ...excused });
       if (!decision.allowed) return refuse(c, decision);
       await (decision.release ? serveWithSlots(c, next, decision.release) : next());
       if ([...c.res.headers.keys()].some(isLimitHeader)) return;

@@ -45,6 +45,13 @@ export type RequestInfo = Target & {
   acceptLanguage: string | undefined;
 };
 
+/** Tells what a request may lack. Routers answer OPTIONS without a route. One with a body is no preflight: a handler might do its work. */
+export function excuses(target: Target, method: string, header: (name: string) => unknown): { optional: boolean; preflight: boolean } {
+  if (method !== "OPTIONS") return { optional: target.optional ?? false, preflight: false };
+  const hasBody = header("transfer-encoding") || Number(header("content-length"));
+  return { optional: true, preflight: Boolean(header("access-control-request-method")) && !hasBody };
+}
+
 const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
 
 /** Refuses a request whose route cannot be told from its path. */
