@@ -83,7 +83,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	d, err := m.take(r, &request, t)
 	switch {
-	case lacksRouteOrParam(err) && (t.missing || isPreflight(r)):
+	case lacksRouteOrValue(err) && (t.missing || isPreflight(r)):
 		m.next.ServeHTTP(w, r)
 	case err != nil && m.Fail != nil:
 		m.Fail(w, r, err)
@@ -166,9 +166,9 @@ func invalidField(err error) string {
 	return ""
 }
 
-func lacksRouteOrParam(err error) bool {
-	field := invalidField(err)
-	return field == "route" || strings.HasPrefix(field, "params.")
+func lacksRouteOrValue(err error) bool {
+	field, _, _ := strings.Cut(invalidField(err), ".")
+	return field == "route" || field == "params" || field == "caller" || field == "email"
 }
 
 // isFromOldNode reports whether a node has rejected a request because it cannot match paths.

@@ -30,7 +30,7 @@ type planner struct {
 // newPlanner returns a node with the buckets a, b and c, and its client.
 func newPlanner(t rapid.TB, routes string) (*planner, *Client) {
 	const rule = "{limit: 2, window: 1h}"
-	rules, _, err := file.Parse("test.yaml", fmt.Appendf(nil, "version: 1\nbuckets: {a: %s, b: %[1]s, c: %[1]s}\nroutes: {%s}", rule, routes))
+	rules, _, err := file.Parse("test.yaml", fmt.Appendf(nil, "version: 1\nbuckets: {a: %s, b: %[1]s, c: %[1]s, account: {limit: 2, window: 1h, key: [account]}}\nroutes: {%s}", rule, routes))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,11 +44,7 @@ func newPlanner(t rapid.TB, routes string) (*planner, *Client) {
 
 func (p *planner) RoundTrip(r *http.Request) (*http.Response, error) {
 	var body bytes.Buffer
-	var sent struct {
-		policy.Request
-		Method string `json:"method"`
-		Path   string `json:"path"`
-	}
+	var sent policy.Request
 	err := json.NewDecoder(io.TeeReader(r.Body, &body)).Decode(&sent)
 	if err != nil {
 		return nil, err
@@ -56,15 +52,10 @@ func (p *planner) RoundTrip(r *http.Request) (*http.Response, error) {
 	p.latest = body.String()
 	var plan policy.Plan
 	keys := policy.NewKeys([16]byte{}, 1)
-	switch {
-	case sent.Path == "":
-		err = p.policy.Plan(&plan, keys, &sent.Request)
-	case p.old:
+	if p.old && sent.Path != "" {
 		err = &policy.FieldError{Field: "method", Detail: "unknown member"}
-	case p.policy.PlanPath(&plan, keys, &sent.Request, sent.Method, sent.Path) != nil:
-		err = &policy.FieldError{Field: "path", Detail: "malformed"}
-	case len(plan.Buckets) == 0:
-		err = &policy.FieldError{Field: "route", Detail: "no route"}
+	} else {
+		err = p.policy.Plan(&plan, keys, &sent)
 	}
 	w := httptest.NewRecorder()
 	if err != nil {
@@ -142,6 +133,7 @@ func TestPreflightNeedsNoRoute(t *testing.T) {
 		for _, c := range []struct{ routes, asks, body, want string }{
 			{"POST /a: [a]", "POST", "", "204 []"},
 			{"OPTIONS /a: [b]", "POST", "", "204 [b]"},
+			{"'*': [account]", "POST", "", "204 []"},
 			{"POST /a: [a]", "", "", "500 []"},
 			{"POST /a: [a]", "POST", "password=guess", "500 []"},
 		} {
