@@ -107,6 +107,9 @@ func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) er
 	if err := p.checkLimits(req); err != nil || p.isIgnored(req.Test) {
 		return err
 	}
+	if p.TakeAll && plan.Action == leaky.Take {
+		plan.Action = leaky.TakeAll
+	}
 	plan.Unlisted = route != nil && route == p.Fallback
 	addr, usable := parseIP(req.Caller.IP)
 	isBot, hasAccount := req.Caller.isBot(), req.Caller.Account != ""

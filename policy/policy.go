@@ -34,6 +34,7 @@ type Policy struct {
 	ExemptNetworks []netip.Prefix   // whose clients count in no bucket of a route
 	KeepSessions   bool             // a refusal by the global bucket revokes no session
 	Response       *response.Format // nil for the default headers and refusal
+	TakeAll        bool             // every request has the mode all
 	BuiltIn        bool             // the node has no policy file
 
 	source         []byte

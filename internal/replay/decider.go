@@ -43,7 +43,7 @@ func newDecider(p *policy.Policy) (*decider, error) {
 		return nil, err
 	}
 	d := &decider{policy: p, store: store{table: shard.NewTable(shard.NewRoom(0))}}
-	d.executor, d.txns[0] = txn.NewExecutor(&d.store), &txn.Txn{Action: leaky.Take}
+	d.executor, d.txns[0] = txn.NewExecutor(&d.store), new(txn.Txn)
 	for _, b := range p.Buckets {
 		b.Optional = true
 		if b.Cost != "" {
@@ -70,7 +70,7 @@ func (d *decider) decide(e *entry) (refused bool, err error) {
 			t.Checks[i].InPeriod(b.Period.End(now), now)
 		}
 	}
-	d.store.now = e.at
+	t.Action, d.store.now = d.plan.Action, e.at
 	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
 	return t.Refusal() >= 0, nil
 }
@@ -118,10 +118,15 @@ type store struct {
 
 func (s *store) Scarce() *txn.Scarce { return &s.scarce }
 
-func (s *store) Decide(_ context.Context, groups [][]leaky.Check, _ txn.Round) []txn.Reply {
+func (s *store) Decide(_ context.Context, groups [][]leaky.Check, round txn.Round) []txn.Reply {
 	s.results, s.replies = s.results[:0], s.replies[:0]
 	for _, checks := range groups {
 		first := len(s.results)
+		if round.Action == leaky.TakeAll && !s.peek(checks) {
+			s.replies = append(s.replies, txn.Reply{Results: s.results[first:]})
+			continue
+		}
+		s.results = s.results[:first]
 		for i := range checks {
 			result := checks[i].Enforced(s.table.Take(&checks[i], s.now))
 			if s.results = append(s.results, result); !result.Allowed {
@@ -131,4 +136,14 @@ func (s *store) Decide(_ context.Context, groups [][]leaky.Check, _ txn.Round) [
 		s.replies = append(s.replies, txn.Reply{Results: s.results[first:]})
 	}
 	return s.replies
+}
+
+// peek appends the results of a peek, and reports whether all are allowed.
+func (s *store) peek(checks []leaky.Check) bool {
+	allowed := true
+	for i := range checks {
+		result := checks[i].Enforced(s.table.Peek(&checks[i], s.now))
+		s.results, allowed = append(s.results, result), allowed && result.Allowed
+	}
+	return allowed
 }

@@ -2,6 +2,7 @@ package replay
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"weir/leaky"
@@ -45,19 +46,53 @@ func newLadder(b *policy.Bucket) *ladder {
 	}
 }
 
+// climber passes checks to their ladders in the background, in order. That is a quarter of a replay's work.
+type climber struct {
+	next, running []step
+	worker        sync.WaitGroup
+}
+
+type step struct {
+	ladder      *ladder
+	fingerprint uint64
+	cost, at    int64
+}
+
+func (c *climber) add(s step) {
+	if c.next = append(c.next, s); len(c.next) == 8192 {
+		c.start()
+	}
+}
+
+func (c *climber) start() {
+	c.worker.Wait()
+	c.next, c.running = c.running[:0], c.next
+	c.worker.Go(func() {
+		for _, s := range c.running {
+			s.ladder.add(s.fingerprint, s.cost, s.at)
+		}
+	})
+}
+
+// finish returns when the ladders have all checks.
+func (c *climber) finish() {
+	c.start()
+	c.worker.Wait()
+}
+
 // add counts a check. Time must not go back.
-func (l *ladder) add(check *leaky.Check, now int64) {
-	d := l.keys[check.Fingerprint]
+func (l *ladder) add(fingerprint uint64, cost, now int64) {
+	d := l.keys[fingerprint]
 	if period := l.bucket.Period; period.IsZero() {
 		d.advance(l.rules[d.rung:], now)
 	} else if now >= d.at {
 		d.at, d.units = period.End(time.Unix(0, now)).UnixNano(), 0
 	}
-	d.units = min(d.units+check.Cost, leaky.MaxCost)
+	d.units = min(d.units+cost, leaky.MaxCost)
 	for d.rung < len(l.rules) && !l.rules[d.rung].Peek(d.word(0), now, d.units).Allowed {
 		d.rung, d.words = d.rung+1, slices.Delete(d.words, 0, min(1, len(d.words)))
 	}
-	l.keys[check.Fingerprint] = d
+	l.keys[fingerprint] = d
 }
 
 // advance takes the units of an earlier instant, and keeps the words that still count.

@@ -39,7 +39,13 @@ func traffic(n int, f func(at time.Time, r *policy.Request)) string {
 
 func TestRefusesTheSameRequestsAsANode(t *testing.T) {
 	t.Parallel()
+	compareWithNode(t, "in_order", 100_000)
+	compareWithNode(t, "all", 10_000)
+}
+
+func compareWithNode(t *testing.T, mode string, requests int) {
 	opts := options(t, `
+mode: `+mode+`
 global: {limit: 3, window: 1s}
 client_ip: {exempt: [192.0.2.9/32]}
 buckets:
@@ -59,7 +65,7 @@ routes:
 	clock := testclock.New()
 	node := nodetest.Start(t, 1, opts.Policy, clock).Nodes[0]
 	var refused []bool
-	log := traffic(100_000, func(at time.Time, r *policy.Request) {
+	log := traffic(requests, func(at time.Time, r *policy.Request) {
 		clock.Advance(at.Sub(clock.Now()))
 		d, err := node.Limiter().Decide(t.Context(), r)
 		if err != nil {
@@ -77,9 +83,9 @@ routes:
 		}
 	})
 	report := r.finish()
-	same(t, fmt.Sprint(report.Requests, len(report.Buckets), err), "100000 7 <nil>")
+	same(t, fmt.Sprint(report.Requests, len(report.Buckets), err), fmt.Sprint(requests, " 7 <nil>"))
 	for _, b := range report.Buckets {
-		if b.Refusals.Requests == 0 {
+		if b.Refusals.Requests == 0 && mode != "all" { // which has less traffic
 			t.Errorf("the traffic never exhausts %s", b.Name)
 		}
 	}

@@ -41,8 +41,8 @@ func Run(logs []Log, opts Options) (*Report, error) {
 		}
 		r.sources = append(r.sources, s)
 	}
-	// Parsing takes about as long as deciding, so each has a goroutine.
-	batches := make(chan []*entry, 4)
+	// Parsing runs beside deciding.
+	batches := make(chan []*entry, 32)
 	go func() {
 		defer close(batches)
 		var batch []*entry
@@ -60,6 +60,7 @@ func Run(logs []Log, opts Options) (*Report, error) {
 		}
 	}
 	if err != nil {
+		r.climber.finish()
 		return nil, err
 	}
 	return r.finish(), nil
@@ -71,6 +72,7 @@ type run struct {
 	parser       *parser
 	sources      []*source
 	current, old *decider // old may be nil
+	climber      climber
 
 	report                              Report
 	buckets                             []*bucketCounts   // by index; nil until a request concerns one
@@ -156,7 +158,7 @@ func (r *run) countChecks(e *entry, caller uint64) {
 	for i, b := range plan.Buckets {
 		counts := r.bucket(b)
 		counts.requests++
-		counts.add(&plan.Checks[i], e.at)
+		r.climber.add(step{counts.ladder, plan.Checks[i].Fingerprint, plan.Checks[i].Cost, e.at})
 		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
 			r.count(counts.refused, caller)
 		}

@@ -81,7 +81,7 @@ func (r *reader) read(source []byte) {
 
 func (r *reader) root(v *value) {
 	f := r.fields(v, "version", "test_mode", "switches", "client_ip", "forward_auth", "strip_prefixes", "ratelimit_headers",
-		"global", "bypass_flag", "on_unreachable", "on_full", "buckets", "routes", "allowances", "credentials", "response")
+		"global", "bypass_flag", "on_unreachable", "on_full", "buckets", "routes", "allowances", "credentials", "response", "mode")
 	if v.kind != mapping {
 		return
 	}
@@ -92,6 +92,7 @@ func (r *reader) root(v *value) {
 	p.TestMode = r.boolean(f["test_mode"], false)
 	p.BypassFlag = r.text(f["bypass_flag"], flagForm)
 	p.OnUnreachable = choice(r, f["on_unreachable"], policy.UnreachableDecideAlone, policy.UnreachableAdmit, policy.UnreachableRefuse)
+	p.TakeAll = choice(r, f["mode"], "in_order", "all") == "all"
 	p.OnFull = choice(r, f["on_full"], policy.FullAdmit, policy.FullRefuse)
 	p.Fields = choice(r, f["ratelimit_headers"], policy.FieldsNone, policy.Fields06, policy.Fields10, policy.Fields12)
 	switches := r.fields(f["switches"], "disable_rate_limits", "relax_registration_rate_limits")
