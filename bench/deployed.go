@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -60,6 +62,10 @@ func (c *comparison) replicated(weir, redis *target) error {
 	}, {
 		weir:  c.jsClient("three nodes (JavaScript)", "weir", weir),
 		redis: c.jsClient("Redis with a replica (ioredis)", "ioredis", redis),
+		p50:   1.5, decisions: map[int]float64{64: 1.5, 512: 0},
+	}, {
+		weir:  c.jsClient("three nodes (JavaScript with undici)", "undici", weir),
+		redis: c.jsClient("Redis with a replica (ioredis)", "ioredis", redis),
 		p50:   1.5, decisions: map[int]float64{64: 1.5},
 	}} {
 		if err := c.comparePairing(p, weir, redis); err != nil {
@@ -95,6 +101,13 @@ func (c *comparison) comparePairing(p pairing, nodes, redis *target) error {
 		if _, err := c.run(client.verified(64)); err != nil {
 			return err
 		}
+		// An API server has run for a while: its code is compiled, and it has met its accounts.
+		warm := subject{name: client.name + ", warm-up", run: client.run(open), change: func(config *load.Config) {
+			config.Connections, config.First, config.Keys = 1, 0, 1000
+		}}
+		if _, err := c.run(warm); err != nil {
+			return err
+		}
 	}
 	ratio := func(what string, runs results, figure func(*load.Result) float64) report.Row {
 		return report.Ratio(fmt.Sprintf("%s against %s, %s", p.weir.name, p.redis.name, what), runs.of(0, figure), runs.of(1, figure))
@@ -105,7 +118,7 @@ func (c *comparison) comparePairing(p pairing, nodes, redis *target) error {
 	}
 	c.row(ratio("about 900 decisions/s: p50 (µs)", runs, p50), 0, p.p50)
 	c.row(ratio("about 900 decisions/s: CPU µs of the servers for each", runs, cpu), 0, p.cpu)
-	for _, concurrent := range []int{64, 512} {
+	for _, concurrent := range slices.Sorted(maps.Keys(p.decisions)) {
 		if runs, err = c.inTurn(p.weir.saturated(concurrent, 5*c.keys), p.redis.saturated(concurrent, 5*c.keys)); err != nil {
 			return err
 		}
@@ -115,11 +128,11 @@ func (c *comparison) comparePairing(p pairing, nodes, redis *target) error {
 }
 
 // ordinary returns a subject with eight callers that pause between requests. All its runs have the
-// same accounts, as an API server does.
+// same accounts.
 func (a *apiClient) ordinary(servers *target) subject {
 	return subject{name: a.name + ", ordinary load", run: a.runAt(servers, open), change: func(config *load.Config) {
 		config.First = 0
-		config.Connections, config.Pause, config.Keys, config.Duration = 8, 8*time.Millisecond, 1000, 2*config.Duration
+		config.Connections, config.Pause, config.Keys = 8, 8*time.Millisecond, 1000
 	}}
 }
 

@@ -40,15 +40,17 @@ func (h handler) Decide(_ context.Context, _ rpc.Node, req *rpc.DecideRequest, r
 // decideRest continues Decide from a group that could not be decided at once. If a group has to
 // wait, it returns a function that completes the reply.
 func (h handler) decideRest(from int, at int64, req *rpc.DecideRequest, reply *rpc.DecideReply) func(context.Context, *rpc.DecideReply) error {
-	var groups []*group
+	memory := make([]group, len(req.Groups)-from)
+	groups := make([]*group, len(memory))
 	for i := from; i < len(req.Groups); i++ {
 		if i > from {
 			reply.Add()
 		}
-		groups = append(groups, &group{
+		memory[i-from] = group{
 			checks: req.Groups[i], options: Options{Action: req.Action}, results: reply.Groups[i].Results,
 			call: holder.Call{Hop: req.Hop, Failed: req.Failed},
-		})
+		}
+		groups[i-from] = &memory[i-from]
 	}
 	if h.route(groups, at) {
 		fill(reply.Groups[from:], groups)

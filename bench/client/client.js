@@ -10,15 +10,19 @@ const [name, address] = process.argv.slice(2);
 
 // Each client becomes a function that says whether a key is allowed.
 const clients = {
-  async weir() {
+  async weir(options) {
     const { Client } = await import("../../clients/js/dist/index.js");
-    const weir = new Client({ nodes: address.split(",").map((host) => `http://${host}`), whenAway: "closed" });
+    const weir = new Client({ nodes: address.split(",").map((host) => `http://${host}`), whenAway: "closed", ...options });
     return async ({ route }, account) => {
       const caller = { account, credential: "session", ip: "203.0.113.7" };
       const decision = await weir.decide({ route, params: { guild_id: "42" }, caller });
       if (decision.degraded) throw new Error(decision.away ? "no node has answered" : "the decision is degraded");
       return decision.allowed;
     };
+  },
+  async undici() {
+    const { Agent } = await import("../../clients/js/node_modules/undici/index.js");
+    return this.weir({ dispatcher: new Agent() });
   },
   async ioredis() {
     const { Redis } = await import("ioredis");
