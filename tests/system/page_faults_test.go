@@ -85,7 +85,6 @@ func (s *scene) configure(c *program.Config) {
 	s.certify(node, 365*24*time.Hour)
 	c.Credentials = weirnode.CredentialFiles{Certificate: at("cert"), Key: at("cert"), CA: s.files.Path("ca")}
 	c.HTTP, c.Admin, c.Gossip, c.RPC = s.net.At(node, 8080), s.net.At(node, 8081), s.net.At(node, 7946), s.net.At(node, 7947)
-	c.ForwardTimeout = 0 // the default
 	c.Now = func() time.Time {
 		if past := s.past.Load(); past > 0 {
 			return time.Unix(0, past)
@@ -211,7 +210,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	})
 
 	t.Run("slow", func(t *testing.T) {
-		s := b.scene(t, 2)
+		s := b.scene(t, 2, func(c *program.Config) { c.ForwardTimeout = 0 }) // the default
 		s.process(3)
 		s.signal(s.hide(3), syscall.SIGSTOP)
 		defer s.callers.steady()()

@@ -182,7 +182,7 @@ func (b *browser) buckets() string {
 // keeps until the tab closes.
 func (b *browser) logIn() {
 	b.t.Helper()
-	f := protectedFleet(nodetest.NewCredentials(b.t), 2, false, "--policy=")
+	f := protectedFleet(nodetest.NewCredentials(b.t), 3, false, "--policy=")
 	b.do(chromedp.Navigate("http://" + f.net.At(1, 8081) + "/"))
 	focus := func(string) string { return seen[string](b, `document.activeElement?.id ?? ""`) }
 	soon(b, "it asks", focus, "focus", "token")
@@ -193,7 +193,7 @@ func (b *browser) logIn() {
 	soon(b, "the token is not enough", b.text, "#login-note", "No: this needs a token with the role admin.")
 	same(b.t, "members before", b.table("#members tbody"), "")
 	b.press(nodetest.AdminToken + "\r")
-	soon(b, "the token opens it", b.text, "#verdict", "All 2 members are well.")
+	soon(b, "the token opens it", b.text, "#verdict", "All 3 members are well.")
 	same(b.t, "kept for the tab", seen[string](b, "JSON.stringify(sessionStorage)"), `{"token":"`+nodetest.AdminToken+`"}`)
 	same(b.t, "kept for longer", seen[string](b, "JSON.stringify(localStorage) + document.cookie"), "{}")
 	for _, complaint := range b.complaints() { // the console lists each answer with an error status
