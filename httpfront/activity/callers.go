@@ -38,6 +38,10 @@ func (c *callers) add(hash uint64, name []byte) {
 	}
 	lowest := 0
 	for i := range s.counts {
+		if s.hashes[i].Load() == 0 {
+			lowest = i
+			break
+		}
 		if s.counts[i].Load() < s.counts[lowest].Load() {
 			lowest = i
 		}
@@ -70,7 +74,7 @@ func (c *callers) drain(take func(hash uint64, name []byte, n uint64)) {
 			s.start[j] = 0
 			if hash := s.hashes[j].Load(); n > 0 && hash != 0 {
 				take(hash, s.names[j], n)
-			} else { // a name may be private
+			} else if len(s.names[j]) > 0 { // a name may be private
 				s.hashes[j].Store(0)
 				s.names[j] = nil
 			}
