@@ -112,6 +112,7 @@ func TestOldConnectionIsReplaced(t *testing.T) {
 		for range 2 {
 			_, err := healthpb.NewHealthClient(conn).Check(t.Context(), new(healthpb.HealthCheckRequest))
 			w.must(err)
+			synctest.Wait() // the state may lag behind the call
 			began := time.Now()
 			conn.WaitForStateChange(t.Context(), connectivity.Ready)
 			w.same("age", time.Since(began).Round(5*time.Minute), "10m0s")
