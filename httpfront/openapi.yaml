@@ -88,13 +88,11 @@ paths:
                   - {route: POST /exprot, caller: {account: '1001'}}
       responses:
         '200':
-          description: A decision, or a list of them.
-          headers:
-            Weir-Hop:
-              description: >-
-                If another node owns the first bucket of a single request: the names of this node and of that one,
-                URL-encoded, with a space between them. Asking that node saves a hop.
-              schema: {type: string}
+          # Declaring the header would change the types of generated clients.
+          description: >-
+            A decision, or a list of them. If another node owns the first bucket of a single request, the header
+            `Weir-Hop` has the names of this node and of that one, URL-encoded, with a space between them. Asking that
+            node saves a hop.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/DecideAnswer'}
