@@ -76,7 +76,7 @@ func (n *namespaces) drop(add bool, node int, others ...int) {
 func TestBothSidesOfASplitDecide(t *testing.T) {
 	needsRoot(t)
 	needs(t, "ip", "iptables")
-	t.Parallel()
+	// Not parallel: Chromium aborts its requests when a network interface comes or goes.
 	n := newNamespaces(t, 3)
 	f := newFleet(t, 0)
 	f.net = n
