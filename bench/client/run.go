@@ -48,6 +48,7 @@ func Serve(ctx context.Context, name, address string, runs io.Reader, results io
 		result, err := load.Run(ctx, load.Config{
 			Dial:        func(int) (load.Caller, error) { return newWorker(client, run), nil },
 			Connections: run.AtOnce, Batch: 1, Spread: load.Uniform, Keys: run.Keys, First: run.First, Seed: rand.Uint64(),
+			Fill:     run.Limit == 1, // larger buckets would drain before the run begins
 			Pause:    time.Duration(run.Pause) * time.Millisecond,
 			Warmup:   time.Duration(run.Warmup) * time.Millisecond,
 			Duration: time.Duration(run.Duration) * time.Millisecond,
