@@ -67,14 +67,17 @@ func (f *replayFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	} else {
 		_, err = fmt.Fprint(stdout, report)
 	}
+	lines, untested := report.Skipped+report.Late+report.Requests, report.Skipped+report.Late+report.Undecided
 	switch {
 	case err != nil:
 		return exitUsage, err
 	case tolerated == nil:
-	case report.Undecided == report.Requests:
-		return exitUsage, errors.New("--max-refused: no request could be decided; see the warnings")
+	case report.Counted == 0:
+		return exitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
 	case big.NewRat(100*report.Refused, report.Requests).Cmp(tolerated) > 0:
 		return exitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Requests, *f.MaxRefused)
+	case 2*untested > lines:
+		return exitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
 	}
 	return exitOK, nil
 }

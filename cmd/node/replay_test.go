@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -46,5 +48,26 @@ func TestReplayReadsNamedFieldsFromStandardInput(t *testing.T) {
 		p := nodetest.RunBehind(t, []string{"/bin/sh", "-c", `echo '{"t":1,"m":"GET","p":"/","a":"::1"}' | "$@"`, "sh"}, nil,
 			"replay", "--policy=starter.yaml", "--time-field=t", "--method-field=m", "--path-field=p", "--max-refused=0%", flag)
 		same(t, flag, fmt.Sprint(p.Wait()), fmt.Sprint(want))
+	}
+}
+
+func TestReplayDoesNotPassWhatItHasNotTested(t *testing.T) {
+	t.Parallel()
+	line := func(day int, path string) string {
+		return fmt.Sprintf(`192.0.2.1 - - [%d/Jan/2026:00:00:00 +0000] "GET %s HTTP/1.1" 200 1`+"\n", day, path)
+	}
+	for want, log := range map[string]string{
+		"no request counted": line(10, "/health"),
+		"2 of 3 lines":       line(10, "/") + "a\nb\n",
+		"4 of 7 lines":       line(11, "/") + strings.Repeat(line(12, "/"), 2) + strings.Repeat(line(10, "/"), 4),
+	} {
+		path := filepath.Join(t.TempDir(), "log")
+		if err := os.WriteFile(path, []byte(log), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		status, _, stderr := command("replay", "--policy=starter.yaml", "--max-refused=1%", path)
+		if status != exitUsage || !strings.Contains(stderr, want) {
+			t.Errorf("status %d and %q, want %q", status, stderr, want)
+		}
 	}
 }
