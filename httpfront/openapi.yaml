@@ -1378,11 +1378,11 @@ components:
         params:
           description: |-
             Values from the path or elsewhere. Those in the keys and names of counted buckets are required, others are ignored. A name or a value has at
-            most 256 bytes.
+            most 256 bytes. An empty value counts as left out if the policy has a `key`, and is an error otherwise.
           type: object
           maxProperties: 256
           propertyNames: {maxLength: 256}
-          additionalProperties: {type: string, minLength: 1, maxLength: 256}
+          additionalProperties: {type: string, maxLength: 256}
         when:
           description: The conditions that are true, for buckets that a route lists as `name?condition`.
           type: array
@@ -1579,7 +1579,7 @@ components:
     Params:
       description: The values for keys with `params.NAME`.
       type: object
-      additionalProperties: {type: string, minLength: 1, maxLength: 256}
+      additionalProperties: {type: string, maxLength: 256}
     DecisionHeaders:
       description: The headers to send to your client. Often there are none.
       type: object

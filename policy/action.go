@@ -58,10 +58,16 @@ func (r *Request) touches(b *Bucket, action leaky.Action) bool {
 	case b.Rule.Kind() == leaky.Slots:
 		return false
 	case !b.CountsCost():
-		return r.Cost == nil && r.Costs == nil
+		return r.Cost == nil && r.Costs == nil || r.restores(b)
 	}
 	_, named := r.Costs[b.Cost]
 	return named || b.Cost == "" && r.Cost != nil
+}
+
+// restores reports whether the request charges its cost to a period that counts requests. It must name that
+// bucket alone, and settle no reservation.
+func (r *Request) restores(b *Bucket) bool {
+	return r.Action == "charge" && r.Cost != nil && r.ReservedAt == "" && len(r.Buckets) == 1 && b.Rule.Kind() == leaky.Period
 }
 
 // units returns how many units of the bucket the request is about.
@@ -70,7 +76,7 @@ func (r *Request) units(b *Bucket) int64 {
 		if cost, ok := r.Costs[b.Cost]; ok {
 			return min(cost, leaky.MaxCost)
 		}
-	} else if r.Cost != nil && b.CountsCost() {
+	} else if r.Cost != nil && (b.CountsCost() || r.restores(b)) {
 		return min(*r.Cost, leaky.MaxCost)
 	}
 	return 1

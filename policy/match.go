@@ -8,6 +8,7 @@ import (
 type matcher struct {
 	prefixes []prefix
 	roots    map[string]*branch // by method
+	suffixes map[string]bool    // of all parameters
 }
 
 // AnyVersion stands in a prefix for a segment such as v1.
@@ -18,15 +19,15 @@ type prefix []string
 
 // branch holds the routes that begin with the same segments.
 type branch struct {
-	literals  map[string]*branch // by the next segment in lower case
-	parameter *branch            // for any next segment that is not empty
-	route     *Route             // ends here
-	rest      *Route             // has * as the next segment
+	literals   map[string]*branch // by the next segment in lower case
+	parameters []suffixed         // the longest suffix first
+	route      *Route             // ends here
+	rest       *Route             // has * as the next segment
 }
 
 func newMatcher(prefixes []string, routes []*Route) matcher {
 	// Every policy drops the front controller of PHP, which serves /index.php/orders as /orders.
-	m := matcher{prefixes: []prefix{{"index.php"}}, roots: make(map[string]*branch)}
+	m := matcher{prefixes: []prefix{{"index.php"}}, roots: make(map[string]*branch), suffixes: make(map[string]bool)}
 	for _, p := range prefixes {
 		m.prefixes = append(m.prefixes, strings.Split(p[1:], "/"))
 	}
@@ -36,22 +37,20 @@ func newMatcher(prefixes []string, routes []*Route) matcher {
 			at = new(branch)
 			m.roots[route.Method] = at
 		}
-		at.plant(route)
+		at.plant(route, m.suffixes)
 	}
 	return m
 }
 
-func (b *branch) plant(route *Route) {
+func (b *branch) plant(route *Route, suffixes map[string]bool) {
 	for segment := range strings.SplitSeq(route.Path[1:], "/") {
 		switch {
 		case segment == "*": // the last one
 			b.rest = route
 			return
 		case strings.HasPrefix(segment, ":"):
-			if b.parameter == nil {
-				b.parameter = new(branch)
-			}
-			b = b.parameter
+			suffix := suffixOf(segment)
+			b, suffixes[suffix] = b.parameter(suffix), true
 		default:
 			segment = strings.ToLower(segment)
 			if b.literals == nil {
@@ -84,9 +83,11 @@ func (b *branch) find(segments, values []string) (*Route, []string) {
 			return route, values
 		}
 	}
-	if b.parameter != nil && segments[0] != "" {
-		if route, values := b.parameter.find(segments[1:], append(values, segments[0])); route != nil {
-			return route, values
+	for _, next := range b.parameters {
+		if value := next.value(segments[0]); value != "" {
+			if route, values := next.find(segments[1:], append(values, value)); route != nil {
+				return route, values
+			}
 		}
 	}
 	if b.route != nil && len(segments) == 1 && segments[0] == "" {

@@ -50,6 +50,11 @@ func (p *Plan) Reset() {
 // of type *FieldError, the plan has no checks.
 func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 	if err := req.check(p.Credentials); err != nil {
+		if params := withoutEmpty(req.Params); p.hasKeys && len(params) < len(req.Params) { // a key may be optional
+			without := *req
+			without.Params = params
+			return p.Plan(plan, keys, &without)
+		}
 		return err
 	}
 	action, err := req.action()

@@ -65,7 +65,7 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 			return p.Fallback, nil
 		}
 	}
-	segments, unfilled := fillPattern(make([]string, 0, 16), make([]string, 0, 8), strings.TrimSpace(path), req.Params)
+	segments, unfilled := p.matcher.fillPattern(make([]string, 0, 16), make([]string, 0, 8), strings.TrimSpace(path), req.Params)
 	if method == "" {
 		for _, method := range slices.Sorted(maps.Keys(p.matcher.roots)) {
 			if route, _ := p.matcher.find(method, segments); route != nil {
@@ -89,7 +89,7 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 
 // fillPattern appends the segments of a pattern, with values in place of parameters. Parameters without
 // a value remain, and are also appended to unfilled. The patterns of Django and Laravel lack the first slash.
-func fillPattern(segments, unfilled []string, pattern string, params map[string]string) (_, _ []string) {
+func (m *matcher) fillPattern(segments, unfilled []string, pattern string, params map[string]string) (_, _ []string) {
 	for segment := range strings.SplitSeq(strings.TrimPrefix(pattern, "/"), "/") {
 		switch name := paramName(segment); {
 		case name == "":
@@ -97,7 +97,9 @@ func fillPattern(segments, unfilled []string, pattern string, params map[string]
 				return append(segments, before), unfilled
 			}
 		case params[name] == "":
-			unfilled = append(unfilled, segment)
+			unfilled = append(unfilled, segment, strings.TrimSuffix(segment, suffixOf(segment)))
+		case m.suffixes[suffixOf(segment)]:
+			segment = params[name] + suffixOf(segment)
 		default:
 			segment = params[name]
 		}

@@ -2,6 +2,7 @@ package policy
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -181,6 +182,13 @@ func firstError[V any](members map[string]V, check func(name string, value V) er
 		}
 	}
 	return err
+}
+
+// withoutEmpty returns a copy of the parameters that have a value.
+func withoutEmpty(params map[string]string) map[string]string {
+	params = maps.Clone(params)
+	maps.DeleteFunc(params, func(_, value string) bool { return value == "" })
+	return params
 }
 
 func checkParam(name, value string) error {

@@ -60,6 +60,7 @@ type reader struct {
 	aliases   map[string]*policy.Route         // by the spelling in the file
 	unproxied map[*policy.Bucket]bool          // warned of as unfit for forward-auth; nil without that section
 	searches  int                              // for misspelt buckets
+	suffixes  map[string]bool                  // of the parameters of routes
 }
 
 func (r *reader) read(source []byte) {

@@ -215,11 +215,11 @@ var errorCases = []errorCase{
 		`p.yaml:11: route "GET /a*" has the malformed segment "a*"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:13: route "GET /*/" has the malformed segment "*"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 	}},
-	{"parameters", "version: 1\nroutes:\n  \"GET /:\": []\n  GET /:a-b: []\n  GET /:1a: []\n  GET /:a:b: []\n  GET /:a/:b/:a: []\n", []string{
+	{"parameters", "version: 1\nroutes:\n  \"GET /:\": []\n  GET /:a-b: []\n  GET /:1a: []\n  GET /:a.:b: []\n  GET /:a/:b/:a: []\n", []string{
 		`p.yaml:3: route "GET /:" has the malformed segment ":"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:4: route "GET /:a-b" has the malformed segment ":a-b"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:5: route "GET /:1a" has the malformed segment ":1a"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
-		`p.yaml:6: route "GET /:a:b" has the malformed segment ":a:b"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
+		`p.yaml:6: route "GET /:a.:b" has the malformed segment ":a.:b"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:7: route "GET /:a/:b/:a" has the parameter :a twice; rename one`,
 	}},
 	{"kinds of routes", "version: 1\nbuckets: {a: {limit: 1, window: 1s}}\nroutes:\n  GET /a: a\n  GET /b:\n  GET /c: {a: a}\n  GET /d: [1, [a], \"\", ~]\n", []string{

@@ -10,6 +10,7 @@ import (
 
 const (
 	maxPathBytes = 2048
+	maxSuffixes  = 256 // a request may be compared with all of them
 	methods      = "GET HEAD POST PUT PATCH DELETE OPTIONS"
 )
 
@@ -26,6 +27,17 @@ var spellings = []struct {
 	{regexp.MustCompile(`^<(?:\w+(?:\([^<>]*\))?:)?([A-Za-z_]\w*)>$`), ":$1"},     // Flask, Django, Rocket
 	{regexp.MustCompile(`^\[([A-Za-z_]\w*)(=\w+)?\]$`), ":$1"},                    // Next.js, SvelteKit
 	{regexp.MustCompile(`^:([A-Za-z_]\w*)(\([^:]+\)|\{[^:]+\}|<[^:]+>)$`), ":$1"}, // Express, Hono, Fiber
+	{regexp.MustCompile(`^\{([A-Za-z_]\w*)\}((?:[.:][\w-]+)+)$`), ":$1$2"},        // with a suffix
+}
+
+var withSuffix = regexp.MustCompile(`^(:\w+)((?:[.:][\w-]+)+)$`)
+
+// cutSuffix splits a segment such as :id.json or :model:generate.
+func cutSuffix(segment string) (parameter, suffix string) {
+	if m := withSuffix.FindStringSubmatch(segment); m != nil {
+		return m[1], m[2]
+	}
+	return segment, ""
 }
 
 // respell returns the name of a route in weir's spelling.
@@ -52,7 +64,8 @@ func shapeOf(name string) string {
 	segments := strings.Split(name, "/")
 	for i, segment := range segments {
 		if strings.HasPrefix(segment, ":") {
-			segments[i] = ":"
+			_, suffix := cutSuffix(segment)
+			segments[i] = ":" + suffix
 		}
 	}
 	return strings.Join(segments, "/")
@@ -72,11 +85,18 @@ func (r *reader) route(v *value, name string) *policy.Route {
 	route := &policy.Route{Name: name, Method: method, Path: path}
 	segments := strings.Split(path[1:], "/")
 	for i, segment := range segments {
-		parameter, isParameter := strings.CutPrefix(segment, ":")
+		parameter, suffix := cutSuffix(segment)
+		parameter, isParameter := strings.CutPrefix(parameter, ":")
+		if suffix != "" && r.suffixes != nil {
+			r.suffixes[suffix] = true
+		}
 		isLast := i == len(segments)-1
 		switch {
 		case isParameter && route.HasParam(parameter):
 			r.add(v.line, "%s has the parameter %s twice; rename one", v.name, segment)
+			return nil
+		case suffix != "" && len(r.suffixes) > maxSuffixes:
+			r.add(v.line, "%s has the suffix %q; write at most %d different ones", v.name, suffix, maxSuffixes)
 			return nil
 		case isParameter && isName(parameter):
 			route.Params = append(route.Params, parameter)

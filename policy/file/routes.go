@@ -16,6 +16,7 @@ func (r *reader) routes(v *value) {
 		taken[strings.ToLower(shapeOf(e.key))] = true
 	}
 	shapes := map[string]*value{}
+	r.suffixes = map[string]bool{}
 	for _, e := range entries {
 		if e.key == policy.AnyRoute {
 			r.policy.Fallback = &policy.Route{Name: policy.AnyRoute}
@@ -50,6 +51,9 @@ func (r *reader) routeName(v *value, taken map[string]bool) string {
 	if name != v.key && tryRoute(v.key) != nil && (tryRoute(name) == nil || taken[strings.ToLower(shapeOf(name))]) {
 		r.warn(v.line, "%s counts only if a request names it, because as %q it would repeat a route or a parameter; keep one of them", v.name, name)
 		return v.key
+	}
+	if segments := strings.Split(v.key, "/"); slices.ContainsFunc(segments[:len(segments)-1], spellings[0].pattern.MatchString) && tryRoute(name) != nil {
+		r.warn(v.line, "%s matches only one segment for each parameter; end the route with * to limit longer paths", v.name)
 	}
 	if strings.ContainsAny(name, "<>[]") || strings.Contains(name, "(.:") {
 		r.warn(v.line, "%s has brackets that weir reads as text, not as a parameter; write a whole segment such as :id", v.name)

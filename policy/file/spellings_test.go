@@ -122,6 +122,7 @@ func TestWarnsOfTextThatLooksLikeAParameter(t *testing.T) {
 	cases := map[string]string{
 		ordinary + "  GET /a/<name>: []":      `p.yaml:6: route "GET /a/<name>" counts only if a request names it`,
 		edited(":id", "<id>/<id>"):            "counts only if a request names it",
+		edited(":id", "<path:p>/edit"):        "matches only one segment",
 		edited(":id", "<id>.json"):            "has brackets that weir reads as text",
 		edited(":id", "[id]", "a:b", "a::id"): `share one bucket "a::id"; write "GET /a/:id" here and in requests`,
 	}
