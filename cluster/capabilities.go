@@ -89,6 +89,12 @@ func (c *Cluster) reviewCapabilities() {
 	}
 }
 
+// Sidelines reports whether the member gets no partitions, because its release lacks periods and slots.
+func (c *Cluster) Sidelines(name string) bool {
+	m := c.members.Load()
+	return slices.Contains(m.sidelined, name) && m.byName[name].older()
+}
+
 // sidelined returns the active members that must get no partitions. Until its handshake, any member
 // may be an older one.
 func (c *Cluster) sidelined(m *members) (names []string) {

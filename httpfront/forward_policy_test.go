@@ -43,6 +43,8 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 	expect("/a", "X-Org: other\r\n", allowed)
 	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "127.0.0.1", "192.0.2.9", 1)))
 	expect("/a", "X-Org: untrusted\r\n", missing)
+	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "hold: 1m", "hold: 1m, enforce: false", 1)))
+	expect("/slow", "", "200 [] []")
 }
 
 func TestServedDescriptionFollowsThePolicy(t *testing.T) {

@@ -51,6 +51,9 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 		if old := l.cluster.Lacking(); old != "" {
 			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", extended), Detail: fmt.Sprintf("the node %q cannot count periods and slots; upgrade it first", old)}
 		}
+		if !l.longPeriods.Load() && slices.ContainsFunc(c.checks, isLongPeriod) {
+			l.longPeriods.Store(true)
+		}
 	}
 	if err := l.setTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return err
@@ -83,6 +86,10 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 		}
 	}
 	return nil
+}
+
+func isLongPeriod(c leaky.Check) bool {
+	return c.Rule.Kind() == leaky.Period && c.Rule.Window() >= 24*time.Hour
 }
 
 // record records a range of the limits as one take, which the limit at that index has decided.

@@ -44,6 +44,8 @@ type Limiter struct {
 	checks  Outcomes
 	blocked atomic.Uint64
 	journal *journal
+
+	longPeriods atomic.Bool
 }
 
 // New returns a limiter that decides by the policy.
@@ -165,6 +167,9 @@ func (l *Limiter) EachOutcome(f func(name string, isShadow bool, o *Outcomes)) {
 
 // CheckOutcomes returns the counters of limits that callers bring along.
 func (l *Limiter) CheckOutcomes() *Outcomes { return &l.checks }
+
+// ChecksLongPeriods reports whether a caller has brought along a period of a day or more.
+func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }
 
 // Blocked returns how many requests were refused because their caller is blocked.
 func (l *Limiter) Blocked() uint64 { return l.blocked.Load() }

@@ -70,7 +70,7 @@ func (l *Limiter) bind(i *Item) error {
 	}
 	for n, b := range i.plan.Buckets {
 		switch period := b.Period; {
-		case b.Rule.Kind() == leaky.Slots && i.Target != "":
+		case b.Rule.Kind() == leaky.Slots && i.Target != "" && !b.Shadow:
 			return fmt.Errorf("the bucket %q limits concurrent requests, but forward-auth cannot release a slot; use /v1/decide for this route", b.Name)
 		case !period.IsZero():
 			if day := i.Request.BillingDay; day != nil && period.String() == "month" {
@@ -81,8 +81,9 @@ func (l *Limiter) bind(i *Item) error {
 	}
 	plan := &i.plan
 	err = l.setTickets(plan.Checks, plan.Action, i.Request.Hold)
-	for n := len(plan.Checks) - 1; n >= 0 && plan.Action == leaky.Renew; n-- {
-		if plan.Checks[n].Ticket == 0 { // the policy has gained this bucket since the take
+	for n := len(plan.Checks) - 1; n >= 0; n-- {
+		gained := plan.Action == leaky.Renew && plan.Checks[n].Ticket == 0 // by the policy, since the take
+		if gained || i.Target != "" && plan.Checks[n].Rule.Kind() == leaky.Slots {
 			plan.Checks, plan.Buckets = slices.Delete(plan.Checks, n, n+1), slices.Delete(plan.Buckets, n, n+1)
 		}
 	}

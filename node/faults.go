@@ -45,6 +45,14 @@ func (n *Node) check(ctx context.Context) {
 	n.checkMembers()
 	n.checkExpected()
 	n.checkClock(ctx)
+	n.checkPeriods()
+}
+
+// checkPeriods warns once of long periods that callers bring along.
+func (n *Node) checkPeriods() {
+	if n.limiter.ChecksLongPeriods() {
+		n.warnedOfChecks.Do(func() { n.askForSnapshots("of /v1/check") })
+	}
 }
 
 // checkDomains reports a fault if the directory for Envoy is empty. The next reload ends the fault.

@@ -83,6 +83,7 @@ type Node struct {
 	certificates *certificates // nil without TLS
 
 	checkTimer          periodic
+	warnedOfChecks      sync.Once
 	credentialsReloader *reloader
 	policyReloader      *reloader
 

@@ -115,10 +115,16 @@ func (n *Node) prepareFor(ctx context.Context, p *policy.Policy) error {
 		return err
 	}
 	long := slices.IndexFunc(p.Buckets, func(b *policy.Bucket) bool { return !b.Period.IsZero() && b.Window() >= 24*time.Hour })
-	if long >= 0 && n.config.Snapshot == "" {
-		n.config.Log.Warn("a bucket counts a day or more, and starts anew if all nodes stop; set --snapshot", "bucket", p.Buckets[long].Name)
+	if long >= 0 {
+		n.askForSnapshots(p.Buckets[long].Name)
 	}
 	return nil
+}
+
+func (n *Node) askForSnapshots(bucket string) {
+	if n.config.Snapshot == "" {
+		n.config.Log.Warn("a bucket counts a day or more, and starts anew if all nodes stop; set --snapshot", "bucket", bucket)
+	}
 }
 
 // readPolicy returns the policy file and the files of domains, as far as they are configured.

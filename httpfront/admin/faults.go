@@ -43,7 +43,9 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []memberFault {
 		case m.State == ring.Active && !answered:
 			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network")
 		}
-		if slices.ContainsFunc(others, func(o ring.Member) bool { return o.Name == m.Name }) {
+		if a.Cluster.Sidelines(m.Name) {
+			add(faults.OtherPolicy, "runs a release without periods and concurrency limits, so it applies none and gets no partitions. Upgrade it")
+		} else if slices.ContainsFunc(others, func(o ring.Member) bool { return o.Name == m.Name }) {
 			add(faults.OtherPolicy, "has another policy than "+a.Cluster.Self()+", so limits depend on the node. Give all nodes the same file")
 		}
 		for _, f := range status.Faults {

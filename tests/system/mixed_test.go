@@ -71,6 +71,9 @@ func mixWith(t *testing.T, old version) {
 	f.binary = old.binary
 	f.start(4, "--name", "latecomer")
 	nodetest.Eventually(t, "the log names the old node", func() bool { return strings.Contains(log.String(), `upgrade it" node=latecomer`) })
+	if _, status := f.get(f.net.At(2, 8081) + "/v1/cluster"); !strings.Contains(status, "Upgrade it") {
+		t.Errorf("no fault asks for the upgrade: %s", status)
+	}
 	expect(`"buckets":["yearly"],"action":"peek"`, `"remaining":8,`)
 	expect(`"buckets":["running"]`, `"reason":"concurrency"`)
 	expect(`"route":"POST /chat"`, `"status":402`)
