@@ -58,8 +58,8 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
 
   async function isAllowed(req: Request, res: ExpressResponse, match: Target): Promise<boolean> {
     const connection = { ip: () => address(req), acceptLanguage: req.headers["accept-language"] };
-    const excused = excuses(match, req.method, (name) => Reflect.get(req.headers, name));
-    const decision = await decide(client, options, req, { ...match, ...connection, ...excused });
+    const excused = excuses(req.method, (name) => Reflect.get(req.headers, name));
+    const decision = await decide(client, options, req, { target: match, ...connection, ...excused });
     if (decision.release && !releaseOnClose(res, decision.release)) return false;
     if (!decision.allowed) refuse(res, decision);
     else for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
@@ -80,9 +80,15 @@ const forgeable =
 
 function finder(route: string | readonly string[] | undefined): (req: ExpressRequest) => Target | undefined {
   if (route === undefined) return ({ method, baseUrl = "", path }) => ({ method, path: (baseUrl + path).replace(/\/+/g, "/") });
-  if (typeof route !== "string") return matcher(route);
+  if (typeof route !== "string") {
+    const find = matcher(route);
+    return (req) => {
+      const match = find(req);
+      return match && (match.whole ? [match, match.whole] : [match]);
+    };
+  }
   const complete = named(route);
-  return (req) => complete(req, strings(req.params));
+  return (req) => [complete(req, strings(req.params))];
 }
 
 /**

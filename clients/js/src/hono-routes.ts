@@ -1,4 +1,4 @@
-// Finds the handler among the routes that Hono has matched, and names its route as a policy does.
+// Finds the possible handlers among the routes that Hono has matched, and names their routes as a policy does.
 
 /** A handler or middleware that matches a request. */
 export interface HonoRoute {
@@ -12,7 +12,12 @@ export function unwrap(handler: object = {}): { length?: number } {
   return "__COMPOSED_HANDLER" in handler ? unwrap(handler.__COMPOSED_HANDLER as object) : handler;
 }
 
-/** Reports whether the function takes `next`, by which Hono itself tells middleware from handlers. */
+/** Reports whether the function takes only the context. `serveStatic` takes `next`, and wrapped middleware may declare nothing. */
+export function isHandler({ handler }: HonoRoute): boolean {
+  return unwrap(handler).length === 1;
+}
+
+/** Reports whether the function takes `next`, as middleware usually does. */
 export function takesNext({ handler }: HonoRoute): boolean {
   return (unwrap(handler).length ?? 0) > 1;
 }
@@ -22,19 +27,29 @@ export function isWildcard({ path }: HonoRoute): boolean {
   return path.endsWith("*");
 }
 
-/**
- * Returns the route of the first handler. Some handlers take `next`, too, such as `serveStatic`. So if there is only a catch-all
- * or no handler, the most specific route with a method counts.
- */
-export function handlerOf(routes: readonly HonoRoute[]): HonoRoute | undefined {
-  // Wrapped middleware may declare no arguments at all.
-  const end = routes.findIndex((route) => !takesNext(route) && (!isWildcard(route) || unwrap(route.handler).length === 1));
-  const reached = routes.filter((route, i) => i === end || ((end < 0 || i < end) && route.method !== "ALL"));
-  return reached.findLast((route) => !isWildcard(route)) ?? reached.sort((a, b) => b.path.length - a.path.length)[0];
+/** Of two routes that match a request, reports whether the first is as general as the second in every segment. */
+export function covers(wide: HonoRoute, narrow: HonoRoute): boolean {
+  const segments = plainPath(narrow.path).split("/");
+  const width = (segment = "") => (segment.endsWith("*") ? 2 : segment.startsWith(":") ? 1 : 0);
+  const pattern = plainPath(wide.path).split("/");
+  return (isWildcard(wide) || pattern.length === segments.length) && pattern.every((segment, i) => width(segment) >= width(segments[i]));
 }
 
-/** Removes the expressions and question marks of parameters, as in `/:year{[0-9]{4}}/:id?`. */
+/**
+ * Returns the routes that may answer, one for each path. Hono records `use` and `all` alike. Such a route is middleware if it
+ * covers one with a method, and otherwise comes last unless it is clearly a handler.
+ */
+export function possibleHandlers(routes: readonly HonoRoute[]): HonoRoute[] {
+  const hasMethod = (route: HonoRoute) => route.method !== "ALL";
+  const end = routes.findIndex((route) => hasMethod(route) && isHandler(route));
+  const reached = end < 0 ? routes : routes.slice(0, end + 1);
+  const possible = reached.filter((route) => hasMethod(route) || !reached.some((other) => hasMethod(other) && covers(route, other)));
+  const ranked = [...possible.filter((route) => hasMethod(route) || isHandler(route)), ...possible];
+  return ranked.filter((route, i) => i === ranked.findIndex(({ path }) => path === route.path));
+}
+
+/** Removes the expressions of parameters, as in `/:year{[0-9]{4}}`. */
 export function plainPath(path: string): string {
   const shorter = path.replace(/\{(?:\\.|[^\\{}])*\}/g, "");
-  return shorter === path ? path.replaceAll("?", "") : plainPath(shorter);
+  return shorter === path ? path : plainPath(shorter);
 }

@@ -1,5 +1,6 @@
+import type { Candidate } from "./choice.js";
 import type { Client } from "./client.js";
-import { handlerOf, type HonoRoute, isWildcard, plainPath, takesNext, unwrap } from "./hono-routes.js";
+import { covers, type HonoRoute, isHandler, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./hono-routes.js";
 import { serveWithSlots } from "./hono-slots.js";
 import { decide, excuses, type LimitOptions, isLimitHeader, refusalHeaders, type Target } from "./limit.js";
 import { named } from "./routes.js";
@@ -44,19 +45,19 @@ const single = new WeakSet<object>();
  *
  * - `limit()` limits every request. Weir finds its route in the policy by the path, or uses `"*"`.
  * - `limit("GET /guilds/:guild_id/emojis")` limits one route, named as in the policy.
- * - `limit(matchedRoutes)` limits all routes behind it by Hono's own patterns. It does not see into `app.mount`.
+ * - `limit(matchedRoutes)` limits all routes behind it by Hono's own patterns.
  *
  * Put the middleware after your authentication.
  */
 export function limiter<Context extends HonoContext = HonoContext>(client: Client, options: HonoLimitOptions<Context> = {}) {
   return (route?: string | MatchedRoutes): HonoMiddleware<Context> => {
-    const find = finder(route, options.basePath ?? "");
+    const find = finder(route, `/${options.basePath ?? ""}/`.replace(/\/+/g, "/").slice(0, -1));
     const middleware: HonoMiddleware<Context> = async (c, next) => {
       const match = find(c);
       if (!match) return next(); // a 404, or a preflight request
       const connection = { ip: () => socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
-      const excused = excuses(match, c.req.method ?? "", (name) => c.req.header(name));
-      const decision = await decide(client, options, c, { ...match, ...connection, ...excused });
+      const excused = excuses(c.req.method ?? "", (name) => c.req.header(name));
+      const decision = await decide(client, options, c, { target: match, ...connection, ...excused });
       if (!decision.allowed) return refuse(c, decision);
       await (decision.release ? serveWithSlots(c, next, decision.release) : next());
       if ([...c.res.headers.keys()].some(isLimitHeader)) return;
@@ -76,26 +77,47 @@ function finder(route: string | MatchedRoutes | undefined, basePath: string): (c
   if (route === undefined) return ({ req }) => ({ method: req.method ?? "GET", path: below(basePath, req.path) });
   if (typeof route !== "string") return (c) => find(c, route(c), basePath);
   const complete = named(route);
-  return ({ req }) => complete({ path: below(basePath, req.path) }, req.param());
+  return ({ req }) => [complete({ path: below(basePath, req.path) }, req.param())];
 }
 
-/** Finds the route whose handler Hono will call, and the values of its parameters. */
+/** Finds the routes whose handlers Hono may call. */
 function find(c: HonoContext, routes: readonly HonoRoute[], basePath: string): Target | undefined {
-  const here = c.req.routeIndex;
-  const behind = routes.slice(here + 1);
-  const handler = handlerOf(behind);
-  if (!handler) return undefined;
-  const anyMethod = handler.method === "ALL";
-  if (anyMethod && routes.some((route) => single.has(unwrap(route.handler)))) return undefined; // that middleware counts it
-  c.req.routeIndex = here + 1 + behind.indexOf(handler); // param() returns the parameters of the handler at this index
-  const params = c.req.param();
-  c.req.routeIndex = here;
-  const path = plainPath(below(basePath, handler.path));
-  for (const part of path.split("/")) if (part.startsWith(":")) params[part.slice(1)] ??= "-"; // optional and absent
-  const method = anyMethod ? c.req.method?.replace("HEAD", "GET") : handler.method;
+  const start = c.req.routeIndex + 1;
+  const hasOwnLimit = routes.some((route) => single.has(unwrap(route.handler)));
+  // Middleware for the whole application also matches 404s, and that for CORS answers preflights.
+  const isMiddleware = (route: HonoRoute) => takesNext(route) && (below(basePath, route.path) === "/*" || c.req.method === "OPTIONS");
+  const behind = routes.slice(start).filter((route) => route.method !== "ALL" || !(hasOwnLimit || isMiddleware(route)));
+  const [first, ...others] = possibleHandlers(behind).flatMap((route, i, all) => {
+    const broad = all.slice(i + 1).some((later) => covers(route, later));
+    return candidatesOf(c, route, paramsAt(c, routes.indexOf(route, start)), basePath).map((candidate) => ({ ...candidate, broad }));
+  });
+  return first && [first, ...others];
+}
+
+/** Returns the parameters of the matched route at this index. */
+function paramsAt({ req }: HonoContext, index: number): Record<string, string> {
+  const here = req.routeIndex;
+  req.routeIndex = index;
+  const params = req.param();
+  req.routeIndex = here;
+  return params;
+}
+
+/** Returns the names that a policy may have for a route: without its absent parameters, and with "-" for them. */
+function candidatesOf({ req }: HonoContext, route: HonoRoute, known: Record<string, string>, basePath: string): Candidate[] {
+  const params = { ...known };
+  const path = plainPath(below(basePath, route.path));
+  const short = path.replace(/\/:(\w+)\?/g, (part, name) => {
+    params[name] ??= "-";
+    return known[name] ? part : "";
+  });
+  const anyMethod = route.method === "ALL";
+  const method = anyMethod ? (req.method ?? "GET").replace("HEAD", "GET") : route.method;
   // Policies need not list every method of `app.all`, or middleware before a 404.
-  const optional = anyMethod || (isWildcard(handler) && takesNext(handler));
-  return { route: `${method} ${path}`, params, optional };
+  const optional = anyMethod || (isWildcard(route) && takesNext(route));
+  const requested = below(basePath, req.path).replace(/\/?$/, "/"); // Hono's /a/* also matches /a
+  const location = anyMethod && isWildcard(route) && !isHandler(route) ? { method, path: requested } : undefined;
+  return [...new Set([short || "/", path])].map((name) => ({ route: `${method} ${name.replaceAll("?", "")}`, params, optional, location }));
 }
 
 /** Returns the path without the base path. */

@@ -1,9 +1,11 @@
 import { checkUnits } from "./actions.js";
+import { type Candidates, choose, type Location } from "./choice.js";
 import type { Client } from "./client.js";
 import { RequestError } from "./errors.js";
 import { type Match, wellFormed } from "./routes.js";
 import type { Release } from "./slots.js";
 import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from "./types.js";
+import { warner } from "./warn.js";
 
 /** The options of the middleware. `Context` is Hono's context or Express' request. */
 export interface LimitOptions<Context> {
@@ -30,14 +32,14 @@ export interface LimitOptions<Context> {
 
 type Params = Readonly<Record<string, string | number | bigint | null | undefined>>;
 
-/** A route, or the method and path for which weir finds one. */
-export type Target = (Match | { method: string; path: string }) & {
-  /** Whether the request goes ahead if the policy lacks its route. */
-  optional?: boolean;
-};
+/** The possible routes, or the method and path for which weir finds one. */
+export type Target = Candidates | Location;
 
 /** What a framework provides about a request. */
-export type RequestInfo = Target & {
+export type RequestInfo = {
+  target: Target;
+  /** Whether the request goes ahead if the policy lacks its route. */
+  optional: boolean;
   /** Browsers send preflight requests without credentials, so they go ahead if they lack a route or a value for a bucket. */
   preflight: boolean;
   /** Returns the client's address. */
@@ -46,8 +48,8 @@ export type RequestInfo = Target & {
 };
 
 /** Tells what a request may lack. Routers answer OPTIONS without a route. One with a body is no preflight: a handler might do its work. */
-export function excuses(target: Target, method: string, header: (name: string) => unknown): { optional: boolean; preflight: boolean } {
-  if (method !== "OPTIONS") return { optional: target.optional ?? false, preflight: false };
+export function excuses(method: string, header: (name: string) => unknown): { optional: boolean; preflight: boolean } {
+  if (method !== "OPTIONS") return { optional: false, preflight: false };
   const hasBody = header("transfer-encoding") || Number(header("content-length"));
   return { optional: true, preflight: Boolean(header("access-control-request-method")) && !hasBody };
 }
@@ -57,6 +59,8 @@ const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
 /** Refuses a request whose route cannot be told from its path. */
 export const badPath: Refused = { ...uncounted, allowed: false, status: 400, body: { code: "BAD_REQUEST", message: "The path is malformed." } };
 
+const warnOfAddress = warner("get a 403");
+
 /** Asks weir about a request. If the decision demands it, revokes the session before returning. Slots need a `release`. */
 export async function decide<Context>(
   client: Client,
@@ -64,36 +68,43 @@ export async function decide<Context>(
   context: Context,
   info: RequestInfo,
 ): Promise<Decision & { release?: Release }> {
-  const request = await describe(options, context, info);
+  const requestFor = await describe(options, context, info);
+  const target = Array.isArray(info.target) ? await choose(client, info.target, requestFor) : info.target;
+  if ("allowed" in target) return target;
+  const optional = info.optional || ("optional" in target && target.optional);
+  const request = await requestFor(target);
   const decision = await client.decide(request).catch((error): Decision => {
     const field = (error instanceof RequestError && error.problem.field) || "";
     if (field === "path") return badPath;
-    const excused = info.preflight ? /^(route|params|costs|caller|email)\b/.test(field) : info.optional && field === "route";
+    const excused = info.preflight ? /^(route|params|costs|caller|email)\b/.test(field) : optional && field === "route";
     if (excused) return { ...uncounted, allowed: true };
     throw error;
   });
+  if (!decision.allowed && decision.reason === "no_identity") {
+    warnOfAddress(new Error("they have no usable client address; return an ip from the option caller"));
+  }
   if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
   return decision.allowed && decision.hold ? { ...decision, release: client.keep(request, decision) } : decision;
 }
 
-/** Collects what the framework and the options know about a request. */
-async function describe<Context>(options: LimitOptions<Context>, context: Context, info: RequestInfo): Promise<ApiRequest> {
+/** Collects what the framework and the options know, and returns a function that makes the request for a route. */
+async function describe<Context>(options: LimitOptions<Context>, context: Context, info: RequestInfo) {
   const { email, locale, accept_language, when, params, ...details } = (await options.details?.(context)) ?? {};
   if (options.costs) details.costs = { ...details.costs, ...(await options.costs(context)) };
   if (details.cost !== undefined) checkUnits("cost", details.cost); // omitting it would make the request cheap
   for (const [name, units] of Object.entries(details.costs ?? {})) checkUnits(`costs.${name}`, units);
   const caller = await options.caller?.(context);
-  const values = "route" in info ? merge(info.params, params) : present(params);
-  return {
-    ...("route" in info ? { route: info.route } : { method: info.method, path: wellFormed(info.path) }),
+  const further = present(await options.params?.(context));
+  return async (target: Match | Location): Promise<ApiRequest> => ({
+    ...("route" in target ? { route: target.route } : { method: target.method, path: wellFormed(target.path) }),
     ...details,
     email: text(email),
     locale: text(locale),
     accept_language: text(accept_language) ?? info.acceptLanguage?.slice(0, maxLength), // clients may send more
     when: Array.isArray(when) ? when.filter((condition) => text(condition)).slice(0, maxLength) : undefined,
-    params: await hashUnsafe(merge(values, present(await options.params?.(context)))),
+    params: await hashUnsafe(merge("route" in target ? merge(target.params, params) : present(params), further)),
     caller: { ...caller, ip: caller?.ip || info.ip() },
-  };
+  });
 }
 
 /** Omits absent and empty values, so that they do not share a bucket. */

@@ -1,13 +1,19 @@
+import { respell, variants } from "./spelling.js";
+
 interface Route {
   name: string;
   method: string;
   segments: string[];
+  /** The route with all its optional parts, if this one lacks some. */
+  whole?: Route;
 }
 
 /** The route of a request, as named in the policy, and the values of its parameters. */
 export interface Match {
   route: string;
   params: Record<string, string>;
+  /** The route with the optional parts that the request lacks. Their parameters are "-". */
+  whole?: Match;
 }
 
 /** A request as a router sees it: `path` is the rest after `baseUrl`, where the router is mounted. */
@@ -25,7 +31,7 @@ interface Location {
  * Routes may include the mount path or its end. If that leaves a choice, the one with the most literal segments wins.
  */
 export function matcher(routes: readonly string[]): (request: Location) => Match | undefined {
-  const all = routes.map(parse).sort(byPrecedence);
+  const all = routes.flatMap(parse).sort(byPrecedence);
   const literals = (route: Route) => route.segments.filter((part) => !/^[:*]/.test(part)).length;
   return (request) => {
     let best: { route: Route; segments: string[] } | undefined;
@@ -34,7 +40,10 @@ export function matcher(routes: readonly string[]): (request: Location) => Match
       const route = find(request.method) ?? (request.method === "HEAD" ? find("GET") : undefined); // Express answers HEAD with the handler of GET
       if (route && (!best || literals(route) > literals(best.route))) best = { route, segments };
     }
-    return best && { route: best.route.name, params: params(best.route.segments, best.segments) };
+    if (!best) return undefined;
+    const { name, segments, whole } = best.route;
+    const match = { route: name, params: params(segments, best.segments) };
+    return whole ? { ...match, whole: { route: whole.name, params: { ...params(whole.segments, []), ...match.params } } } : match;
   };
 }
 
@@ -42,8 +51,10 @@ export function matcher(routes: readonly string[]): (request: Location) => Match
  * Returns a function that adds the parameters of a route that the framework does not provide, such as those of a parent router.
  * It reads them from the path. An optional parameter at the end is "-" if it is absent.
  */
-export function named(route: string): (request: Omit<Location, "method">, known: Match["params"]) => Match {
-  const pattern = patternOf(route.split(" ")[1] ?? "");
+export function named(name: string): (request: Omit<Location, "method">, known: Match["params"]) => Match {
+  const respelled = name.replace(/\/.*/, (path) => respell(variants(path)[0]));
+  const route = /[{?*]/.test(name) ? respelled : name; // older nodes know <id> and [id] only as written
+  const pattern = patternOf(respelled.split(" ")[1] ?? "");
   return (request, known) => {
     if (pattern.every((part) => !part.startsWith(":") || known[part.slice(1)])) return { route, params: known };
     const whole = readings(request).reverse();
@@ -68,20 +79,25 @@ function readings({ path, baseUrl = "" }: Omit<Location, "method">): string[][] 
   return [rest, ...base.map((_, i) => [...base.slice(-i - 1), ...rest])];
 }
 
-function parse(name: string): Route {
+function parse(name: string): Route[] {
   const [method, path, ...rest] = name.split(" ");
   if (!method || !path?.startsWith("/") || rest.length > 0) {
     throw new TypeError(`${JSON.stringify(name)} is not a route such as "GET /guilds/:guild_id"`);
   }
-  return { name, method: method.toUpperCase(), segments: patternOf(path) };
+  const routeOf = (path: string) => ({ name: `${method.toUpperCase()} ${path}`, method: method.toUpperCase(), segments: patternOf(path) });
+  const [longest, ...shorter] = variants(path);
+  const whole = routeOf(respell(longest));
+  return [whole, ...shorter.map((path) => ({ ...routeOf(respell(path)), whole }))];
 }
 
-/** Like a policy, routes may spell a parameter as `:id(\d+)`, `{id}`, `[id]` or `<int:id>`, and the final `*` as `*rest`. */
-const parameter = /^(?::(\w+)[({<].*|\{(\w+)(?::.+)?\}|\[(\w+)\]|<(?:\w+:)?(\w+)>)$/;
-const wildcard = /\/(\*\*|\*\w+|\{\*\w+\}|:\w+([*+]|[({]\.[*+][)}]))$/;
-
 function patternOf(path: string): string[] {
-  return split(path.replace(/\/$/, "").replace(wildcard, "/*")).map((part) => decode(part).replace(parameter, ":$1$2$3$4"));
+  return split(path.replace(/\/$/, "")).map(decode);
+}
+
+/** Splits a parameter such as `:id.json` into its name and its suffix. */
+function cutSuffix(part: string): [string, string] {
+  const [, name = part.slice(1), suffix = ""] = /^:(\w+)((?:[.:][\w-]+)+)$/.exec(part) ?? [];
+  return [name, suffix.toLowerCase()];
 }
 
 function split(path: string): string[] {
@@ -93,14 +109,18 @@ function matches(pattern: string[], segments: string[]): boolean {
   // A final * also matches an empty rest. Other routes ignore a slash at the end.
   if (pattern.at(-1) === "*" ? more < 0 : more !== 0 && !(more === 1 && segments.at(-1) === "")) return false;
   return pattern.every((part, i) => {
-    if (part.startsWith(":")) return segments[i] !== "";
+    if (part.startsWith(":")) return segments[i] !== "" && segments[i]?.toLowerCase().endsWith(cutSuffix(part)[1]);
     return part === "*" || part.toLowerCase() === segments[i]?.toLowerCase();
   });
 }
 
 function params(pattern: string[], segments: string[]): Record<string, string> {
   const values: Record<string, string> = {};
-  for (const [i, part] of pattern.entries()) if (part.startsWith(":")) values[part.slice(1)] = segments[i] ?? "";
+  for (const [i, part] of pattern.entries()) {
+    if (!part.startsWith(":")) continue;
+    const [name, suffix] = cutSuffix(part);
+    values[name] = segments[i]?.slice(0, -suffix.length || undefined) ?? "-";
+  }
   return values;
 }
 
@@ -112,9 +132,9 @@ function decode(segment: string): string {
   }
 }
 
-/** Compares routes at the first segment of a different kind: literals come first, then parameters, then `*`. */
+/** Compares routes at the first segment of a different kind: literals come first, then parameters with and without a suffix, then `*`. */
 function byPrecedence(a: Route, b: Route): number {
-  const rank = (segment: string | undefined) => (segment === "*" ? 2 : segment?.startsWith(":") ? 1 : 0);
+  const rank = (segment: string | undefined) => (segment === "*" ? 3 : !segment?.startsWith(":") ? 0 : cutSuffix(segment)[1] ? 1 : 2);
   for (let i = 0; i < Math.max(a.segments.length, b.segments.length); i++) {
     const difference = rank(a.segments[i]) - rank(b.segments[i]);
     if (difference !== 0) return difference;

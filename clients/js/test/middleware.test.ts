@@ -15,15 +15,15 @@ import { expresses, invalid, recorder, type Sent, send, serve } from "./harness.
 const end: RequestHandler = (_, res) => void res.end();
 const ok: Handler = (c) => c.text("");
 const pass: MiddlewareHandler = (_, next) => next();
-const routesOf = (sent: Sent[]) => sent.map(({ route, params }) => [route, params]);
+const routesOf = (sent: Sent[]) => sent.filter(({ action }) => action !== "peek").map(({ route, params }) => [route, params]);
 
 for (const [name, express] of expresses) {
   for (const [mount, argument, line, route, params] of [
     ["/", ["POST /login"], "POST /login//", "POST /login", {}],
     ["/", ["GET /api/items"], "GET /api//items", "GET /api/items", {}],
     ["/", ["GET /café"], "GET /caf%C3%A9", "GET /café", {}],
-    ["/", ["get /{a}/<int:b>"], "GET /1/%2532", "get /{a}/<int:b>", { a: "1", b: "%32" }],
-    ["/", ["GET /:a([0-9]+)/*rest"], "GET /1/2/3", "GET /:a([0-9]+)/*rest", { a: "1" }],
+    ["/", ["get /{a}/<int:b>"], "GET /1/%2532", "GET /:a/:b", { a: "1", b: "%32" }],
+    ["/", ["GET /:a([0-9]+)/*rest"], "GET /1/2/3", "GET /:a/*", { a: "1" }],
     ["/api", ["GET /api/items"], "GET /api/items", "GET /api/items", {}],
     ["/v1/api", ["GET /:id", "GET /api/items"], "GET /v1/api/items", "GET /api/items", {}],
     ["/api", ["GET /:a/:b", "GET /items"], "GET /api/items", "GET /items", {}],
@@ -71,7 +71,7 @@ const layouts: [string, (app: Hono, named: MiddlewareHandler) => unknown, string
   ["a handler that takes next", (app) => app.get("/a/:id", (c, next) => ok(c, next)).get("*", ok), "/a/:id", { id: "7" }],
   ["a wildcard handler", (app) => app.get("*", pass).get("/a/*", ok).get("/a/:id", ok), "/a/*", {}],
   ["an optional parameter", (app) => app.get("/a/:id?", ok), "/a/:id", { id: "7" }],
-  ["an absent parameter", (app) => app.get("/a/7/:id?", ok), "/a/7/:id", { id: "-" }],
+  ["an absent parameter", (app) => app.get("/a/7/:id?", ok), "/a/7", { id: "-" }],
   ["expressions", (app) => app.get("/:name{[^/]+}/:id{[0-9]{1}}", ok), "/:name/:id", { name: "a", id: "7" }],
   ["app.all", (app) => app.all("/a/:id", ok), "/a/:id", { id: "7" }],
   ["app.all with its own limit", (app, named) => app.all("/a/7", named, ok), "/named", {}],

@@ -93,12 +93,13 @@ for (const [name, build] of [
       const mounts = pattern.split("|");
       const path = mounts.pop() || "/";
       const route = `GET ${pattern.replaceAll("|", "")}`;
-      const { weir, sent } = recorder();
+      const { weir, sent: all } = recorder();
       app = build(weir, { mounts, path, route, form, level: level % (mounts.length + 1) });
       const spelled = segments.map(({ slash, word, spell }) => slash + spell(word.replace(":", "o'7"))).join("");
       const line = `${start}${spelled.replace(/^(\\|%2F)/, "/")}${end}`;
       if ((await send(port, line)) !== served) return;
       reached++;
+      const sent = all.filter(({ action }) => action !== "peek");
       const context = `${line} for ${pattern}: ${JSON.stringify(sent)}`;
       assert.equal(sent.length, 1, context);
       if (form === "whole") {
