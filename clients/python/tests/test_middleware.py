@@ -9,10 +9,12 @@ import flask
 import httpx
 import pytest
 from django.conf import settings  # type: ignore[import-untyped]
+from django.core.asgi import get_asgi_application  # type: ignore[import-untyped]
 from django.core.wsgi import get_wsgi_application  # type: ignore[import-untyped]
 from django.http import HttpResponse  # type: ignore[import-untyped]
 from django.urls import re_path  # type: ignore[import-untyped]
 from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
+from starlette.middleware.gzip import GZipMiddleware
 from starlette.testclient import TestClient, WebSocketDenialResponse
 
 from weir_client import AsyncClient, Client, Request, RequestError, asgi, wsgi
@@ -54,7 +56,7 @@ def test_limits_by_method_and_path(serve: Connect, node: Node) -> None:
     answers = [api.post(path) for path in ("/login", "/%6cogin", "/login?again")]
     assert [(a.status_code, a.headers["X-Left"]) for a in answers] == [(200, "1"), (200, "0"), (429, "0")]
     assert (answers[2].json()["code"], answers[2].headers["Content-Type"]) == ("RATE_LIMITED", "application/json")
-    assert [api.get(f"/items/{i}").status_code for i in ("a", "a%3F", "a%25", "a", "%00")] == [200, 200, 200, 429, 400]
+    assert [api.get(f"/items/{i}").status_code for i in ("a", "a%3F", "a%25", "a", "%0A")] == [200, 200, 200, 429, 400]
     assert api.head("/items/a").status_code == 429
 
 
@@ -196,3 +198,50 @@ def test_request_with_a_body_is_no_preflight(serve: Connect, node: Node) -> None
     assert api.options("/login", headers=headers).status_code == 200
     with pytest.raises(RequestError):
         api.request("OPTIONS", "/login", headers=headers, content=b"password=guess")
+
+
+@pytest.mark.filterwarnings("ignore:The `root_path` parameter")
+@pytest.mark.parametrize("framework", ["fastapi", "wrapped", "django"])
+def test_prefix_of_the_application(node: Node, key: str, framework: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    app: Any = fastapi.FastAPI(root_path="/x")
+    app.post("/login")(lambda: "ok")
+    if framework == "wrapped":
+        app = GZipMiddleware(app)
+    elif framework == "django":
+        monkeypatch.setattr(settings, "FORCE_SCRIPT_NAME", "/x")
+        app = get_asgi_application()
+    weir = AsyncClient(node.url, when_away="raise", timeout=PATIENCE)
+    api = TestClient(asgi.WeirMiddleware(app, weir, caller=lambda _: {"account": key}))
+    assert [api.post(path).status_code for path in ("/x/login", "/login", "/x/login")] == [200, 200, 429]
+
+
+def test_test_client_has_an_address(node: Node) -> None:
+    app, weir = fastapi.FastAPI(), AsyncClient(node.url, when_away="raise", timeout=PATIENCE)
+    app.add_middleware(asgi.WeirMiddleware, client=weir)
+    app.get("/items/{id}")(lambda: "ok")
+    assert [TestClient(app).get("/items/anonymous").status_code for _ in range(2)] == [200, 429]
+
+
+def test_missing_address_is_logged(serve: Connect, node: Node, caplog: pytest.LogCaptureFixture) -> None:
+    assert serve(node.url, caller=lambda _: {"ip": "unix"}).post("/login").status_code == 403
+    [line] = [record.message for record in caplog.records if record.name == "weir_client"]
+    assert "option caller" in line
+
+
+def test_unprintable_paths_are_counted(serve: Connect, node: Node) -> None:
+    api = serve(node.url)
+    for value in ("a%0Ab", "%00"):
+        first, second = (api.get(f"/items/{value}") for _ in range(2))
+        assert (first.headers.get("X-Left"), second.status_code) == ("0", 429)
+    assert api.post("/login%0A").status_code == 400
+
+
+@pytest.mark.parametrize(("kind", "statuses"), [("int", [200, 429, 429, 200]), ("string", [200] * 4)])
+def test_flask_spellings_of_a_number(node: Node, key: str, kind: str, statuses: list[int]) -> None:
+    app: Any = flask.Flask(__name__)
+    with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
+        app.wsgi_app = wsgi.WeirMiddleware(app.wsgi_app, weir, caller=lambda _: {"account": key})
+        app.add_url_rule(f"/items/<{kind}:number>", "item", lambda number: "ok")
+        assert [app.test_client().get(f"/items/{i}").status_code for i in ("7", "007", "%D9%A7", "8")] == statuses
+        assert app.test_client().get(environ_overrides={"PATH_INFO": "/items/\xff"}).headers["X-Left"] == "0"
+        assert app.test_client().post("/login").status_code == 404

@@ -16,6 +16,11 @@ RENEWALS = 3  # in each hold, so that one may fail
 
 _LOG_INTERVAL = 10.0  # seconds between two warnings with the same cause
 _CONSEQUENCES = {"open": "requests go ahead uncounted", "closed": "requests are refused", "raise": "calls fail"}
+_NO_ADDRESS = (
+    "a request got a 403, as it has no usable client address; return an ip from the middleware's option caller, "
+    "or on a Unix socket let the proxy set X-Forwarded-For, and use uvicorn's --forwarded-allow-ips='*' or ProxyFix"
+)
+
 _log = logging.getLogger("weir_client")
 
 Owner = TypeVar("Owner")
@@ -67,6 +72,8 @@ class BaseClient(Generic[Owner, S]):
     def _result(self, job: Job, index: int) -> Decision:
         answer, request = job.answers[index], job.requests[index]
         if isinstance(answer, Decision):
+            if answer.reason == "no_identity" and "path" in request:
+                self._warn("address", _NO_ADDRESS)
             return answer
         if isinstance(answer, RequestError):
             if answer.status in (401, 403):

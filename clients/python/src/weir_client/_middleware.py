@@ -2,9 +2,9 @@
 
 from collections.abc import Callable, Mapping
 from typing import Any, cast
-from urllib.parse import quote
 
 from ._errors import RequestError
+from ._paths import escape
 from ._types import Caller, Decision, Details, Request
 from ._wire import encode, identifier, units
 
@@ -25,7 +25,7 @@ def describe(
     details: Details | None = None,
 ) -> Request:
     """Return the request for weir. The path is decoded, as the application's router sees it."""
-    request: dict[str, Any] = {**(details or {}), "method": method, "path": quote(path, "/@:*") or "/"}
+    request: dict[str, Any] = {**(details or {}), "method": method, "path": escape(path)}
     request["caller"] = {**(caller or {}), "ip": (caller or {}).get("ip") or ip}
     request["accept_language"] = request.get("accept_language") or (language or "")[:_MAX_TEXT]
     # Clients choose these values. If weir rejected one, the request would not be counted.

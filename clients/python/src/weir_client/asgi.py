@@ -9,6 +9,7 @@ from ._async_client import AsyncClient
 from ._disconnect import Listener
 from ._errors import RequestError
 from ._middleware import Params, describe, further_headers, is_preflight, recover, refusal
+from ._paths import asgi_path
 from ._types import Caller, Decision, Details, Request
 
 __all__ = ["WeirMiddleware"]
@@ -74,14 +75,12 @@ class WeirMiddleware:
 
     async def _decide(self, scope: _Scope) -> tuple[Request, Decision]:
         method, headers = scope.get("method", "GET"), dict(scope["headers"])
-        # Starlette appends mounts to root_path, and keeps the prefix of the deployment in app_root_path.
-        path, root = scope["path"], scope.get("app_root_path", scope.get("root_path", ""))
-        if f"{path}/".startswith(f"{root}/"):  # routers serve a path with and without this prefix
-            path = path.removeprefix(root)
         ip, _ = scope.get("client") or (None, None)
+        if ip == "testclient":  # Starlette's; those of Flask and Django use this address
+            ip = "127.0.0.1"
         language = headers.get(b"accept-language", b"").decode("latin-1")
         parts = {name: await _awaited(part(scope)) for name, part in self._parts.items() if part}
-        request = describe(method, path.encode(errors="surrogatepass"), ip, language, **parts)
+        request = describe(method, asgi_path(self.app, scope), ip, language, **parts)
         try:
             return request, await self._client.decide(request)
         except RequestError as error:

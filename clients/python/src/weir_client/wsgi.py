@@ -10,6 +10,7 @@ from wsgiref.types import StartResponse, WSGIApplication, WSGIEnvironment
 from ._client import Client
 from ._errors import RequestError
 from ._middleware import Params, describe, further_headers, is_preflight, recover, refusal
+from ._paths import wsgi_path
 from ._types import Caller, Decision, Details
 
 __all__ = ["WeirMiddleware"]
@@ -41,7 +42,7 @@ class WeirMiddleware:
         self._revoke_session = revoke_session
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        method, path = environ["REQUEST_METHOD"], environ.get("PATH_INFO", "").encode("latin-1")
+        method, path = environ["REQUEST_METHOD"], wsgi_path(self.app, environ)
         parts = {name: part(environ) for name, part in self._parts.items() if part}
         request = describe(method, path, environ.get("REMOTE_ADDR"), environ.get("HTTP_ACCEPT_LANGUAGE"), **parts)
         try:

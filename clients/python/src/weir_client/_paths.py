@@ -1,0 +1,57 @@
+"""Finds the path of a request as the application's router reads it."""
+
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from contextlib import suppress
+from typing import Any
+from urllib.parse import quote, unquote_to_bytes
+
+_CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+_MAX_LAYERS = 32  # an attribute app may also lead back
+
+
+def escape(path: bytes) -> str:
+    """Percent-encode a path. Weir rejects control characters, so their segments are encoded twice, as in JavaScript."""
+    text = path.decode(errors="replace")
+    if not text.endswith("\n"):  # that stays malformed: Starlette serves /login%0A as /login
+        text = "/".join(quote(part, "!*'()") if _CONTROL.search(part) else part for part in text.split("/"))
+    return quote(text, "/@:*") or "/"
+
+
+def asgi_path(app: object, scope: Mapping[str, Any]) -> bytes:
+    """Return the path without the prefix of the deployment. Routers serve a path with and without it."""
+    path: str = scope["path"]
+    root = next((root for root in _roots(app, scope) if root and f"{path}/".startswith(f"{root}/")), "")
+    return path.removeprefix(root).encode(errors="surrogatepass")
+
+
+def _roots(app: object, scope: Mapping[str, Any]) -> Iterator[str | None]:
+    """Yield the possible prefixes. The application's settings override the server's."""
+    if "app_root_path" in scope:  # Starlette has appended mounts to root_path
+        yield scope["app_root_path"]
+        return
+    yield from (layer.root_path for layer in _layers(app) if hasattr(layer, "openapi") and hasattr(layer, "root_path"))
+    if (django := sys.modules.get("django.core.handlers.asgi")) and django.settings.configured:
+        yield django.settings.FORCE_SCRIPT_NAME
+    yield scope.get("root_path")
+
+
+def wsgi_path(app: object, environ: Mapping[str, Any]) -> bytes:
+    """Return the path. With Flask, all spellings of a number or UUID, such as 7 and 007, give the same one."""
+    urls = next((layer.url_map for layer in _layers(app) if hasattr(layer, "url_map")), None)
+    # The application's own converters may query a database, which must not precede the limit.
+    if urls and urls.converters == urls.default_converters:
+        with suppress(Exception):  # such as a 404, which Flask will find again
+            rule, values = urls.bind_to_environ(environ).match(return_rule=True)
+            if not all(isinstance(value, str) for value in values.values()):
+                return unquote_to_bytes(rule.build(values, append_unknown=False)[1])
+    return str(environ.get("PATH_INFO", "")).encode("latin-1")
+
+
+def _layers(app: object) -> Iterator[Any]:
+    """Yield the application and those that it wraps. By convention, middleware keeps the next one in app."""
+    for _ in range(_MAX_LAYERS):
+        yield getattr(app, "__self__", app)  # Flask's wsgi_app is a method
+        if (app := getattr(app, "app", None)) is None:
+            return
