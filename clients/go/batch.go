@@ -10,31 +10,36 @@ import (
 	"time"
 )
 
-// encoder is a request that can be written as JSON.
-type encoder interface{ appendJSON(to []byte) []byte }
-
-// do sends a request and waits until its answer has been read. It fails with a *Problem,
-// with the context's error, or with ErrAway.
-func (c *Client) do(ctx context.Context, kind kind, request encoder, answer answer) error {
+// newRequest returns a request with an empty body.
+func (c *Client) newRequest(kind kind) *queuedRequest {
 	r, _ := c.spare.Get().(*queuedRequest)
 	if r == nil {
 		r = &queuedRequest{done: make(chan struct{}, 1)}
 	}
-	r.ctx, r.queuedAt, r.kind, r.body, r.answer = ctx, time.Now(), kind, request.appendJSON(r.body[:0]), answer
-	r.hint = hintOf(request)
+	r.kind = kind
+	return r
+}
+
+// reuse keeps the memory of a request that has succeeded. After an error a call may still write to it.
+func (c *Client) reuse(r *queuedRequest) {
+	*r = queuedRequest{body: r.body[:0], done: r.done}
+	c.spare.Put(r)
+}
+
+// do sends a request and waits until its answer has been read. It fails with a *Problem,
+// with the context's error, or with ErrAway.
+func (c *Client) do(ctx context.Context, r *queuedRequest, answer answer) error {
+	r.ctx, r.queuedAt, r.answer = ctx, time.Now(), answer
 	if !c.sendAlone(r) {
 		c.queue.add(r)
 	}
 	select {
 	case <-r.done:
 	case <-ctx.Done():
-		return fmt.Errorf("weir: %w", context.Cause(ctx)) // r is not reused: a call may still write to it
+		return fmt.Errorf("weir: %w", context.Cause(ctx))
 	}
-	err := r.err
-	*r = queuedRequest{body: r.body, done: r.done}
-	c.spare.Put(r)
-	c.reportAway(err)
-	return err
+	c.reportAway(r.err)
+	return r.err
 }
 
 // sendAlone makes a call on the caller's goroutine if the client is idle, and reports whether it

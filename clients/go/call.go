@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -26,16 +27,21 @@ type call struct {
 	waited   time.Duration // how long the oldest of them was queued
 	hint     hint          // of a single request
 	once     bool          // at most one node may process it
+	answer   *bytes.Buffer // from answerBuffers
 	doubtful bool          // a node may have processed a try that failed
 }
+
+var answerBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
 // mayRepeat reports whether the call may be sent again after it has failed with err.
 func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err) }
 
 // try sends a call to one node after another until one answers or the time is over. read
-// reads the answer and reports whether it is valid. try fails with a *Problem, with the
-// context's error, or with ErrAway.
+// reads the answer and reports whether it is valid; it must not keep the text. try fails with
+// a *Problem, with the context's error, or with ErrAway.
 func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(text []byte) bool) error {
+	call.answer = answerBuffers.Get().(*bytes.Buffer)
+	defer answerBuffers.Put(call.answer)
 	reason := errors.New("all nodes have timed out repeatedly; another call is testing them")
 	// Requests are queued for milliseconds. If it took longer, this process got no CPU, so
 	// the call still gets half of the timeout.
@@ -175,7 +181,8 @@ func (c *Client) postHTTP(ctx context.Context, n *node, call *call) (*http.Respo
 // readBody reads the body of the response to the call.
 func (c *call) readBody(resp *http.Response) ([]byte, error) {
 	limit := maxAnswer * c.size
-	var text bytes.Buffer
+	text := c.answer
+	text.Reset()
 	text.Grow(int(min(max(resp.ContentLength, 0), int64(limit))) + bytes.MinRead) // so that ReadFrom does not grow it again
 	if _, err := text.ReadFrom(io.LimitReader(resp.Body, int64(limit)+1)); err != nil {
 		return nil, err

@@ -191,13 +191,16 @@ func (c *Client) check(ctx context.Context, action Action, mode Mode, checks []C
 
 func (c *Client) sendChecks(ctx context.Context, r checkRequest) (Checked, error) {
 	answer := &checkAnswer{count: len(r.checks)}
-	err := c.do(ctx, kind{path: "/v1/check", action: r.action}, r, answer)
+	queued := c.newRequest(kind{path: "/v1/check", action: r.action})
+	queued.body = r.appendJSON(queued.body)
+	err := c.do(ctx, queued, answer)
 	switch {
 	case c.hasFallback(err) && !r.action.needsNode():
 		return c.checkFallback(r.checks), nil
 	case err != nil:
 		return Checked{}, err
 	}
+	c.reuse(queued)
 	return answer.Checked, nil
 }
 

@@ -160,25 +160,29 @@ func newHTTPClient(d *dialer) *http.Client {
 //
 // With the actions Charge, Refund and Reset, Decide fails as the methods of these names do.
 func (c *Client) Decide(ctx context.Context, request Request) (Decision, error) {
-	return c.decide(ctx, kind{"/v1/decide", cmp.Or(request.action(), Take), request.Mode, request.Path != ""}, &request)
+	r := c.newRequest(kind{"/v1/decide", cmp.Or(request.action(), Take), request.Mode, request.Path != ""})
+	r.body, r.hint = request.appendJSON(r.body), hintOf(request.Caller.key())
+	return c.decide(ctx, r)
 }
 
 // Allowance asks about an operation of the policy, which limits something inside a
 // handler. It fails as Decide does.
 func (c *Client) Allowance(ctx context.Context, operation string, request AllowanceRequest) (Decision, error) {
-	return c.decide(ctx, kind{path: "/v1/allowances/" + url.PathEscape(operation)}, &request)
+	r := c.newRequest(kind{path: "/v1/allowances/" + url.PathEscape(operation)})
+	r.body = request.appendJSON(r.body)
+	return c.decide(ctx, r)
 }
 
-func (c *Client) decide(ctx context.Context, kind kind, request encoder) (Decision, error) {
-	d := new(Decision)
-	err := c.do(ctx, kind, request, d)
+func (c *Client) decide(ctx context.Context, r *queuedRequest) (Decision, error) {
+	err := c.do(ctx, r, &r.decision)
 	switch {
-	case c.hasFallback(err) && !kind.action.needsNode():
+	case c.hasFallback(err) && !r.kind.action.needsNode():
 		return c.fallback(), nil
 	case err != nil:
-		return Decision{}, err // if the context ended, a call may still write to d
+		return Decision{}, err
 	}
-	return *d, nil
+	defer c.reuse(r)
+	return r.decision, nil
 }
 
 // DecideAll asks about 1 to 1000 requests in one call. Weir decides them in order, as if

@@ -132,7 +132,11 @@ func (d *Decision) valid() bool {
 
 func (d *Decision) read(from *reader) {
 	*d = Decision{}
-	from.object(func(name []byte) {
+	begun := from.literal(`{"allowed":true,"headers":{},"effects":[],"degraded":false`) // as most answers do
+	if begun {
+		d.Allowed, d.Effects = true, []string{}
+	}
+	from.members(begun, func(name []byte) {
 		switch string(name) {
 		case "allowed":
 			d.Allowed = from.bool()
@@ -190,8 +194,32 @@ func (d *Decision) read(from *reader) {
 	}
 }
 
+// begin reads the first members while they are in the order in which nodes write them, and reports
+// whether there were any. That is much quicker than looking up their names.
+func (b *Bucket) begin(from *reader) bool {
+	if !from.literal(`{"bucket":"`) {
+		return false
+	}
+	from.at-- // to the quote
+	b.Bucket = from.name()
+	b.Allowed = from.literal(`,"allowed":true`)
+	if from.number(`,"limit":`) {
+		b.Limit = from.int()
+	}
+	if from.number(`,"remaining":`) {
+		b.Remaining = from.int()
+	}
+	if from.number(`,"retry_after":`) {
+		b.RetryAfter = from.delay()
+	}
+	if from.number(`,"reset_after":`) {
+		b.ResetAfter = from.delay()
+	}
+	return true
+}
+
 func (b *Bucket) read(from *reader) {
-	from.object(func(name []byte) {
+	from.members(b.begin(from), func(name []byte) {
 		switch string(name) {
 		case "bucket":
 			b.Bucket = from.string()

@@ -80,7 +80,7 @@ func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []by
 		return nil, nil, err
 	}
 	c := &directConn{Conn: conn, budget: io.LimitedReader{R: conn}}
-	c.in = bufio.NewReader(&c.budget)
+	c.in = bufio.NewReaderSize(&c.budget, 16<<10)
 	return p.exchange(ctx, c, call)
 }
 

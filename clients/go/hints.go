@@ -15,11 +15,11 @@ type hint uint16
 
 var hintSeed = maphash.MakeSeed()
 
-func hintOf(request encoder) hint {
-	if r, ok := request.(*Request); ok && r.Caller.key() != "" {
-		return max(1, hint(maphash.String(hintSeed, r.Caller.key())))
+func hintOf(caller string) hint {
+	if caller == "" {
+		return 0
 	}
-	return 0
+	return max(1, hint(maphash.String(hintSeed, caller)))
 }
 
 // learn notes the header Weir-Hop of a node's answer.

@@ -51,6 +51,28 @@ func TestReaderMatchesStandardLibrary(t *testing.T) {
 	})
 }
 
+// The usual order of members is only a shortcut.
+func TestReaderLeavesTheUsualOrderAnywhere(t *testing.T) {
+	const usual = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"buckets":[` +
+		`{"bucket":"a","allowed":true,"limit":5,"remaining":4,"retry_after":0.5,"reset_after":12,"used":1},` +
+		`{"bucket":"b\u00fc","allowed":false,"limit":null,"remaining":-1},{"bucket":"a"},{"bucket":null}]}`
+	want := Decision{Allowed: true, Effects: []string{}, Buckets: []Bucket{
+		{Bucket: "a", Allowed: true, Limit: 5, Remaining: 4, RetryAfter: Delay{time.Second / 2}, ResetAfter: Delay{12 * time.Second}, Used: 1},
+		{Bucket: "bü", Remaining: -1}, {Bucket: "a"}, {},
+	}}
+	for i, c := range usual {
+		text := usual[:i] + map[rune]string{',': `,"new":1`, ':': " "}[c] + usual[i:]
+		if !json.Valid([]byte(text)) { // between two buckets
+			continue
+		}
+		var got Decision
+		r := reader{text: []byte(text)}
+		if got.read(&r); !r.end() || !reflect.DeepEqual(got, want) {
+			t.Fatalf("%s\n got %+v\nwant %+v", text, got, want)
+		}
+	}
+}
+
 // FuzzRead checks that the reader accepts any text without a panic, and that it rejects a valid
 // answer without its last byte.
 func FuzzRead(f *testing.F) {

@@ -28,6 +28,7 @@ type queuedRequest struct {
 	hint     hint
 	body     []byte
 	answer   answer
+	decision Decision      // memory for answer
 	alone    bool          // a node rejected a call that included this request, so it gets its own call
 	err      error         // set before done
 	done     chan struct{} // receives a value when answer or err is set

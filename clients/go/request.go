@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -91,7 +92,7 @@ func (w *writer) params(params map[string]string) {
 	w.member("params")
 	*w = append(*w, '{')
 	for name, value := range params {
-		w.member(name)
+		w.key(name)
 		w.string(value)
 	}
 	*w = append(*w, '}')
@@ -104,7 +105,8 @@ func (w *writer) units(field string, units map[string]int) {
 	w.member(field)
 	*w = append(*w, '{')
 	for name, n := range units {
-		w.int(name, &n)
+		w.key(name)
+		*w = strconv.AppendInt(*w, int64(n), 10)
 	}
 	*w = append(*w, '}')
 }
