@@ -65,8 +65,18 @@ func (e *encoder) end() {
 	binary.BigEndian.PutUint32(e.buf[e.start:], uint32(len(e.buf)-e.start-lengthSize))
 }
 
-func (e *encoder) array(n int)   { _ = e.msg.EncodeArrayLen(n) }
-func (e *encoder) uint(v uint64) { _ = e.msg.EncodeUint(v) }
+func (e *encoder) array(n int) { _ = e.msg.EncodeArrayLen(n) }
+
+func (e *encoder) uint(v uint64) {
+	switch {
+	case v <= uint64(msgpcode.PosFixedNumHigh): // faster than the library
+		e.buf = append(e.buf, byte(v))
+	case v > math.MaxUint32:
+		e.wide(v)
+	default:
+		_ = e.msg.EncodeUint(v)
+	}
+}
 
 // wide writes a number in nine bytes, however small it is.
 func (e *encoder) wide(v uint64) {
@@ -171,6 +181,12 @@ func (d *decoder) uint(field string, most uint64) uint64 {
 	case c == msgpcode.Uint64 && d.left() >= 9: // likewise; all words are of this form
 		v = binary.BigEndian.Uint64(d.data[d.off+1:])
 		d.off += 9
+	case c == msgpcode.Uint32 && d.left() >= 5:
+		v = uint64(binary.BigEndian.Uint32(d.data[d.off+1:]))
+		d.off += 5
+	case c == msgpcode.Uint16 && d.left() >= 3:
+		v = uint64(binary.BigEndian.Uint16(d.data[d.off+1:]))
+		d.off += 3
 	case c >= msgpcode.NegFixedNumLow || c >= msgpcode.Int8 && c <= msgpcode.Int64:
 		err = errors.New("is signed") // the library would return a huge unsigned number
 	default:

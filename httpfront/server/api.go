@@ -34,6 +34,7 @@ func (s *Server) newAPIServer() *fasthttp.Server {
 		DisablePreParseMultipartForm: true,
 		CloseOnShutdown:              true,
 		ReadBufferSize:               MaxHeaderBytes,
+		WriteBufferSize:              16 << 10,  // so that the answers to fifty requests leave in one write
 		StreamRequestBody:            true,      // otherwise it allocates as many bytes as Content-Length says
 		MaxRequestBodySize:           shortBody, // serveAPI reads the rest
 		MaxIdleWorkerDuration:        idleWorker,
