@@ -35,9 +35,12 @@ func (c *Cluster) adoptView() {
 	current.closeReplaced(old)
 }
 
-// untilNext returns the time until periodic work is due again. All periods count from the first
-// heartbeat, so that an idle node wakes up once for all its work.
+// untilNext returns the time until periodic work is due again. All periods count from one instant, so
+// that an idle node wakes up once for all its work.
 func (c *Cluster) untilNext(period time.Duration) time.Duration {
+	if phase := c.config.Phase; !phase.IsZero() {
+		return period - time.Since(phase)%period
+	}
 	return period - (time.Duration(c.now()-c.opened.Load())+period-shortBeat)%period
 }
 

@@ -140,13 +140,11 @@ func (c *Cluster) exchangeBlocks() {
 		<-c.stop
 		cancel()
 	})
-	ticker := time.NewTicker(exchangeBlocksEvery)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-c.stop:
 			return
-		case <-ticker.C:
+		case <-time.After(c.untilNext(exchangeBlocksEvery)):
 		}
 		c.blocks.DropExpired(c.clock())
 		if others := c.members.Load().living(); len(others) > 0 {

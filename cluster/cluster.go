@@ -39,7 +39,8 @@ type Config struct {
 	HashKey        uint64        // digest of the key that hashes the buckets' keys, for snapshots
 	Log            *slog.Logger  // default: none
 
-	Wall func() time.Time // wall clock, which no decision depends on; default: time.Now
+	Wall  func() time.Time // wall clock, which no decision depends on; default: time.Now
+	Phase time.Time        // a past instant from which periodic work counts; default: the first heartbeat
 }
 
 // Cluster decides checks together with the other nodes. Use [New] to make one, and

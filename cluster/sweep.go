@@ -19,14 +19,12 @@ const (
 // sweep frees the memory of expired buckets. When there is no room for new buckets, it
 // visits all tables at once.
 func (c *Cluster) sweep() {
-	ticker := time.NewTicker(sweepEvery)
-	defer ticker.Stop()
 	freed := 0
 	for part := 0; ; part = (part + 1) % sweepParts {
 		select {
 		case <-c.stop:
 			return
-		case <-ticker.C:
+		case <-time.After(c.untilNext(sweepEvery)):
 		}
 		first, step := part, sweepParts
 		select {

@@ -218,6 +218,7 @@ func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 func (n *Node) newCluster(keys policy.Keys) {
 	c := n.config
 	n.cluster = cluster.New(cluster.Config{
+		Phase: time.Now(), // gossip has just started its timers
 		RPC: rpc.Config{
 			Self:  rpc.Node{Name: n.self.Name, Boot: n.self.Boot},
 			Clock: decidingClock(c.Now),
