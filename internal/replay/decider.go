@@ -21,18 +21,23 @@ var keys = policy.NewKeys([16]byte{}, 1)
 
 var errNoCaller = errors.New("the log has no IP address for the client")
 
-// decider decides entries as a node decides the requests of a proxy.
+// decider decides entries as a node decides the requests of a proxy. One goroutine may plan while
+// another decides.
 type decider struct {
 	policy   *policy.Policy
 	costs    []string // names that its buckets count
 	store    store
 	executor *txn.Executor
+	txns     [1]*txn.Txn
+}
 
-	// Of the latest entry.
-	request policy.Request
-	cost    int64
-	plan    policy.Plan
-	txns    [1]*txn.Txn
+// planned is an entry under one policy.
+type planned struct {
+	*entry
+	plan   policy.Plan
+	err    error  // why no bucket can be asked
+	ip     string // of the client
+	caller uint64 // its hash, or 0 if there is none
 }
 
 // newDecider works on a copy of the policy in which all keys are optional. So a value that the log lacks
@@ -53,56 +58,53 @@ func newDecider(p *policy.Policy) (*decider, error) {
 	return d, nil
 }
 
-// decide reports whether a bucket refuses the entry. It returns an error if none can be asked.
-func (d *decider) decide(e *entry) (refused bool, err error) {
-	d.setRequest(e)
-	d.plan.Reset()
-	if err := d.policy.PlanPath(&d.plan, keys, &d.request, e.method, e.target); err != nil {
-		return false, err
+// plan prepares the decision about an entry. It reuses the memory of p.
+func (d *decider) plan(p *planned, e *entry) {
+	r := d.request(e)
+	p.plan.Reset()
+	if p.err = d.policy.PlanPath(&p.plan, keys, &r, e.method, e.target); p.err == nil && p.plan.Forbidden {
+		p.err = errNoCaller
 	}
-	if d.plan.Forbidden {
-		return false, errNoCaller
+	if p.entry, p.ip, p.caller = e, clientip.Trim(r.Caller.IP), p.plan.Caller; p.caller == 0 {
+		p.caller, _ = d.policy.Caller(keys, &r.Caller)
 	}
-	t, now := d.txns[0], time.Unix(0, e.at)
-	t.Checks = append(t.Checks[:0], d.plan.Checks...) // the plan keeps fingerprints that outlast a period
-	for i, b := range d.plan.Buckets {
-		if !b.Period.IsZero() {
-			t.Checks[i].InPeriod(b.Period.End(now), now)
-		}
-	}
-	t.Action, d.store.now = d.plan.Action, e.at
-	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
-	return t.Refusal() >= 0, nil
 }
 
-func (d *decider) setRequest(e *entry) {
-	r := &d.request
-	r.Route, r.Params, r.Cost, r.Caller.Account, r.Caller.IP = "", e.params, nil, e.account, e.address
-	if strings.ContainsAny(e.address, ",=") {
+func (d *decider) request(e *entry) policy.Request {
+	r := policy.Request{Params: e.params, Caller: policy.Caller{Account: e.account, IP: e.address}}
+	if strings.Contains(e.address, ",") || strings.Contains(e.address, "=") {
 		r.Caller.IP = clientip.FromList(e.address, d.policy.ClientIP.TrustedHops)
 	}
-	clear(r.Costs)
 	for name, cost := range e.costs {
 		if name == "" {
-			d.cost, r.Cost = cost, &d.cost
+			r.Cost = &cost
 		} else if slices.Contains(d.costs, name) {
 			set(&r.Costs, name, cost)
 		}
 	}
+	return r
 }
 
-// caller returns the hash of the latest caller, or 0 if there is none.
-func (d *decider) caller() uint64 {
-	if d.plan.Caller != 0 {
-		return d.plan.Caller
+// decide reports whether a bucket refuses the entry.
+func (d *decider) decide(p *planned) (refused bool) {
+	if p.err != nil {
+		return false
 	}
-	hash, _ := d.policy.Caller(keys, &d.request.Caller)
-	return hash
+	t, now := d.txns[0], time.Unix(0, p.at)
+	t.Checks = append(t.Checks[:0], p.plan.Checks...) // the plan keeps fingerprints that outlast a period
+	for i, b := range p.plan.Buckets {
+		if !b.Period.IsZero() {
+			t.Checks[i].InPeriod(b.Period.End(now), now)
+		}
+	}
+	t.Action, d.store.now = p.plan.Action, p.at
+	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
+	return t.Refusal() >= 0
 }
 
-// address returns the latest caller's address for the report. It may be invalid.
-func (d *decider) address() netip.Addr {
-	addr, _ := netip.ParseAddr(clientip.Trim(d.request.Caller.IP))
+// addr returns the caller's address for the report. It may be invalid.
+func (p *planned) addr() netip.Addr {
+	addr, _ := netip.ParseAddr(p.ip)
 	return addr.WithZone("").Unmap()
 }
 

@@ -2,7 +2,6 @@ package replay
 
 import (
 	"slices"
-	"sync"
 	"time"
 
 	"weir/leaky"
@@ -44,40 +43,6 @@ func newLadder(b *policy.Bucket) *ladder {
 			l.rules = append(l.rules, rule)
 		}
 	}
-}
-
-// climber passes checks to their ladders in the background, in order. That is a quarter of a replay's work.
-type climber struct {
-	next, running []step
-	worker        sync.WaitGroup
-}
-
-type step struct {
-	ladder      *ladder
-	fingerprint uint64
-	cost, at    int64
-}
-
-func (c *climber) add(s step) {
-	if c.next = append(c.next, s); len(c.next) == 8192 {
-		c.start()
-	}
-}
-
-func (c *climber) start() {
-	c.worker.Wait()
-	c.next, c.running = c.running[:0], c.next
-	c.worker.Go(func() {
-		for _, s := range c.running {
-			s.ladder.add(s.fingerprint, s.cost, s.at)
-		}
-	})
-}
-
-// finish returns when the ladders have all checks.
-func (c *climber) finish() {
-	c.start()
-	c.worker.Wait()
 }
 
 // add counts a check. Time must not go back.

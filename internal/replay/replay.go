@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/clientip"
 	"weir/policy"
 )
 
@@ -23,10 +22,7 @@ type Options struct {
 	Progress func(requests int64, at time.Time) // called now and then; may be nil
 }
 
-const (
-	progressEvery = 250_000 // requests
-	batchSize     = 256     // entries
-)
+const progressEvery = 250_000 // requests
 
 // Run replays the logs together. It fails if one of them has no readable line.
 func Run(logs []Log, opts Options) (*Report, error) {
@@ -41,26 +37,7 @@ func Run(logs []Log, opts Options) (*Report, error) {
 		}
 		r.sources = append(r.sources, s)
 	}
-	// Parsing runs beside deciding.
-	batches := make(chan []*entry, 32)
-	go func() {
-		defer close(batches)
-		var batch []*entry
-		r.report.Late, err = merge(r.sources, opts.Reorder, func(e *entry) {
-			if batch = append(batch, e); len(batch) == batchSize {
-				batches <- batch
-				batch = make([]*entry, 0, batchSize)
-			}
-		})
-		batches <- batch
-	}()
-	for batch := range batches {
-		for _, e := range batch {
-			r.add(e)
-		}
-	}
-	if err != nil {
-		r.climber.finish()
+	if err := r.stages(); err != nil {
 		return nil, err
 	}
 	return r.finish(), nil
@@ -72,7 +49,6 @@ type run struct {
 	parser       *parser
 	sources      []*source
 	current, old *decider // old may be nil
-	climber      climber
 
 	report                              Report
 	buckets                             []*bucketCounts   // by index; nil until a request concerns one
@@ -107,60 +83,59 @@ func newRun(opts Options) (r *run, err error) {
 	return r, err
 }
 
-// add decides and counts an entry.
-func (r *run) add(e *entry) {
-	refused, err := r.current.decide(e)
-	caller := r.current.caller()
-	if caller != 0 {
-		r.callers[caller] = true
+// add decides and counts an entry. old is the same entry under the older policy, if there is one.
+func (r *run) add(e, old *planned) {
+	refused := r.current.decide(e)
+	if e.caller != 0 {
+		r.callers[e.caller] = true
 	}
 	r.countRequest(e)
-	if err != nil {
+	if e.err != nil {
 		r.report.Undecided++
-		r.undecided.add([]byte(err.Error()))
+		r.undecided.add([]byte(e.err.Error()))
 	} else {
-		r.countChecks(e, caller)
+		r.countChecks(e)
 		r.countRoute(e)
 	}
 	if refused {
 		r.report.Timeline.column(e.at).Refused++
-		r.count(r.refused, caller)
+		r.count(r.refused, e)
 	}
 	if r.old != nil {
-		if before, _ := r.old.decide(e); refused && !before {
-			r.count(r.newlyRefused, caller)
-		} else if before && !refused && err == nil {
-			r.count(r.newlyAllowed, caller)
+		if before := r.old.decide(old); refused && !before {
+			r.count(r.newlyRefused, e)
+		} else if before && !refused && e.err == nil {
+			r.count(r.newlyAllowed, e)
 		}
 	}
 }
 
-func (r *run) countRequest(e *entry) {
+func (r *run) countRequest(e *planned) {
 	report := &r.report
 	if report.To = time.Unix(0, e.at).UTC(); report.Requests == 0 {
 		report.From = report.To
 	}
 	report.Requests++
 	report.Timeline.column(e.at).Requests++
-	if address := clientip.Trim(r.current.request.Caller.IP); address != "" {
-		r.address.add(address)
+	if e.ip != "" {
+		r.address.add(e.ip)
 	}
 	if r.Progress != nil && report.Requests%progressEvery == 0 {
 		r.Progress(report.Requests, report.To)
 	}
 }
 
-func (r *run) countChecks(e *entry, caller uint64) {
-	plan := &r.current.plan
+func (r *run) countChecks(e *planned) {
+	plan := &e.plan
 	if len(plan.Checks) > 0 {
 		r.report.Counted++
 	}
 	for i, b := range plan.Buckets {
 		counts := r.bucket(b)
 		counts.requests++
-		r.climber.add(step{counts.ladder, plan.Checks[i].Fingerprint, plan.Checks[i].Cost, e.at})
+		counts.add(plan.Checks[i].Fingerprint, plan.Checks[i].Cost, e.at)
 		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
-			r.count(counts.refused, caller)
+			r.count(counts.refused, e)
 		}
 		if _, logged := e.costs[b.Cost]; b.CountsCost() && !logged {
 			counts.noCost++
@@ -169,14 +144,14 @@ func (r *run) countChecks(e *entry, caller uint64) {
 }
 
 // countRoute counts a path without a route, and the buckets of a route that the plan has left out.
-func (r *run) countRoute(e *entry) {
-	plan := &r.current.plan
+func (r *run) countRoute(e *planned) {
+	plan := &e.plan
 	route, ok := r.current.policy.Route(plan.Route)
 	if !ok || route.Name == policy.AnyRoute {
-		r.scratch = appendShape(r.scratch[:0], e)
+		r.scratch = appendShape(r.scratch[:0], e.entry)
 		r.unrouted.add(r.scratch)
 	}
-	if !ok || len(plan.Checks) == 0 && r.isExempt() {
+	if !ok || len(plan.Checks) == 0 && r.isExempt(e) {
 		return
 	}
 	for _, b := range route.Buckets {
@@ -189,8 +164,8 @@ func (r *run) countRoute(e *entry) {
 }
 
 // isExempt reports whether the policy, rather than the log, is the reason for a plan without checks.
-func (r *run) isExempt() bool {
-	return limitsAreOff(r.Policy) || slices.ContainsFunc(r.Policy.ExemptNetworks, func(n netip.Prefix) bool { return n.Contains(r.current.address()) })
+func (r *run) isExempt(e *planned) bool {
+	return limitsAreOff(r.Policy) || slices.ContainsFunc(r.Policy.ExemptNetworks, func(n netip.Prefix) bool { return n.Contains(e.addr()) })
 }
 
 func limitsAreOff(p *policy.Policy) bool { return p.TestMode || p.Switches.DisableRateLimits }
@@ -202,15 +177,15 @@ func (r *run) bucket(b *policy.Bucket) *bucketCounts {
 	return r.buckets[b.Index]
 }
 
-// count adds the latest request to a tally.
-func (r *run) count(t tally, caller uint64) {
-	if t[caller]++; r.names[caller] == "" {
-		r.names[caller] = r.callerName()
+// count adds a request to a tally.
+func (r *run) count(t tally, e *planned) {
+	if t[e.caller]++; r.names[e.caller] == "" {
+		r.names[e.caller] = r.callerName(e)
 	}
 }
 
-func (r *run) callerName() string {
-	switch account, addr := r.current.request.Caller.Account, r.current.address(); {
+func (r *run) callerName(e *planned) string {
+	switch account, addr := e.account, e.addr(); {
 	case account != "":
 		return "account " + account
 	case addr.Is4():

@@ -68,7 +68,6 @@ type problem struct {
 }
 
 func (r *run) finish() *Report {
-	r.climber.finish()
 	report := &r.report
 	report.Refusals, report.Unrouted = r.impact(r.refused), r.unrouted.top()
 	report.Refused, report.Callers = report.Refusals.Requests, int64(len(r.callers))

@@ -1,0 +1,52 @@
+package replay
+
+const (
+	batchSize  = 256 // entries
+	batchBytes = 1 << 20
+	batches    = 16 // in all stages together
+)
+
+// batch is entries on their way through the stages, which use its memory again.
+type batch struct {
+	entries      []*entry
+	current, old [batchSize]planned
+}
+
+// stages parses, plans and decides all entries, in a goroutine for each of these stages.
+func (r *run) stages() (err error) {
+	empty, parsed, ready := make(chan *batch, batches), make(chan *batch, batches), make(chan *batch, batches)
+	for range batches {
+		empty <- new(batch)
+	}
+	go func() {
+		defer close(parsed)
+		b, size := <-empty, 0
+		r.report.Late, err = merge(r.sources, r.Reorder, func(e *entry) {
+			b.entries, size = append(b.entries, e), size+e.size
+			if len(b.entries) == batchSize || size >= batchBytes {
+				parsed <- b
+				b, size = <-empty, 0
+			}
+		})
+		parsed <- b
+	}()
+	go func() {
+		defer close(ready)
+		for b := range parsed {
+			for i, e := range b.entries {
+				if r.current.plan(&b.current[i], e); r.old != nil {
+					r.old.plan(&b.old[i], e)
+				}
+			}
+			ready <- b
+		}
+	}()
+	for b := range ready {
+		for i := range b.entries {
+			r.add(&b.current[i], &b.old[i])
+		}
+		b.entries = b.entries[:0]
+		empty <- b
+	}
+	return err
+}
