@@ -64,10 +64,7 @@ func summarizeDomains(files map[string][]byte) (string, []file.Problem, error) {
 	if err != nil {
 		return "", nil, err
 	}
-	limits := 0
-	for range p.DescriptorRules() {
-		limits++
-	}
+	_, limits := p.CountDomains()
 	return fmt.Sprintf("files for Envoy %d, limits %d", len(files), limits), warnings, nil
 }
 

@@ -7,14 +7,9 @@ import (
 
 	"weir/cluster"
 	"weir/cluster/faults"
+	"weir/internal/overview"
 	"weir/ring"
 )
-
-// memberFault is a fault with the name of the member that has it. The text continues the name.
-type memberFault struct {
-	Member string `json:"member"`
-	faults.Fault
-}
 
 // severity ranks kinds of faults: those that change decisions now above those that may later.
 func severity(kind faults.Kind) int {
@@ -26,13 +21,13 @@ func severity(kind faults.Kind) int {
 
 // faults returns everything that is wrong with the cluster, the worst first: what each member reports
 // about itself, and what this node notices about the others.
-func (a *Admin) faults(reported map[string]cluster.MemberStatus) []memberFault {
+func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Fault {
 	list := a.absent()
 	view := a.Cluster.View()
 	others := view.WithOtherPolicy(a.Cluster.Self())
 	for _, m := range view.Members() {
 		add := func(kind faults.Kind, text string) {
-			list = append(list, memberFault{m.Name, faults.Fault{Kind: kind, Text: text}})
+			list = append(list, overview.Fault{Member: m.Name, Fault: faults.Fault{Kind: kind, Text: text}})
 		}
 		status, answered := reported[m.Name]
 		switch {
@@ -49,10 +44,10 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []memberFault {
 			add(faults.OtherPolicy, "has another policy than "+a.Cluster.Self()+", so limits depend on the node. Give all nodes the same file")
 		}
 		for _, f := range status.Faults {
-			list = append(list, memberFault{m.Name, f})
+			list = append(list, overview.Fault{Member: m.Name, Fault: f})
 		}
 	}
-	slices.SortStableFunc(list, func(a, b memberFault) int { return severity(b.Kind) - severity(a.Kind) })
+	slices.SortStableFunc(list, func(a, b overview.Fault) int { return severity(b.Kind) - severity(a.Kind) })
 	return list
 }
 
@@ -76,8 +71,8 @@ const absentAfter = 20 * time.Second
 
 // absent returns a fault for each seed at which this node finds no member. Such a node has no name
 // here, so the fault has its address. A node that is alone lists these addresses in its own fault.
-func (a *Admin) absent() []memberFault {
-	list := []memberFault{}
+func (a *Admin) absent() []overview.Fault {
+	list := []overview.Fault{}
 	if a.Cluster.Faults().Has(faults.Alone) {
 		return list
 	}
@@ -88,12 +83,12 @@ func (a *Admin) absent() []memberFault {
 	for _, err := range a.Cluster.JoinErrors() {
 		switch {
 		case errors.Is(err, ring.ErrSecret):
-			list = append(list, memberFault{err.Address, faults.Fault{
+			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
 				Kind: faults.OtherSecret,
 				Text: "has another secret than " + a.Cluster.Self() + ", so it cannot join, and limits may be too high. Give all nodes the same --secret-file",
 			}})
 		case !failed[err.Address] && time.Since(err.Since) >= absentAfter:
-			list = append(list, memberFault{err.Address, faults.Fault{
+			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
 				Kind:  faults.Absent,
 				Text:  "is a seed of " + a.Cluster.Self() + ", but no member is there: " + err.Err.Error() + ". Start the node and read its log, or remove the seed from --join",
 				Since: err.Since.UTC(),

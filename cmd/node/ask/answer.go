@@ -25,6 +25,21 @@ func (p *AdminPort) ask(path string, request any, found answer) (line string, er
 	return p.Access.ask(listener{p.Admin, "admin", []string{"admin"}}, path, request, found)
 }
 
+// report is an answer that describes itself.
+type report interface {
+	answer
+	describe() string
+}
+
+// show asks the admin port, and prints the answer.
+func (p *AdminPort) show(stdout io.Writer, path string, request any, found report) error {
+	line, err := p.ask(path, request, found)
+	if err != nil {
+		return err
+	}
+	return p.print(stdout, found.describe(), line)
+}
+
 // listener is one of the two HTTP listeners of a node.
 type listener struct {
 	address string

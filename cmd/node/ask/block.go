@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"os/user"
-	"time"
 )
 
 // Block makes all nodes refuse a caller for some time.
@@ -47,8 +46,7 @@ func (b *Block) Run(stdout io.Writer) error {
 		}
 		lines += line
 	}
-	now := found.EndsAt.Add(-time.Duration(found.RetryAfter * float64(time.Second)))
-	text := fmt.Sprintf("%s is blocked until %s\n", b.subject(&b.Caller), instant(found.EndsAt, now))
+	text := fmt.Sprintf("%s is blocked until %s\n", b.subject(&b.Caller), found.end())
 	return b.print(stdout, text+b.exception(&b.Caller)+describeUnreached(found.Unreached), lines)
 }
 
@@ -61,10 +59,9 @@ type blockRequest struct {
 
 // blocked is the answer of POST /v1/block.
 type blocked struct {
-	Hash       string    `json:"caller_hash"`
-	RetryAfter float64   `json:"retry_after"`
-	EndsAt     time.Time `json:"ends_at"`
-	Unreached  int       `json:"unreached"`
+	block
+	Hash      string `json:"caller_hash"`
+	Unreached int    `json:"unreached"`
 }
 
 func (b *blocked) isComplete() bool { return b.Hash != "" && !b.EndsAt.IsZero() }

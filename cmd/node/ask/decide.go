@@ -123,9 +123,5 @@ func (d *Decide) caller() string {
 	if d.Account == "" {
 		return caller.name()
 	}
-	kind := policy.CredentialSession
-	if d.Credential != nil {
-		kind = *d.Credential
-	}
-	return caller.name() + " (" + describeCredential(kind, d.Application) + ")"
+	return caller.name() + " (" + describeCredential(d.request().Caller.Kind(), d.Application) + ")"
 }

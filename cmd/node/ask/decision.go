@@ -8,12 +8,14 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/limiter"
 )
 
 // decision is the answer of POST /v1/decide.
 type decision struct {
 	Allowed  *bool          `json:"allowed"`
-	Reason   string         `json:"reason"` // of a refusal
+	Reason   limiter.Reason `json:"reason"` // of a refusal
 	Status   int            `json:"status"`
 	Headers  jsontext.Value `json:"headers"`
 	Body     jsontext.Value `json:"body"`

@@ -22,14 +22,9 @@ Example:
 
 // Run removes the member on all nodes.
 func (f *Forget) Run(stdout io.Writer) error {
-	var found forgotten
-	line, err := f.ask("/v1/forget", struct {
+	return f.show(stdout, "/v1/forget", struct {
 		Member string `json:"member"`
-	}{f.Member}, &found)
-	if err != nil {
-		return err
-	}
-	return f.print(stdout, found.describe(), line)
+	}{f.Member}, new(forgotten))
 }
 
 // forgotten is the answer of POST /v1/forget.

@@ -20,12 +20,7 @@ Example:
 
 // Run prints which policy is in force now.
 func (r *Reload) Run(stdout io.Writer) error {
-	var found reloaded
-	line, err := r.ask("/v1/policy/reload", struct{}{}, &found)
-	if err != nil {
-		return err
-	}
-	return r.print(stdout, found.describe(), line)
+	return r.show(stdout, "/v1/policy/reload", struct{}{}, new(reloaded))
 }
 
 // reloaded is the answer of POST /v1/policy/reload.

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"weir/internal/overview"
 )
 
 // Status shows the cluster as a node sees it.
@@ -25,36 +27,8 @@ Examples:
 	    --ca nodes-ca.pem --token-file admin-token`
 }
 
-// cluster is the part of GET /v1/cluster that Status shows.
-type cluster struct {
-	Name      string  `json:"name"`
-	Label     string  `json:"label"`
-	Lag       float64 `json:"replication_lag"`
-	Transfers struct {
-		Moving int64 `json:"moving"`
-		Given  int64 `json:"given"`
-		Taken  int64 `json:"taken"`
-	} `json:"transfers"`
-	Faults  []fault  `json:"faults"`
-	Members []member `json:"members"`
-}
-
-type fault struct {
-	Member string    `json:"member"`
-	Text   string    `json:"text"` // continues the name of the member
-	Since  time.Time `json:"since"`
-}
-
-type member struct {
-	Name        string `json:"name"`
-	State       string `json:"state"`
-	Version     string `json:"version"`
-	Owned       int64  `json:"owned"`
-	Backed      int64  `json:"backed"`
-	Circuit     string `json:"circuit"`
-	LiveBuckets *int64 `json:"live_buckets"`
-	Policy      string `json:"policy"`
-}
+// cluster is the answer of GET /v1/cluster.
+type cluster overview.Cluster
 
 // Run prints the members in a table, and their faults. It reports whether all is well.
 func (s *Status) Run(stdout io.Writer) (well bool, err error) {
@@ -94,7 +68,7 @@ func (c *cluster) describe() string {
 		case m.Policy != rules:
 			hash += " *"
 		}
-		t.add(printable(m.Name), printable(m.State), strconv.FormatInt(m.Owned, 10), strconv.FormatInt(m.Backed, 10), live,
+		t.add(printable(m.Name), printable(m.State), strconv.Itoa(m.Owned), strconv.Itoa(m.Backed), live,
 			printable(shortVersion(m.Version)), hash, answers)
 	}
 	t.write(&b)

@@ -5,6 +5,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/cluster/faults"
+	"weir/httpfront/activity"
+	"weir/internal/overview"
 )
 
 func TestPrintableEscapesCommandsToTheTerminal(t *testing.T) {
@@ -37,7 +41,7 @@ func TestPrintableKeepsTheMeaningOfJSON(t *testing.T) {
 func TestAnswersAreEscaped(t *testing.T) {
 	const evil = "\x1b]0;x\x07\n"
 	policy := evil + evil
-	c := cluster{Name: evil, Label: evil, Members: []member{
+	c := cluster{Name: evil, Label: evil, Members: []overview.Member{
 		{Name: evil, State: evil, Version: evil, Circuit: evil, Policy: policy}, {State: "failed", Policy: "é234567é"}, {Policy: policy[1:]},
 	}}
 	allowed := false
@@ -45,14 +49,14 @@ func TestAnswersAreEscaped(t *testing.T) {
 		Allowed: &allowed, Headers: []byte(`{"\u001b]0;x\u0007\n":"\u001b]0;x\u0007\n"}`), Body: []byte("\"\u009b\""), Effects: []string{evil},
 		Buckets: []bucket{{Bucket: evil}},
 	}
-	c.Faults = []fault{{Member: evil, Text: evil, Since: time.Now()}}
+	c.Faults = []overview.Fault{{Member: evil, Fault: faults.Fault{Text: evil, Since: time.Now()}}}
 	r := reasons{
 		Blocks: []block{{Credential: evil, Reason: evil, By: evil}}, Missing: []string{evil},
 		Refusals: []refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
 	}
 	limited := reasons{Refusals: r.Refusals}
 	last := reasons{Refusals: r.Refusals[1:]}
-	top := top{Seconds: 1, Callers: make([]topCaller, 1), Buckets: []topBucket{{Bucket: evil}}}
+	top := top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
 	top.Callers[0].Hash = evil
 	caller := (&Caller{Account: evil}).name()
 	for _, tt := range []struct {

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"weir/httpfront/activity"
 )
 
 // Top shows which callers and buckets have the most refusals.
@@ -21,45 +23,18 @@ Example:
 
 // Run prints the callers and buckets in tables.
 func (t *Top) Run(stdout io.Writer) error {
-	var found top
-	line, err := t.ask("/v1/top", nil, &found)
-	if err != nil {
-		return err
-	}
-	return t.print(stdout, found.describe(), line)
+	return t.show(stdout, "/v1/top", nil, new(top))
 }
 
 // top is the answer of GET /v1/top.
-type top struct {
-	Seconds float64     `json:"seconds"`
-	Callers []topCaller `json:"callers"`
-	Buckets []topBucket `json:"buckets"`
-	Keys    []struct {
-		Params  string `json:"params"`
-		Refused int64  `json:"refused"`
-	} `json:"keys"`
-	Unlisted []struct {
-		Route    string `json:"route"`
-		Requests int64  `json:"requests"`
-	} `json:"unlisted"`
-}
-
-type topCaller struct {
-	Hash    string `json:"caller_hash"`
-	Refused int64  `json:"refused"`
-}
-
-type topBucket struct {
-	Bucket  string `json:"bucket"`
-	Refused int64  `json:"refused"`
-}
+type top activity.Top
 
 func (t *top) isComplete() bool { return t.Seconds > 0 }
 
 func (t *top) describe() string {
 	var b strings.Builder
 	var rows [][]string
-	add := func(name string, n int64) { rows = append(rows, []string{printable(name), strconv.FormatInt(n, 10)}) }
+	add := func(name string, n uint64) { rows = append(rows, []string{printable(name), strconv.FormatUint(n, 10)}) }
 	flush := func(name, number, hint string) {
 		if len(rows) > 0 {
 			b.WriteString("\n")
@@ -69,12 +44,12 @@ func (t *top) describe() string {
 		rows = nil
 	}
 	if len(t.Callers)+len(t.Buckets)+len(t.Keys) == 0 {
-		fmt.Fprintf(&b, "No request was refused in the last %s; those of the last 5 seconds are not counted yet\n", wait(t.Seconds))
+		fmt.Fprintf(&b, "No request was refused in the last %s; those of the last 5 seconds are not counted yet\n", wait(float64(t.Seconds)))
 	} else {
-		fmt.Fprintf(&b, "Most refusals in the last %s, on all nodes\n", wait(t.Seconds))
+		fmt.Fprintf(&b, "Most refusals in the last %s, on all nodes\n", wait(float64(t.Seconds)))
 	}
 	for _, bucket := range t.Buckets {
-		add(bucket.Bucket, bucket.Refused)
+		add(bucket.Name, bucket.Refused)
 	}
 	flush("BUCKET", "REFUSED", "")
 	for _, c := range t.Callers {

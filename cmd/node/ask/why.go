@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/limiter"
 )
 
 // Why shows what refuses a caller, or did so a short while ago.
@@ -77,18 +79,7 @@ type block struct {
 }
 
 // refusal stands for all refusals of the same kind.
-type refusal struct {
-	Reason      string    `json:"reason"`
-	Bucket      string    `json:"bucket"`
-	Params      string    `json:"params"`
-	Credential  string    `json:"credential"`
-	Application string    `json:"application"`
-	Route       string    `json:"route"`
-	IP          string    `json:"ip"`
-	Count       int64     `json:"count"`
-	Last        time.Time `json:"last"`
-	RetryAfter  float64   `json:"retry_after"` // above 0: refused now as well
-}
+type refusal limiter.Refusal
 
 // bucket returns the name of the bucket, with the params that select it.
 func (r *refusal) bucket() string {
@@ -193,7 +184,7 @@ func describeCurrent(refusals []refusal) string {
 }
 
 // cause returns the end of a sentence that begins with "refused".
-func cause(reason, bucket string) string {
+func cause(reason limiter.Reason, bucket string) string {
 	by := "by bucket " + printable(bucket)
 	if bucket == "" {
 		by = "by the limit in the request"
@@ -214,7 +205,7 @@ func cause(reason, bucket string) string {
 	case "unreachable":
 		return "because no node could decide"
 	}
-	return "for the reason " + printable(reason) // of a later version
+	return "for the reason " + printable(string(reason)) // of a later version
 }
 
 func tableOfBlocks(blocks []block) *table {
@@ -233,9 +224,9 @@ func tableOfRefusals(refusals []refusal) *table {
 	for _, r := range refusals {
 		bucket := r.bucket()
 		if r.Reason != "bucket" && r.Reason != "global" && r.Reason != "concurrency" {
-			bucket = "(" + r.Reason + ")" // not exhausted, whichever bucket it was
+			bucket = "(" + string(r.Reason) + ")" // not exhausted, whichever bucket it was
 		}
-		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatInt(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
+		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
 			orDash(bucket), orDash(r.Route))
 	}
 	return t

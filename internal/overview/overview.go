@@ -1,0 +1,46 @@
+// Package overview describes a cluster, as the admin port writes it and weir status reads it.
+package overview
+
+import "weir/cluster/faults"
+
+// Cluster is the answer of GET /v1/cluster.
+type Cluster struct {
+	Name      string    `json:"name"`            // of this node
+	Label     string    `json:"label"`           // of the cluster
+	Epoch     string    `json:"epoch"`           // digest of the view, in hex; equal on nodes that agree
+	Lag       float64   `json:"replication_lag"` // seconds: age of the oldest change that a backup does not have
+	Transfers Transfers `json:"transfers"`
+	Faults    []Fault   `json:"faults"` // what an operator should mend
+	Members   []Member  `json:"members"`
+
+	PolicyError string `json:"policy_error,omitempty"` // for programs that are older than Faults
+}
+
+// Transfers counts the partitions that this node has moved since it started.
+type Transfers struct {
+	Moving int   `json:"moving"` // being copied or handed over now
+	Given  int64 `json:"given"`  // handed over
+	Taken  int64 `json:"taken"`  // taken over from a failed node
+	Keys   int64 `json:"keys"`   // buckets sent for that
+}
+
+// Member describes one member.
+type Member struct {
+	Name        string `json:"name"`
+	State       string `json:"state"`
+	HTTP        string `json:"http"`
+	Admin       string `json:"admin"`
+	RPC         string `json:"rpc"`
+	Version     string `json:"version"`
+	Owned       int    `json:"owned"`
+	Backed      int    `json:"backed"`
+	Circuit     string `json:"circuit"`      // "open" while calls go to the backups, because the member is silent or slow
+	LiveBuckets *int64 `json:"live_buckets"` // null if the member did not answer
+	Policy      string `json:"policy"`
+}
+
+// Fault is a fault with the name of the member that has it. The text continues the name.
+type Fault struct {
+	Member string `json:"member"`
+	faults.Fault
+}
