@@ -3,6 +3,7 @@ package httpfront
 import (
 	"cmp"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"weir/httpfront/server"
+	"weir/internal/clientip"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -109,7 +111,8 @@ func readForwarded(r *server.Request, p *policy.Policy, into *limiter.Item) {
 		return
 	}
 	into.Request.AcceptLanguage = r.Header("Accept-Language")
-	into.Request.Caller.IP = clientAddress(r, p.ClientIP)
+	// The last entries of the header come from trusted proxies. The client can forge all entries before those.
+	into.Request.Caller.IP = clientip.FromList(strings.Join(r.Headers(p.ClientIP.Header), ","), p.ClientIP.TrustedHops)
 	if p.ForwardAuth.Believes(r.Peer()) {
 		into.Err = cmp.Or(readIdentity(r, p.ForwardAuth.IdentityHeaders, into.Request), readParams(r, p.ForwardAuth.Params, into.Request))
 	}
@@ -199,10 +202,8 @@ func single(r *server.Request, names ...string) (string, error) {
 	if len(values) == 0 {
 		return "", nil
 	}
-	for _, other := range values[1:] {
-		if other != values[0] {
-			return "", &policy.FieldError{Field: names[0], Detail: "sent with several values"}
-		}
+	if len(slices.Compact(values)) > 1 {
+		return "", &policy.FieldError{Field: names[0], Detail: "sent with several values"}
 	}
 	return values[0], nil
 }

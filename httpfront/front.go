@@ -1,6 +1,7 @@
 package httpfront
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -9,8 +10,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/prometheus/client_golang/prometheus"
 
 	"weir/cluster"
 	"weir/cluster/traces"
@@ -43,8 +42,7 @@ type Config struct {
 	MaxConnections int           // of the API listener; default 16384
 	IdleTimeout    time.Duration // of connections; default 2 minutes
 
-	Tokens  *tokens.Set          // shared with other fronts; default: its own
-	Metrics *prometheus.Registry // of the node; GET /metrics includes it; may be nil
+	Tokens *tokens.Set // shared with other fronts; default: its own
 }
 
 // Front serves both listeners of a node. It refuses to decide until [Front.SetReady].
@@ -65,9 +63,7 @@ type Front struct {
 
 // New returns a front that does not serve yet.
 func New(config Config) *Front {
-	if config.Log == nil {
-		config.Log = slog.New(slog.DiscardHandler)
-	}
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	if config.Now == nil {
 		config.Now = time.Now
 	}
@@ -83,9 +79,6 @@ func New(config Config) *Front {
 		Answers: func(visit func(string, int, uint64)) { f.server.VisitAnswers(visit) },
 	})
 	f.recent = f.admin.Activity
-	if config.Metrics != nil {
-		f.AddMetrics(config.Metrics)
-	}
 	f.server = server.New(server.Config{
 		Endpoints: f.endpoints(), Log: config.Log, Traces: config.Traces,
 		AdminHosts: config.AdminHosts, MaxConnections: config.MaxConnections, IdleTimeout: config.IdleTimeout, Tokens: config.Tokens,

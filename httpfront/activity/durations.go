@@ -58,11 +58,9 @@ func quantile(q float64, calls []uint64) *float64 {
 			if i > 0 {
 				from = bounds[i-1].Seconds()
 			}
-			v := from + (bounds[i].Seconds()-from)*(rank-below)/float64(n)
-			return &v
+			return new(from + (bounds[i].Seconds()-from)*(rank-below)/float64(n))
 		}
 		below += float64(n)
 	}
-	longest := bounds[len(bounds)-1].Seconds()
-	return &longest
+	return new(bounds[len(bounds)-1].Seconds())
 }

@@ -23,12 +23,10 @@ func (a *Admin) answerActivity(_ context.Context, request string) (string, error
 func (a *Admin) WatchActivity(ctx context.Context) {
 	for {
 		now := a.Now()
-		timer := time.NewTimer(now.Truncate(activity.Step).Add(activity.Step).Sub(now))
 		select {
 		case <-ctx.Done():
-			timer.Stop()
 			return
-		case <-timer.C:
+		case <-time.After(now.Truncate(activity.Step).Add(activity.Step).Sub(now)):
 			a.fetchActivity(ctx)
 		}
 	}
@@ -43,17 +41,13 @@ func (a *Admin) fetchActivity(ctx context.Context) (answered, missing []string) 
 		if m.Name == a.Cluster.Self() || m.State == ring.Failed {
 			continue
 		}
-		reply, ok := replies[m.Name]
-		if ok {
-			if err := a.Activity.Merge(m.Name, reply); err != nil {
-				a.Log.Warn("the status page lacks the history of a node; run the same version on all nodes", "node", m.Name, "error", err)
-				ok = false
-			}
-		}
-		if ok {
-			answered = append(answered, m.Name)
-		} else {
+		if reply, ok := replies[m.Name]; !ok {
 			missing = append(missing, m.Name)
+		} else if err := a.Activity.Merge(m.Name, reply); err != nil {
+			a.Log.Warn("the status page lacks the history of a node; run the same version on all nodes", "node", m.Name, "error", err)
+			missing = append(missing, m.Name)
+		} else {
+			answered = append(answered, m.Name)
 		}
 	}
 	return answered, missing

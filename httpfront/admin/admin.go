@@ -65,11 +65,11 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		return server.Endpoint{Method: http.MethodGet, Path: path, Listener: server.OnAdmin, Role: role, Raw: handler}
 	}
 	endpoints := []server.Endpoint{
-		get("/", server.RoleNone, page(pageHTML, "text/html")),
-		get("/page.css", server.RoleNone, page(pageCSS, "text/css")),
-		get("/page.js", server.RoleNone, page(pageJS, "text/javascript")),
-		get("/limits.js", server.RoleNone, page(limitsJS, "text/javascript")),
-		get("/shared.js", server.RoleNone, page(sharedJS, "text/javascript")),
+		get("/", server.RoleNone, page("index.html", "text/html")),
+		get("/page.css", server.RoleNone, page("page.css", "text/css")),
+		get("/page.js", server.RoleNone, page("page.js", "text/javascript")),
+		get("/limits.js", server.RoleNone, page("limits.js", "text/javascript")),
+		get("/shared.js", server.RoleNone, page("shared.js", "text/javascript")),
 		get("/v1/cluster", server.RoleAdmin, a.describeCluster),
 		get("/v1/activity", server.RoleAdmin, a.showActivity),
 		get("/v1/top", server.RoleAdmin, a.showTop),

@@ -1,7 +1,7 @@
 package admin
 
 import (
-	_ "embed" // of the status page
+	"embed"
 	"net/http"
 
 	"weir/httpfront/server"
@@ -9,23 +9,15 @@ import (
 
 // The files of the status page are public. The page fetches its data with the token of the
 // person who uses it.
-var (
-	//go:embed page/index.html
-	pageHTML string
-	//go:embed page/page.css
-	pageCSS string
-	//go:embed page/page.js
-	pageJS string
-	//go:embed page/limits.js
-	limitsJS string
-	//go:embed page/shared.js
-	sharedJS string
-)
+//
+//go:embed page
+var pageFiles embed.FS
 
 // page returns the handler for a file of the status page. The headers forbid the page to
 // contact other servers, and other pages to show it in a frame. Browsers always check for a
 // new version, because the page belongs to the version of the node.
-func page(file, contentType string) func(*server.Request) server.Answer {
+func page(name, contentType string) func(*server.Request) server.Answer {
+	file, _ := pageFiles.ReadFile("page/" + name) // it is embedded
 	a := server.Answer{
 		Status:      http.StatusOK,
 		ContentType: contentType + "; charset=utf-8",
@@ -36,7 +28,7 @@ func page(file, contentType string) func(*server.Request) server.Answer {
 			{Name: "Referrer-Policy", Value: "no-referrer"},
 			{Name: "Cache-Control", Value: "no-cache"},
 		},
-		Body: []byte(file),
+		Body: file,
 	}
 	return func(*server.Request) server.Answer { return a }
 }

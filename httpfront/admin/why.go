@@ -186,9 +186,7 @@ func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own 
 	limited, cancel := context.WithTimeout(ctx, refusalsTimeout)
 	defer cancel()
 	replies := a.Cluster.QueryAll(limited, subject, query)
-	for _, r := range own {
-		all = addRefusal(all, r)
-	}
+	found := own
 	for _, m := range a.Cluster.View().Members() {
 		if m.Name == a.Cluster.Self() {
 			continue
@@ -198,9 +196,10 @@ func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own 
 			missing = append(missing, m.Name)
 			continue
 		}
-		for _, r := range more {
-			all = addRefusal(all, r)
-		}
+		found = append(found, more...)
+	}
+	for _, r := range found {
+		all = addRefusal(all, r)
 	}
 	slices.SortStableFunc(all, func(a, b limiter.Refusal) int { return b.Last.Compare(a.Last) })
 	return all, missing

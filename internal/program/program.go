@@ -6,8 +6,6 @@ import (
 	"errors"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"weir/envoyfront"
 	"weir/httpfront"
 	"weir/internal/otlp"
@@ -30,7 +28,7 @@ type Config struct {
 func Open(ctx context.Context, c Config) (*node.Node, error) {
 	c.Collector = otlp.WithUploader(c.Collector)
 	c.Front = func(n *node.Node) node.Front {
-		all, metrics := new(fronts), prometheus.NewRegistry()
+		all := new(fronts)
 		web := httpfront.New(httpfront.Config{
 			Limiter:      n.Limiter(),
 			Cluster:      n.Cluster(),
@@ -44,7 +42,6 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			ForwardAuth:  c.ForwardAuth,
 			IdleTimeout:  c.IdleTimeout,
 			Tokens:       &all.tokens,
-			Metrics:      metrics,
 
 			CertificateExpiry: n.CertificateExpiry,
 		})
@@ -55,7 +52,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
 			}
 			envoy := envoyfront.New(config)
-			metrics.MustRegister(envoy.Metrics())
+			web.AddMetrics(envoy.Metrics())
 			all.list = append(all.list, front{
 				func(l node.Listeners) { envoy.Serve(l.Envoy) }, envoy.SetReady, envoy.Drain,
 				func(ctx context.Context) error { envoy.Close(ctx); return nil },
