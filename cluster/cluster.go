@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -81,21 +82,13 @@ type Cluster struct {
 
 // New returns a cluster that has not started.
 func New(config Config) *Cluster {
-	if config.ForwardTimeout == 0 {
-		config.ForwardTimeout = 100 * time.Millisecond
-	}
-	if config.Log == nil {
-		config.Log = slog.New(slog.DiscardHandler)
-	}
-	if config.Room == nil {
-		config.Room = shard.NewRoom(0)
-	}
+	config.ForwardTimeout = cmp.Or(config.ForwardTimeout, 100*time.Millisecond)
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
+	config.Room = cmp.Or(config.Room, shard.NewRoom(0))
 	if config.Wall == nil {
 		config.Wall = time.Now
 	}
-	if config.RPC.Stats == nil {
-		config.RPC.Stats = new(rpc.Stats)
-	}
+	config.RPC.Stats = cmp.Or(config.RPC.Stats, new(rpc.Stats))
 	config.RPC.Capabilities = rpc.ExtendedKinds
 	c := &Cluster{
 		config:   config,

@@ -153,7 +153,7 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 	p := &half[subject%journalPages]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	i := p.find(id)
+	i := slices.IndexFunc(p.tallies, func(t tally) bool { return t.id == id })
 	if i < 0 || now-p.tallies[i].last >= int64(remembered) {
 		i = p.begin(i, id)
 		p.records[i] = r.record(at, rules, keys)
@@ -165,16 +165,6 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 		p.records[i].check, p.records[i].ownLimit = *r.check, r.ownLimit
 	}
 	return p.records[i].Params
-}
-
-// find returns the index of the record with that ID, or -1.
-func (p *journalPage) find(id uint64) int {
-	for i := range p.tallies {
-		if p.tallies[i].id == id {
-			return i
-		}
-	}
-	return -1
 }
 
 // begin returns the index for a new record: the given one, a free one, or that of the oldest record.

@@ -11,6 +11,7 @@
 package limiter
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -132,10 +133,7 @@ func newInForce(p *policy.Policy, previous *inForce) *inForce {
 	}
 	f := &inForce{Policy: p, descriptors: make(map[string]*Outcomes)}
 	add := func(name string, isShadow bool) *Outcomes {
-		o := known[name]
-		if o == nil {
-			o = new(Outcomes)
-		}
+		o := cmp.Or(known[name], new(Outcomes))
 		f.counters = append(f.counters, counter{name, isShadow, o})
 		return o
 	}

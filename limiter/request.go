@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"weir/internal/fair"
@@ -44,11 +45,7 @@ func (b *Batch) Reset() { b.items = b.items[:0] }
 
 // Add adds a request. The item is valid until the next call.
 func (b *Batch) Add(request *policy.Request) *Item {
-	if len(b.items) < cap(b.items) {
-		b.items = b.items[:len(b.items)+1]
-	} else {
-		b.items = append(b.items, Item{})
-	}
+	b.items = slices.Grow(b.items, 1)[:len(b.items)+1] // an earlier item keeps its memory
 	item := &b.items[len(b.items)-1]
 	item.plan.Reset()
 	item.Decision.reset()

@@ -113,17 +113,6 @@ func (t *texts) of(code, otherwise string, unit policy.WaitUnit, wait millis) st
 
 // pluralForm returns the category that CLDR puts a whole number in.
 func pluralForm(tag language.Tag, n int) string {
-	switch plural.Cardinal.MatchPlural(tag, n, 0, 0, 0, 0) {
-	case plural.Zero:
-		return "zero"
-	case plural.One:
-		return "one"
-	case plural.Two:
-		return "two"
-	case plural.Few:
-		return "few"
-	case plural.Many:
-		return "many"
-	}
-	return "other"
+	names := [...]string{plural.Other: "other", plural.Zero: "zero", plural.One: "one", plural.Two: "two", plural.Few: "few", plural.Many: "many"}
+	return names[plural.Cardinal.MatchPlural(tag, n, 0, 0, 0, 0)]
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/x509"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/cluster/faults"
@@ -23,20 +24,12 @@ type expiry struct {
 // expiryOf returns the expiry of a certificate with its chain. The authorities are those that verified
 // it, and the last of them counts: a file has an old and a new one while they are exchanged.
 func expiryOf(chain, authorities []*x509.Certificate) expiry {
-	e := expiry{at: chain[0].NotAfter}
-	for _, c := range chain[1:] {
-		if c.NotAfter.Before(e.at) {
-			e.at = c.NotAfter
+	byEnd := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+	e := expiry{at: slices.MinFunc(chain, byEnd).NotAfter}
+	if len(authorities) > 0 {
+		if last := slices.MaxFunc(authorities, byEnd).NotAfter; last.Before(e.at) {
+			return expiry{last, true}
 		}
-	}
-	var last time.Time
-	for _, c := range authorities {
-		if c.NotAfter.After(last) {
-			last = c.NotAfter
-		}
-	}
-	if len(authorities) > 0 && last.Before(e.at) {
-		return expiry{last, true}
 	}
 	return e
 }

@@ -40,17 +40,13 @@ func Open(ctx context.Context, config Config) (*Node, error) {
 
 func (c Config) withDefaults() Config {
 	for _, address := range []*string{&c.HTTP, &c.Admin, &c.Gossip, &c.RPC} {
-		if *address == "" {
-			*address = "127.0.0.1:0"
-		}
+		*address = cmp.Or(*address, "127.0.0.1:0")
 	}
 	c.Cluster, c.JoinTimeout = cmp.Or(c.Cluster, "weir"), cmp.Or(c.JoinTimeout, 10*time.Second)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.MaxBuckets == 0 {
 		c.MaxBuckets = bucketsOf(memoryLimit())
 	}
@@ -280,8 +276,5 @@ func advertised(host string, l net.Listener) string {
 		return ""
 	}
 	bound, port, _ := net.SplitHostPort(l.Addr().String())
-	if host == "" {
-		host = bound
-	}
-	return net.JoinHostPort(host, port)
+	return net.JoinHostPort(cmp.Or(host, bound), port)
 }

@@ -161,8 +161,7 @@ func (s *snapshots) content() string {
 
 // cause returns the text of an error without the path.
 func (s *snapshots) cause(err error) string {
-	var access *fs.PathError
-	if errors.As(err, &access) {
+	if access, ok := errors.AsType[*fs.PathError](err); ok {
 		return access.Err.Error()
 	}
 	if _, problem, found := strings.Cut(err.Error(), s.path+": "); found {

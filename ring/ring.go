@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -75,12 +76,8 @@ type Ring struct {
 // New listens for gossip. From here on others may find this node, but it looks for them only
 // in Join.
 func New(config Config) (*Ring, error) {
-	if config.Log == nil {
-		config.Log = slog.New(slog.DiscardHandler)
-	}
-	if config.FailAfter == 0 {
-		config.FailAfter = time.Second
-	}
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
+	config.FailAfter = cmp.Or(config.FailAfter, time.Second)
 	if config.LookupHost == nil {
 		config.LookupHost = net.DefaultResolver.LookupHost
 	}

@@ -116,14 +116,9 @@ func (r *roster) forget(name string, now time.Time) bool {
 	return true
 }
 
-// removeOldest removes and returns the key with the earliest time.
-func removeOldest[K comparable](times map[K]time.Time) (oldest K) {
-	first := true
-	for k, at := range times {
-		if first || at.Before(times[oldest]) {
-			oldest, first = k, false
-		}
-	}
+// removeOldest removes and returns the key with the earliest time. There must be one.
+func removeOldest[K comparable](times map[K]time.Time) K {
+	oldest := slices.MinFunc(slices.Collect(maps.Keys(times)), func(a, b K) int { return times[a].Compare(times[b]) })
 	delete(times, oldest)
 	return oldest
 }
@@ -146,11 +141,7 @@ func (r *roster) forgetOld(now time.Time) {
 func (r *roster) all() []Member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := make([]Member, 0, len(r.members))
-	for _, m := range r.members {
-		all = append(all, m)
-	}
-	return all
+	return slices.Collect(maps.Values(r.members))
 }
 
 // anyAlive reports whether there is a member that has not failed.

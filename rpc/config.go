@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -91,11 +92,7 @@ func (c Config) complete() Config {
 	if c.MaxInFlight <= 0 {
 		c.MaxInFlight = 4096
 	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
-	if c.Stats == nil {
-		c.Stats = new(Stats)
-	}
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Stats = cmp.Or(c.Stats, new(Stats))
 	return c
 }

@@ -150,16 +150,15 @@ func (l *link) abandon(c *call) bool {
 
 // run returns once the link has ended, and all its goroutines have.
 func (l *link) run() {
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
+	var writing sync.WaitGroup
+	writing.Go(func() {
 		if err := l.w.run(); err != nil {
 			l.fail(l.client.error(CodeUnavailable, "connection lost", err))
 		}
-	}()
+	})
 	l.fail(l.read())
 	l.w.finish()
-	<-written
+	writing.Wait()
 }
 
 // fail ends the link and all its calls. The first error wins.

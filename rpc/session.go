@@ -34,9 +34,8 @@ func (ss *session) run() {
 	if !ss.greet() {
 		return
 	}
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
+	var writing sync.WaitGroup
+	writing.Go(func() {
 		if err := ss.w.run(); err != nil {
 			if errors.Is(err, os.ErrDeadlineExceeded) {
 				ss.warn("a node does not read the answers to its calls; its connection is closed", err)
@@ -44,12 +43,12 @@ func (ss *session) run() {
 			ss.cancel()
 			_ = ss.nc.Close() // ends the reader
 		}
-	}()
+	})
 	ss.read()
 	ss.cancel()
 	ss.waiting.Wait()
 	ss.w.finish()
-	<-written
+	writing.Wait()
 }
 
 // greet does the handshake and reports whether it succeeded.

@@ -3,6 +3,7 @@ package faults
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -86,10 +87,7 @@ func (b *Board) Has(kind Kind) bool {
 func (b *Board) List() []Fault {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	list := make([]Fault, 0, len(b.faults))
-	for _, f := range b.faults {
-		list = append(list, f)
-	}
+	list := slices.AppendSeq([]Fault{}, maps.Values(b.faults))
 	slices.SortFunc(list, func(a, b Fault) int { return cmp.Compare(a.Kind, b.Kind) })
 	return list
 }

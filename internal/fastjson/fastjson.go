@@ -13,6 +13,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"unsafe"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -55,11 +56,7 @@ type Requests struct {
 
 // Next appends an empty request to the list.
 func (r *Requests) Next() *Request {
-	if len(r.List) < cap(r.List) {
-		r.List = r.List[:len(r.List)+1]
-	} else {
-		r.List = append(r.List, Request{})
-	}
+	r.List = slices.Grow(r.List, 1)[:len(r.List)+1] // an earlier request keeps its memory
 	next := &r.List[len(r.List)-1]
 	next.Request, next.Err = policy.Request{}, nil
 	return next
