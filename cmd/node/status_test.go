@@ -2,12 +2,14 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"weir/internal/nodetest"
 	"weir/internal/program"
+	"weir/internal/testclock"
 	"weir/node"
 	"weir/policy"
 	"weir/ring"
@@ -17,7 +19,7 @@ import (
 func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 	t.Parallel()
 	rules, other := nodetest.DefaultPolicy(t), nodetest.ParsePolicy(t, "version: 1\nbuckets: {a: {limit: 20, window: 10h}}\n")
-	c := nodetest.Start(t, 0, rules, nil)
+	c := nodetest.Start(t, 0, rules, testclock.New()) // no bucket expires
 	add := func(name, version string, p *policy.Policy) {
 		t.Helper()
 		c.Add(func(config *program.Config) {
@@ -41,8 +43,10 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 	table := func(t *testing.T, status int, note string, rows func() string) {
 		t.Helper()
 		quiet := func() bool {
-			r := one.Cluster().Replication()
-			return r.Lag == 0 && r.Moving == 0
+			return !slices.ContainsFunc(c.Nodes, func(n *node.Node) bool {
+				r := n.Cluster().Replication()
+				return r.Lag != 0 || r.Moving != 0 || r.Held != one.Cluster().View().Owned(n.Self().Name)
+			})
 		}
 		nodetest.Eventually(t, "nothing moves", quiet)
 		stats := one.Cluster().Stats()

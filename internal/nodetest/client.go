@@ -17,6 +17,10 @@ import (
 	"weir/internal/yamljson"
 )
 
+// IdleTimeout is for HTTP transports. They may open a connection that they do not need. A node closes
+// it with a 408 after ten seconds, which could cross with a call.
+const IdleTimeout = time.Second
+
 // Client asks nodes over HTTP, each call another one. The test fails if an answer is not as
 // openapi.yaml describes it.
 type Client struct {
@@ -39,7 +43,7 @@ func clientOf(t testing.TB, document func() (*apitest.Document, error), nodes fu
 		t.Fatal(err)
 	}
 	checked := &apitest.Transport{
-		Next: &http.Transport{MaxIdleConnsPerHost: 128}, Document: d,
+		Next: &http.Transport{MaxIdleConnsPerHost: 128, IdleConnTimeout: IdleTimeout}, Document: d,
 		Report: func(err error) { t.Errorf("not as openapi.yaml says: %v", err) },
 	}
 	c := &Client{T: t, HTTP: &http.Client{Transport: checked}, nodes: nodes}

@@ -150,6 +150,7 @@ func (p *Credentials) Client(cas ...*Authority) *http.Client {
 		pool.AddCert(ca.cert)
 	}
 	c := &http.Client{Timeout: 30 * time.Second, Transport: &http.Transport{
+		IdleConnTimeout:     IdleTimeout,
 		MaxIdleConnsPerHost: 16, TLSClientConfig: &tls.Config{RootCAs: pool, ServerName: "weir.test"},
 	}}
 	p.T.Cleanup(c.CloseIdleConnections)

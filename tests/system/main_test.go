@@ -3,7 +3,6 @@
 package system
 
 import (
-	"flag"
 	"os"
 	"os/exec"
 	"strings"
@@ -13,10 +12,7 @@ import (
 	"weir/internal/nodetest"
 )
 
-func TestMain(m *testing.M) {
-	flag.Set("test.parallel", "8") // most tests wait most of the time
-	nodetest.Main(m)
-}
+func TestMain(m *testing.M) { nodetest.Main(m) }
 
 // needs skips the test if one of the programs is not installed. scripts/test installs them.
 func needs(t *testing.T, programs ...string) {
