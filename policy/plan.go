@@ -50,7 +50,10 @@ func (p *Plan) Reset() {
 // of type *FieldError, the plan has no checks.
 func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 	if err := req.check(p.Credentials); err != nil {
-		if params := withoutEmpty(req.Params); p.hasKeys && len(params) < len(req.Params) { // a key may be optional
+		if !p.hasKeys || len(req.Params) > maxParams {
+			return err
+		}
+		if params := withoutEmpty(req.Params); len(params) < len(req.Params) { // a key may be optional
 			without := *req
 			without.Params = params
 			return p.Plan(plan, keys, &without)
