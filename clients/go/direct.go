@@ -31,7 +31,7 @@ const (
 // pool is therefore for calls that may be repeated.
 type directPool struct {
 	dial          func(context.Context) (net.Conn, error)
-	avoid         func(net.Conn) // is told of connections that fail
+	avoid         func(net.Conn) // called for each failed connection
 	before, after string         // the head of a request: up to the path, and from there to the length
 
 	mu   sync.Mutex

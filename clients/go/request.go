@@ -15,7 +15,7 @@ type Request struct {
 	Method     string            `json:"method,omitempty"`      // such as GET
 	Path       string            `json:"path,omitempty"`        // still escaped; weir finds its route and parameters
 	Buckets    []string          `json:"buckets,omitempty"`     // names from the policy
-	Params     map[string]string `json:"params,omitempty"`      // from the path or elsewhere; values must not be empty
+	Params     map[string]string `json:"params,omitempty"`      // from the path or elsewhere; leave out empty values
 	When       []string          `json:"when,omitempty"`        // conditions that are true, for buckets declared as name?condition
 	Email      string            `json:"email,omitempty"`       // the address that the request concerns, for buckets keyed by e-mail
 	Action     Action            `json:"action,omitempty"`      // Take, Peek, Charge, Refund, Reset, Release or Renew

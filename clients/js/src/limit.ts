@@ -56,7 +56,7 @@ export function excuses(method: string, header: (name: string) => unknown): { op
 
 const uncounted = { headers: {}, effects: [], degraded: false, buckets: [] };
 
-/** Refuses a request whose route cannot be told from its path. */
+/** Refuses a request with a malformed or ambiguous path. */
 export const badPath: Refused = { ...uncounted, allowed: false, status: 400, body: { code: "BAD_REQUEST", message: "The path is malformed." } };
 
 const warnOfAddress = warner("get a 403");
