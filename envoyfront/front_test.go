@@ -83,6 +83,14 @@ func TestChargesForASilentOwnerAreLimitedButNotRepeated(t *testing.T) {
 	})
 }
 
+func TestDescriptorsWithPlentyOfHitsTakeOneRoundTrip(t *testing.T) {
+	virtually(t, "- {key: a, rate_limit: {unit: hour, requests_per_unit: 1000}}", func(w *world) {
+		w.burst("a=#", time.Second) // connects the nodes
+		w.latency.Store(int64(time.Millisecond))
+		w.same("two descriptors", w.burst("a=x# | a=y#", time.Second), "30 allowed in 2ms")
+	})
+}
+
 func TestCodecRefusesHugeRequestsBeforeDecoding(t *testing.T) {
 	request := new(rls.RateLimitRequest)
 	err := newCodec().Unmarshal(mem.BufferSlice{mem.SliceBuffer(bytes.Repeat([]byte("\x12\x02\x0a\x00"), 8001))}, request)

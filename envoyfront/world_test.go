@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -37,6 +38,7 @@ type world struct {
 	front   *Front
 	conn    *grpc.ClientConn
 	client  rls.RateLimitServiceClient
+	latency atomic.Int64 // between nodes
 }
 
 // fixedMembers is a membership that never changes.
@@ -60,7 +62,12 @@ func virtually(t *testing.T, rules string, test func(w *world)) {
 
 func newWorld(t *testing.T, rules string) *world {
 	w := &world{t: t, net: fabric.New(), clock: testclock.New()}
-	w.net.Delay = func(_, _ string) time.Duration { return 0 }
+	w.net.Delay = func(from, to string) time.Duration {
+		if from == "gateway" || to == "gateway" {
+			return 0
+		}
+		return time.Duration(w.latency.Load())
+	}
 	var err error
 	w.limiter, err = limiter.New(limiter.Config{
 		Policy: w.parse(policy.Policy{}, rules), Keys: policy.NewKeys([16]byte{}, ring.Partitions), Cluster: w.startCluster(), Now: w.clock.Now,

@@ -39,9 +39,11 @@ func (s *Scarce) note(t *Txn) {
 
 // guardable reports whether the bucket is large, and a refund undoes the check.
 func guardable(c *leaky.Check) bool {
-	kind := c.Rule.Kind()
-	return (kind == leaky.Bucket || kind == leaky.Meter || kind == leaky.Period) &&
-		!c.PeekOnly && !c.Shadow && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty
+	switch c.Rule.Kind() {
+	case leaky.Bucket, leaky.Meter, leaky.ShortMeter, leaky.Period:
+		return !c.PeekOnly && !c.Shadow && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty
+	}
+	return false
 }
 
 func guard(c leaky.Check) leaky.Check {
