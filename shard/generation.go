@@ -49,12 +49,17 @@ func newGeneration(words int) *generation {
 	return &generation{slots: make([]slot, n), maxClaims: int64(n) * 3 / 4}
 }
 
+// start returns the index at which a probe for the fingerprint begins.
+func (g *generation) start(fingerprint uint64) int {
+	i, _ := bits.Mul64(fingerprint*spread, uint64(len(g.slots)))
+	return int(i)
+}
+
 // find returns the slot of the fingerprint, or the empty slot to claim for it. It returns
 // nil if the search must continue in the next generation.
 func (g *generation) find(fingerprint uint64) (s *slot, found bool) {
 	slots := g.slots
-	home, _ := bits.Mul64(fingerprint*spread, uint64(len(slots)))
-	for i := int(home); ; {
+	for i := g.start(fingerprint); ; {
 		s := &slots[i]
 		switch s.fingerprint.Load() {
 		case fingerprint:

@@ -83,3 +83,29 @@ func heap() int64 {
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
 }
+
+// A backup only sets words. Each further generation would slow down every later one.
+func TestSetCompletesRebuilds(t *testing.T) {
+	table := shard.NewTable(shard.NewRoom(0))
+	for i := range int64(10_000) {
+		now := t0 + i*int64(time.Millisecond)
+		table.Set(uint64(i+1), leaky.Word(now+int64(10*time.Millisecond)), now)
+		if n := table.Generations(); n > 2 {
+			t.Fatalf("%d generations after %d words", n, i+1)
+		}
+	}
+}
+
+func TestExpiredWordsTakeLittleOfASmallRoom(t *testing.T) {
+	r := rule(t, 1, time.Millisecond)
+	for capacity, want := range map[int64]int{10_000: 6, 1 << 19: 24, 1 << 30: 48, 0: 48} {
+		table, most := shard.NewTable(shard.NewRoom(capacity)), 0
+		for i := range int64(1000) {
+			table.Take(&leaky.Check{Fingerprint: uint64(2*i + 2), Rule: r, Cost: 1}, t0+i*int64(time.Second))
+			most = max(most, table.Len())
+		}
+		if most != want {
+			t.Errorf("room for %d: held %d words at most, want %d", capacity, most, want)
+		}
+	}
+}

@@ -42,7 +42,7 @@ func (t *Table) Clear() {
 func (t *Table) grow(g *generation, now int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.open(g, now)
+	t.open(g, t.room.leastGrowth(), now)
 	t.moveSome(stride, now)
 }
 
@@ -59,12 +59,12 @@ func (t *Table) help(now int64) {
 // the mutex, as for all functions below.
 func (t *Table) rebuild(now int64) {
 	t.moveAll(now)
-	t.open(t.first.Load(), now)
+	t.open(t.first.Load(), 0, now)
 	t.moveAll(now)
 }
 
-// open adds a next generation of the right size, if there is none yet.
-func (t *Table) open(g *generation, now int64) {
+// open adds a next generation for the live words, but for no fewer than least, if there is none yet.
+func (t *Table) open(g *generation, least int, now int64) {
 	if g.next.Load() != nil {
 		return
 	}
@@ -72,7 +72,7 @@ func (t *Table) open(g *generation, now int64) {
 	for each := t.first.Load(); each != nil; each = each.next.Load() {
 		live += each.count(now)
 	}
-	g.next.Store(newGeneration(live))
+	g.next.Store(newGeneration(max(live, least)))
 }
 
 // moveAll completes every rebuild, so that one generation remains.
@@ -145,7 +145,7 @@ func (t *Table) carry(g *generation, fingerprint uint64, word leaky.Word, now in
 		case storeDone, storeNew:
 			return
 		case storeGrow:
-			t.open(p.generation, now)
+			t.open(p.generation, 0, now)
 		}
 	}
 }

@@ -128,3 +128,14 @@ func (r *Room) signalFull() {
 	default: // the last value has not been received yet
 	}
 }
+
+// leastGrowth returns the fewest words for which a full table grows. If its buckets expire within
+// milliseconds, it would otherwise be rebuilt after every few insertions. Expired buckets take room until
+// then, so a thousand such tables together get at most a twentieth of it.
+func (r *Room) leastGrowth() int {
+	const most = 32
+	if capacity := r.Capacity(); capacity > 0 {
+		return int(min(most, capacity>>15))
+	}
+	return most
+}

@@ -182,6 +182,14 @@ func (t *Table) Get(fingerprint uint64) leaky.Word {
 	return t.first.Load().locate(valid(fingerprint)).word
 }
 
+// Prefetch starts to load the bucket's slot into the processor's cache, and does not wait for it. Call it
+// for all buckets of a batch before using the first, so that their cache misses overlap.
+func (t *Table) Prefetch(fingerprint uint64) {
+	for g := t.first.Load(); g != nil; g = g.next.Load() {
+		g.slots[g.start(fingerprint)].fingerprint.Load() // the compiler keeps atomic loads
+	}
+}
+
 // Merge merges a copy of a bucket's word into the table. It ignores expired words.
 func (t *Table) Merge(fingerprint uint64, word leaky.Word, now int64) {
 	if leaky.Expired(word, now) {
@@ -238,10 +246,13 @@ func (t *Table) replace(fingerprint uint64, now int64, f func(leaky.Word) leaky.
 			return next
 		}
 		switch t.store(p, fingerprint, next, copied) {
-		case storeDone, storeNew:
+		case storeDone:
+			return next
+		case storeNew:
+			t.moveSome(stride, now)
 			return next
 		case storeGrow:
-			t.open(p.generation, now)
+			t.open(p.generation, t.room.leastGrowth(), now)
 		}
 	}
 }
