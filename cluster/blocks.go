@@ -14,7 +14,12 @@ import (
 
 // Blocked returns the remaining duration of the caller's block, or 0. A caller is given by its hash.
 // Every node has all blocks, so this needs no call.
-func (c *Cluster) Blocked(caller uint64) time.Duration { return c.blocks.Remaining(caller, c.clock()) }
+func (c *Cluster) Blocked(caller uint64) time.Duration {
+	if c.blocks.Remaining(caller, 0) == 0 { // most callers never had a block, which saves reading the clock
+		return 0
+	}
+	return c.blocks.Remaining(caller, c.clock())
+}
 
 // Block is one blocked caller.
 type Block struct {

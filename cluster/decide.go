@@ -148,6 +148,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 // While a partition moves, this node may hold it without owning it. Then it asks the owner first,
 // so that the usual forwarded group does not need the partition's lock here.
 func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memory) []*group {
+	c.prefetch(groups)
 	at, placement := c.clock(), c.peers.Placement()
 	inOrder := true
 	var local, forwarded int64

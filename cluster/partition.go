@@ -98,6 +98,20 @@ func (p *partition) decideNow(action leaky.Action, checks []leaky.Check, results
 	return true
 }
 
+// prefetch starts to load the buckets of the groups whose partitions this node owns.
+func (c *Cluster) prefetch(groups [][]leaky.Check) {
+	placement := c.peers.Placement()
+	for _, checks := range groups {
+		if len(checks) == 0 || !placement.Owns(checks[0].Partition, c.self) {
+			continue
+		}
+		table := c.partitions[checks[0].Partition].Table()
+		for i := range checks {
+			table.Prefetch(checks[i].Fingerprint)
+		}
+	}
+}
+
 func hasSlots(checks []leaky.Check) bool {
 	for i := range checks {
 		if checks[i].Rule.Kind() == leaky.Slots {

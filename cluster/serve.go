@@ -27,6 +27,7 @@ func (h handler) Decide(_ context.Context, _ rpc.Node, req *rpc.DecideRequest, r
 			}
 		}
 	}
+	h.prefetch(req.Groups)
 	at := h.clock()
 	for i, checks := range req.Groups {
 		result := reply.Add()

@@ -89,10 +89,10 @@ func TestUnreachableBackupIsReplaced(t *testing.T) {
 	h.lose = func(m packet) bool { return m.from == "A" && m.to == "B" }
 	h.take("A", 2, 5)
 	h.run(2900 * time.Millisecond)
-	expect(t, "changes that A keeps for B", len(h.nodes["A"].p.lease.backup.dirty), 1)
+	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.backup.dirty.count(), 1)
 	h.run(500 * time.Millisecond)
 	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, id("C"))
-	expect(t, "changes that A keeps for C", len(h.nodes["A"].p.lease.backup.dirty), 0)
+	expect(t, "changes that A keeps for C", h.nodes["A"].p.lease.backup.dirty.count(), 0)
 	expect(t, "units at C", h.units("C", 1)+h.units("C", 2), 8)
 	h.lose = nil
 	h.run(time.Second)
@@ -107,7 +107,7 @@ func TestHolderCollectsNothingForAnUnreachableBackup(t *testing.T) {
 	h.lose = func(m packet) bool { return m.to == "B" }
 	h.run(3200 * time.Millisecond)
 	h.take("A", 1, 5)
-	expect(t, "changes that A keeps for B", len(h.nodes["A"].p.lease.backup.dirty), 0)
+	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.backup.dirty.count(), 0)
 	expect(t, "no backup", h.nodes["A"].p.Status(h.now).Unreplicated, true)
 	h.lose = nil
 	h.run(time.Second)

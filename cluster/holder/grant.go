@@ -34,14 +34,11 @@ func (p *Partition) handOver(owner rpc.Node) {
 		return
 	}
 	s := &l.backup
-	if len(s.dirty) > rpc.MaxWords {
+	if s.dirty.count() > rpc.MaxWords {
 		p.sendUpdate(s)
 		return
 	}
 	// The owner ignores an update that arrives after the grant, so the grant repeats its words.
-	for fingerprint := range s.dirty {
-		s.dirty[fingerprint] = 0
-	}
 	words := s.collect(p.table, p.nextNumber(), p.now, rpc.MaxWords)
 	p.role, p.holder, p.ableSince = roleGranting, owner, p.now
 	p.epoch++

@@ -53,7 +53,7 @@ func (p *Partition) maintainLease() {
 		p.handOver(want)
 	}
 	if s := &l.backup; p.role == roleHolder && s.exists() && !s.revoked && s.to != l.next.to {
-		if s.overdue(p.now) || s.inFlight == 0 && len(s.dirty) > 0 && p.now-s.sentAt >= int64(MinBeat) {
+		if s.overdue(p.now) || s.inFlight == 0 && !s.dirty.empty() && p.now-s.sentAt >= int64(MinBeat) {
 			p.sendUpdate(s)
 		}
 	}
@@ -101,15 +101,15 @@ func (p *Partition) buildBackup() {
 	if s.inFlight != 0 && !s.overdue(p.now) {
 		return
 	}
-	if !s.begun || len(s.dirty) > rpc.MaxWords {
-		if p.peers.copying.allow(p.now, min(len(s.dirty), batchWords)) {
+	if !s.begun || s.dirty.count() > rpc.MaxWords {
+		if p.peers.copying.allow(p.now, min(s.dirty.count(), batchWords)) {
 			p.sendUpdate(s)
 		}
 		return
 	}
 	if l.backup.exists() && l.backup.to != s.to && !l.backup.revoked {
 		p.revoke()
-		if len(s.dirty) > 0 && p.now-s.sentAt >= int64(Beat) {
+		if !s.dirty.empty() && p.now-s.sentAt >= int64(Beat) {
 			p.sendUpdate(s)
 		}
 		return
@@ -186,11 +186,11 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 		return
 	}
 	l := &p.lease
-	dirty := len(l.next.dirty)
+	sent := l.next.dirty.sent()
 	switch {
 	case from == l.backup.to && l.backup.acknowledge(m.Number, p.now):
 	case from == l.next.to && l.next.acknowledge(m.Number, p.now):
-		p.out.Copied += dirty - len(l.next.dirty)
+		p.out.Copied += sent
 		if l.next.makesBackup {
 			if l.backup.exists() && l.backup.to != from {
 				l.obsolete[l.backup.to] = 0

@@ -25,7 +25,7 @@ func (p *Partition) sendMerge() {
 	switch {
 	case s.inFlight != 0 && !s.overdue(p.now):
 		return
-	case len(s.dirty) == 0:
+	case s.dirty.empty():
 		*s, p.copy.restored = stream{}, false // the holder has everything, or it has expired
 		return
 	}
@@ -81,7 +81,7 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 // markAll marks every bucket of the table for sending.
 func (p *Partition) markAll(s *stream) {
 	p.table.Range(p.clock(), func(fingerprint uint64, _ leaky.Word) bool {
-		s.dirty[fingerprint] = 0
+		s.dirty.add(fingerprint)
 		return true
 	})
 }
@@ -95,7 +95,7 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	}
 	p.local.Merge(fingerprint, p.table.Get(fingerprint), at)
 	if p.localStream.exists() {
-		p.localStream.dirty[fingerprint] = 0
+		p.localStream.dirty.add(fingerprint)
 	}
 	return p.local
 }
@@ -140,13 +140,13 @@ func (p *Partition) sendLocal() {
 	case s.to != to:
 		*s = newStream(to)
 		p.local.Range(p.clock(), func(fingerprint uint64, _ leaky.Word) bool {
-			s.dirty[fingerprint] = 0
+			s.dirty.add(fingerprint)
 			return true
 		})
 	case s.inFlight != 0 && !s.overdue(p.now):
 		return
 	}
-	if len(s.dirty) == 0 {
+	if s.dirty.empty() {
 		p.dropLocal()
 		return
 	}

@@ -211,9 +211,7 @@ func (p *Partition) begin() {
 func (p *Partition) stepDown(to claim, tookOver bool) {
 	merging := newStream(to.node)
 	if backup := &p.lease.backup; tookOver && backup.to == to.node {
-		for fingerprint := range backup.dirty {
-			merging.dirty[fingerprint] = 0
-		}
+		merging.dirty = backup.dirty
 	} else {
 		p.markAll(&merging)
 	}

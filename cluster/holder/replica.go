@@ -164,6 +164,9 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 
 // store replaces buckets by those of the message.
 func (p *Partition) store(m *rpc.Message) {
+	for _, w := range m.Words {
+		p.table.Prefetch(w.Fingerprint)
+	}
 	at := p.clock()
 	for _, w := range m.Words {
 		p.table.Set(w.Fingerprint, w.Word, at)

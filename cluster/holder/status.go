@@ -26,7 +26,7 @@ func (p *Partition) Status(now int64) Status {
 	if p.role == roleHolder {
 		b := &p.lease.backup
 		s.Unreplicated = !b.exists() || b.revoked
-		s.BackupLags = b.exists() && len(b.dirty) > 0
+		s.BackupLags = b.exists() && !b.dirty.empty()
 		s.Admitted = b.admitted
 		if want, _ := p.backupPlace(); b.changedAt != 0 && (b.exists() || !want.IsZero()) {
 			s.Lag = time.Duration(now - b.changedAt)
@@ -38,8 +38,7 @@ func (p *Partition) Status(now int64) Status {
 // BackupHas reports whether the backup has the present state of the bucket. It is also true if
 // there is no backup.
 func (p *Partition) BackupHas(fingerprint uint64) bool {
-	_, dirty := p.lease.backup.dirty[fingerprint]
-	return !dirty
+	return !p.lease.backup.dirty.has(fingerprint)
 }
 
 // BatchNumber returns the number of the last message to a copy, for [Partition.Replicated].
@@ -50,7 +49,7 @@ func (p *Partition) BatchNumber() uint64 { return p.number }
 // bucket changes all the time.
 func (p *Partition) Replicated(number uint64) bool {
 	b := &p.lease.backup
-	return !b.exists() || b.acknowledged > number || len(b.dirty) == 0
+	return !b.exists() || b.acknowledged > number || b.dirty.empty()
 }
 
 // Flush sends changes to the backup without waiting for the next beat.
@@ -61,7 +60,7 @@ func (p *Partition) Flush(now int64, out *Out) {
 }
 
 func (p *Partition) flush() {
-	if b := &p.lease.backup; p.role == roleHolder && b.exists() && b.inFlight == 0 && len(b.dirty) > 0 {
+	if b := &p.lease.backup; p.role == roleHolder && b.exists() && b.inFlight == 0 && !b.dirty.empty() {
 		p.sendUpdate(b)
 	}
 }

@@ -94,7 +94,7 @@ func (p *Partition) IdleUntil() int64 {
 	case roleHolder:
 		want, owns := p.backupPlace()
 		b := &p.lease.backup
-		sent := want.IsZero() || len(b.dirty) == 0 && b.inFlight == 0 && p.peers.inView(want)
+		sent := want.IsZero() || b.dirty.empty() && b.inFlight == 0 && p.peers.inView(want)
 		if owns && sent && b.to == want && b.revocation == 0 && len(p.lease.obsolete) == 0 {
 			return math.MaxInt64
 		}

@@ -1,7 +1,6 @@
 package holder
 
 import (
-	"maps"
 	"time"
 
 	"weir/rpc"
@@ -9,7 +8,6 @@ import (
 )
 
 const (
-	smallMap   = 64   // a map that never held more entries is not worth replacing
 	batchWords = 1024 // in one batch; the last one before a handover may have rpc.MaxWords
 	minTimeout = 100 * time.Millisecond
 	maxTimeout = 800 * time.Millisecond // after repeated losses; a slow copy can raise it further
@@ -25,12 +23,11 @@ const (
 // increase.
 type stream struct {
 	to       rpc.Node
-	dirty    map[uint64]uint64 // fingerprints to send, and the last batch with each, or 0
-	maxDirty int               // the largest size of this map; Go's maps do not shrink
-	inFlight uint64            // number of the unacknowledged batch, 0 if there is none
-	sentAt   int64             // when it was sent
-	timeout  time.Duration     // until it is repeated
-	begun    bool              // a batch was acknowledged
+	dirty    changes
+	inFlight uint64        // number of the unacknowledged batch, 0 if there is none
+	sentAt   int64         // when it was sent
+	timeout  time.Duration // until it is repeated
+	begun    bool          // a batch was acknowledged
 
 	makesBackup bool   // the batch in flight makes its receiver the backup
 	completing  bool   // such a batch was sent to a future backup, which may have it
@@ -48,7 +45,7 @@ type stream struct {
 }
 
 func newStream(to rpc.Node) stream {
-	return stream{to: to, dirty: make(map[uint64]uint64), timeout: minTimeout}
+	return stream{to: to, timeout: minTimeout}
 }
 
 func (s *stream) exists() bool { return !s.to.IsZero() }
@@ -56,7 +53,7 @@ func (s *stream) exists() bool { return !s.to.IsZero() }
 // change notes that a bucket has changed.
 func (s *stream) change(fingerprint uint64, units, now int64) {
 	if s.exists() {
-		s.dirty[fingerprint] = 0
+		s.dirty.add(fingerprint)
 	}
 	s.admitted += units
 	if s.changedAt == 0 {
@@ -84,15 +81,15 @@ func (s *stream) collect(from *shard.Table, number uint64, now int64, most int) 
 	case s.overdue(now) && s.timeout < maxTimeout:
 		s.timeout = min(2*s.timeout, maxTimeout)
 	}
-	words := make([]rpc.Word, 0, min(most, len(s.dirty)))
-	for fingerprint := range s.dirty {
-		if len(words) == most {
-			break
-		}
-		words = append(words, rpc.Word{Fingerprint: fingerprint, Word: from.Get(fingerprint)})
-		s.dirty[fingerprint] = number
+	fingerprints, all := s.dirty.batch(most)
+	for _, fingerprint := range fingerprints {
+		from.Prefetch(fingerprint)
 	}
-	s.inFlight, s.sentAt, s.carried, s.carriesAll = number, now, 0, len(words) == len(s.dirty)
+	words := make([]rpc.Word, len(fingerprints))
+	for i, fingerprint := range fingerprints {
+		words[i] = rpc.Word{Fingerprint: fingerprint, Word: from.Get(fingerprint)}
+	}
+	s.inFlight, s.sentAt, s.carried, s.carriesAll = number, now, 0, all
 	if s.carriesAll { // otherwise it is not known which units the words contain
 		s.carried = s.admitted
 	}
@@ -109,17 +106,7 @@ func (s *stream) acknowledge(number uint64, now int64) bool {
 		s.measure(number, now)
 		return false
 	}
-	s.maxDirty = max(s.maxDirty, len(s.dirty))
-	for fingerprint, carrier := range s.dirty {
-		if carrier == number {
-			delete(s.dirty, fingerprint)
-		}
-	}
-	if s.maxDirty > smallMap && (len(s.dirty) == 0 || s.makesBackup) {
-		smaller := make(map[uint64]uint64, len(s.dirty))
-		maps.Copy(smaller, s.dirty)
-		s.dirty, s.maxDirty = smaller, len(smaller)
-	}
+	s.dirty.acknowledge()
 	if s.carriesAll {
 		s.acknowledged = number
 	}
@@ -127,7 +114,7 @@ func (s *stream) acknowledge(number uint64, now int64) bool {
 	s.admitted -= s.carried
 	s.carried = 0
 	switch {
-	case len(s.dirty) == 0:
+	case s.dirty.empty():
 		s.changedAt = 0
 	case s.carriesAll:
 		s.changedAt = s.sentAt

@@ -42,18 +42,18 @@ func TestStreamWaitsForASlowReceiver(t *testing.T) {
 			arrives := map[int64]uint64{} // answers in flight
 			s.change(1, 1, 0)
 			now, sent := int64(0), 0
-			for ; len(s.dirty) > 0 && now <= int64(limit); now += int64(time.Millisecond) {
+			for ; !s.dirty.empty() && now <= int64(limit); now += int64(time.Millisecond) {
 				if number, ok := arrives[now]; ok {
 					s.acknowledge(number, now)
 				}
-				if s.inFlight == 0 && len(s.dirty) > 0 || s.overdue(now) {
+				if s.inFlight == 0 && !s.dirty.empty() || s.overdue(now) {
 					s.collect(table, s.inFlight+1, now, batchWords)
 					if sent++; sent > lost {
 						arrives[now+int64(answers)] = s.inFlight
 					}
 				}
 			}
-			if len(s.dirty) > 0 {
+			if !s.dirty.empty() {
 				t.Errorf("no acknowledgement counts within %[2]s if the receiver needs %[1]s and %[3]d batches are lost", answers, limit, lost)
 			}
 		}
@@ -81,20 +81,20 @@ func TestStreamFreesItsMemory(t *testing.T) {
 	for i := range all {
 		all[i] = newStream(id("B"))
 		for fingerprint := range uint64(buckets) {
-			all[i].dirty[fingerprint+1] = 0
+			all[i].dirty.add(fingerprint + 1)
 		}
 	}
 	table := shard.NewTable(shard.NewRoom(0))
 	before := heapInUse()
 	for i := range all {
 		s := &all[i]
-		for number := uint64(1); len(s.dirty) > 0; number++ {
+		for number := uint64(1); !s.dirty.empty(); number++ {
 			s.collect(table, number, firstTime, batchWords)
 			s.acknowledge(number, firstTime)
 		}
 	}
-	if freed := before - heapInUse(); freed < 16*streams*buckets { // two numbers for each bucket
-		t.Errorf("%d bytes were freed, want at least 16 for each of %d buckets", freed, streams*buckets)
+	if freed := before - heapInUse(); freed < 8*streams*buckets { // a fingerprint for each bucket
+		t.Errorf("%d bytes were freed, want at least 8 for each of %d buckets", freed, streams*buckets)
 	}
 	runtime.KeepAlive(all)
 }

@@ -278,7 +278,7 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 			}
 			spent := w.spent(k, q.table.Get(k.fingerprint))
 			most = max(most, spent)
-			_, dirty := q.lease.backup.dirty[k.fingerprint]
+			dirty := q.lease.backup.dirty.has(k.fingerprint)
 			acknowledged := w.oneSide && q.role == roleHolder && q.lease.backup.to == n.id && !dirty && n.followed[p.id] == other.id
 			if spent > mine && (w.graceful || acknowledged) {
 				w.fault("%s opens partition %d: it knows %d units of key %d, but %s knows %d", n.id.Name, p.id, mine, k.fingerprint, other.id.Name, spent)
