@@ -33,9 +33,9 @@ export interface ClientOptions {
    * seconds, except with `throw`.
    */
   onAway?: (error: AwayError) => void;
-  /** Sends the calls. The default is Node's HTTP client, and on other platforms their `fetch`. */
+  /** Sends the calls. The default is Node's sockets or its HTTP client, and on other platforms their `fetch`. */
   fetch?: typeof fetch;
-  /** Sends the calls with less CPU time, unless `fetch` is set: an `Agent` of undici 7. It must not retry. */
+  /** Sends the calls, unless `fetch` is set: an `Agent` of undici 7, as for a proxy or TLS. It must not retry. */
   dispatcher?: Dispatcher;
 }
 

@@ -1,14 +1,32 @@
 /// <reference types="node" />
+import { hasSubscribers } from "node:diagnostics_channel";
 import http from "node:http";
 import https from "node:https";
 import { urlToHttpOptions } from "node:url";
 import type { Connect } from "./connect.js";
 import { poolOf } from "./pool.js";
+import { connectSocket } from "./socket.js";
 import { startTimeout } from "./timeout.js";
 import { NotProcessed } from "./unprocessed.js";
 
-/** Makes calls with Node's HTTP client, which needs about half the processor time of Node's `fetch`. */
+/** Makes calls directly on sockets, unless they need TLS, or a tracer, mock or proxy expects them in Node's HTTP client. */
 export const connect: Connect = (url, headers) => {
+  const send = connectHTTP(url, headers);
+  if (url.startsWith("https:") || isReplaced(http.request)) return send;
+  const sendDirectly = connectSocket(url, headers);
+  return (path, body, ms) => (channels.some(hasSubscribers) ? send : sendDirectly)(path, body, ms);
+};
+
+/** Node's HTTP client reports its calls on these channels. */
+const channels = ["request.created", "request.start", "request.error", "response.finish"].map((event) => `http.client.${event}`);
+
+/** Reports whether a function differs from Node's own. If Node changes its own, calls merely take longer. */
+function isReplaced(request: typeof http.request): boolean {
+  return !/^function request\([\w, ]*\) {\s*return new ClientRequest\([\w, ]*\);\s*}$/.test(Function.prototype.toString.call(request));
+}
+
+/** Makes calls with Node's HTTP client, which needs about half the processor time of Node's `fetch`. */
+const connectHTTP: Connect = (url, headers) => {
   const [{ request }, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
   const pool = poolOf(new URL(url));
   const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent: pool.agent };

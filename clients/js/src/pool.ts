@@ -3,6 +3,10 @@ import dns from "node:dns";
 import http from "node:http";
 import https from "node:https";
 import type { LookupFunction } from "node:net";
+import type { Connection } from "./socket.js";
+
+/** Proxies and nodes close idle connections. The client closes them first, so that it never uses a closing connection. */
+export const idleTimeout = 4000;
 
 const pools = new Map<string, Pool>();
 
@@ -16,20 +20,21 @@ export function poolOf({ origin, protocol }: URL): Pool {
 /** The connections to one origin. It may stand for several nodes, as a load balancer or as a name with several addresses. */
 export class Pool {
   readonly agent: http.Agent;
+  readonly idle: Connection[] = []; // beside those of the agent, the latest last
   #failed: string[] = []; // IP addresses, the latest last
 
   constructor(Agent: typeof http.Agent) {
-    // Proxies and nodes close idle connections. The client closes them first, so that it never uses a closing connection.
-    this.agent = new Agent({ keepAlive: true, timeout: 4000, lookup: this.#lookup });
+    this.agent = new Agent({ keepAlive: true, timeout: idleTimeout, lookup: this.lookup });
   }
 
   /** Makes the next call open a new connection, if possible to another IP address. Idle ones may lead to the failed node. */
   avoid(address: string | undefined): void {
     if (address) this.#failed = [...this.#failed.filter((other) => other !== address), address].slice(-16);
     for (const socket of Object.values(this.agent.freeSockets).flat()) socket?.destroy();
+    for (const connection of this.idle.splice(0)) connection.close();
   }
 
-  readonly #lookup: LookupFunction = (host, options, done) =>
+  readonly lookup: LookupFunction = (host, options, done) =>
     dns.lookup(host, { ...options, all: true }, (error, found = []) => {
       const sorted = found.toSorted((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
       if (options.all || !sorted[0]) done(error, sorted);

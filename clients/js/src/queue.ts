@@ -13,6 +13,9 @@ const maxWait = 5;
 const maxRequests = 256;
 const maxText = 64 << 10;
 
+/** The fewest requests that are worth a second call. */
+const minShare = 16;
+
 /** Cloudflare Workers end a request that waits for the call or the timer of another one. There, requests never share a call. */
 const isolated = "WebSocketPair" in globalThis;
 
@@ -86,13 +89,22 @@ export class Queue {
 
   #startCall(): void {
     const once = mustNotRepeat(this.#waiting[0]!.kind.action);
-    const batch = this.#next(this.#nodes.isProbing(once) ? 1 : maxRequests);
+    const batch = this.#next(this.#nodes.isProbing(once) ? 1 : this.#share());
     this.#latest = performance.now();
     this.#calls++;
     this.#call(batch).finally(() => {
       this.#calls--;
       this.#start();
     });
+  }
+
+  /**
+   * Returns how many requests the next call may have. An idle client divides a burst among its calls, so that it can handle the
+   * answers to one while the nodes decide the other.
+   */
+  #share(): number {
+    const share = Math.ceil(this.#waiting.length / maxCalls);
+    return this.#calls === 0 && share >= minShare ? Math.min(share, maxRequests) : maxRequests;
   }
 
   /** Removes the oldest request from the queue, and later ones with the same kind that fit into its call. */

@@ -53,6 +53,18 @@ test("while two calls are under way, new requests wait and share a call per path
   await Promise.all(answers);
 });
 
+test("an idle client divides a burst between two calls", async (t) => {
+  const { weir, calls, settle } = fake(t);
+  for (const [burst, want] of [[30, [30]], [31, [16, 15]], [64, [32, 32]]] as const) {
+    const answers = numbers(0, burst).map((account) => weir.decide(request(account)));
+    await settle();
+    assert.deepEqual(calls.map(({ requests }) => requests.length), want);
+    assert.deepEqual(calls.flatMap(accounts), numbers(0, burst));
+    while (calls[0]) await calls[0].answer();
+    await Promise.all(answers);
+  }
+});
+
 test("a call has at most 256 requests and 64 KiB, unless a single request is longer", async (t) => {
   const { weir, calls, settle } = fake(t);
   const long = "x".repeat(30 << 10);
@@ -150,7 +162,7 @@ test("calls go to the node with the fewest calls, and to another one if it fails
 test("the client tests a failed node with one request", async (t) => {
   const { weir, calls, pass, settle } = fake(t, { nodes: ["http://one", "http://two"] });
   const decideAll = async () => {
-    const answers = numbers(0, 100).map((account) => weir.decide(request(account)));
+    const answers = numbers(0, 30).map((account) => weir.decide(request(account)));
     await settle();
     return answers;
   };
@@ -160,11 +172,11 @@ test("the client tests a failed node with one request", async (t) => {
   await calls[0]!.answer();
   await pass(999);
   await decideAll();
-  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[false, 100]]);
+  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[false, 30]]);
   await calls[0]!.answer();
   await pass(1);
   await decideAll();
-  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 99]]);
+  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 29]]);
 });
 
 test("while no node answers, only one of 512 callers waits", async (t) => {
