@@ -2,11 +2,11 @@ package fair
 
 import "runtime"
 
-// Yield lets other goroutines run after every 32 elements of a list; loops call it with
+// Yield lets other goroutines run after every 64 elements of a list; loops call it with
 // the index. Otherwise a few callers with long lists could delay heartbeats and the calls
 // of other nodes by a tenth of a second, and those would take this node for dead.
 func Yield(element int) {
-	if element%32 == 31 {
+	if element > 0 && element%64 == 0 {
 		runtime.Gosched()
 	}
 }
