@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"weir/cluster/holder"
@@ -56,32 +55,7 @@ type Memory struct {
 	groups       []group
 	undecided    []*group
 	parcels      []parcel
-}
-
-// parcel is the groups for one receiver, with the memory of their calls.
-type parcel struct {
-	to      receiver
-	groups  []*group
-	request rpc.DecideRequest
-	reply   rpc.DecideReply
-}
-
-// pack sorts groups by their next receivers.
-func (m *Memory) pack(groups []*group) []parcel {
-	parcels := m.parcels[:0]
-	for _, g := range groups {
-		to, i := g.next(), 0
-		for i < len(parcels) && parcels[i].to != to {
-			i++
-		}
-		if i == len(parcels) {
-			parcels = slices.Grow(parcels, 1)[:i+1]
-			parcels[i].to, parcels[i].groups = to, parcels[i].groups[:0]
-		}
-		parcels[i].groups = append(parcels[i].groups, g)
-	}
-	m.parcels = parcels
-	return parcels
+	calls        []rpc.Call
 }
 
 // reset returns results with room for all checks.
@@ -129,7 +103,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 		}
 	}
 	for len(undecided) > 0 { // at most four times, see holder.Path
-		c.send(ctx, memory.pack(undecided))
+		c.send(ctx, memory.pack(undecided), memory)
 		undecided = slices.DeleteFunc(undecided, func(g *group) bool { return c.finish(ctx, g) })
 	}
 	if opts.Action.GivesBack() && opts.Action != leaky.Release { // refusals of slots are not cached
@@ -191,57 +165,6 @@ func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memor
 		c.stats.Forwarded.Add(forwarded)
 	}
 	return memory.undecided
-}
-
-// send sends the parcels at the same time.
-func (c *Cluster) send(ctx context.Context, parcels []parcel) {
-	if others := parcels[1:]; len(others) > 0 {
-		var calls sync.WaitGroup
-		defer calls.Wait()
-		for i := range others {
-			calls.Go(func() { c.sendTo(ctx, &others[i]) })
-		}
-	}
-	c.sendTo(ctx, &parcels[0])
-}
-
-// sendTo sends groups to one node, which may be this one.
-func (c *Cluster) sendTo(ctx context.Context, p *parcel) {
-	to, groups := p.to, p.groups
-	if to.node != c.self {
-		c.forward(ctx, to, groups, p)
-		return
-	}
-	for _, g := range groups {
-		g.call = holder.Call{Hop: to.hop, Failed: to.failed}
-		g.noteReason(ReasonNoHolder, nil)
-	}
-	if !c.route(groups, c.clock()) {
-		c.complete(ctx, groups)
-	}
-}
-
-// forward sends groups to another node, with as few calls as possible. The calls follow one
-// another, so that the node decides the groups in order.
-func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, memory *parcel) {
-	for len(groups) > 0 {
-		batch, rest := nextBatch(groups)
-		version, sent := c.refusals.version.Load(), c.now()
-		if err := c.call(ctx, to, batch, c.config.ForwardTimeout, memory); err != nil {
-			for _, g := range groups { // the remaining ones would fail, too
-				g.route = holder.Route{Action: holder.Fail}
-				g.noteReason(reasonOf(err), err)
-			}
-			return
-		}
-		for _, g := range batch {
-			g.noteReason(ReasonNoHolder, nil)
-			if g.options.CachedRefusals && g.options.Action == leaky.Take && g.route.Action == holder.Decide && !g.route.Degraded {
-				c.refusals.note(&g.checks[0], g.results[0], version, sent, c.now())
-			}
-		}
-		groups = rest
-	}
 }
 
 // finish stores the result of a group that was decided, or chooses the next node for it. It

@@ -3,7 +3,7 @@
 // # The way of a group
 //
 // The checks of a group share a partition, and its holder decides them together. Read decide.go
-// along with these steps:
+// and send.go along with these steps:
 //
 //  1. [Cluster.Decide] decides the groups whose partitions this node owns and holds. It
 //     returns if there are no others.

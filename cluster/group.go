@@ -107,25 +107,39 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 	if p == nil {
 		return &rpc.Error{Code: rpc.CodeUnavailable, Peer: to.node.Name, Err: errNoMember}
 	}
-	request := &memory.request
-	*request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].options.Action, Groups: request.Groups[:0]}
-	for _, g := range groups {
-		request.Groups = append(request.Groups, g.checks)
-	}
 	end := traces.Forward(ctx, p.node.Name)
-	if err := p.calls.DecideInto(ctx, c.peers.Timeout(timeout), request, &memory.reply); err != nil {
+	err := p.calls.DecideInto(ctx, c.peers.Timeout(timeout), memory.newRequest(to, groups), &memory.reply)
+	if err != nil {
 		end(rpc.CodeOf(err).String())
+	} else {
+		end("")
+	}
+	c.noteAnswer(p, groups, &memory.reply, err)
+	return err
+}
+
+// newRequest returns the request for groups, in the parcel's memory.
+func (p *parcel) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
+	p.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].options.Action, Groups: p.request.Groups[:0]}
+	for _, g := range groups {
+		p.request.Groups = append(p.request.Groups, g.checks)
+	}
+	return &p.request
+}
+
+// noteAnswer stores the reply or the error of a call in its groups.
+func (c *Cluster) noteAnswer(p *peer, groups []*group, reply *rpc.DecideReply, err error) {
+	if err != nil {
 		c.noteError(p, err)
 		c.config.Log.Debug("a call to another node failed", "node", p.node.Name, "error", err)
 		for _, g := range groups {
 			g.maybeApplied = g.mustNotRetry(err)
 			g.maybeTaken = g.maybeTaken || g.options.Action.Takes() && g.mayCount(err)
 		}
-		return err
+		return
 	}
-	end("")
 	for i, g := range groups {
-		answer := &memory.reply.Groups[i]
+		answer := &reply.Groups[i]
 		g.maybeTaken = g.maybeTaken || answer.NotHolder && answer.Degraded
 		switch {
 		case !answer.NotHolder:
@@ -137,7 +151,6 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 			g.route = holder.Route{Action: holder.Fail}
 		}
 	}
-	return nil
 }
 
 func reasonOf(err error) Reason {

@@ -66,15 +66,9 @@ func (c *Client) Decide(ctx context.Context, req *DecideRequest) (*DecideReply, 
 // reply again. After an error the reply is useless. Pauses of this process do not count
 // towards the timeout.
 func (c *Client) DecideInto(ctx context.Context, within time.Duration, req *DecideRequest, reply *DecideReply) error {
-	checks := 0
-	for _, group := range req.Groups {
-		checks += len(group)
-	}
-	if checks > MaxChecks || len(req.Groups) > MaxGroups { // the peer would end the connection, and with it other calls
-		return c.error(CodeInvalid, "the request has too many checks", nil)
-	}
-	_, err := c.exchange(ctx, within, exchange{request: req, reply: reply})
-	return err
+	calls := [1]Call{{Client: c, Request: req, Reply: reply}}
+	DecideAll(ctx, within, calls[:])
+	return calls[0].Err
 }
 
 // Query asks the peer about anything but decisions, with a subject of at most MaxName
@@ -84,55 +78,17 @@ func (c *Client) Query(ctx context.Context, subject, text string) (string, error
 	if len(subject) > MaxName || len(text) > MaxQuery {
 		return "", c.error(CodeInvalid, "the query is too long", nil)
 	}
-	return c.exchange(ctx, DefaultTimeout, exchange{subject: subject, text: text})
-}
-
-// exchange makes one call. It returns the answer to a query.
-func (c *Client) exchange(ctx context.Context, within time.Duration, x exchange) (string, error) {
-	call := c.calls.Get().(*call)
-	call.exchange = x
-	call.timeout.start(within)
-	err := c.await(ctx, call)
-	call.timeout.timer.Stop()
-	answer := call.answer
-	call.exchange, call.err = exchange{}, nil
-	c.calls.Put(call)
-	c.cfg.Stats.call(err)
-	if err != nil {
+	call := c.begin(ctx, exchange{subject: subject, text: text})
+	defer c.recycle(call)
+	call.timeout.start(DefaultTimeout, call.sent)
+	if err := c.await(ctx, call, &call.timeout); err != nil {
 		return "", err
 	}
-	return answer, nil
+	return call.answer, nil
 }
 
-// await returns once nothing else refers to the call.
-func (c *Client) await(ctx context.Context, call *call) *Error {
-	for ctx.Err() == nil {
-		l, err := c.connect(ctx, &call.timeout)
-		if err != nil {
-			return err
-		}
-		ok, err := l.start(call)
-		if err != nil {
-			return err
-		}
-		if !ok {
-			// The link ended just now. connect does not return it again, and
-			// a peer that ends one after the other without a reply makes it
-			// return an error.
-			continue
-		}
-		call.timeout.awake = call.sent
-		if call.timeout.wait(ctx, call.done) {
-			return call.err
-		}
-		if l.abandon(call) {
-			return ended(ctx, c.peer.Name, true)
-		}
-		<-call.done
-		return call.err
-	}
-	return ended(ctx, c.peer.Name, false)
-}
+// Connected reports whether a call could be sent at once.
+func (c *Client) Connected() bool { return c.live.Load() != nil }
 
 // connect returns the live link, or waits for the attempt to open one, until ctx ends or
 // the time is over.

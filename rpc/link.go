@@ -40,7 +40,9 @@ type exchange struct {
 type call struct {
 	exchange
 	id      uint64
-	sent    int64 // own clock
+	sent    int64  // own clock
+	link    *link  // that has sent it, or nil
+	refusal *Error // why it cannot be sent
 	err     *Error
 	done    chan struct{} // receives once the call is complete
 	timeout timeout       // its caller's
@@ -85,11 +87,12 @@ func (c *call) decode(d *decoder) (failure *Error, err error) {
 	return failure, d.done()
 }
 
-// start sends the request. Without an error the link completes the call, unless it is
-// abandoned. If the link has ended already, start sends nothing and returns false.
-func (l *link) start(c *call) (ok bool, err *Error) {
+// start sends the request and sets the call's link, which completes the call unless it is abandoned. Or
+// it sets the call's refusal. If the link has ended already, start does neither.
+func (l *link) start(c *call) {
 	if l.capabilities&ExtendedKinds == 0 && c.request != nil && c.request.extended() {
-		return true, l.client.error(CodeInvalid, "its release has no periods and concurrency limits", nil)
+		c.refusal = l.client.error(CodeInvalid, "its release has no periods and concurrency limits", nil)
+		return
 	}
 	c.sent = l.client.cfg.Clock()
 
@@ -97,10 +100,11 @@ func (l *link) start(c *call) (ok bool, err *Error) {
 	switch {
 	case l.broken != nil:
 		l.mu.Unlock()
-		return false, nil
+		return
 	case len(l.calls) >= l.client.cfg.MaxInFlight:
 		l.mu.Unlock()
-		return true, l.client.error(CodeOverloaded, "too many calls wait for replies", nil)
+		c.refusal = l.client.error(CodeOverloaded, "too many calls wait for replies", nil)
+		return
 	}
 	l.last++
 	c.id = l.last
@@ -113,10 +117,11 @@ func (l *link) start(c *call) (ok bool, err *Error) {
 
 	// If the writer has ended, fail is about to complete all calls.
 	if err := l.w.put(false, maxQueue, c.encode); err == errQueueFull && l.remove(c.id) {
-		return true, l.client.error(CodeOverloaded, "", err)
+		c.refusal = l.client.error(CodeOverloaded, "", err)
+		return
 	}
+	c.link = l
 	l.w.flush(busy)
-	return true, nil
 }
 
 // remove reports whether the call still waited for its reply.
@@ -131,13 +136,13 @@ func (l *link) remove(id uint64) bool {
 // abandon takes the call back from the link. It returns false if the link is completing the
 // call. If the peer has long been silent, abandon ends the link, because TCP may need
 // minutes to notice.
-func (l *link) abandon(c *call) bool {
+func (l *link) abandon(c *call, paused bool) bool {
 	if !l.remove(c.id) {
 		return false
 	}
 	l.mu.Lock()
 	now := time.Now()
-	if l.silent.IsZero() || c.timeout.pauses > 0 { // after a pause, replies may wait to be read
+	if l.silent.IsZero() || paused { // after a pause, replies may wait to be read
 		l.silent = now
 	}
 	stalled := now.Sub(l.silent) >= stallTimeout

@@ -105,7 +105,7 @@ func (c *Client) send(ctx context.Context, messages []Message) (queued int, err 
 	l := c.live.Load()
 	if l == nil {
 		within := newTimeout(c.cfg.Clock)
-		within.start(DefaultTimeout)
+		within.start(DefaultTimeout, 0)
 		if l, err = c.connect(ctx, &within); err != nil {
 			return 0, err
 		}

@@ -41,6 +41,15 @@ type DecideRequest struct {
 	Groups [][]leaky.Check
 }
 
+// fits reports whether the request is within the limits.
+func (r *DecideRequest) fits() bool {
+	checks := 0
+	for _, group := range r.Groups {
+		checks += len(group)
+	}
+	return checks <= MaxChecks && len(r.Groups) <= MaxGroups
+}
+
 // DecideReply holds a result for each group of the request.
 type DecideReply struct {
 	Groups []GroupResult

@@ -22,6 +22,7 @@ type timeout struct {
 	part, left time.Duration
 	awake      int64 // the latest reading of the clock, or 0
 	pauses     int
+	over       bool // wait has given up
 }
 
 func newTimeout(clock func() int64) timeout {
@@ -30,15 +31,16 @@ func newTimeout(clock func() int64) timeout {
 	return t
 }
 
-func (t *timeout) start(d time.Duration) {
-	t.part, t.left, t.awake, t.pauses = d/timeoutParts+1, d, 0, 0
+// start starts the time, at a reading of the clock or at 0.
+func (t *timeout) start(d time.Duration, now int64) {
+	t.part, t.left, t.awake, t.pauses, t.over = d/timeoutParts+1, d, now, 0, false
 	t.timer.Reset(t.part)
 }
 
 // wait reports whether done receives before the time is over or ctx ends. If the deadline of ctx has
 // passed during a pause, the answer is late anyway, and wait allows one more part.
 func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
-	for ended := ctx.Done(); ; {
+	for ended := ctx.Done(); !t.over; {
 		select {
 		case <-done:
 			return true
@@ -47,16 +49,17 @@ func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
 		}
 		switch paused, err := t.paused(), ctx.Err(); {
 		case errors.Is(err, context.Canceled):
-			return false
+			t.over = true
 		case paused:
 			ended = nil // the timer of its deadline may fire a moment later
 		case err != nil || t.left <= t.part:
-			return false
+			t.over = true
 		default:
 			t.left, ended = t.left-t.part, ctx.Done()
 		}
 		t.timer.Reset(min(t.part, t.left))
 	}
+	return false
 }
 
 // paused reports whether this process stood still in the last part.

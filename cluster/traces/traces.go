@@ -150,6 +150,9 @@ func (s *Span) End(status int) {
 	s.span.End()
 }
 
+// Traced reports whether the context belongs to a call with a span.
+func Traced(ctx context.Context) bool { return ctx.Value(spanKey{}) != nil }
+
 // Forward begins a child span for a call to another node, if ctx belongs to a traced API
 // call. The caller must call end, with the kind of failure or "".
 func Forward(ctx context.Context, peer string) (end func(failure string)) {

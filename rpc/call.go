@@ -1,0 +1,95 @@
+package rpc
+
+import (
+	"context"
+	"time"
+)
+
+// Call is one request of [DecideAll].
+type Call struct {
+	Client  *Client
+	Request *DecideRequest
+	Reply   *DecideReply
+	Err     error // set by DecideAll
+
+	call *call
+}
+
+// DecideAll is like [Client.DecideInto] for calls to several peers, which share the timeout. It sends all
+// requests before it waits for a reply, and needs no further goroutine. A client that is not
+// [Client.Connected] connects only after the calls before its own have ended.
+func DecideAll(ctx context.Context, within time.Duration, calls []Call) {
+	if len(calls) == 0 {
+		return
+	}
+	for i := range calls {
+		c := &calls[i]
+		c.call = c.Client.begin(ctx, exchange{request: c.Request, reply: c.Reply})
+	}
+	first := calls[0].call
+	first.timeout.start(within, first.sent)
+	for i := range calls {
+		c := &calls[i]
+		c.Err = c.Client.await(ctx, c.call, &first.timeout)
+	}
+	for i := range calls {
+		c := &calls[i]
+		c.Client.recycle(c.call)
+		c.call = nil
+	}
+}
+
+// begin returns a call, which it has sent if there is a connection. await and recycle must follow.
+func (c *Client) begin(ctx context.Context, x exchange) *call {
+	call := c.calls.Get().(*call)
+	call.exchange = x
+	if x.request != nil && !x.request.fits() { // the peer would end the connection, and with it other calls
+		call.refusal = c.error(CodeInvalid, "the request has too many checks", nil)
+	} else if l := c.live.Load(); l != nil && ctx.Err() == nil {
+		l.start(call)
+	}
+	return call
+}
+
+// await returns the call's error once nothing else refers to the call.
+func (c *Client) await(ctx context.Context, call *call, within *timeout) error {
+	err := c.outcome(ctx, call, within)
+	c.cfg.Stats.call(err)
+	if err != nil {
+		return err
+	}
+	return nil
+}
+
+func (c *Client) outcome(ctx context.Context, call *call, within *timeout) *Error {
+	// A link may end just before the call starts. connect does not return it again, and a peer that
+	// ends one after the other without a reply makes it return an error.
+	for call.link == nil {
+		if call.refusal != nil {
+			return call.refusal
+		}
+		if ctx.Err() != nil || within.over {
+			return ended(ctx, c.peer.Name, false)
+		}
+		l, err := c.connect(ctx, within)
+		if err != nil {
+			return err
+		}
+		l.start(call)
+		within.awake = call.sent
+	}
+	if within.wait(ctx, call.done) {
+		return call.err
+	}
+	if call.link.abandon(call, within.pauses > 0) {
+		return ended(ctx, c.peer.Name, true)
+	}
+	<-call.done
+	return call.err
+}
+
+func (c *Client) recycle(old *call) {
+	old.timeout.timer.Stop()
+	*old = call{done: old.done, timeout: old.timeout}
+	c.calls.Put(old)
+}
