@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -78,6 +79,32 @@ func TestNodeNoticesItsPause(t *testing.T) {
 		time.Sleep(measureEvery + 5*hop) // until the end of the next exchange
 		for i, n := range nodes {
 			same(t, n.Self()+" has noticed a pause", n.peers.CountPauses(n.now()) != before[i], i == 0)
+		}
+	})
+}
+
+func TestPongsReplaceMostComparisonsOfClocks(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		others, pause := paused()
+		a, _ := w.node("n1", both)
+		b, _ := w.node("n2", both, others)
+		w.settle(a, b)
+		time.Sleep(2 * sendTimeout)
+		p := a.members.Load().byName["n2"]
+		var intervals []time.Duration
+		for last := p.measuredAt.Load(); len(intervals) < 3; time.Sleep(hop) {
+			if at := p.measuredAt.Load(); at > last {
+				intervals, last = append(intervals, time.Duration(at-last)), at
+			}
+		}
+		same(t, "between comparisons", fmt.Sprint(intervals), "[950ms 950ms 950ms]")
+
+		for range 25 { // at every distance from the last comparison
+			before := a.peers.CountPauses(a.now())
+			pause(time.Second)
+			time.Sleep(measureEvery + 5*hop)
+			same(t, "pauses noticed", a.peers.CountPauses(a.now())-before, 1)
+			time.Sleep(time.Second + 41*time.Millisecond)
 		}
 	})
 }

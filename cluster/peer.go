@@ -24,6 +24,9 @@ type peer struct {
 
 	calls, messages *line
 
+	measure    *time.Timer  // until the next comparison of clocks
+	measuredAt atomic.Int64 // when the last one succeeded
+
 	cancel  context.CancelFunc
 	workers sync.WaitGroup
 }
@@ -40,9 +43,8 @@ func newLine(config rpc.Config, node rpc.Node, address string) *line {
 }
 
 const (
-	queueSize    = 64                  // batches; the protocol repeats batches that did not fit
-	sendTimeout  = time.Second         // for one batch, including the time to connect
-	measureEvery = holder.SilenceLimit // a longer pause allows others to take over, so it must be noticed
+	queueSize   = 64          // batches; the protocol repeats batches that did not fit
+	sendTimeout = time.Second // for one batch, including the time to connect
 )
 
 // newPeer returns the peer for a member, and starts its goroutines.
@@ -57,6 +59,7 @@ func (c *Cluster) newPeer(m ring.Member) *peer {
 		address:  m.RPC,
 		calls:    newLine(forCalls, node, m.RPC),
 		messages: newLine(config, node, m.RPC),
+		measure:  time.NewTimer(0),
 		cancel:   cancel,
 	}
 	p.failed.Store(m.State == ring.Failed)
@@ -86,6 +89,7 @@ func (c *Cluster) post(p *peer, messages []rpc.Message) (accepted bool) {
 	l := p.messages
 	if !holder.AboutPartition(&messages[0]) {
 		l = p.calls
+		c.stampPongs(messages)
 	}
 	if l.unsent.Load() == 0 {
 		if connected, err := l.TrySend(messages); connected {
@@ -136,30 +140,5 @@ func (c *Cluster) noteError(p *peer, err error) {
 	case rpc.CodeWrongPeer:
 		c.peers.MarkDisconnected(c.now(), p.node)
 		c.config.Members.Doubt(p.node.Name)
-	}
-}
-
-// measureClock compares the clocks of the two nodes again and again, by an empty call. Words that
-// go to the peer are moved by the difference. A sudden change reveals that this machine was paused.
-func (c *Cluster) measureClock(ctx context.Context, p *peer) {
-	var request rpc.DecideRequest
-	var reply rpc.DecideReply
-	for {
-		next := measureEvery
-		if !p.failed.Load() { // a failed node would add errors to the metrics for ever
-			switch err := p.messages.DecideInto(ctx, sendTimeout, &request, &reply); {
-			case err == nil:
-				p.failure.Store(nil)
-			case ctx.Err() == nil:
-				p.noteFailure(err)
-				c.config.Log.Debug("a node does not answer", "node", p.node.Name, "error", err)
-				next = sendTimeout // call less often, because the metrics count each failure
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(c.untilNext(next)):
-		}
 	}
 }

@@ -96,6 +96,9 @@ func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 		switch {
 		case !holder.AboutPartition(m):
 			h.peers.Receive(now, node, m, &out.Out)
+			if holder.IsPong(m) {
+				h.readStamp(now, node, m)
+			}
 		case m.Partition < ring.Partitions:
 			h.step(m.Partition, &out.Out, func(p *holder.Partition) { p.Receive(now, node, m, &out.Out) })
 		}

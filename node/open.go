@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/cluster/holder"
 	"weir/cluster/traces"
 	"weir/limiter"
 	"weir/policy"
@@ -157,6 +158,7 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 	if secret != nil { // else all nodes use the same hash key
 		n.hashKey, n.keyring, gossipKeys = secret.hashKey, rpc.NewKeyring(secret.rpcKeys()), secret.gossipKeys()
 	}
+	awaitBeat()
 	if err := n.newRing(ports, gossipKeys); err != nil {
 		return portError("gossip", n.config.Gossip, err)
 	}
@@ -181,6 +183,10 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 	n.checkCertificate()
 	return nil
 }
+
+// awaitBeat waits until the wall clock shows a whole number of beats. Gossip and heartbeats count from the
+// start, so all nodes then send theirs together, and each wakes up once instead of once for every peer.
+func awaitBeat() { time.Sleep(time.Until(time.Now().Truncate(holder.Beat).Add(holder.Beat))) }
 
 func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 	c := n.config

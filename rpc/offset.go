@@ -103,6 +103,14 @@ func (o *offsets) best() sample {
 	return better(o.now, o.past)
 }
 
+// ClockAgrees reports whether a reading of the peer's clock that has just arrived fits the known offset,
+// within the round trip and 5 ms. It is false without a connection.
+func (c *Client) ClockAgrees(peer int64) bool {
+	s := c.clock.best()
+	difference := time.Duration(peer - c.cfg.Clock() - s.offset)
+	return s.ok && c.Connected() && difference.Abs() <= time.Duration(s.rtt)+5*time.Millisecond
+}
+
 // better returns the sample of the shorter round trip, and a if they are equal.
 func better(a, b sample) sample {
 	if !a.ok || b.ok && b.rtt < a.rtt {

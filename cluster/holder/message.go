@@ -7,7 +7,7 @@ import "weir/rpc"
 // duplicate messages.
 const (
 	ping rpc.MessageKind = iota + 1 // Number: the sender's clock
-	pong                            // Number: copied from the ping
+	pong                            // Number: copied from the ping; Epoch: left to the user of this package
 
 	// From the holder to a copy.
 	update         // store these buckets; Number, Words
@@ -61,6 +61,9 @@ const flagExtended = 1
 
 // AboutPartition reports whether the message is for a partition, not for the failure detector.
 func AboutPartition(m *rpc.Message) bool { return m.Kind > pong && m.Kind < lastKind }
+
+// IsPong reports whether the message answers a heartbeat.
+func IsPong(m *rpc.Message) bool { return m.Kind == pong }
 
 // Outgoing is a message with its destination.
 type Outgoing struct {

@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"context"
+	"time"
+
+	"weir/cluster/holder"
+	"weir/rpc"
+)
+
+// Nodes compare their clocks by an empty call. Words that go to a peer are moved by the difference, and a
+// sudden change reveals that this machine was paused. Pongs carry a clock as well, which saves most of these
+// calls. Those of the first releases of protocol 6 carry none.
+const (
+	measureEvery = holder.SilenceLimit // a longer pause allows others to take over, so it must be noticed
+	measureAgain = time.Second         // while pongs confirm the last comparison
+)
+
+// measureClock compares the clocks of the two nodes again and again.
+func (c *Cluster) measureClock(ctx context.Context, p *peer) {
+	defer p.measure.Stop()
+	var request rpc.DecideRequest
+	var reply rpc.DecideReply
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.measure.C:
+		}
+		p.measuredAt.Store(0)
+		if p.failed.Load() { // a failed node would add errors to the metrics for ever
+			c.postponeMeasure(p)
+			continue
+		}
+		switch err := p.messages.DecideInto(ctx, sendTimeout, &request, &reply); {
+		case err == nil:
+			p.failure.Store(nil)
+			p.measuredAt.Store(c.now())
+			c.postponeMeasure(p)
+		case ctx.Err() == nil:
+			p.noteFailure(err)
+			c.config.Log.Debug("a node does not answer", "node", p.node.Name, "error", err)
+			p.measure.Reset(c.untilNext(sendTimeout)) // call less often, because the metrics count each failure
+		}
+	}
+}
+
+// postponeMeasure sets the next comparison to the last beat within measureEvery.
+func (c *Cluster) postponeMeasure(p *peer) {
+	p.measure.Reset(c.untilNext(holder.Beat) + measureEvery - holder.Beat)
+}
+
+// stampPongs puts this node's clock into the answers to heartbeats.
+func (c *Cluster) stampPongs(messages []rpc.Message) {
+	for i := range messages {
+		if holder.IsPong(&messages[i]) {
+			messages[i].Epoch = uint64(c.clock())
+		}
+	}
+}
+
+// readStamp postpones the next comparison of clocks if a pong confirms the last one.
+func (c *Cluster) readStamp(now int64, from rpc.Node, pong *rpc.Message) {
+	p := c.members.Load().peer(from)
+	if p != nil && now-p.measuredAt.Load() < int64(measureAgain-measureEvery) && p.messages.ClockAgrees(int64(pong.Epoch)) {
+		c.postponeMeasure(p)
+	}
+}
