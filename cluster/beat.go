@@ -30,7 +30,7 @@ func (c *Cluster) adoptView() {
 	c.members.Store(current)
 	now := c.now()
 	c.peers.SetPlacement(now, placement(current.view, c.self, current.sidelined))
-	c.tick(now, func(*partition) bool { return true })
+	c.tick(now, func(int) bool { return true })
 	c.notify()
 	current.closeReplaced(old)
 }
@@ -83,7 +83,7 @@ func (c *Cluster) tickPartitions() {
 		now := c.now()
 		due.Reset(max(c.untilNext(holder.Beat), holder.MinBeat))
 		situation := c.peers.Situation(now)
-		c.tick(now, func(p *partition) bool { return situation != before || now >= p.idleUntil.Load() })
+		c.tick(now, func(i int) bool { return situation != before || now >= c.idleUntil[i].Load() })
 		before = situation
 		c.notify()
 		c.observe(now)
@@ -103,15 +103,15 @@ func (c *Cluster) tickBusy() {
 			return
 		case <-time.After(c.untilNext(shortBeat)):
 		}
-		c.tick(c.now(), func(p *partition) bool { return p.busy.Load() })
+		c.tick(c.now(), func(i int) bool { return c.partitions[i].busy.Load() })
 	}
 }
 
 // tick ticks the partitions that are due.
-func (c *Cluster) tick(now int64, due func(*partition) bool) {
+func (c *Cluster) tick(now int64, due func(partition int) bool) {
 	out := newOutput()
 	for i := range c.partitions {
-		if due(&c.partitions[i]) {
+		if due(i) {
 			c.step(uint32(i), &out.Out, func(p *holder.Partition) { p.Tick(now, &out.Out) })
 		}
 	}

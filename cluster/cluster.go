@@ -55,6 +55,7 @@ type Cluster struct {
 	subjects   map[string]QueryHandler
 	peers      *holder.Peers
 	partitions [ring.Partitions]partition
+	idleUntil  [ring.Partitions]atomic.Int64 // of these, side by side, because each beat reads all
 	members    atomic.Pointer[members]
 	refusals   refusals
 	scarce     txn.Scarce
@@ -105,6 +106,7 @@ func New(config Config) *Cluster {
 	c.peers = holder.NewPeers(c.self, config.Replicas, config.ForwardTimeout, c.now())
 	c.config.RPC.Behind = c.fellBehind
 	for i := range c.partitions {
+		c.partitions[i].idleUntil = &c.idleUntil[i]
 		c.partitions[i].Partition = holder.New(uint32(i), c.peers, c.clock, config.Room)
 	}
 	c.server = rpc.NewServer(config.RPC, handler{c})

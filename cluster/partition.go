@@ -13,8 +13,8 @@ import (
 
 // partition adds locks to a holder.Partition.
 type partition struct {
-	busy      atomic.Bool  // tick it every few milliseconds, not only with each beat
-	idleUntil atomic.Int64 // it needs no tick before, see holder.Partition.IdleUntil
+	busy      atomic.Bool   // tick it every few milliseconds, not only with each beat
+	idleUntil *atomic.Int64 // it needs no tick before, see holder.Partition.IdleUntil
 
 	// Decisions lock it for reading, and run at the same time. Everything else locks it for
 	// writing.

@@ -78,18 +78,40 @@ func (c *Cluster) Status() MemberStatus {
 	return s
 }
 
-func (c *Cluster) answerStatus(context.Context, string) (string, error) {
-	text, err := json.Marshal(c.Status())
+// clockOnly is the text of a status query that needs nothing else. Older nodes ignore it.
+const clockOnly = "clock"
+
+func (c *Cluster) answerStatus(_ context.Context, query string) (string, error) {
+	status := MemberStatus{Clock: c.config.Wall()}
+	if query != clockOnly { // counting the buckets locks every partition
+		status = c.Status()
+	}
+	text, err := json.Marshal(status)
 	return string(text), err
 }
 
 // StatusOfAll returns the status of each member that answers, by name. It waits for at least a second,
 // because the faults of a busy member matter most.
 func (c *Cluster) StatusOfAll(ctx context.Context) map[string]MemberStatus {
+	own := c.Status()
+	all := c.statusOfOthers(ctx, "")
+	all[c.self.Name] = own
+	return all
+}
+
+// Clocks returns the wall clocks of the other members that answer.
+func (c *Cluster) Clocks(ctx context.Context) (clocks []time.Time) {
+	for _, s := range c.statusOfOthers(ctx, clockOnly) {
+		clocks = append(clocks, s.Clock)
+	}
+	return clocks
+}
+
+func (c *Cluster) statusOfOthers(ctx context.Context, query string) map[string]MemberStatus {
 	ctx, cancel := context.WithTimeout(ctx, max(time.Second, c.config.ForwardTimeout))
 	defer cancel()
-	all := map[string]MemberStatus{c.self.Name: c.Status()}
-	for name, answer := range c.QueryAll(ctx, subjectStatus, "") {
+	all := make(map[string]MemberStatus)
+	for name, answer := range c.QueryAll(ctx, subjectStatus, query) {
 		var s MemberStatus
 		if json.Unmarshal([]byte(answer), &s) == nil {
 			all[name] = s

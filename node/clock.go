@@ -17,16 +17,14 @@ func (n *Node) checkClock(ctx context.Context) {
 	answers, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	sent := n.config.Now()
-	members := n.cluster.StatusOfAll(answers)
+	clocks := n.cluster.Clocks(answers)
 	received := n.config.Now()
 	if ctx.Err() != nil {
 		return // the node stops
 	}
 	var behind []time.Duration
-	for name, m := range members {
-		if name != n.self.Name {
-			behind = append(behind, behindClock(m.Clock, sent, received))
-		}
+	for _, clock := range clocks {
+		behind = append(behind, behindClock(clock, sent, received))
 	}
 	allowed := maxClockDifference
 	if n.cluster.Faults().Has(faults.Clock) {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/cluster/holder"
 	"weir/cluster/traces"
 	"weir/limiter"
 	"weir/policy"
@@ -158,7 +157,6 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 	if secret != nil { // else all nodes use the same hash key
 		n.hashKey, n.keyring, gossipKeys = secret.hashKey, rpc.NewKeyring(secret.rpcKeys()), secret.gossipKeys()
 	}
-	awaitBeat()
 	if err := n.newRing(ports, gossipKeys); err != nil {
 		return portError("gossip", n.config.Gossip, err)
 	}
@@ -184,10 +182,6 @@ func (n *Node) assemble(ports ports, secret *secret, files map[string][]byte) (e
 	return nil
 }
 
-// awaitBeat waits until the wall clock shows a whole number of beats. Gossip and heartbeats count from the
-// start, so all nodes then send theirs together, and each wakes up once instead of once for every peer.
-func awaitBeat() { time.Sleep(time.Until(time.Now().Truncate(holder.Beat).Add(holder.Beat))) }
-
 func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 	c := n.config
 	n.ring, err = ring.New(ring.Config{
@@ -209,6 +203,7 @@ func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 		Bind:          c.Gossip,
 		AdvertiseHost: c.Advertise,
 		Keys:          keys,
+		InStep:        true,
 		Log:           n.log,
 	})
 	if err == nil {

@@ -31,7 +31,8 @@ type gossipDelegate interface {
 }
 
 const (
-	probeInterval = 250 * time.Millisecond
+	probeInterval  = 250 * time.Millisecond
+	gossipInterval = 50 * time.Millisecond
 
 	// Each member passes a change on this many times (from ten members on twice as often),
 	// to members chosen at random. With the library's 4, one change in a thousand missed a
@@ -83,7 +84,7 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	// With these values all members of a small cluster see a death after about two seconds.
 	c.ProbeInterval = probeInterval
 	c.ProbeTimeout = 100 * time.Millisecond
-	c.GossipInterval = 50 * time.Millisecond
+	c.GossipInterval = gossipInterval
 	c.RetransmitMult = retransmits
 	c.PushPullInterval = 5 * time.Second
 	c.GossipToTheDeadTime = deadGossip
@@ -92,6 +93,9 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.DeadNodeReclaimTime = time.Millisecond // a dead member's name is free at once; 0 would mean never
 	c.Delegate, c.Events, c.Conflict, c.Merge, c.Alive = d, d, d, d, d
 	c.Logger = stdlog.New(libraryLog{config.Log}, "", 0)
+	if config.InStep { // the library's timers count from its start
+		time.Sleep(time.Until(time.Now().Truncate(gossipInterval).Add(gossipInterval)))
+	}
 	var err error
 	if g.Memberlist, err = memberlist.Create(c); err != nil {
 		return nil, fmt.Errorf("ring: %w", err)

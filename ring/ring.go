@@ -31,6 +31,10 @@ type Config struct {
 
 	Transport  Transport                                                // default: real sockets at Bind
 	LookupHost func(ctx context.Context, host string) ([]string, error) // default: the system's resolver
+
+	// InStep makes New wait until the wall clock shows a multiple of 50 ms. Nodes whose periodic work counts from
+	// there do it together, so that each wakes up once for all its peers.
+	InStep bool
 }
 
 // Errors of Join. The returned error wraps one of them and names the peer.
