@@ -9,10 +9,10 @@ import { connectSocket } from "./socket.js";
 import { startTimeout } from "./timeout.js";
 import { NotProcessed } from "./unprocessed.js";
 
-/** Makes calls directly on sockets, unless they need TLS, or a tracer, mock or proxy expects them in Node's HTTP client. */
+/** Makes calls directly on sockets, unless they need TLS or a password, or a tracer, mock or proxy expects them in Node's HTTP client. */
 export const connect: Connect = (url, headers) => {
   const send = connectHTTP(url, headers);
-  if (url.startsWith("https:") || isReplaced(http.request)) return send;
+  if (url.startsWith("https:") || new URL(url).password || isReplaced(http.request)) return send;
   const sendDirectly = connectSocket(url, headers);
   return (path, body, ms) => (channels.some(hasSubscribers) ? send : sendDirectly)(path, body, ms);
 };

@@ -19,7 +19,7 @@ export class ResponseReader {
   #length = 0; // of all parts
   #needed = 0; // fewer bytes cannot be complete
 
-  /** Adds bytes, which it does not keep, and returns the response if it is complete. It throws if they are not HTTP. */
+  /** Adds bytes, and returns the response if it is complete. It throws if they are not HTTP. */
   add(bytes: Buffer): Received | undefined {
     this.#length += bytes.length;
     if (this.#length >= this.#needed) {
@@ -32,7 +32,7 @@ export class ResponseReader {
       if (found > maxResponse) throw new Error("sent an answer of more than 64 MiB");
       this.#needed = found;
     }
-    this.#parts.push(Buffer.from(bytes));
+    this.#parts.push(bytes);
     return undefined;
   }
 

@@ -18,9 +18,6 @@ export const connectSocket: Connect = (url, headers) => {
   };
 };
 
-/** All sockets read into this buffer. Each read is handled before the next one. */
-const buffer = Buffer.allocUnsafe(64 << 10);
-
 /** A socket that makes one call at a time, and waits in its pool in between. */
 export class Connection {
   readonly #socket: net.Socket;
@@ -38,18 +35,17 @@ export class Connection {
         lookup: pool.lookup,
         noDelay: true,
         timeout: idleTimeout,
-        onread: { buffer, callback: (length) => this.#read(buffer.subarray(0, length)) },
       })
       .on("connect", () => (this.#address = this.#socket.remoteAddress ?? ""))
       .on("timeout", () => this.#call || this.close())
+      .on("data", (bytes) => this.#read(bytes))
       .on("end", () => this.#read())
-      .on("error", (error) => this.#fail(error))
-      .unref(); // the timeout of a call keeps the process alive
+      .on("error", (error) => this.#fail(error));
   }
 
   send(request: string, ms: number): Promise<Response> {
     return new Promise((resolve, reject) => {
-      this.#socket.write(request);
+      this.#socket.ref().write(request);
       this.#call = { resolve, reject, cancel: startTimeout(ms, (error) => this.#fail(error)) };
     });
   }
@@ -60,8 +56,8 @@ export class Connection {
     this.#socket.destroy();
   }
 
-  /** Handles bytes, or the end of the connection. It returns true, so that the socket reads on. */
-  #read(bytes?: Buffer): true {
+  /** Handles bytes, or the end of the connection. */
+  #read(bytes?: Buffer): void {
     try {
       const response = this.#call && (bytes ? this.#reader.add(bytes) : this.#reader.end());
       if (response) this.#finish(response);
@@ -69,13 +65,13 @@ export class Connection {
     } catch (error) {
       this.#fail(error as Error);
     }
-    return true;
   }
 
   #finish(response: Received): void {
     this.#call?.cancel();
     this.#call?.resolve(response);
     this.#call = undefined;
+    this.#socket.unref();
     if (response.keep < idleTimeout) this.#socket.setTimeout(response.keep);
     if (response.status >= 500) this.#pool.avoid(this.#address);
     if (response.status >= 500 || response.keep === 0 || this.#socket.writableLength > 0) this.close();

@@ -116,6 +116,12 @@ test("a call has the node's host, path and token, and its length in bytes", asyn
   });
 });
 
+test("a password in the node's address is sent", async (t) => {
+  const port = await serve(t, ({ headers }, response) => response.end(JSON.stringify([{ ...allowed, headers }])));
+  const weir = new Client({ nodes: [`http://:secret@127.0.0.1:${port}`], whenAway: "throw", timeout: 60_000 });
+  assert.equal((await weir.decide(charge)).headers.authorization, `Basic ${btoa(":secret")}`);
+});
+
 test("tracers and mocks of Node's HTTP client see the calls", async (t) => {
   const { weir, url } = await node(t, (socket) => socket.write(plain));
   const agent = t.mock.method(http.Agent.prototype as unknown as { addRequest(): void }, "addRequest");
@@ -131,10 +137,11 @@ test("tracers and mocks of Node's HTTP client see the calls", async (t) => {
   assert.deepEqual([subscriber.mock.callCount(), request.mock.callCount()], [1, 1]);
 });
 
-test("a process waits for its call, but not for an idle connection", async (t) => {
+test("a process waits for its call, even with mocked timers, but not for an idle connection", async (t) => {
   const { url } = await node(t, (socket) => socket.write(plain));
   const program = `
     const { Client } = await import("weir-client");
+    globalThis.setTimeout = () => {};
     const { allowed } = await new Client({ nodes: ["${url}"], whenAway: "throw", timeout: 60000 }).decide({ route: "GET /" });
     console.log(allowed, process.getActiveResourcesInfo().filter((name) => /TCP|Timeout/.test(name)));`;
   const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "--eval", program]);
