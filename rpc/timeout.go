@@ -22,6 +22,7 @@ type timeout struct {
 	part, left time.Duration
 	awake      int64 // the latest reading of the clock, or 0
 	pauses     int
+	resumed    bool // the present part follows a pause
 	over       bool // wait has given up
 }
 
@@ -33,29 +34,34 @@ func newTimeout(clock func() int64) timeout {
 
 // start starts the time, at a reading of the clock or at 0.
 func (t *timeout) start(d time.Duration, now int64) {
-	t.part, t.left, t.awake, t.pauses, t.over = d/timeoutParts+1, d, now, 0, false
+	*t = timeout{timer: t.timer, clock: t.clock, part: d/timeoutParts + 1, left: d, awake: now}
 	t.timer.Reset(t.part)
 }
 
 // wait reports whether done receives before the time is over or ctx ends. If the deadline of ctx has
-// passed during a pause, the answer is late anyway, and wait allows one more part.
+// passed during a pause, the answer is late anyway, and wait allows one more part. Several calls may wait
+// in turn.
 func (t *timeout) wait(ctx context.Context, done <-chan struct{}) bool {
-	for ended := ctx.Done(); !t.over; {
+	for !t.over {
+		ended := ctx.Done()
+		if t.resumed {
+			ended = nil // the timer of its deadline may fire a moment later
+		}
 		select {
 		case <-done:
 			return true
 		case <-ended:
 		case <-t.timer.C:
 		}
-		switch paused, err := t.paused(), ctx.Err(); {
+		t.resumed = t.paused()
+		switch err := ctx.Err(); {
 		case errors.Is(err, context.Canceled):
 			t.over = true
-		case paused:
-			ended = nil // the timer of its deadline may fire a moment later
+		case t.resumed:
 		case err != nil || t.left <= t.part:
 			t.over = true
 		default:
-			t.left, ended = t.left-t.part, ctx.Done()
+			t.left -= t.part
 		}
 		t.timer.Reset(min(t.part, t.left))
 	}
