@@ -174,13 +174,17 @@ func (w *world) settle(nodes ...*Cluster) {
 			w.t.Fatalf("%s does not get its partitions: %v", n.self.Name, err)
 		}
 	}
+	var opening sync.WaitGroup
 	for _, n := range nodes {
 		for name, p := range n.members.Load().byName { // open the connection
-			if _, err := p.calls.Query(ctx, subjectStatus, ""); err != nil {
-				w.t.Logf("%s cannot call %s: %v", n.self.Name, name, err)
-			}
+			opening.Go(func() {
+				if _, err := p.calls.Query(ctx, subjectStatus, clockOnly); err != nil {
+					w.t.Logf("%s cannot call %s: %v", n.self.Name, name, err)
+				}
+			})
 		}
 	}
+	opening.Wait()
 	time.Sleep(time.Until(afterBeat(nodes[0])))
 	for why := unsettled(nodes); why != ""; why = unsettled(nodes) {
 		if ctx.Err() != nil {

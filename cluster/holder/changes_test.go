@@ -29,6 +29,12 @@ func TestChangesAgreeWithAMap(t *testing.T) {
 					inFlight[fingerprint] = slices.Contains(batch, fingerprint)
 				}
 			},
+			"count": func(t *rapid.T) {
+				limit := rapid.IntRange(0, 40).Draw(t, "limit")
+				if got, want := c.countUpTo(limit), min(limit, len(inFlight)); got < want || got > want && c.sent() == 0 {
+					t.Fatalf("counts %d up to %d, want %d", got, limit, want)
+				}
+			},
 			"acknowledge": func(*rapid.T) {
 				c.acknowledge()
 				maps.DeleteFunc(inFlight, func(_ uint64, sent bool) bool { return sent })
@@ -66,4 +72,16 @@ func TestRepeatedChangesTakeNoMemory(t *testing.T) {
 		c.add(i%3 + 1)
 	}
 	expect(t, "capacity", cap(c.list), 16)
+}
+
+// A partition that waits for its turn to be copied counts its changes with every tick.
+func TestLongListIsNotSortedAgainForCounting(t *testing.T) {
+	var c changes
+	for fingerprint := range uint64(100) {
+		c.add(fingerprint + 2)
+	}
+	c.count()
+	c.add(1)
+	expect(t, "exceeds 50", c.exceeds(50), true)
+	expect(t, "the last change", c.list[100], 1)
 }

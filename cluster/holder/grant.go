@@ -34,7 +34,7 @@ func (p *Partition) handOver(owner rpc.Node) {
 		return
 	}
 	s := &l.backup
-	if s.dirty.count() > rpc.MaxWords {
+	if s.dirty.exceeds(rpc.MaxWords) {
 		p.sendUpdate(s)
 		return
 	}

@@ -101,8 +101,8 @@ func (p *Partition) buildBackup() {
 	if s.inFlight != 0 && !s.overdue(p.now) {
 		return
 	}
-	if !s.begun || s.dirty.count() > rpc.MaxWords {
-		if p.peers.copying.allow(p.now, min(s.dirty.count(), batchWords)) {
+	if !s.begun || s.dirty.exceeds(rpc.MaxWords) {
+		if p.peers.copying.allow(p.now, s.dirty.countUpTo(batchWords)) {
 			p.sendUpdate(s)
 		}
 		return
