@@ -19,15 +19,9 @@ import (
 	"weir/ring"
 )
 
-// headroom is how many bytes of garbage a node allows beyond its live heap's size, unless GOGC is set. A node
-// with few buckets has a heap of 5 MB, and Envoy's calls would make it collect several times a second.
-const headroom = 16 << 20
-
 // serve runs a node until a signal stops it.
 func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) {
-	if os.Getenv("GOGC") == "" {
-		defer runtime.KeepAlive(make([]byte, headroom)) // the collector counts it, but nothing touches its pages
-	}
+	defer runtime.KeepAlive(newBallast())
 	config, err := flags.config(stderr)
 	if err != nil {
 		return exitUsage, err
