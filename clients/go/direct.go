@@ -15,8 +15,6 @@ import (
 	"sync"
 	"time"
 	"unicode"
-
-	"weir/internal/socket"
 )
 
 const (
@@ -81,7 +79,6 @@ func (p *directPool) post(ctx context.Context, call *call) (*http.Response, []by
 	if err != nil {
 		return nil, nil, err
 	}
-	conn = socket.Wrap(conn)
 	c := &directConn{Conn: conn, budget: io.LimitedReader{R: conn}}
 	c.in = bufio.NewReaderSize(&c.budget, 16<<10)
 	return p.exchange(ctx, c, call)
