@@ -108,7 +108,8 @@ func (g *growth) remove(at int) *gossipNode {
 func (g *growth) leave(at int) {
 	n := g.remove(at)
 	g.drain(n)
-	g.goodbye(n)
+	g.mustSoon(n.self.Name+" has left", n.ring.Leave)
+	g.crash(n) // stop would add its ten seconds of waiting to the measurement
 }
 
 // event runs happen, and logs the effects.
