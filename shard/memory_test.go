@@ -98,7 +98,7 @@ func TestSetCompletesRebuilds(t *testing.T) {
 
 func TestExpiredWordsTakeLittleOfASmallRoom(t *testing.T) {
 	r := rule(t, 1, time.Millisecond)
-	for capacity, want := range map[int64]int{10_000: 6, 1 << 19: 24, 1 << 30: 48, 0: 48} {
+	for capacity, want := range map[int64]int{10_000: 6, 1 << 19: 24, 1 << 30: 42, 0: 42} {
 		table, most := shard.NewTable(shard.NewRoom(capacity)), 0
 		for i := range int64(1000) {
 			table.Take(&leaky.Check{Fingerprint: uint64(2*i + 2), Rule: r, Cost: 1}, t0+i*int64(time.Second))
@@ -106,6 +106,21 @@ func TestExpiredWordsTakeLittleOfASmallRoom(t *testing.T) {
 		}
 		if most != want {
 			t.Errorf("room for %d: held %d words at most, want %d", capacity, most, want)
+		}
+	}
+}
+
+// A table is half to three quarters full, depending on when it last grew. 9,794 words are the share
+// of a partition in the ten million buckets whose memory bench/RESULTS.md states.
+func TestSizeOfGrownTable(t *testing.T) {
+	r := rule(t, 1, time.Hour)
+	for _, capacity := range []int64{10_000, 1 << 30, 0} {
+		table := shard.NewTable(shard.NewRoom(capacity))
+		for key := range uint64(9794) {
+			table.Take(&leaky.Check{Fingerprint: 2*key + 2, Rule: r, Cost: 1}, t0)
+		}
+		if got, want := table.Slots(), 16_184; got != want {
+			t.Errorf("room for %d: %d slots, want %d", capacity, got, want)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func (r *Room) signalFull() {
 // milliseconds, it would otherwise be rebuilt after every few insertions. Expired buckets take room until
 // then, so a thousand such tables together get at most a twentieth of it.
 func (r *Room) leastGrowth() int {
-	const most = 32
+	const most = 28 // a step of ordinary growth, so that the later steps stay the same
 	if capacity := r.Capacity(); capacity > 0 {
 		return int(min(most, capacity>>15))
 	}
