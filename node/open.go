@@ -14,6 +14,7 @@ import (
 
 	"weir/cluster"
 	"weir/cluster/traces"
+	"weir/internal/memory"
 	"weir/limiter"
 	"weir/policy"
 	"weir/ring"
@@ -48,7 +49,7 @@ func (c Config) withDefaults() Config {
 	}
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	if c.MaxBuckets == 0 {
-		c.MaxBuckets = bucketsOf(memoryLimit())
+		c.MaxBuckets = bucketsOf(memory.Limit())
 	}
 	return c
 }

@@ -14,6 +14,7 @@ import (
 
 	"go.opentelemetry.io/otel"
 
+	"weir/internal/memory"
 	"weir/internal/program"
 	"weir/node"
 	"weir/ring"
@@ -21,7 +22,7 @@ import (
 
 // serve runs a node until a signal stops it.
 func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) {
-	defer runtime.KeepAlive(newBallast())
+	defer runtime.KeepAlive(newBallast(memory.Limit()))
 	config, err := flags.config(stderr)
 	if err != nil {
 		return exitUsage, err
