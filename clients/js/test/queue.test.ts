@@ -162,21 +162,22 @@ test("calls go to the node with the fewest calls, and to another one if it fails
 test("the client tests a failed node with one request", async (t) => {
   const { weir, calls, pass, settle } = fake(t, { nodes: ["http://one", "http://two"] });
   const decideAll = async () => {
-    const answers = numbers(0, 30).map((account) => weir.decide(request(account)));
+    const answers = numbers(0, 100).map((account) => weir.decide(request(account)));
     await settle();
     return answers;
   };
   await decideAll();
   const failed = calls[0]!.node;
   await calls[0]!.lose();
-  await calls[0]!.answer();
+  while (calls[0]) await calls[0].answer();
   await pass(999);
   await decideAll();
-  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[false, 30]]);
+  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[false, 50], [false, 50]]);
+  await calls[0]!.answer();
   await calls[0]!.answer();
   await pass(1);
   await decideAll();
-  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 29]]);
+  assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 99]]);
 });
 
 test("while no node answers, only one of 512 callers waits", async (t) => {

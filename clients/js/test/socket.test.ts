@@ -116,6 +116,10 @@ test("a call has the node's host, path and token, and its length in bytes", asyn
   });
 });
 
+test("a token cannot add a header to a call", () => {
+  assert.throws(() => new Client({ nodes: ["http://127.0.0.1:1"], whenAway: "throw", token: "a\r\nX-Other: b" }), TypeError);
+});
+
 test("a password in the node's address is sent", async (t) => {
   const port = await serve(t, ({ headers }, response) => response.end(JSON.stringify([{ ...allowed, headers }])));
   const weir = new Client({ nodes: [`http://:secret@127.0.0.1:${port}`], whenAway: "throw", timeout: 60_000 });
