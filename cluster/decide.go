@@ -103,7 +103,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 		}
 	}
 	for len(undecided) > 0 { // at most four times, see holder.Path
-		c.send(ctx, memory.pack(undecided), memory)
+		c.send(ctx, undecided, memory)
 		undecided = slices.DeleteFunc(undecided, func(g *group) bool { return c.finish(ctx, g) })
 	}
 	if opts.Action.GivesBack() && opts.Action != leaky.Release { // refusals of slots are not cached

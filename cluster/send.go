@@ -37,8 +37,9 @@ func (m *Memory) pack(groups []*group) []parcel {
 	return parcels
 }
 
-// send sends the parcels at the same time.
-func (c *Cluster) send(ctx context.Context, parcels []parcel, memory *Memory) {
+// send sends groups to their next receivers, to all at the same time.
+func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
+	parcels := memory.pack(groups)
 	if others := parcels[1:]; len(others) > 0 {
 		if c.sendTogether(ctx, parcels, memory) {
 			return
@@ -53,7 +54,7 @@ func (c *Cluster) send(ctx context.Context, parcels []parcel, memory *Memory) {
 }
 
 // sendTogether sends the parcels without further goroutines, if each is one call on an open connection. It
-// reports whether it did. It leaves traced calls alone, whose spans must end one by one.
+// reports whether it did. It does not send traced calls, because each span must end with its own reply.
 func (c *Cluster) sendTogether(ctx context.Context, parcels []parcel, memory *Memory) bool {
 	if traces.Traced(ctx) {
 		return false
