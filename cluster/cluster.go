@@ -55,7 +55,7 @@ type Cluster struct {
 	subjects   map[string]QueryHandler
 	peers      *holder.Peers
 	partitions [ring.Partitions]partition
-	idleUntil  [ring.Partitions]atomic.Int64 // of these, side by side, because each beat reads all
+	idleUntil  [ring.Partitions]atomic.Int64 // of each partition; one array, because every beat reads them all
 	members    atomic.Pointer[members]
 	refusals   refusals
 	scarce     txn.Scarce

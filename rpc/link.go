@@ -41,7 +41,7 @@ type call struct {
 	exchange
 	id      uint64
 	sent    int64  // own clock
-	link    *link  // that has sent it, or nil
+	link    *link  // the link that sent it, or nil
 	refusal *Error // why it cannot be sent
 	err     *Error
 	done    chan struct{} // receives once the call is complete

@@ -32,7 +32,7 @@ func newTimeout(clock func() int64) timeout {
 	return t
 }
 
-// start starts the time, at a reading of the clock or at 0.
+// start starts a timeout of d. now is a recent reading of the clock, or 0 if there is none.
 func (t *timeout) start(d time.Duration, now int64) {
 	*t = timeout{timer: t.timer, clock: t.clock, part: d/timeoutParts + 1, left: d, awake: now}
 	t.timer.Reset(t.part)

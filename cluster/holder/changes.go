@@ -10,7 +10,7 @@ const keptChanges = 64
 type changes struct {
 	list     []uint64
 	from, to int    // list[from:to] is the batch in flight
-	least    int    // the list has at least so many different buckets
+	least    int    // the list has at least this many different buckets
 	next     uint64 // the next batch begins here, so that every bucket gets its turn
 }
 

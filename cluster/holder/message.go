@@ -7,7 +7,7 @@ import "weir/rpc"
 // duplicate messages.
 const (
 	ping rpc.MessageKind = iota + 1 // Number: the sender's clock
-	pong                            // Number: copied from the ping; Epoch: left to the user of this package
+	pong                            // Number: copied from the ping; Epoch: the answering node's clock, which package cluster sets
 
 	// From the holder to a copy.
 	update         // store these buckets; Number, Words

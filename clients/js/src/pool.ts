@@ -20,7 +20,7 @@ export function poolOf({ origin, protocol }: URL): Pool {
 /** The connections to one origin. It may stand for several nodes, as a load balancer or as a name with several addresses. */
 export class Pool {
   readonly agent: http.Agent;
-  readonly idle: Connection[] = []; // beside those of the agent, the latest last
+  readonly idle: Connection[] = []; // direct connections, the most recently used last
   #failed: string[] = []; // IP addresses, the latest last
 
   constructor(Agent: typeof http.Agent) {

@@ -6,7 +6,7 @@ import { type Received, ResponseReader } from "./response.js";
 import { startTimeout } from "./timeout.js";
 import { NotProcessed } from "./unprocessed.js";
 
-/** Makes calls of plain HTTP directly on sockets. Node's HTTP client needs longer for a call than the node does. */
+/** Makes calls of plain HTTP directly on sockets. That takes less CPU time than `node:http`. */
 export const connectSocket: Connect = (url, headers) => {
   const node = new URL(url);
   const pool = poolOf(node);
