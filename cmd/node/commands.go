@@ -2,15 +2,18 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"weir/cmd/node/ask"
+	"weir/node"
 )
 
-// commandLine holds the commands and their flags.
+// commandLine is the table of commands. The type of a row holds the command's flags, and has one of
+// the methods that [actionOf] knows. A new command needs a row here and a section in docs/flags.md.
 type commandLine struct {
 	Serve serveFlags `cmd:"" default:"withargs" help:"Run a node (the default)."`
 
@@ -28,12 +31,12 @@ type commandLine struct {
 	Override ask.Override `cmd:"" help:"Change the plan or the limits of a customer." group:"Customers:"`
 	Usage    ask.Usage    `cmd:"" help:"List how much of their quotas customers have used." group:"Customers:"`
 
-	Ready   ask.Ready   `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
-	Policy  policyCmd   `cmd:"" help:"Work with policy files." group:"Other commands:"`
-	Replay  replayFlags `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
-	Secret  secretCmd   `cmd:"" help:"Work with secret files." group:"Other commands:"`
-	Explain explainArgs `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
-	Version struct{}    `cmd:"" help:"Print the version." group:"Other commands:"`
+	Ready   ask.Ready    `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
+	Policy  policyCmd    `cmd:"" help:"Work with policy files." group:"Other commands:"`
+	Replay  replayFlags  `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
+	Secret  secretCmd    `cmd:"" help:"Work with secret files." group:"Other commands:"`
+	Explain explainArgs  `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
+	Version versionFlags `cmd:"" help:"Print the version." group:"Other commands:"`
 
 	PrintVersion kong.VersionFlag `name:"version" help:"Print the version." env:"-"`
 }
@@ -63,6 +66,57 @@ type secretCmd struct {
 }
 
 type newSecretFlags struct{}
+
+// Run prints a new secret file.
+func (*newSecretFlags) Run(stdout io.Writer) error {
+	_, err := fmt.Fprint(stdout, node.NewSecret())
+	return err
+}
+
+// An action executes a command and returns its exit status.
+type action func(stdout, stderr io.Writer) (status int, err error)
+
+// runCommand executes a row of [commandLine].
+func runCommand(command any, stdout, stderr io.Writer) (status int, err error) {
+	run := actionOf(command)
+	if run == nil {
+		return exitUsage, fmt.Errorf("the command %T is not implemented", command)
+	}
+	return run(stdout, stderr)
+}
+
+// actionOf returns the action of a row of [commandLine], or nil if it has none. A method run chooses
+// its own exit status. A method Run leaves that to [exitStatus].
+func actionOf(command any) action {
+	switch c := command.(type) {
+	case interface {
+		run(stdout, stderr io.Writer) (int, error)
+	}:
+		return c.run
+	case interface {
+		Run(stdout, stderr io.Writer) (bool, error)
+	}:
+		return func(stdout, stderr io.Writer) (int, error) { return exitStatus(c.Run(stdout, stderr)) }
+	case interface{ Run(io.Writer) (bool, error) }:
+		return func(stdout, _ io.Writer) (int, error) { return exitStatus(c.Run(stdout)) }
+	case interface{ Run(io.Writer) error }:
+		return func(stdout, _ io.Writer) (int, error) { return exitStatus(true, c.Run(stdout)) }
+	case interface{ Run() error }:
+		return func(_, _ io.Writer) (int, error) { return exitStatus(true, c.Run()) }
+	}
+	return nil
+}
+
+// exitStatus converts the result of a method Run.
+func exitStatus(good bool, err error) (int, error) {
+	switch {
+	case err != nil:
+		return exitUsage, err
+	case !good:
+		return exitFailed, nil
+	}
+	return exitOK, nil
+}
 
 // explainUsage adds to an error of the parser what to write instead.
 func explainUsage(err error, args []string, parser *kong.Kong) error {

@@ -31,15 +31,15 @@ func checkEnvironment(environment, known []string) error {
 
 // warnOfEnvironment names the other unknown variables. They are no error, because applications and
 // deploy scripts have their own, such as WEIR_URL.
-func warnOfEnvironment(command string, line *commandLine, stderr io.Writer) {
+func warnOfEnvironment(command any, stderr io.Writer) {
 	known := variables(kong.Must(new(commandLine), kong.DefaultEnvars("WEIR")).Model)
 	for _, name := range unknownVariables(os.Environ(), known) {
 		hint := "weir serve --help shows the variable of each flag"
 		if meant := closestVariable(name, known); meant != "" {
 			hint = "did you mean " + meant + "?"
 		}
-		if command == "serve" {
-			newLogger(stderr, line.Serve.LogFormat, line.Serve.LogLevel).Warn("ignoring an unknown variable", "variable", name, "hint", hint)
+		if serve, ok := command.(*serveFlags); ok {
+			newLogger(stderr, serve.LogFormat, serve.LogLevel).Warn("ignoring an unknown variable", "variable", name, "hint", hint)
 		} else {
 			fmt.Fprintf(stderr, "weir: ignoring the unknown variable %s; %s\n", name, hint)
 		}
@@ -95,4 +95,47 @@ func variables(model *kong.Application) (names []string) {
 		}
 	}
 	return names
+}
+
+// A source is where the value of a flag comes from. A later one takes precedence.
+type source int
+
+const (
+	fromDefault source = iota
+	fromVariable
+	fromArguments
+)
+
+// settleAlternatives clears the flag that loses, where two flags of a command are alternatives.
+func settleAlternatives(ctx *kong.Context) {
+	if _, serves := ctx.Selected().Target.Addr().Interface().(*serveFlags); serves {
+		return // a node listens on both ports
+	}
+	_, httpSource := findFlag(ctx, "http")
+	admin, adminSource := findFlag(ctx, "admin")
+	if admin != nil && httpSource >= max(adminSource, fromVariable) {
+		admin.Target.SetZero()
+	}
+	_, csvSource := findFlag(ctx, "csv")
+	json, jsonSource := findFlag(ctx, "json")
+	if json != nil && csvSource > jsonSource {
+		json.Target.SetZero()
+	}
+}
+
+// findFlag returns a flag of the selected command, or nil, and the source of its value.
+func findFlag(ctx *kong.Context, name string) (*kong.Flag, source) {
+	flags := ctx.Selected().Flags
+	i := slices.IndexFunc(flags, func(f *kong.Flag) bool { return f.Name == name })
+	if i < 0 {
+		return nil, fromDefault
+	}
+	flag := flags[i]
+	switch {
+	case slices.ContainsFunc(ctx.Path, func(p *kong.Path) bool { return p.Flag == flag }):
+		return flag, fromArguments
+	case slices.ContainsFunc(flag.Envs, func(variable string) bool { return os.Getenv(variable) != "" }):
+		return flag, fromVariable
+	}
+	return flag, fromDefault
 }

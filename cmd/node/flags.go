@@ -69,9 +69,9 @@ type serveFlags struct {
 	LogLevel  slog.Level `help:"debug, info, warn or error." default:"info" placeholder:"LEVEL" group:"Log, on standard error:"`
 }
 
-// parseFlags returns the command and its flags. The command is "" if the arguments ask for
+// parseFlags returns the selected command, which points into line. It is nil if the arguments ask for
 // help, which parseFlags prints. A flag that is missing is read from the environment.
-func parseFlags(args []string, stdout io.Writer) (command string, line *commandLine, err error) {
+func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine, err error) {
 	line = new(commandLine)
 	helped := false
 	parser, err := kong.New(line,
@@ -87,21 +87,22 @@ func parseFlags(args []string, stdout io.Writer) (command string, line *commandL
 		kong.Vars{"version": "weir " + versionText()},
 	)
 	if err != nil {
-		return "", nil, err
+		return nil, nil, err
 	}
 	ctx, err := parser.Parse(args)
 	switch {
 	case helped:
-		return "", line, nil
+		return nil, line, nil
 	case err != nil:
-		return "", nil, explainUsage(err, args, parser)
+		return nil, nil, explainUsage(err, args, parser)
 	case strings.HasPrefix(ctx.Command(), "help"):
 		return parseFlags(append(line.Explain.Command, "--help"), stdout)
 	}
 	if err := checkEnvironment(os.Environ(), variables(parser.Model)); err != nil {
-		return "", nil, err
+		return nil, nil, err
 	}
-	return ctx.Command(), line, nil
+	settleAlternatives(ctx)
+	return ctx.Selected().Target.Addr().Interface(), line, nil
 }
 
 // config checks the flags and returns the configuration of the node.

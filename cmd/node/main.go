@@ -8,8 +8,6 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
-
-	"weir/node"
 )
 
 // Exit statuses.
@@ -36,70 +34,23 @@ func run(args []string, stdout, stderr io.Writer) int {
 }
 
 func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
-	command, flags, err := parseFlags(args, stdout)
+	command, _, err := parseFlags(args, stdout)
 	if err != nil {
 		return exitUsage, err
 	}
-	if command != "" {
-		warnOfEnvironment(command, flags, stderr)
+	if command == nil { // parseFlags has printed the help
+		return exitOK, nil
 	}
-	good := true
-	switch command {
-	case "": // parseFlags has printed the help
-	case "status":
-		good, err = flags.Status.Run(stdout)
-	case "why":
-		good, err = flags.Why.Run(stdout)
-	case "top":
-		err = flags.Top.Run(stdout)
-	case "block":
-		err = flags.Block.Run(stdout)
-	case "unblock":
-		err = flags.Unblock.Run(stdout)
-	case "reload":
-		err = flags.Reload.Run(stdout)
-	case "forget <name>":
-		err = flags.Forget.Run(stdout)
-	case "dismiss":
-		err = flags.Dismiss.Run(stdout)
-	case "purge":
-		err = flags.Purge.Run(stdout)
-	case "override set":
-		err = flags.Override.Set.Run(stdout)
-	case "override list":
-		err = flags.Override.List.Run(stdout)
-	case "override remove":
-		good, err = flags.Override.Remove.Run(stdout)
-	case "override import <file>":
-		err = flags.Override.Import.Run(stdout)
-	case "usage", "usage <bucket>":
-		good, err = flags.Usage.Run(stdout, stderr)
-	case "decide":
-		good, err = flags.Decide.Run(stdout)
-	case "ready":
-		err = flags.Ready.Run()
-	case "policy init":
-		_, err = stdout.Write(starterPolicy)
-	case "policy check <file>":
-		return checkPolicy(flags.Policy.Check.File, stdout, stderr), nil
-	case "policy show":
-		err = showPolicy(flags.Policy.Show.Policy, stdout)
-	case "replay", "replay <log>":
-		return flags.Replay.run(stdout, stderr)
-	case "secret new":
-		fmt.Fprint(stdout, node.NewSecret())
-	case "version":
-		fmt.Fprintln(stdout, "weir", versionText())
-	default:
-		return serve(&flags.Serve, stdout, stderr)
-	}
-	switch {
-	case err != nil:
-		return exitUsage, err
-	case !good:
-		return exitFailed, nil
-	}
-	return exitOK, nil
+	warnOfEnvironment(command, stderr)
+	return runCommand(command, stdout, stderr)
+}
+
+type versionFlags struct{}
+
+// Run prints the version.
+func (*versionFlags) Run(stdout io.Writer) error {
+	_, err := fmt.Fprintln(stdout, "weir", versionText())
+	return err
 }
 
 func versionText() string {

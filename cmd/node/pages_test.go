@@ -36,10 +36,7 @@ func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
 			name += " " + strings.ToUpper(argument.Name)
 		}
 		commands = append(commands, name)
-		args := strings.Fields(command.FullPath())[1:]
-		for range command.Positional {
-			args = append(args, "any")
-		}
+		args := invocation(command)
 		var declared []string
 		for _, flag := range command.Flags {
 			if flag.Hidden { // deprecated
@@ -49,10 +46,11 @@ func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
 			if flag.HasDefault {
 				declares += " `" + flag.Default + "`"
 			}
-			if isShared(flag) {
-				shared = append(shared, declares)
-			} else {
+			switch {
+			case !isShared(flag):
 				declared = append(declared, declares)
+			case declares != "--admin": // it has no default where --http has one
+				shared = append(shared, declares)
 			}
 			if len(flag.Envs) > 0 || !slices.ContainsFunc(command.Flags, isShared) {
 				readFromEnvironment(t, args, flag)

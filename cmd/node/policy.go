@@ -12,19 +12,25 @@ import (
 //go:embed starter.yaml
 var starterPolicy []byte
 
-// checkPolicy prints whether a policy file or the files of domains are valid, and each mistake
+// Run prints the starter policy.
+func (*initFlags) Run(stdout io.Writer) error {
+	_, err := stdout.Write(starterPolicy)
+	return err
+}
+
+// run prints whether a policy file or the files of domains are valid, and each mistake
 // with its line.
-func checkPolicy(path string, stdout, stderr io.Writer) (status int) {
-	summary, warnings, err := summarize(path)
+func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
+	summary, warnings, err := summarize(f.File)
 	for _, w := range warnings {
 		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, err)
-		return exitUsage
+		return exitUsage, nil
 	}
-	fmt.Fprintf(stdout, "%s: good: %s\n", path, summary)
-	return exitOK
+	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
+	return exitOK, nil
 }
 
 // summarize describes a file or directory. It reads a file only once, because it may be a pipe.
@@ -88,9 +94,9 @@ func (f *serveFlags) loadLimits() (*policy.Policy, []file.Problem, error) {
 	return p, append(warnings, more...), nil
 }
 
-// showPolicy prints the policy that a node with the same --policy loads.
-func showPolicy(path string, stdout io.Writer) error {
-	p, _, err := loadPolicy(path)
+// Run prints the policy that a node with the same --policy loads.
+func (f *showFlags) Run(stdout io.Writer) error {
+	p, _, err := loadPolicy(f.Policy)
 	if err != nil {
 		return err
 	}

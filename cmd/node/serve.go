@@ -21,10 +21,10 @@ import (
 	"weir/ring"
 )
 
-// serve runs a node until a signal stops it.
-func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) {
+// run runs a node until a signal stops it.
+func (f *serveFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	defer runtime.KeepAlive(newBallast(memory.Limit()))
-	config, err := flags.config(stderr)
+	config, err := f.config(stderr)
 	if err != nil {
 		return exitUsage, err
 	}
@@ -42,11 +42,11 @@ func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) 
 	case errors.Is(err, context.Canceled):
 		return exitOK, nil // stopped while it started
 	case err != nil:
-		return exitUsage, flags.explain(err)
+		return exitUsage, f.explain(err)
 	}
 	if running.Err() == nil {
-		flags.logAdvice(log)
-		printReady(stdout, flags.LogFormat, n.Self(), n.EnvoyAddress())
+		f.logAdvice(log)
+		printReady(stdout, f.LogFormat, n.Self(), n.EnvoyAddress())
 		notifySystemd(log, "READY=1\nSTATUS=ready for traffic")
 	}
 	garbage, seconds := garbageLimit{100}, time.NewTicker(time.Second)
@@ -62,7 +62,7 @@ func serve(flags *serveFlags, stdout, stderr io.Writer) (status int, err error) 
 	}
 	log.Info("stopping")
 	notifySystemd(log, "STOPPING=1\nSTATUS=handing over to the other nodes")
-	closing, cancel := context.WithTimeout(context.Background(), flags.DrainTimeout)
+	closing, cancel := context.WithTimeout(context.Background(), f.DrainTimeout)
 	defer cancel()
 	if err := n.Close(closing); err != nil {
 		return exitFailed, err

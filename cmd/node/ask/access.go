@@ -33,7 +33,7 @@ type Access struct {
 	CA        string        `name:"ca" help:"Authorities that signed the node's certificate, PEM; those of this machine if not given." env:"WEIR_CA,WEIR_TLS_CA" placeholder:"FILE" group:"Node to ask:"`
 	TLSCert   string        `name:"tls-cert" help:"The node's own certificate, PEM; it is trusted under every name." placeholder:"FILE" group:"Node to ask:"`
 	Timeout   time.Duration `help:"How long to wait for the answer." default:"5s" placeholder:"DURATION" group:"Node to ask:"`
-	JSON      bool          `name:"json" help:"Print the answer as the node sends it." env:"-" group:"Output:"`
+	JSON      bool          `name:"json" help:"Print the answer as the node sends it." group:"Output:"`
 }
 
 const maxAnswer = 8 << 20 // bytes; a cluster of a thousand members takes less

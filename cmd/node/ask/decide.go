@@ -44,7 +44,8 @@ type Decide struct {
 	TestGlobalLimit *int64 `help:"Enforce them with this global limit." env:"-" placeholder:"N" group:"With a policy in test mode:"`
 
 	Author
-	HTTP string `name:"http" help:"HTTP API of the node." default:"127.0.0.1:8080" placeholder:"ADDRESS" group:"Node to ask:"`
+	HTTP  string `name:"http" help:"HTTP API of the node." default:"127.0.0.1:8080" placeholder:"ADDRESS" group:"Node to ask:"`
+	Admin string `help:"Admin address of the node, instead of --http." placeholder:"ADDRESS" group:"Node to ask:"`
 	Access
 }
 
@@ -111,6 +112,9 @@ func (d *Decide) Run(stdout io.Writer) (good bool, err error) {
 // decide sends a request, for which the node uses what it knows about the customer.
 func (d *Decide) decide(path string, r *policy.Request) (found *decision, line string, err error) {
 	api := listener{d.HTTP, "API", []string{"decide", "admin"}}
+	if d.Admin != "" {
+		api.address, api.name = d.Admin, "admin"
+	}
 	found, r.Known = new(decision), true
 	if line, err = d.ask(api, path, r, found); isUnknownField(err) {
 		r.Known = false

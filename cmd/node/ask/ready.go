@@ -1,8 +1,11 @@
 package ask
 
+import "cmp"
+
 // Ready checks whether a node is ready for traffic.
 type Ready struct {
-	HTTP string `name:"http" help:"HTTP API of the node." default:"127.0.0.1:8080" placeholder:"ADDRESS" group:"Node to ask:"`
+	HTTP  string `name:"http" help:"HTTP API of the node." default:"127.0.0.1:8080" placeholder:"ADDRESS" group:"Node to ask:"`
+	Admin string `help:"Admin address of the node, instead of --http." placeholder:"ADDRESS" group:"Node to ask:"`
 	Access
 }
 
@@ -18,6 +21,6 @@ Example:
 // Run returns an error with the reason if the node is not ready.
 func (r *Ready) Run() error {
 	r.TokenFile = "" // everyone may ask
-	_, err := r.send(r.HTTP, "/readyz", nil)
+	_, err := r.send(cmp.Or(r.Admin, r.HTTP), "/readyz", nil)
 	return err
 }
