@@ -8,6 +8,7 @@ import (
 
 	"weir/cluster/holder"
 	"weir/cluster/traces"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -84,7 +85,7 @@ func (g *group) mustNotRetry(err error) bool {
 // counts once, however often it arrives.
 func (g *group) mayCount(err error) bool {
 	failure, ok := errors.AsType[*rpc.Error](err)
-	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && c.Rule.Kind() != leaky.Slots })
+	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && !kinds.Of(c.Rule.Kind()).Tickets })
 }
 
 // nextBatch returns as many groups as one request can carry, and the rest.

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"weir/cluster/holder"
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/shard"
@@ -229,15 +230,13 @@ func (c *Cluster) decideAlone(g *group) {
 // localStore has the buckets of a node that decides alone.
 type localStore struct{ *shard.Table }
 
-// Slots uses separate slots. The holder merges this table later, and the real ones would then be occupied
-// by requests that have ended. A renewal is allowed, because the holder may have its slot.
-func (s localStore) Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	res := s.Table.ApplySlots(action, &aside([]leaky.Check{*check})[0], at, func(uint64) {})
+// Apply implements [txn.Buckets]. It uses separate slots: the holder merges this table later, and the real ones would
+// then be occupied by requests that have ended. A renewal is allowed, because the holder may have its slot.
+func (s localStore) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	if kinds.Of(check.Rule.Kind()).Tickets {
+		check = &aside([]leaky.Check{*check})[0]
+	}
+	res := s.Table.Apply(action, check, at, func(uint64) {})
 	res.Allowed = res.Allowed || action == leaky.Renew
 	return res
-}
-
-// Span implements [txn.Buckets].
-func (s localStore) Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	return s.Table.ApplySpan(action, check, at, func(uint64) {})
 }

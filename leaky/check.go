@@ -89,14 +89,15 @@ func (c *Check) Enforced(r Result) Result {
 // Impossible reports whether even an empty bucket refuses the check. A node knows that without
 // asking the holder.
 func (c *Check) Impossible() bool {
-	return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit && c.Rule.kind != Slots)
+	return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit && !c.Rule.traits().Tickets)
 }
 
 // Refundable reports whether a take with this result has spent units that can be refunded. A
 // started cooldown and a counted failure stay, and so does a turn, because later ones have lined up behind it.
 func (c *Check) Refundable(r Result) bool {
-	kind := c.Rule.kind
-	return r.Allowed && !r.NoRoom && !r.ShadowRefused && !c.PeekOnly && c.Cost > 0 && c.Wait == 0 && kind != CooldownStart && kind != Lockout
+	taken := r.Allowed && !r.NoRoom && !r.ShadowRefused
+	spends := !c.PeekOnly && c.Cost > 0
+	return taken && spends && c.Wait == 0 && !c.Rule.traits().NoRefund
 }
 
 // MoreAfter returns how long it takes until a [Bucket] with this result admits one unit
@@ -106,9 +107,9 @@ func (r Rule) MoreAfter(res Result) time.Duration {
 	switch {
 	case used <= 0:
 		return 0
-	case r.kind.Counts(): // units of Rolling may return earlier
+	case r.traits().Counts: // units of Rolling may return earlier
 		return res.ResetAfter
-	case r.kind == Slots:
+	case r.traits().Tickets:
 		return res.RetryAfter
 	}
 	return max(0, res.ResetAfter-time.Duration((used-1)*r.interval))
@@ -116,12 +117,12 @@ func (r Rule) MoreAfter(res Result) time.Duration {
 
 // Owes reports whether a bucket with this result holds more than its limit. A ban always does.
 func (r Rule) Owes(res Result) bool {
-	if r.kind.Extended() {
+	if r.traits().Absolute() {
 		return res.Remaining < 0 || r.Bans()
 	}
 	return int64(res.ResetAfter) > r.burst()
 }
 
-// Used returns the units that a bucket with this result holds, rounded up. Only for [Kind.Extended]
-// kinds does it include those beyond the limit.
+// Used returns the units that a bucket with this result holds, rounded up. Only for kinds that
+// keep a count, and for [Slots], does it include those beyond the limit.
 func (r Rule) Used(res Result) int64 { return r.limit - res.Remaining }

@@ -3,11 +3,13 @@ package leaky
 import (
 	"errors"
 	"fmt"
-	"math"
 	"time"
+
+	"weir/internal/kinds"
 )
 
-// Kind says how a bucket counts.
+// Kind says how a bucket counts. Frames and keys hold its number. Package internal/kinds has the traits of each
+// kind, and lists what a new one needs.
 type Kind uint8
 
 const (
@@ -44,37 +46,10 @@ const (
 	Rolling
 )
 
-// Counts reports whether the kind keeps a number of units, which does not depend on the limit.
-func (k Kind) Counts() bool { return k == Period || k >= Fixed }
-
-// Extended reports whether the kind is unknown to the first releases of protocol 6.
-func (k Kind) Extended() bool { return k >= Period }
-
 // String returns the kind's name as policies spell it.
 func (k Kind) String() string {
-	switch k {
-	case Bucket:
-		return "bucket"
-	case Quota:
-		return "quota"
-	case Lockout:
-		return "lockout"
-	case Cooldown:
-		return "cooldown"
-	case CooldownStart:
-		return "cooldown_start"
-	case Meter:
-		return "meter"
-	case ShortMeter:
-		return "short_meter"
-	case Period:
-		return "period"
-	case Slots:
-		return "slots"
-	case Fixed:
-		return "fixed"
-	case Rolling:
-		return "rolling"
+	if name := kinds.Of(k).Name; name != "" {
+		return name
 	}
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
@@ -83,12 +58,12 @@ func (k Kind) String() string {
 const (
 	MinWindow   = time.Millisecond
 	MaxWindow   = 366 * 24 * time.Hour
-	MaxLimit    = 1_000_000_000    // units of a bucket
+	MaxLimit    = kinds.MaxRate    // units of a bucket
 	MaxCount    = tick - 1         // units of a quota, failures of a lockout
 	MinInterval = time.Microsecond // shortest time in which one unit may drain
 
-	MaxPeriodLimit = 50_000_000_000 // units of a Period
-	MaxSlots       = 1000
+	MaxPeriodLimit = kinds.MaxTally // units of a Period
+	MaxSlots       = kinds.MaxSlots
 
 	// MaxCost is more than any bucket can hold with its debt, so a higher cost has the same
 	// effect. Such costs add up without overflow.
@@ -115,32 +90,18 @@ type Rule struct {
 // NewRule returns the rule that allows limit units per window. A limit of 0 is a ban, see
 // [Rule.Bans].
 func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
-	minLimit, maxLimit := int64(0), int64(MaxLimit)
-	switch kind {
-	case Bucket, Meter:
-	case ShortMeter:
-		maxLimit = math.MaxUint32
-	case Period, Fixed, Rolling:
-		maxLimit = MaxPeriodLimit
-	case Slots:
-		maxLimit = MaxSlots
-	case Quota:
-		maxLimit = MaxCount
-	case Lockout:
-		minLimit, maxLimit = 1, MaxCount
-	case Cooldown, CooldownStart:
-		minLimit, maxLimit = 1, 1
-	default:
+	traits := kinds.Of(kind)
+	if traits.Name == "" {
 		return Rule{}, fmt.Errorf("leaky: %w: %d", ErrKind, kind)
 	}
-	if limit < minLimit || limit > maxLimit {
-		return Rule{}, fmt.Errorf("leaky: %w: %d is not between %d and %d", ErrLimit, limit, minLimit, maxLimit)
+	if limit < traits.MinLimit || limit > traits.MaxLimit {
+		return Rule{}, fmt.Errorf("leaky: %w: %d is not between %d and %d", ErrLimit, limit, traits.MinLimit, traits.MaxLimit)
 	}
 	if window < MinWindow || window > MaxWindow {
 		return Rule{}, fmt.Errorf("leaky: %w: %s is not between %s and %s", ErrWindow, window, MinWindow, MaxWindow)
 	}
 	interval := int64(window) / max(limit, 1)
-	if kind.Extended() {
+	if traits.Absolute() {
 		interval = int64(window)
 	}
 	if interval < int64(MinInterval) {
@@ -154,6 +115,8 @@ func NewRule(kind Kind, limit int64, window time.Duration) (Rule, error) {
 
 // Kind returns how the rule counts.
 func (r Rule) Kind() Kind { return r.kind }
+
+func (r Rule) traits() *kinds.Traits { return kinds.Of(r.kind) }
 
 // Limit returns the number of units that an empty bucket admits at once.
 func (r Rule) Limit() int64 { return r.limit }

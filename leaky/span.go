@@ -17,6 +17,3 @@ func (r Rule) takeSpan(cost int64) Result {
 	}
 	return res
 }
-
-// NeedsSpans reports whether the check is unknown to releases that have only periods and slots.
-func (c *Check) NeedsSpans() bool { return c.Rule.kind >= Fixed || c.Wait|c.Until != 0 }

@@ -3,6 +3,7 @@ package leaky
 import (
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/tally"
 )
 
@@ -70,7 +71,7 @@ func (r Rule) Charge(w Word, now, units int64) Word {
 		return w
 	case r.kind == Period:
 		return r.chargePeriod(w, now, units)
-	case r.kind != Bucket && r.kind != Meter && r.kind != ShortMeter:
+	case !r.traits().Drains:
 		return w
 	}
 	ceiling := now + r.burst() + r.kind.maxDebt(r.window)
@@ -82,7 +83,7 @@ func (r Rule) Charge(w Word, now, units int64) Word {
 func (r Rule) Refund(w Word, now, units int64) Word {
 	units = max(units, 0)
 	switch {
-	case r.Bans() || r.kind >= Slots:
+	case r.Bans() || r.traits().Exclusive():
 		return w
 	case r.kind == Period:
 		return refundPeriod(w, units)
@@ -103,8 +104,7 @@ func (r Rule) Balance(w Word, now int64) Result {
 // Excess returns how long a word stays fuller than the rule can make it, as the debt of a [Meter]
 // does that has become a [Bucket]. The delays of a result do not include that time.
 func (r Rule) Excess(w Word, now int64) time.Duration {
-	drains := r.kind == Bucket || r.kind == Meter || r.kind == ShortMeter
-	if !drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
+	if !r.traits().Drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
 		return 0
 	}
 	return time.Duration(max(int64(w)-now-r.depth(), 0))
@@ -115,13 +115,8 @@ func (r Rule) burst() int64 { return r.limit * r.interval }
 
 // maxDebt returns the time in which the greatest debt of a bucket with that window drains.
 func (k Kind) maxDebt(window int64) int64 {
-	switch k {
-	case Meter:
-		return max(10*window, int64(time.Hour))
-	case ShortMeter:
-		return window
-	}
-	return 0
+	traits := kinds.Of(k)
+	return max(traits.DebtWindows*window, int64(traits.MinDebt))
 }
 
 // depth returns how far ahead of now a word can count. The burst varies a little with the limit,

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -100,7 +101,7 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 }
 
 func isLongPeriod(c leaky.Check) bool {
-	return c.Rule.Kind().Counts() && c.Rule.Window() >= 24*time.Hour
+	return kinds.Of(c.Rule.Kind()).Counts && c.Rule.Window() >= 24*time.Hour
 }
 
 // record records a range of the limits as one take, which the limit at that index has decided.
@@ -195,7 +196,7 @@ func (c *Checks) merge() error {
 		next := all[i]
 		if n := len(c.checks); n == 0 || c.checks[n-1].Partition != next.Partition || c.checks[n-1].Fingerprint != next.Fingerprint {
 			c.checks = append(c.checks, next)
-		} else if last := &c.checks[n-1]; last.Rule != next.Rule && (next.Rule.Kind() != leaky.Fixed || last.Rule.Limit() != next.Rule.Limit()) {
+		} else if last := &c.checks[n-1]; contradict(last.Rule, next.Rule) {
 			return &policy.FieldError{Field: fmt.Sprintf("checks[%d].limit", i), Detail: fmt.Sprintf("the same key has the limit %d in this call", last.Rule.Limit())}
 		} else {
 			last.Cost = min(last.Cost+next.Cost, leaky.MaxCost)
@@ -210,6 +211,14 @@ func (c *Checks) merge() error {
 		}
 	}
 	return nil
+}
+
+// contradict reports whether two rules for one bucket differ. A count that runs on under any window has only its limit.
+func contradict(a, b leaky.Rule) bool {
+	if kind := kinds.Of(a.Kind()); kind.Counts && kind.RunsOn {
+		return a.Limit() != b.Limit()
+	}
+	return a != b
 }
 
 // Takes reports whether the action is a take, and one of the limits has a cost.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -95,7 +96,7 @@ func (r *Result) describe(rule *leaky.Rule, o *txn.Outcome) {
 	if r.Limit = rule.Limit(); o.Remaining == 0 {
 		r.Debt = debt(rule, o)
 	}
-	if r.hasUsed = rule.Kind().Extended(); r.hasUsed && o.Answered() {
+	if r.hasUsed = kinds.Of(rule.Kind()).Absolute(); r.hasUsed && o.Answered() {
 		r.Used = used(rule, o)
 	}
 }
@@ -104,7 +105,7 @@ func used(rule *leaky.Rule, o *txn.Outcome) int64 { return rule.Limit() - o.Rema
 
 // debt returns the units that a bucket holds beyond its limit, rounded up.
 func debt(rule *leaky.Rule, o *txn.Outcome) int64 {
-	if o.Remaining > 0 || o.ResetAfter <= rule.Window() || rule.Kind() != leaky.Meter && rule.Kind() != leaky.ShortMeter {
+	if o.Remaining > 0 || o.ResetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
 		return o.Excess
 	}
 	return max(0, int64((o.ResetAfter-1)/rule.Interval())+1-rule.Limit())

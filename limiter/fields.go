@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -35,7 +36,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		rule, name := plan.Checks[i].Rule, plan.Buckets[i].Quoted
 		policies = append(fastjson.AppendComma(policies, n), name...)
 		policies = strconv.AppendInt(append(policies, ";q="...), rule.Limit(), 10)
-		slots := rule.Kind() == leaky.Slots // nobody knows when the next one will be free
+		slots := kinds.Of(rule.Kind()).Tickets // nobody knows when the next one will be free
 		if slots {
 			policies = append(policies, `;qu="concurrent-requests"`...)
 		} else if rule.Window()%time.Second == 0 { // the draft has no shorter windows

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/kinds"
 	"weir/internal/txn"
-	"weir/leaky"
 )
 
 // Receipt is the part of a take's answer that later calls about the same request need.
@@ -22,7 +22,7 @@ func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 		r.Hold, r.HoldFor = l.keys.Holds().Hold(t.Checks)
 	}
 	for i := 0; i < len(t.Checks) && (t.Each || !t.Refused()); i++ {
-		if t.Outcomes[i].Allowed && t.Checks[i].Rule.Kind() == leaky.Period {
+		if t.Outcomes[i].Allowed && kinds.Of(t.Checks[i].Rule.Kind()).Calendar {
 			r.ReservedAt = l.reservedAt.format(now)
 		}
 	}

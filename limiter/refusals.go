@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -77,7 +78,7 @@ func (l *Limiter) explain(ctx context.Context, records []record) []Refusal {
 		txns[i] = &txn.Txn{Action: leaky.Peek}
 		r := &records[i]
 		left := p.periodEnd(r).Sub(l.now())
-		if check, ok := p.current(r); ok && (left > 0 || check.Rule.Kind() != leaky.Period) {
+		if check, ok := p.current(r); ok && (left > 0 || !kinds.Of(check.Rule.Kind()).Calendar) {
 			if rule, ok := l.customerRule(p, r, overridden); ok {
 				check.Rule = rule
 			}
@@ -148,7 +149,7 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 		}
 	}
 	b, ok := f.BucketOrGlobal(r.Bucket)
-	if !ok || f.Switches.DisableRateLimits || b.Rule.Kind() != check.Rule.Kind() && (b.Rule.Kind().Extended() || check.Rule.Kind().Extended()) {
+	if !ok || f.Switches.DisableRateLimits || kinds.Of(b.Rule.Kind()).Field != kinds.Of(check.Rule.Kind()).Field {
 		return check, false
 	}
 	if !b.Period.IsZero() && b.Window() != check.Rule.Window() { // the bucket has begun anew

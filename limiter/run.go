@@ -3,8 +3,8 @@ package limiter
 import (
 	"context"
 
+	"weir/internal/kinds"
 	"weir/internal/txn"
-	"weir/leaky"
 	"weir/policy"
 )
 
@@ -28,7 +28,7 @@ func reasonOf(t *txn.Txn, at int) Reason {
 		return ReasonFull
 	case t.Outcomes[at].Cause == txn.Unreachable:
 		return ReasonUnreachable
-	case t.Checks[at].Rule.Kind() == leaky.Slots && !t.Checks[at].Rule.Bans():
+	case kinds.Of(t.Checks[at].Rule.Kind()).Tickets && !t.Checks[at].Rule.Bans():
 		return ReasonConcurrency
 	}
 	return ReasonBucket

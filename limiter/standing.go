@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/names"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -77,7 +78,7 @@ func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standin
 	for _, s := range all {
 		sameBucket := func(other Standing) bool { return other.Bucket == s.Bucket }
 		isFirst := !slices.ContainsFunc(shown, sameBucket) && !slices.ContainsFunc(all, func(o Standing) bool { return sameBucket(o) && isUsed(o) })
-		if isUsed(s) || isFirst && (len(buckets) <= few || s.Kind == "period" || s.Source.Override != nil || s.Source.Extras != nil) {
+		if isUsed(s) || isFirst && (len(buckets) <= few || kinds.Labelled(s.Kind).Calendar || s.Source.Override != nil || s.Source.Extras != nil) {
 			shown = append(shown, s)
 		}
 	}
@@ -110,25 +111,21 @@ func (l *Limiter) withUnnamed(ctx context.Context, p *inForce, counters []policy
 
 func (l *Limiter) standing(p *inForce, c *policy.Counter, check *leaky.Check, o *txn.Outcome, now time.Time) Standing {
 	b, source := c.Bucket, new(policy.Source)
+	kind := kinds.Of(check.Rule.Kind())
 	p.Peek(c, &l.overrides.index, now, source)
 	s := Standing{
 		Usage: Usage{Bucket: b.Name, Key: maps.Collect(c.Key.All()), Used: used(&check.Rule, o), Limit: check.Rule.Limit()},
-		Kind:  "window", Remaining: o.Remaining, Enforced: !b.Shadow, Unread: o.Cause != txn.Decided && !check.Rule.Bans(),
+		Kind:  kind.Label(), Remaining: o.Remaining, Enforced: !b.Shadow, Unread: o.Cause != txn.Decided && !check.Rule.Bans(),
 		Source:  Source{From: source.From, Flag: source.Flag, Base: source.Base},
 		Assumed: !b.Report && source.From != "override",
 	}
 	if !o.Allowed && o.Computed() {
 		s.RetryAfter = ceilMillis(retryAfter(check.Rule, o.Result)).duration().Seconds()
 	}
-	if kind := check.Rule.Kind(); kind >= leaky.Fixed {
-		s.Kind = kind.String()
-	}
 	switch {
 	case c.Name != "":
-		s.Kind, s.Starts, s.Ends = "period", time.Unix(c.Name.Starts(), 0).UTC(), time.Unix(p.Ends(b, c.Name), 0).UTC()
-	case check.Rule.Kind() == leaky.Slots:
-		s.Kind = "slots"
-	case s.Used > 0:
+		s.Starts, s.Ends = time.Unix(c.Name.Starts(), 0).UTC(), time.Unix(p.Ends(b, c.Name), 0).UTC()
+	case s.Used > 0 && !kind.Tickets:
 		s.Ends = now.Add(o.ResetAfter + time.Second - 1).Truncate(time.Second).UTC()
 	}
 	if source.Override != nil {

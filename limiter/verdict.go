@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
 )
@@ -42,7 +43,7 @@ func refusalOf(t *txn.Txn, inOrder bool) int {
 // retryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
 // Such a client gets one window, like a banned one, so that it does not retry in a loop.
 func retryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
-	if r.Never && rule.Kind() == leaky.Period {
+	if r.Never && kinds.Of(rule.Kind()).Calendar {
 		return r.ResetAfter
 	}
 	if r.Never {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/internal/slots"
 	"weir/leaky"
 )
 
@@ -47,10 +46,10 @@ func (r *Request) action() (leaky.Action, error) {
 func (r *Request) touches(b *Bucket, action leaky.Action, hasRouteCost bool) bool {
 	switch {
 	case action == leaky.Release || action == leaky.Renew:
-		return slots.Is(b.Rule)
+		return b.kind().Tickets
 	case action != leaky.Charge && action != leaky.Refund:
 		return true
-	case slots.Is(b.Rule):
+	case b.kind().Tickets:
 		return false
 	}
 	return r.pays(b) || (hasRouteCost || !b.CountsCost()) && r.Cost == nil && r.Costs == nil
@@ -65,7 +64,7 @@ func (r *Request) pays(b *Bucket) bool {
 // restores reports whether the request charges or refunds its cost in a period that counts requests. It must name that
 // bucket alone, and settle no reservation.
 func (r *Request) restores(b *Bucket) bool {
-	return (r.Action == "charge" || r.Action == "refund") && r.Cost != nil && r.ReservedAt == "" && len(r.Buckets) == 1 && b.Rule.Kind().Counts()
+	return (r.Action == "charge" || r.Action == "refund") && r.Cost != nil && r.ReservedAt == "" && len(r.Buckets) == 1 && b.kind().Counts
 }
 
 // units returns how many units of the bucket the request is about.

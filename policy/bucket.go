@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/calendar"
+	"weir/internal/kinds"
 	"weir/internal/response"
 	"weir/leaky"
 )
@@ -62,7 +63,9 @@ func (b *Bucket) Limit() int64 { return b.Rule.Limit() }
 func (b *Bucket) Window() time.Duration { return b.Rule.Window() }
 
 // CountsCost reports whether the bucket counts the cost of each request, instead of requests.
-func (b *Bucket) CountsCost() bool { return b.Metered || b.Rule.Kind() == leaky.Meter }
+func (b *Bucket) CountsCost() bool { return b.Metered || b.kind().Metered }
+
+func (b *Bucket) kind() *kinds.Traits { return kinds.Of(b.Rule.Kind()) }
 
 // FlagLimit is a bucket's limit for accounts with a flag. The window is the same, unless it has a Pace.
 type FlagLimit struct {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/calendar"
+	"weir/internal/kinds"
 )
 
 // Periods returns the calendars that the policy itself gives its buckets.
@@ -61,7 +62,7 @@ type savedPeriods struct {
 
 // encodePeriods returns JSON, or nothing if there are no periods.
 func (p *Policy) encodePeriods() []byte {
-	counters := slices.DeleteFunc(p.bucketCounters(), func(c counter) bool { return c.Kind != periodKind })
+	counters := slices.DeleteFunc(p.bucketCounters(), func(c counter) bool { return !kinds.Labelled(c.Kind).Calendar })
 	if len(counters) == 0 && len(p.calendars) == 0 {
 		return nil
 	}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"weir/leaky"
 )
 
 // counter describes all that the fingerprints of a bucket or a rule depend on, except a window, whose
@@ -21,8 +19,6 @@ type counter struct {
 	shared string // the counter of an operation's rule, if it has one
 }
 
-const periodKind = "period"
-
 // counters returns the counters of all buckets and rules.
 func (p *Policy) counters() []counter {
 	return slices.Concat(p.bucketCounters(), p.operationCounters(), p.descriptorCounters())
@@ -30,16 +26,13 @@ func (p *Policy) counters() []counter {
 
 func (p *Policy) bucketCounters() (counters []counter) {
 	for _, b := range p.Buckets {
-		c := counter{Name: b.Name, Kind: "window", Key: keyText(b.Parts(), b.KeyParams)}
-		switch b.Rule.Kind() {
-		case leaky.Period:
-			c.Kind, c.Length, c.Period = periodKind, int64(b.Window().Seconds()), b.Period.String()
-		case leaky.Slots:
-			c.Kind = "hold"
-		case leaky.Fixed:
-			c.Kind = "fixed"
-		case leaky.Rolling:
-			c.Kind = "rolling " + b.Window().String()
+		kind := b.kind()
+		c := counter{Name: b.Name, Kind: kind.Field.String(), Key: keyText(b.Parts(), b.KeyParams)}
+		switch {
+		case kind.Calendar:
+			c.Length, c.Period = int64(b.Window().Seconds()), b.Period.String()
+		case !kind.Carries && !kind.RunsOn: // another window begins anew
+			c.Kind += " " + b.Window().String()
 		}
 		counters = append(counters, c)
 	}

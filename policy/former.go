@@ -54,7 +54,7 @@ func (p *Policy) namedRules() (rules []namedRule) {
 		rules = append(rules, namedRule{name, binary.BigEndian.Uint64(sum[:]), rule})
 	}
 	for _, b := range p.Buckets {
-		if !b.Rule.Kind().Extended() {
+		if b.kind().Carries {
 			add("bucket", b.Name, b.Rule)
 		}
 	}

@@ -1,12 +1,13 @@
 package policy
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"time"
 
 	"weir/internal/calendar"
-	"weir/internal/slots"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -67,9 +68,10 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	if l.Group == "" {
 		subject = len(key)
 	}
-	check := k.check(k.hashSubject(key[:subject]), binary.BigEndian.AppendUint64(key, uint64(slots.KeyWindow(rule))), true, rule, 0)
+	key = binary.BigEndian.AppendUint64(key, uint64(kinds.Of(rule.Kind()).KeyWindow(rule.Window())))
+	check := k.check(k.hashSubject(key[:subject]), key, true, rule, 0)
 	check.Cost = min(l.Cost, leaky.MaxCost)
-	if check.Wait, check.Until, err = l.delays(rule); err != nil {
+	if check.Wait, check.Until, err = l.delays(); err != nil {
 		return leaky.Check{}, err
 	}
 	if l.Period != "" {
@@ -93,43 +95,93 @@ func (l *Limit) rule(period *calendar.Period) (leaky.Rule, error) {
 	if l.Cost < 0 {
 		return leaky.Rule{}, fieldErrorf("cost", "%d is below 0", l.Cost)
 	}
-	kind, window, err := l.span(period)
+	kind, err := l.kind()
 	if err != nil {
 		return leaky.Rule{}, err
 	}
-	rule, err := newRule(kind, l.Limit, window)
+	window, err := l.window(kind, period)
 	if err != nil {
-		return leaky.Rule{}, fieldErrorf("limit", "%v", err)
+		return leaky.Rule{}, err
 	}
+	number := leaky.Kind(kind.Number)
+	if kind.Drains {
+		number = leaky.Meter // a check counts its cost
+	}
+	rule, err := newRule(number, l.Limit, window)
 	switch {
+	case err != nil:
+		return rule, fieldErrorf("limit", "%v", err)
 	case l.Burst == 0:
-	case kind != leaky.Meter:
-		return rule, fieldErrorf("burst", "only a limit with a window has one")
+		return rule, nil
 	case l.Burst < 0 || l.Burst > leaky.MaxLimit:
 		return rule, fieldErrorf("burst", "%d is not between 1 and %d", l.Burst, leaky.MaxLimit)
-	default:
-		if rule, err = NewPace(l.Limit, l.Burst, window).Rule(true); err != nil {
-			return rule, fieldErrorf("burst", "%v", err)
-		}
+	}
+	rule, err = NewPace(l.Limit, l.Burst, window).Rule(true)
+	if err != nil {
+		return rule, fieldErrorf("burst", "%v", err)
 	}
 	return rule, nil
 }
 
-// delays reads wait, and pause or ends_in.
-func (l *Limit) delays(rule leaky.Rule) (wait, until time.Duration, err error) {
-	read := func(field, text string, fits bool, kind string) (d time.Duration) {
-		switch {
-		case text == "" || err != nil:
-		case !fits:
-			err = fieldErrorf(field, "only a limit with %s has it", kind)
-		default:
-			d, err = parseSpan(field, text)
-		}
-		return d
+// HasSpan reports whether the limit has a window, a period, a hold, or a fixed or rolling span.
+func (l *Limit) HasSpan() bool { return l.given()&kinds.Choosing != 0 }
+
+// given returns the limit's fields among those that depend on its kind.
+func (l *Limit) given() kinds.Fields {
+	return kinds.Window.If(l.Window != "") |
+		kinds.Period.If(l.Period != "") |
+		kinds.Hold.If(l.Hold != "") |
+		kinds.Fixed.If(l.Fixed != "") |
+		kinds.Rolling.If(l.Rolling != "") |
+		kinds.Zone.If(l.Zone != "") |
+		kinds.Starts.If(l.Starts != "") |
+		kinds.Burst.If(l.Burst != 0) |
+		kinds.Wait.If(l.Wait != "") |
+		kinds.Pause.If(l.Pause != "") |
+		kinds.EndsIn.If(l.EndsIn != "")
+}
+
+// kind returns the kind that the limit's fields choose.
+func (l *Limit) kind() (*kinds.Traits, error) {
+	given := l.given()
+	kind, stray := kinds.Choose(given)
+	switch {
+	case stray == 0 && kind.Tickets && l.Cost > 1:
+		return nil, fieldErrorf("cost", "a request holds one slot, not %d", l.Cost)
+	case stray == 0:
+		return kind, nil
+	case stray&kinds.Choosing != 0:
+		return nil, fieldErrorf((given & kinds.Choosing).Last().String(), "give only one of window, period, hold, fixed and rolling")
+	case stray&(kinds.Zone|kinds.Starts) != 0:
+		return nil, fieldErrorf("period", "missing; zone and starts belong to a period")
 	}
-	drains := !rule.Kind().Extended()
-	wait = read("wait", l.Wait, drains, "a window")
-	until = read("pause", l.Pause, drains, "a window") + read("ends_in", l.EndsIn, rule.Kind() == leaky.Fixed, "fixed")
+	return nil, fieldErrorf(stray.String(), "only a limit with %s has it", kinds.Owner(stray.First()).Noun())
+}
+
+// window reads the field that has chosen the kind, and sets the period if it is one.
+func (l *Limit) window(kind *kinds.Traits, period *calendar.Period) (_ time.Duration, err error) {
+	if !kind.Calendar {
+		return parseSpan(kind.Field.String(), cmp.Or(l.Window, l.Hold, l.Fixed, l.Rolling))
+	}
+	*period, err = calendar.Parse(l.Period, l.Zone, l.Starts)
+	if wrong, ok := errors.AsType[*calendar.Error](err); ok {
+		return 0, &FieldError{Field: wrong.Field, Detail: wrong.Text}
+	}
+	return period.Length(), err
+}
+
+// delays reads wait, and pause or ends_in. No kind accepts both of those.
+func (l *Limit) delays() (wait, until time.Duration, err error) {
+	if l.Wait != "" {
+		wait, err = parseSpan("wait", l.Wait)
+	}
+	switch {
+	case err != nil:
+	case l.Pause != "":
+		until, err = parseSpan("pause", l.Pause)
+	case l.EndsIn != "":
+		until, err = parseSpan("ends_in", l.EndsIn)
+	}
 	return wait, until, err
 }
 
@@ -139,43 +191,4 @@ func parseSpan(field, text string) (time.Duration, error) {
 		return 0, fieldErrorf(field, "%q is no duration between 1ms and 366d, such as 10s", text)
 	}
 	return d, nil
-}
-
-// HasSpan reports whether the limit has a window, a period, a hold, or a fixed or rolling span.
-func (l *Limit) HasSpan() bool {
-	return l.Window != "" || l.Period != "" || l.Hold != "" || l.Fixed != "" || l.Rolling != ""
-}
-
-// span reads the one field that gives the limit its kind.
-func (l *Limit) span(period *calendar.Period) (kind leaky.Kind, window time.Duration, err error) {
-	const onlyOne = "give only one of window, period and hold"
-	kind, field, text := leaky.Meter, "window", l.Window
-	if l.Fixed != "" || l.Rolling != "" {
-		if kind, field, text = leaky.Fixed, "fixed", l.Fixed; text == "" {
-			kind, field, text = leaky.Rolling, "rolling", l.Rolling
-		}
-		if l.Window != "" || l.Period != "" || l.Hold != "" || l.Fixed != "" && l.Rolling != "" {
-			return 0, 0, fieldErrorf(field, "give only one of window, period, hold, fixed and rolling")
-		}
-	}
-	switch {
-	case l.Period != "" && l.Window != "":
-		return 0, 0, fieldErrorf("period", onlyOne)
-	case l.Hold != "" && (l.Period != "" || l.Window != ""):
-		return 0, 0, fieldErrorf("hold", onlyOne)
-	case l.Period != "":
-		*period, err = calendar.Parse(l.Period, l.Zone, l.Starts)
-		if wrong, ok := errors.AsType[*calendar.Error](err); ok {
-			return 0, 0, &FieldError{Field: wrong.Field, Detail: wrong.Text}
-		}
-		return leaky.Period, period.Length(), err
-	case l.Zone != "" || l.Starts != "":
-		return 0, 0, fieldErrorf("period", "missing; zone and starts belong to a period")
-	case l.Hold != "" && l.Cost > 1:
-		return 0, 0, fieldErrorf("cost", "a request holds one slot, not %d", l.Cost)
-	case l.Hold != "":
-		kind, field, text = leaky.Slots, "hold", l.Hold
-	}
-	window, err = parseSpan(field, text)
-	return kind, window, err
 }

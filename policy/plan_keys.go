@@ -61,7 +61,7 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		if hasRouteCost && !req.pays(b) {
 			check.Cost, plan.priced = routeCost, append(plan.priced, b)
 		}
-		plan.Extended = plan.Extended || b.Rule.Kind().Extended()
+		plan.Extended = plan.Extended || b.kind().Absolute()
 		if !b.Period.IsZero() {
 			plan.Periods = append(plan.Periods, PeriodStep{Key: check.Fingerprint, terms: terms, params: plan.Params, route: p.route, named: plan.Route})
 		}

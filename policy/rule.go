@@ -6,6 +6,7 @@ import (
 	"math"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -59,7 +60,7 @@ func (p *Policy) checkLimit(bucket string, limit int64) error {
 
 // WithLimit returns the bucket's rule with another limit.
 func (b *Bucket) WithLimit(limit int64) (leaky.Rule, error) {
-	if b.Rule.Kind().Extended() {
+	if !b.kind().Drains {
 		return newRule(b.Rule.Kind(), limit, b.Window())
 	}
 	if b.Pace.key != 0 && limit >= 0 && limit <= MaxBucketLimit {
@@ -90,16 +91,11 @@ func NewBucketRule(countsCost bool, limit int64, window time.Duration) (leaky.Ru
 // newRule returns the rule for a limit in a request. The window must be within bounds.
 func newRule(kind leaky.Kind, limit int64, window time.Duration) (leaky.Rule, error) {
 	rule, err := leaky.NewRule(kind, limit, window)
-	highest := int64(leaky.MaxLimit)
 	switch {
 	case err == nil:
 		return rule, nil
 	case errors.Is(err, leaky.ErrInterval):
 		return rule, fmt.Errorf("%d in %s is more than one each microsecond", limit, window)
-	case kind.Counts():
-		highest = leaky.MaxPeriodLimit
-	case kind == leaky.Slots:
-		highest = leaky.MaxSlots
 	}
-	return rule, fmt.Errorf("%d is not between 0 and %d", limit, highest)
+	return rule, fmt.Errorf("%d is not between 0 and %d", limit, kinds.Of(kind).MaxLimit)
 }

@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/names"
 	"weir/internal/override"
-	"weir/internal/slots"
 	"weir/leaky"
 )
 
@@ -116,7 +115,7 @@ func (b *Bucket) ruleFor(in brought, ts terms, source *Source) choice {
 	}
 	chosen, stated := choice{Rule: rule, keyWindow: pace.key}, pace.Limit
 	if pace.key == 0 {
-		chosen.keyWindow, stated = slots.KeyWindow(rule), rule.Limit()
+		chosen.keyWindow, stated = b.kind().KeyWindow(rule.Window()), rule.Limit()
 	}
 	from, base := "policy", stated
 	switch {
@@ -163,13 +162,10 @@ func (s *Source) explain(b *Bucket, ts terms, origin override.Origin, overridden
 
 // MaxLimit returns the highest limit that the bucket can have.
 func (b *Bucket) MaxLimit() int64 {
-	switch b.Rule.Kind() {
-	case leaky.Period, leaky.Fixed, leaky.Rolling:
-		return leaky.MaxPeriodLimit
-	case leaky.Slots:
-		return leaky.MaxSlots
+	if b.kind().Drains {
+		return MaxBucketLimit
 	}
-	return MaxBucketLimit
+	return b.kind().MaxLimit
 }
 
 // termsOf returns the terms for a bucket of the request, and notes a block among them.

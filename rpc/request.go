@@ -127,56 +127,6 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 	e.end()
 }
 
-// Elements of a check, without and with a former bucket, of a period or slots, of a period in a zone, and of one that
-// needs Spans.
-const (
-	shortCheck    = 7
-	longCheck     = 9
-	extendedCheck = 8
-	zonedCheck    = 10
-	spanCheck     = 11
-)
-
-func (e *encoder) check(c *leaky.Check) {
-	size := shortCheck
-	switch {
-	case c.NeedsSpans():
-		size = spanCheck
-	case c.Zoned.End > 0 && c.Rule.Kind() == leaky.Period && e.lacks&ZonedPeriods == 0:
-		size = zonedCheck
-	case c.Rule.Kind().Extended():
-		size = extendedCheck
-	case c.Former.Window != 0:
-		size = longCheck
-	}
-	e.array(size)
-	e.uint(uint64(c.Partition))
-	e.uint(c.Fingerprint)
-	e.uint(uint64(c.Rule.Kind()))
-	e.uint(uint64(c.Rule.Limit()))
-	e.uint(uint64(c.Rule.Window()))
-	e.uint(uint64(c.Cost))
-	e.flags(c.PeekOnly, c.Shadow)
-	switch {
-	case size == spanCheck:
-		e.uint(uint64(c.Wait))
-		e.uint(uint64(c.Until))
-		e.uint(c.Former.Fingerprint)
-		e.uint(uint64(c.Former.Window))
-	case c.Rule.Kind() == leaky.Period:
-		e.uint(uint64(c.Rule.Interval()))
-		if size == zonedCheck {
-			e.uint(c.Zoned.Fingerprint)
-			e.uint(uint64(c.Zoned.End))
-		}
-	case c.Rule.Kind() == leaky.Slots:
-		e.uint(c.Ticket)
-	case size == longCheck:
-		e.uint(c.Former.Fingerprint)
-		e.uint(uint64(c.Former.Window))
-	}
-}
-
 // job is a request that a server answers, with memory that the next one uses again.
 type job struct {
 	request DecideRequest
@@ -203,58 +153,6 @@ func (d *decoder) request(j *job) error {
 		j.request.Groups = append(j.request.Groups, j.checks[from:len(j.checks):len(j.checks)])
 	}
 	return d.done()
-}
-
-func (d *decoder) check() leaky.Check {
-	size := d.array("check", shortCheck, spanCheck, 1)
-	c := leaky.Check{
-		Partition:   uint32(d.uint("partition", math.MaxUint32)),
-		Fingerprint: d.uint("fingerprint", maxUint64),
-	}
-	kind := leaky.Kind(d.uint("rule", math.MaxUint8))
-	limit := d.uint("limit", maxInt64)
-	window := d.uint("window", maxInt64)
-	c.Cost = int64(d.uint("cost", maxInt64))
-	d.flags("flags", &c.PeekOnly, &c.Shadow)
-	var left time.Duration
-	switch {
-	case size == spanCheck:
-		c.Wait, c.Until = time.Duration(d.uint("wait", uint64(leaky.MaxWindow))), time.Duration(d.uint("until", uint64(leaky.MaxWindow)))
-		c.Former = leaky.Former{Fingerprint: d.uint("former fingerprint", maxUint64), Window: time.Duration(d.uint("former window", uint64(leaky.MaxWindow)))}
-		drains := kind == leaky.Bucket || kind == leaky.Meter || kind == leaky.ShortMeter
-		if kind < leaky.Fixed && (!drains || c.Wait|c.Until == 0) {
-			d.fail("rule", leaky.ErrKind)
-		}
-	case kind >= leaky.Fixed:
-		d.fail("rule", leaky.ErrKind)
-	case kind == leaky.Period:
-		left = time.Duration(d.uint("time left", uint64(leaky.MaxWindow)))
-		if size == zonedCheck {
-			if c.Zoned = (leaky.Zoned{Fingerprint: d.uint("bucket", maxUint64), End: int64(d.uint("end", maxInt64))}); c.Zoned.End == 0 {
-				d.fail("end", errZero)
-			}
-		}
-	case kind == leaky.Slots:
-		c.Ticket = d.uint("ticket", maxUint64)
-	case size > shortCheck:
-		c.Former.Fingerprint = d.uint("former fingerprint", maxUint64)
-		c.Former.Window = time.Duration(d.uint("former window", uint64(leaky.MaxWindow)))
-		if c.Former.Window < leaky.MinWindow {
-			d.fail("former window", leaky.ErrWindow)
-		}
-	}
-	if c.Fingerprint == 0 {
-		d.fail("fingerprint", errZero)
-	}
-	if d.err != nil {
-		return leaky.Check{}
-	}
-	var err error
-	if c.Rule, err = leaky.NewRule(kind, int64(limit), time.Duration(window)); err != nil {
-		d.fail("rule", err)
-	}
-	c.Rule = c.Rule.EndingIn(left)
-	return c
 }
 
 // beginReply begins the answer to a request or query. With a code other than 0 the text

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
 )
@@ -125,7 +126,7 @@ const long = 24 * time.Hour
 const overAnHour = int64(time.Hour + 5*time.Minute)
 
 // isLong reports whether the rule's buckets can live that long. Slots end with their requests.
-func isLong(rule *leaky.Rule) bool { return rule.Window() >= long && rule.Kind() != leaky.Slots }
+func isLong(rule *leaky.Rule) bool { return rule.Window() >= long && !kinds.Of(rule.Kind()).Tickets }
 
 // fits reports whether a new bucket is within its share, given the numbers of buckets with it.
 func (r *Room) fits(fingerprint uint64, rule *leaky.Rule, held, anonymous int64) bool {
@@ -143,7 +144,7 @@ func (r *Room) fits(fingerprint uint64, rule *leaky.Rule, held, anonymous int64)
 		return true
 	case anonymous > c-c/8:
 		return false
-	case rule.Kind().Counts():
+	case kinds.Of(rule.Kind()).Counts:
 		return r.Counters() < c/2+c/8-reserved
 	}
 	return anonymous-r.Counters() <= c/2-reserved

@@ -43,9 +43,8 @@ type occupancy struct {
 	first, last  int64 // when occupied seats expire
 }
 
-// ApplySlots applies an action to a bucket of [leaky.Slots], and reports each word that it changes. Unlike
-// other decisions, two calls for the same bucket must not overlap.
-func (t *Table) ApplySlots(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+// applyToRow applies an action to a bucket of [leaky.Slots].
+func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	r := row{t, c, now, changed}
 	o := r.survey()
 	switch {
@@ -160,9 +159,5 @@ func (r *row) fingerprint(n int64) uint64 { return tally.Derive(r.check.Fingerpr
 func (r *row) get(n int64) int64 { return int64(r.table.Get(r.fingerprint(n))) }
 
 func (r *row) set(n, word int64) {
-	if r.get(n) != word {
-		r.table.Set(r.fingerprint(n), leaky.Word(word), r.now)
-		r.table.help(r.now)
-		r.changed(r.fingerprint(n))
-	}
+	r.table.put(r.fingerprint(n), leaky.Word(word), r.now, r.changed)
 }

@@ -1,9 +1,9 @@
 package shard
 
 import (
-	"iter"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
 )
@@ -17,7 +17,7 @@ import (
 //
 // The head shifts with a node's clock, so a hand-over neither shortens nor lengthens a span.
 const (
-	cellsInSpan = 20
+	maxLive     = 23 // cells that can count at once
 	cellNumbers = tick - 1
 )
 
@@ -35,15 +35,11 @@ type span struct {
 	live   int64 // how many cells can count at once
 }
 
-// ApplySpan applies an action to a bucket of [leaky.Fixed] or [leaky.Rolling], or for a check that [leaky.Check.Queues].
-// It reports each word that it changes. Unlike other decisions, two calls for the same bucket must not overlap.
-func (t *Table) ApplySpan(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+// applyToSpan applies an action to such a bucket.
+func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	s := span{table: t, check: c, now: now, changed: changed}
-	if c.Queues() {
-		return s.turn(action)
-	}
 	s.locate()
-	var cells [cellsInSpan + 3]int64
+	var cells [maxLive]int64
 	counts := s.counts(cells[:0])
 	res := s.result(counts, c.Cost)
 	switch {
@@ -72,35 +68,17 @@ func (t *Table) ApplySpan(action leaky.Action, c *leaky.Check, now int64, change
 	return res
 }
 
-func (s *span) turn(action leaky.Action) leaky.Result {
-	c := s.check
-	w := s.table.Get(c.Fingerprint)
-	next, res := c.Turn(action, w, s.now)
-	if w == 0 && res.Allowed && c.Cost > 0 && !action.GivesBack() && s.table.room.lacks(c.Fingerprint, &c.Rule) {
-		switch {
-		case action == leaky.Peek:
-			return s.table.room.peek(res)
-		case action.Takes():
-			return s.table.room.turnAway(res, c.Rule.Peek(0, s.now, c.Cost))
-		}
-		return s.table.room.admitUncounted(res)
-	}
-	if next != 0 || !leaky.Expired(w, s.now) {
-		s.set(c.Fingerprint, int64(next))
-	}
-	return res
-}
-
 func (s *span) headFingerprint() uint64 { return tally.Derive(s.check.Fingerprint, 0) }
 
 // locate reads the head. Without one, the cells follow the clock, so that copies which begin apart agree on their numbers.
 func (s *span) locate() {
 	w := int64(s.table.Get(s.headFingerprint()))
 	s.head, s.stored, s.live = w-w%tick, w%tick%cellNumbers, 1
-	if s.check.Rule.Kind() == leaky.Fixed {
+	cells := int64(kinds.Of(s.check.Rule.Kind()).Cells)
+	if cells == 1 {
 		return
 	}
-	s.step = s.length() / cellsInSpan / tick * tick
+	s.step = s.length() / cells / tick * tick
 	s.live = (s.length()+s.step-1)/s.step + 1
 	if s.head <= s.now {
 		s.behind, s.stored = s.live, (s.now/s.step-s.live+cellNumbers)%cellNumbers
@@ -203,25 +181,13 @@ func (s *span) refund(counts []int64, units int64) {
 }
 
 func (s *span) set(fingerprint uint64, word int64) {
-	if int64(s.table.Get(fingerprint)) != word {
-		s.table.Set(fingerprint, leaky.Word(word), s.now)
-		s.table.help(s.now)
-		s.changed(fingerprint)
-	}
+	s.table.put(fingerprint, leaky.Word(word), s.now, s.changed)
 }
 
-// Words yields the fingerprints of the words that decide a check, except those of slots.
-func (t *Table) Words(c *leaky.Check, now int64) iter.Seq[uint64] {
-	return func(yield func(uint64) bool) {
-		if kind := c.Rule.Kind(); kind != leaky.Fixed && kind != leaky.Rolling {
-			yield(c.Fingerprint)
-			return
-		}
-		s := span{table: t, check: c, now: now}
-		s.locate()
-		more := yield(s.headFingerprint())
-		for age := int64(0); more && age < s.behind+s.live; age++ {
-			more = yield(s.cell(age))
-		}
+// words yields the fingerprints of the head, and of all cells that a decision may read or empty.
+func (s *span) words(yield func(uint64) bool) {
+	more := yield(s.headFingerprint())
+	for age := int64(0); more && age < s.behind+s.live; age++ {
+		more = yield(s.cell(age))
 	}
 }

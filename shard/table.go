@@ -129,10 +129,8 @@ func (t *Table) noteNew(word leaky.Word, now int64) {
 	}
 }
 
-// Take decides the check at now and stores the new word. Concurrent takes from one bucket
-// have the same results as if they came one after another. If the node has no room for a
-// new bucket, the result has the flag NoRoom, see [Room].
-func (t *Table) Take(c *leaky.Check, now int64) leaky.Result {
+// take decides a check whose bucket is one word, and stores the new word.
+func (t *Table) take(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	for {
 		p := t.first.Load().locate(fingerprint)
@@ -145,10 +143,12 @@ func (t *Table) Take(c *leaky.Check, now int64) leaky.Result {
 		}
 		switch t.store(p, fingerprint, next, decided, &c.Rule) {
 		case storeDone:
+			changed(c.Fingerprint)
 			return res
 		case storeNew:
 			t.noteNew(next, now)
 			t.help(now)
+			changed(c.Fingerprint)
 			return res
 		case storeGrow:
 			t.grow(p.generation, now)
@@ -158,10 +158,8 @@ func (t *Table) Take(c *leaky.Check, now int64) leaky.Result {
 	}
 }
 
-// Charge adds the check's cost to its bucket, whatever the bucket holds. If the node has no room
-// for a new bucket, the charge is lost, and the result has the flag NoRoom. A cost of 0 reports
-// whether that would happen.
-func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
+// charge adds the cost to such a bucket, whatever it holds.
+func (t *Table) charge(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	for {
 		p := t.first.Load().locate(fingerprint)
@@ -173,10 +171,12 @@ func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
 		}
 		switch t.store(p, fingerprint, next, decided, &c.Rule) {
 		case storeDone:
+			changed(c.Fingerprint)
 			return res
 		case storeNew:
 			t.noteNew(next, now)
 			t.help(now)
+			changed(c.Fingerprint)
 			return res
 		case storeGrow:
 			t.grow(p.generation, now)
@@ -186,8 +186,8 @@ func (t *Table) Charge(c *leaky.Check, now int64) leaky.Result {
 	}
 }
 
-// Peek returns the result that Take would, and changes nothing.
-func (t *Table) Peek(c *leaky.Check, now int64) leaky.Result {
+// peek returns the result that take would, and changes nothing.
+func (t *Table) peek(c *leaky.Check, now int64) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	p := t.first.Load().locate(fingerprint)
 	res := c.Rule.Peek(p.word, now, c.Cost)
@@ -235,16 +235,27 @@ func (t *Table) Merge(fingerprint uint64, word leaky.Word, now int64) {
 	}
 }
 
-// Refund gives the check's cost back to its bucket.
-func (t *Table) Refund(c *leaky.Check, now int64) leaky.Result {
-	left := t.replace(c.Fingerprint, now, func(word leaky.Word) leaky.Word { return c.Rule.Refund(word, now, c.Cost) })
+// refund gives the cost back to a bucket of one word.
+func (t *Table) refund(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+	var before leaky.Word
+	left := t.replace(c.Fingerprint, now, func(word leaky.Word) leaky.Word {
+		before = word
+		return c.Rule.Refund(word, now, c.Cost)
+	})
+	if left != before {
+		changed(c.Fingerprint)
+	}
 	return c.Rule.Balance(left, now)
 }
 
-// Reset empties the check's bucket.
-func (t *Table) Reset(c *leaky.Check, now int64) leaky.Result {
-	t.Set(c.Fingerprint, 0, now)
-	return c.Rule.Balance(0, now)
+// put stores a word and reports it, unless the table has it already. Otherwise callers could fill a backup's
+// stream by resets of invented keys.
+func (t *Table) put(fingerprint uint64, word leaky.Word, now int64, changed func(fingerprint uint64)) {
+	if t.Get(fingerprint) != word {
+		t.Set(fingerprint, word, now)
+		t.help(now)
+		changed(fingerprint)
+	}
 }
 
 // Set replaces the bucket's word, even by a lower one. An expired word removes the bucket.

@@ -27,7 +27,7 @@ func newTables() state {
 }
 
 func (s state) take(c *leaky.Check, now int64) leaky.Result {
-	return s[c.Fingerprint%partitions].Take(c, now)
+	return s[c.Fingerprint%partitions].Apply(leaky.Take, c, now, func(uint64) {})
 }
 
 // fill takes from each key in the range, with two goroutines.

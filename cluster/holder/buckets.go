@@ -3,36 +3,77 @@ package holder
 import (
 	"math"
 
-	"weir/internal/history"
+	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
 	"weir/shard"
 )
 
-// Take decides the check. Route must have returned [Decide] for it, or Decides true.
-func (p *Partition) Take(check *leaky.Check, at int64) leaky.Result {
-	res := p.table.Take(check, at)
-	// A lockout counts refused calls too.
-	if check.Cost > 0 && (res.Allowed || check.Rule.Kind() == leaky.Lockout) && !res.NoRoom {
+// Apply applies an action to a bucket, and marks what changes for the backup, the disk and the history. Route must
+// have returned [Decide] for the check, or Decides true.
+//
+// Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
+// of such an action waits until the backup has the change, see BackupHas.
+func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	if action.GivesBack() {
+		return p.giveBack(action, check, at)
+	}
+	changed := false
+	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
+		var units int64
+		if !changed {
+			units = min(check.Cost, math.MaxUint32) // so that the sum cannot overflow
+		}
+		changed = true
 		p.changing.Lock()
-		p.change(check.Fingerprint, check.Cost, p.mustMark(check, res))
-		p.noteNewcomer(check, res, at)
-		p.dropEarlier(check, res, at)
+		p.change(fingerprint, units, p.mustSave(action, check, fingerprint, at))
+		p.changing.Unlock()
+	})
+	if changed && begins(check, res) {
+		p.changing.Lock()
+		p.noteNewcomer(check, at)
+		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
-	if full(check, res) {
+	if full(check, res) && action != leaky.Charge && !check.Queues() {
 		return p.withExcess(check, res)
 	}
 	return res
 }
 
-// Peek returns the result that Take would.
-func (p *Partition) Peek(check *leaky.Check, at int64) leaky.Result {
-	res := p.table.Peek(check, at)
-	if full(check, res) {
-		return p.withExcess(check, res)
+// giveBack applies a refund, a reset or a release.
+func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	before := p.table.Get(check.Fingerprint)
+	if action == leaky.Reset {
+		p.noteReset(check, at)
+	}
+	changed := false
+	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
+		changed = true
+		p.change(fingerprint, 0, p.mustSave(action, check, fingerprint, at))
+	})
+	if changed && kinds.Of(check.Rule.Kind()).Exclusive() {
+		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
+	}
+	if action == leaky.Refund {
+		p.noteRefund(check, before)
 	}
 	return res
+}
+
+// noteRefund tells the history of the units that a refund could not remove from the word before it.
+func (p *Partition) noteRefund(check *leaky.Check, before leaky.Word) {
+	if !kinds.Of(check.Rule.Kind()).Calendar || check.Rule.Bans() {
+		return
+	}
+	if p.history.Overdraw(check.Fingerprint, check.Cost-tally.Count(before)) {
+		p.revised()
+	}
+}
+
+// begins reports whether a take or a charge with this result is the first of a count.
+func begins(check *leaky.Check, res leaky.Result) bool {
+	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
 }
 
 // full reports whether a bucket with this result holds at least its whole limit.
@@ -50,79 +91,6 @@ func (p *Partition) withExcess(check *leaky.Check, res leaky.Result) leaky.Resul
 	return res
 }
 
-// Charge spends the check's cost, room or not. Like takes, charges may run at the same time.
-func (p *Partition) Charge(check *leaky.Check, at int64) leaky.Result {
-	res := p.table.Charge(check, at)
-	if check.Cost > 0 && !check.Rule.Bans() && !res.NoRoom {
-		p.changing.Lock()
-		p.change(check.Fingerprint, min(check.Cost, math.MaxUint32), p.mustMark(check, res)) // so that the sum cannot overflow
-		p.noteNewcomer(check, res, at)
-		p.dropEarlier(check, res, at)
-		p.changing.Unlock()
-	}
-	return res
-}
-
-// Refund gives the check's cost back. Its caller waits until the backup has the change, see
-// BackupHas.
-func (p *Partition) Refund(check *leaky.Check, at int64) leaky.Result {
-	before := p.table.Get(check.Fingerprint)
-	res := p.table.Refund(check, at)
-	if p.table.Get(check.Fingerprint) != before { // otherwise callers could fill the backup's stream with invented keys
-		p.change(check.Fingerprint, 0, true)
-	}
-	if check.Rule.Kind() == leaky.Period && !check.Rule.Bans() && p.history.Overdraw(check.Fingerprint, check.Cost-tally.Count(before)) {
-		p.revised()
-	}
-	return res
-}
-
-// Reset empties the check's bucket and its former bucket, whose share would
-// otherwise move in. Its caller waits like that of Refund.
-func (p *Partition) Reset(check *leaky.Check, at int64) leaky.Result {
-	p.noteReset(check, at)
-	p.empty(check.Fingerprint, at)
-	if check.Former.Window != 0 {
-		p.empty(check.Former.Fingerprint, at)
-	}
-	return check.Rule.Balance(0, at)
-}
-
-// Slots applies an action to a bucket of [leaky.Slots]. No other decision may run at the same time.
-func (p *Partition) Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	changed := false
-	res := p.table.ApplySlots(action, check, at, func(fingerprint uint64) {
-		p.change(fingerprint, 0, check.Rule.Window() >= history.Lasting)
-		changed = true
-	})
-	if changed && action.GivesBack() {
-		p.change(check.Fingerprint, 0, false) // it has no word, but stands for the others in BackupHas
-	}
-	return res
-}
-
-// Span applies an action as [shard.Table.ApplySpan] does. No other decision may run at the same time.
-func (p *Partition) Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	var units int64
-	switch {
-	case action == leaky.Reset:
-		p.noteReset(check, at)
-	case !action.GivesBack():
-		units = min(check.Cost, math.MaxUint32)
-	}
-	changed, save := false, check.Rule.Kind().Counts() || action.GivesBack() || max(check.Rule.Window(), check.Wait, check.Until) >= history.Lasting
-	res := p.table.ApplySpan(action, check, at, func(fingerprint uint64) {
-		p.change(fingerprint, units, save)
-		changed, units = true, 0
-	})
-	if changed && action.GivesBack() {
-		p.change(check.Fingerprint, 0, false) // it stands for the others in BackupHas
-	} else if changed {
-		p.noteNewcomer(check, res, at)
-	}
-	return res
-}
-
 // empty removes a bucket, if there is one.
 func (p *Partition) empty(fingerprint uint64, at int64) {
 	if p.table.Get(fingerprint) != 0 {
@@ -134,7 +102,7 @@ func (p *Partition) empty(fingerprint uint64, at int64) {
 // NeedsFormer reports whether the check's bucket is empty, and the bucket under its former
 // window is not.
 func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
-	return check.Former.Window != 0 && !check.Rule.Kind().Extended() &&
+	return check.Former.Window != 0 && kinds.Of(check.Rule.Kind()).Carries &&
 		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
 }
 

@@ -66,9 +66,9 @@ func (p *Partition) Prolong(first, until, at int64) {
 
 // dropEarlier drops the old counters of a brief period whose counter a decision has just begun. It leaves two, for
 // nodes whose clocks are behind. The caller must hold changing.
-func (p *Partition) dropEarlier(check *leaky.Check, res leaky.Result, at int64) {
+func (p *Partition) dropEarlier(check *leaky.Check, at int64) {
 	const kept, searched = 2, 12 // a caller with longer pauses leaves few counters
-	if check.Zoned.End == 0 || !check.Rule.Brief() || check.Rule.Used(res) != check.Cost {
+	if check.Zoned.End == 0 || !check.Rule.Brief() {
 		return
 	}
 	for earlier := int64(kept + 1); earlier <= searched; earlier++ {

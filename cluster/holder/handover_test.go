@@ -232,7 +232,7 @@ func TestLeavingNodeIsSoonEmpty(t *testing.T) {
 		}
 		took := time.Duration(h.now - began)
 		want := map[rpc.MessageKind]time.Duration{0: 20 * time.Millisecond, dropCopy: 220 * time.Millisecond, copyDropped: 20 * time.Millisecond}[lost]
-		what := kinds[lost] + " is lost"
+		what := messageNames[lost] + " is lost"
 		expect(t, what+": time until A is empty", took, want)
 		h.run(time.Second)
 		h.expectRoles(what, "B", 2, "C")

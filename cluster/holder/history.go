@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"weir/internal/history"
+	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
 )
@@ -56,7 +57,7 @@ func (p *Partition) noteReset(check *leaky.Check, at int64) {
 		p.history.Erase(check.Fingerprint, tally.Count(w))
 	}
 	if window >= time.Hour && at-p.history.Loss.At < int64(window) {
-		p.history.ResetLost(check.Fingerprint, check.Rule.Kind().Counts())
+		p.history.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts)
 	}
 	if p.history.Revised != revised {
 		p.revised()

@@ -20,8 +20,8 @@ type Suspect struct {
 
 // noteNewcomer notes a counter that a decision has just begun, if the node is filling up. The caller must hold
 // changing.
-func (p *Partition) noteNewcomer(check *leaky.Check, res leaky.Result, at int64) {
-	if kind := check.Rule.Kind(); kind != leaky.Period && kind != leaky.Fixed || check.Rule.Used(res) != check.Cost || !p.room.Watches(check) {
+func (p *Partition) noteNewcomer(check *leaky.Check, at int64) {
+	if !p.room.Watches(check) {
 		return
 	}
 	if p.newcomers == nil {

@@ -130,11 +130,11 @@ func TestNewHolderCorrectsTheReplacedOne(t *testing.T) {
 	} {
 		var out Out
 		h.nodes["B"].p.Receive(h.now, id("A"), &c.m, &out)
-		what := kinds[c.m.Kind]
+		what := messageNames[c.m.Kind]
 		if len(out.Messages) != 1 {
 			t.Fatalf("%s: %d messages, want 1", what, len(out.Messages))
 		}
-		expect(t, what+" is answered with", kinds[out.Messages[0].Kind], kinds[c.answer])
+		expect(t, what+" is answered with", messageNames[out.Messages[0].Kind], messageNames[c.answer])
 		expect(t, what+": receiver", out.Messages[0].To, id("A"))
 		if c.answer == notHolder {
 			expect(t, what+": holder", out.Messages[0].Node, id("B"))
@@ -207,10 +207,10 @@ func TestRefusesASecondGrantOfTheSameEpoch(t *testing.T) {
 	var out Out
 	h.nodes["B"].p.Receive(h.now, id("C"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900}, &out)
 	expect(t, "answers", len(out.Messages), 1)
-	expect(t, "answer to another node's grant", kinds[out.Messages[0].Kind], kinds[grantRefused])
+	expect(t, "answer to another node's grant", messageNames[out.Messages[0].Kind], messageNames[grantRefused])
 	out = Out{}
 	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 900}, &out)
-	expect(t, "answer to the repeated grant", kinds[out.Messages[0].Kind], kinds[grantAccepted])
+	expect(t, "answer to the repeated grant", messageNames[out.Messages[0].Kind], messageNames[grantAccepted])
 }
 
 // B has received a later update, so A must have taken the lease back since.
@@ -219,7 +219,7 @@ func TestRefusesAGrantBeforeTheLastUpdate(t *testing.T) {
 	h.view("B", "B", "A", "C")
 	var out Out
 	h.nodes["B"].p.Receive(h.now, id("A"), &rpc.Message{Kind: grantLease, Epoch: 2, Number: 1}, &out)
-	expect(t, "answer", kinds[out.Messages[0].Kind], kinds[grantRefused])
+	expect(t, "answer", messageNames[out.Messages[0].Kind], messageNames[grantRefused])
 	expect(t, "B is the holder", h.holds("B"), false)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/history"
+	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
 	"weir/rpc"
@@ -30,9 +31,19 @@ const KeepCleared = time.Second
 // lasts reports whether a rise to this word must reach the disk.
 func lasts(w leaky.Word, at int64) bool { return tally.Is(w) || int64(w)-at >= int64(history.Lasting) }
 
-// mustMark reports whether a take or a charge with that result must mark its bucket itself.
-func (p *Partition) mustMark(check *leaky.Check, res leaky.Result) bool {
-	return !p.lease.backup.exists() && (check.Rule.Kind() == leaky.Period || res.ResetAfter >= history.Lasting)
+// mustSave reports whether an action that has changed a word of the check's bucket must mark it for the disk.
+func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
+	switch kind := kinds.Of(check.Rule.Kind()); {
+	case kind.Tickets: // even a release raises the words of a seat
+		return check.Rule.Window() >= history.Lasting
+	case action.GivesBack():
+		return true
+	case kind.Cells > 0: // its counts mean nothing without its instants, however soon those expire
+		return true
+	case p.lease.backup.exists():
+		return false
+	}
+	return lasts(p.table.Get(fingerprint), at)
 }
 
 // markLasting marks the words that must reach the disk.

@@ -294,15 +294,15 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 	}
 }
 
-// kinds are the names of the messages.
-var kinds = []string{"?", "ping", "pong", "update", "revokeBackup", "dropCopy", "offerLease", "grantLease", "askStillHolder",
+// messageNames are the names of the messages.
+var messageNames = []string{"?", "ping", "pong", "update", "revokeBackup", "dropCopy", "offerLease", "grantLease", "askStillHolder",
 	"updateReceived", "copyMissing", "backupRevoked", "copyDropped", "offerAccepted", "grantAccepted", "grantRefused", "stillHolder", "askCopyNeeded",
 	"notHolder", "currentHolder", "mergeBuckets", "mergeReceived", "askStatus", "statusReply", "askBuckets", "suggestTakeover"}
 
 func (w *world) send(from *node, m Outgoing) {
 	to := w.find(m.To)
 	if w.logging && AboutPartition(&m.Message) {
-		w.note("%s -> %s p%d %s e%d #%d f%d %v %d words", from.id.Name, m.To.Name, m.Partition, kinds[m.Kind], m.Epoch, m.Number, m.Flags, m.Node, len(m.Words))
+		w.note("%s -> %s p%d %s e%d #%d f%d %v %d words", from.id.Name, m.To.Name, m.Partition, messageNames[m.Kind], m.Epoch, m.Number, m.Flags, m.Node, len(m.Words))
 	}
 	if to == nil || !from.hasRoute(m.To) || !w.reach(from, to) || w.loss > 0 && w.rand.Float64() < w.loss {
 		return

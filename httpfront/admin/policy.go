@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/server"
-	"weir/leaky"
+	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -66,13 +66,13 @@ func traitsOf(b *policy.Bucket) traits {
 			t.Key[i], params = "params."+params[0], params[1:]
 		}
 	}
-	switch b.Rule.Kind() {
-	case leaky.Period:
+	switch kind := kinds.Of(b.Rule.Kind()); {
+	case kind.Calendar:
 		t.Period, t.Zone, t.Starts = b.Period.String(), b.Period.Zone(), b.Period.Starts()
-	case leaky.Slots:
+	case kind.Tickets:
 		t.Hold = b.Window().Seconds()
-	case leaky.Fixed, leaky.Rolling:
-		t.Kind = b.Rule.Kind().String()
+	case !kind.Drains:
+		t.Kind = kind.Name
 	}
 	return t
 }

@@ -11,6 +11,7 @@ import (
 
 	"weir/httpfront/server"
 	"weir/internal/fastjson"
+	"weir/internal/kinds"
 	"weir/internal/override"
 	"weir/limiter"
 	"weir/policy"
@@ -71,7 +72,7 @@ func (a *Admin) describeCustomer(ctx context.Context, e *explanation, s *selecto
 	}
 	e.Limits, _ = a.Limiter.Standings(ctx, subjects...) // a value that no request can have has no limits
 	e.Limits = slices.DeleteFunc(e.Limits, func(s limiter.Standing) bool { return bucket != "" && s.Bucket != bucket })
-	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return s.Kind == "period" }) {
+	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
 		e.Incomplete = a.losses(ctx)
 	}
 }

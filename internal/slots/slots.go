@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -20,19 +21,7 @@ const (
 )
 
 // Is reports whether the rule is that of slots.
-func Is(rule leaky.Rule) bool { return rule.Kind() == leaky.Slots }
-
-// KeyWindow returns the window that is a part of the key. Slots stay occupied when their hold changes, and a
-// fixed count runs on under another span.
-func KeyWindow(rule leaky.Rule) time.Duration {
-	switch rule.Kind() {
-	case leaky.Slots:
-		return 0
-	case leaky.Fixed:
-		return 1
-	}
-	return rule.Window()
-}
+func Is(rule leaky.Rule) bool { return kinds.Of(rule.Kind()).Tickets }
 
 // Holds makes and reads holds. It is a keyed hash that all nodes share.
 type Holds func(text string) uint64

@@ -5,19 +5,14 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/shard"
 )
 
 // Buckets are the buckets of one partition.
 type Buckets interface {
-	Take(check *leaky.Check, at int64) leaky.Result
-	Peek(check *leaky.Check, at int64) leaky.Result
-	Charge(check *leaky.Check, at int64) leaky.Result
-	Refund(check *leaky.Check, at int64) leaky.Result
-	Reset(check *leaky.Check, at int64) leaky.Result
-	Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result
-	Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result
+	Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result
 }
 
 // Apply decides a group, and appends the results of its checks. It is what every store does in the end.
@@ -41,7 +36,7 @@ func Apply(action leaky.Action, in Buckets, checks []leaky.Check, results []leak
 // Exclusive reports whether a group changes several words at once.
 func Exclusive(action leaky.Action, checks []leaky.Check) bool {
 	for i := range checks {
-		if isSlots(&checks[i]) || checks[i].NeedsSpans() {
+		if c := &checks[i]; kinds.Of(c.Rule.Kind()).Exclusive() || c.Queues() {
 			return true
 		}
 	}
@@ -52,25 +47,7 @@ func applyOne(action leaky.Action, in Buckets, check *leaky.Check, at int64) lea
 	if action == leaky.Take && check.PeekOnly {
 		action = leaky.Peek
 	}
-	switch {
-	case isSlots(check):
-		return check.Enforced(in.Slots(action, check, at))
-	case check.NeedsSpans():
-		return check.Enforced(in.Span(action, check, at))
-	case action == leaky.Take:
-		return check.Enforced(in.Take(check, at))
-	case action == leaky.Peek:
-		return check.Enforced(in.Peek(check, at))
-	case action == leaky.Charge:
-		return in.Charge(check, at)
-	case action == leaky.Refund:
-		return in.Refund(check, at)
-	case action == leaky.Reset:
-		return in.Reset(check, at)
-	}
-	res := in.Peek(check, at) // there is nothing to release or renew
-	res.Flags = leaky.Flags{Allowed: true}
-	return res
+	return check.Enforced(in.Apply(action, check, at))
 }
 
 // takeGroup takes all checks, or none if one is refused. In that case the results are those of a peek.
@@ -135,14 +112,9 @@ type TableStore struct {
 // Scarce implements [Store].
 func (s *TableStore) Scarce() *Scarce { return &s.scarce }
 
-// Slots implements [Buckets].
-func (s *TableStore) Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	return s.ApplySlots(action, check, at, func(uint64) {})
-}
-
-// Span implements [Buckets].
-func (s *TableStore) Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	return s.ApplySpan(action, check, at, func(uint64) {})
+// Apply implements [Buckets].
+func (s *TableStore) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	return s.Table.Apply(action, check, at, func(uint64) {})
 }
 
 // Decide implements [Store].

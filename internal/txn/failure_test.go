@@ -19,7 +19,7 @@ func withSlots(t *Txn, at int) *Txn {
 }
 
 func (s *testStore) freeSlots() int64 {
-	return s.Slots(leaky.Peek, &withSlots(new(Txn), 0).Checks[0], 0).Remaining
+	return s.Apply(leaky.Peek, &withSlots(new(Txn), 0).Checks[0], 0).Remaining
 }
 
 func TestRefusedTakeKeepsNoSlot(t *testing.T) {

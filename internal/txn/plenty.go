@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -42,11 +43,10 @@ func (s *Scarce) note(t *Txn) {
 
 // guardable reports whether the bucket is large, and a refund undoes the check.
 func guardable(c *leaky.Check) bool {
-	switch c.Rule.Kind() {
-	case leaky.Bucket, leaky.Meter, leaky.ShortMeter, leaky.Period, leaky.Fixed, leaky.Rolling:
-		return !c.PeekOnly && !c.Shadow && c.Wait == 0 && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty
+	if kind := kinds.Of(c.Rule.Kind()); !kind.Drains && !kind.Counts {
+		return false
 	}
-	return false
+	return !c.PeekOnly && !c.Shadow && c.Wait == 0 && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty
 }
 
 func guard(c leaky.Check) leaky.Check {

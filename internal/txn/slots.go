@@ -3,16 +3,17 @@ package txn
 import (
 	"context"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
-func isSlots(c *leaky.Check) bool { return c.Rule.Kind() == leaky.Slots }
+func isSlots(c *leaky.Check) bool { return kinds.Of(c.Rule.Kind()).Tickets }
 
 // releaseSlots frees the slots that the checks of a group have taken before another one refused.
 func releaseSlots(in Buckets, checks []leaky.Check, results []leaky.Result, at int64) {
 	for i := range checks {
 		if check := &checks[i]; isSlots(check) && check.Refundable(results[i]) {
-			results[i] = in.Slots(leaky.Release, check, at)
+			results[i] = in.Apply(leaky.Release, check, at)
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/leaky"
+	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -98,7 +98,7 @@ func (r *reader) forwardAuthLacks(route *policy.Route, b *policy.Bucket) string 
 	a := &r.policy.ForwardAuth
 	_, hasCost := route.Costs[b.Name]
 	switch {
-	case b.Rule.Kind() == leaky.Slots:
+	case kinds.Of(b.Rule.Kind()).Tickets:
 		return "cannot release slots" + decide
 	case b.CountsCost() && !hasCost:
 		return "knows no costs" + decide + ", or give it a cost such as {" + b.Name + ": 5}"

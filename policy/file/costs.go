@@ -1,6 +1,7 @@
 package file
 
 import (
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -36,7 +37,7 @@ func (r *reader) routeCost(route *policy.Route, b *policy.Bucket, v *value) {
 	switch {
 	case cost == noNumber:
 		return
-	case b.Rule.Kind() == leaky.Slots:
+	case kinds.Of(b.Rule.Kind()).Tickets:
 		r.add(v.line, "%s is %s, but a request holds one slot; write the bucket's name without a cost", v.name, v)
 	case cost > b.Limit() && b.Limit() > 0 && len(b.Flags) == 0:
 		r.warn(v.line, "%s is %d, so the limit of %d never admits it; lower the cost, or raise the limit", v.name, cost, b.Limit())

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/calendar"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -16,36 +17,24 @@ import (
 func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 	r.counts(b, f["counts"])
 	limit := r.required(v, f, "limit", "60")
-	kind, most, window := leaky.Bucket, int64(policy.MaxBucketLimit), time.Duration(0)
-	switch {
-	case f["period"] != nil:
-		r.forbid(f, "buckets without a period", "window", "hold", "fixed", "rolling")
+	kind := r.kind(f)
+	most, window := kind.MaxLimit, time.Duration(0)
+	if kind.Drains {
+		most = policy.MaxBucketLimit
+	}
+	if kind.Calendar {
 		b.Period = r.period(f)
-		kind, most, window = leaky.Period, leaky.MaxPeriodLimit, b.Period.Length()
-	case f["hold"] != nil:
-		r.forbid(f, "buckets without hold", "window", "counts", "fixed", "rolling")
-		kind, most, window = leaky.Slots, leaky.MaxSlots, r.window(f["hold"])
-	case f["fixed"] != nil:
-		r.forbid(f, "buckets without fixed", "window", "rolling")
-		kind, most, window = leaky.Fixed, leaky.MaxPeriodLimit, r.window(f["fixed"])
-	case f["rolling"] != nil:
-		r.forbid(f, "buckets without rolling", "window")
-		kind, most, window = leaky.Rolling, leaky.MaxPeriodLimit, r.window(f["rolling"])
-	default:
-		window = r.window(r.required(v, f, "window", "10s"))
+		window = b.Period.Length()
+	} else {
+		window = r.window(r.required(v, f, kind.Field.String(), "10s"))
 	}
-	if kind != leaky.Period {
-		r.forbid(f, "buckets with a period", "zone", "starts", "report", "notify")
-	}
-	if kind != leaky.Bucket {
-		r.forbid(f, "buckets with a window", "burst", "wait")
-	} else if f["wait"] != nil {
+	if kind.Accepts(kinds.Wait) {
 		b.Wait = r.window(f["wait"])
 	}
 	rule := func(of *value) leaky.Rule {
 		n := r.integer(of, 0, most)
-		if kind != leaky.Bucket || n == noNumber || window == 0 {
-			return r.newRule(of, kind, n, window)
+		if !kind.Drains || n == noNumber || window == 0 {
+			return r.newRule(of, leaky.Kind(kind.Number), n, window)
 		}
 		rule, _ := policy.NewBucketRule(b.Metered, n, window) // both are within bounds
 		if sustained, less := sustains(rule); less {
@@ -55,7 +44,8 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 	}
 	b.Rule = rule(limit)
 	flags := r.entries(f["flags"], "flag", "SOME_FLAG: 1200")
-	paced := kind == leaky.Bucket && (f["burst"] != nil || slices.ContainsFunc(flags, func(e *value) bool { return e.kind == mapping }))
+	hasPace := f["burst"] != nil || slices.ContainsFunc(flags, func(e *value) bool { return e.kind == mapping })
+	paced := kind.Drains && hasPace
 	if paced {
 		b.Pace, b.Rule = r.pace(b, policy.NewPace(b.Rule.Limit(), r.burst(f["burst"], b.Rule.Limit()), window), v)
 	}
@@ -77,6 +67,23 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 		}
 		b.Flags = append(b.Flags, flag)
 	}
+}
+
+// kind returns the kind that a bucket's fields choose, and adds an error for each field of another kind.
+func (r *reader) kind(f fields) *kinds.Traits {
+	var given kinds.Fields
+	for field := range kinds.Every.Each() {
+		given |= field.If(f[field.String()] != nil)
+	}
+	kind, stray := kinds.Choose(given)
+	for field := range stray.Each() {
+		owner := "buckets without " + kind.Field.Noun()
+		if only := kinds.Owner(field); only != 0 && only != field {
+			owner = "buckets with " + only.Noun()
+		}
+		r.forbid(f, owner, field.String())
+	}
+	return kind
 }
 
 // flagPace reads a flag's limit, or a mapping that may also have its window and its burst.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -129,14 +130,9 @@ func (r *reader) ruleKind(rule *policy.OperationRule, v *value) bool {
 // ruleWindow reads the limit and the window.
 func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
 	kind, limit, window := rule.Kind.Leaky(), int64(1), leaky.MaxWindow // no imposed delay is longer
-	switch kind {
-	case leaky.Bucket:
-		limit = r.integer(r.required(v, f, "limit", "5"), 0, leaky.MaxLimit)
-	case leaky.Quota:
-		limit = r.integer(r.required(v, f, "limit", "5"), 0, leaky.MaxCount)
-	case leaky.Lockout:
-		limit = r.integer(r.required(v, f, "limit", "5"), 1, leaky.MaxCount)
-	default:
+	if traits := kinds.Of(kind); traits.MaxLimit > 1 {
+		limit = r.integer(r.required(v, f, "limit", "5"), traits.MinLimit, traits.MaxLimit)
+	} else {
 		r.integer(f["limit"], 1, 1)
 	}
 	if rule.Kind == policy.Imposed {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/english"
+	"weir/internal/kinds"
 	"weir/internal/override"
 	"weir/limiter"
 	"weir/policy"
@@ -53,9 +54,9 @@ func (s *standing) describeRefusal(given map[string]string) string {
 	switch {
 	case s.Limit == 0:
 		return by + ", whose limit is 0"
-	case s.Kind == "slots":
+	case kinds.Labelled(s.Kind).Tickets:
 		return by + ", with too many requests in progress"
-	case s.Kind == "period":
+	case kinds.Labelled(s.Kind).Calendar:
 		return fmt.Sprintf("%s, with %s of %s used, until %s", by, english.Number(s.Used), english.Number(s.Limit), minute(s.Ends))
 	}
 	return by + ", free again in " + wait(s.RetryAfter)
@@ -105,7 +106,7 @@ func tableOfLimits(limits []standing, given map[string]string) *table {
 	t.add("BUCKET", "USED", "LIMIT", "ALL BACK BY", "LIMIT FROM")
 	for _, s := range limits {
 		used, back := english.Number(s.Used), "-"
-		if s.Kind == "period" {
+		if kinds.Labelled(s.Kind).Calendar {
 			back = minute(s.Ends)
 		} else if !s.Ends.IsZero() && !s.Unread {
 			back = s.Ends.Local().Format("2006-01-02 15:04:05 MST")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/internal/override"
 	"weir/limiter"
 	"weir/policy"
@@ -174,7 +175,7 @@ func (r *reasons) describe(caller string) string {
 			caller += " is not limited now. It"
 		}
 		fmt.Fprintf(&b, "%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, last.bucket()))
-	case slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed && s.Kind == "period" }):
+	case slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed && kinds.Labelled(s.Kind).Calendar }):
 		fmt.Fprintf(&b, "%s is not limited now, unless its requests bring a lower limit\n", caller)
 	case len(r.Limits) > 0:
 		fmt.Fprintf(&b, "%s is not limited now\n", caller)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -39,7 +40,7 @@ type demand struct {
 
 func newLadder(b *policy.Bucket) *ladder {
 	l := &ladder{bucket: b, words: make(map[uint64][]leaky.Word)}
-	if b.Rule.Kind() >= leaky.Slots { // these take several words
+	if kinds.Of(b.Rule.Kind()).Exclusive() { // these take several words
 		return l
 	}
 	for scale := int64(1); ; scale *= 10 {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"weir/internal/english"
-	"weir/leaky"
+	"weir/internal/kinds"
 )
 
 // Report is the result of a replay. Its strings are safe to print.
@@ -102,7 +102,7 @@ func (r *run) describe(c *bucketCounts) bucketReport {
 	b, per := c.bucket, ""
 	if !b.Period.IsZero() {
 		per = b.Period.String()
-	} else if b.Rule.Kind() != leaky.Slots {
+	} else if !kinds.Of(b.Rule.Kind()).Tickets {
 		per = english.Duration(b.Window())
 	}
 	return bucketReport{
@@ -149,7 +149,7 @@ func (r *run) warnOfInput() {
 // warnOfBucket names what the log cannot tell about a bucket.
 func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 	b, name, span := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
-	if b.Rule.Kind() == leaky.Slots {
+	if kinds.Of(b.Rule.Kind()).Tickets {
 		r.warn("%s: the log does not show concurrent requests, so its slots are always free", name)
 		return
 	}

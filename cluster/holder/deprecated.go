@@ -1,0 +1,52 @@
+package holder
+
+import "weir/leaky"
+
+// Take decides the check.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Take(check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(leaky.Take, check, at)
+}
+
+// Peek returns the result that Take would.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Peek(check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(leaky.Peek, check, at)
+}
+
+// Charge spends the check's cost, room or not.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Charge(check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(leaky.Charge, check, at)
+}
+
+// Refund gives the check's cost back.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Refund(check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(leaky.Refund, check, at)
+}
+
+// Reset empties the check's bucket and its former bucket.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Reset(check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(leaky.Reset, check, at)
+}
+
+// Slots applies an action to a bucket of slots.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Slots(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(action, check, at)
+}
+
+// Span applies an action to a fixed or rolling bucket, or for a check that waits.
+//
+// Deprecated: Use [Partition.Apply].
+func (p *Partition) Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	return p.Apply(action, check, at)
+}

@@ -1,0 +1,110 @@
+package kinds
+
+import (
+	"iter"
+	"math/bits"
+)
+
+// Fields is a set of those fields of a limit that depend on its kind. Policy files and checks spell them alike.
+type Fields uint16
+
+// The fields that choose a kind, and then the options of kinds.
+const (
+	Window Fields = 1 << iota
+	Period
+	Hold
+	Fixed
+	Rolling
+
+	Counts
+	Zone
+	Starts
+	Report
+	Notify
+	Burst
+	Wait
+	Pause
+	EndsIn
+
+	// Choosing has the fields that choose a kind.
+	Choosing = Counts - 1
+	// Every has all fields.
+	Every = EndsIn<<1 - 1
+)
+
+var fieldNames = [...]string{
+	"window", "period", "hold", "fixed", "rolling",
+	"counts", "zone", "starts", "report", "notify", "burst", "wait", "pause", "ends_in",
+}
+
+// String returns the name of the first field, or "" for the empty set.
+func (f Fields) String() string {
+	if f == 0 {
+		return ""
+	}
+	return fieldNames[bits.TrailingZeros16(uint16(f))]
+}
+
+// Noun returns the name of a choosing field as it stands in "a bucket with a window".
+func (f Fields) Noun() string {
+	if f == Window || f == Period {
+		return "a " + f.String()
+	}
+	return f.String()
+}
+
+// If returns the fields if they are given, and otherwise none.
+func (f Fields) If(given bool) Fields {
+	if !given {
+		return 0
+	}
+	return f
+}
+
+// First returns the first field of the set.
+func (f Fields) First() Fields { return f & -f }
+
+// Last returns the last field of the set.
+func (f Fields) Last() Fields { return Fields(1 << bits.Len16(uint16(f)) >> 1) }
+
+// Each yields the single fields of the set.
+func (f Fields) Each() iter.Seq[Fields] {
+	return func(yield func(Fields) bool) {
+		for rest := f; rest != 0; rest &= rest - 1 {
+			if !yield(rest.First()) {
+				return
+			}
+		}
+	}
+}
+
+// Choose returns the kind of a limit with the given fields, and those of them that do not belong to it. If no field
+// chooses a kind, it is the first with a window. If several do, a window yields, and then the first wins.
+func Choose(given Fields) (kind *Traits, stray Fields) {
+	kind = &table[0]
+	if others := given & Choosing &^ Window; others != 0 {
+		kind = accepting(others.First())
+	}
+	return kind, given &^ (kind.Field | kind.Options)
+}
+
+// Owner returns the choosing field of the only kinds that accept an option, or none if several fields do.
+func Owner(option Fields) Fields {
+	var owners Fields
+	for i := range table {
+		owners |= table[i].Field.If(table[i].Accepts(option))
+	}
+	return owners.If(bits.OnesCount16(uint16(owners)) == 1)
+}
+
+// Accepts reports whether a limit of this kind may have the field.
+func (t *Traits) Accepts(field Fields) bool { return (t.Field|t.Options)&field != 0 }
+
+func accepting(field Fields) *Traits {
+	for i := range table {
+		if table[i].Accepts(field) {
+			return &table[i]
+		}
+	}
+	return &unknown
+}

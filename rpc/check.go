@@ -1,0 +1,139 @@
+package rpc
+
+import (
+	"math"
+	"time"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// A check is an array. All forms begin with the same seven elements, and the length tells them apart:
+//
+//	short      nothing further
+//	extended   the time that is left of a period, or the ticket of a slot
+//	long       the former bucket
+//	zoned      the time that is left of a period, and [leaky.Zoned]
+//	span       the wait, the until and the former bucket; for peers with Spans
+const (
+	shortCheck    = 7
+	extendedCheck = 8
+	longCheck     = 9
+	zonedCheck    = 10
+	spanCheck     = 11
+)
+
+// form returns the shortest form that has all of the check.
+func (e *encoder) form(c *leaky.Check, kind *kinds.Traits) int {
+	switch {
+	case kind.Cells > 0, c.Wait|c.Until != 0:
+		return spanCheck
+	case kind.Calendar && c.Zoned.End > 0 && e.lacks&ZonedPeriods == 0:
+		return zonedCheck
+	case kind.Calendar, kind.Tickets:
+		return extendedCheck
+	case c.Former.Window != 0:
+		return longCheck
+	}
+	return shortCheck
+}
+
+func (e *encoder) check(c *leaky.Check) {
+	kind := kinds.Of(c.Rule.Kind())
+	size := e.form(c, kind)
+	e.array(size)
+	e.uint(uint64(c.Partition))
+	e.uint(c.Fingerprint)
+	e.uint(uint64(c.Rule.Kind()))
+	e.uint(uint64(c.Rule.Limit()))
+	e.uint(uint64(c.Rule.Window()))
+	e.uint(uint64(c.Cost))
+	e.flags(c.PeekOnly, c.Shadow)
+	switch {
+	case size == spanCheck:
+		e.uint(uint64(c.Wait))
+		e.uint(uint64(c.Until))
+		e.former(c.Former)
+	case kind.Calendar:
+		e.uint(uint64(c.Rule.Interval()))
+		if size == zonedCheck {
+			e.uint(c.Zoned.Fingerprint)
+			e.uint(uint64(c.Zoned.End))
+		}
+	case kind.Tickets:
+		e.uint(c.Ticket)
+	case size == longCheck:
+		e.former(c.Former)
+	}
+}
+
+func (e *encoder) former(f leaky.Former) {
+	e.uint(f.Fingerprint)
+	e.uint(uint64(f.Window))
+}
+
+func (d *decoder) check() leaky.Check {
+	size := d.array("check", shortCheck, spanCheck, 1)
+	c := leaky.Check{
+		Partition:   uint32(d.uint("partition", math.MaxUint32)),
+		Fingerprint: d.uint("fingerprint", maxUint64),
+	}
+	number := leaky.Kind(d.uint("rule", math.MaxUint8))
+	limit := d.uint("limit", maxInt64)
+	window := d.uint("window", maxInt64)
+	c.Cost = int64(d.uint("cost", maxInt64))
+	d.flags("flags", &c.PeekOnly, &c.Shadow)
+	var left time.Duration
+	switch kind := kinds.Of(number); {
+	case size == spanCheck:
+		c.Wait = d.span("wait")
+		c.Until = d.span("until")
+		c.Former = d.former()
+		if queues := kind.Drains && c.Wait|c.Until != 0; kind.Cells == 0 && !queues {
+			d.fail("rule", leaky.ErrKind)
+		}
+	case kind.Cells > 0:
+		d.fail("rule", leaky.ErrKind)
+	case kind.Calendar:
+		left = d.span("time left")
+		if size == zonedCheck {
+			c.Zoned = d.zoned()
+		}
+	case kind.Tickets:
+		c.Ticket = d.uint("ticket", maxUint64)
+	case size > shortCheck:
+		c.Former = d.former()
+		if c.Former.Window < leaky.MinWindow {
+			d.fail("former window", leaky.ErrWindow)
+		}
+	}
+	if c.Fingerprint == 0 {
+		d.fail("fingerprint", errZero)
+	}
+	if d.err != nil {
+		return leaky.Check{}
+	}
+	rule, err := leaky.NewRule(number, int64(limit), time.Duration(window))
+	if err != nil {
+		d.fail("rule", err)
+	}
+	c.Rule = rule.EndingIn(left)
+	return c
+}
+
+// span reads a duration of at most the longest window.
+func (d *decoder) span(name string) time.Duration {
+	return time.Duration(d.uint(name, uint64(leaky.MaxWindow)))
+}
+
+func (d *decoder) former() leaky.Former {
+	return leaky.Former{Fingerprint: d.uint("former fingerprint", maxUint64), Window: d.span("former window")}
+}
+
+func (d *decoder) zoned() leaky.Zoned {
+	z := leaky.Zoned{Fingerprint: d.uint("bucket", maxUint64), End: int64(d.uint("end", maxInt64))}
+	if z.End == 0 {
+		d.fail("end", errZero)
+	}
+	return z
+}

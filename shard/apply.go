@@ -1,0 +1,78 @@
+package shard
+
+import (
+	"iter"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// Apply applies an action to the check's bucket at now, and calls changed for each word that it changes.
+//
+// Most buckets are one word, and concurrent calls have the same results as if they came one after another. If a
+// kind takes several words, or the check waits for a turn, two calls for the same bucket must not overlap.
+//
+// If the node has no room for a new bucket, the result has the flag NoRoom, see [Room]. A charge is then lost. A
+// charge of 0 reports whether that would happen.
+func (t *Table) Apply(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+	if action == leaky.Reset && c.Former.Window != 0 {
+		t.put(c.Former.Fingerprint, 0, now, changed) // its share would otherwise move in
+	}
+	switch kind := kinds.Of(c.Rule.Kind()); {
+	case kind.Tickets:
+		return t.applyToRow(action, c, now, changed)
+	case kind.Cells > 0:
+		return t.applyToSpan(action, c, now, changed)
+	case c.Queues():
+		return t.applyInTurn(action, c, now, changed)
+	}
+	switch action {
+	case leaky.Take, leaky.TakeAll:
+		return t.take(c, now, changed)
+	case leaky.Peek:
+		return t.peek(c, now)
+	case leaky.Charge:
+		return t.charge(c, now, changed)
+	case leaky.Refund:
+		return t.refund(c, now, changed)
+	case leaky.Reset:
+		t.put(c.Fingerprint, 0, now, changed)
+		return c.Rule.Balance(0, now)
+	}
+	res := t.peek(c, now) // there is nothing to release or renew
+	res.Flags = leaky.Flags{Allowed: true}
+	return res
+}
+
+// applyInTurn applies an action for a check that [leaky.Check.Queues].
+func (t *Table) applyInTurn(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+	w := t.Get(c.Fingerprint)
+	next, res := c.Turn(action, w, now)
+	spends := res.Allowed && c.Cost > 0 && !action.GivesBack()
+	if spends && w == 0 && t.room.lacks(c.Fingerprint, &c.Rule) {
+		switch {
+		case action == leaky.Peek:
+			return t.room.peek(res)
+		case action.Takes():
+			return t.room.turnAway(res, c.Rule.Peek(0, now, c.Cost))
+		}
+		return t.room.admitUncounted(res)
+	}
+	if next != 0 || !leaky.Expired(w, now) {
+		t.put(c.Fingerprint, next, now, changed)
+	}
+	return res
+}
+
+// Words yields the fingerprints of the words that decide a check, except those of slots.
+func (t *Table) Words(c *leaky.Check, now int64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		if kinds.Of(c.Rule.Kind()).Cells == 0 {
+			yield(c.Fingerprint)
+			return
+		}
+		s := span{table: t, check: c, now: now}
+		s.locate()
+		s.words(yield)
+	}
+}
