@@ -42,7 +42,8 @@ const (
 	// Fixed admits limit units from its first request on, and all of them return a window later. Package shard has
 	// its words.
 	Fixed
-	// Rolling admits at most limit units in any span of a window. They return up to a twentieth of it late.
+	// Rolling admits at most limit units in any span of a window. Those of a twentieth of it return together, a
+	// window after the last of them was spent.
 	Rolling
 )
 

@@ -78,7 +78,7 @@ func TestFixedAndRollingBuckets(t *testing.T) {
 		s.clock.Advance(14 * time.Minute)
 		same(t, "first", ask("codes batch", `"cost":6`), "1/2 4/10")
 		s.clock.Advance(10 * time.Minute)
-		same(t, "all or nothing", ask("codes batch", `"cost":6,"mode":"all"`), "bucket 1/2 4/10 retry 11m0s")
+		same(t, "all or nothing", ask("codes batch", `"cost":6,"mode":"all"`), "bucket 1/2 4/10 retry 10m0s")
 		same(t, "second", ask("codes batch", `"cost":4`)+", "+ask("codes", ""), "0/2 0/10, bucket 0/2 retry 5m0s")
 		same(t, "a plan keeps the count", ask("codes", `"caller":{"account":"1","flags":["PRO"]}`), "0/3")
 		time.Sleep(time.Second)

@@ -53,7 +53,7 @@ func TestRollingAgainstAListOfTimestamps(t *testing.T) {
 			return table.ApplySpan(action, &c, at+skew, func(uint64) {})
 		}
 		for range 200 {
-			now += rapid.Int64Range(0, int64(length)*rapid.SampledFrom([]int64{0, 1, 1, 1, 10, 25, 1100}).Draw(t, "pause")/20).Draw(t, "step")
+			now += rapid.Int64Range(0, int64(length)*rapid.SampledFrom([]int64{0, 1, 1, 1, 10, 25, 1100}).Draw(t, "pause")/20).Draw(t, "step") / tick * tick
 			if rapid.IntRange(0, 20).Draw(t, "hand-over") == 0 {
 				ahead := rapid.Int64Range(-1e9, 1e9).Draw(t, "ahead") * tick
 				table, skew = handOver(table, now+skew, ahead), skew+ahead
@@ -67,9 +67,11 @@ func TestRollingAgainstAListOfTimestamps(t *testing.T) {
 				if within(length) > c.Rule.Limit() || res.Remaining > c.Rule.Limit()-within(length) {
 					t.Fatalf("%d units in one span, and %d remain", within(length), res.Remaining)
 				}
+			case res.RetryAfter > length:
+				t.Fatalf("a wait of %s exceeds the span", res.RetryAfter)
 			case within(length+length/20)+c.Cost <= c.Rule.Limit():
 				t.Fatalf("refused with %d units in a span and a twentieth", within(length+length/20))
-			case !apply(leaky.Peek, now+int64(res.RetryAfter)).Allowed || apply(leaky.Peek, now+int64(res.RetryAfter)-1).Allowed:
+			case !apply(leaky.Peek, now+int64(res.RetryAfter)).Allowed || apply(leaky.Peek, now+int64(res.RetryAfter)-tick).Allowed:
 				t.Fatalf("a wait of %s is not exact", res.RetryAfter)
 			}
 		}
@@ -101,15 +103,15 @@ func TestSpansUnderEachAction(t *testing.T) {
 			{101 * s, leaky.Take, 1, 0, "true 4 0s 20s"},
 		},
 		leaky.Rolling: {
-			{0, leaky.Take, 2, 0, "true 3 0s 21s"},
-			{10 * s, leaky.Take, 2, 0, "true 1 0s 21s"},
-			{11 * s, leaky.Take, 4, 0, "false 1 20s 20s"},
-			{11 * s, leaky.Charge, 2, 0, "true -1 10s 21s"},
-			{12 * s, leaky.Refund, 3, 0, "true 2 0s 19s"},
-			{21 * s, leaky.Peek, 1, 0, "true 4 0s 10s"},
-			{21 * s, leaky.Take, 4, 0, "true 0 0s 21s"},
+			{0, leaky.Take, 2, 0, "true 3 0s 20s"},
+			{10 * s, leaky.Take, 2, 0, "true 1 0s 20s"},
+			{11 * s, leaky.Take, 4, 0, "false 1 19s 19s"},
+			{11 * s, leaky.Charge, 2, 0, "true -1 9s 20s"},
+			{12 * s, leaky.Refund, 3, 0, "true 2 0s 18s"},
+			{21 * s, leaky.Peek, 1, 0, "true 4 0s 9s"},
+			{21 * s, leaky.Take, 4, 0, "true 0 0s 20s"},
 			{22 * s, leaky.Reset, 1, 0, "true 5 0s 0s"},
-			{22 * s, leaky.Take, 5, 0, "true 0 0s 21s"},
+			{22 * s, leaky.Take, 5, 0, "true 0 0s 20s"},
 		},
 	} {
 		table, c := NewTable(NewRoom(0)), spanCheck(kind, 5, 20*s)
@@ -124,7 +126,7 @@ func TestSpansUnderEachAction(t *testing.T) {
 }
 
 func TestBusySpansKeepFewWords(t *testing.T) {
-	for kind, want := range map[leaky.Kind]int{leaky.Fixed: 2, leaky.Rolling: 22} {
+	for kind, want := range map[leaky.Kind]int{leaky.Fixed: 2, leaky.Rolling: 45} {
 		table, c, now := NewTable(NewRoom(0)), spanCheck(kind, 1000, 50*time.Millisecond), spanStart
 		for range 5000 {
 			now += int64(time.Millisecond)
@@ -135,5 +137,46 @@ func TestBusySpansKeepFewWords(t *testing.T) {
 		if words != want {
 			t.Errorf("%s: %d words, want %d", kind, words, want)
 		}
+	}
+}
+
+func TestRollingAdmitsAnEvenPaceOfOneRequestInEachTwentieth(t *testing.T) {
+	for _, limit := range []int64{1, 7, 20} {
+		table, c := NewTable(NewRoom(0)), spanCheck(leaky.Rolling, limit, 24*time.Hour)
+		interval := (int64(24*time.Hour) + limit - 1) / limit
+		for i := range 30 * limit {
+			now := spanStart + int64(2*time.Hour) + 123 + i*interval
+			if res := table.Apply(leaky.Take, &c, now, ignoreChange); !res.Allowed {
+				t.Fatalf("limit %d: request %d must wait %s", limit, i, res.RetryAfter)
+			}
+			table.Sweep(now)
+		}
+	}
+}
+
+func TestWaitOfAnExhaustedSpanIsTheSpan(t *testing.T) {
+	for _, kind := range []leaky.Kind{leaky.Fixed, leaky.Rolling} {
+		table, c, now := NewTable(NewRoom(0)), spanCheck(kind, 3, 2*time.Second), spanStart+123
+		for range 3 {
+			table.Apply(leaky.Take, &c, now, ignoreChange)
+		}
+		if res := table.Apply(leaky.Take, &c, now, ignoreChange); res.Allowed || res.RetryAfter != 2*time.Second || res.ResetAfter != 2*time.Second {
+			t.Errorf("%s: the fourth take: %+v", kind, res)
+		}
+		if res := table.Apply(leaky.Take, &c, now+int64(2*time.Second), ignoreChange); !res.Allowed {
+			t.Errorf("%s: after the wait: %+v", kind, res)
+		}
+	}
+}
+
+// A node of release 0.4 keeps no marks, and a merge adds counts up.
+func TestRollingIgnoresAMarkThatLacksUnits(t *testing.T) {
+	table, c := NewTable(NewRoom(0)), spanCheck(leaky.Rolling, 2, 20*time.Second)
+	table.Apply(leaky.Take, &c, spanStart, ignoreChange)
+	s := span{table: table, check: &c, now: spanStart}
+	s.locate()
+	table.Set(s.cell(0), leaky.Word(tally.New(2, s.latest(0))), spanStart)
+	if res := table.Apply(leaky.Take, &c, spanStart+int64(20*time.Second), ignoreChange); res.Allowed || res.RetryAfter != time.Second {
+		t.Errorf("got %+v, want a wait for the end of the cell", res)
 	}
 }

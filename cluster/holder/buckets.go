@@ -2,6 +2,7 @@ package holder
 
 import (
 	"math"
+	"time"
 
 	"weir/internal/kinds"
 	"weir/internal/tally"
@@ -34,6 +35,9 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 		p.noteNewcomer(check, at)
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
+	}
+	if res.ResetAfter > check.Rule.Window() && kinds.Of(check.Rule.Kind()).Cells > 0 {
+		return p.fromNow(res, at)
 	}
 	if full(check, res) && action != leaky.Charge && !check.Queues() {
 		return p.withExcess(check, res)
@@ -74,6 +78,17 @@ func (p *Partition) noteRefund(check *leaky.Check, before leaky.Word) {
 // begins reports whether a take or a charge with this result is the first of a count.
 func begins(check *leaky.Check, res leaky.Result) bool {
 	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
+}
+
+// fromNow measures the delays of a result from the present. A decision that has read the clock before a concurrent
+// take would otherwise ask for a wait of more than the span.
+func (p *Partition) fromNow(res leaky.Result, at int64) leaky.Result {
+	passed := time.Duration(max(p.clock()-at, 0))
+	res.ResetAfter = max(res.ResetAfter-passed, 1)
+	if res.RetryAfter > 0 {
+		res.RetryAfter = max(res.RetryAfter-passed, 1)
+	}
+	return res
 }
 
 // full reports whether a bucket with this result holds at least its whole limit.

@@ -1,0 +1,168 @@
+package shard
+
+import (
+	"weir/internal/kinds"
+	"weir/internal/tally"
+	"weir/leaky"
+)
+
+// A bucket of [leaky.Fixed] or [leaky.Rolling] keeps its units in tallies, the cells, so that copies merge like those
+// of periods. A tally knows its end only to the minute, so further words have the exact instants. Those shift with a
+// node's clock, so a hand-over neither shortens nor lengthens a span. Their fingerprints derive from the bucket's:
+//
+//	Fixed     its own      the only cell
+//	          0            the head: the end
+//	Rolling   0            the head: a span after the end of the latest cell. Its last three digits number that cell
+//	          1 + n        cell n: the units of a twentieth of the span
+//	          1000 + n     its mark: a span and two cells after its last take. Its last three digits check the count
+//
+// The units of a cell return a span after its last take. The mark is optional. Release 0.4 keeps none, and a merge
+// adds counts but not marks. So a mark applies only if its digits fit the count. Without it the units return a span
+// after the end of the cell, which is never too early. A mark outlives that instant, or returned units would count again.
+//
+// A span reads the clock in whole ticks, as its words have them. Otherwise a wait could exceed the span by a
+// fraction of a tick, and Retry-After by a second.
+const (
+	cellNumbers = tick - 1
+	firstMark   = 1 + cellNumbers
+	markDigits  = tick - 1 // not a round number, as costs often are
+)
+
+// span is such a bucket at one instant.
+type span struct {
+	table   *Table
+	check   *leaky.Check
+	now     int64
+	changed func(fingerprint uint64)
+
+	step   int64 // the length of a cell; 0 for Fixed
+	head   int64 // of the stored word, without the number
+	stored int64 // number of the head's cell
+	behind int64 // cells between that and the present one; as many as are live if there is no head
+	live   int64 // how many cells can count at once
+}
+
+func ceilTick(ns int64) int64 { return (ns + tick - 1) / tick * tick }
+
+// locate reads the head. Without one, the cells follow the clock, so that copies which begin apart agree on their numbers.
+func (s *span) locate() {
+	w := int64(s.table.Get(s.headFingerprint()))
+	s.head = w - w%tick
+	s.stored = w % tick % cellNumbers
+	s.live = 1
+	cells := int64(kinds.Of(s.check.Rule.Kind()).Cells)
+	if cells == 1 {
+		return
+	}
+	s.step = s.length() / cells / tick * tick
+	s.live = (s.length()+s.step-1)/s.step + 1
+	if s.head <= s.now {
+		s.behind = s.live
+		s.stored = (s.now/s.step - s.live + cellNumbers) % cellNumbers
+		s.head = (s.now/s.step+1-s.live)*s.step + s.length()
+	} else if since := s.now - (s.head - s.length()); since >= 0 {
+		s.behind = since/s.step + 1
+	}
+}
+
+// rolls reports whether the span has several cells.
+func (s *span) rolls() bool { return s.step != 0 }
+
+// length returns the span in whole ticks.
+func (s *span) length() int64 { return ceilTick(int64(s.check.Rule.Window())) }
+
+func (s *span) headFingerprint() uint64 { return tally.Derive(s.check.Fingerprint, 0) }
+
+// cell returns the fingerprint of the cell with that age. The present one has the age 0.
+func (s *span) cell(age int64) uint64 {
+	if !s.rolls() {
+		return s.check.Fingerprint
+	}
+	return tally.Derive(s.check.Fingerprint, uint64(1+s.number(age)))
+}
+
+// mark returns the fingerprint of that cell's mark.
+func (s *span) mark(age int64) uint64 {
+	return tally.Derive(s.check.Fingerprint, uint64(firstMark+s.number(age)))
+}
+
+func (s *span) number(age int64) int64 {
+	return (s.stored + s.behind - age + cellNumbers) % cellNumbers
+}
+
+// latest returns when the units of a cell return if it has no mark.
+func (s *span) latest(age int64) int64 { return s.head + (s.behind-age)*s.step }
+
+// returns returns when the units of a cell with that count return.
+func (s *span) returns(age, count int64) int64 {
+	latest := s.latest(age)
+	if !s.rolls() {
+		return latest
+	}
+	w := int64(s.table.Get(s.mark(age)))
+	if fits := w > latest && w%tick == count%markDigits; !fits {
+		return latest
+	}
+	return min(w-w%tick-2*s.step, latest)
+}
+
+// counts appends the units that have not returned, by the age of their cell.
+func (s *span) counts(counts []int64) []int64 {
+	for age := range s.live {
+		counts = append(counts, s.count(age))
+	}
+	return counts
+}
+
+func (s *span) count(age int64) int64 {
+	left := s.latest(age) - s.now
+	if age < s.behind || left <= 0 {
+		return 0
+	}
+	n := tally.Count(s.table.Get(s.cell(age)))
+	if mayHaveReturned := n > 0 && left <= s.step; mayHaveReturned && s.returns(age, n) <= s.now {
+		return 0
+	}
+	return n
+}
+
+// setCell stores the count of a cell, and when its units return.
+func (s *span) setCell(age, count, returns int64) {
+	if count == 0 {
+		s.set(s.cell(age), 0)
+		return
+	}
+	s.set(s.cell(age), tally.New(count, s.latest(age)))
+	if s.rolls() {
+		before := int64(s.table.Get(s.mark(age))) / tick * tick // a concurrent take may have read the clock later
+		s.set(s.mark(age), max(returns+2*s.step, before)+count%markDigits)
+	}
+}
+
+// emptyIdleCells empties the cells that have returned, and those whose numbers come into use again. Their tallies
+// outlive them by up to a minute.
+func (s *span) emptyIdleCells() {
+	if s.behind == 0 {
+		return
+	}
+	for age := int64(1); age < s.behind+s.live; age++ {
+		if age < s.behind || age >= s.live {
+			s.set(s.cell(age), 0)
+		}
+	}
+}
+
+func (s *span) set(fingerprint uint64, word int64) {
+	s.table.put(fingerprint, leaky.Word(word), s.now, s.changed)
+}
+
+// words yields the fingerprints of the head, and of all cells and marks that a decision may read or change.
+func (s *span) words(yield func(uint64) bool) {
+	more := yield(s.headFingerprint())
+	for age := int64(0); more && age < s.behind+s.live; age++ {
+		more = yield(s.cell(age))
+		if more && s.rolls() {
+			more = yield(s.mark(age))
+		}
+	}
+}
