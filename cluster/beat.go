@@ -57,7 +57,7 @@ func (c *Cluster) sendHeartbeats() {
 		case <-due.C:
 		}
 		due.Reset(c.untilNext(holder.Beat))
-		c.reviewCapabilities()
+		c.gate.review()
 		c.reviewZones()
 		out := newOutput()
 		now := c.now()

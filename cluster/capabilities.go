@@ -3,192 +3,238 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"weir/internal/features"
+	"weir/internal/features/needs"
 	"weir/leaky"
 	"weir/ring"
-	"weir/rpc"
 )
 
-// Periods and slots need [rpc.ExtendedKinds] of every node that has a partition or a copy. Whoever comes
-// first prevails. While an older node is a member, the cluster does not begin to use them. Once it uses
-// them, an older node that joins is sidelined: the others assign partitions as if it were not there. It
-// still serves its own callers, because the protocol finds the holder even if views differ.
+// Package features lists what nodes of earlier releases may lack. A member that lacks a feature in use can be
+// sidelined: the others assign partitions as if it were not there. It still serves its own callers, because the
+// protocol finds the holder even if views differ.
 
-// requireTimeout is how long Require waits for handshakes and heartbeats.
-const requireTimeout = time.Second
+const (
+	requireTimeout = time.Second            // how long Check waits for handshakes and heartbeats
+	firstView      = 300 * time.Millisecond // how long the View may take to show the members that a node has joined
+)
 
-// Lacking returns the name of a member whose release keeps the cluster from using periods and slots,
-// or "". While there is one, no node decides such checks.
-func (c *Cluster) Lacking() (name string) {
-	if c.extended.Load() {
-		return ""
-	}
-	return c.memberWithout(rpc.ExtendedKinds)
+// gate implements [features.Gate].
+type gate struct {
+	cluster *Cluster
+	queries map[string]features.Set // what each subject needs; constant once the cluster is open
+
+	required atomic.Uint64    // by this node's policy
+	until    [64]atomic.Int64 // for each bit, when the state of this node's checks stops needing it
+	used     atomic.Uint64    // by any living member; only features with a flag
 }
 
-// LackingSpans is [Cluster.Lacking] for checks that [leaky.Check.NeedsSpans]. They follow the same rules.
-func (c *Cluster) LackingSpans() (name string) {
-	if c.spans.used.Load() {
-		return ""
+// Features says which features the members have and use.
+func (c *Cluster) Features() features.Gate { return &c.gate }
+
+func (g *gate) InUse() features.Set { return features.Set(g.used.Load()) }
+
+func (g *gate) QueriesNeed(subject string, needed features.Set) { g.queries[subject] = needed }
+
+func (g *gate) Require(ctx context.Context, needed features.Set) error {
+	if err := g.Check(ctx, needed); err != nil {
+		return err
 	}
-	return c.memberWithout(rpc.Spans)
-}
-
-// spanUse says whether the cluster needs [rpc.Spans].
-type spanUse struct {
-	required atomic.Bool  // by this node's policy
-	until    atomic.Int64 // the end of the last such bucket that this node has asked for
-	used     atomic.Bool  // by any living member
-}
-
-// UsesSpans reports whether a living member uses checks that [leaky.Check.NeedsSpans].
-func (c *Cluster) UsesSpans() bool { return c.spans.used.Load() }
-
-// RequireSpans is [Cluster.Require] for such checks.
-func (c *Cluster) RequireSpans(ctx context.Context, needed bool) error {
-	if needed {
-		ctx, cancel := context.WithTimeout(ctx, requireTimeout)
-		defer cancel()
-		_ = c.Await(ctx, func(*ring.View) bool { return c.spans.used.Load() || c.knowsAllCapable(rpc.Spans) })
-		if name := c.LackingSpans(); name != "" {
-			return fmt.Errorf("node %q runs a release without fixed, rolling and wait; upgrade it first", name)
-		}
-	}
-	c.spans.required.Store(needed)
+	g.required.Store(uint64(needed))
 	return nil
 }
 
-// inUse returns the capabilities that a member needs to get partitions.
-func (c *Cluster) inUse() rpc.Capabilities {
-	switch {
-	case c.spans.used.Load():
-		return rpc.Spans // no release has it without ExtendedKinds
-	case c.extended.Load():
-		return rpc.ExtendedKinds
-	}
-	return 0
-}
-
-// memberWithout returns the first name of a living member that is known to lack a capability, or "".
-func (c *Cluster) memberWithout(capability rpc.Capabilities) (name string) {
-	for _, p := range c.members.Load().byName {
-		if p.lacks(capability) && (name == "" || p.node.Name < name) {
-			name = p.node.Name
+func (g *gate) Check(ctx context.Context, needed features.Set) error {
+	ctx, cancel := context.WithTimeout(ctx, requireTimeout)
+	defer cancel()
+	for f := range needed.Rows() {
+		_ = g.cluster.Await(ctx, func(view *ring.View) bool { return g.settled(view, f) }) // a silent member must not prevent anything
+		if member, _ := g.Lacking(f.Bit); member != "" {
+			return olderMember(member, f)
 		}
 	}
-	return name
-}
-
-// UsesExtended reports whether a living member has periods or slots, in its policy or its tables.
-func (c *Cluster) UsesExtended() bool { return c.extended.Load() }
-
-// Require says whether this node's policy needs periods or slots. While it does, older nodes that join
-// get no partitions. If one is a member already, Require changes nothing, and names it in the error.
-func (c *Cluster) Require(ctx context.Context, needed bool) error {
-	if needed {
-		ctx, cancel := context.WithTimeout(ctx, requireTimeout)
-		defer cancel()
-		// A node that has just started knows neither its peers, nor whether they have sidelined one.
-		_ = c.Await(ctx, func(*ring.View) bool { return c.extended.Load() || c.knowsAllCapable(rpc.ExtendedKinds) })
-		if name := c.Lacking(); name != "" {
-			return fmt.Errorf("node %q runs a release without periods and concurrency limits; upgrade it first", name)
-		}
-	}
-	c.required.Store(needed)
 	return nil
 }
 
-func (c *Cluster) knowsAllCapable(capability rpc.Capabilities) bool {
+// settled reports whether waiting could no longer change what Lacking says about the feature. A node that has just
+// started knows neither its peers, nor whether they have sidelined one.
+func (g *gate) settled(view *ring.View, f *features.Feature) bool {
+	c := g.cluster
+	if g.InUse()&f.Bit != 0 {
+		return true
+	}
 	living := c.members.Load().living()
-	if len(living) == 0 {
+	self, _ := view.Member(c.self.Name)
+	if mayHavePeers := f.Flag != 0 || self.State == ring.Joining; len(living) == 0 && mayHavePeers {
 		return time.Duration(c.now()-c.opened.Load()) >= firstView
 	}
-	return !slices.ContainsFunc(living, func(p *peer) bool { return !p.has(capability) })
+	return !slices.ContainsFunc(living, func(p *peer) bool {
+		if f.Flag != 0 { // the next heartbeat may say that the feature is in use
+			return !p.has(f.Bit)
+		}
+		_, known := p.features()
+		return !known
+	})
 }
 
-// firstView is how long the View may take to show the members that a node has joined.
-const firstView = 300 * time.Millisecond
-
-// undecidable reports whether the checks need a capability that a member lacks.
-func (c *Cluster) undecidable(checks []leaky.Check) bool {
-	for i := range checks {
-		switch check := &checks[i]; {
-		case check.NeedsSpans():
-			if c.LackingSpans() != "" {
-				return true
-			}
-			if until := c.clock() + int64(max(check.Rule.Window()+check.Wait, check.Until)); until > c.spans.until.Load() {
-				c.spans.until.Store(until + int64(time.Second))
-			}
-		case check.Rule.Kind().Extended() && c.Lacking() != "":
-			return true
+func (g *gate) Lacking(needed features.Set) (member string, missing *features.Feature) {
+	unused := needed &^ g.InUse()
+	if unused == 0 {
+		return "", nil
+	}
+	for _, p := range g.cluster.members.Load().byName {
+		if first := member == "" || p.node.Name < member; first && p.lacks(unused) {
+			member, missing = p.node.Name, p.missing(unused)
 		}
 	}
-	return false
+	return member, missing
 }
 
-// reviewCapabilities notes whether any node uses periods or slots, and has the partitions assigned anew
-// if that sidelines other members than before. It runs before each heartbeat.
-func (c *Cluster) reviewCapabilities() {
-	own := c.required.Load() || c.config.Room.HoldsExtended(c.clock())
-	c.extended.Store(c.peers.ShareExtended(own))
-	c.spans.used.Store(c.peers.ShareSpans(c.spans.required.Load() || c.clock() < c.spans.until.Load()))
+func (g *gate) Sidelined(member string) *features.Feature {
+	m, used := g.cluster.members.Load(), g.InUse()
+	if !slices.Contains(m.sidelined, member) || !m.byName[member].lacks(used) {
+		return nil
+	}
+	return m.byName[member].missing(used)
+}
+
+// admits reports whether all members that may get partitions can decide the checks, and notes what the checks use.
+func (g *gate) admits(checks []leaky.Check) bool {
+	for i := range checks {
+		needed := needs.Check(&checks[i])
+		if needed == 0 {
+			continue
+		}
+		if member, _ := g.Lacking(needed); member != "" {
+			return false
+		}
+		if untracked := needed &^ features.Periods; untracked != 0 { // the tables know when their periods end
+			g.useFor(untracked, needs.For(&checks[i]))
+		}
+	}
+	return true
+}
+
+// useFor notes that this node uses the features for that long.
+func (g *gate) useFor(set features.Set, d time.Duration) {
+	end := g.cluster.clock() + int64(d)
+	for f := range set.Rows() {
+		if until := g.untilOf(f); end > until.Load() {
+			until.Store(end + int64(time.Second)) // so that few checks write
+		}
+	}
+}
+
+func (g *gate) untilOf(f *features.Feature) *atomic.Int64 {
+	return &g.until[bits.TrailingZeros64(uint64(f.Bit))]
+}
+
+// own returns the features that this node uses, in its policy, its tables or its recent checks.
+func (g *gate) own() features.Set {
+	own, now := features.Set(g.required.Load()), g.cluster.clock()
+	if g.cluster.config.Room.HoldsExtended(now) {
+		own |= features.Periods
+	}
+	for f := range features.All.Rows() {
+		if now < g.untilOf(f).Load() {
+			own |= f.Bit
+		}
+	}
+	return own
+}
+
+// review notes which features the members use, and has the partitions assigned anew if that sidelines
+// other members than before. It runs before each heartbeat.
+func (g *gate) review() {
+	c := g.cluster
+	g.used.Store(uint64(features.FromFlags(c.peers.ShareFlags(g.own().Flags()))))
 	m := c.members.Load()
-	if !slices.Equal(m.sidelined, c.sidelined(m)) {
+	if !slices.Equal(m.sidelined, g.toSideline(m)) {
 		select {
 		case c.reassign <- struct{}{}:
 		default:
 		}
 	}
+	used := g.InUse()
 	for _, name := range m.sidelined {
-		if p := m.byName[name]; p.lacks(rpc.ExtendedKinds) && !p.reported.Swap(true) {
-			c.config.Log.Error("a node runs a release without periods and concurrency limits, which this cluster uses, so it gets no partitions; upgrade it", "node", name)
-		} else if p.lacks(c.inUse()) && !p.reported.Swap(true) {
-			c.config.Log.Error("a node runs a release without fixed, rolling and wait, which this cluster uses, so it gets no partitions; upgrade it", "node", name)
+		if p := m.byName[name]; p.lacks(used) && !p.reported.Swap(true) {
+			c.config.Log.Error("a node runs a release without "+p.missing(used).Name+
+				", which this cluster uses, so it gets no partitions; upgrade it", "node", name)
 		}
 	}
 }
 
-// Sidelines reports whether the member gets no partitions, because its release lacks periods and slots.
-func (c *Cluster) Sidelines(name string) bool {
-	m := c.members.Load()
-	return slices.Contains(m.sidelined, name) && m.byName[name].lacks(c.inUse())
-}
-
-// sidelined returns the active members that must get no partitions. Until its handshake, any member
+// toSideline returns the active members that must get no partitions. Until its handshake, any member
 // may be an older one.
-func (c *Cluster) sidelined(m *members) (names []string) {
-	needed := c.inUse()
-	if needed == 0 {
+func (g *gate) toSideline(m *members) (names []string) {
+	used := g.InUse()
+	if used == 0 {
 		return nil
 	}
 	for _, member := range m.view.Members() {
-		if p := m.byName[member.Name]; p != nil && member.State == ring.Active && !p.has(needed) {
+		if p := m.byName[member.Name]; p != nil && member.State == ring.Active && !p.has(used) {
 			names = append(names, member.Name)
 		}
 	}
 	return names
 }
 
-// capabilities returns what the peer has stated on either connection.
-func (p *peer) capabilities() (set rpc.Capabilities, known bool) {
-	if set, known = p.calls.Capabilities(); known {
-		return set, true
+// OlderMemberError means that a member runs a release without records. The errors for other features wrap it.
+type OlderMemberError struct{ Name string }
+
+func (e *OlderMemberError) Error() string {
+	return (&missingError{e, features.Records.Newest()}).Error()
+}
+
+// missingError is an [OlderMemberError] that names its feature.
+type missingError struct {
+	member  *OlderMemberError
+	feature *features.Feature
+}
+
+func (e *missingError) Error() string {
+	return fmt.Sprintf("node %q runs a release without %s; upgrade it first", e.member.Name, e.feature.Name)
+}
+
+func (e *missingError) Unwrap() error { return e.member }
+
+// olderMember returns the error for a member that lacks a feature.
+func olderMember(name string, f *features.Feature) error {
+	if f.Bit == features.Records { // programs may assert its type
+		return &OlderMemberError{name}
 	}
-	return p.messages.Capabilities()
+	return &missingError{&OlderMemberError{name}, f}
 }
 
-// has reports whether the peer is known to have a capability.
-func (p *peer) has(capability rpc.Capabilities) bool {
-	set, _ := p.capabilities()
-	return set&capability != 0
+// features returns what the peer has stated on either connection.
+func (p *peer) features() (set features.Set, known bool) {
+	stated, known := p.calls.Capabilities()
+	if !known {
+		stated, known = p.messages.Capabilities()
+	}
+	return features.Set(stated), known
 }
 
-// lacks reports whether the peer lives, and is known to lack a capability.
-func (p *peer) lacks(capability rpc.Capabilities) bool {
-	set, known := p.capabilities()
-	return known && capability&^set != 0 && !p.failed.Load()
+// has reports whether the peer is known to have all of the features.
+func (p *peer) has(needed features.Set) bool {
+	set, _ := p.features()
+	return needed&^set == 0
+}
+
+// missing returns the newest of the features that the peer is known to lack, or nil.
+func (p *peer) missing(needed features.Set) *features.Feature {
+	if set, known := p.features(); known {
+		return (needed &^ set).Newest()
+	}
+	return nil
+}
+
+// lacks reports whether the peer lives, and is known to lack one of the features.
+func (p *peer) lacks(needed features.Set) bool {
+	set, known := p.features()
+	return known && needed&^set != 0 && !p.failed.Load()
 }

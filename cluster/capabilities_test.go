@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/internal/features"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -28,11 +30,12 @@ func TestOlderMemberHoldsPeriodsBack(t *testing.T) {
 		w.older("n3")
 		nodes, views := w.nodes(three, "n1", "n2", "n3")
 		n, p := nodes[0], owned(t, three, "n1 n3")
-		same(t, "a policy", fmt.Sprint(n.Require(t.Context(), true)), `node "n3" runs a release without periods and concurrency limits; upgrade it first`)
-		same(t, "a policy without them", n.Require(t.Context(), false), nil)
+		err := n.Features().Require(t.Context(), features.Periods)
+		same(t, "a policy", fmt.Sprint(err), `node "n3" runs a release without periods and concurrency limits; upgrade it first`)
+		same(t, "a policy without them", n.Features().Require(t.Context(), 0), nil)
 		same(t, "lacking", n.Lacking(), "n3")
 		same(t, "a check", act(t, n, leaky.Take, daily(t, p, 9, 1)), "degraded")
-		_, err := n.members.Load().byName["n3"].calls.Decide(t.Context(), &rpc.DecideRequest{Groups: one(slot(t, p, 1, 1))})
+		_, err = n.members.Load().byName["n3"].calls.Decide(t.Context(), &rpc.DecideRequest{Groups: one(slot(t, p, 1, 1))})
 		same(t, "a call", rpc.CodeOf(err), rpc.CodeInvalid)
 
 		nodes[2].Close()
@@ -114,6 +117,34 @@ func TestNodeWithoutSpansHoldsThemBackOrGetsNoPartitions(t *testing.T) {
 			synctest.Wait()
 			same(t, "held", n3.Replication().Held, 0)
 			same(t, "afterwards", act(t, nodes[1], leaky.Take, fixed), "+7")
+		})
+	}
+}
+
+// A row in the table is all that a feature needs to be refused, and named, while a member lacks it.
+func TestEveryFeatureWaitsForAllMembers(t *testing.T) {
+	for f := range features.All.Rows() {
+		virtually(t, func(t *testing.T, w *world) {
+			w.beforeOpen = func(c *Cluster) {
+				c.Features().QueriesNeed(subjectStatus, f.Bit)
+				if c.Self() == "n2" {
+					c.config.RPC.Capabilities &^= rpc.Capabilities(f.Bit)
+					c.server = rpc.NewServer(c.config.RPC, handler{c})
+				}
+			}
+			nodes, _ := w.nodes(both, "n1", "n2")
+			time.Sleep(200 * time.Millisecond) // for the first heartbeats
+			gate := nodes[0].Features()
+			want := `node "n2" runs a release without ` + f.Name + "; upgrade it first"
+			same(t, "the others", gate.Check(t.Context(), features.All&^f.Bit), nil)
+			err := gate.Require(t.Context(), features.All)
+			same(t, "a policy", fmt.Sprint(err), want)
+			_, older := errors.AsType[*OlderMemberError](err)
+			same(t, "its type", older, true)
+			_, err = nodes[0].Query(t.Context(), "n2", subjectStatus, "")
+			same(t, "a query", fmt.Sprint(err), want)
+			time.Sleep(200 * time.Millisecond)
+			same(t, "in use after the refusal", gate.InUse(), 0)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/cluster/faults"
 	"weir/cluster/holder"
+	"weir/internal/features"
 	"weir/internal/txn"
 	"weir/ring"
 	"weir/rpc"
@@ -57,7 +58,7 @@ type Cluster struct {
 	started       time.Time    // origin of the clock of the protocol, see now
 	server        *rpc.Server
 	subjects      map[string]QueryHandler
-	needs         map[string]rpc.Capabilities // by subject
+	gate          gate
 	peers         *holder.Peers
 	partitions    [ring.Partitions]partition
 	idleUntil     [ring.Partitions]atomic.Int64 // of each partition; one array, because every beat reads them all
@@ -76,10 +77,7 @@ type Cluster struct {
 	observer      observer
 	takeovers     takeovers
 
-	opened   atomic.Int64 // when Open was called
-	required atomic.Bool  // see Require
-	extended atomic.Bool  // some node uses periods or slots
-	spans    spanUse
+	opened   atomic.Int64  // when Open was called
 	reassign chan struct{} // receives when the set of sidelined members changes, or the zone of a member
 
 	busy chan struct{} // receives when a step leaves a partition busy
@@ -101,7 +99,7 @@ func New(config Config) *Cluster {
 		config.Wall = time.Now
 	}
 	config.RPC.Stats = cmp.Or(config.RPC.Stats, new(rpc.Stats))
-	config.RPC.Capabilities = rpc.ExtendedKinds | rpc.Histories | rpc.ZonedPeriods | rpc.Records | rpc.Spans
+	config.RPC.Capabilities = rpc.Capabilities(features.All)
 	c := &Cluster{
 		config:   config,
 		self:     config.RPC.Self,
@@ -117,7 +115,8 @@ func New(config Config) *Cluster {
 		subjectStatus: c.answerStatus, subjectBlocks: c.answerBlocks, subjectForget: c.answerForget,
 		subjectJunk: c.answerJunk, subjectDismiss: c.answerDismiss,
 	}
-	c.needs = map[string]rpc.Capabilities{subjectJunk: rpc.Histories, subjectDismiss: rpc.Histories}
+	c.gate.cluster = c
+	c.gate.queries = map[string]features.Set{subjectJunk: features.Histories, subjectDismiss: features.Histories}
 	c.initRecords()
 	c.peers = holder.NewPeers(c.self, config.Replicas, config.ForwardTimeout, c.now())
 	c.peers.SetCountsLast(config.CountsLast)

@@ -131,7 +131,7 @@ func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memor
 			continue
 		}
 		number, result := checks[0].Partition, &memory.results[i]
-		if c.undecidable(checks) {
+		if !c.gate.admits(checks) {
 			result.Degraded, result.Unreached = true, true
 			c.stats.Degraded[ReasonNoHolder].Add(1)
 			continue

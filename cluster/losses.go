@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/cluster/holder"
+	"weir/internal/features"
 	"weir/ring"
-	"weir/rpc"
 )
 
 // Loss describes partitions that were opened without their counts, because no copy could be reached.
@@ -90,8 +90,7 @@ func (c *Cluster) dismissUnknowable() {
 		if p.failed.Load() {
 			return
 		}
-		set, known := p.capabilities()
-		older = older || known && set&rpc.Histories == 0
+		older = older || p.lacks(features.Histories)
 	}
 	switch {
 	case c.peers.AwaitsMembers(now):

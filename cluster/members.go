@@ -35,7 +35,7 @@ func (c *Cluster) newMembers(old *members) *members {
 		current.byName[m.Name] = p
 	}
 	current.view = current.view.WithZones(func(m ring.Member) string { return c.zoneOf(m.Name, current.byName[m.Name], old.view) })
-	current.sidelined = c.sidelined(current)
+	current.sidelined = c.gate.toSideline(current)
 	current.view = current.view.Without(current.sidelined)
 	return current
 }

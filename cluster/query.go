@@ -22,12 +22,6 @@ type QueryHandler func(ctx context.Context, text string) (string, error)
 // [Cluster.Open], once for each subject.
 func (c *Cluster) HandleQueries(subject string, answer QueryHandler) { c.subjects[subject] = answer }
 
-// QueriesNeed keeps queries about a subject from members that lack a capability, so that their errors raise
-// no alert. Call it before [Cluster.Open].
-func (c *Cluster) QueriesNeed(subject string, capability rpc.Capabilities) {
-	c.needs[subject] = capability
-}
-
 // Query answers a query of another node.
 func (h handler) Query(ctx context.Context, _ rpc.Node, subject, text string) (string, error) {
 	answer := h.subjects[subject]
@@ -50,7 +44,7 @@ func (c *Cluster) QueryAll(ctx context.Context, subject, text string) map[string
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, p := range c.members.Load().living() {
-		if set, known := p.capabilities(); known && c.needs[subject]&^set != 0 {
+		if p.missing(c.gate.queries[subject]) != nil {
 			continue
 		}
 		calls.Go(func() {
@@ -73,8 +67,8 @@ func (c *Cluster) Query(ctx context.Context, member, subject, text string) (stri
 	if p == nil || c.Circuit(member) {
 		return "", fmt.Errorf("cluster: member %q is unavailable", member)
 	}
-	if set, known := p.capabilities(); known && c.needs[subject]&^set != 0 {
-		return "", &OlderMemberError{member}
+	if f := p.missing(c.gate.queries[subject]); f != nil {
+		return "", olderMember(member, f)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.config.ForwardTimeout)
 	defer cancel()

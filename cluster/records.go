@@ -3,15 +3,11 @@ package cluster
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"weir/internal/recordfile"
 	"weir/internal/records"
-	"weir/ring"
 	"weir/rpc"
 )
 
@@ -117,38 +113,3 @@ func (c *Cluster) syncRecords(ctx context.Context) error {
 	}
 	return c.records.file.Sync(ctx)
 }
-
-// OlderMemberError means that a member runs a release without records.
-type OlderMemberError struct{ Name string }
-
-func (e *OlderMemberError) Error() string {
-	return fmt.Sprintf("node %q runs a release without overrides, usage and notices; upgrade it first", e.Name)
-}
-
-// RequireRecords returns an [*OlderMemberError] if a living member runs a release without records. It waits
-// up to a second for the handshakes with new members.
-func (c *Cluster) RequireRecords(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, requireTimeout)
-	defer cancel()
-	_ = c.Await(ctx, c.knowsCapabilities) // a member that stays silent must not prevent writes
-	if name := c.LackingRecords(); name != "" {
-		return &OlderMemberError{name}
-	}
-	return nil
-}
-
-// knowsCapabilities reports whether all living members have stated their capabilities. The view of a node
-// that has just joined may not show them yet.
-func (c *Cluster) knowsCapabilities(view *ring.View) bool {
-	living := c.members.Load().living()
-	if self, _ := view.Member(c.self.Name); len(living) == 0 && self.State == ring.Joining {
-		return time.Duration(c.now()-c.opened.Load()) >= firstView
-	}
-	return !slices.ContainsFunc(living, func(p *peer) bool {
-		_, known := p.capabilities()
-		return !known
-	})
-}
-
-// LackingRecords returns the name of a living member that is known to run a release without records, or "".
-func (c *Cluster) LackingRecords() string { return c.memberWithout(rpc.Records) }

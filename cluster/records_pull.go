@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/features"
 	"weir/rpc"
 )
 
@@ -106,7 +107,7 @@ func (c *Cluster) AwaitRecords(ctx context.Context) error {
 	for progress, enough := c.now(), false; ; {
 		missing := 0
 		for _, p := range c.members.Load().living() {
-			if pulled[p] || p.lacks(rpc.Records) {
+			if pulled[p] || p.lacks(features.Records) {
 				continue
 			}
 			if p.takesRecords() {

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/features"
 	"weir/internal/records"
 	"weir/rpc"
 )
@@ -59,7 +60,7 @@ type Written struct {
 // impossible, the write still applies, and the result says so. After an error nothing has changed: it is an
 // [*OlderMemberError], [records.ErrFull] or [records.ErrInvalid].
 func (c *Cluster) WriteRecords(ctx context.Context, batch []records.Record) (Written, error) {
-	if err := c.RequireRecords(ctx); err != nil {
+	if err := c.gate.Check(ctx, features.Records); err != nil {
 		return Written{}, err
 	}
 	entries, err := c.records.set.Write(batch, c.self.Boot)
@@ -160,10 +161,7 @@ func (c *Cluster) queryPatiently(ctx context.Context, p *peer, subject, text str
 }
 
 // takesRecords reports whether the peer is known to understand queries about records.
-func (p *peer) takesRecords() bool {
-	set, _ := p.capabilities()
-	return set&rpc.Records != 0
-}
+func (p *peer) takesRecords() bool { return p.has(features.Records) }
 
 func (c *Cluster) answerPush(ctx context.Context, text string) (string, error) {
 	if text == pushSync {

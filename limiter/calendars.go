@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/calendar"
+	"weir/internal/features"
 	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
@@ -27,8 +28,8 @@ const (
 // ServeCalendars makes the cluster answer other nodes' queries about calendars. Call it before the
 // cluster is opened.
 func (l *Limiter) ServeCalendars() {
-	l.cluster.QueriesNeed(subjectCalendars, rpc.ZonedPeriods)
-	l.cluster.QueriesNeed(subjectDigest, rpc.ZonedPeriods)
+	l.cluster.Features().QueriesNeed(subjectCalendars, features.Zones)
+	l.cluster.Features().QueriesNeed(subjectDigest, features.Zones)
 	l.cluster.HandleQueries(subjectCalendars, l.answerCalendars)
 	l.cluster.HandleQueries(subjectDigest, func(context.Context, string) (string, error) { return l.inForce.Load().digest(), nil })
 }

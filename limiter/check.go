@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/features/needs"
 	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -49,21 +50,14 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if err := c.plan(l.keys, now); err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(c.at, func(at int) bool { return c.checks[at].NeedsSpans() }); i >= 0 {
-		if old := l.cluster.LackingSpans(); old != "" {
-			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", i), Detail: fmt.Sprintf("the node %q cannot count fixed and rolling limits or turns; upgrade it first", old)}
-		}
-		if err := c.lineUp(); err != nil {
-			return err
-		}
+	if err := l.checkFeatures(c); err != nil {
+		return err
 	}
-	if extended >= 0 {
-		if old := l.cluster.Lacking(); old != "" {
-			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", extended), Detail: fmt.Sprintf("the node %q cannot count periods and slots; upgrade it first", old)}
-		}
-		if !l.longPeriods.Load() && slices.ContainsFunc(c.checks, isLongPeriod) {
-			l.longPeriods.Store(true)
-		}
+	if err := c.lineUp(); err != nil {
+		return err
+	}
+	if extended >= 0 && !l.longPeriods.Load() && slices.ContainsFunc(c.checks, isLongPeriod) {
+		l.longPeriods.Store(true)
 	}
 	if err := l.keys.Holds().SetTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return &policy.FieldError{Field: "hold", Detail: err.Error()}
@@ -160,6 +154,22 @@ func (c *Checks) plan(keys policy.Keys, now time.Time) error {
 	}
 	if len(c.checks) > 1 {
 		return c.merge()
+	}
+	return nil
+}
+
+// checkFeatures refuses the first limit that a member of an earlier release cannot count.
+func (l *Limiter) checkFeatures(c *Checks) error {
+	for i, at := range c.at {
+		needed := needs.Check(&c.checks[at])
+		if needed == 0 {
+			continue
+		}
+		if member, missing := l.cluster.Features().Lacking(needed); member != "" {
+			// The clients' stores recognize the end of this text.
+			detail := fmt.Sprintf("the node %q cannot count %s; upgrade it first", member, missing.Checks)
+			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", i), Detail: detail}
+		}
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"weir/cluster"
 	"weir/internal/fair"
+	"weir/internal/features"
 	"weir/internal/override"
 	"weir/internal/records"
 	"weir/policy"
@@ -109,7 +110,7 @@ func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override)
 func (l *Limiter) CheckOverrides(ctx context.Context, list ...Override) (OverridesSet, error) {
 	batch, set, err := l.prepareOverrides("", list)
 	if err == nil {
-		err = cmp.Or(l.cluster.RequireRecords(ctx), explainFull(l.cluster.Records().Check(batch)))
+		err = cmp.Or(l.cluster.Features().Check(ctx, features.Records), explainFull(l.cluster.Records().Check(batch)))
 	}
 	if err != nil {
 		return OverridesSet{}, err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/fair"
+	"weir/internal/features"
 	"weir/internal/names"
 	"weir/internal/records"
 	"weir/internal/txn"
@@ -90,7 +91,7 @@ func (u *UsageList) After(p UsagePosition) int {
 // [*policy.FieldError] or a [*cluster.OlderMemberError].
 func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	p, now := l.inForce.Load(), l.now()
-	if err := cmp.Or(checkUsage(p.Policy, q), l.cluster.RequireRecords(ctx)); err != nil {
+	if err := cmp.Or(checkUsage(p.Policy, q), l.cluster.Features().Check(ctx, features.Records)); err != nil {
 		return nil, err
 	}
 	l.cluster.FlushNotes(ctx)

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"weir/cluster/faults"
-	"weir/leaky"
+	"weir/internal/features"
+	"weir/internal/kinds"
 	"weir/policy"
 	"weir/policy/file"
 )
@@ -115,24 +116,32 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 // prepareFor returns an error if a member cannot count the policy's buckets. It warns of counts that a stop
 // of all nodes would lose.
 func (n *Node) prepareFor(ctx context.Context, p *policy.Policy) error {
-	extended := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Rule.Kind().Extended() })
-	if err := n.cluster.Require(ctx, extended); err != nil {
+	if err := n.cluster.Features().Require(ctx, featuresOf(p)); err != nil {
 		return err
 	}
-	if slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report || b.Notify != nil }) {
-		if err := n.cluster.RequireRecords(ctx); err != nil {
-			return err
-		}
-	}
-	spans := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Rule.Kind() >= leaky.Fixed || b.Wait > 0 })
-	if err := n.cluster.RequireSpans(ctx, spans); err != nil {
-		return err
-	}
-	long := slices.IndexFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Rule.Kind().Counts() && b.Window() >= 24*time.Hour })
+	long := slices.IndexFunc(p.Buckets, func(b *policy.Bucket) bool { return kinds.Of(b.Rule.Kind()).Counts && b.Window() >= 24*time.Hour })
 	if long >= 0 {
 		n.askForSnapshots(p.Buckets[long].Name)
 	}
 	return nil
+}
+
+// featuresOf returns the features that all members must have for the policy.
+func featuresOf(p *policy.Policy) (needed features.Set) {
+	for _, b := range p.Buckets {
+		kind := kinds.Of(b.Rule.Kind())
+		needed |= kind.Needs
+		if kind.Absolute() { // it has words like those of periods and slots
+			needed |= features.Periods
+		}
+		if b.Wait > 0 {
+			needed |= features.Spans
+		}
+		if b.Report || b.Notify != nil {
+			needed |= features.Records
+		}
+	}
+	return needed
 }
 
 func (n *Node) askForSnapshots(bucket string) {

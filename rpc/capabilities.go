@@ -3,27 +3,28 @@ package rpc
 import (
 	"slices"
 
+	"weir/internal/features"
+	"weir/internal/features/needs"
 	"weir/internal/tally"
-	"weir/leaky"
 )
 
 // Capabilities is the set of additions to the [Protocol] that a node understands. A server states
 // its own in the handshake. The first releases of protocol 6 state none, and ignore those of others.
 type Capabilities uint64
 
-// The capabilities, and what a [Client] does if its peer lacks one.
+// The capabilities of release 0.4. Package internal/features has all of them, and says what a [Client] does if its
+// peer lacks one.
 const (
-	// ExtendedKinds stands for [leaky.Period] and [leaky.Slots], with their actions and words. Such calls
-	// fail, and such messages are dropped.
-	ExtendedKinds Capabilities = 1
-	// Histories stands for [Message].Stamp, which is left out, and for queries about lost and dropped counts.
-	Histories Capabilities = 2
-	// ZonedPeriods stands for [leaky.Check].Zoned, which is left out, and for queries about calendars.
-	ZonedPeriods Capabilities = 4
+	// ExtendedKinds stands for [leaky.Period] and [leaky.Slots], with their actions and words.
+	ExtendedKinds = Capabilities(features.Periods)
+	// Histories stands for [Message].Stamp, and for queries about lost and dropped counts.
+	Histories = Capabilities(features.Histories)
+	// ZonedPeriods stands for [leaky.Check].Zoned, and for queries about calendars.
+	ZonedPeriods = Capabilities(features.Zones)
 	// Records stands for queries about the replicated records, and for overrides, usage and notices.
-	Records Capabilities = 8
-	// Spans stands for checks that [leaky.Check.NeedsSpans]. Such calls fail.
-	Spans Capabilities = 16
+	Records = Capabilities(features.Records)
+	// Spans stands for [leaky.Fixed] and [leaky.Rolling], and for turns.
+	Spans = Capabilities(features.Spans)
 )
 
 // Capabilities returns those of the peer. known is false before the first handshake.
@@ -37,18 +38,19 @@ func (c *Client) Capabilities() (set Capabilities, known bool) {
 // lacks returns the capabilities that one of the two ends does not state.
 func (l *link) lacks() Capabilities { return ^(l.capabilities & l.client.cfg.Capabilities) }
 
-// extended reports whether the request needs ExtendedKinds.
-func (r *DecideRequest) extended() bool {
-	return r.Action > leaky.Charge || slices.ContainsFunc(r.Groups, func(group []leaky.Check) bool {
-		return slices.ContainsFunc(group, func(c leaky.Check) bool { return c.Rule.Kind().Extended() })
-	})
-}
-
-// needsSpans reports whether the request needs Spans.
-func (r *DecideRequest) needsSpans() bool {
-	return slices.ContainsFunc(r.Groups, func(group []leaky.Check) bool {
-		return slices.ContainsFunc(group, func(c leaky.Check) bool { return c.NeedsSpans() })
-	})
+// missing returns a feature that the request needs and the peer lacks, or nil.
+func (l *link) missing(r *DecideRequest) *features.Feature {
+	lacked := features.All &^ features.Set(l.capabilities)
+	if r == nil || lacked == 0 {
+		return nil
+	}
+	needed := needs.Action(r.Action)
+	for _, group := range r.Groups {
+		for i := range group {
+			needed |= needs.Check(&group[i])
+		}
+	}
+	return (needed & lacked).Newest()
 }
 
 // withoutExtended returns the messages that do not need ExtendedKinds. It leaves out whole messages,

@@ -90,8 +90,8 @@ func (c *call) decode(d *decoder) (failure *Error, err error) {
 // start sends the request and sets the call's link, which completes the call unless it is abandoned. Or
 // it sets the call's refusal. If the link has ended already, start does neither.
 func (l *link) start(c *call) {
-	if r := c.request; r != nil && (l.capabilities&ExtendedKinds == 0 && r.extended() || l.capabilities&Spans == 0 && r.needsSpans()) {
-		c.refusal = l.client.error(CodeInvalid, "its release has no periods and concurrency limits", nil)
+	if f := l.missing(c.request); f != nil {
+		c.refusal = l.client.error(CodeInvalid, "it runs a release without "+f.Name, nil)
 		return
 	}
 	c.sent = l.client.cfg.Clock()

@@ -113,7 +113,7 @@ func TestStatusSaysHowFarBackTheClusterCanGo(t *testing.T) {
 		c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 3, period: month"+fields+"}}\n"))
 	}
 	same(t, "after an edit", *overviewOf(t, c.Nodes[0]).Rollback,
-		overview.Rollback{Text: `Cannot go back to any release until 2026-01-15 00:00:00 UTC: it would refill "monthly", whose calendar was edited`})
+		overview.Rollback{Release: "04d4559", Text: `Can go back to release 04d4559, but 5671c91 would refill a period whose calendar was edited ("monthly", until 2026-01-15 00:00:00 UTC)`})
 }
 
 // zoneDatabase returns the environment of a process for which America/Vancouver is that many hours from UTC.

@@ -29,6 +29,7 @@ var layers = []string{
 	"rpc",
 	"ring",
 	"shard",
+	"internal/features/needs",
 	"leaky",
 	"internal",
 }

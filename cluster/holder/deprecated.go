@@ -1,6 +1,9 @@
 package holder
 
-import "weir/leaky"
+import (
+	"weir/internal/features"
+	"weir/leaky"
+)
 
 // Take decides the check.
 //
@@ -49,4 +52,22 @@ func (p *Partition) Slots(action leaky.Action, check *leaky.Check, at int64) lea
 // Deprecated: Use [Partition.Apply].
 func (p *Partition) Span(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	return p.Apply(action, check, at)
+}
+
+// ShareExtended sets whether heartbeats say that this node uses periods or slots. It reports whether
+// this node or any living member does.
+//
+// Deprecated: Use [Detector.ShareFlags].
+func (d *Detector) ShareExtended(uses bool) bool { return d.shareOne(features.Periods.Flags(), uses) }
+
+// ShareSpans is [Detector.ShareExtended] for fixed and rolling limits, and for turns.
+//
+// Deprecated: Use [Detector.ShareFlags].
+func (d *Detector) ShareSpans(uses bool) bool { return d.shareOne(features.Spans.Flags(), uses) }
+
+func (d *Detector) shareOne(flag uint8, uses bool) bool {
+	if uses {
+		return d.share(flag, flag) != 0
+	}
+	return d.share(flag, 0) != 0
 }

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"math"
 	"time"
 
 	"weir/rpc"
@@ -37,21 +38,20 @@ func (d *Detector) hasRead(n rpc.Node, before int64) bool {
 	return c != nil && c.answered >= before
 }
 
-// ShareExtended sets whether heartbeats say that this node uses periods or slots. It reports whether
-// this node or any living member does.
-func (d *Detector) ShareExtended(uses bool) bool { return d.share(flagExtended, uses) }
+// ShareFlags sets the flags with which heartbeats say which features this node uses. It returns them together with
+// those of all living members.
+func (d *Detector) ShareFlags(own uint8) uint8 { return d.share(math.MaxUint8, own) }
 
-// ShareSpans is [Detector.ShareExtended] for checks that [leaky.Check.NeedsSpans].
-func (d *Detector) ShareSpans(uses bool) bool { return d.share(flagSpans, uses) }
-
-func (d *Detector) share(flag uint8, uses bool) bool {
+// share is ShareFlags for the flags in the mask.
+func (d *Detector) share(mask, own uint8) (all uint8) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.flags &^= flag; uses {
-		d.flags |= flag
-	}
+	d.flags = d.flags&^mask | own
+	all = own
 	for _, c := range d.contacts {
-		uses = uses || c.alive && c.flags&flag != 0
+		if c.alive {
+			all |= c.flags & mask
+		}
 	}
-	return uses
+	return all
 }

@@ -57,12 +57,6 @@ const (
 	flagReplaced   = 32 // statusReply: the holder it names has started again since
 )
 
-// The flags of a ping say what the sender uses.
-const (
-	flagExtended = 1 // periods or slots
-	flagSpans    = 2 // fixed or rolling limits, or turns
-)
-
 // AboutPartition reports whether the message is for a partition, not for the failure detector.
 func AboutPartition(m *rpc.Message) bool { return m.Kind > pong && m.Kind < lastKind }
 

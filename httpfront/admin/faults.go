@@ -9,7 +9,6 @@ import (
 	"weir/cluster"
 	"weir/cluster/faults"
 	"weir/internal/overview"
-	"weir/internal/records"
 	"weir/ring"
 )
 
@@ -29,10 +28,7 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 	list = append(list, lost...)
 	view := a.Cluster.View()
 	others := view.WithOtherPolicy(a.Cluster.Self())
-	ignoring := ""
-	if a.Cluster.Records().Size(records.Overrides).Records > 0 {
-		ignoring = a.Cluster.LackingRecords()
-	}
+	uses := a.uses(reported)
 	for _, m := range view.Members() {
 		add := func(kind faults.Kind, text string) {
 			list = append(list, overview.Fault{Member: m.Name, Fault: faults.Fault{Kind: kind, Text: text}})
@@ -48,12 +44,8 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 		case m.State == ring.Active && !answered:
 			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network")
 		}
-		if a.Cluster.Sidelines(m.Name) && a.Cluster.UsesSpans() {
-			add(faults.OtherPolicy, "runs a release without fixed, rolling and wait, so it applies none and gets no partitions. Upgrade it")
-		} else if a.Cluster.Sidelines(m.Name) {
-			add(faults.OtherPolicy, "runs a release without periods and concurrency limits, so it applies none and gets no partitions. Upgrade it")
-		} else if m.Name == ignoring {
-			add(faults.OtherPolicy, "runs a release without overrides, so it ignores them for its callers. Upgrade it")
+		if text := a.releaseFault(m.Name, uses); text != "" {
+			add(faults.OtherPolicy, text)
 		} else if slices.ContainsFunc(others, func(o ring.Member) bool { return o.Name == m.Name }) {
 			add(faults.OtherPolicy, "has another policy than "+a.Cluster.Self()+", so limits depend on the node. Give all nodes the same file")
 		}

@@ -6,44 +6,57 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/internal/features"
 	"weir/internal/overview"
 	"weir/internal/records"
 )
 
-// The releases that can take a node's place in a running cluster.
-const (
-	oldestRelease  = "1cf5206"
-	periodsRelease = "5671c91" // the first with periods and slots
-)
+// uses returns the features that the state of the cluster needs. The first ones are the hardest to give up.
+func (a *Admin) uses(reported map[string]cluster.MemberStatus) (uses []features.Use) {
+	if a.Cluster.Records().Size(records.Overrides).Records > 0 {
+		uses = append(uses, features.Use{Feature: features.Records})
+	}
+	if until := lastPeriodEnd(reported); !until.IsZero() {
+		uses = append(uses, features.Use{Feature: features.Periods, Detail: " until " + utc(until) + " or later"})
+	}
+	for f := range a.Cluster.Features().InUse().Rows() {
+		uses = append(uses, features.Use{Feature: f.Bit})
+	}
+	if bucket, until := a.Limiter.Policy().Calendars().Renamed(a.Now()); bucket != "" {
+		uses = append(uses, features.Use{Feature: features.Zones, Detail: fmt.Sprintf(" (%q, until %s)", bucket, utc(until))})
+	}
+	return uses
+}
 
-// rollback returns the oldest release to which the cluster can go back without losing counts.
-func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.MemberStatus) *overview.Rollback {
-	var until time.Time
+// lastPeriodEnd returns when the last word of a period or slots expires on any member, or zero.
+func lastPeriodEnd(reported map[string]cluster.MemberStatus) (until time.Time) {
 	for _, status := range reported {
 		if status.ExtendedUntil.After(until) {
 			until = status.ExtendedUntil
 		}
 	}
-	const noPeriods = "Can go back to release " + periodsRelease + ", but " + oldestRelease + " would refill all limits, because periods or slots are in use"
-	var r overview.Rollback
-	switch bucket, renamedUntil := a.Limiter.Policy().Calendars().Renamed(a.Now()); {
-	case a.Cluster.Records().Size(records.Overrides).Records > 0:
-		return &overview.Rollback{Text: "Cannot go back to any release while overrides exist: it would ignore them"}
-	case a.Cluster.UsesSpans():
-		return &overview.Rollback{Text: "Cannot go back to any release while fixed, rolling or wait are in use: it would refuse them"}
-	case bucket != "":
-		return &overview.Rollback{Text: fmt.Sprintf("Cannot go back to any release until %s: it would refill %q, whose calendar was edited", utc(renamedUntil), bucket)}
-	case !until.IsZero():
-		r = overview.Rollback{Release: periodsRelease, Text: noPeriods + " until " + utc(until) + " or later"}
-	case a.Cluster.UsesExtended():
-		r = overview.Rollback{Release: periodsRelease, Text: noPeriods}
-	default:
-		r = overview.Rollback{Release: oldestRelease, Text: "Can go back to release " + oldestRelease + ", with the flags and policy fields that it knows"}
+	return until
+}
+
+// rollback returns the oldest release to which the cluster can go back without losing counts.
+func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.MemberStatus) *overview.Rollback {
+	zoned := slices.ContainsFunc(members, func(m overview.Member) bool { return m.Zone != "" })
+	release, text := features.GoBack(a.uses(reported), zoned)
+	return &overview.Rollback{Release: release, Text: text}
+}
+
+// releaseFault returns how the release of a member falls short of what the cluster uses, or "".
+func (a *Admin) releaseFault(member string, uses []features.Use) string {
+	gate := a.Cluster.Features()
+	if f := gate.Sidelined(member); f != nil {
+		return "runs a release without " + f.Name + ", so it applies none and gets no partitions. Upgrade it"
 	}
-	if slices.ContainsFunc(members, func(m overview.Member) bool { return m.Zone != "" }) {
-		r.Text += ". Remove --availability-zone first"
+	for _, use := range uses {
+		if name, f := gate.Lacking(use.Feature); name == member && f.Ignored != "" {
+			return f.Ignored
+		}
 	}
-	return &r
+	return ""
 }
 
 func utc(t time.Time) string { return t.UTC().Format(time.DateTime) + " UTC" }

@@ -17,7 +17,6 @@ import (
 var mayName = map[string]string{
 	"policy/rule.go":            "chooses among the kinds that drain",
 	"policy/domain.go":          "counts the hits of descriptors in a short meter",
-	"node/policy.go":            "tells the cluster what the policy needs",
 	"policy/limit.go":           "makes a check's window a meter",
 	"policy/operation.go":       "gives each kind of an operation's rule its kind of bucket",
 	"policy/operation_plan.go":  "applies the actions of operations",

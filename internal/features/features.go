@@ -1,0 +1,113 @@
+// Package features has one row for each addition to protocol 6.
+//
+// The number of the protocol stays. Instead a node states its features in the handshake, and sends a peer only what
+// the peer has stated. Refusals, faults, log lines and the advice on going back all take their words from the row.
+//
+// A new feature needs:
+//
+//  1. the next free bit and a row here. Every node then states it;
+//  2. a guard where it is sent: [Gate.QueriesNeed] for a query, a line in package needs for a check, or [Gate.Check]
+//     before a write that all members must understand;
+//  3. a Flag, if a node without it cannot hold a partition;
+//  4. a Rollback text, if it leaves state that earlier releases would lose. Unless it has a Flag, package admin must
+//     also find out whether such state exists, in its function uses.
+package features
+
+import "iter"
+
+// Set is a set of features. Its bits are those of the handshake, so they never change.
+type Set uint64
+
+// The features.
+const (
+	// Periods stands for periods and slots, with their actions and words. To a peer without it, such calls fail, and
+	// such messages are dropped.
+	Periods Set = 1 << iota
+	// Histories stands for the stamps of messages, which are left out otherwise, and for queries about lost and dropped counts.
+	Histories
+	// Zones stands for the zone of a period's check, which is left out otherwise, and for queries about calendars.
+	Zones
+	// Records stands for queries about the replicated records, and for overrides, usage and notices.
+	Records
+	// Spans stands for fixed and rolling limits, and for turns. To a peer without it, such calls fail.
+	Spans
+)
+
+// Feature is a row of the table.
+type Feature struct {
+	Bit   Set
+	Name  string // completes "runs a release without"
+	Since string // the first of [Releases] that has it, or "" if none has
+
+	// Flag is the bit with which heartbeats say that a node uses the feature. Only features that every holder and backup
+	// must have get one. Whichever comes first prevails: while a node without the feature is a member, the cluster does not
+	// begin to use it. Once the cluster uses it, such a node that joins is sidelined, and gets no partitions.
+	Flag uint8
+
+	Checks   string // completes "cannot count", if checks need the feature
+	Ignored  string // the fault of a member that lacks the feature while it is in use, if it has no Flag
+	Rollback string // completes "the release before Since would", while the feature is in use
+}
+
+var table = [...]Feature{
+	{
+		Bit: Periods, Name: "periods and concurrency limits", Since: release03, Flag: 1,
+		Checks:   "periods and slots",
+		Rollback: "refill all limits, because periods or slots are in use",
+	},
+	{Bit: Histories, Name: "histories of copies", Since: release04},
+	{
+		Bit: Zones, Name: "editable calendars", Since: release04,
+		Rollback: "refill a period whose calendar was edited",
+	},
+	{
+		Bit: Records, Name: "overrides, usage and notices", Since: release04,
+		Ignored:  "runs a release without overrides, so it ignores them for its callers. Upgrade it",
+		Rollback: "ignore the overrides that exist",
+	},
+	{
+		Bit: Spans, Name: "fixed, rolling and wait", Since: release04, Flag: 2,
+		Checks:   "fixed and rolling limits or turns",
+		Rollback: "refuse fixed, rolling and wait, which are in use",
+	},
+}
+
+// All has the features of this build.
+const All Set = 1<<len(table) - 1
+
+// Rows yields the features of the set, the oldest first.
+func (s Set) Rows() iter.Seq[*Feature] {
+	return func(yield func(*Feature) bool) {
+		for i := range table {
+			if s&table[i].Bit != 0 && !yield(&table[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Newest returns the last feature of the set, or nil if it has none that this build knows.
+func (s Set) Newest() (newest *Feature) {
+	for f := range s.Rows() {
+		newest = f
+	}
+	return newest
+}
+
+// Flags returns the flags of a heartbeat that says that a node uses the set.
+func (s Set) Flags() (flags uint8) {
+	for f := range s.Rows() {
+		flags |= f.Flag
+	}
+	return flags
+}
+
+// FromFlags returns the features that the flags of a heartbeat name.
+func FromFlags(flags uint8) (s Set) {
+	for f := range All.Rows() {
+		if flags&f.Flag != 0 {
+			s |= f.Bit
+		}
+	}
+	return s
+}

@@ -1,0 +1,89 @@
+package features
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestReleasedBitsAndFlagsStay(t *testing.T) {
+	if got, want := []Set{Periods, Histories, Zones, Records, Spans}, []Set{1, 2, 4, 8, 16}; !slices.Equal(got, want) {
+		t.Errorf("the bits are %v, want %v", got, want)
+	}
+	for set, flags := range map[Set]uint8{Periods: 1, Spans: 2, Periods | Spans: 3} {
+		if set.Flags() != flags || FromFlags(flags) != set {
+			t.Errorf("set %d has the flags %d, and flags %d name %d", set, set.Flags(), flags, FromFlags(flags))
+		}
+	}
+}
+
+func TestRowsAreComplete(t *testing.T) {
+	var flags uint8
+	for i, f := range table {
+		if f.Bit != 1<<i || f.Name == "" {
+			t.Errorf("row %d needs the bit %d and a name", i, 1<<i)
+		}
+		if f.firstRelease() < 1 {
+			t.Errorf("%s: %q is no release after the oldest", f.Name, f.Since)
+		}
+		if f.Flag == 0 {
+			continue
+		}
+		if f.Flag&(f.Flag-1) != 0 || f.Flag&flags != 0 {
+			t.Errorf("%s: the flag %d is not a bit of its own", f.Name, f.Flag)
+		}
+		if f.Checks == "" || f.Rollback == "" {
+			t.Errorf("%s: a feature with a flag needs the texts Checks and Rollback", f.Name)
+		}
+		flags |= f.Flag
+	}
+}
+
+func TestReleasesAreThoseOfTheManual(t *testing.T) {
+	page, err := os.ReadFile("../../docs/releases.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var listed []string
+	for line := range strings.Lines(string(page)) {
+		if strings.HasPrefix(line, "| 0.") {
+			listed = append(listed, strings.Split(line, "`")[1])
+		}
+	}
+	if !slices.Equal(listed[1:], Releases) { // 0.1 has another protocol
+		t.Errorf("the page lists %q, and the table %q", listed, Releases)
+	}
+}
+
+func TestGoBackNamesTheNewestObstacle(t *testing.T) {
+	const periods = "Can go back to release 5671c91, but 1cf5206 would refill all limits, because periods or slots are in use"
+	for _, c := range []struct {
+		uses          []Use
+		zoned         bool
+		release, text string
+	}{
+		{[]Use{{Feature: Histories}}, false, "1cf5206", "Can go back to release 1cf5206, with the flags and policy fields that it knows"},
+		{[]Use{{Periods, " until noon"}}, false, "5671c91", periods + " until noon"},
+		{[]Use{{Feature: Periods}}, true, "5671c91", periods + ". Remove --availability-zone first"},
+		{
+			[]Use{{Feature: Periods}, {Feature: Spans}, {Feature: Records}}, true,
+			"04d4559", "Can go back to release 04d4559, but 5671c91 would refuse fixed, rolling and wait, which are in use",
+		},
+	} {
+		if release, text := GoBack(c.uses, c.zoned); release != c.release || text != c.text {
+			t.Errorf("%v: %q, %q; want %q, %q", c.uses, release, text, c.release, c.text)
+		}
+	}
+}
+
+func TestUnreleasedFeatureLeavesNoWayBack(t *testing.T) {
+	row := Spans.Newest()
+	defer func(since string) { row.Since = since }(row.Since)
+	row.Since = ""
+	release, text := GoBack([]Use{{Feature: Records}, {Feature: Spans}}, false)
+	want := "Cannot go back to any release: " + Releases[len(Releases)-1] + " would refuse fixed, rolling and wait, which are in use"
+	if release != "" || text != want {
+		t.Errorf("%q, %q; want %q", release, text, want)
+	}
+}

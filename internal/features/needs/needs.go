@@ -1,0 +1,31 @@
+// Package needs says which features a node must have to decide a check. It lies above package leaky, which the
+// table of features lies below.
+package needs
+
+import (
+	"time"
+
+	"weir/internal/features"
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// Check returns the features that the check needs.
+func Check(c *leaky.Check) features.Set {
+	needed := kinds.Of(c.Rule.Kind()).Needs
+	if c.Wait|c.Until != 0 {
+		needed |= features.Spans
+	}
+	return needed
+}
+
+// Action returns the features that the action needs, whatever its checks are.
+func Action(action leaky.Action) features.Set {
+	if action > leaky.Charge {
+		return features.Periods
+	}
+	return 0
+}
+
+// For returns how long the state that the check leaves may need its features.
+func For(c *leaky.Check) time.Duration { return max(c.Rule.Window()+c.Wait, c.Until) }

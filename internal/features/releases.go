@@ -1,0 +1,54 @@
+package features
+
+import (
+	"fmt"
+	"slices"
+)
+
+// Releases go by their commits, which docs/releases.md lists.
+const (
+	release02 = "1cf5206"
+	release03 = "5671c91"
+	release04 = "04d4559"
+)
+
+// Releases are those that can take a node's place in a running cluster, the oldest first.
+var Releases = []string{release02, release03, release04}
+
+// Use says that a cluster has state that needs a feature.
+type Use struct {
+	Feature Set    // one bit
+	Detail  string // follows the feature's Rollback text
+}
+
+// GoBack returns the oldest release to which a cluster can go back without loss, or "", and says why it cannot go
+// further. Of several reasons for the same release it gives the first. zoned says whether a member has an availability zone.
+func GoBack(uses []Use, zoned bool) (release, text string) {
+	oldest, loss := 0, ""
+	for _, use := range uses {
+		f := use.Feature.Newest()
+		if first := f.firstRelease(); first > oldest && f.Rollback != "" {
+			oldest, loss = first, f.Rollback+use.Detail
+		}
+	}
+	switch oldest {
+	case len(Releases):
+		return "", fmt.Sprintf("Cannot go back to any release: %s would %s", Releases[oldest-1], loss)
+	case 0:
+		text = fmt.Sprintf("Can go back to release %s, with the flags and policy fields that it knows", Releases[0])
+	default:
+		text = fmt.Sprintf("Can go back to release %s, but %s would %s", Releases[oldest], Releases[oldest-1], loss)
+	}
+	if zoned && oldest < slices.Index(Releases, release04) {
+		text += ". Remove --availability-zone first"
+	}
+	return Releases[oldest], text
+}
+
+// firstRelease returns the index of Since in Releases, or their number if no release has the feature.
+func (f *Feature) firstRelease() int {
+	if f.Since == "" {
+		return len(Releases)
+	}
+	return slices.Index(Releases, f.Since)
+}
