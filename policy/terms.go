@@ -34,6 +34,14 @@ func (ts terms) latest(field func(*override.Terms) (override.Origin, bool)) (fou
 	return found, from
 }
 
+// limit returns the terms that set a bucket's limit, or nil. A block beats later overrides of other subjects.
+func (ts terms) limit(b *Bucket) (*override.Terms, override.Origin) {
+	if blocked, from := ts.latest((*override.Terms).Blocked); blocked != nil {
+		return blocked, from
+	}
+	return ts.latest(func(t *override.Terms) (override.Origin, bool) { _, o, ok := t.Limit(b.Name); return o, ok })
+}
+
 // calendar returns the billing day and the zone that the terms give a bucket's periods, if they can have them.
 func (ts terms) calendar(b *Bucket) (day int, zone string) {
 	if len(ts) == 0 {
@@ -107,7 +115,7 @@ func (b *Bucket) ruleFor(in brought, ts terms, source *Source) choice {
 	var set, plan *override.Terms
 	if len(ts) > 0 {
 		plan, planned = ts.latest((*override.Terms).Plan)
-		set, origin = ts.latest(func(t *override.Terms) (override.Origin, bool) { _, o, ok := t.Limit(b.Name); return o, ok })
+		set, origin = ts.limit(b)
 	}
 	rule, pace, flag := b.Rule, &b.Pace, b.bestFlag(in.flags, plan)
 	if flag != nil && !flag.Unlimited {
@@ -183,9 +191,12 @@ func (p *planner) termsOf(b *Bucket) terms {
 			plan.terms = plan.terms.append(overrides, override.Subject{Param: name, Value: plan.Params[name]}, now)
 		}
 	}
-	for _, t := range plan.terms[first:] {
+	for i, t := range plan.terms[first:] {
 		if from, ok := t.Blocked(); ok && !b.Shadow {
 			plan.BlockedUntil = max(plan.BlockedUntil, from.Until)
+		}
+		if plan.Action.Adjusts() { // under a ban, the settlement of an earlier take would be lost
+			plan.terms[first+i] = t.Unblocked()
 		}
 	}
 	return plan.terms[first:]

@@ -12,7 +12,7 @@ const never = math.MaxInt64
 // Terms is the merge of a subject's overrides in force. Extras add up, and a block beats everything. Of
 // other fields the latest override wins; of equally late ones, that with the last name.
 //
-// Terms are immutable, and a nil *Terms has no overrides. Only [Terms.Overrides] allocates.
+// Terms are immutable, and a nil *Terms has no overrides. Only [Terms.Overrides] and [Terms.Unblocked] allocate.
 type Terms struct {
 	// A subject's overrides form a list in the order of their ends, so those in force at any instant are
 	// a tail of it. The methods merge as they read, so the index needs no decoded copy of a record.
@@ -74,6 +74,14 @@ func (t *Terms) find(tag byte, text string) (number int64, ok bool) {
 func (t *Terms) Blocked() (from Origin, ok bool) {
 	found := t.latest(tagBlocked)
 	return found.origin(), found != nil
+}
+
+// Unblocked returns the terms without their block. It allocates only if they have one.
+func (t *Terms) Unblocked() *Terms {
+	if block := t.latest(tagBlocked); block != nil {
+		return t.without(block.key)
+	}
+	return t
 }
 
 // Plan reports whether an override replaces the request's flags, perhaps by none.
