@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"weir/internal/response"
+	"weir/internal/txn"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -51,8 +53,12 @@ func (f *formatter) headersFromTemplates() {
 }
 
 func (f *formatter) refusalFromTemplates() {
-	d := &f.item.Decision
 	f.collect()
+	f.replaceRefusal(&f.item.Decision)
+}
+
+// replaceRefusal replaces the headers and the body that the format has templates for.
+func (f *formatter) replaceRefusal(d *Decision) {
 	for _, h := range f.format.RefusalHeaders {
 		d.Headers = slices.DeleteFunc(d.Headers, func(other Header) bool { return strings.EqualFold(other.Name, h.Name) })
 	}
@@ -78,20 +84,27 @@ func (f *formatter) collect() {
 	if f.Now, f.Status = item.plan.Now, item.Decision.Status; f.Now.IsZero() {
 		f.Now = f.limiter.now()
 	}
+	f.Params = item.plan.Params
 	f.Buckets, f.Main = slices.Grow(f.Buckets[:0], len(item.plan.Buckets)), nil
 	for i, b := range item.plan.Buckets {
-		rule, o := &item.plan.Checks[i].Rule, &item.txn.Outcomes[i]
+		o := &item.txn.Outcomes[i]
 		if b.Shadow || !o.Computed() {
 			continue
 		}
-		f.Buckets = append(f.Buckets, response.Bucket{
-			Name: b.Name, Limit: rule.Limit(), Used: used(rule, o), Remaining: o.Remaining,
-			RetryAfter: retryAfter(*rule, o.Result), ResetAfter: o.ResetAfter, Thresholds: b.Notify,
-			Window: rule.Window(), Cost: item.plan.Checks[i].Cost,
-		})
+		f.Buckets = append(f.Buckets, factsOf(b.Name, b.Notify, &item.plan.Checks[i], o))
 		if i == main {
 			f.Main = &f.Buckets[len(f.Buckets)-1]
 		}
+	}
+}
+
+// factsOf returns what placeholders can say about the outcome of a check.
+func factsOf(name string, thresholds []int, check *leaky.Check, o *txn.Outcome) response.Bucket {
+	rule := &check.Rule
+	return response.Bucket{
+		Name: name, Limit: rule.Limit(), Used: used(rule, o), Remaining: o.Remaining,
+		RetryAfter: retryAfter(*rule, o.Result), ResetAfter: o.ResetAfter, Thresholds: thresholds,
+		Window: rule.Window(), Cost: check.Cost,
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/response"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -45,6 +46,9 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 		return Decision{}, nil, err
 	}
 	c := &operationCall{Limiter: l, plan: &plan, texts: l.texts.in(request.Locale, request.AcceptLanguage)}
+	if request.Params != nil {
+		c.params = *request.Params
+	}
 	c.execute(ctx, p)
 	refusal := c.refusal()
 	d := c.decision(refusal)
@@ -54,7 +58,7 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 			from := &policy.Caller{Account: request.Subject.Account, IP: request.Subject.IP}
 			rule := plan.Checks[refusal].Rule
 			t.refused = &refused{reason: d.Reason, bucket: rule.Label, check: &c.Checks[refusal], from: from}
-			t.refused.setKey(rule.Key, rule.KeyParams, *cmp.Or(request.Params, new(policy.Params)))
+			t.refused.setKey(rule.Key, rule.KeyParams, c.params)
 		}
 		l.record(&t, func(i int) *Outcomes { return p.counters[len(p.Buckets)+1+plan.Checks[i].Rule.Index].Outcomes })
 	}
@@ -65,8 +69,9 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 type operationCall struct {
 	*Limiter
 	txn.Txn
-	plan  *policy.OperationPlan
-	texts *texts
+	plan   *policy.OperationPlan
+	texts  *texts
+	params policy.Params
 }
 
 // execute runs the checks of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
@@ -123,6 +128,9 @@ func (c *operationCall) decision(at int) Decision {
 	case ReasonBucket:
 		rule := c.plan.Checks[at].Rule
 		c.refuse(&d, rule, c.Outcomes[at].Result)
+		if rule.Response != nil {
+			c.refuseFromTemplates(&d, at)
+		}
 		if rule.Effect != "" && c.plan.Action != policy.Peek {
 			d.Effects = []string{rule.Effect}
 		}
@@ -160,6 +168,19 @@ func (c *operationCall) refuse(d *Decision, rule *policy.OperationRule, r leaky.
 		d.Headers = c.stateHeaders([]Header{retryAfter, {"X-RateLimit-Scope", rule.Scope.String()}}, rule.Limit(), r)
 		d.Body = appendRateLimited(nil, rule.Code, text, false, wait)
 	}
+}
+
+// refuseFromTemplates applies the refusal of the rule at that index.
+func (c *operationCall) refuseFromTemplates(d *Decision, at int) {
+	rule := c.plan.Checks[at].Rule
+	wait := ceilMillis(c.Outcomes[at].RetryAfter)
+	d.Status = cmp.Or(rule.Response.Status, d.Status)
+	f := formatter{format: rule.Response}
+	f.Facts = response.Facts{
+		Now: c.now(), Main: new(factsOf(rule.Label, nil, &c.Checks[at], &c.Outcomes[at])), Params: c.params,
+		Status: d.Status, RetryAfter: wait.duration(), Message: c.texts.of(rule.Code, rateLimited(wait), policy.WaitSeconds, wait),
+	}
+	f.replaceRefusal(d)
 }
 
 const codeForm = "INVALID_FORM_BODY"

@@ -3,6 +3,7 @@ package policy
 import (
 	"time"
 
+	"weir/internal/response"
 	"weir/leaky"
 )
 
@@ -37,6 +38,9 @@ type OperationRule struct {
 	ClearedBySucceed bool
 	Effect           string // what the API server must also do after a refusal; may be empty
 	Notes            string // for people; may be empty
+
+	// Response replaces parts of the Shape. It is nil without a refusal of its own.
+	Response *response.Format
 }
 
 // Limit returns how many units or failures the rule allows.

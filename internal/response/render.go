@@ -2,15 +2,19 @@ package response
 
 import (
 	"fmt"
+	"html"
 	"strconv"
+	"strings"
 	"time"
+	"unicode"
 )
 
 // Facts are the values of placeholders for one decision.
 type Facts struct {
 	Now     time.Time
-	Buckets []Bucket // that the request has counted in
-	Main    *Bucket  // the one that refuses, or else the tightest; may be nil
+	Buckets []Bucket          // that the request has counted in
+	Main    *Bucket           // the one that refuses, or else the tightest; may be nil
+	Params  map[string]string // of the request
 
 	// Of a refusal.
 	Status     int
@@ -61,6 +65,8 @@ func (t Template) Render(dst []byte, f *Facts) (_ []byte, complete bool) {
 // whether that exists.
 func (p *piece) subject(f *Facts) (*Bucket, bool) {
 	switch {
+	case p.value == param:
+		return nil, f.Params[p.text] != ""
 	case p.value == status, p.value == message, p.buckets == nil && (p.value == retryAfter || p.value == retryAfterMillis):
 		return nil, f.Status != 0
 	case p.buckets == nil:
@@ -117,8 +123,38 @@ func (p *piece) appendText(dst []byte, f *Facts, b *Bucket) []byte {
 		return append(dst, (time.Duration(ceil(b.ResetAfter, time.Millisecond)) * time.Millisecond).String()...)
 	case bucket:
 		text = b.Name
+	case param:
+		return p.appendParam(dst, f.Params[p.text])
 	}
-	if p.encoding == inText {
+	return p.appendEncoded(dst, text)
+}
+
+// markupInJSON escapes what a browser could take for markup, even if the JSON is sent under another type.
+var markupInJSON = strings.NewReplacer("<", `\u003c`, ">", `\u003e`, "&", `\u0026`)
+
+// appendParam appends a text that a client has chosen.
+func (p *piece) appendParam(dst []byte, text string) []byte {
+	switch p.encoding {
+	case inHeader:
+		return p.appendEncoded(dst, text)
+	case inString, asValue:
+		return append(dst, markupInJSON.Replace(string(appendEscaped(nil, text)))...)
+	case inMarkup:
+		text = html.EscapeString(text)
+	}
+	return append(dst, strings.Map(withoutControl, text)...)
+}
+
+// withoutControl replaces the characters that a terminal would obey.
+func withoutControl(c rune) rune {
+	if unicode.IsControl(c) {
+		return unicode.ReplacementChar
+	}
+	return c
+}
+
+func (p *piece) appendEncoded(dst []byte, text string) []byte {
+	if p.encoding == inText || p.encoding == inMarkup {
 		return append(dst, text...)
 	}
 	if p.encoding != inHeader {

@@ -1,10 +1,11 @@
 // Package response implements the templates by which a policy chooses the headers and the refusal that
-// clients see. Their values come from buckets and from the policy, never from a request.
+// clients see. Their values come from buckets and from the policy. Only params come from a request, and they stay text.
 package response
 
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -34,7 +35,7 @@ type Template []piece
 
 // piece is literal text or a placeholder.
 type piece struct {
-	text     string
+	text     string // or the name of a param
 	value    value
 	buckets  []string // of which the first that has counted is meant; without any, [Facts].Main
 	encoding encoding
@@ -48,6 +49,7 @@ const (
 	inString          // of JSON
 	asValue           // of JSON
 	inText
+	inMarkup // HTML or XML
 )
 
 // value is what a placeholder stands for.
@@ -72,6 +74,7 @@ const (
 	resetDuration
 	bucket
 	message
+	param
 )
 
 // Values returns the names of the values that placeholders can have.
@@ -94,7 +97,7 @@ func (e *UnknownError) Error() string {
 
 var errBrace = errors.New("a brace without its partner; write {{ or }} for a literal one")
 
-// Parse compiles text with placeholders such as {limit}, {daily.limit} and {large|small.limit}.
+// Parse compiles text with placeholders such as {limit}, {daily.limit}, {large|small.limit} and {params.org}.
 func Parse(text string, isBucket func(name string) bool) (Template, error) {
 	var t Template
 	for {
@@ -120,6 +123,9 @@ func Parse(text string, isBucket func(name string) bool) (Template, error) {
 }
 
 func parsePlaceholder(name string, isBucket func(string) bool) (p piece, err error) {
+	if of, ok := strings.CutPrefix(name, "params."); ok && isParam(of, isBucket) {
+		return piece{value: param, text: of}, nil
+	}
 	dot := strings.LastIndexByte(name, '.')
 	if p.value = value(slices.Index(Values(), name[dot+1:]) + 1); p.value == literal {
 		return p, &UnknownError{"value", name[dot+1:]}
@@ -138,6 +144,14 @@ func parsePlaceholder(name string, isBucket func(string) bool) (p piece, err err
 	return p, nil
 }
 
+var paramPattern = regexp.MustCompile(`^[A-Za-z_]\w*$`)
+
+// isParam reports whether {params.name} means a param. If a bucket is called params, its values win.
+func isParam(name string, isBucket func(string) bool) bool {
+	ofBucket := isBucket("params") && slices.Contains(Values(), name)
+	return paramPattern.MatchString(name) && !ofBucket
+}
+
 // Near returns the buckets that each placeholder near names. The list of a plain {near} is empty.
 func (t Template) Near() (buckets [][]string) {
 	for _, p := range t {
@@ -146,6 +160,11 @@ func (t Template) Near() (buckets [][]string) {
 		}
 	}
 	return buckets
+}
+
+// NeedsBuckets reports whether a placeholder names a bucket, or needs the thresholds of one.
+func (t Template) NeedsBuckets() bool {
+	return slices.ContainsFunc(t, func(p piece) bool { return p.buckets != nil || p.value == near })
 }
 
 // AppendText appends literal text to the template.
@@ -157,10 +176,15 @@ func (t Template) AppendText(text string) Template {
 }
 
 // AsText returns the template for a plain text, in which values need no escaping.
-func (t Template) AsText() Template {
+func (t Template) AsText() Template { return t.as(inText) }
+
+// AsMarkup returns the template for HTML or XML, in which params are escaped.
+func (t Template) AsMarkup() Template { return t.as(inMarkup) }
+
+func (t Template) as(e encoding) Template {
 	t = slices.Clone(t)
 	for i := range t {
-		t[i].encoding = inText
+		t[i].encoding = e
 	}
 	return t
 }
@@ -169,7 +193,9 @@ func (t Template) AsText() Template {
 // a string. A lone placeholder without a value becomes null.
 func (t Template) AppendJSON(other Template) Template {
 	if len(other) == 1 && other[0].value != literal {
-		return append(t, piece{value: other[0].value, buckets: other[0].buckets, encoding: asValue})
+		p := other[0]
+		p.encoding = asValue
+		return append(t, p)
 	}
 	t = t.AppendText(`"`)
 	for _, p := range other {

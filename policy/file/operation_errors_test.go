@@ -67,7 +67,7 @@ var operationErrorCases = []errorCase{
 		`p.yaml:9: the wait_unit of rule "a/w" is hours; write none or minutes or seconds`,
 	}},
 	{"other words", "version: 1\nallowances:\n  a:\n    r: {kind: bucket, key: ip, limit: 5, window: 15m, off_with: rain, counts: some, scope: all, optional: perhaps, hue: 1}\n", []string{
-		`p.yaml:4: rule "a/r" has an unknown field "hue"; it may have kind, key, limit, window, shape, code, path, other_path, wait_unit, scope, optional, off_with, counts, cleared_by_succeed, effect, notes`,
+		`p.yaml:4: rule "a/r" has an unknown field "hue"; it may have kind, key, limit, window, shape, code, path, other_path, wait_unit, scope, optional, off_with, counts, cleared_by_succeed, effect, notes, refusal`,
 		`p.yaml:4: the scope of rule "a/r" is all; write user or shared`,
 		`p.yaml:4: the optional of rule "a/r" is perhaps; write true or false`,
 		`p.yaml:4: the off_with of rule "a/r" is rain; write never or disable_rate_limits or relax_registration_rate_limits`,

@@ -55,7 +55,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 		r.add(v.line, "%s has a malformed name; write letters, digits and _ for operations and rules", v.name)
 	}
 	f := r.fields(v, "kind", "key", "limit", "window", "shape", "code", "path", "other_path", "wait_unit", "scope",
-		"optional", "off_with", "counts", "cleared_by_succeed", "effect", "notes")
+		"optional", "off_with", "counts", "cleared_by_succeed", "effect", "notes", "refusal")
 	if v.kind != mapping {
 		return nil
 	}
@@ -149,9 +149,10 @@ func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
 // refusal reads the fields about the answer of a rule that refuses.
 func (r *reader) refusal(rule *policy.OperationRule, v *value, f fields) {
 	if rule.Kind == policy.CooldownStart {
-		r.forbid(f, "rules that can refuse", "shape", "code", "effect", "scope", "path", "other_path", "wait_unit")
+		r.forbid(f, "rules that can refuse", "shape", "code", "effect", "scope", "path", "other_path", "wait_unit", "refusal")
 		return
 	}
+	rule.Response = r.ruleRefusal(f["refusal"])
 	rule.Shape = choice(r, f["shape"], policy.Shape429, policy.ShapeResend, policy.ShapeForm, policy.ShapeRoot400, policy.ShapeRoot403, policy.ShapeSlowMode)
 	rule.Code = r.text(f["code"], nameForm)
 	if rule.Shape == policy.Shape429 {

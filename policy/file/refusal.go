@@ -31,6 +31,20 @@ func (r *reader) bucketRefusal(own ownRefusal) {
 	b.Status, b.Response = cmp.Or(b.Status, format.Status), &format
 }
 
+// ruleRefusal reads the refusal of an operation's rule, which replaces parts of the rule's shape. It may be nil.
+func (r *reader) ruleRefusal(v *value) *response.Format {
+	if v == nil {
+		return nil
+	}
+	format := new(response.Format)
+	r.formatRefusal(format, v)
+	describesBucket := func(h response.Header) bool { return h.Value.NeedsBuckets() }
+	if format.Body.NeedsBuckets() || slices.ContainsFunc(format.RefusalHeaders, describesBucket) {
+		r.add(v.line, "%s has {near}, or names a bucket, but an operation counts in none; write placeholders such as {limit}, which describe the rule", v.name)
+	}
+	return format
+}
+
 // formatRefusal replaces those parts of a format that a refusal has fields for. The Content-Type belongs to the body: it
 // stays until the refusal has another one, or the body changes between text and JSON.
 func (r *reader) formatRefusal(format *response.Format, v *value) {
@@ -55,6 +69,10 @@ func (r *reader) formatRefusal(format *response.Format, v *value) {
 		} else if mayBeJSON(mediaType.Value) { // clients tell a text by its type
 			r.add(v.line, "%s has a text as its body, so its Content-Type must be without JSON and placeholders; write %q, or the body as a mapping", v.name, plainText)
 		}
+		format.Body = format.Body.AsText()
+		if isMarkup(mediaType.Value) {
+			format.Body = format.Body.AsMarkup()
+		}
 	}
 	if format.RefusalHeaders = headers; mediaType.Value != nil {
 		format.RefusalHeaders = append(headers, mediaType)
@@ -73,7 +91,7 @@ func (r *reader) body(format *response.Format, v *value) {
 	case strings.HasPrefix(v.text, `{"`):
 		r.wrong(v, `JSON such as {error: "{message}"}, without quotes around it`)
 	default:
-		format.Body = r.template(v).AsText()
+		format.Body = r.template(v)
 	}
 }
 
@@ -84,6 +102,13 @@ func cutContentType(headers []response.Header) (others []response.Header, found 
 		return slices.Delete(others, i, i+1), headers[i]
 	}
 	return others, found
+}
+
+// isMarkup reports whether a Content-Type names HTML or XML.
+func isMarkup(mediaType response.Template) bool {
+	text, _ := mediaType.Render(nil, new(response.Facts))
+	name := strings.ToLower(string(text))
+	return strings.Contains(name, "html") || strings.Contains(name, "xml")
 }
 
 // mayBeJSON reports whether a Content-Type names JSON, or depends on a decision.
