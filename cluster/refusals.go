@@ -60,7 +60,7 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 	passed := time.Duration(now - last.answered)
 	res := last.result
 	res.RetryAfter -= passed
-	res.ResetAfter -= passed
+	res.ResetAfter = max(res.ResetAfter-passed, 0) // a blocked bucket may be empty
 	return res, true
 }
 

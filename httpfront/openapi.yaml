@@ -2032,7 +2032,7 @@ components:
       properties:
         allowed: {description: Whether the operation may go ahead., type: boolean}
         reason: {$ref: '#/components/schemas/Reason'}
-        status: {description: Only in refusals., type: integer, enum: [400, 403, 429]}
+        status: {description: 'Only in refusals. The `refusal` of a rule can choose another, from 400 to 599.', type: integer, enum: [400, 403, 429]}
         headers: {$ref: '#/components/schemas/DecisionHeaders'}
         body: {$ref: '#/components/schemas/AllowanceRefusal'}
         effects:
@@ -2060,7 +2060,7 @@ components:
         - $ref: '#/components/schemas/AllowanceDecisions'
 
     AllowanceRefusal:
-      description: The body of a refusal. The rule determines the members after the first two.
+      description: The body of a refusal. The rule determines the members after the first two. Its `refusal` can replace all of it, as for a `Refusal`.
       type: object
       required: [code, message]
       properties:
@@ -2160,6 +2160,13 @@ components:
         pause:
           description: Only in a `charge` of a `window`, which then gives no new turn for this time.
           $ref: '#/components/schemas/Duration'
+        block_for:
+          description: |-
+            Shuts the key out for so long once it exceeds the limit. With several durations, as a list or with commas between them,
+            each repeat takes the next. Repeat it in every call but a `reset`.
+          oneOf:
+            - $ref: '#/components/schemas/Duration'
+            - {type: array, minItems: 1, maxItems: 8, items: {$ref: '#/components/schemas/Duration'}}
         cost:
           description: The units to take, charge or refund, 1 by default. 0 takes nothing and returns the current state.
           type: integer
@@ -2316,6 +2323,7 @@ components:
         remaining: {type: integer, format: int64, minimum: 0}
         retry_after: {description: Seconds for which the bucket refuses one unit; 0 if it admits it., type: number, minimum: 0}
         enforced: {description: False in shadow mode., type: boolean}
+        blocked_until: {description: Only present while a block of `block_for` lasts., type: string, format: date-time}
         source:
           description: Where the limit comes from.
           type: object
@@ -2361,6 +2369,7 @@ components:
         first: {type: string, format: date-time}
         last: {type: string, format: date-time}
         retry_after: {description: 'Seconds for which such a request would be refused now; 0 if it would be allowed.', type: number, minimum: 0}
+        blocked_until: {description: Only present while a block of `block_for` lasts., type: string, format: date-time}
 
     Override:
       description: What an operator or a billing system has decided about one customer. It applies to the buckets whose key has its subject.

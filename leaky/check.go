@@ -1,6 +1,10 @@
 package leaky
 
-import "time"
+import (
+	"time"
+
+	"weir/internal/penalty"
+)
 
 // Check asks one bucket for units. It holds the hashes of the bucket's key, never the
 // key itself.
@@ -16,6 +20,8 @@ type Check struct {
 	// Shadow is for a limit that is being tried out. The bucket counts but never
 	// refuses: the result is allowed, and its ShadowRefused says that it would be refused.
 	Shadow bool
+	// Attempt says that a peek is part of a take of several checks, so that its refusal starts the Block.
+	Attempt bool
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
 	Former Former
@@ -29,6 +35,8 @@ type Check struct {
 	// Until makes a charge set the end of a [Fixed] bucket so far ahead, or pause one that drains for so long. In a
 	// take that waits, it is the shortest delay.
 	Until time.Duration
+	// Block is set by policies, for a bucket with block_for.
+	Block *penalty.Block
 }
 
 // Anonymous reports whether callers without account can create the bucket. Policies set

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/fastjson"
+	"weir/internal/features"
 	"weir/internal/features/needs"
 	"weir/internal/kinds"
 	"weir/internal/txn"
@@ -47,7 +48,7 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if extended >= 0 || c.Settles.ReservedAt != "" {
 		now = l.now()
 	}
-	if err := c.plan(l.keys, now); err != nil {
+	if err := c.plan(l.keys, now, l.cluster.Features().InUse()); err != nil {
 		return err
 	}
 	if err := l.checkFeatures(c); err != nil {
@@ -131,22 +132,14 @@ func inList(i int, err error) error {
 
 // plan makes the checks. Limits with the same bucket become one check, whose cost is the sum
 // of theirs, unless each is decided for itself.
-func (c *Checks) plan(keys policy.Keys, now time.Time) error {
+func (c *Checks) plan(keys policy.Keys, now time.Time, inUse features.Set) error {
 	at, err := policy.CountedAt(c.Action, c.Settles.ReservedAt, now)
 	if err != nil {
 		return err
 	}
 	c.checks, c.order, c.at = c.checks[:0], c.order[:0], c.at[:0]
 	for i := range c.Limits {
-		limit := &c.Limits[i]
-		if !limit.HasSpan() && !c.Action.Takes() && c.Action != leaky.Charge { // which could begin a count
-			withSpan := *limit
-			withSpan.Fixed, limit = "1s", &withSpan
-		}
-		check, err := keys.CheckAt(limit, at, now)
-		if err == nil && check.Until != 0 && c.Action != leaky.Charge {
-			err = &policy.FieldError{Field: map[bool]string{true: "pause", false: "ends_in"}[check.Queues()], Detail: "only the action charge has it"}
-		}
+		check, err := c.checkOf(c.Limits[i], keys, at, now, inUse)
 		if err != nil {
 			return inList(i, err)
 		}
@@ -156,6 +149,27 @@ func (c *Checks) plan(keys policy.Keys, now time.Time) error {
 		return c.merge()
 	}
 	return nil
+}
+
+// checkOf returns the check of a limit. Some actions need not repeat all its fields.
+func (c *Checks) checkOf(limit policy.Limit, keys policy.Keys, at, now time.Time, inUse features.Set) (leaky.Check, error) {
+	if mayBegin := c.Action.Takes() || c.Action == leaky.Charge; !mayBegin && !limit.HasSpan() {
+		limit.Fixed = "1s" // a fixed count is found without its span
+	}
+	if c.Action == leaky.Reset && inUse&features.Blocks != 0 {
+		limit.BlockFor = cmp.Or(limit.BlockFor, "1s") // and so is a block
+	}
+	check, err := keys.CheckAt(&limit, at, now)
+	switch {
+	case err != nil:
+	case c.Action != leaky.Charge && limit.Pause != "":
+		err = &policy.FieldError{Field: "pause", Detail: "only the action charge has it"}
+	case c.Action != leaky.Charge && limit.EndsIn != "":
+		err = &policy.FieldError{Field: "ends_in", Detail: "only the action charge has it"}
+	case c.Action == leaky.Reset && check.Block != nil:
+		check.Block.For = nil
+	}
+	return check, err
 }
 
 // checkFeatures refuses the first limit that a member of an earlier release cannot count.
@@ -210,6 +224,7 @@ func (c *Checks) merge() error {
 			return &policy.FieldError{Field: fmt.Sprintf("checks[%d].limit", i), Detail: fmt.Sprintf("the same key has the limit %d in this call", last.Rule.Limit())}
 		} else {
 			last.Cost = min(last.Cost+next.Cost, leaky.MaxCost)
+			last.Block = cmp.Or(last.Block, next.Block)
 			last.Wait, last.Until = min(last.Wait, next.Wait), max(last.Until, next.Until)
 		}
 		c.at[i] = len(c.checks) - 1

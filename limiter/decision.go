@@ -101,14 +101,18 @@ func (r *Result) describe(rule *leaky.Rule, o *txn.Outcome) {
 	}
 }
 
-func used(rule *leaky.Rule, o *txn.Outcome) int64 { return rule.Limit() - o.Remaining + debt(rule, o) }
+func used(rule *leaky.Rule, o *txn.Outcome) int64 {
+	remaining, _ := o.Counted()
+	return rule.Limit() - remaining + debt(rule, o)
+}
 
 // debt returns the units that a bucket holds beyond its limit, rounded up.
 func debt(rule *leaky.Rule, o *txn.Outcome) int64 {
-	if o.Remaining > 0 || o.ResetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
+	remaining, resetAfter := o.Counted()
+	if remaining > 0 || resetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
 		return o.Excess
 	}
-	return max(0, int64((o.ResetAfter-1)/rule.Interval())+1-rule.Limit())
+	return max(0, int64((resetAfter-1)/rule.Interval())+1-rule.Limit())
 }
 
 // refuse writes the status, the first headers and the body of a default refusal.

@@ -77,6 +77,9 @@ type Refusal struct {
 	Last        time.Time `json:"last"`
 	RetryAfter  float64   `json:"retry_after"` // seconds for which such a request would be refused now
 
+	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
+	BlockedUntil time.Time `json:"blocked_until,omitzero"`
+
 	// Params are the parts params.NAME of the bucket's key, in the form of a URL's query. They are left
 	// out if they are long, or if one may be an e-mail address.
 	Params string `json:"params,omitempty"`

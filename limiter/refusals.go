@@ -74,19 +74,22 @@ func (l *Limiter) Refusals(ctx context.Context, hash uint64) []Refusal {
 func (l *Limiter) explain(ctx context.Context, records []record) []Refusal {
 	p, overridden := l.inForce.Load(), l.overridden(records)
 	txns := make([]*txn.Txn, len(records))
+	checks := make([]leaky.Check, len(records))
 	for i := range records {
 		txns[i] = &txn.Txn{Action: leaky.Peek}
 		r := &records[i]
 		left := p.periodEnd(r).Sub(l.now())
-		if check, ok := p.current(r); ok && (left > 0 || !kinds.Of(check.Rule.Kind()).Calendar) {
+		if check, ok := p.current(r); ok && (left > 0 || !endsWithPeriod(&check)) {
 			if rule, ok := l.customerRule(p, r, overridden); ok {
 				check.Rule = rule
 			}
 			check.Rule, check.Ticket = check.Rule.EndingIn(left), 0
-			txns[i].Checks = []leaky.Check{check}
+			checks[i] = check
+			txns[i].Checks = checks[i : i+1]
 		}
 	}
 	l.run(ctx, p, txn.Options{}, txns...)
+	blockEnds := l.blockEnds(ctx, p, checks)
 	refusals := make([]Refusal, len(records))
 	for i, t := range txns {
 		r := &records[i]
@@ -100,10 +103,16 @@ func (l *Limiter) explain(ctx context.Context, records []record) []Refusal {
 			wait = retryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
 		}
 		r.RetryAfter = ceilMillis(wait).duration().Seconds()
+		r.BlockedUntil = blockEnds[i]
 		r.First, r.Last = r.First.UTC().Truncate(time.Second), r.Last.UTC().Truncate(time.Second)
 		refusals[i] = r.Refusal
 	}
 	return refusals
+}
+
+// endsWithPeriod reports whether the check refuses nothing once its period has ended.
+func endsWithPeriod(check *leaky.Check) bool {
+	return kinds.Of(check.Rule.Kind()).Calendar && check.Block == nil
 }
 
 // periodChoice is what has chosen the period and the limit of a request.
@@ -156,6 +165,9 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 		return check, false
 	}
 	check.Shadow = b.Shadow
+	if b.BlockFor == nil {
+		check.Block = nil
+	}
 	flagged := slices.ContainsFunc(b.Flags, func(l policy.FlagLimit) bool { return l.Rule.Limit() == check.Rule.Limit() })
 	if !flagged && !r.ownLimit {
 		check.Rule = b.Rule

@@ -24,6 +24,9 @@ type Standing struct {
 	Enforced   bool    `json:"enforced"`    // false in shadow mode
 	Source     Source  `json:"source"`
 
+	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
+	BlockedUntil time.Time `json:"blocked_until,omitzero"`
+
 	// Assumed means that requests may bring flags or limits along, which weir remembers only in reported buckets.
 	Assumed bool `json:"assumed"`
 	// Unread means that no holder has answered, so the count may be wrong.
@@ -69,10 +72,16 @@ func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standin
 	l.cluster.FlushNotes(ctx)
 	counters := l.withUnnamed(ctx, p, l.reported(p, UsageQuery{Subjects: subjects}, now), subjects)
 	var all []Standing
+	var checks []leaky.Check
 	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
 		all = append(all, l.standing(p, &counters[i], check, o, now))
+		checks = append(checks, *check)
+		checks[len(checks)-1].Block = counters[i].Block()
 	})
-	isUsed := func(s Standing) bool { return s.Used > 0 || s.Unread }
+	for i, end := range l.blockEnds(ctx, p, checks) {
+		all[i].block(end, now)
+	}
+	isUsed := func(s Standing) bool { return s.Used > 0 || s.Unread || !s.BlockedUntil.IsZero() }
 	const few = 20
 	var shown []Standing
 	for _, s := range all {
@@ -86,6 +95,16 @@ func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standin
 		return cmp.Compare(float64(b.Used)/float64(max(b.Limit, 1))+b.RetryAfter, float64(a.Used)/float64(max(a.Limit, 1))+a.RetryAfter)
 	})
 	return shown[:min(len(shown), maxStandings)], nil
+}
+
+// block notes a block that lasts until the end, unless that is zero.
+func (s *Standing) block(end, now time.Time) {
+	if end.IsZero() {
+		return
+	}
+	s.BlockedUntil = end
+	s.Remaining = 0
+	s.RetryAfter = max(s.RetryAfter, ceilMillis(end.Sub(now)).duration().Seconds())
 }
 
 // withUnnamed adds the counters whose keys consist of the subjects, unless the list has them.

@@ -137,6 +137,9 @@ func featuresOf(p *policy.Policy) (needed features.Set) {
 		if b.Wait > 0 {
 			needed |= features.Spans
 		}
+		if b.BlockFor != nil {
+			needed |= features.Blocks
+		}
 		if b.Report || b.Notify != nil {
 			needed |= features.Records
 		}

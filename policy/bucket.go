@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type Bucket struct {
 	Wait             time.Duration   // for which a request that can wait may line up
 	Report           bool            // weir keeps the readable keys of its periods, and their counts for one further period
 	Notify           []int           // rising percentages of a period's limit at which weir sends a notice
+	BlockFor         []time.Duration // how long a key that exceeds the limit is shut out: the first time, the second time, and so on
+	Exempt           []netip.Prefix  // clients in these networks skip the bucket
 
 	// Response replaces that of the policy in the bucket's refusals. It is nil without a refusal of its own.
 	Response *response.Format

@@ -35,6 +35,9 @@ type Limit struct {
 	Burst int64  `json:"burst,omitzero"` // units that an empty bucket admits at once; default: Limit
 	Wait  string `json:"wait,omitzero"`  // for which a take may line up
 	Pause string `json:"pause,omitzero"` // in a charge: for which the bucket admits nothing
+
+	// BlockFor shuts the key out for so long once it exceeds the limit: a duration, or several for repeats, as in "2m, 1h, 1d".
+	BlockFor string `json:"block_for,omitzero"`
 }
 
 // NewLimit returns a limit of so many units per window, such as "1m", with a cost of 1.
@@ -72,6 +75,9 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	check := k.check(k.hashSubject(key[:subject]), key, true, rule, 0)
 	check.Cost = min(l.Cost, leaky.MaxCost)
 	if check.Wait, check.Until, err = l.delays(); err != nil {
+		return leaky.Check{}, err
+	}
+	if check.Block, err = l.block(check.Fingerprint); err != nil {
 		return leaky.Check{}, err
 	}
 	if l.Period != "" {

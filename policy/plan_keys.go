@@ -49,10 +49,16 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 				continue
 			}
 		}
+		if contains(b.Exempt, p.addr) { // after termsOf, so that an operator's block still applies
+			continue
+		}
 		key = appendBucket(key, b, chosen.keyWindow, p.route, plan.Params)
 		check := p.keys.check(subject, key, anonymous, chosen.Rule, p.policy.formers[b.Name])
 		if b.windows != nil {
 			p.carryPlans(&check, b, key, anonymous, chosen.keyWindow)
+		}
+		if b.BlockFor != nil {
+			check.Block = p.keys.block(b, &check, key)
 		}
 		if b.Wait > 0 && !b.Shadow && (req.CanWait || plan.Action.Adjusts()) {
 			check.Wait, plan.Waits = b.Wait, !plan.Action.Adjusts()

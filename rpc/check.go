@@ -1,10 +1,12 @@
 package rpc
 
 import (
+	"errors"
 	"math"
 	"time"
 
 	"weir/internal/kinds"
+	"weir/internal/penalty"
 	"weir/leaky"
 )
 
@@ -15,13 +17,18 @@ import (
 //	long       the former bucket
 //	zoned      the time that is left of a period, and [leaky.Zoned]
 //	span       the wait, the until and the former bucket; for peers with Spans
+//	blocking   the check without its block as one element, then the block's fingerprint, whether the check is an attempt, and
+//	           the list of its durations. Only this form lacks the seven elements; for peers with Blocks
 const (
+	blockingCheck = 4
 	shortCheck    = 7
 	extendedCheck = 8
 	longCheck     = 9
 	zonedCheck    = 10
 	spanCheck     = 11
 )
+
+var errForm = errors.New("has too few elements")
 
 // form returns the shortest form that has all of the check.
 func (e *encoder) form(c *leaky.Check, kind *kinds.Traits) int {
@@ -39,6 +46,22 @@ func (e *encoder) form(c *leaky.Check, kind *kinds.Traits) int {
 }
 
 func (e *encoder) check(c *leaky.Check) {
+	if c.Block == nil {
+		e.bucket(c)
+		return
+	}
+	e.array(blockingCheck)
+	e.bucket(c)
+	e.uint(c.Block.Fingerprint)
+	e.flags(c.Attempt)
+	e.array(len(c.Block.For))
+	for _, length := range c.Block.For {
+		e.uint(uint64(length))
+	}
+}
+
+// bucket writes a check without its block.
+func (e *encoder) bucket(c *leaky.Check) {
 	kind := kinds.Of(c.Rule.Kind())
 	size := e.form(c, kind)
 	e.array(size)
@@ -72,9 +95,27 @@ func (e *encoder) former(f leaky.Former) {
 	e.uint(uint64(f.Window))
 }
 
-func (d *decoder) check() leaky.Check {
-	size := d.array("check", shortCheck, spanCheck, 1)
-	c := leaky.Check{
+// check reads a check into c.
+func (d *decoder) check(c *leaky.Check) {
+	size := d.array("check", blockingCheck, spanCheck, 1)
+	if size != blockingCheck {
+		d.bucket(c, size)
+		return
+	}
+	d.bucket(c, d.array("check", shortCheck, spanCheck, 1))
+	c.Block = &penalty.Block{Fingerprint: d.uint("block", maxUint64)}
+	d.flags("attempt", &c.Attempt)
+	for range d.array("durations", 0, penalty.MaxDurations, 1) {
+		c.Block.For = append(c.Block.For, d.span("duration"))
+	}
+}
+
+// bucket reads the elements of a check without its block.
+func (d *decoder) bucket(c *leaky.Check, size int) {
+	if size < shortCheck {
+		d.fail("check", errForm)
+	}
+	*c = leaky.Check{
 		Partition:   uint32(d.uint("partition", math.MaxUint32)),
 		Fingerprint: d.uint("fingerprint", maxUint64),
 	}
@@ -111,14 +152,13 @@ func (d *decoder) check() leaky.Check {
 		d.fail("fingerprint", errZero)
 	}
 	if d.err != nil {
-		return leaky.Check{}
+		return
 	}
 	rule, err := leaky.NewRule(number, int64(limit), time.Duration(window))
 	if err != nil {
 		d.fail("rule", err)
 	}
 	c.Rule = rule.EndingIn(left)
-	return c
 }
 
 // span reads a duration of at most the longest window.

@@ -145,7 +145,8 @@ func (d *decoder) request(j *job) error {
 	for range n {
 		from := len(j.checks)
 		for range d.array("checks", 1, MaxChecks-from, minCheck) {
-			j.checks = append(j.checks, d.check())
+			j.checks = append(j.checks, leaky.Check{})
+			d.check(&j.checks[len(j.checks)-1])
 		}
 		if d.err != nil {
 			return d.err

@@ -67,6 +67,7 @@ func TestEveryKindKeepsItsWordsAndFrames(t *testing.T) {
 		{Hold: "1m"},
 		{Fixed: "1m", EndsIn: "45s"},
 		{Rolling: "1m"},
+		{Period: "day", Zone: "Europe/Berlin", BlockFor: "2s,1m"},
 	} {
 		limit.Key, limit.Limit = "k", 3
 		check, err := keys.CheckAt(&limit, transcriptStart, transcriptStart)
@@ -74,7 +75,7 @@ func TestEveryKindKeepsItsWordsAndFrames(t *testing.T) {
 			t.Fatal(err)
 		}
 		check.Ticket = ticketFor(check.Rule)
-		fields := strings.Fields(strings.Join([]string{limit.Period, limit.Zone, limit.Wait, limit.Pause, limit.EndsIn}, " "))
+		fields := strings.Fields(strings.Join([]string{limit.Period, limit.Zone, limit.Wait, limit.Pause, limit.EndsIn, limit.BlockFor}, " "))
 		transcribe(t, &b, fmt.Sprint("a limit of kind ", check.Rule.Kind(), " ", fields), check)
 	}
 

@@ -10,11 +10,18 @@ import (
 // Apply applies an action to the check's bucket at now, and calls changed for each word that it changes.
 //
 // Most buckets are one word, and concurrent calls have the same results as if they came one after another. If a
-// kind takes several words, or the check waits for a turn, two calls for the same bucket must not overlap.
+// kind takes several words, or the check waits for a turn or has a block, two calls for the same bucket must not overlap.
 //
 // If the node has no room for a new bucket, the result has the flag NoRoom, see [Room]. A charge is then lost. A
 // charge of 0 reports whether that would happen.
 func (t *Table) Apply(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+	if c.Block != nil {
+		return t.applyWithBlock(action, c, now, changed)
+	}
+	return t.applyToBucket(action, c, now, changed)
+}
+
+func (t *Table) applyToBucket(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	if action == leaky.Reset && c.Former.Window != 0 {
 		t.put(c.Former.Fingerprint, 0, now, changed) // its share would otherwise move in
 	}
@@ -44,6 +51,8 @@ func (t *Table) Apply(action leaky.Action, c *leaky.Check, now int64, changed fu
 	return res
 }
 
+func ignoreChange(uint64) {}
+
 // applyInTurn applies an action for a check that [leaky.Check.Queues].
 func (t *Table) applyInTurn(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	w := t.Get(c.Fingerprint)
@@ -67,6 +76,9 @@ func (t *Table) applyInTurn(action leaky.Action, c *leaky.Check, now int64, chan
 // Words yields the fingerprints of the words that decide a check, except those of slots.
 func (t *Table) Words(c *leaky.Check, now int64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
+		if c.Block != nil && !(yield(c.Block.End()) && yield(c.Block.Repeats())) {
+			return
+		}
 		if kinds.Of(c.Rule.Kind()).Cells == 0 {
 			yield(c.Fingerprint)
 			return

@@ -2,8 +2,6 @@ package shard
 
 import "weir/leaky"
 
-func ignoreChange(uint64) {}
-
 // Take decides the check at now and stores the new word.
 //
 // Deprecated: Use [Table.Apply].

@@ -210,9 +210,14 @@ func (r *Room) turnAway(taken, peeked leaky.Result) leaky.Result {
 	if res.Allowed {
 		return r.admitUncounted(taken)
 	}
+	r.countRefusal()
+	return res
+}
+
+// countRefusal notes a refusal that has found no room.
+func (r *Room) countRefusal() {
 	r.refused.Add(1)
 	signal(r.full)
-	return res
 }
 
 // admitUncounted returns the result for units that a table had no room to store.

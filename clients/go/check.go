@@ -34,6 +34,10 @@ type Check struct {
 	Burst int           `json:"burst,omitempty"` // units that an empty bucket admits at once; the default is Limit
 	Wait  time.Duration `json:"-"`               // the longest Delay to accept; repeat it in Charge and Refund. See [Client.Wait]
 	Pause time.Duration `json:"-"`               // in a Charge; see [Client.Pause]
+
+	// BlockFor shuts the key out for so long once it exceeds the limit, as in "15m". With several durations, as in
+	// "2m, 1h, 1d", each repeat takes the next. Repeat it in every call about the key.
+	BlockFor string `json:"block_for,omitempty"`
 }
 
 // MarshalJSON encodes the check for POST /v1/check.
@@ -59,6 +63,7 @@ func (c *Check) appendJSON(to []byte) []byte {
 	}
 	w.duration("wait", c.Wait)
 	w.duration("pause", c.Pause)
+	w.text("block_for", c.BlockFor)
 	return append(w, '}')
 }
 

@@ -36,8 +36,8 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
-	if res.ResetAfter > check.Rule.Window() && kinds.Of(check.Rule.Kind()).Cells > 0 {
-		return p.fromNow(res, at)
+	if mayOverstate(check, res) {
+		res = p.fromNow(res, at)
 	}
 	if full(check, res) && action != leaky.Charge && !check.Queues() {
 		return p.withExcess(check, res)
@@ -56,7 +56,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		changed = true
 		p.change(fingerprint, 0, p.mustSave(action, check, fingerprint, at))
 	})
-	if changed && kinds.Of(check.Rule.Kind()).Exclusive() {
+	if severalWords := kinds.Of(check.Rule.Kind()).Exclusive() || check.Block != nil; changed && severalWords {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
 	}
 	if action == leaky.Refund {
@@ -80,11 +80,19 @@ func begins(check *leaky.Check, res leaky.Result) bool {
 	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
 }
 
-// fromNow measures the delays of a result from the present. A decision that has read the clock before a concurrent
-// take would otherwise ask for a wait of more than the span.
+// mayOverstate reports whether a wait may exceed its span or its block, because the decision has read the clock
+// before a concurrent take.
+func mayOverstate(check *leaky.Check, res leaky.Result) bool {
+	if check.Block != nil && !res.Allowed {
+		return !check.Rule.Bans()
+	}
+	return res.ResetAfter > check.Rule.Window() && kinds.Of(check.Rule.Kind()).Cells > 0
+}
+
+// fromNow measures the delays of a result from the present.
 func (p *Partition) fromNow(res leaky.Result, at int64) leaky.Result {
 	passed := time.Duration(max(p.clock()-at, 0))
-	res.ResetAfter = max(res.ResetAfter-passed, 1)
+	res.ResetAfter = max(res.ResetAfter-passed, 0)
 	if res.RetryAfter > 0 {
 		res.RetryAfter = max(res.RetryAfter-passed, 1)
 	}

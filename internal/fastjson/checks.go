@@ -1,7 +1,9 @@
 package fastjson
 
 import (
+	"cmp"
 	"fmt"
+	"strings"
 	"unsafe"
 
 	"github.com/go-json-experiment/json"
@@ -56,8 +58,9 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		Action string `json:"action"`
 		Checks List[struct {
 			policy.Limit
-			Units *int64 `json:"limit"` // required, because 0 is a ban
-			Cost  *int64 `json:"cost"`  // default 1
+			Units    *int64    `json:"limit"` // required, because 0 is a ban
+			Cost     *int64    `json:"cost"`  // default 1
+			BlockFor durations `json:"block_for"`
 		}] `json:"checks"`
 		Mode       string `json:"mode"`
 		Hold       string `json:"hold"`
@@ -75,12 +78,27 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		}
 		limit := check.Limit
 		limit.Limit, limit.Cost = *check.Units, 1
+		limit.BlockFor = string(check.BlockFor)
 		if check.Cost != nil {
 			limit.Cost = *check.Cost
 		}
 		to = append(to, limit)
 	}
 	return rawChecks{b.Action, b.Mode, b.Hold, b.ReservedAt, to}, nil
+}
+
+// durations is a string, or a list of strings, which it joins with commas.
+type durations string
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (d *durations) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	if dec.PeekKind() != '[' {
+		return json.UnmarshalDecode(dec, (*string)(d))
+	}
+	var list List[string]
+	err := json.UnmarshalDecode(dec, &list)
+	*d = durations(cmp.Or(strings.Join(list, ","), "[]")) // an empty list is no duration
+	return err
 }
 
 // List is a list that stops growing at MaxElements+1: a longer one is an error anyway, and

@@ -76,6 +76,7 @@ func (r *reader) limits(list *[]policy.Limit) bool {
 			{"key", (*id)(&l.Key)}, {"limit", &l.Limit}, {"window", &l.Window}, {"cost", &l.Cost}, {"group", (*id)(&l.Group)},
 			{"period", &l.Period}, {"zone", &l.Zone}, {"starts", (*id)(&l.Starts)}, {"hold", &l.Hold},
 			{"fixed", &l.Fixed}, {"rolling", &l.Rolling}, {"burst", &l.Burst}, {"wait", &l.Wait}, {"ends_in", &l.EndsIn}, {"pause", &l.Pause},
+			{"block_for", &l.BlockFor},
 		}) || l.Limit == missing {
 			return false
 		}

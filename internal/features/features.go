@@ -31,6 +31,8 @@ const (
 	Records
 	// Spans stands for fixed and rolling limits, and for turns. To a peer without it, such calls fail.
 	Spans
+	// Blocks stands for checks with block_for. To a peer without it, such calls fail.
+	Blocks
 )
 
 // Feature is a row of the table.
@@ -69,6 +71,11 @@ var table = [...]Feature{
 		Bit: Spans, Name: "fixed, rolling and wait", Since: release04, Flag: 2,
 		Checks:   "fixed and rolling limits or turns",
 		Rollback: "refuse fixed, rolling and wait, which are in use",
+	},
+	{
+		Bit: Blocks, Name: "block_for", Flag: 4,
+		Checks:   "limits with block_for",
+		Rollback: "refuse block_for, which is in use",
 	},
 }
 

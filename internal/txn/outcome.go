@@ -12,6 +12,8 @@ type Outcome struct {
 	leaky.Result
 	Cause  Cause
 	Excess int64 // units of a period or slots beyond the limit; Remaining is then 0, never negative
+
+	withheld withheld
 }
 
 func (o *Outcome) setRemaining(units int64) { o.Remaining, o.Excess = max(units, 0), max(-units, 0) }
@@ -76,8 +78,11 @@ func (g *group) keep(reply *Reply, round *Round) {
 		o := &t.Outcomes[g.from+i]
 		switch {
 		case i < len(reply.Results):
-			o.Result, o.Cause = reply.Results[i], Decided
+			*o = Outcome{Result: reply.Results[i], Cause: Decided}
 			o.setRemaining(o.Remaining)
+			if t.Checks[g.from+i].Block != nil {
+				o.withhold(round.Action)
+			}
 			if o.NoRoom {
 				o.Cause, t.Degraded = Full, true
 				o.Allowed = o.Allowed && !(round.Action == leaky.Charge && round.ChargesRefuse && round.RefuseFull)
@@ -109,6 +114,7 @@ func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	case c.Impossible():
 		return Outcome{Result: c.Rule.Peek(0, 0, c.Cost), Cause: DecidedAlone}
 	case o.FailClosed && c.Cost > 0:
+	case o.FailClosed && c.Block != nil: // it could refuse a cost of 0
 	case action == leaky.Take:
 		_, r = c.Rule.Take(0, 0, c.Cost)
 	default:

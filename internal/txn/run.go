@@ -42,7 +42,9 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 		}
 		switch {
 		case first.Action == leaky.TakeAll:
+			setAttempt(txns[:n], true)
 			e.takeAll(ctx, txns[:n], opts)
+			setAttempt(txns[:n], false)
 		case first.Action == leaky.Take && !first.Each:
 			e.takeInOrder(ctx, txns[:n], opts)
 		default:

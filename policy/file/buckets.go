@@ -42,7 +42,8 @@ func (r *reader) isDeclared(name string) bool {
 func (r *reader) bucket(v *value) *policy.Bucket {
 	errors := len(r.errors)
 	f := r.fields(v, "limit", "window", "period", "zone", "starts", "hold", "key", "optional", "flags", "counts", "status",
-		"enforce", "exempt_from_global", "keyed_by", "scope", "section", "report", "notify", "fixed", "rolling", "burst", "wait", "refusal")
+		"enforce", "exempt_from_global", "keyed_by", "scope", "section", "report", "notify", "fixed", "rolling", "burst", "wait", "refusal",
+		"block_for", "exempt")
 	if v.kind != mapping {
 		return nil
 	}
@@ -51,11 +52,14 @@ func (r *reader) bucket(v *value) *policy.Bucket {
 		Shadow:           !r.boolean(f["enforce"], true),
 		ExemptFromGlobal: r.boolean(f["exempt_from_global"], false),
 		Status:           r.status(f["status"]),
+		BlockFor:         r.blockFor(f["block_for"]),
 		Section:          r.text(f["section"], textForm),
 	}
 	r.limits(b, v, f)
 	r.bucketKey(b, v, f)
 	r.usage(b, v, f)
+	r.exempt(b, f["exempt"])
+	r.warnOfSharedBlock(b, f["block_for"])
 	if f["refusal"] != nil {
 		r.refusals = append(r.refusals, ownRefusal{b, f["refusal"]})
 	}

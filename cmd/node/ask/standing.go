@@ -48,12 +48,17 @@ func (s *standing) explains(r *refusal) bool {
 	return true
 }
 
+// describeBlockFor follows the name of a bucket whose block lasts.
+const describeBlockFor = ", which blocks it for exceeding the limit"
+
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
 	by := "by bucket " + s.name(given)
 	switch {
 	case s.Limit == 0:
 		return by + ", whose limit is 0"
+	case !s.BlockedUntil.IsZero():
+		return by + describeBlockFor + ", free again in " + wait(s.RetryAfter)
 	case kinds.Labelled(s.Kind).Tickets:
 		return by + ", with too many requests in progress"
 	case kinds.Labelled(s.Kind).Calendar:

@@ -239,11 +239,15 @@ func describeCurrent(refusals []refusal) (causes []string) {
 	slots := make(map[string]bool) // nobody knows when one is released
 	for _, r := range refusals {
 		by := cause(r.Reason, r.bucket())
+		isBlocked := !r.BlockedUntil.IsZero()
+		if isBlocked {
+			by = cause(limiter.ReasonBucket, r.bucket()) + describeBlockFor
+		}
 		if waits[by] == 0 {
 			causes = append(causes, by)
 		}
 		waits[by] = max(waits[by], r.RetryAfter)
-		slots[by] = r.Reason == "concurrency"
+		slots[by] = r.Reason == "concurrency" && !isBlocked
 	}
 	for i, by := range causes {
 		if !slots[by] {

@@ -36,6 +36,7 @@ function blocked(blocks) {
 function exhausted(l, subject) {
   const name = nameOf(l, subject);
   if (l.limit === 0) return `${name} has the limit 0, which is a ban.`;
+  if (l.blocked_until) return `${name} blocks it until ${dateOf(l.blocked_until)}, for exceeding the limit.`;
   if (l.kind === "slots") return `${name} has ${countOf(l)} requests in progress.`;
   const wait = l.kind === "period" ? `It returns on ${dateOf(l.ends)}` : `The next request fits in ${duration(l.retry_after)}`;
   return `${name} is used up, ${countOf(l)}. ${wait}.`;
@@ -48,6 +49,7 @@ function refusedNow({ blocks, limits, refusals }, subject) {
   const known = full.find((l) => !l.assumed);
   if (known) return `Refused: ${exhausted(known, subject)}`;
   const [r] = refusals.filter((r) => r.retry_after > 0).sort((a, b) => b.count - a.count);
+  if (r?.blocked_until) return `Limited now: refused ${cause(r)}, and blocked until ${dateOf(r.blocked_until)} ${details(r)}.`;
   if (r)
     return `Limited now: refused ${cause(r)}${r.reason === "concurrency" ? "" : `, free again in ${duration(r.retry_after)}`} ${details(r)}.`;
   return full.length ? `Refused, unless its requests bring a higher limit: ${exhausted(full[0], subject)}` : "";

@@ -16,6 +16,9 @@ func Check(c *leaky.Check) features.Set {
 	if c.Wait|c.Until != 0 {
 		needed |= features.Spans
 	}
+	if c.Block != nil {
+		needed |= features.Blocks
+	}
 	return needed
 }
 
@@ -28,4 +31,13 @@ func Action(action leaky.Action) features.Set {
 }
 
 // For returns how long the state that the check leaves may need its features.
-func For(c *leaky.Check) time.Duration { return max(c.Rule.Window()+c.Wait, c.Until) }
+func For(c *leaky.Check) time.Duration {
+	lasts := max(c.Rule.Window()+c.Wait, c.Until)
+	switch {
+	case c.Block == nil:
+		return lasts
+	case len(c.Block.For) == 0: // a reset
+		return 0
+	}
+	return max(lasts, 2*c.Block.Longest()) // the block, and the memory of it
+}

@@ -1,0 +1,53 @@
+// Package penalty describes the blocks of block_for, by which a bucket shuts a key out after it has exceeded the limit.
+//
+// A block has two words beside those of its bucket, in the same partition. Both are instants that only a reset lowers,
+// so they are copied, saved and merged like the word of any bucket that drains:
+//
+//	end       when the block ends
+//	repeats   when earlier blocks are forgotten. Its last three digits count them. Only a list of durations has it
+//
+// Package shard applies blocks, for every kind of bucket alike. Those of operators are in package cluster/blocks.
+package penalty
+
+import (
+	"slices"
+	"time"
+
+	"weir/internal/tally"
+)
+
+// MaxDurations is how long the list of a block_for may be.
+const MaxDurations = 8
+
+// Block is the block_for of one key in one bucket. It does not change once a check has it.
+type Block struct {
+	// Fingerprint stands for the key in that bucket, in every period and under every window.
+	Fingerprint uint64
+	// For has the durations of the first block, the second and so on. The last one repeats. It is empty only in a reset.
+	For []time.Duration
+}
+
+// The words derive from numbers that neither slots, cells nor the ends of periods have. Snapshots hold their fingerprints.
+const (
+	endWord     = 1 << 60
+	repeatsWord = endWord + 1
+)
+
+// End returns the fingerprint of the word with the end of the block.
+func (b *Block) End() uint64 { return tally.Derive(b.Fingerprint, endWord) }
+
+// Repeats returns the fingerprint of the word that counts the blocks.
+func (b *Block) Repeats() uint64 { return tally.Derive(b.Fingerprint, repeatsWord) }
+
+// Has reports whether a word belongs to the block, which may be nil.
+func (b *Block) Has(fingerprint uint64) bool {
+	return b != nil && (fingerprint == b.End() || fingerprint == b.Repeats())
+}
+
+// Longest returns the longest duration, after which repeats are forgotten.
+func (b *Block) Longest() time.Duration {
+	if len(b.For) == 0 {
+		return 0
+	}
+	return slices.Max(b.For)
+}

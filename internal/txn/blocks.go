@@ -1,0 +1,37 @@
+package txn
+
+import (
+	"time"
+
+	"weir/leaky"
+)
+
+// withheld is the difference between a blocked bucket as callers see it, and as it counts.
+type withheld struct {
+	units int64         // that remain in the bucket
+	time  time.Duration // from when it is empty to the end of the block
+}
+
+// withhold makes the outcome of a check with a block say that nothing remains until the caller may come back.
+func (o *Outcome) withhold(action leaky.Action) {
+	if waitsForTurn := o.Allowed && !o.ShadowRefused && !action.Adjusts(); waitsForTurn || o.RetryAfter == 0 {
+		return
+	}
+	o.withheld = withheld{o.Remaining, max(o.RetryAfter-o.ResetAfter, 0)}
+	o.Remaining = 0
+	o.ResetAfter += o.withheld.time
+}
+
+// Counted returns Remaining and ResetAfter as the bucket has them, whatever its block says.
+func (o *Outcome) Counted() (remaining int64, resetAfter time.Duration) {
+	return o.Remaining + o.withheld.units, o.ResetAfter - o.withheld.time
+}
+
+// setAttempt says whether the peeks at the transactions' checks stand for their takes.
+func setAttempt(txns []*Txn, attempt bool) {
+	for _, t := range txns {
+		for i := range t.Checks {
+			t.Checks[i].Attempt = attempt && t.Checks[i].Block != nil
+		}
+	}
+}

@@ -1,0 +1,49 @@
+package file
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/penalty"
+	"weir/policy"
+)
+
+// blockFor reads one duration, or a list of them. As in a check, a text may have several with commas between them.
+func (r *reader) blockFor(v *value) (lengths []time.Duration) {
+	if v == nil {
+		return nil
+	}
+	errors := len(r.errors)
+	for _, item := range r.oneOrMore(v, "duration", "[2m, 1h, 1d]") {
+		for text := range strings.SplitSeq(item.text, ",") {
+			part := *item
+			part.text = text
+			lengths = append(lengths, r.window(&part))
+		}
+	}
+	if n := len(lengths); len(r.errors) == errors && (n == 0 || n > penalty.MaxDurations) {
+		r.add(v.line, "%s has %d durations; write 1 to %d, as in [2m, 1h, 1d]", v.name, n, penalty.MaxDurations)
+	}
+	return lengths
+}
+
+// exempt reads the networks for which a bucket is lifted.
+func (r *reader) exempt(b *policy.Bucket, v *value) {
+	b.Exempt = r.networks(v)
+	for _, network := range b.Exempt {
+		if network.Bits() == 0 {
+			r.warn(v.line, "%s has %s, which lifts the bucket for all such addresses; write the networks that you trust", v.name, network)
+		}
+	}
+}
+
+// warnOfSharedBlock warns of a block that one caller can start for others, unless the bucket says that it is shared.
+func (r *reader) warnOfSharedBlock(b *policy.Bucket, v *value) {
+	isOwn := slices.Contains(b.Parts(), policy.KeyCaller) || slices.Contains(b.Parts(), policy.KeyAccount)
+	if v == nil || isOwn || b.Scope == policy.ScopeShared {
+		return
+	}
+	r.warn(v.line, "%s blocks all who share a key, such as an organisation or an office's address, so one caller can shut others out; "+
+		"add caller to the key, or write scope: shared if you accept that", v.name)
+}

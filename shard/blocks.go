@@ -1,0 +1,84 @@
+package shard
+
+import (
+	"time"
+
+	"weir/leaky"
+)
+
+// blockRoom is the rule by which blocks need room: that of long-lived buckets, however soon one ends.
+var blockRoom, _ = leaky.NewRule(leaky.Bucket, 1, long)
+
+// applyWithBlock applies an action to a bucket with block_for, see package penalty.
+func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+	if action == leaky.Reset {
+		t.put(c.Block.End(), 0, now, changed)
+		t.put(c.Block.Repeats(), 0, now, changed)
+	}
+	rest := time.Duration(max(int64(t.Get(c.Block.End()))-now, 0))
+	switch {
+	case action == leaky.Release || action == leaky.Renew:
+		return t.applyToBucket(action, c, now, changed)
+	case action.Adjusts():
+		if action == leaky.Charge && rest == 0 && t.overcharges(c, now) {
+			rest = t.startBlock(c, now, changed)
+		}
+		res := t.applyToBucket(action, c, now, changed)
+		res.RetryAfter = max(res.RetryAfter, rest)
+		return res
+	case rest > 0:
+		return blocked(t.applyToBucket(leaky.Peek, c, now, changed), rest)
+	}
+	res := t.applyToBucket(action, c, now, changed)
+	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
+		return blocked(res, t.startBlock(c, now, changed))
+	}
+	return res
+}
+
+// blocked returns the refusal by a block that lasts so long, given the bucket's own result.
+func blocked(res leaky.Result, rest time.Duration) leaky.Result {
+	if res.Never {
+		return res
+	}
+	if res.Allowed {
+		res.RetryAfter = 0 // the delay of a turn
+	}
+	res.Flags = leaky.Flags{}
+	res.RetryAfter = max(res.RetryAfter, rest)
+	return res
+}
+
+// exhausted reports whether the bucket refuses because its units are spent.
+func exhausted(c *leaky.Check, res leaky.Result) bool {
+	return !res.Allowed && !res.Never && !res.NoRoom && !c.Rule.Bans()
+}
+
+// overcharges reports whether a charge would exceed the limit.
+func (t *Table) overcharges(c *leaky.Check, now int64) bool {
+	res := t.applyToBucket(leaky.Peek, c, now, ignoreChange)
+	return exhausted(c, res) || res.Never && c.Cost > 0
+}
+
+// startBlock starts the next block, and returns its duration. That is 0 if the node has no room for it.
+func (t *Table) startBlock(c *leaky.Check, now int64, changed func(fingerprint uint64)) time.Duration {
+	b := c.Block
+	if len(b.For) == 0 {
+		return 0
+	}
+	if t.Get(b.End()) == 0 && t.room.lacks(b.End(), &blockRoom) {
+		t.room.countRefusal()
+		return 0
+	}
+	var earlier int64
+	if w := int64(t.Get(b.Repeats())); w-w%tick > now {
+		earlier = min(w%tick, int64(len(b.For)-1))
+	}
+	length := b.For[earlier]
+	end := now + int64(length)
+	t.put(b.End(), leaky.Word(end), now, changed)
+	if len(b.For) > 1 {
+		t.put(b.Repeats(), leaky.Word(ceilTick(end+int64(b.Longest()))+earlier+1), now, changed)
+	}
+	return length
+}
