@@ -4,6 +4,7 @@ import (
 	"math"
 	"time"
 
+	"weir/internal/features/needs"
 	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/leaky"
@@ -36,7 +37,7 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
-	if mayOverstate(check, res) {
+	if waitsForAnEnd(check, res) {
 		res = p.fromNow(res, at)
 	}
 	if full(check, res) && action != leaky.Charge && !check.Queues() {
@@ -56,7 +57,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		changed = true
 		p.change(fingerprint, 0, p.mustSave(action, check, fingerprint, at))
 	})
-	if severalWords := kinds.Of(check.Rule.Kind()).Exclusive() || check.Block != nil; changed && severalWords {
+	if changed && needs.Partition(check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
 	}
 	if action == leaky.Refund {
@@ -80,22 +81,21 @@ func begins(check *leaky.Check, res leaky.Result) bool {
 	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
 }
 
-// mayOverstate reports whether a wait may exceed its span or its block, because the decision has read the clock
-// before a concurrent take.
-func mayOverstate(check *leaky.Check, res leaky.Result) bool {
-	if check.Block != nil && !res.Allowed {
-		return !check.Rule.Bans()
+// waitsForAnEnd reports whether a refusal lasts until an instant that the words have. The wait of a bucket of one word is
+// bounded by its rule, and that of a ban or of slots is a convention.
+func waitsForAnEnd(check *leaky.Check, res leaky.Result) bool {
+	if res.Allowed || res.RetryAfter == 0 || check.Rule.Bans() {
+		return false
 	}
-	return res.ResetAfter > check.Rule.Window() && kinds.Of(check.Rule.Kind()).Cells > 0
+	return needs.Partition(check) && !kinds.Of(check.Rule.Kind()).Tickets
 }
 
-// fromNow measures the delays of a result from the present.
+// fromNow measures the delays of a refusal from the present. A decision that has read the clock before a concurrent
+// take would otherwise ask for a wait of more than the whole span.
 func (p *Partition) fromNow(res leaky.Result, at int64) leaky.Result {
 	passed := time.Duration(max(p.clock()-at, 0))
 	res.ResetAfter = max(res.ResetAfter-passed, 0)
-	if res.RetryAfter > 0 {
-		res.RetryAfter = max(res.RetryAfter-passed, 1)
-	}
+	res.RetryAfter = max(res.RetryAfter-passed, 1)
 	return res
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/kinds"
+	"weir/internal/features/needs"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -36,7 +36,7 @@ func Apply(action leaky.Action, in Buckets, checks []leaky.Check, results []leak
 // Exclusive reports whether a group changes several words at once.
 func Exclusive(action leaky.Action, checks []leaky.Check) bool {
 	for i := range checks {
-		if c := &checks[i]; kinds.Of(c.Rule.Kind()).Exclusive() || c.Queues() || c.Block != nil {
+		if needs.Partition(&checks[i]) {
 			return true
 		}
 	}

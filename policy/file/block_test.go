@@ -13,7 +13,7 @@ func TestBlockForAndExempt(t *testing.T) {
 		"block_for: 15m":                             "[15m0s] []",
 		"block_for: [2m, 1 hour, 1d]":                "[2m0s 1h0m0s 24h0m0s] []",
 		`block_for: "2m, 1h"`:                        "[2m0s 1h0m0s] []",
-		"block_for: 1m, key: ip, scope: shared":      "[1m0s] []",
+		"block_for: 1m, key: ip64, scope: shared":    "[1m0s] []",
 		"block_for: 1m, key: [params.org, caller]":   "[1m0s] []",
 		"exempt: [198.51.100.0/24, '2001:db8::1']":   "[] [198.51.100.0/24 2001:db8::1/128]",
 		"block_for: 1m, key: params.org":             "so one caller can shut others out; add caller to the key, or write scope: shared",

@@ -73,6 +73,7 @@ func (r *reader) operationRule(o *policy.Operation, v *value) *policy.OperationR
 		ClearedBySucceed: r.boolean(f["cleared_by_succeed"], false),
 		Effect:           r.text(f["effect"], nameForm),
 		Notes:            r.text(f["notes"], textForm),
+		Response:         r.ruleRefusal(f["refusal"]),
 	}
 	if !r.ruleKind(rule, r.required(v, f, "kind", "bucket")) {
 		return nil
@@ -152,7 +153,6 @@ func (r *reader) refusal(rule *policy.OperationRule, v *value, f fields) {
 		r.forbid(f, "rules that can refuse", "shape", "code", "effect", "scope", "path", "other_path", "wait_unit", "refusal")
 		return
 	}
-	rule.Response = r.ruleRefusal(f["refusal"])
 	rule.Shape = choice(r, f["shape"], policy.Shape429, policy.ShapeResend, policy.ShapeForm, policy.ShapeRoot400, policy.ShapeRoot403, policy.ShapeSlowMode)
 	rule.Code = r.text(f["code"], nameForm)
 	if rule.Shape == policy.Shape429 {

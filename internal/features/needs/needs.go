@@ -1,4 +1,4 @@
-// Package needs says which features a node must have to decide a check. It lies above package leaky, which the
+// Package needs says what it takes to decide a check: which features, and which lock. It lies above package leaky, which the
 // table of features lies below.
 package needs
 
@@ -20,6 +20,11 @@ func Check(c *leaky.Check) features.Set {
 		needed |= features.Blocks
 	}
 	return needed
+}
+
+// Partition reports whether the check needs its partition to itself, because it may change several words at once.
+func Partition(c *leaky.Check) bool {
+	return kinds.Of(c.Rule.Kind()).Exclusive() || c.Queues() || c.Block != nil
 }
 
 // Action returns the features that the action needs, whatever its checks are.
