@@ -8,6 +8,7 @@
 // [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
 //
 // Each of them plans a transaction, runs it (run.go), renders its answer and records it (record.go).
+// [Limiter.DecideBatch] shows these steps, and periods.go explains how a request finds its period.
 package limiter
 
 import (

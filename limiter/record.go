@@ -61,10 +61,63 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	}
 }
 
-// warn adds a warning to a decision. It logs at most one for each bucket and hour.
-func (l *Limiter) warn(p *inForce, d *Decision, w policy.Warning) {
-	d.Warning = w
-	if hour, last := l.now().Unix()/3600, &p.warned[w.Bucket.Index]; last.Load() != hour && last.Swap(hour) != hour {
+// recordItem records a decided request: the names of its periods, its warning, and the take.
+func (l *Limiter) recordItem(p *inForce, b *Batch, item *Item, refusal int) {
+	if item.counts() {
+		l.recordNames(item)
+	}
+	if w := item.plan.Warning; w.Bucket != nil {
+		l.logWarning(p, w)
+	}
+	if !item.Takes() {
+		return
+	}
+	t := take{outcomes: upTo(&item.txn, refusal), caller: item.Caller(), degraded: item.txn.Degraded}
+	if !item.Decision.Allowed() {
+		l.describeRefusal(&b.refused, item, refusal)
+		t.refused = &b.refused
+	}
+	if item.plan.Unlisted {
+		b.shape = item.appendShape(b.shape[:0])
+		t.unlisted = b.shape
+	}
+	l.record(&t, func(i int) *Outcomes { return p.counters[item.plan.Buckets[i].Index].Outcomes })
+}
+
+// describeRefusal fills in r for a request that the bucket at that index refuses, or none if it is -1.
+func (l *Limiter) describeRefusal(r *refused, item *Item, at int) {
+	plan, req := &item.plan, item.Request
+	*r = refused{
+		reason: item.Decision.Reason, route: plan.Route, credential: req.Caller.Kind(), from: &req.Caller, caller: plan.Caller,
+		values: r.values[:0],
+	}
+	if plan.BlockedUntil != 0 {
+		r.blockedBy = l.blockingParam(plan.Params)
+	}
+	if at < 0 {
+		return
+	}
+	b := plan.Buckets[at]
+	r.bucket = b.Name
+	r.check = &plan.Checks[at]
+	_, r.ownLimit = req.OwnLimit(b)
+	r.setKey(b.Key, b.KeyParams, plan.Params)
+	r.chosen = periodChoice{at: plan.Now.Unix(), claim: req.Claim(b)}
+	if req.BillingDay != nil {
+		r.chosen.billingDay = int(*req.BillingDay)
+	}
+	for i := range plan.Periods {
+		if s := &plan.Periods[i]; s.At == at && s.Name != "" {
+			r.chosen.key = s.Key
+			r.chosen.ends = s.End.Unix()
+		}
+	}
+}
+
+// logWarning logs at most one warning for each bucket and hour.
+func (l *Limiter) logWarning(p *inForce, w policy.Warning) {
+	hour := l.now().Unix() / 3600
+	if last := &p.warned[w.Bucket.Index]; last.Load() != hour && last.Swap(hour) != hour {
 		l.log.Warn("a bucket does not count the cost of a request", "bucket", w.Bucket.Name, "detail", w.Detail)
 	}
 }

@@ -32,6 +32,7 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 	text := func(key string) string {
 		return l.texts.in(item.Request.Locale, item.Request.AcceptLanguage).plain[key]
 	}
+	d.Warning = plan.Warning
 	if d.Degraded = item.txn.Degraded; d.Degraded {
 		d.Taken = item.txn.Taken()
 	}

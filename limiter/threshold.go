@@ -22,9 +22,18 @@ type Event struct {
 	Ends      time.Time         `json:"ends"`
 }
 
-// notify sends a notice for each threshold that the item has taken a period's count to. The holder decides in order, so
+// notify sends the notices that a request causes.
+func (l *Limiter) notify(item *Item) {
+	for i := range item.plan.Periods {
+		if s := &item.plan.Periods[i]; item.plan.Buckets[s.At].Notify != nil && item.counts() {
+			l.notifyOfPeriod(item, s)
+		}
+	}
+}
+
+// notifyOfPeriod sends a notice for each threshold that the item has taken a period's count to. The holder decides in order, so
 // one request does that.
-func (l *Limiter) notify(item *Item, s *policy.PeriodStep) {
+func (l *Limiter) notifyOfPeriod(item *Item, s *policy.PeriodStep) {
 	t, c := &item.txn, &item.plan.Checks[s.At]
 	if o := &t.Outcomes[s.At]; o.Computed() && o.Allowed && !o.ShadowRefused && (t.Action != leaky.TakeAll || !t.Refused()) {
 		after := used(&c.Rule, o)

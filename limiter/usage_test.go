@@ -391,8 +391,9 @@ func TestKnownCustomerAllocatesNothing(t *testing.T) {
 		same(t, "allocations", testing.AllocsPerRun(100, func() {
 			b.Reset()
 			item := b.Add(request)
-			l.beginPlans(l.inForce.Load(), b.items)
-			same(t, "error", l.finishPlan(l.inForce.Load(), item), nil)
+			l.plan(l.inForce.Load(), &b)
+			same(t, "error", item.Err, nil)
+			l.resolvePeriods(t.Context(), l.inForce.Load(), b.planned)
 			l.recordName(item, &item.plan.Periods[0])
 		}), 0)
 	})

@@ -10,8 +10,7 @@ import (
 	"weir/leaky"
 )
 
-// A billing day or a zone selects the counter of a period. So that a change of either refills nobody, weir keeps
-// the choice in a name until the period ends. It does so for reported buckets, and where an override sets one.
+// This file finds periods by what one node knows. limiter/periods.go explains labels, names and proposals.
 
 // PeriodStep describes a check that has a period.
 type PeriodStep struct {
@@ -34,53 +33,95 @@ type PeriodStep struct {
 // HasOverride reports whether the step's customer has an override.
 func (s *PeriodStep) HasOverride() bool { return len(s.terms) > 0 }
 
-// bindPeriods directs the checks to the periods that contain the instant.
-func (p *Policy) bindPeriods(plan *Plan, req *Request, at time.Time) {
-	steps := plan.Periods
-	plan.Periods = steps[:0]
-	for _, s := range steps {
+// Prefetch starts to load what [Policy.BindPeriods] will look up into the processor's cache.
+func (p *Plan) Prefetch() {
+	for i := range p.Periods {
+		p.arrival.Names.Prefetch(p.Periods[i].Key)
+	}
+}
+
+// BindPeriods directs the checks of a plan to the counters of their periods: the running ones, or those of the request's
+// reservation. Call it once, after [Policy.BeginSteps].
+func (p *Policy) BindPeriods(plan *Plan, req *Request) {
+	bound := 0
+	for i := range plan.Periods {
+		s := &plan.Periods[i]
 		s.At = slices.IndexFunc(plan.Checks, func(c leaky.Check) bool { return c.Fingerprint == s.Key })
-		if s.At >= 0 { // otherwise it has repeated a check that is bound already
-			plan.Periods = append(plan.Periods, s)
-			p.bindPeriod(plan, req, &plan.Periods[len(plan.Periods)-1], at)
+		if s.At < 0 { // it repeats a check that is bound already
+			continue
 		}
+		p.bindPeriod(plan, req, s)
+		if bound < i {
+			plan.Periods[bound] = *s
+		}
+		bound++
+	}
+	plan.Periods = plan.Periods[:bound]
+}
+
+// bindPeriod takes the period from the customer's name, or else from a new name, or else from the bucket's calendar.
+func (p *Policy) bindPeriod(plan *Plan, req *Request, s *PeriodStep) {
+	b := plan.Buckets[s.At]
+	known := p.findName(plan, b, s)
+	switch {
+	case s.Name != "":
+		p.Rename(plan, req, s, s.Name)
+	case s.needsName(b, req):
+		p.Rename(plan, req, s, p.newName(plan, req, s, known))
+	default:
+		label, end := p.periods[b.Index].Period(plan.countedAt, req.billingDay())
+		s.End = end
+		setPeriod(&plan.Checks[s.At], b.Period, label, end, plan.Now)
+		plan.waitWithin(s)
 	}
 }
 
-func (p *Policy) bindPeriod(plan *Plan, req *Request, s *PeriodStep, at time.Time) {
-	b, c, asked := plan.Buckets[s.At], &plan.Checks[s.At], int(*cmp.Or(req.BillingDay, new(int64)))
-	known := p.findName(plan, b, s, at)
-	if s.Name == "" {
-		day, zone := s.terms.calendar(b)
-		reported := b.Report && (!b.ofCaller || req.Caller.Account != "")
-		if !reported && day == 0 && zone == "" {
-			label, end := p.periods[b.Index].Period(at, asked)
-			s.End = end
-			setPeriod(c, b.Period, label, end, plan.Now)
-			return
-		}
-		f := names.Fields{Fingerprint: s.Key, Bucket: b.shape, Partition: c.Partition, AskedDay: asked, OwnLimit: names.NoLimit}
-		p.propose(b, &f, known, s.terms, at, plan.Now)
-		plan.remember(req, s, &f)
-		s.Name = f.Encode()
-		s.Proposed = (b.Period.IsMonth() || zone != "") && s.Name.Ends() > plan.Now.Unix() // otherwise there is no choice
-		plan.Proposes = plan.Proposes || s.Proposed
-	}
-	p.Rename(plan, req, s, s.Name)
-}
-
-// findName gives the step the record or the draft whose period contains the instant, if there is one. It returns
-// all records of the counter.
-func (p *Policy) findName(plan *Plan, b *Bucket, s *PeriodStep, at time.Time) []names.Name {
-	known, draft := plan.arrival.Names.Periods(s.Key), names.Name("")
-	if s.Name = p.Covering(b, known, at); s.Name == "" { // only now take a lock
+// findName gives the step the record or the draft of its period, if there is one. It returns all records of the counter.
+func (p *Policy) findName(plan *Plan, b *Bucket, s *PeriodStep) []names.Name {
+	known := plan.arrival.Names.Periods(s.Key)
+	s.Name = p.Covering(b, known, plan.countedAt)
+	var draft names.Name
+	if s.Name == "" { // only now take a lock
 		known, draft = plan.arrival.Names.WithDraft(s.Key, plan.Now.Unix())
-		s.Name = p.Covering(b, known, at)
+		s.Name = p.Covering(b, known, plan.countedAt)
 	}
-	if s.Recorded = s.Name != ""; !s.Recorded && draft != "" {
-		s.Name = p.Covering(b, []names.Name{draft}, at)
+	s.Recorded = s.Name != ""
+	if !s.Recorded && draft != "" {
+		s.Name = p.Covering(b, []names.Name{draft}, plan.countedAt)
 	}
 	return known
+}
+
+// needsName reports whether the customer is reported, or has its calendar from an override.
+func (s *PeriodStep) needsName(b *Bucket, req *Request) bool {
+	anonymous := b.ofCaller && req.Caller.Account == ""
+	if b.Report && !anonymous {
+		return true
+	}
+	day, zone := s.terms.calendar(b)
+	return day != 0 || zone != ""
+}
+
+// newName returns a name for the step's period. It marks the step as proposed if other nodes may have chosen another.
+func (p *Policy) newName(plan *Plan, req *Request, s *PeriodStep, known []names.Name) names.Name {
+	b := plan.Buckets[s.At]
+	f := names.Fields{Fingerprint: s.Key, Bucket: b.shape, Partition: plan.Checks[s.At].Partition, AskedDay: req.billingDay(), OwnLimit: names.NoLimit}
+	p.propose(b, &f, known, s.terms, plan.countedAt, plan.Now)
+	plan.remember(req, s, &f)
+	hasChoice := b.Period.IsMonth() || f.Zone != ""
+	if hasChoice && f.Ends > plan.Now.Unix() {
+		s.Proposed = true
+		plan.Proposes = true
+	}
+	return f.Encode()
+}
+
+// billingDay returns the request's billing day, or 0.
+func (r *Request) billingDay() int {
+	if r.BillingDay == nil {
+		return 0
+	}
+	return int(*r.BillingDay)
 }
 
 // Covering returns the first of a counter's names whose period contains the instant, or "".
@@ -186,13 +227,23 @@ func (p *Policy) Alternative(proposed names.Name, i int) names.Name {
 // period, so its rule has a later end until [Plan.Conclude].
 func (p *Policy) Rename(plan *Plan, req *Request, s *PeriodStep, n names.Name) {
 	b, c := plan.Buckets[s.At], &plan.Checks[s.At]
-	if b.Report && (req.Known || !plan.Action.Takes()) {
-		if in := req.brings(b); in.ownLimit == names.NoLimit && req.Caller.Flags == nil {
-			c.Rule = b.ruleFor(ClaimOf(n).brought(), s.terms, nil).Rule
-		}
+	if b.Report && req.usesRemembered(b, plan.Action) {
+		c.Rule = b.ruleFor(ClaimOf(n).brought(), s.terms, nil).Rule
 	}
-	s.Name, s.End, c.Fingerprint = n, time.Unix(p.Ends(b, n), 0), s.Key
+	s.Name = n
+	s.End = time.Unix(p.Ends(b, n), 0)
+	c.Fingerprint = s.Key
 	setPeriod(c, b.Period, time.Unix(n.Label(), 0), s.End.Add(b.kept()), plan.Now)
+	plan.waitWithin(s)
+}
+
+// usesRemembered reports whether the request leaves its limit to the name. An API server's take never does.
+func (r *Request) usesRemembered(b *Bucket, action leaky.Action) bool {
+	if action.Takes() && !r.Known {
+		return false
+	}
+	_, hasOwn := r.OwnLimit(b)
+	return !hasOwn && r.Caller.Flags == nil
 }
 
 // kept returns how long the bucket's counts stay after their period.
@@ -216,7 +267,8 @@ func (p *Plan) Record(req *Request, s *PeriodStep) (_ names.Name, expires time.T
 	b, was := p.Buckets[s.At], s.Name.Fields()
 	f := was
 	p.remember(req, s, &f)
-	if s.Recorded && f == was || !s.End.After(p.Now) {
+	isCurrent := s.Recorded && f == was
+	if isCurrent || !s.End.After(p.Now) {
 		return "", time.Time{}
 	}
 	return f.Encode(), time.Unix(f.Ends, 0).Add(b.Period.Length() + calendar.LongestShift)
@@ -228,11 +280,11 @@ func (p *Plan) remember(req *Request, s *PeriodStep, f *names.Fields) {
 	if !b.Report {
 		return
 	}
-	if in := req.brings(b); p.Action.Takes() && !req.Known {
-		f.OwnLimit, f.Flag, f.AskedDay = in.ownLimit, "", cmp.Or(int(*cmp.Or(req.BillingDay, new(int64))), f.AskedDay)
-		if best := b.bestFlag(in.flags, nil); best != nil {
-			f.Flag = best.Flag
-		}
+	if p.Action.Takes() && !req.Known {
+		claim := req.Claim(b)
+		f.OwnLimit = claim.ownLimit
+		f.Flag = claim.flag
+		f.AskedDay = cmp.Or(req.billingDay(), f.AskedDay)
 	}
 	if p.Action.Takes() || f.Limit == 0 {
 		f.Limit = p.Checks[s.At].Rule.Limit()
@@ -244,7 +296,8 @@ func (p *Plan) remember(req *Request, s *PeriodStep, f *names.Fields) {
 
 // setPeriod directs a check to the counter of a period, see [calendar.Timeline].
 func setPeriod(c *leaky.Check, of calendar.Period, label, end, now time.Time) {
-	if of.Zoned() || c.Rule.Brief() && end.Equal(label) { // a reported counter has a later end
+	dropsEarlier := c.Rule.Brief() && end.Equal(label) // a reported counter has a later end
+	if of.Zoned() || dropsEarlier {
 		c.InZone(label)
 	}
 	c.InRenamedPeriod(label, end, now)

@@ -31,13 +31,14 @@ type Plan struct {
 
 	Waits        bool          // some checks wait for a turn
 	Carriers     []leaky.Check // to peek at first; they bring the spent shares of other plans along
-	Proposes     bool          // one of them is Proposed
+	Proposes     bool          // one of the Periods is Proposed
 	BlockedUntil int64         // in Unix nanoseconds, if an operator has blocked a param
 
-	arrival Arrival
-	terms   terms     // of all checks
-	matches []match   // of a path
-	priced  []*Bucket // whose cost is that of a route
+	arrival   Arrival
+	countedAt time.Time // chooses the periods, see [CountedAt]
+	terms     terms     // of all checks
+	matches   []match   // of a path
+	priced    []*Bucket // whose cost is that of a route
 }
 
 // HasRouteCost reports whether a route has given the bucket its cost.

@@ -22,43 +22,48 @@ func (p *Policy) PlanSteps(plan *Plan, keys Keys, req *Request, in Arrival) erro
 	if err := p.BeginSteps(plan, keys, req, in); err != nil {
 		return err
 	}
-	return p.FinishSteps(plan, keys, req)
+	p.BindPeriods(plan, req)
+	return nil
 }
 
-// BeginSteps is the first half of [Policy.PlanSteps], which finds the checks. Between the halves, a batch can
-// call [Plan.Prefetch] for all its plans.
+// BeginSteps is [Policy.PlanSteps] without [Policy.BindPeriods]. It finds all errors of a request.
 func (p *Policy) BeginSteps(plan *Plan, keys Keys, req *Request, in Arrival) error {
-	if plan.arrival = in; in.Target == "" {
-		return p.Plan(plan, keys, req)
+	plan.arrival = in
+	proxied := in.Target != ""
+	var err error
+	if proxied {
+		err = p.PlanPath(plan, keys, req, in.Method, in.Target)
+	} else {
+		err = p.Plan(plan, keys, req)
 	}
-	err := p.PlanPath(plan, keys, req, in.Method, in.Target)
-	if err == nil {
+	if err != nil {
+		return err
+	}
+	if proxied {
 		plan.warnOfProxy()
 	}
-	return err
-}
-
-// Prefetch starts to load what [Policy.FinishSteps] will look up into the processor's cache.
-func (p *Plan) Prefetch() {
-	for i := range p.Periods {
-		p.arrival.Names.Prefetch(p.Periods[i].Key)
-	}
-}
-
-// FinishSteps is the second half of [Policy.PlanSteps], which binds the checks to periods and slots.
-func (p *Policy) FinishSteps(plan *Plan, keys Keys, req *Request) error {
-	if !plan.Extended && !plan.Waits && req.Hold == "" && req.ReservedAt == "" && !plan.Action.Adjusts() {
+	settles := plan.Action.Adjusts() || req.Hold != "" || req.ReservedAt != ""
+	if !settles && !plan.Extended && !plan.Waits {
 		return nil
 	}
-	at, err := CountedAt(plan.Action, req.ReservedAt, plan.now())
-	if err == nil {
-		err = plan.bindSlots(keys, req.Hold, plan.arrival.Target != "")
-		p.bindPeriods(plan, req, at)
+	if plan.countedAt, err = CountedAt(plan.Action, req.ReservedAt, plan.now()); err != nil {
+		return err
 	}
-	if err == nil && plan.Waits {
-		err = plan.lineUp()
+	if err := plan.bindSlots(keys, req.Hold, proxied); err != nil {
+		return err
 	}
-	return err
+	if plan.Waits {
+		return plan.lineUp()
+	}
+	return nil
+}
+
+// FinishSteps calls [Policy.BindPeriods], and returns nil.
+//
+// Deprecated: Use BindPeriods.
+func (p *Policy) FinishSteps(plan *Plan, _ Keys, req *Request) error {
+	p.BindPeriods(plan, req)
+	return nil
 }
 
 // CountedAt returns the instant whose periods an action counts in: that of its reservation, or else now.

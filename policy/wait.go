@@ -1,6 +1,7 @@
 package policy
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -38,9 +39,7 @@ func LineUp(checks []leaky.Check, ends func(i int) time.Duration) (misfit int) {
 
 // lineUp makes the plan of a request that can wait take all its turns, or none.
 func (p *Plan) lineUp() error {
-	misfit := LineUp(p.Checks, func(i int) time.Duration {
-		return p.Periods[slices.IndexFunc(p.Periods, func(s PeriodStep) bool { return s.At == i })].End.Sub(p.Now)
-	})
+	misfit := LineUp(p.Checks, func(int) time.Duration { return math.MaxInt64 }) // periods have no end yet, see waitWithin
 	if misfit >= 0 {
 		return fieldErrorf("can_wait", "the bucket %q could be exceeded when the request goes ahead; combine a bucket with wait only with periods, "+
 			"and with others that have wait and the same first part of the key", p.Buckets[misfit].Name)
@@ -49,4 +48,15 @@ func (p *Plan) lineUp() error {
 		p.Action = leaky.TakeAll
 	}
 	return nil
+}
+
+// waitWithin keeps a request from waiting for a turn beyond the end of a period that it counts in.
+func (p *Plan) waitWithin(s *PeriodStep) {
+	if !p.Waits || p.Checks[s.At].Shadow {
+		return
+	}
+	longest := max(s.End.Sub(p.Now)-time.Millisecond, 1)
+	for i := range p.Checks {
+		p.Checks[i].Wait = min(p.Checks[i].Wait, longest)
+	}
 }

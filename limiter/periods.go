@@ -1,0 +1,92 @@
+package limiter
+
+// Each period of a customer has a counter of its own, so all nodes must find the same one. If they did not, the
+// customer would have its limit twice. Four mechanisms see to that. Stored counts depend on each of them.
+//
+//  1. The end in the fingerprint. The asking node computes the end of the period from the bucket's calendar, and mixes
+//     it into the check's fingerprint, see [leaky.Check.InPeriod]. The next period is simply another counter, and nothing is
+//     ever reset. The holder learns only the time that is left. A plain period needs nothing else.
+//
+//  2. Aliases of zones. Two zone databases can disagree about that end by an hour. So a check in a zone also carries its
+//     fingerprint without the end. A holder that lacks the counter tries the neighbouring ends, see [leaky.Zoned].
+//
+//  3. Edited calendars. A new zone or start in the policy would move the end, and so refill everybody. Instead the
+//     running period keeps its former end as its label in the fingerprint, and only ends at another time. Nodes exchange
+//     the history of these edits off the path of requests, see calendars.go and package calendar.
+//
+//  4. Names with proposals. A billing day, or the zone of an override, belongs to one customer and can change at any time.
+//     So the first request of a period fixes its label and end in a name, a record that every node has, see package
+//     names. weir does so in reported buckets, and where an override sets the calendar. Two nodes can get a customer's
+//     first requests at once, with different billing days. So a node that knows no name proposes one to the owner of the
+//     counter's partition, and the first proposal wins. That costs at most one round trip for each customer, period and node.
+//
+// The name, if there is one, or else the edited calendar gives the label. The label gives the fingerprint, and the holder
+// tries its aliases.
+
+import (
+	"context"
+
+	"weir/internal/fair"
+	"weir/internal/names"
+	"weir/policy"
+)
+
+// resolvePeriods directs each check that has a period to the counter of the period in which it counts.
+func (l *Limiter) resolvePeriods(ctx context.Context, p *inForce, items []*Item) {
+	for _, item := range items {
+		item.plan.Prefetch()
+	}
+	var undecided []periodOf
+	for i, item := range items {
+		fair.Yield(i)
+		p.BindPeriods(&item.plan, item.Request)
+		if item.plan.Proposes {
+			undecided = item.appendProposed(undecided)
+		}
+	}
+	if len(undecided) > 0 {
+		l.agreeOnPeriods(ctx, p, undecided)
+	}
+}
+
+// periodOf is one period of a request.
+type periodOf struct {
+	item *Item
+	step *policy.PeriodStep
+}
+
+func (i *Item) appendProposed(dst []periodOf) []periodOf {
+	for n := range i.plan.Periods {
+		if s := &i.plan.Periods[n]; s.Proposed {
+			dst = append(dst, periodOf{i, s})
+		}
+	}
+	return dst
+}
+
+// agreeOnPeriods replaces proposed periods by the choice of their owners.
+func (l *Limiter) agreeOnPeriods(ctx context.Context, p *inForce, periods []periodOf) {
+	list := make([]proposal, len(periods))
+	for i, of := range periods {
+		list[i] = proposal{Name: []byte(of.step.Name), Counts: of.item.counts()}
+	}
+	l.propose(ctx, p, list)
+	for i, of := range periods {
+		p.Rename(&of.item.plan, of.item.Request, of.step, names.Name(list[i].Name))
+	}
+}
+
+// endPeriods cuts the waits in the request's outcomes to the ends of their periods. The holder of a reported counter was
+// told a later end, so that it keeps the count for the usage list.
+func (i *Item) endPeriods() {
+	for n := range i.plan.Periods {
+		s := &i.plan.Periods[n]
+		if s.Name == "" {
+			continue
+		}
+		left := i.plan.Conclude(s)
+		o := &i.txn.Outcomes[s.At]
+		o.ResetAfter = min(o.ResetAfter, left)
+		o.RetryAfter = min(o.RetryAfter, left)
+	}
+}

@@ -1,0 +1,91 @@
+package limiter
+
+import (
+	"context"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/txn"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// plan finds the checks of each request, with their limits and costs, and lists the valid requests in b.planned.
+// It asks no other node.
+func (l *Limiter) plan(p *inForce, b *Batch) {
+	b.planned = b.planned[:0]
+	for i := range b.items {
+		fair.Yield(i)
+		item := &b.items[i]
+		if item.Err == nil {
+			item.Err = l.planItem(p, item)
+		}
+		if item.Err == nil {
+			b.planned = append(b.planned, item)
+		}
+	}
+}
+
+func (l *Limiter) planItem(p *inForce, item *Item) error {
+	plan := &item.plan
+	if err := p.BeginSteps(plan, l.keys, item.Request, l.arrival(item.Method, item.Target)); err != nil {
+		return err
+	}
+	if item.Target != "" && plan.Extended {
+		if err := plan.FreeSlots(); err != nil {
+			return err
+		}
+	}
+	item.blocked = l.blockedFor(plan)
+	if item.blocked > 0 && item.Takes() { // a blocked caller spends nothing
+		plan.Checks = plan.Checks[:0]
+		plan.Buckets = plan.Buckets[:0]
+		plan.Periods = plan.Periods[:0]
+	}
+	return nil
+}
+
+func (l *Limiter) arrival(method, target string) policy.Arrival {
+	return policy.Arrival{Method: method, Target: target, Now: l.now, Overrides: &l.overrides.index, Names: &l.names}
+}
+
+// blockedFor returns for how long a block of the caller or of a param refuses the request.
+func (l *Limiter) blockedFor(plan *policy.Plan) time.Duration {
+	if plan.Action.Adjusts() { // a block does not forgive what the caller has used before
+		return 0
+	}
+	blocked := l.cluster.Blocked(plan.Caller)
+	if plan.BlockedUntil != 0 {
+		blocked = max(blocked, time.Unix(0, plan.BlockedUntil).Sub(plan.Now))
+	}
+	return blocked
+}
+
+// runPlans runs one transaction for each request, which gives each check its outcome.
+func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
+	b.txns = b.txns[:0]
+	b.carriers.Action = leaky.Peek
+	b.carriers.Checks = b.carriers.Checks[:0]
+	for _, item := range b.planned {
+		item.txn.Action = item.plan.Action
+		item.txn.Checks = item.plan.Checks
+		b.txns = append(b.txns, &item.txn)
+		b.carriers.Checks = append(b.carriers.Checks, item.plan.Carriers...)
+	}
+	if len(b.carriers.Checks) > 0 {
+		l.run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
+	}
+	l.run(ctx, p, txn.Options{}, b.txns...)
+	for _, item := range b.planned {
+		item.endPeriods()
+	}
+}
+
+// verdict returns the index of the check that refuses the request, or -1. It also sets the delay of a request that
+// waits for its turn.
+func (i *Item) verdict() (refusal int) {
+	if i.plan.Waits && i.blocked == 0 {
+		i.Decision.Delay = i.txn.Delay()
+	}
+	return refusalOf(&i.txn, i.plan.InOrder)
+}
