@@ -2,6 +2,7 @@ package replay
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -65,47 +66,23 @@ Convert each request to a line of JSON, for example with awk or jq:
   {"ts":"2026-03-02T09:00:01Z","request":{"client_ip":"192.0.2.1","method":"GET","uri":"/orders/7"}}`}
 }
 
-// guesses find the field for a flag by its value. Among several, the name decides.
-var guesses = []struct {
-	flag            string
-	fits            func(value string) bool
-	likely, foreign *regexp.Regexp
-}{
-	{"time", isRecentTime, regexp.MustCompile(`(?i)start|time|^ts$`), regexp.MustCompile(`(?i)byte|size|id$`)},
-	{"method", regexp.MustCompile(`^` + methods + `( |$)`).MatchString, regexp.MustCompile(`(?i)method|verb`), regexp.MustCompile(`(?i)allow`)},
-	{"path", regexp.MustCompile(`^(` + methods + ` )?(/|https?://)`).MatchString, regexp.MustCompile(`(?i)ur[il]|path`), regexp.MustCompile(`(?i)refer|origin$|upstream|file|route`)},
-	{"address", isAddressList, regexp.MustCompile(`(?i)client|remote|forward`), regexp.MustCompile(`(?i)upstream|server|local|backend|target|host$`)},
-}
-
-const methods = `(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)`
-
-func isRecentTime(value string) bool {
-	t, ok := parseTime(value)
-	return ok && t.Year() >= 2001 && t.Year() <= 2095
-}
-
 // advise lists the fields, and proposes flags.
 func (m *missingFields) advise() advice {
-	names, values := m.columns, m.values
+	names, values, list := m.columns, m.values, ""
 	if m.object != nil {
-		names, values = flatten(m.object)
+		names, values, list = flatten(m.object)
 	}
-	a, flags := advice{worth: 1}, ""
+	found, flags := map[string]string{}, ""
 	for _, g := range guesses {
-		best, bestScore := "FIELD", 0
-		for i, name := range names {
-			score := 2
-			if g.foreign.MatchString(name) {
-				score = 1
-			} else if g.likely.MatchString(name) {
-				score = 3
-			}
-			if score > bestScore && name != "" && printable(name) == name && g.fits(values[i]) {
-				best, bestScore = name, score
-			}
+		name := "FIELD"
+		if i := g.best(names, values); i >= 0 {
+			name, found[g.flag] = names[i], values[i]
 		}
-		flags += fmt.Sprintf(" --%s-field %s", g.flag, shellWord(best))
-		a.worth += min(bestScore, 1)
+		flags += fmt.Sprintf(" --%s-field %s", g.flag, shellWord(name))
+	}
+	if list != "" && found["path"] == "" {
+		filter := fmt.Sprintf(".[%q][]", list)
+		return advice{worth: 2, text: fmt.Sprintf("the field %s holds a list of objects\nGive each a line of its own: jq -c %s FILE", printable(list), shellWord(filter))}
 	}
 	if slices.Contains(names, "request_time") { // nginx
 		flags += " --duration-field request_time"
@@ -117,8 +94,30 @@ func (m *missingFields) advise() advice {
 	if len(names) > maxListed {
 		listed = append(listed, "…")
 	}
-	a.text = fmt.Sprintf("%v\nIts fields are: %s\nTry:%s", m, strings.Join(listed, ", "), flags)
-	return a
+	text := fmt.Sprintf("%v\nIts fields are: %s\nTry:%s%s", m, strings.Join(listed, ", "), flags, sampleRequest(found))
+	return advice{worth: 1 + len(found), text: text}
+}
+
+// sampleRequest shows the request that the proposed fields make, by which a reader can see a wrong one. It is empty if
+// one is missing. It leaves out the query, which may hold a secret.
+func sampleRequest(found map[string]string) string {
+	r := record{entry: entry{method: found["method"], target: found["path"]}}
+	at, ok := parseTime(found["time"])
+	if !ok || r.method == "" || r.target == "" {
+		return ""
+	}
+	if r.method == r.target {
+		r.setRequest(r.method)
+	}
+	if !strings.HasPrefix(r.target, "/") {
+		r.splitURL()
+	}
+	path, _, _ := strings.Cut(r.target, "?")
+	text := fmt.Sprintf("%.20s %.200s", r.method, path)
+	if address := found["address"]; address != "" {
+		text += " from " + lastOf(address)
+	}
+	return "\nWith these, the line is: " + printable(text) + " at " + at.UTC().Format("2006-01-02 15:04:05 UTC")
 }
 
 var plainWord = regexp.MustCompile(`^[\w@./:-]+$`)
@@ -130,8 +129,11 @@ func shellWord(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
+var listOfObjects = regexp.MustCompile(`^\s*:\s*\[\s*\{`)
+
 // flatten returns the fields of a valid JSON object, with names as the flags take them. It leaves out long names.
-func flatten(object []byte) (names, values []string) {
+// list is the first field at the top that holds a list of objects.
+func flatten(object []byte) (names, values []string, list string) {
 	d := jsontext.NewDecoder(bytes.NewBuffer(object), lenient...)
 	var walk func(prefix string)
 	walk = func(prefix string) {
@@ -144,11 +146,15 @@ func flatten(object []byte) (names, values []string) {
 				walk(name + ".")
 			default:
 				var f field
+				start := d.InputOffset()
 				f.read(d)
+				if prefix == "" && listOfObjects.Match(object[start:d.InputOffset()]) {
+					list = cmp.Or(list, name)
+				}
 				names, values = append(names, name), append(values, f.value)
 			}
 		}
 	}
 	walk("")
-	return names, values
+	return names, values, list
 }

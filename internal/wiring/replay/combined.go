@@ -21,7 +21,7 @@ func readCombined(_ *parser, r *record, line string) error {
 	client := strings.TrimSpace(head[:bracket])
 	request, rest, ok := cutRequest(rest)
 	if !ok {
-		return errCut
+		return whyNoRequest(head[bracket+1:])
 	}
 	r.stamp = head[bracket+1:]
 	r.setRequest(request)
@@ -35,6 +35,14 @@ func readCombined(_ *parser, r *record, line string) error {
 		r.setTail(strings.TrimSpace(tail))
 	}
 	return nil
+}
+
+// whyNoRequest returns the error for a line that has no whole request after this text in brackets.
+func whyNoRequest(bracketed string) error {
+	if _, isTime := parseTime(bracketed); isTime {
+		return errCut
+	}
+	return errFormat
 }
 
 // cutRequest cuts text at the quote before the status. Not all servers escape other quotes.

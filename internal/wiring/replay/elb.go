@@ -25,6 +25,9 @@ func readELB(p *parser, r *record, line string) error {
 		return errFormat
 	}
 	request, rest, ok := strings.Cut(rest, `" "`)
+	if !ok { // early lines of the Classic one end with the request
+		request, ok = strings.CutSuffix(request, `"`)
+	}
 	if !ok {
 		return errCut
 	}

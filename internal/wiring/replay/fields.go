@@ -107,8 +107,8 @@ func (p *parser) readFields(r *record) error {
 	if date := first(s.date); date != "" && strings.IndexByte(r.stamp, ':') == 2 {
 		r.stamp = date + "T" + r.stamp
 	}
-	if strings.ContainsAny(r.forwarded, "+%") {
-		r.forwarded = encodedSpaces.Replace(r.forwarded)
+	if strings.ContainsAny(r.forwarded, `+%\`) {
+		r.forwarded = listEscapes.Replace(r.forwarded)
 	}
 	r.mayBeEnd = !s.arrival
 	text, unit := first(s.duration), s.unit
@@ -127,8 +127,8 @@ func (p *parser) readFields(r *record) error {
 	return p.readParamsAndCosts(&r.entry)
 }
 
-// encodedSpaces are those of IIS and CloudFront.
-var encodedSpaces = strings.NewReplacer("+", " ", "%20", " ")
+// listEscapes are the ways in which IIS and CloudFront write the separators of a list.
+var listEscapes = strings.NewReplacer("+", " ", "%20", " ", "%2520", " ", `\x20`, " ", "%2C", ",")
 
 func (p *parser) readParamsAndCosts(e *entry) error {
 	for name, field := range p.Params {

@@ -37,6 +37,9 @@ var samples = map[string]struct{ log, at, host string }{
 	"Istio":             {istio, "250ms", "example.org"},
 	"ALB":               {alb, "250ms", "example.org"},
 	"Classic ELB":       {`2026-01-01T00:00:00.250000Z lb 192.0.2.1:4711 - -1 -1 -1 503 0 0 0 "GET http://example.org:80/a HTTP/1.1" "x" - -`, "250ms", "example.org"},
+	"early Classic ELB": {`2026-01-01T00:00:00.250000Z lb 192.0.2.1:4711 10.0.0.5:80 0.1 0.1 0.1 200 200 0 31 "GET http://example.org:80/a HTTP/1.1"`, "250ms", "example.org"},
+	"JSON after a host": {`2026-02-02T00:00:00.1+00:00 198.51.100.9  { "ts": 1767225600, "request": { "client_ip": "192.0.2.1", "method": "GET", "uri": "/a" } }`, "0s", ""},
+	"JSON after a tag":  {`[info]{"ts":1767225600,"request":{"client_ip":"192.0.2.1","method":"GET","uri":"/a"}}`, "0s", ""},
 	"HAProxy":           {haproxy + `"GET /a HTTP/1.1"`, "250ms", ""},
 	"HAProxy captures":  {haproxy + `{x y/1.0|example.org} {text/html} "GET /a HTTP/1.1" 0/0000/0/0/0 example.org/TLSv1.3/X`, "250ms", "example.org"},
 	"HAProxy cut":       {haproxy + `"GET https://example.org/a?q=xxx`, "250ms", "example.org"},
@@ -231,16 +234,43 @@ Convert each request to a line of JSON, for example with awk or jq:
 		"starting\n" + `{"message":"ready"}` + "\n" + `web | {"size":5,"at":"2026-01-01T00:00:00Z","upstream":"10.0.0.5:80","referer":"http://a/","http":{"verb":"GET","the url":"/a"},"peer":"::1","message":"done","\u001b":1}`: start +
 			`3: no time, method or path in the known fields
 Its fields are: size, at, upstream, referer, http.verb, http.the url, peer, message, "\x1b"
-Try: --time-field at --method-field http.verb --path-field 'http.the url' --address-field peer`,
+Try: --time-field at --method-field http.verb --path-field 'http.the url' --address-field peer
+With these, the line is: GET /a from ::1 at 2026-01-01 00:00:00 UTC`,
 		`{"time_local":"01/Jan/2026:00:00:00 +0000","request":"GET /a HTTP/1.1","remote_addr":"::1","request_time":"0.020"}`: start +
 			`1: no time, method or path in the known fields
 Its fields are: time_local, request, remote_addr, request_time
-Try: --time-field time_local --method-field request --path-field request --address-field remote_addr --duration-field request_time`,
+Try: --time-field time_local --method-field request --path-field request --address-field remote_addr --duration-field request_time
+With these, the line is: GET /a from ::1 at 2026-01-01 00:00:00 UTC`,
 		`{"ts":1767225600,"p":"/a"}`: start + `1: no method or path in the known fields
 Its fields are: ts, p
-Try: --time-field ts --method-field FIELD --path-field p --address-field FIELD`,
+Try: --time-field ts --method-field FIELD --path-field FIELD --address-field FIELD`,
+		`{"service":{"path":"/backend","created_at":1700000000},"upstream_uri":"/backend/a","request":{"method":"POST","url":"https://example.org/a","uri":"/a?key=1"},"client_ip":"192.0.2.7","started_at":1767225600000}`: start +
+			`1: no time in the known fields
+Its fields are: service.path, service.created_at, upstream_uri, request.method, request.url, request.uri, client_ip, started_at
+Try: --time-field started_at --method-field request.method --path-field request.uri --address-field client_ip
+With these, the line is: POST /a from 192.0.2.7 at 2026-01-01 00:00:00 UTC`,
+		`lb[7]: {"qs":"1700000000","meth":"POST","date":1767225600.1,"path":"/a","serverIP":"10.0.0.5","s-ip":"10.0.0.5","via":"10.0.0.6"}`: start +
+			`1: no time or method in the known fields
+Its fields are: qs, meth, date, path, serverIP, s-ip, via
+Try: --time-field date --method-field meth --path-field path --address-field FIELD
+With these, the line is: POST /a at 2026-01-01 00:00:00 UTC`,
+		`{"records":[{"time":"2026-01-01T00:00:00Z"}]}`: start + `1: the field records holds a list of objects
+Give each a line of its own: jq -c '.["records"][]' FILE`,
+		"2026-01-01\t00:00:01\tFRA1\t400\t192.0.2.7\tPOST\t/a": start + `1: columns as in the logs of CloudFront or IIS, but no line with #Fields names them; ` +
+			`put that line of the original file first`,
+		"#Fields: date time c-ip\n2026-01-01 00:00:01 192.0.2.7 POST /a": start + `2: 5 columns, but #Fields names 3`,
+		`[01/Jan/2026:00:00:01 +0000] - 200 200 - POST https example.org "/a" [Client 192.0.2.7] [Sent-to 10.0.0.5] "curl/8" "-"`: start + `1: not in a known format
+Convert each request to a line of JSON, for example with awk or jq:
+  {"ts":"2026-03-02T09:00:01Z","request":{"client_ip":"192.0.2.1","method":"GET","uri":"/orders/7"}}`,
 	} {
 		same(t, summary(oneBucket(t, "limit: 1, window: 1m"), log), want)
+	}
+}
+
+func TestReadsEscapedListsOfAddresses(t *testing.T) {
+	for _, separator := range []string{",+", ",%20", ",%2520", `,\x20`, "%2C%20"} {
+		log := "#Fields: date time c-ip cs-method cs-uri-stem x-forwarded-for\n2026-01-01\t00:00:01\t10.0.0.9\tGET\t/a\t203.0.113.4" + separator + "192.0.2.7"
+		same(t, readAll(newParser(Format{ForwardedFor: true}), log), "[1s GET /a 192.0.2.7 <>] []")
 	}
 }
 

@@ -138,7 +138,7 @@ func (p *parser) read(r *record, line []byte, wrappers int) error {
 	if object, ok := trailingJSON(trimmed); ok {
 		return p.readJSON(r, object, wrappers-1)
 	}
-	return errFormat
+	return p.whyNoColumns(text)
 }
 
 func notInMethod(c rune) bool {

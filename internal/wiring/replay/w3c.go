@@ -1,6 +1,8 @@
 package replay
 
 import (
+	"errors"
+	"fmt"
 	"regexp"
 	"strings"
 )
@@ -34,6 +36,22 @@ func readW3C(p *parser, r *record, line string) error {
 		missing.columns, missing.values = p.columns, values
 	}
 	return err
+}
+
+var (
+	columnsStart = regexp.MustCompile(`^\d{4}-\d\d-\d\d(\t\d\d:\d\d:\d\d\t| \d\d:\d\d:\d\d (\S+ )*[\da-f]*[.:][\da-f.:]+ ` + methods + ` /)`)
+	errNoFields  = errors.New("columns as in the logs of CloudFront or IIS, but no line with #Fields names them; put that line of the original file first")
+)
+
+// whyNoColumns returns the error for a line that no format reads.
+func (p *parser) whyNoColumns(line string) error {
+	switch {
+	case !columnsStart.MatchString(line):
+		return errFormat
+	case len(p.columns) == 0:
+		return errNoFields
+	}
+	return fmt.Errorf("%d columns, but #Fields names %d", len(splitColumns(line)), len(p.columns))
 }
 
 var columnPattern = regexp.MustCompile(`"(?:[^"]|"")*"|\S+`)

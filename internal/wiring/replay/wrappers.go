@@ -145,13 +145,19 @@ func (p *parser) readEnvelope(r *record, wrappers int) error {
 	return errNoEnvelope
 }
 
+var objectStart = regexp.MustCompile(`\{\s*"`)
+
 // trailingJSON returns the object after an unknown prefix. In Caddy's console format, the prefix has two
 // of its fields: time, level, logger and message are separated by tabs.
 func trailingJSON(line []byte) ([]byte, bool) {
-	start := bytes.Index(line, []byte(`{"`))
-	if start < 1 || line[len(line)-1] != '}' || line[start-1] != ' ' && line[start-1] != '\t' {
+	if line[len(line)-1] != '}' {
 		return nil, false
 	}
+	at := objectStart.FindIndex(line)
+	if at == nil {
+		return nil, false
+	}
+	start := at[0]
 	if words := bytes.SplitN(line[:start], []byte("\t"), 6); len(words) == 5 {
 		stamp, _ := jsontext.AppendQuote(nil, words[0]) // replaces invalid UTF-8
 		logger, _ := jsontext.AppendQuote(nil, words[2])
