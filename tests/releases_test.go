@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -23,7 +24,7 @@ import (
 	"weir/internal/wiring/program"
 )
 
-// For each release, testdata/releases has a snapshot that its binary wrote, and the answers that it
+// For each release, testdata/releases has the files that its binary wrote, and the answers that it
 // gave after loading it. The tests stop the clock at the time of the snapshot, so its periods never end.
 // To add a release:
 //
@@ -38,6 +39,9 @@ type stored struct {
 	samples []sample
 	format  uint32 // of the snapshot
 	tallies bool   // the release has periods and slots, and its answers have "used" and "debt"
+
+	overrides []string // set before the samples
+	changes   []sample // spent after the snapshot; a release with these also has FILE.changes and FILE.records
 }
 
 // sample is a request. The release got it with the further fields in spend.
@@ -141,6 +145,10 @@ var storedBy = map[string]stored{
 	"5868e96": {format: 2, samples: firstSamples},
 	"1cf5206": {format: 2, buckets: secondBuckets, domain: secondDomain, samples: secondSamples},
 	"5671c91": {format: 3, buckets: thirdBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: thirdSamples, tallies: true},
+	"04d4559": {
+		format: 3, buckets: fourthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fourthSamples, tallies: true,
+		overrides: fourthOverrides, changes: fourthChanges,
+	},
 }
 
 // A node finds spent units only under the same fingerprint in the same partition, so this test also
@@ -154,7 +162,9 @@ func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
 				s.record(t, data)
 			}
 			dir, snapshot := s.files(t, "2d"), nodetest.ReadFile(t, data+".snapshot")
-			putFile(t, dir+"/snapshot", snapshot)
+			for _, suffix := range s.suffixes() {
+				putFile(t, dir+"/snapshot"+suffix, nodetest.ReadFile(t, data+".snapshot"+suffix))
+			}
 			const formatAt, wallClockAt = 8, 36 // see package snapshot
 			if format := binary.BigEndian.Uint32([]byte(snapshot[formatAt:])); format != s.format {
 				t.Fatalf("the snapshot has format %d, want %d", format, s.format)
@@ -167,13 +177,17 @@ func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
 				}
 			}).Nodes[0]
 			want := strings.Split(nodetest.ReadFile(t, data+".txt"), "\n")
+			samples := slices.Concat(s.samples, s.changes)
 			for i, got := range s.inspect(t, n.Self().Admin, n.EnvoyAddress()) {
-				same(t, s.samples[i].fields, got, want[i])
+				same(t, samples[i].fields, got, want[i])
+			}
+			if s.changes != nil {
+				expectLists(t, lists(t, n.Self().Admin), nodetest.ReadFile(t, data+".lists"))
 			}
 			if s.tallies {
 				receipts := strings.Split(strings.TrimSpace(nodetest.ReadFile(t, data+".receipts")), "\n")
 				for i, got := range s.settle(t, n.Self().HTTP, receipts) {
-					same(t, receipts[i], got, want[len(s.samples)+i])
+					same(t, receipts[i], got, want[len(samples)+i])
 				}
 			}
 		})
@@ -201,8 +215,21 @@ func TestChangedWindowRefillsNothingAcrossRestarts(t *testing.T) {
 	}
 }
 
+// policy returns the policy before its edit, with the window "1d", or after it.
 func (s stored) policy(window string) string {
-	return fmt.Sprintf(storedPolicy, window, s.routes) + s.buckets
+	text := fmt.Sprintf(storedPolicy, window, s.routes) + s.buckets
+	if window == "1d" {
+		return text
+	}
+	return editedCalendar.Replace(text)
+}
+
+// suffixes returns those of the files that the release has saved.
+func (s stored) suffixes() []string {
+	if s.changes == nil {
+		return []string{""}
+	}
+	return []string{"", ".changes", ".records"}
 }
 
 // files returns a directory with the configuration of a node.
@@ -235,7 +262,7 @@ func (s stored) state(answer string) (fields string) {
 
 // inspect returns a line with the state of each sample.
 func (s stored) inspect(t *testing.T, admin, envoy string) (lines []string) {
-	for _, sample := range s.samples {
+	for _, sample := range slices.Concat(s.samples, s.changes) {
 		line := sample.path
 		if sample.path == "envoy" {
 			lines = append(lines, fmt.Sprint(line, " remaining=", hitDescriptor(t, envoy, sample.fields)))
@@ -279,26 +306,44 @@ func (s stored) record(t *testing.T, data string) {
 	}
 	node := nodetest.Run(t, nil, flags...)
 	node.AwaitReady()
-	var receipts []string
-	for _, sample := range s.samples {
-		if sample.path == "envoy" {
-			hitDescriptor(t, envoy, sample.fields+sample.spend)
-		} else if receipt := sample.receipt(postFields(t, api, sample.path, sample.fields+sample.spend)); receipt != "" {
-			receipts = append(receipts, receipt)
-		}
+	for _, override := range s.overrides {
+		postFields(t, admin, "overrides?by=ann", override)
 	}
+	receipts := spendSamples(t, api, envoy, s.samples)
 	postFields(t, admin, "block", `"caller":{"account":"blocked"},"for":"9h","reason":"spam"`)
 	putFile(t, dir+"/policy.yaml", s.policy("2d"))
 	postFields(t, admin, "policy/reload", "")
 	if err := node.Cmd.Process.Signal(syscall.SIGTERM); err != nil || node.Wait() != 0 {
 		t.Fatal("the node did not stop cleanly:", err)
 	}
-	putFile(t, data+".snapshot", nodetest.ReadFile(t, dir+"/snapshot"))
+	if s.changes != nil {
+		node = nodetest.Run(t, nil, flags...)
+		node.AwaitReady()
+		receipts = append(receipts, s.recordChanges(t, node, api, admin)...)
+	}
+	for _, suffix := range s.suffixes() {
+		putFile(t, data+".snapshot"+suffix, nodetest.ReadFile(t, dir+"/snapshot"+suffix))
+	}
 	nodetest.Run(t, nil, flags...).AwaitReady()
+	if s.changes != nil {
+		putFile(t, data+".lists", lists(t, admin))
+	}
 	putFile(t, data+".txt", strings.Join(append(s.inspect(t, admin, envoy), s.settle(t, api, receipts)...), "\n")+"\n")
 	if s.tallies {
 		putFile(t, data+".receipts", strings.Join(receipts, "\n")+"\n")
 	}
+}
+
+// spendSamples sends the samples, and returns the receipts.
+func spendSamples(t *testing.T, api, envoy string, samples []sample) (receipts []string) {
+	for _, sample := range samples {
+		if sample.path == "envoy" {
+			hitDescriptor(t, envoy, sample.fields+sample.spend)
+		} else if receipt := sample.receipt(postFields(t, api, sample.path, sample.fields+sample.spend)); receipt != "" {
+			receipts = append(receipts, receipt)
+		}
+	}
+	return receipts
 }
 
 func postFields(t *testing.T, address, path, fields string) string {

@@ -152,9 +152,13 @@ type ledger struct {
 
 // newLedger starts a node of each version, and spends units.
 func newLedger(t *testing.T, versions ...version) *ledger {
-	day := distantDay()
+	day, rules := distantDay(), quotaRules
+	spans := !slices.ContainsFunc(versions, func(v version) bool { return !v.hasSpans() })
+	if spans {
+		rules += spanRules
+	}
 	l := &ledger{
-		fleet: newFleet(t, 0, "--policy", tempFile(t, "limits.yaml", fmt.Sprintf(quotaRules, day))),
+		fleet: newFleet(t, 0, "--policy", tempFile(t, "limits.yaml", fmt.Sprintf(rules, day))),
 		dir:   t.TempDir(), versions: map[int]string{},
 	}
 	add := func(bucket, more, action string, period bool) {
@@ -167,6 +171,11 @@ func newLedger(t *testing.T, versions ...version) *ledger {
 	add("owing", "", "charge", true)
 	add("window", "", "take", false)
 	add("running", "", "take", false)
+	if spans {
+		add("reported", "", "take", true)
+		add("fixed", "", "take", true)
+		add("rolling", "", "take", true)
+	}
 	l.kinds = append(l.kinds, &counters{
 		name: "check", path: "check", action: "take", period: true,
 		fields: `"checks":[{"key":"%d","cost":%d,"limit":1000000000,"period":"month","starts":` + strconv.Itoa(day) + `}]`,

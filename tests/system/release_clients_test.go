@@ -84,7 +84,7 @@ var (
 // with all its values, types and their members.
 func compareJavaScriptNames(t *testing.T, release, current version) {
 	old, dir := release.buildJavaScript(t), current.buildJavaScript(t)
-	var manifest struct{ Exports map[string]string }
+	var manifest struct{ Exports map[string]any }
 	if err := json.Unmarshal([]byte(nodetest.ReadFile(t, old+"/package.json")), &manifest); err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,11 @@ func compareJavaScriptNames(t *testing.T, release, current version) {
 	}
 	program := "type Has<Old extends New, New> = Old;\ntype Keys<T> = T extends unknown ? keyof T : never;\n"
 	for i, entry := range slices.Sorted(maps.Keys(manifest.Exports)) {
-		file := filepath.Join(old, manifest.Exports[entry])
+		target := manifest.Exports[entry]
+		if conditions, ok := target.(map[string]any); ok {
+			target = conditions["default"]
+		}
+		file := filepath.Join(old, fmt.Sprint(target))
 		program += fmt.Sprintf("import type * as Old%d from %q;\nimport type * as New%[1]d from %[3]q;\n", i, file, "weir-client"+entry[1:])
 		program += fmt.Sprintf("type Values%d = Has<keyof typeof Old%[1]d, keyof typeof New%[1]d>;\n", i)
 		for _, name := range exportedNames(t, strings.TrimSuffix(file, ".js")) {

@@ -15,15 +15,15 @@ import (
 )
 
 // Releases are commits. Nodes of the first one have another protocol. Periods, slots and the Python client
-// came with the third.
-const firstRelease, secondRelease, thirdRelease = "5868e96", "1cf5206", "5671c91"
+// came with the third; spans, records and the change log with the fourth.
+const firstRelease, secondRelease, thirdRelease, fourthRelease = "5868e96", "1cf5206", "5671c91", "04d4559"
 
 // version is a source tree with its binary.
 type version struct{ name, dir, binary string }
 
 func TestReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
-	for _, commit := range []string{firstRelease, secondRelease, thirdRelease} {
+	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old, current := buildRelease(t, commit), version{"current", absolute(t, "../.."), nodetest.Program(t)}
@@ -33,17 +33,24 @@ func TestReleasesKeepWorking(t *testing.T) {
 					test(t)
 				})
 			}
-			// The clusters come first, because they take longest.
+			// The clusters come first, because they take longest. scripts/soak repeats these with later releases.
+			if soaks := old.hasSpans() && os.Getenv("WEIR_TEST_ALL_MIXES") != ""; soaks || commit == thirdRelease {
+				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
+				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
+				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
+				run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
+			}
 			switch commit {
 			case secondRelease:
 				run("upgrade and back", func(t *testing.T) { upgradeAndGoBack(t, old, current) })
 				run("new policies", func(t *testing.T) { mixWith(t, old) })
 			case thirdRelease:
-				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
-				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
-				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
-				run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
+			case fourthRelease:
+				run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
+				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
+			}
+			if old.hasPrograms() {
 				run("Go program", func(t *testing.T) { runGoProgram(t, old, current) })
 				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 				run("Python", func(t *testing.T) { runPythonProgram(t, old, current) })
@@ -62,9 +69,12 @@ func TestReleasesKeepWorking(t *testing.T) {
 // testdata returns the path of a file that was written for the release.
 func (v version) testdata(extension string) string { return "testdata/releases/" + v.name + extension }
 
+// hasPrograms reports whether the release has a policy in testdata, and a program for each client.
+func (v version) hasPrograms() bool { return v.name != firstRelease && v.name != secondRelease }
+
 // startCurrentNode returns the URL of a current node with a stopped clock, for the programs of the release.
 func (v version) startCurrentNode(t *testing.T) string {
-	if v.name != thirdRelease {
+	if !v.hasPrograms() {
 		return "http://" + node(t)
 	}
 	rules := nodetest.ParsePolicy(t, nodetest.ReadFile(t, v.testdata(".yaml")))
@@ -118,7 +128,7 @@ func upgradeAndGoBack(t *testing.T, old, current version) {
 // runCommandsOf runs command lines of a release with the binary of v, against a current node.
 func (v version) runCommandsOf(t *testing.T, release version) {
 	rules := fleetRules
-	if release.name == thirdRelease {
+	if release.hasPrograms() {
 		rules = nodetest.ReadFile(t, release.testdata(".yaml"))
 	}
 	policy := tempFile(t, "policy.yaml", rules)

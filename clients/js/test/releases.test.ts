@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { Client } from "weir-client";
 import { fresh, nodes } from "./live.js";
 
-const releases = ["5868e96", "1cf5206", "5671c91"];
+const releases = ["5868e96", "1cf5206", "5671c91", "04d4559"];
 const root = "build/releases";
 
 /** Programs only pass values of these types, so they may become wider. All others must be assignable both ways. */
@@ -37,7 +37,8 @@ function comparison(dist: string, entry: string): string {
   const declared = [...text.matchAll(/^export (?:interface|type) (\w+)|^export (?:type )?\{ (.*) \}/gm)];
   const names = declared.flatMap(([, one, list]) => one ?? String(list).replaceAll("type ", "").split(", "));
   assert(names.length > 0);
-  const checks = names.flatMap((name) => {
+  const types = names.filter((name) => !all.some((text) => text.includes(`function ${name}(`))); // typeof compares the functions
+  const checks = types.flatMap((name) => {
     const generic = new RegExp(`(?:interface|type) ${name}<\\w+(?: extends (\\w+))?`).exec(all.join("\n"));
     const type = generic ? `${name}<${generic[1] ?? "unknown"}>` : name;
     const [old, now] = [`Old.${type}`, `New.${type}`];

@@ -1,0 +1,136 @@
+//go:build system
+
+package system
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"weir/internal/testkit/nodetest"
+)
+
+// spanRules continues quotaRules for clusters whose nodes all have release 0.4 or a later one.
+const spanRules = `  reported: {limit: 1_000_000_000, period: month, starts: %[1]d, counts: cost, key: [params.org], report: true}
+  fixed:    {limit: 1_000_000_000, fixed: 10h, counts: cost, key: [params.org]}
+  rolling:  {limit: 1_000_000_000, rolling: 10h, counts: cost, key: [params.org]}
+`
+
+// hasSpans reports whether v has fixed and rolling limits, overrides and usage.
+func (v version) hasSpans() bool { return v.name == fourthRelease || v.name == "current" }
+
+// mixWithRecords has each version start on the files of the other one, after a stop and after a kill. Each
+// must apply the other's overrides, and list the usage that both have counted.
+func mixWithRecords(t *testing.T, old, current version) {
+	l := newLedger(t, old, current, old)
+	l.override(1, "by-old", 7)
+	l.override(2, "by-current", 8)
+	l.giveBack()
+
+	l.note("node 1 leaves")
+	l.leave(1)
+	l.restart(1, current)
+	l.settle()
+	l.spend()
+
+	l.killSettled(2)
+	l.restart(2, old)
+	l.expectSettled()
+	for _, node := range l.nodes() {
+		l.expectLimit(node, "by-old", 7)
+		l.expectLimit(node, "by-current", 8)
+		l.expectUsage(node)
+	}
+}
+
+// override gives a customer its own limit of the bucket reported.
+func (l *ledger) override(node int, org string, limit int) {
+	l.t.Helper()
+	body := fmt.Sprintf(`{"params":{"org":%q},"limits":{"reported":%d}}`, org, limit)
+	status, text := nodetest.ReadAnswer(l.send(http.MethodPost, l.net.At(node, 8081)+"/v1/overrides", strings.NewReader(body)))
+	if status != http.StatusOK || !strings.Contains(text, `"storage":"durable"`) {
+		l.t.Fatalf("an override at node %d of %s: HTTP %d %s", node, l.versions[node], status, text)
+	}
+}
+
+func (l *ledger) expectLimit(node int, org string, want int64) {
+	l.t.Helper()
+	_, answers, err := l.post(node, "decide", []string{fmt.Sprintf(`{"action":"peek","buckets":["reported"],"params":{"org":%q}}`, org)})
+	l.must(err)
+	if got := answers[0].Buckets[0].Limit; got != want {
+		l.t.Errorf("node %d of %s gives %s the limit %d, want %d", node, l.versions[node], org, got, want)
+	}
+}
+
+// expectUsage compares the list of the bucket reported with the ledger.
+func (l *ledger) expectUsage(node int) {
+	l.t.Helper()
+	var list struct {
+		Usage []struct {
+			Key  struct{ Org string }
+			Used int64
+		}
+	}
+	status, text := l.get(l.net.At(node, 8081) + "/v1/usage?bucket=reported")
+	if status != http.StatusOK || json.Unmarshal([]byte(text), &list) != nil {
+		l.t.Fatalf("usage at node %d: HTTP %d %.200s", node, status, text)
+	}
+	listed := map[string]int64{}
+	for _, row := range list.Usage {
+		listed[row.Key.Org] = row.Used
+	}
+	for key, want := range l.counters("reported").used {
+		if got := listed[fmt.Sprint(key)]; got != want {
+			l.t.Fatalf("node %d of %s lists %d for key %d, want %d", node, l.versions[node], got, key, want)
+		}
+	}
+}
+
+func (l *ledger) counters(name string) *counters {
+	for _, c := range l.kinds {
+		if c.name == name {
+			return c
+		}
+	}
+	panic("no counters called " + name)
+}
+
+// compareCustomerAnswers compares the fields of answers about spans, turns, overrides and usage.
+func compareCustomerAnswers(t *testing.T, old, current version) {
+	const (
+		acme   = `"params":{"org":"acme"}`
+		spans  = `{"buckets":["codes","batch"],` + acme + `}`
+		sms    = `{"buckets":["sms"],"can_wait":true,` + acme + `}`
+		checks = `{"checks":[{"key":"k","limit":1,"fixed":"1h"},{"key":"k","limit":1,"rolling":"1h"}]}`
+	)
+	override := fmt.Sprintf(`{%s,"name":"n","flags":["PRO"],"limits":{"codes":1},"extra":{"monthly":5},"billing_day":%d,"zone":"UTC","for":"1h","reason":"r"}`,
+		acme, distantDay())
+	answers := func(v version) surface {
+		f := newFleet(t, 0)
+		v.startAlone(f, nodetest.ReadFile(t, old.testdata(".yaml")))
+		return f.surfaceOf([][2]string{
+			{":8081/v1/overrides?dry_run=true", override},
+			{":8081/v1/overrides", override},
+			{":8081/v1/overrides", `[{` + acme + `,"flags":["NONE"]}]`},
+			{":8081/v1/overrides"},
+			{":8080/v1/decide", `{"route":"POST /chat","cost":3000,` + acme + `}`},
+			{":8080/v1/decide", spans},
+			{":8080/v1/decide", spans},
+			{":8080/v1/decide", sms},
+			{":8080/v1/decide", sms},
+			{":8080/v1/check", checks},
+			{":8080/v1/check", checks},
+			{":8081/v1/usage?param=org=acme"},
+			{":8081/v1/customers?search=acm"},
+			{":8081/v1/inspect", spans},
+			{":8081/v1/why", "{" + acme + "}"},
+			{":8081/v1/purge", `{"dry_run":true}`},
+			{":8081/v1/dismiss", "{}"},
+			{":8081/v1/routes"},
+			{":8081/v1/cluster"},
+		})
+	}
+	expectSubset(t, answers(old), answers(current))
+}
