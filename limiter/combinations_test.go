@@ -1,8 +1,12 @@
 package limiter
 
 import (
+	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"weir/policy"
 )
 
 // Each test here pins a fault that lay between two features. The properties in tests/properties have found them.
@@ -23,5 +27,76 @@ func TestBlockBeatsALaterLimitOfAnotherSubject(t *testing.T) {
 		s.clock.Advance(time.Minute)
 		s.set(Override{Subject: Subject{Value: "ann"}, Limits: amounts{"seats": 7}})
 		same(t, "peek", s.ask("seats", "acme", `"action":"peek","caller":{"account":"ann"}`), "blocked 0/0 until 02-01 00:00")
+	})
+}
+
+func TestBanShowsTheSlotsThatAreStillHeld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := start(t, customers, "n1")
+		request := policy.Request{Buckets: []string{"running"}, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "1"}}
+		_, err := l.Decide(t.Context(), &request)
+		same(t, "error", err, nil)
+		request.Limits = amounts{"running": 0}
+		d, _ := l.Decide(t.Context(), &request)
+		same(t, "reason", d.Reason, ReasonBucket)
+		same(t, "held", d.Results[1].Used, 1)
+	})
+}
+
+// posts returns a policy with one bucket of that name, which counts a cost.
+func posts(fields string) string {
+	return "version: 1\nbuckets: {posts: {counts: cost, key: [params.org], " + fields + "}}"
+}
+
+// edit gives all nodes another policy.
+func (s *sellers) edit(rules string) {
+	for _, l := range s.limiters {
+		l.SetPolicy(parse(s.t, rules))
+	}
+}
+
+const asPro = `"caller":{"flags":["PRO"]}`
+
+func TestEditKeepsTheShareOfAPlanWithItsOwnPace(t *testing.T) {
+	for _, c := range []struct{ edit, before, after, want string }{
+		{"the bucket's window", "limit: 4, window: 1h, flags: {PRO: {limit: 5, burst: 10}}", "limit: 4, window: 3h, flags: {PRO: {limit: 5, burst: 10}}", "5/10"},
+		{"the bucket's limit", "limit: 4, burst: 8, window: 1h, flags: {PRO: {limit: 5, window: 1d}}", "limit: 2, burst: 8, window: 1h, flags: {PRO: {limit: 5, window: 1d}}", "10/20"},
+		{"the plan's window", "limit: 4, window: 1h, flags: {PRO: {limit: 10, window: 1d}}", "limit: 4, window: 1h, flags: {PRO: {limit: 10, window: 2d}}", "5/10"},
+		{"the plan's removal", "limit: 4, window: 1h, flags: {PRO: {limit: 10, window: 1d}}", "limit: 4, window: 1h", "2/4"},
+	} {
+		withSellers(t, 0, func(t *testing.T, s *sellers) {
+			s.edit(posts(c.before))
+			s.ask("posts", "acme", `"cost":5,`+asPro)
+			s.edit(posts(c.after))
+			r := s.decide("posts", "acme", `"cost":0,`+asPro).Results[0]
+			same(t, c.edit, fmt.Sprintf("%d/%d", spent(r), r.Limit), c.want)
+		})
+	}
+}
+
+func TestBanMovesNoShareToAnotherWindow(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 4, burst: 8, window: 1h, flags: {PRO: {limit: 4, window: 1d}}"))
+		s.ask("posts", "acme", `"cost":8,`+asPro)
+		s.ask("posts", "acme", `"limits":{"posts":0}`)
+		same(t, "after the ban", s.ask("posts", "acme", `"cost":0,`+asPro), "8/8 until 01-03 00:00")
+		s.ask("posts", "acme", `"limits":{"posts":0},"action":"reset"`)
+		same(t, "after a reset", s.ask("posts", "acme", `"cost":0,`+asPro), "0/8 until 01-01 00:00")
+	})
+}
+
+func TestOwnLimitUnderABannedPlanHasTheBucketsBurst(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 4, burst: 8, window: 1h, flags: {PRO: 0}"))
+		same(t, "take", s.ask("posts", "acme", `"cost":3,"limits":{"posts":3},`+asPro), "3/6 until 01-01 01:00")
+	})
+}
+
+func TestChargeShowsTheDebtOfAnEarlierPolicy(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 4, window: 1h"))
+		s.ask("posts", "acme", `"cost":12,"action":"charge"`)
+		s.edit("version: 1\nbuckets: {posts: {limit: 4, window: 1h, key: [params.org]}}")
+		same(t, "charge", s.ask("posts", "acme", `"action":"charge"`), "4/4 until 01-01 03:00")
 	})
 }

@@ -18,6 +18,9 @@ func (p *Policy) After(before *Policy) *Policy {
 	for _, r := range before.namedRules() {
 		history[r.id] = []time.Duration{r.rule.Window(), before.formers[r.name]}
 	}
+	for _, b := range before.bucketsThatCarry() {
+		history[plansID(b)] = before.planWindows(b, 0)
+	}
 	after := p.after(history).WithCalendars(before.calendarsInUse())
 	after.refills = p.refillsAfter(before)
 	return after
@@ -37,6 +40,7 @@ func (p *Policy) after(history windowHistory) *Policy {
 			}
 		}
 	}
+	after.rememberPlans(history)
 	return &after
 }
 
@@ -48,18 +52,17 @@ type namedRule struct {
 	rule leaky.Rule
 }
 
+func ruleID(section, name string) uint64 {
+	sum := sha256.Sum256([]byte(section + " " + name))
+	return binary.BigEndian.Uint64(sum[:])
+}
+
 func (p *Policy) namedRules() (rules []namedRule) {
 	add := func(section, name string, rule leaky.Rule) {
-		sum := sha256.Sum256([]byte(section + " " + name))
-		rules = append(rules, namedRule{name, binary.BigEndian.Uint64(sum[:]), rule})
+		rules = append(rules, namedRule{name, ruleID(section, name), rule})
 	}
-	for _, b := range p.Buckets {
-		if b.kind().Carries {
-			add("bucket", b.Name, b.Rule)
-		}
-	}
-	if p.Global != nil {
-		add("bucket", GlobalBucket, p.Global.Rule)
+	for _, b := range p.bucketsThatCarry() {
+		add("bucket", b.Name, b.Rule)
 	}
 	for _, r := range p.OperationRules {
 		if r.Window() != 0 {
@@ -85,6 +88,8 @@ const (
 	idSize         = 8
 	recordHead     = 10
 	textKind       = 0xff
+
+	maxRecordWindows = 255
 )
 
 // EncodeWindows returns the calendars, and the current and former windows, for [Policy.AfterWindows].
@@ -93,15 +98,18 @@ const (
 func (p *Policy) EncodeWindows(age time.Duration) string {
 	var changed, unchanged []byte
 	for _, r := range p.namedRules() {
-		former := p.formers[r.name]
-		if drained := former + max(10*former, time.Hour); former != 0 && age <= drained { // with the greatest debt
+		if former := p.formers[r.name]; former != 0 && !hasDrained(former, age) {
 			changed = r.appendRecord(changed, r.rule.Window(), former)
 		} else {
 			unchanged = r.appendRecord(unchanged, r.rule.Window())
 		}
 	}
+	changed = p.appendPlanRecords(changed, age)
 	return string(slices.Concat([]byte{windowsVersion}, textRecords(p.encodePeriods()), changed, unchanged))
 }
+
+// hasDrained reports whether every bucket with that window is empty after so long, even with the greatest debt.
+func hasDrained(window, age time.Duration) bool { return age > window+max(10*window, time.Hour) }
 
 // textRecords returns the records of a JSON text, which it pads with spaces.
 func textRecords(text []byte) (b []byte) {

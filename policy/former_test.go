@@ -194,3 +194,21 @@ func FuzzAfterWindows(f *testing.F) {
 		}
 	})
 }
+
+func TestWindowOfAPlanSurvivesEncoding(t *testing.T) {
+	const plain = "version: 1\nbuckets: {b: {limit: 1, window: 1s}}"
+	first := mustParse(t, "version: 1\nbuckets: {b: {limit: 1, window: 1s, flags: {PRO: {limit: 1, window: 1h}}}}")
+	reloaded := mustParse(t, plain).After(first)
+	for _, c := range []struct {
+		name, text string
+		want       time.Duration
+	}{
+		{"changed during the stop", first.EncodeWindows(0), time.Hour},
+		{"changed before the stop", reloaded.EncodeWindows(11 * time.Hour), time.Hour},
+		{"drained", reloaded.EncodeWindows(11*time.Hour + 1), 0},
+	} {
+		if got := formerWindow(t, mustParse(t, plain).AfterWindows(c.text)); got != c.want {
+			t.Errorf("%s: the former window is %s, want %s", c.name, got, c.want)
+		}
+	}
+}

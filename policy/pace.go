@@ -76,18 +76,26 @@ func (b *Bucket) keyWindows() (windows []time.Duration) {
 	return windows
 }
 
-// carryPlans makes a check take over the spent share from the bucket's other plans, which have other keys. One
-// check names one former bucket, so further ones need a peek beforehand. The key is invalid afterwards.
+// carryPlans makes a check take over the spent share from the bucket's other plans, present and former, which have
+// other keys. One check names one former bucket, so further ones need a peek beforehand. The key is invalid afterwards.
+//
+// A ban leaves the count where it is, because its rule has no burst to measure a share by. Only a reset must find it.
 func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymous bool, own time.Duration) {
-	for _, window := range b.windows {
-		former := p.keys.former(key, anonymous, window)
-		switch carrier := *check; {
-		case window == own:
-		case check.Former.Window == 0:
-			check.Former = former
-		default:
-			carrier.Former, carrier.Cost = former, 0
-			p.plan.Carriers = append(p.plan.Carriers, carrier)
+	if check.Rule.Bans() && p.plan.Action != leaky.Reset {
+		check.Former = leaky.Former{}
+		return
+	}
+	for _, windows := range [...][]time.Duration{b.windows, p.policy.formerPlans[b.Name]} {
+		for _, window := range windows {
+			former := p.keys.former(key, anonymous, window)
+			switch carrier := *check; {
+			case window == own:
+			case check.Former.Window == 0:
+				check.Former = former
+			default:
+				carrier.Former, carrier.Cost = former, 0
+				p.plan.Carriers = append(p.plan.Carriers, carrier)
+			}
 		}
 	}
 }

@@ -47,11 +47,12 @@ type Policy struct {
 	conditions     map[string]bool // of all routes
 	costs          map[string]bool // names that buckets count
 	matcher        matcher
-	formers        map[string]time.Duration // former windows by bucket, see After
-	calendars      calendar.Book            // see Calendars
-	periods        []*calendar.Finder       // by bucket index
-	refills        []Refill                 // see Refills
-	domains        map[string]*Domain       // by name, see WithDomains
+	formers        map[string]time.Duration   // former windows by bucket, see After
+	formerPlans    map[string][]time.Duration // those of its plans; nil if no bucket has any
+	calendars      calendar.Book              // see Calendars
+	periods        []*calendar.Finder         // by bucket index
+	refills        []Refill                   // see Refills
+	domains        map[string]*Domain         // by name, see WithDomains
 	domainSource   []byte
 
 	waits                          bool // a bucket has Wait

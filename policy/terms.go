@@ -151,6 +151,8 @@ func (b *Bucket) ruleFor(in brought, ts terms, source *Source) choice {
 	}
 	switch {
 	case limit == stated:
+	case pace.Limit == 0 && pace.key == b.Pace.key: // a plan that is a ban has the burst of its bucket
+		chosen.Rule, _ = b.WithLimit(limit)
 	case pace.key != 0:
 		chosen.Rule = pace.With(limit).nearestRule(b.CountsCost())
 	default:

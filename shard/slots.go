@@ -70,7 +70,11 @@ func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, chang
 func (r *row) take(o occupancy, spend bool) leaky.Result {
 	c, res := r.check, r.result(o)
 	switch {
-	case c.Rule.Bans() || c.Cost < 0:
+	case c.Rule.Bans():
+		banned := c.Rule.Peek(0, r.now, c.Cost)
+		banned.Remaining = res.Remaining // requests from before the ban still hold their slots
+		return banned
+	case c.Cost < 0:
 		return c.Rule.Peek(0, r.now, c.Cost)
 	case c.Cost == 0 || o.own >= 0:
 	case res.Remaining <= 0:

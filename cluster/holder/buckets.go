@@ -40,7 +40,7 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 	if waitsForAnEnd(check, res) {
 		res = p.fromNow(res, at)
 	}
-	if full(check, res) && action != leaky.Charge && !check.Queues() {
+	if full(check, res) && !check.Queues() {
 		return p.withExcess(check, res)
 	}
 	return res

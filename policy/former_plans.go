@@ -1,0 +1,65 @@
+package policy
+
+import (
+	"slices"
+	"time"
+)
+
+// A plan with a window or a burst of its own has a key of its own. An edit of the plan or of its bucket can change
+// that key, so the policy remembers the former ones, as it does a bucket's former window.
+
+// maxFormerPlans bounds the windows that a bucket remembers, because each costs its requests a peek.
+const maxFormerPlans = 4
+
+// plansID stands for a bucket's plans in a [windowHistory].
+func plansID(b *Bucket) uint64 { return ruleID("plans", b.Name) }
+
+// bucketsThatCarry returns the buckets whose spent share moves to a new window.
+func (p *Policy) bucketsThatCarry() (buckets []*Bucket) {
+	for _, b := range append(slices.Clip(p.Buckets), p.Global) {
+		if b != nil && b.kind().Carries {
+			buckets = append(buckets, b)
+		}
+	}
+	return buckets
+}
+
+// planWindows returns the windows that the bucket's plans have beside its own, and then those that they had. age is
+// how long the policy has been in force.
+func (p *Policy) planWindows(b *Bucket, age time.Duration) (windows []time.Duration) {
+	if b.windows != nil {
+		windows = slices.Clone(b.windows[1:])
+	}
+	for _, former := range p.formerPlans[b.Name] {
+		if !hasDrained(former, age) {
+			windows = append(windows, former)
+		}
+	}
+	return windows
+}
+
+// rememberPlans keeps the windows of the history that no key of the policy has. Call it after setting formers.
+func (p *Policy) rememberPlans(history windowHistory) {
+	p.formerPlans = nil
+	for _, b := range p.bucketsThatCarry() {
+		known := append([]time.Duration{0, b.Window(), p.formers[b.Name]}, b.windows...)
+		gone := slices.DeleteFunc(slices.Clone(history[plansID(b)]), func(w time.Duration) bool { return slices.Contains(known, w) })
+		if len(gone) == 0 {
+			continue
+		}
+		if p.formerPlans == nil {
+			p.formerPlans = make(map[string][]time.Duration)
+		}
+		p.formerPlans[b.Name] = gone[:min(len(gone), maxFormerPlans)]
+	}
+}
+
+// appendPlanRecords appends a record for each bucket that has planWindows, see [Policy.EncodeWindows].
+func (p *Policy) appendPlanRecords(dst []byte, age time.Duration) []byte {
+	for _, b := range p.bucketsThatCarry() {
+		if windows := p.planWindows(b, age); len(windows) > 0 {
+			dst = namedRule{id: plansID(b), rule: b.Rule}.appendRecord(dst, windows[:min(len(windows), maxRecordWindows)]...)
+		}
+	}
+	return dst
+}
