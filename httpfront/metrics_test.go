@@ -120,11 +120,13 @@ weir_policy_drift 0
 weir_policy_info{hash="fe98cd284c93da1b"} 1
 weir_policy_reloads_total{outcome="applied"} 0
 weir_policy_reloads_total{outcome="refused"} 0
+weir_record_bytes{table="history"} 0
 weir_record_bytes{table="names"} 0
 weir_record_bytes{table="overrides"} 0
 weir_record_writes_total{storage="durable"} 0
 weir_record_writes_total{storage="memory"} 0
 weir_record_writes_total{storage="one_disk"} 0
+weir_records{table="history"} 0
 weir_records{table="names"} 0
 weir_records{table="overrides"} 0
 weir_records_dropped_total 0

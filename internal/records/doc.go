@@ -8,7 +8,7 @@
 //
 // A removal is a change too. It leaves a marker, so that a node that missed it cannot bring the record back. An
 // expired override is its own marker, because it may have replaced one without an end. The set drops markers
-// after [Retention], and names when they expire.
+// after [Retention], and names and history when they expire.
 //
 // # Digests
 //

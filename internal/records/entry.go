@@ -35,7 +35,7 @@ const (
 
 func encode(r *Record) Entry {
 	head := make([]byte, 2, headSize)
-	head[0] = byte(r.Table)
+	head[0] = byte(r.Table.stored())
 	if r.Removed {
 		head[1] = 1
 	}
@@ -56,7 +56,7 @@ func micros(t time.Time) int64 {
 
 func (e Entry) number(at int) int64 { return int64(uint64At(string(e[at:]))) }
 
-func (e Entry) table() Table       { return Table(e[0]) }
+func (e Entry) table() Table       { return tableOf(Table(e[0]), e.key()) }
 func (e Entry) removed() bool      { return e[1] == 1 }
 func (e Entry) change() lww.Change { return lww.Change{At: e.number(2), By: uint64(e.number(10))} }
 func (e Entry) expires() int64     { return e.number(18) }
@@ -88,7 +88,7 @@ func (e Entry) keepUntil() int64 {
 	switch expires := e.expires(); {
 	case expires == 0 && !e.removed():
 		return never
-	case expires != 0 && e.table() == Names:
+	case expires != 0 && Table(e[0]) == Names:
 		return expires
 	default:
 		return max(expires, e.change().At/1000) + Retention.Microseconds()
@@ -116,7 +116,7 @@ func (e Entry) size(now int64) Size {
 }
 
 func (e Entry) valid() bool {
-	if len(e) < headSize || e[1] > 1 || e.keyEnd() > len(e) {
+	if len(e) < headSize || e[0] >= storedTables || e[1] > 1 || e.keyEnd() > len(e) {
 		return false
 	}
 	r := e.record()

@@ -3,6 +3,7 @@ package records
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"weir/internal/lww"
@@ -11,23 +12,41 @@ import (
 // Table is a space of keys with a bound of its own.
 type Table uint8
 
-// The tables. Their numbers are part of the file format.
+// The tables. The numbers of the stored ones are part of the file format.
 const (
 	Overrides Table = 0 // what operators have decided about customers
 	Names     Table = 1 // the readable keys of reported counters
+	History   Table = 2 // who has changed what; see [HistoryPrefix]
 
-	tables = 2
+	tables       = 3
+	storedTables = 2
 )
 
-// Tables returns all tables.
-func Tables() []Table { return []Table{Overrides, Names} }
+// HistoryPrefix begins the keys of [History], and no others. Release 04d4559 drops a whole chunk that has an unknown
+// table, but keeps and passes on names that it cannot read. So on disk and between nodes the history is part of [Names].
+// The prefix is longer than the key of a name.
+const HistoryPrefix = "weir history\x00"
 
-// String returns "overrides" or "names".
-func (t Table) String() string { return [tables]string{"overrides", "names"}[t] }
+// stored returns the table whose number and leaves the entries of t have.
+func (t Table) stored() Table { return min(t, Names) }
+
+// tableOf is the inverse of [Table.stored].
+func tableOf(stored Table, key string) Table {
+	if stored == Names && strings.HasPrefix(key, HistoryPrefix) {
+		return History
+	}
+	return stored
+}
+
+// Tables returns all tables.
+func Tables() []Table { return []Table{Overrides, Names, History} }
+
+// String returns "overrides", "names" or "history".
+func (t Table) String() string { return [tables]string{"overrides", "names", "history"}[t] }
 
 // periods returns how many times [MaxRecords] the table holds. A counter has a name for its running and its previous
 // period, and customers with an override get one in any case.
-func (t Table) periods() int { return [tables]int{1, 3}[t] }
+func (t Table) periods() int { return [tables]int{1, 3, 1}[t] }
 
 // The bounds of one record, in bytes.
 const (
@@ -66,6 +85,8 @@ func (r *Record) check() error {
 	switch {
 	case r.Table >= tables:
 		return fmt.Errorf("%w: unknown table %d", ErrInvalid, uint8(r.Table))
+	case tableOf(r.Table.stored(), r.Key) != r.Table:
+		return fmt.Errorf("%w: its key does not belong to the %s", ErrInvalid, r.Table)
 	case r.Key == "" || len(r.Key) > MaxKey:
 		return fmt.Errorf("%w: its key has %d bytes, and must have 1 to %d", ErrInvalid, len(r.Key), MaxKey)
 	case len(r.Value) > MaxValue:

@@ -47,7 +47,7 @@ func (s *Set) Get(t Table, key string) (Record, bool) {
 func (s *Set) All(t Table) iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		now := s.now().UnixMicro()
-		for e := range s.entriesOf(int(t)*leavesPerTable, leavesPerTable) {
+		for e := range s.entriesIn(t) {
 			if e.inForce(now) && !yield(e.record()) {
 				return
 			}
@@ -57,6 +57,17 @@ func (s *Set) All(t Table) iter.Seq[Record] {
 
 // Entries is like All for the entries of all tables, with their markers.
 func (s *Set) Entries() iter.Seq[Entry] { return s.entriesOf(0, leaves) }
+
+// entriesIn returns the entries of a table.
+func (s *Set) entriesIn(t Table) iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		for e := range s.entriesOf(int(t.stored())*leavesPerTable, leavesPerTable) {
+			if e.table() == t && !yield(e) {
+				return
+			}
+		}
+	}
+}
 
 // entriesOf returns the entries of n leaves.
 func (s *Set) entriesOf(first, n int) iter.Seq[Entry] {

@@ -191,7 +191,9 @@ func TestWriteIsRefusedWhole(t *testing.T) {
 		"the table is full: the overrides would take 301 bytes, and at most 300 fit": {set("b", strings.Repeat("x", 202))},
 		"invalid record: its key has 0 bytes, and must have 1 to 4096":               {set("b", "1"), set("", "1")},
 		"invalid record: its value has 16385 bytes, and may have 16384":              {set("b", strings.Repeat("x", MaxValue+1))},
-		"invalid record: unknown table 2":                                            {{Table: 2, Key: "b"}},
+		"invalid record: unknown table 3":                                            {{Table: 3, Key: "b"}},
+		"invalid record: its key does not belong to the history":                     {{Table: History, Key: "b"}},
+		"invalid record: its key does not belong to the names":                       {{Table: Names, Key: HistoryPrefix}},
 	} {
 		_, err := n.Write(batch, 1)
 		same(t, "write", fmt.Sprint(err), want)
@@ -200,6 +202,23 @@ func TestWriteIsRefusedWhole(t *testing.T) {
 	}
 	n.write(set("b", "1"), set("b", "2"), set("c", "1"), remove("a"), Record{Table: Names, Key: "d"})
 	same(t, "a batch that just fits", n.show(), "b=2 c=1 d=")
+}
+
+// Release 04d4559 knows two tables, and refuses a chunk with any other.
+func TestHistoryTravelsAsNamesAndHasItsOwnBound(t *testing.T) {
+	a, b := newNode(t, 1), newNode(t, 2)
+	a.bound = Size{Records: 1, Bytes: 300}
+	change := Record{Table: History, Key: HistoryPrefix + "1", Value: "x", Expires: epoch.Add(time.Hour)}
+	entries := a.write(change, set("a", "1"), Record{Table: Names, Key: "n", Value: strings.Repeat("y", 251)})
+	same(t, "the stored table", entries[0][0], 1)
+	same(t, "an entry of table 2 is valid", ("\x02" + entries[0][1:]).valid(), false)
+	same(t, "pulled", b.pull(a), 3)
+	same(t, "records", b.show(), a.show())
+	same(t, "history", b.Size(History), Size{Records: 1, Bytes: 63})
+	same(t, "names", b.Size(Names), Size{Records: 1, Bytes: 300})
+	b.advance(time.Hour)
+	same(t, "history after its end", b.Size(History), Size{})
+	same(t, "names then", b.Size(Names), Size{Records: 1, Bytes: 300})
 }
 
 func TestMergeExceedsTheBound(t *testing.T) {

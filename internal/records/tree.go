@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"unsafe"
 
 	"github.com/dchest/siphash"
@@ -10,7 +11,7 @@ import (
 const (
 	leavesPerTable  = 4096
 	leavesPerBranch = 64
-	leaves          = tables * leavesPerTable
+	leaves          = storedTables * leavesPerTable
 	branches        = leaves / leavesPerBranch
 )
 
@@ -57,7 +58,7 @@ func (s *Set) appendSlots(slots []slot, leaf int) []slot {
 // find returns the place of a key. The caller must hold one of the locks.
 func (s *Set) find(t Table, key string) place {
 	hash := s.hash(key)
-	p := place{leaf: int(t)*leavesPerTable + int(hash%leavesPerTable), keyHash: hash}
+	p := place{leaf: int(t.stored())*leavesPerTable + int(hash%leavesPerTable), keyHash: hash}
 	for at, slot := range s.leaf(p.leaf).slots {
 		if (slot.hash^hash)&keyBits == 0 && slot.entry.key() == key {
 			p.at, p.entry = at, slot.entry
@@ -102,7 +103,7 @@ func (s *Set) replace(p place, e Entry) {
 	}
 	l.digest += added.hash - old.hash
 	s.digests[branch] += added.hash - old.hash
-	size := &s.sizes[p.leaf/leavesPerTable]
+	size := &s.sizes[cmp.Or(e, old.entry).table()]
 	size.add(old.entry.size(s.swept), -1)
 	size.add(e.size(s.swept), 1)
 }

@@ -14,7 +14,7 @@ func (s *Set) Watch(t Table, watcher func([]Record)) {
 	defer s.writing.Unlock()
 	s.sweep()
 	var present []Entry
-	for e := range s.entriesOf(int(t)*leavesPerTable, leavesPerTable) {
+	for e := range s.entriesIn(t) {
 		if e.inForce(s.swept) {
 			present = append(present, e)
 		}

@@ -121,7 +121,7 @@ func (s *Set) stamp(r Record, now time.Time, by uint64) Entry {
 	r.Change = lww.Change{At: now.UnixNano(), By: by}.After(old.Change, latest)
 	if r.Removed {
 		r.Value, r.Expires = "", time.Time{}
-		if r.Table == Names {
+		if r.Table.stored() == Names {
 			r.Expires = old.Expires // the marker need not outlast the name
 		}
 	}
@@ -193,13 +193,13 @@ func (s *Set) sweep() time.Time {
 
 func (s *Set) sweepLeaf(i int, l *leaf, before int64, c *changes) {
 	due := int64(never)
-	var growth Size
+	var growth [tables]Size
 	for at, slot := range slices.Backward(l.slots) {
 		e := slot.entry
 		if e.inForce(before) != e.inForce(s.swept) {
 			c.visible = append(c.visible, e)
-			growth.add(e.size(before), -1)
-			growth.add(e.size(s.swept), 1)
+			growth[e.table()].add(e.size(before), -1)
+			growth[e.table()].add(e.size(s.swept), 1)
 		}
 		if e.keepUntil() <= s.swept {
 			s.replace(place{leaf: i, at: at, entry: e}, "")
@@ -210,5 +210,7 @@ func (s *Set) sweepLeaf(i int, l *leaf, before int64, c *changes) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l.due = due
-	s.sizes[i/leavesPerTable].add(growth, 1)
+	for t := range growth {
+		s.sizes[t].add(growth[t], 1)
+	}
 }
