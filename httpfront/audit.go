@@ -1,27 +1,72 @@
 package httpfront
 
 import (
+	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 
 	"weir/httpfront/server"
+	"weir/internal/audit"
 	"weir/leaky"
 	"weir/limiter"
+	"weir/policy"
 )
 
-// API servers change counts all the time, so the front logs only the changes of operators.
+// API servers change counts all the time, so only the changes of operators reach the log and the history.
+
+// changesCounts reports whether a request asks for another action than take and peek.
+func changesCounts(item *limiter.Item) bool {
+	action := item.Request.Action
+	return item.Err == nil && action != "" && action != "take" && action != "peek"
+}
+
+// isForOperators reports whether requests need [Front.correct].
+func isForOperators(r *server.Request, items []limiter.Item) bool {
+	for i := range items {
+		if changesCounts(&items[i]) {
+			return r.IsFromOperator()
+		}
+	}
+	return r.IsFromSupport()
+}
+
+// supportMay reports whether the role support may send these requests.
+func supportMay(items []limiter.Item) bool {
+	if len(items) != 1 {
+		return false
+	}
+	action := items[0].Request.Action
+	return items[0].Err != nil || action == "peek" || action == audit.Refund || action == audit.Reset
+}
+
+// correct decides the requests of an operator, and records what they change.
+func (f *Front) correct(r *server.Request, b *limiter.Batch) *server.Problem {
+	items := b.Items()
+	origin, p := r.Origin()
+	switch {
+	case p != nil:
+		return p
+	case origin.Support && !supportMay(items):
+		return &server.Problem{Status: http.StatusForbidden, Detail: "the role support may only peek, refund and reset, one request at a time"}
+	}
+	counts := f.limiter.Correct(r.Context, b, origin)
+	if origin.Support && errors.Is(items[0].Err, audit.ErrNoCustomer) {
+		return &server.Problem{Status: http.StatusForbidden, Detail: audit.ErrNoCustomer.Error()}
+	}
+	traceDecisions(r, items)
+	f.logDecisions(r, items, counts)
+	return nil
+}
 
 // logDecisions logs the requests of a batch by which an operator has reset, refunded or charged buckets,
-// or released or renewed slots.
-func (f *Front) logDecisions(r *server.Request, items []limiter.Item) {
+// or released or renewed slots. counts has the changed counts of each.
+func (f *Front) logDecisions(r *server.Request, items []limiter.Item, counts [][]audit.Change) {
 	for i := range items {
 		item := &items[i]
-		if item.Err != nil || item.Takes() || item.Request.Action == "peek" || item.Request.Peek {
+		if !changesCounts(item) {
 			continue
-		}
-		if !r.IsFromOperator() {
-			return
 		}
 		var buckets, params []string
 		item.EachCheck(func(bucket string, _ *leaky.Check) { buckets = append(buckets, bucket) })
@@ -35,8 +80,38 @@ func (f *Front) logDecisions(r *server.Request, items []limiter.Item) {
 		if costs := item.Request.Costs; len(costs) > 0 {
 			more = append(more, "costs", costs)
 		}
+		if len(counts[i]) > 0 {
+			more = append(more, "counts", describeCounts(counts[i]))
+		}
 		f.logChange(r, item.Request.Action, more...)
 	}
+}
+
+// describeCounts returns a text for each count, as in "monthly: from 4,500 of 5,000 to 0 of 5,000".
+func describeCounts(counts []audit.Change) (texts []string) {
+	for _, c := range counts {
+		texts = append(texts, fmt.Sprintf("%s: from %s to %s", c.Name, c.Before, c.After))
+	}
+	return texts
+}
+
+// recordOperationReset logs an operator's reset of an operation, and adds it to the history of its account and params.
+func (f *Front) recordOperationReset(r *server.Request, request *policy.OperationRequest) {
+	f.logChange(r, request.Action, "operation", r.Param)
+	customers := []limiter.Subject{{Value: request.Subject.Account}}
+	if request.Params != nil {
+		for param, value := range *request.Params {
+			customers = append(customers, limiter.Subject{Param: param, Value: value})
+		}
+	}
+	origin, _ := r.Origin() // the reset is done, so it is recorded even without its reason
+	var changes []audit.Change
+	for _, s := range customers {
+		if s.Value != "" {
+			changes = append(changes, origin.Change(f.limiter.SubjectHash(s), audit.Reset, "operation "+r.Param))
+		}
+	}
+	f.limiter.History().Add(r.Context, changes)
 }
 
 var actionNames = map[leaky.Action]string{
@@ -51,5 +126,8 @@ func (f *Front) logChecks(r *server.Request, c *limiter.Checks) {
 }
 
 func (f *Front) logChange(r *server.Request, action string, more ...any) {
+	if origin, _ := r.Origin(); origin.Reason != "" {
+		more = append(more, "reason", origin.Reason)
+	}
 	f.config.Log.Info("counts are changed, as an operator asked", slices.Concat([]any{"action", action}, more, []any{"by", r.Author()})...)
 }

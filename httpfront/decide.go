@@ -45,9 +45,12 @@ func (f *Front) decide(r *server.Request) server.Answer {
 	if err := c.read(r.Body); err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	f.decideBatch(r, &c.batch)
 	items := c.batch.Items()
-	f.logDecisions(r, items)
+	if !isForOperators(r, items) {
+		f.decideBatch(r, &c.batch)
+	} else if p := f.correct(r, &c.batch); p != nil {
+		return p.Answer()
+	}
 	answer := server.JSON(nil)
 	answer.Headers = f.hint(items)
 	if !c.body.IsArray {
@@ -76,7 +79,10 @@ func (f *Front) decide(r *server.Request) server.Answer {
 // decideBatch decides the requests, and adds the decisions to the span.
 func (f *Front) decideBatch(r *server.Request, b *limiter.Batch) {
 	f.limiter.DecideBatch(r.Context, b)
-	items := b.Items()
+	traceDecisions(r, b.Items())
+}
+
+func traceDecisions(r *server.Request, items []limiter.Item) {
 	r.Span.AddRequests(len(items))
 	for i := range items {
 		if d := &items[i].Decision; items[i].Err == nil {
@@ -100,7 +106,7 @@ func (f *Front) operate(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	if request.Action == "reset" && r.IsFromOperator() {
-		f.logChange(r, request.Action, "operation", r.Param)
+		f.recordOperationReset(r, &request)
 	}
 	r.Span.AddDecision(d.Allowed(), d.Degraded)
 	return server.JSON(d.AppendJSON(nil))

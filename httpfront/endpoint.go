@@ -9,7 +9,7 @@ import (
 // endpoints returns everything that the node serves.
 func (f *Front) endpoints() []server.Endpoint {
 	table := []server.Endpoint{
-		{Method: http.MethodPost, Path: "/v1/decide", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleDecide, Handle: f.deciding(f.decide)},
+		{Method: http.MethodPost, Path: "/v1/decide", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleDecide, Support: true, Handle: f.deciding(f.decide)},
 		{Method: http.MethodPost, Path: "/v1/allowances/{operation}", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.orEach(f.operate))},
 		{Method: http.MethodPost, Path: "/v1/check", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.orEach(f.check))},
 		{Method: http.MethodPost, Path: "/v1/refund", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.refund)},

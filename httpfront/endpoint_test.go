@@ -61,6 +61,8 @@ var served = []string{
 	"DELETE /v1/overrides admin overrides",
 	"GET /v1/usage admin overrides",
 	"GET /v1/customers admin admin",
+	"GET /v1/history admin overrides",
+	"GET /v1/session admin admin",
 	"GET /debug/pprof/ admin admin",
 	"GET /debug/pprof/allocs admin admin",
 	"GET /debug/pprof/block admin admin",
@@ -113,6 +115,8 @@ func askOf(method, path string) (ask, body string) {
 		if method == "POST" {
 			return path, `{"account":"2","limits":{"plain":5}}`
 		}
+		return path + "?account=2", ""
+	case "/v1/history":
 		return path + "?account=2", ""
 	case "/v1/decide", "/v1/inspect":
 		return path, `{"route":"GET /plain","action":"peek","caller":{"account":"1"}}`

@@ -68,6 +68,7 @@ type Front struct {
 // New returns a front that does not serve yet.
 func New(config Config) *Front {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
+	config.Tokens = cmp.Or(config.Tokens, new(tokens.Set))
 	if config.Now == nil {
 		config.Now = time.Now
 	}
@@ -80,8 +81,8 @@ func New(config Config) *Front {
 	f.admin = admin.New(admin.Config{
 		Cluster: config.Cluster, Limiter: config.Limiter, Label: config.Label, Self: config.Self, Now: config.Now, Log: config.Log,
 		Ready: f.ready.Load, ReloadPolicy: config.ReloadPolicy, CertificateExpiry: config.CertificateExpiry,
-		WebhookStats: config.WebhookStats,
-		Answers:      func(visit func(string, int, uint64)) { f.server.VisitAnswers(visit) },
+		WebhookStats: config.WebhookStats, Tokens: config.Tokens,
+		Answers: func(visit func(string, int, uint64)) { f.server.VisitAnswers(visit) },
 	})
 	f.recent = f.admin.Activity
 	f.server = server.New(server.Config{

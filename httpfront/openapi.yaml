@@ -24,8 +24,9 @@ info:
     **A policy can add credentials, and choose the headers, status and body of its responses.** A node with such a policy serves this
     document with open types for them. So generate clients from a node that runs your policy.
 
-    **Changes by operators are logged with their author.** That is the query parameter `by`, such as `?by=anna`, or else the address
-    of the client. On the API port, a reset, refund or charge is logged only if it has `by`.
+    **Changes by operators are logged with their author,** and `/v1/history` lists those of a customer. The author is the name of the
+    token, or else the query parameter `by`, such as `?by=anna`, or else the address of the client. On the API port, a reset, refund or
+    charge counts as an operator's only if it has `by`. These and `/v1/unblock` also take the query parameter `reason`, of at most 256 bytes.
 
     Every `GET` also serves `HEAD`. An unknown path is a 404. A wrong method is a 405 whose `Allow` lists the right ones. The admin
     port answers malformed HTTP in plain text, also with 417, 501 or 505.
@@ -1170,6 +1171,9 @@ paths:
                         reason: {type: string}
                         by: {$ref: '#/components/schemas/BlockedBy'}
                         params: {$ref: '#/components/schemas/OneParam'}
+                        account: {description: 'The account of the caller, if weir knows it. Each of its credentials has a block.', type: string}
+                        credential: {type: string}
+                        application: {type: string}
               example: {blocks: [{caller_hash: a70f4aa261fa813f, retry_after: 3600, ends_at: '2026-01-01T01:00:00Z', reason: sends spam, by: anna}]}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -1266,6 +1270,7 @@ paths:
         - *param
         - {name: name, in: query, description: Its name. By default the override without one., schema: {type: string}}
         - *by
+        - {name: reason, in: query, description: For the history., schema: {type: string, maxLength: 256}}
       responses:
         '200':
           description: The override is not set.
@@ -1282,6 +1287,60 @@ paths:
                     description: The overrides that the subject still has.
                     $ref: '#/components/schemas/Overrides'
               example: {was_set: true, storage: durable, unreached: 0, overrides: []}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/history:
+    servers: [*admin]
+    get:
+      operationId: listHistory
+      tags: [Overrides]
+      summary: List the changes to a customer
+      description: |-
+        Give `account` or `param`. The history has overrides, imports and blocks, and the resets, refunds and charges by operators. It keeps
+        a change for 400 days. Of imports and of other changes it keeps the last 100 of a customer, and 100,000 in all.
+      security: [token: [overrides]]
+      parameters:
+        - *account
+        - *param
+      responses:
+        '200':
+          description: The changes, the latest first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [changes]
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      required: [at, action]
+                      properties:
+                        at: {type: string, format: date-time}
+                        action: {description: '`set`, `import`, `remove`, `block`, `unblock`, `refund`, `reset` or `charge`.', type: string}
+                        name: {description: 'The override, the bucket, the operation, or the blocked credentials.', type: string}
+                        units: {description: What a refund or a charge has asked for., type: integer, format: int64, minimum: 1}
+                        before: {description: A text for people. Absent if there was no such override or block., type: string}
+                        after: {description: The same afterwards., type: string}
+                        by: {type: string}
+                        verified: {description: True if `by` is the name of a token., type: boolean}
+                        reason: {type: string}
+              example:
+                changes:
+                  - at: '2026-01-01T09:30:00Z'
+                    action: refund
+                    name: monthly
+                    units: 500
+                    before: 4,500 of 5,000
+                    after: 4,000 of 5,000
+                    by: anna
+                    verified: true
+                    reason: ticket 4711
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -1357,6 +1416,35 @@ paths:
                   accounts: {description: Whether a bucket has the account in its key., type: boolean}
                   params: {description: The params in the keys of buckets., type: array, items: {type: string}}
               example: {customers: [params: {org: acme}], accounts: true, params: [org]}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/session:
+    servers: [*admin]
+    get:
+      operationId: getSession
+      tags: [Status page]
+      summary: Describe the token and the node
+      description: The page asks this first, to show only the parts that the token may use.
+      responses:
+        '200':
+          description: The token has the role `admin` or `support`, or the node needs none.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [support, label, node, policy, time]
+                properties:
+                  support: {description: Whether the token has that role., type: boolean}
+                  author: {description: 'The name of the token, if it has one.', type: string}
+                  label: {description: The name of the cluster., type: string}
+                  node: {type: string}
+                  policy: {description: The hash of the policy in force., type: string}
+                  time: {description: The clock of the node., type: string, format: date-time}
+              example: {support: true, author: anna, label: weir, node: one, policy: 3f2a9c1d, time: '2026-01-01T09:30:00Z'}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -1549,6 +1637,10 @@ components:
         Required if the node has a `--tokens-file`. Each token there has a role, and each endpoint requires one: `decide`, `metrics`,
         `overrides` or `admin`. The role `admin` may use all endpoints. Without that file every client that reaches a port may use all of it, except web
         pages.
+
+        The role `support` works only on the admin port. It may use `/v1/session`, `/v1/routes`, `/v1/customers`, `/v1/usage`, `/v1/why` and
+        `/v1/history`. For one account or param at a time it may use `/v1/overrides`, `/v1/block` and `/v1/unblock`, and peek, refund and
+        reset with `/v1/decide`. Anything else is a 403.
 
   headers:
     Retry-After:

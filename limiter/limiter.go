@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/internal/audit"
 	"weir/internal/names"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -68,6 +69,7 @@ type Limiter struct {
 	journal *journal
 
 	overrides overrides
+	history   *audit.Log
 
 	longPeriods atomic.Bool
 
@@ -87,6 +89,7 @@ func New(config Config) (*Limiter, error) {
 	l.log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	l.notified = config.Notify
 	l.watchNames()
+	l.openHistory()
 	l.executors.New = func() any { return txn.NewExecutor(l.cluster.NewStore()) }
 	l.inForce.Store(newInForce(config.Policy, nil))
 	l.overrides.watch(l.cluster, config.Log)

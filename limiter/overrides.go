@@ -90,7 +90,7 @@ func (v *overrides) apply(r records.Record) {
 func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override) (OverridesSet, error) {
 	batch, set, err := l.prepareOverrides(by, list)
 	if err == nil {
-		set.Written, err = l.writeOverrides(ctx, batch)
+		set.Written, err = l.writeOverrides(ctx, append(batch, l.historyOfSet(ctx, by, list)...))
 	}
 	switch {
 	case err != nil:
@@ -206,8 +206,9 @@ func (l *Limiter) RemoveOverride(ctx context.Context, by string, s Subject, name
 	if err := checkKey(s, name); err != nil {
 		return false, cluster.Written{}, err
 	}
-	wasSet = slices.ContainsFunc(l.Overrides(s), func(o Override) bool { return o.Name == name })
-	written, err := l.writeOverrides(ctx, []records.Record{{Table: records.Overrides, Key: override.Key(s, name), Removed: true}})
+	wasSet = l.findOverride(s, name) != nil
+	removal := records.Record{Table: records.Overrides, Key: override.Key(s, name), Removed: true}
+	written, err := l.writeOverrides(ctx, append(l.historyOfRemoval(ctx, by, s, name), removal))
 	if err != nil {
 		return false, written, err
 	}

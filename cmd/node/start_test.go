@@ -91,7 +91,7 @@ func TestImpossibleStartEndsWithOneLine(t *testing.T) {
 		{"gossip beyond loopback with tokens only", []string{"--gossip", "192.0.2.1:7946", "--tokens-file", tokens}, "--secret-file"},
 		{"no secret file", ports("--secret-file", "no-such-file"), "--secret-file"},
 		{"no secret", ports("--secret-file", tokens), "--secret-file " + tokens + ": line 1: write hash-key: or key: and a key"},
-		{"no tokens", ports("--tokens-file", good), "--tokens-file " + good + ": line 2: the role must be decide, metrics, overrides or admin"},
+		{"no tokens", ports("--tokens-file", good), "--tokens-file " + good + ": line 2: the role must be decide, metrics, overrides, support or admin"},
 		{"certificate without key", ports("--tls-cert", good), "--tls-key"},
 		{"authorities without certificate", ports("--tls-ca", good), "--tls-ca"},
 		{"no certificate", ports("--tls-cert", good, "--tls-key", good), "--tls-cert"},

@@ -14,6 +14,7 @@ import (
 	"weir/cluster"
 	"weir/httpfront/activity"
 	"weir/httpfront/server"
+	"weir/internal/tokens"
 	"weir/internal/webhook"
 	"weir/limiter"
 	"weir/policy/file"
@@ -34,6 +35,7 @@ type Config struct {
 
 	CertificateExpiry func() time.Time     // zero without TLS
 	WebhookStats      func() webhook.Stats // may be nil
+	Tokens            *tokens.Set          // may be nil
 }
 
 // Admin answers operators.
@@ -70,7 +72,11 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		return server.Endpoint{Method: http.MethodGet, Path: path, Listener: server.OnAdmin, Role: role, Raw: handler}
 	}
 	overrides := func(method string, handle func(*server.Request) server.Answer) server.Endpoint {
-		return server.Endpoint{Method: method, Path: "/v1/overrides", Listener: server.OnAdmin, Role: server.RoleOverrides, Handle: handle}
+		return server.Endpoint{Method: method, Path: "/v1/overrides", Listener: server.OnAdmin, Role: server.RoleOverrides, Support: true, Handle: handle}
+	}
+	support := func(e server.Endpoint) server.Endpoint {
+		e.Support = true
+		return e
 	}
 	endpoints := []server.Endpoint{
 		get("/", server.RoleNone, page("index.html", "text/html")),
@@ -78,25 +84,27 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		get("/page.js", server.RoleNone, page("page.js", "text/javascript")),
 		get("/limits.js", server.RoleNone, page("limits.js", "text/javascript")),
 		get("/shared.js", server.RoleNone, page("shared.js", "text/javascript")),
+		support(get("/v1/session", server.RoleAdmin, a.describeSession)),
 		get("/v1/cluster", server.RoleAdmin, a.describeCluster),
 		get("/v1/activity", server.RoleAdmin, a.showActivity),
 		get("/v1/top", server.RoleAdmin, a.showTop),
 		get("/v1/blocks", server.RoleAdmin, a.listBlocks),
-		post("/v1/block", server.WhenReady(a.Ready, a.block)),
-		post("/v1/unblock", server.WhenReady(a.Ready, a.unblock)),
+		support(post("/v1/block", server.WhenReady(a.Ready, a.block))),
+		support(post("/v1/unblock", server.WhenReady(a.Ready, a.unblock))),
 		overrides(http.MethodGet, a.readyGet(a.listOverrides)),
 		overrides(http.MethodPost, server.WhenReady(a.Ready, a.setOverrides)),
 		overrides(http.MethodDelete, a.removeOverride),
-		get("/v1/usage", server.RoleOverrides, a.readyGet(a.listUsage)),
-		get("/v1/customers", server.RoleAdmin, a.readyGet(a.findCustomers)),
-		post("/v1/why", server.WhenReady(a.Ready, a.why)),
+		support(get("/v1/history", server.RoleOverrides, a.readyGet(a.listHistory))),
+		support(get("/v1/usage", server.RoleOverrides, a.readyGet(a.listUsage))),
+		support(get("/v1/customers", server.RoleAdmin, a.readyGet(a.findCustomers))),
+		support(post("/v1/why", server.WhenReady(a.Ready, a.why))),
 		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
 		post("/v1/policy/reload", a.reloadPolicy),
 		post("/v1/forget", a.forget),
 		post("/v1/dismiss", a.dismiss),
 		post("/v1/purge", a.purge),
-		get("/v1/routes", server.RoleAdmin, a.listRoutes),
+		support(get("/v1/routes", server.RoleAdmin, a.listRoutes)),
 		get("/rlconfig", server.RoleAdmin, a.listDomains),
 		raw("/metrics", server.RoleMetrics, a.metricsHandler().ServeHTTP),
 		raw("/debug/pprof/cmdline", server.RoleAdmin, serveCmdline),

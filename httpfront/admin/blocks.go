@@ -11,6 +11,7 @@ import (
 	"weir/cluster"
 	"weir/cluster/blocks"
 	"weir/httpfront/server"
+	"weir/internal/audit"
 	"weir/internal/fastjson"
 	"weir/limiter"
 	"weir/policy"
@@ -32,6 +33,12 @@ type blockInfo struct {
 	By         string  `json:"by"` // the operator; empty if the block was made by an earlier version
 
 	Params policy.Params `json:"params,omitzero"` // if the block is about a param's value
+}
+
+// namedBlock describes a block, with the account of its caller if weir knows that.
+type namedBlock struct {
+	blockInfo
+	audit.Blocked
 }
 
 func (a *Admin) describeBlock(b cluster.Block) blockInfo {
@@ -69,17 +76,28 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	case len(req.By) > maxBy:
 		return badRequest("by", fmt.Sprintf("%d bytes, at most %d", len(req.By), maxBy)).Answer()
 	}
-	if req.By = cmp.Or(req.By, r.Author()); subject.Param != "" {
-		return a.blockParam(r, subject, duration, req.Reason, req.By)
+	origin, _ := r.Origin() // the reason is in the body
+	origin.Reason = req.Reason
+	if !origin.Verified {
+		origin.By = cmp.Or(req.By, origin.By)
+	}
+	if subject.Param != "" {
+		return a.blockParam(r, origin, subject, duration)
+	}
+	name := a.nameOf(&req.callerRef, caller)
+	if origin.Support && name.Account == "" {
+		return notForSupport("name an account or a param").Answer()
 	}
 	room := max(0, blocks.MaxNote-len(req.Reason)-1)
-	req.By = strings.ToValidUTF8(req.By[:min(len(req.By), room)], "")
+	req.By = strings.ToValidUTF8(origin.By[:min(len(origin.By), room)], "")
+	before := a.Cluster.Blocked(caller)
 	block := cluster.Block{Caller: caller, Rest: duration, Reason: req.Reason, By: req.By}
 	unreached, err := a.Cluster.Block(r.Context, block)
 	if err != nil {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}
-	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, "by", req.By, "unreached", unreached)
+	a.recordBlock(r.Context, origin, name, caller, before, duration)
+	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, "by", origin.By, "unreached", unreached)
 	return answer(struct {
 		blockInfo
 		Unreached int `json:"unreached"` // nodes that do not know of it yet
@@ -96,10 +114,20 @@ func (a *Admin) unblock(r *server.Request) server.Answer {
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	if subject.Param != "" {
-		return a.unblockParam(r, subject)
+	origin, p := r.Origin()
+	switch {
+	case p != nil:
+		return p.Answer()
+	case subject.Param != "":
+		return a.unblockParam(r, origin, subject)
 	}
+	name := a.nameOf(&req, caller)
+	if origin.Support && name.Account == "" {
+		return notForSupport("name an account or a param").Answer()
+	}
+	before := a.Cluster.Blocked(caller)
 	was, unreached := a.Cluster.Unblock(r.Context, caller)
+	a.recordBlock(r.Context, origin, name, caller, before, 0)
 	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, "by", r.Author(), "unreached", unreached)
 	return answer(struct {
 		Caller    string `json:"caller_hash"`
@@ -111,13 +139,13 @@ func (a *Admin) unblock(r *server.Request) server.Answer {
 // listBlocks serves GET /v1/blocks.
 func (a *Admin) listBlocks(*server.Request) server.Answer {
 	list := struct {
-		Blocks []blockInfo `json:"blocks"`
-	}{[]blockInfo{}}
+		Blocks []namedBlock `json:"blocks"`
+	}{[]namedBlock{}}
 	for _, b := range a.Cluster.Blocks() {
-		list.Blocks = append(list.Blocks, a.describeBlock(b))
+		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), a.Limiter.History().Blocked(b.Caller)})
 	}
 	for _, o := range a.Limiter.BlockedParams() {
-		list.Blocks = append(list.Blocks, a.describeParamBlock(&o))
+		list.Blocks = append(list.Blocks, namedBlock{blockInfo: a.describeParamBlock(&o)})
 	}
 	return answer(list)
 }

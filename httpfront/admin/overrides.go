@@ -13,6 +13,7 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/server"
+	"weir/internal/audit"
 	"weir/internal/fastjson"
 	"weir/internal/override"
 	"weir/limiter"
@@ -39,12 +40,20 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	if !dryRun && r.Query("dry_run") != "" && r.Query("dry_run") != "false" {
 		return badRequest("dry_run", "write true or false").Answer()
 	}
+	origin, _ := r.Origin() // the query has no reason
+	origin.Import = fastjson.IsArray(r.Body)
+	if origin.Support && origin.Import {
+		return notForSupport("send one override, not a list").Answer()
+	}
 	list, err := readOverrides(r.Body, a.Now())
+	for i := 0; origin.Verified && i < len(list); i++ {
+		list[i].By = origin.By
+	}
 	var set limiter.OverridesSet
 	if err == nil && dryRun {
 		set, err = a.Limiter.CheckOverrides(r.Context, list...)
 	} else if err == nil {
-		set, err = a.Limiter.SetOverrides(r.Context, r.Author(), list...)
+		set, err = a.Limiter.SetOverrides(audit.WithOrigin(r.Context, origin), origin.By, list...)
 	}
 	isList := fastjson.IsArray(r.Body)
 	if err != nil {
@@ -158,6 +167,9 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
+	if subject.Value == "" && r.IsFromSupport() {
+		return notForSupport("name an account or a param").Answer()
+	}
 	limit, after, p := queryPage(r)
 	if p != nil {
 		return p.Answer()
@@ -207,7 +219,7 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if !a.Ready() {
 		return server.NotReady().Answer()
 	}
-	if p := r.CheckQuery("account", "param", "name", "by"); p != nil {
+	if p := r.CheckQuery("account", "param", "name", "by", "reason"); p != nil {
 		return p.Answer()
 	}
 	subject, p := querySubject(r)
@@ -217,7 +229,11 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	case subject.Value == "" || len(r.Body) > 0:
 		return badRequest("", "name the override in the query, as in ?param=org=acme&name=launch, and send no body").Answer()
 	}
-	was, w, err := a.Limiter.RemoveOverride(r.Context, r.Author(), subject, r.Query("name"))
+	origin, p := r.Origin()
+	if p != nil {
+		return p.Answer()
+	}
+	was, w, err := a.Limiter.RemoveOverride(audit.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}

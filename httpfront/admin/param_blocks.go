@@ -7,6 +7,7 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/server"
+	"weir/internal/audit"
 	"weir/internal/override"
 	"weir/limiter"
 )
@@ -42,9 +43,9 @@ func (a *Admin) blockedSubject(ref *callerRef) (limiter.Subject, error) {
 	return subject, nil
 }
 
-func (a *Admin) blockParam(r *server.Request, s limiter.Subject, duration time.Duration, reason, by string) server.Answer {
-	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: reason, By: by}
-	set, err := a.Limiter.SetOverrides(r.Context, by, o)
+func (a *Admin) blockParam(r *server.Request, origin audit.Origin, s limiter.Subject, duration time.Duration) server.Answer {
+	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
+	set, err := a.Limiter.SetOverrides(audit.WithOrigin(r.Context, origin), origin.By, o)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -54,8 +55,8 @@ func (a *Admin) blockParam(r *server.Request, s limiter.Subject, duration time.D
 	}{a.describeParamBlock(&o), written(set.Written)})
 }
 
-func (a *Admin) unblockParam(r *server.Request, s limiter.Subject) server.Answer {
-	was, w, err := a.Limiter.RemoveOverride(r.Context, r.Author(), s, limiter.BlockName)
+func (a *Admin) unblockParam(r *server.Request, origin audit.Origin, s limiter.Subject) server.Answer {
+	was, w, err := a.Limiter.RemoveOverride(audit.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}

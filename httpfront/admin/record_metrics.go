@@ -14,7 +14,7 @@ func (c collector) collectRecords(m metrics) {
 		bytes(float64(size.Bytes), table.String())
 	}
 	stats := c.Cluster.RecordStats()
-	writes := m.counter("weir_record_writes_total", "Writes of overrides through this node, by where they were stored when it answered.", "storage")
+	writes := m.counter("weir_record_writes_total", "Writes of overrides and of the history through this node, by where they were stored when it answered.", "storage")
 	writes(float64(stats.Durable.Load()), string(cluster.Durable))
 	writes(float64(stats.OneDisk.Load()), string(cluster.OneDisk))
 	writes(float64(stats.InMemory.Load()), string(cluster.InMemory))

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"strconv"
 	"time"
+
+	"weir/internal/tokens"
 )
 
 const maxAdminConnections = 1024
@@ -31,8 +33,9 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	if p == nil && endpoint.Role != RoleNone {
 		p = s.browserProblem(r)
 	}
+	var holder tokens.Holder
 	if p == nil {
-		p = s.authorize(endpoint, []byte(r.Header.Get("Authorization")), peer(r.RemoteAddr))
+		holder, p = s.authorize(endpoint, OnAdmin, []byte(r.Header.Get("Authorization")), peer(r.RemoteAddr))
 	}
 	if p == nil && endpoint.Raw != nil {
 		recorder := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
@@ -44,7 +47,7 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	if p != nil {
 		a = p.Answer()
 	} else {
-		a = s.handleAdmin(endpoint, param, r)
+		a = s.handleAdmin(endpoint, param, holder, r)
 	}
 	s.count(endpoint, a.Status)
 	h := w.Header()
@@ -59,7 +62,7 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) handleAdmin(e *Endpoint, param string, r *http.Request) Answer {
+func (s *Server) handleAdmin(e *Endpoint, param string, holder tokens.Holder, r *http.Request) Answer {
 	var body bodyBuffer
 	if e.Method != http.MethodGet { // bodies of GET are ignored: some of these need no token
 		defer body.release(&s.bodies)
@@ -78,6 +81,7 @@ func (s *Server) handleAdmin(e *Endpoint, param string, r *http.Request) Answer 
 		ContentEncoding: r.Header.Get("Content-Encoding"),
 		Body:            body.bytes,
 		Param:           param,
+		holder:          holder,
 	})
 }
 

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/valyala/fasthttp"
+
+	"weir/internal/tokens"
 )
 
 // MaxHeaderBytes is the longest header that the server reads.
@@ -50,6 +52,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 	present := findHeaders(header.RawHeaders())
 	badFraming := present.framingProblem(header)
 	length := header.ContentLength() // negative if unknown
+	var holder tokens.Holder
 	switch {
 	case badFraming != nil:
 		p = badFraming
@@ -57,7 +60,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 		p = bodyTooLong()
 	case p != nil:
 	case s.config.Tokens.Required():
-		p = s.authorize(endpoint, header.Peek("Authorization"), ctx.RemoteAddr())
+		holder, p = s.authorize(endpoint, OnAPI, header.Peek("Authorization"), ctx.RemoteAddr())
 	case present.origin && endpoint.Role != RoleNone && endpoint.Method != AnyMethod:
 		p = &Problem{Status: http.StatusForbidden, Detail: "web pages may not call a node that has no tokens; if this is an API server, leave out Origin"}
 	}
@@ -85,6 +88,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 			Param:           param,
 			Scratch:         r.Scratch,
 			buffer:          r.buffer,
+			holder:          holder,
 		}
 		a = s.handleAPI(endpoint, r)
 	}

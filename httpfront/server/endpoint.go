@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/cluster/traces"
+	"weir/internal/tokens"
 )
 
 // Endpoint is a path that the server answers.
@@ -20,6 +21,7 @@ type Endpoint struct {
 	Rest     bool   // the parameter is the rest of the target as it was sent, from its slash to the end of the query; API listener and AnyMethod only
 	Listener Listener
 	Role     Role
+	Support  bool                  // the admin listener also accepts the role support; the handler limits what that may do
 	Handle   func(*Request) Answer // nil if Raw serves the endpoint
 	Raw      http.Handler          // for libraries that need net/http; admin listener only
 
@@ -71,6 +73,7 @@ type Request struct {
 	Span            *traces.Span // nil unless the call is traced
 
 	buffer bodyBuffer // of Body
+	holder tokens.Holder
 }
 
 // Head gives access to the other parts of a request.

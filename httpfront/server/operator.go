@@ -7,14 +7,20 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"weir/internal/audit"
+	"weir/internal/tokens"
 )
 
 // maxAuthor is the length of an operator's name in bytes.
 const maxAuthor = 64
 
-// Author returns the author of a change, for the log: the query parameter by, or else the address that has
-// sent the request. Nothing verifies the name.
+// Author returns the author of a change: the name of the request's token, or else the query parameter by, or else
+// the address that has sent the request. Nothing verifies by.
 func (r *Request) Author() string {
+	if r.holder.Name != "" {
+		return r.holder.Name
+	}
 	by := strings.ReplaceAll(r.Query("by"), "\x00", "")
 	if from := r.Peer(); by == "" && from.IsValid() {
 		return from.String()
@@ -22,15 +28,29 @@ func (r *Request) Author() string {
 	return strings.ToValidUTF8(by[:min(len(by), maxAuthor)], "")
 }
 
-// IsFromOperator reports whether the request has come to the admin listener, or names its author. API
-// servers do neither.
+// Origin returns who makes the request, and why, for the history. The reason is the query parameter of that name.
+func (r *Request) Origin() (audit.Origin, *Problem) {
+	o := audit.Origin{By: r.Author(), Verified: r.holder.Name != "", Support: r.IsFromSupport()}
+	reason := r.Query("reason")
+	if err := audit.CheckReason(reason); err != nil {
+		return o, &Problem{Status: http.StatusBadRequest, Field: "reason", Detail: err.Error()}
+	}
+	o.Reason = reason
+	return o, nil
+}
+
+// IsFromSupport reports whether the request's token has the role support.
+func (r *Request) IsFromSupport() bool { return r.holder.Role == tokens.Support }
+
+// IsFromOperator reports whether the request has come to the admin listener, or has the query parameter by. API
+// servers do neither, even if their token has a name.
 func (r *Request) IsFromOperator() bool {
 	_, isAdmin := r.Head.(*adminHead)
 	return isAdmin || r.Head != nil && r.Query("by") != ""
 }
 
 // mayBeEmpty are the query parameters for which an empty value means the default.
-var mayBeEmpty = []string{"after", "by", "name"}
+var mayBeEmpty = []string{"after", "by", "name", "reason"}
 
 // CheckQuery returns a problem if the query of a request to the admin listener is malformed, or has an
 // unknown, repeated or empty parameter. Otherwise a misspelt dry_run would be a real run.

@@ -9,8 +9,8 @@ import (
 )
 
 // SetTokens replaces the tokens by those of a file, whose lines have a role (decide,
-// metrics, overrides or admin) and a token. From then on callers need a token. After an error the
-// previous tokens stay valid.
+// metrics, overrides, support or admin), a token, and optionally a name. From then on callers need a
+// token. After an error the previous tokens stay valid.
 func (s *Server) SetTokens(file []byte) error { return s.config.Tokens.Load(file) }
 
 // CheckToken returns an error unless the value of an Authorization header has a token of that role, or
@@ -19,17 +19,23 @@ func (s *Server) CheckToken(authorization string, role Role) error {
 	return s.config.Tokens.Check([]byte(authorization), role.String())
 }
 
-// authorize returns a problem if the caller's token does not allow the endpoint.
-func (s *Server) authorize(e *Endpoint, authorization []byte, peer fmt.Stringer) *Problem {
-	err := s.config.Tokens.Check(authorization, e.Role.String())
+// authorize returns the holder of the caller's token, or a problem if that does not allow the endpoint.
+func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer fmt.Stringer) (tokens.Holder, *Problem) {
+	holder, err := s.config.Tokens.Identify(authorization, e.Role.String())
 	if err == nil {
-		return nil
+		return holder, nil
+	}
+	if holder.Role == tokens.Support && e.Support {
+		if on == OnAdmin {
+			return holder, nil
+		}
+		err = fmt.Errorf("%w; the role support works only on the admin port", err)
 	}
 	s.config.Log.Warn("refused a call without a valid token", "peer", peer.String(), "endpoint", e.Path, "problem", err.Error())
 	if errors.Is(err, tokens.ErrRole) {
-		return &Problem{Status: http.StatusForbidden, Detail: err.Error()}
+		return holder, &Problem{Status: http.StatusForbidden, Detail: err.Error()}
 	}
-	return &Problem{Status: http.StatusUnauthorized, Detail: err.Error(), Headers: []Header{{"WWW-Authenticate", `Bearer realm="weir"`}}}
+	return holder, &Problem{Status: http.StatusUnauthorized, Detail: err.Error(), Headers: []Header{{"WWW-Authenticate", `Bearer realm="weir"`}}}
 }
 
 // peer is a remote address as net/http has it.

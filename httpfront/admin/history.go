@@ -1,0 +1,93 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/httpfront/server"
+	"weir/internal/audit"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// listHistory serves GET /v1/history.
+func (a *Admin) listHistory(r *server.Request) server.Answer {
+	if p := r.CheckQuery("account", "param"); p != nil {
+		return p.Answer()
+	}
+	subject, p := querySubject(r)
+	switch {
+	case p != nil:
+		return p.Answer()
+	case subject.Value == "":
+		return badRequest("", "name the customer in the query, as in ?param=org=acme or ?account=1001").Answer()
+	}
+	return answer(struct {
+		Changes []audit.Change `json:"changes"`
+	}{a.Limiter.History().Of(a.Limiter.SubjectHash(subject))}, jsontext.AllowInvalidUTF8(true))
+}
+
+// describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
+func (a *Admin) describeSession(r *server.Request) server.Answer {
+	session := struct {
+		Support bool      `json:"support"`
+		Author  string    `json:"author,omitzero"` // the name of the token
+		Label   string    `json:"label"`
+		Node    string    `json:"node"`
+		Policy  string    `json:"policy"`
+		Time    time.Time `json:"time"`
+	}{Support: r.IsFromSupport(), Label: a.Label, Node: a.Cluster.Self(), Policy: a.Limiter.Policy().Hash(), Time: a.Now().UTC()}
+	if origin, _ := r.Origin(); origin.Verified {
+		session.Author = origin.By
+	}
+	return answer(session)
+}
+
+// notForSupport returns the problem for a request that the role support may not make, although it may call the endpoint.
+func notForSupport(instead string) *server.Problem {
+	return &server.Problem{Status: http.StatusForbidden, Detail: "the role support works on one customer at a time; " + instead}
+}
+
+// nameOf returns the account behind the caller of a block. It is zero for an address, and for an unknown hash.
+func (a *Admin) nameOf(ref *callerRef, hash uint64) audit.Blocked {
+	c := ref.Caller
+	if c == nil {
+		if name := a.Limiter.History().Blocked(hash); name.Account != "" {
+			return name
+		}
+		known, _ := a.Limiter.CallerOf(hash)
+		c = &known
+	}
+	name := audit.Blocked{Account: c.Account, Credential: c.Kind()}
+	if name.Credential == policy.CredentialBearer {
+		name.Application = c.Application
+	}
+	return name
+}
+
+// recordBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
+func (a *Admin) recordBlock(ctx context.Context, origin audit.Origin, name audit.Blocked, caller uint64, before, after time.Duration) {
+	if name.Account == "" || before+after == 0 {
+		return
+	}
+	now := a.Now()
+	describe := func(rest time.Duration) string {
+		if rest == 0 {
+			return ""
+		}
+		return "blocked, " + audit.Until(now.Add(rest))
+	}
+	action, record := audit.Block, name.Record(caller, now.Add(after))
+	if after == 0 {
+		action, record = audit.Unblock, audit.Unblocked(caller)
+	}
+	c := origin.Change(a.Limiter.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
+	if name.Application != "" {
+		c.Name += " " + name.Application
+	}
+	c.Before, c.After = describe(before), describe(after)
+	a.Limiter.History().Add(ctx, []audit.Change{c}, record)
+}

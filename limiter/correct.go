@@ -1,0 +1,157 @@
+package limiter
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"weir/internal/audit"
+	"weir/internal/english"
+	"weir/internal/txn"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// unknownCount stands for a count that no holder has answered for.
+const unknownCount = "unknown"
+
+// Correct is [Limiter.DecideBatch] for an operator. It adds each refund, reset and charge to the history of the customers
+// in the bucket's key. For each item it returns the changed counts, also those that belong to no customer.
+//
+// It reads the counts just before it changes them, so before and after also differ by requests that came in between.
+func (l *Limiter) Correct(ctx context.Context, b *Batch, origin audit.Origin) [][]audit.Change {
+	counts := l.countsBefore(ctx, b.items, origin)
+	l.DecideBatch(ctx, b)
+	changed := make([][]audit.Change, len(b.items))
+	var history []audit.Change
+	for i := range b.items {
+		item := &b.items[i]
+		if item.Err != nil || !audit.Corrects(item.Request.Action) {
+			continue
+		}
+		for at, bucket := range item.plan.Buckets {
+			c, ok := correctionOf(item, at, origin, counts)
+			if !ok {
+				continue
+			}
+			changed[i] = append(changed[i], c)
+			customers := l.customersOf(&item.plan, item.Request, bucket)
+			for _, s := range customers {
+				c.Customer, c.Name = l.SubjectHash(s), nameFor(s, bucket, customers)
+				history = append(history, c)
+			}
+		}
+	}
+	l.history.Add(ctx, history)
+	return changed
+}
+
+// countsBefore returns the counts that the items are about to correct, by fingerprint. It sets the error of items that
+// the origin may not ask for.
+func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.Origin) map[uint64]int64 {
+	p := l.inForce.Load()
+	peek := txn.Txn{Action: leaky.Peek, Each: true}
+	for i := range items {
+		item := &items[i]
+		if item.Err != nil || !audit.Corrects(item.Request.Action) {
+			continue
+		}
+		var plan policy.Plan
+		item.Err = p.PlanSteps(&plan, l.keys, item.Request, l.arrival(item.Method, item.Target))
+		if item.Err == nil && origin.Support && !l.hasOneCustomer(&plan, item.Request) {
+			item.Err = audit.ErrNoCustomer
+		}
+		if item.Err != nil {
+			continue
+		}
+		for _, check := range plan.Checks {
+			check.Cost, check.Shadow = 1, false
+			peek.Checks = append(peek.Checks, check)
+		}
+	}
+	l.run(ctx, p, txn.Options{}, &peek)
+	counts := make(map[uint64]int64)
+	for i := range peek.Checks {
+		if o := &peek.Outcomes[i]; o.Cause == txn.Decided {
+			counts[peek.Checks[i].Fingerprint] = used(&peek.Checks[i].Rule, o)
+		}
+	}
+	return counts
+}
+
+// correctionOf describes what a decided item has done to one of its buckets, and updates its count. It reports false if
+// the bucket was and is empty.
+func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]int64) (audit.Change, bool) {
+	check, o := &item.txn.Checks[at], &item.txn.Outcomes[at]
+	describe := func(count int64, known bool) string {
+		if !known {
+			return unknownCount
+		}
+		return english.Number(count) + " of " + english.Number(check.Rule.Limit())
+	}
+	before, knewBefore := counts[check.Fingerprint]
+	after, knowsAfter := used(&check.Rule, o), o.Cause == txn.Decided
+	counts[check.Fingerprint] = after
+	if !knowsAfter {
+		delete(counts, check.Fingerprint)
+	}
+	c := origin.Change(0, item.Request.Action, item.plan.Buckets[at].Name)
+	c.Before, c.After = describe(before, knewBefore), describe(after, knowsAfter)
+	if c.Action != audit.Reset {
+		c.Units = check.Cost
+	}
+	for _, s := range item.plan.Periods {
+		if s.At == at && !s.End.After(item.plan.Now) {
+			c.After += ", in the period " + audit.Until(s.End)
+		}
+	}
+	staysEmpty := knewBefore && knowsAfter && before == 0 && after == 0
+	return c, !staysEmpty
+}
+
+// customersOf returns the account and the params in the key of one of a plan's buckets.
+func (l *Limiter) customersOf(plan *policy.Plan, req *policy.Request, b *policy.Bucket) (customers []Subject) {
+	route, hasRoute := l.Policy().Route(plan.Route)
+	for _, param := range b.Subjects() {
+		value := plan.Params[param]
+		switch {
+		case param == "":
+			value = req.Caller.Account
+		case plan.Route == "" || slices.Contains(b.KeyParams, param):
+		case !hasRoute || !route.HasParam(param): // a placeholder of the bucket's name that the route does not fill
+			value = ""
+		}
+		if value != "" {
+			customers = append(customers, Subject{Param: param, Value: value})
+		}
+	}
+	return customers
+}
+
+// hasOneCustomer reports whether one customer is in the keys of all buckets of a plan.
+func (l *Limiter) hasOneCustomer(plan *policy.Plan, req *policy.Request) bool {
+	if len(plan.Buckets) == 0 {
+		return true
+	}
+	common := l.customersOf(plan, req, plan.Buckets[0])
+	for _, b := range plan.Buckets[1:] {
+		customers := l.customersOf(plan, req, b)
+		common = slices.DeleteFunc(common, func(s Subject) bool { return !slices.Contains(customers, s) })
+	}
+	return len(common) > 0
+}
+
+// nameFor names a bucket in the history of one of its customers. It adds the others only if the bucket is reported,
+// because weir stores no other keys in clear text.
+func nameFor(s Subject, b *policy.Bucket, customers []Subject) string {
+	var others []string
+	for _, other := range customers {
+		if other != s && b.Report {
+			others = append(others, other.String())
+		}
+	}
+	if others == nil {
+		return b.Name
+	}
+	return b.Name + " (" + strings.Join(others, ", ") + ")"
+}
