@@ -130,6 +130,7 @@ type Route struct {
 	Method  string
 	Path    string
 	Params  []string // names of the path's parameters, in order
+	Rest    string   // name of the parameter that has what the final * matches; may be empty. Keys count by it, placeholders do not
 	Buckets []RouteBucket
 	Global  bool // counts in the global bucket even without Buckets, or if all are exempt
 

@@ -76,10 +76,11 @@ func (b *branch) plant(route *Route, suffixes map[string]bool) {
 	}
 }
 
-// find returns the route for the remaining segments, and appends its parameters to values. At
-// each segment a literal wins over a parameter, and a parameter over *. Many servers ignore
-// the letter case of literals and a slash at the end. So does find, unless two routes differ
-// only by that slash. It enters no branch twice, so its time is bounded by the policy's size.
+// find returns the route for the remaining segments, and appends its parameters to values, and
+// then its rest if that has a name. At each segment a literal wins over a parameter, and a
+// parameter over *. Many servers ignore the letter case of literals and a slash at the end. So
+// does find, unless two routes differ only by that slash. It enters no branch twice, so its time
+// is bounded by the policy's size.
 func (b *branch) find(segments, values []string) (*Route, []string) {
 	if len(segments) == 0 {
 		if slash := b.literals[""]; b.route == nil && slash != nil {
@@ -101,6 +102,9 @@ func (b *branch) find(segments, values []string) (*Route, []string) {
 	}
 	if b.route != nil && len(segments) == 1 && segments[0] == "" {
 		return b.route, values
+	}
+	if b.rest != nil && b.rest.Rest != "" {
+		values = append(values, strings.Join(segments, "/"))
 	}
 	return b.rest, values
 }

@@ -1,6 +1,9 @@
 package policy
 
 import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
 	"maps"
 	"net/url"
@@ -221,18 +224,16 @@ func (r *Route) endsWithLiteral() bool {
 	return !strings.HasPrefix(last, ":") && last != "*"
 }
 
-// appendNew appends a route unless dst has it with the same values. It drops the text after a
-// semicolon in values. Servlet containers ignore that text, so clients could vary it to get
-// more buckets.
+// appendNew appends a route unless dst has it with the same values.
 func appendNew(dst []match, route *Route, values []string) []match {
 	m := match{route: route}
 	if route != nil && len(values) > 0 {
 		m.params = make(map[string]string, len(values))
 		for i, name := range route.Params {
-			if kept, _, _ := strings.Cut(values[i], ";"); kept != "" {
-				values[i] = kept
-			}
-			m.params[name] = values[i]
+			m.params[name] = withoutMatrix(values[i])
+		}
+		if route.Rest != "" {
+			m.params[route.Rest] = restValue(values[len(route.Params)])
 		}
 	}
 	for _, other := range dst {
@@ -244,4 +245,28 @@ func appendNew(dst []match, route *Route, values []string) []match {
 		return slices.Insert(dst, 0, m)
 	}
 	return append(dst, m)
+}
+
+// withoutMatrix drops the text after a semicolon in a segment. Servlet containers ignore that text, so
+// clients could vary it to get more buckets.
+func withoutMatrix(segment string) string {
+	kept, _, _ := strings.Cut(segment, ";")
+	return cmp.Or(kept, segment)
+}
+
+// restValue returns the value of the parameter for the rest of a path. An empty rest is "/", because an
+// empty value counts as missing. A rest that no request could send is its hash, as clients send it.
+func restValue(rest string) string {
+	if strings.Contains(rest, ";") {
+		segments := strings.Split(rest, "/")
+		for i, segment := range segments {
+			segments[i] = withoutMatrix(segment)
+		}
+		rest = strings.Join(segments, "/")
+	}
+	if len(rest) > maxValue {
+		hash := sha256.Sum256([]byte(rest))
+		return hex.EncodeToString(hash[:])
+	}
+	return cmp.Or(rest, "/")
 }

@@ -79,10 +79,16 @@ func (p *Policy) unlisted(plan *Plan, req *Request) (*Route, error) {
 	if route == nil {
 		return p.Fallback, nil
 	}
-	m := match{params: make(map[string]string)}
-	for i, value := range values {
-		if !slices.Contains(unfilled, value) {
-			m.params[route.Params[i]] = value
+	m := match{route: route, params: make(map[string]string)}
+	isUnfilled := func(segment string) bool { return slices.Contains(unfilled, segment) }
+	for i, name := range route.Params {
+		if !isUnfilled(values[i]) {
+			m.params[name] = values[i]
+		}
+	}
+	if route.Rest != "" {
+		if rest := values[len(route.Params)]; !slices.ContainsFunc(strings.Split(rest, "/"), isUnfilled) {
+			m.params[route.Rest] = restValue(rest)
 		}
 	}
 	plan.Route, plan.Params = route.Name, m.withParams(req.Params)
@@ -132,13 +138,15 @@ func (p *Policy) builtInHint() string {
 	return "; the built-in policy is in force: write your own with `weir policy init`, and start weir with --policy"
 }
 
-// withParams returns the parameters of the path together with the other ones of the request.
+// withParams returns the parameters of the path together with the other ones of the request. A value that
+// the request has for the rest of the path wins.
 func (m *match) withParams(params map[string]string) map[string]string {
 	if m.params == nil {
 		return params
 	}
 	for name, value := range params {
-		if _, ok := m.params[name]; !ok {
+		_, inPath := m.params[name]
+		if replacesRest := name == m.route.Rest && value != ""; replacesRest || !inPath {
 			m.params[name] = value
 		}
 	}

@@ -102,6 +102,9 @@ func (a *Admin) listRoutes(*server.Request) server.Answer {
 	}
 	for _, r := range routes {
 		described := route{Name: r.Name, Params: r.Params, Costs: r.Costs}
+		if r.Rest != "" {
+			described.Params = append(slices.Clip(r.Params), r.Rest)
+		}
 		for _, b := range r.Buckets {
 			described.Buckets = append(described.Buckets, b.Bucket.Name)
 			if b.Condition != "" && !slices.Contains(described.When, b.Condition) {

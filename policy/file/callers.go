@@ -36,7 +36,7 @@ func (r *reader) forwardAuth(v *value) {
 	if v == nil {
 		return
 	}
-	r.unproxied = map[*policy.Bucket]bool{}
+	r.unproxied = map[unproxied]bool{}
 	f := r.fields(v, "from", "identity_headers", "params")
 	a := &r.policy.ForwardAuth
 	a.From = r.networks(f["from"])
@@ -80,24 +80,33 @@ func (r *reader) networks(v *value) (networks []netip.Prefix) {
 	return networks
 }
 
-// warnOfForwardAuth warns once about a bucket that forward-auth cannot count. That is no error,
-// because API servers may decide the route themselves.
-func (r *reader) warnOfForwardAuth(v *value, route *policy.Route, b *policy.Bucket) {
-	if r.unproxied == nil || r.unproxied[b] {
+// unproxied is a bucket with a reason why forward-auth cannot count it.
+type unproxied struct {
+	bucket *policy.Bucket
+	reason string
+}
+
+// warnOfForwardAuth warns about a bucket that forward-auth cannot count, once for each reason. That is
+// no error, because API servers may decide the route themselves.
+func (r *reader) warnOfForwardAuth(v *value, route *policy.Route, b *policy.Bucket, condition string) {
+	if r.unproxied == nil {
 		return
 	}
-	if reason := r.forwardAuthLacks(route, b); reason != "" {
-		r.unproxied[b] = true
-		r.warn(v.line, "forward-auth cannot count bucket %q on route %q, because it %s", b.Name, route.Name, reason)
+	found := unproxied{b, r.forwardAuthLacks(route, b, condition)}
+	if found.reason != "" && !r.unproxied[found] {
+		r.unproxied[found] = true
+		r.warn(v.line, "forward-auth cannot count bucket %q on route %q, because it %s", b.Name, route.Name, found.reason)
 	}
 }
 
 // forwardAuthLacks returns why forward-auth cannot count a bucket and the remedy, or "".
-func (r *reader) forwardAuthLacks(route *policy.Route, b *policy.Bucket) string {
+func (r *reader) forwardAuthLacks(route *policy.Route, b *policy.Bucket, condition string) string {
 	const decide = "; decide this route with /v1/decide"
 	a := &r.policy.ForwardAuth
 	_, hasCost := route.Costs[b.Name]
 	switch {
+	case condition != "":
+		return "knows no conditions" + decide + ", or remove ?" + condition
 	case kinds.Of(b.Rule.Kind()).Tickets:
 		return "cannot release slots" + decide
 	case b.CountsCost() && !hasCost:
@@ -110,7 +119,7 @@ func (r *reader) forwardAuthLacks(route *policy.Route, b *policy.Bucket) string 
 		return "knows no application; add " + policy.HeaderApplication + " to forward_auth.identity_headers"
 	}
 	for _, name := range b.KeyParams {
-		if !route.HasParam(name) && a.Params[name] == "" {
+		if !fills(route, name) && a.Params[name] == "" {
 			return "knows no params." + name + "; add it to the path, or its header to forward_auth.params"
 		}
 	}

@@ -16,7 +16,7 @@ routes:
 	for buckets, want := range map[string]string{
 		`[a, {b: 2}]`:      "map[b:2] []",
 		`{a: 0, b: 9}`:     "map[a:0 b:9] []",
-		`[{"a?large": 3}]`: "map[a:3] []",
+		`[{"a?large": 3}]`: `map[a:3] [p.yaml:5: forward-auth cannot count bucket "a" on route "GET /", because it knows no conditions; decide this route with /v1/decide, or remove ?large]`,
 		`[b]`:              `map[] [p.yaml:5: forward-auth cannot count bucket "b" on route "GET /", because it knows no costs; decide this route with /v1/decide, or give it a cost such as {b: 5}]`,
 		`[{a: 10}]`:        `map[a:10] [p.yaml:5: the cost of route "GET /" in bucket "a" is 10, so the limit of 9 never admits it; lower the cost, or raise the limit]`,
 		`[{a: -1}]`:        `p.yaml:5: the cost of route "GET /" in bucket "a" is -1; write a number from 0 to 50000000000, in plain digits`,

@@ -58,7 +58,7 @@ type reader struct {
 	buckets   map[string]*policy.Bucket        // nil for a bucket with an error
 	counters  map[string]*policy.OperationRule // the first rule of each shared counter
 	aliases   map[string]*policy.Route         // by the spelling in the file
-	unproxied map[*policy.Bucket]bool          // warned of as unfit for forward-auth; nil without that section
+	unproxied map[unproxied]bool               // warned of as unfit for forward-auth; nil without that section
 	searches  int                              // for misspelt buckets
 	suffixes  map[string]bool                  // of the parameters of routes
 	refusals  []ownRefusal

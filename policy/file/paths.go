@@ -58,6 +58,23 @@ func respell(name string) string {
 	return strings.ToUpper(method) + " " + strings.Join(segments, "/")
 }
 
+var restName = regexp.MustCompile(`^(?:<path:)?\W*(\w*)`)
+
+// restOf returns the name that the spelling of a route gives to the rest of its path, or "".
+func restOf(route *policy.Route, spelling string) string {
+	if !strings.HasSuffix(route.Path, "/*") {
+		return ""
+	}
+	name := restName.FindStringSubmatch(spelling[strings.LastIndexByte(spelling, '/')+1:])[1]
+	if !isName(name) || route.HasParam(name) {
+		return ""
+	}
+	return name
+}
+
+// fills reports whether the path of a route has a value for the key part params.NAME.
+func fills(route *policy.Route, name string) bool { return route.HasParam(name) || name == route.Rest }
+
 // shapeOf returns the name of a route with a colon for each parameter. Routes of the same shape
 // match the same requests.
 func shapeOf(name string) string {

@@ -27,6 +27,7 @@ func (r *reader) routes(v *value) {
 		if route == nil {
 			continue
 		}
+		route.Rest = restOf(route, e.key)
 		shape := shapeOf(route.Name)
 		if first := shapes[strings.ToLower(shape)]; first == nil {
 			shapes[strings.ToLower(shape)] = e
@@ -111,9 +112,7 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 			if route == r.policy.Fallback && slices.Contains(bucket.Key, policy.KeyRoute) {
 				r.warn(item.line, `bucket %q counts by route, but all paths that fall to "*" are one route; list each route that needs a count of its own`, name)
 			}
-			if !isConditional {
-				r.warnOfForwardAuth(item, route, bucket)
-			}
+			r.warnOfForwardAuth(item, route, bucket, condition)
 		}
 	}
 	r.checkWaits(route, v)
@@ -167,11 +166,15 @@ func (r *reader) warnOfKeyParams(v *value, route *policy.Route, b *policy.Bucket
 	stem := func(name string) string {
 		return strings.TrimSuffix(strings.TrimSuffix(strings.ToLower(name), "id"), "_")
 	}
+	params := route.Params
+	if route.Rest != "" {
+		params = append(slices.Clip(params), route.Rest)
+	}
 	for _, name := range b.KeyParams {
-		if route.HasParam(name) {
+		if fills(route, name) {
 			continue
 		}
-		for _, param := range route.Params {
+		for _, param := range params {
 			if !slices.Contains(b.KeyParams, param) && spelling.Closest(stem(name), []string{stem(param)}) != "" {
 				r.warn(v.line, "bucket %q counts by params.%s, but route %q has :%s; write the same name in both, unless requests send that value", b.Name, name, route.Name, param)
 			}
@@ -184,7 +187,10 @@ func (r *reader) warnOfKeyParams(v *value, route *policy.Route, b *policy.Bucket
 func (r *reader) warnOfPlaceholders(v *value, route *policy.Route, b *policy.Bucket) {
 	var missing []string
 	for _, name := range b.Placeholders {
-		if !route.HasParam(name) {
+		switch {
+		case name == route.Rest: // filling it would move the counts that nodes have stored
+			r.warn(v.line, "the rest of route %q fills no placeholder, so its requests share one bucket %q; count by it with key: [params.%s]", route.Name, b.Name, name)
+		case !route.HasParam(name):
 			missing = append(missing, ":"+name)
 		}
 	}

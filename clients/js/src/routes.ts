@@ -1,9 +1,11 @@
-import { respell, variants } from "./spelling.js";
+import { respell, restName, variants } from "./spelling.js";
 
 interface Route {
   name: string;
   method: string;
   segments: string[];
+  /** The name of its final `*`. */
+  rest: string | undefined;
   /** The route with all its optional parts, if this one lacks some. */
   whole?: Route;
 }
@@ -41,9 +43,9 @@ export function matcher(routes: readonly string[]): (request: Location) => Match
       if (route && (!best || literals(route) > literals(best.route))) best = { route, segments };
     }
     if (!best) return undefined;
-    const { name, segments, whole } = best.route;
-    const match = { route: name, params: params(segments, best.segments) };
-    return whole ? { ...match, whole: { route: whole.name, params: { ...params(whole.segments, []), ...match.params } } } : match;
+    const { name, segments, rest, whole } = best.route;
+    const match = { route: name, params: params(segments, best.segments, rest) };
+    return whole ? { ...match, whole: { route: whole.name, params: { ...params(whole.segments, [], whole.rest), ...match.params } } } : match;
   };
 }
 
@@ -55,11 +57,13 @@ export function named(name: string): (request: Omit<Location, "method">, known: 
   const respelled = name.replace(/\/.*/, (path) => respell(variants(path)[0]));
   const route = /[{?*]/.test(name) ? respelled : name; // older nodes know <id> and [id] only as written
   const pattern = patternOf(respelled.split(" ")[1] ?? "");
+  const rest = restName(variants(name.replace(/^[^/{]*/, ""))[0]);
+  const needed = pattern.flatMap((part) => (part.startsWith(":") ? part.slice(1) : [])).concat(rest ?? []);
   return (request, known) => {
-    if (pattern.every((part) => !part.startsWith(":") || known[part.slice(1)])) return { route, params: known };
+    if (needed.every((param) => known[param])) return { route, params: known };
     const whole = readings(request).reverse();
     const found = [...whole, ...whole.map((segments) => [...segments.filter(Boolean), "-"])].find((segments) => matches(pattern, segments));
-    return { route, params: { ...(found && params(pattern, found)), ...known } };
+    return { route, params: { ...(found && params(pattern, found, rest)), ...known } };
   };
 }
 
@@ -84,10 +88,13 @@ function parse(name: string): Route[] {
   if (!method || !path?.startsWith("/") || rest.length > 0) {
     throw new TypeError(`${JSON.stringify(name)} is not a route such as "GET /guilds/:guild_id"`);
   }
-  const routeOf = (path: string) => ({ name: `${method.toUpperCase()} ${path}`, method: method.toUpperCase(), segments: patternOf(path) });
+  const routeOf = (spelling: string): Route => {
+    const path = respell(spelling);
+    return { name: `${method.toUpperCase()} ${path}`, method: method.toUpperCase(), segments: patternOf(path), rest: restName(spelling) };
+  };
   const [longest, ...shorter] = variants(path);
-  const whole = routeOf(respell(longest));
-  return [whole, ...shorter.map((path) => ({ ...routeOf(respell(path)), whole }))];
+  const whole = routeOf(longest);
+  return [whole, ...shorter.map((path) => ({ ...routeOf(path), whole }))];
 }
 
 function patternOf(path: string): string[] {
@@ -114,8 +121,9 @@ function matches(pattern: string[], segments: string[]): boolean {
   });
 }
 
-function params(pattern: string[], segments: string[]): Record<string, string> {
+function params(pattern: string[], segments: string[], rest: string | undefined): Record<string, string> {
   const values: Record<string, string> = {};
+  if (rest) values[rest] = segments.slice(pattern.length - 1).join("/") || "/"; // as a node reads it
   for (const [i, part] of pattern.entries()) {
     if (!part.startsWith(":")) continue;
     const [name, suffix] = cutSuffix(part);

@@ -27,3 +27,8 @@ export function respell(path: string): string {
     return spelling ? segment.replace(spelling, ":$1") : segment;
   });
 }
+
+/** Returns the name of the rest of a path, such as `object` for `/*object` or `/{object...}`, if it has one. */
+export function restName(path: string): string | undefined {
+  return /^(?:<path:)?\W*(\w+)/.exec(wildcard.exec(path)?.[1] ?? "")?.[1];
+}

@@ -23,7 +23,7 @@ for (const [name, express] of expresses) {
     ["/", ["GET /api/items"], "GET /api//items", "GET /api/items", {}],
     ["/", ["GET /café"], "GET /caf%C3%A9", "GET /café", {}],
     ["/", ["get /{a}/<int:b>"], "GET /1/%2532", "GET /:a/:b", { a: "1", b: "%32" }],
-    ["/", ["GET /:a([0-9]+)/*rest"], "GET /1/2/3", "GET /:a/*", { a: "1" }],
+    ["/", ["GET /:a([0-9]+)/*rest"], "GET /1/2/3", "GET /:a/*", { a: "1", rest: "2/3" }],
     ["/api", ["GET /api/items"], "GET /api/items", "GET /api/items", {}],
     ["/v1/api", ["GET /:id", "GET /api/items"], "GET /v1/api/items", "GET /api/items", {}],
     ["/api", ["GET /:a/:b", "GET /items"], "GET /api/items", "GET /items", {}],
