@@ -3,7 +3,6 @@ package cluster
 import (
 	"encoding/binary"
 	"fmt"
-	"os"
 	"sync"
 	"time"
 
@@ -36,6 +35,7 @@ type disk struct {
 		path     string
 		snapshot uint64
 		size     int64 // of the change log
+		damaged  bool  // the change log has a gap, which only whole partitions make up for
 	}
 }
 
@@ -48,7 +48,7 @@ func (c *Cluster) KeepChangeLog(path string) {
 	switch {
 	case d.writer != nil:
 	case d.loaded.path == path:
-		c.beginChangeLog(path, changelog.NewWriter(changeLogOf(path), d.loaded.snapshot, d.loaded.size), false)
+		c.beginChangeLog(path, changelog.NewWriter(changeLogOf(path), d.loaded.snapshot, d.loaded.size), d.loaded.damaged)
 	default:
 		c.beginChangeLog(path, changelog.NewWriter(changeLogOf(path), c.noSnapshot(), 0), true)
 	}
@@ -97,7 +97,7 @@ func (c *Cluster) saveChanges() error {
 	if w == nil {
 		return nil
 	}
-	if err := w.Flush(); err != nil {
+	if err := w.Sync(); err != nil { // what an earlier call has left
 		return err
 	}
 	clock, changed := c.savingClock(), false
@@ -201,17 +201,4 @@ func (c *Cluster) endSnapshot(s *snapshotRun) error {
 	_ = d.writer.Close() // SaveChanges has reported what is wrong with it
 	c.beginChangeLog(d.path, changelog.NewWriter(changeLogOf(d.path), s.id, 0), true)
 	return nil
-}
-
-// giveUpChangeLog removes a change log that may be what leaves no room for a snapshot, and reports whether it
-// did. Otherwise neither could ever be written again. The next snapshot begins a new one.
-func (c *Cluster) giveUpChangeLog(path string) bool {
-	d := &c.disk
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	file, err := os.Stat(path)
-	if d.writer == nil || d.path != path || err != nil || d.writer.Size() < file.Size()/2 {
-		return false
-	}
-	return d.writer.Abandon() == nil
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/changelog"
 	"weir/internal/tally"
 	"weir/leaky"
 )
@@ -39,7 +40,7 @@ func TestTornWriteCostsOnlyItself(t *testing.T) {
 		}
 		f.kill("n1")
 		file, _ := os.Stat(log)
-		same(t, "tearing", os.Truncate(log, file.Size()-1), nil)
+		same(t, "tearing", os.Truncate(log, file.Size()-changelog.FrameOverhead-1), nil)
 		f.up("n1")
 		f.ask("n1", leaky.Take, orgs, 7)
 		f.saveChanges()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"slices"
 	"time"
 
@@ -21,15 +22,42 @@ type stored struct {
 	id      uint64 // of the snapshot
 	entries []snapshot.Entry
 	records []history.Record // to be applied after the entries, in order
+	gaps    []int            // indexes of the records that follow damage
 	roster  []uint32         // nil in the files of older releases
+	begun   snapshot.Clock   // of the snapshot
 	saved   snapshot.Clock   // of the last write
 	text    string
 	textAt  snapshot.Clock
 }
 
 // Restore loads a snapshot and its change log, less the time that has passed since they were saved. Call it
-// before Open. After an error the cluster is unchanged.
+// before Open. Of a damaged change log it loads the intact part, and keeps a copy in path.changes.damaged.
+//
+// After an error nothing is loaded. Unless the error is that there is no file, partitions of which no other node
+// has a copy then count as lost, see [Cluster.Loss].
 func (c *Cluster) Restore(path string) (snapshot.Info, error) {
+	info, err := c.restore(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.peers.Resume(c.now(), nil, c.unusedFor(path))
+	}
+	return info, err
+}
+
+// unusedFor returns the time since a snapshot or its change log was last written.
+func (c *Cluster) unusedFor(path string) time.Duration {
+	var ages []time.Duration
+	for _, name := range []string{path, changeLogOf(path)} {
+		if file, err := os.Stat(name); err == nil {
+			ages = append(ages, c.config.Wall().Sub(file.ModTime()))
+		}
+	}
+	if len(ages) == 0 {
+		return 0
+	}
+	return max(slices.Min(ages), 0)
+}
+
+func (c *Cluster) restore(path string) (snapshot.Info, error) {
 	s := stored{now: snapshot.Clock{Wall: c.config.Wall().UnixNano()}, id: c.noSnapshot()}
 	s.now.Deciding = c.clock() // after the wall clock, for the same reason as in savingClock
 	missing := s.loadSnapshot(path, c.origin())
@@ -37,6 +65,10 @@ func (c *Cluster) Restore(path string) (snapshot.Info, error) {
 		return snapshot.Info{}, fmt.Errorf("cluster: %w", missing)
 	}
 	size, err := changelog.Read(changeLogOf(path), s.id, s.addFrame)
+	damaged := len(s.gaps) > 0
+	if err == nil && damaged {
+		err = changelog.KeepDamaged(changeLogOf(path))
+	}
 	switch {
 	case err != nil:
 		return snapshot.Info{}, fmt.Errorf("cluster: %s: cannot read %s: %v; fix or remove that file first, and restart", path, changeLogOf(path), err)
@@ -50,6 +82,7 @@ func (c *Cluster) Restore(path string) (snapshot.Info, error) {
 	}
 	info.Words = c.restorePartitions(&s, passed)
 	c.disk.loaded.path, c.disk.loaded.snapshot, c.disk.loaded.size = path, s.id, size
+	c.disk.loaded.damaged = damaged
 	c.noteSaved(s.saved)
 	c.olderSnapshot.Store(s.roster == nil)
 	return info, nil
@@ -61,6 +94,7 @@ func (s *stored) loadSnapshot(path string, origin snapshot.Origin) error {
 		return err
 	}
 	s.text, s.textAt, s.saved = info.Text, annex.Saved, annex.Saved
+	s.begun = annex.Saved
 	if len(annex.Data) < 8 { // of an older release
 		s.id = uint64(s.saved.Deciding)<<32 ^ uint64(s.saved.Wall)
 		return nil
@@ -73,10 +107,17 @@ func (s *stored) loadSnapshot(path string, origin snapshot.Origin) error {
 }
 
 func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
+	if kind == changelog.Gap {
+		s.gaps = append(s.gaps, len(s.records))
+		return nil
+	}
 	var clock snapshot.Clock
 	n, err := binary.Decode(frame, binary.BigEndian, &clock)
 	if err != nil {
 		return err
+	}
+	if len(s.gaps) > 0 && clock.Wall <= s.begun.Wall { // the gap may hide the mark of an earlier snapshot
+		return nil
 	}
 	return s.add(kind, clock, frame[n:])
 }
@@ -130,8 +171,19 @@ func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int)
 	for _, e := range s.entries {
 		with(e.Partition, func(p *partition) { p.Restore(e.Fingerprint, e.Word, at) })
 	}
+	atGap := make(map[uint32]history.History) // of the partitions that may lack records
 	for i := range s.records {
-		with(s.records[i].Partition, func(p *partition) { p.Replay(&s.records[i], at) })
+		if slices.Contains(s.gaps, i) {
+			atGap = c.histories(at)
+		}
+		r := &s.records[i]
+		if r.Replaces {
+			delete(atGap, r.Partition)
+		}
+		if h, lacks := atGap[r.Partition]; lacks {
+			r.FollowGap(h, at-int64(passed))
+		}
+		with(r.Partition, func(p *partition) { p.Replay(r, at) })
 	}
 	for number := range uint32(ring.Partitions) {
 		with(number, func(p *partition) {
@@ -145,4 +197,17 @@ func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int)
 		c.peers.Resume(c.now(), s.roster, passed)
 	}
 	return words
+}
+
+// histories returns the history of every partition. It is unknown for those without a copy.
+func (c *Cluster) histories(at int64) map[uint32]history.History {
+	all := make(map[uint32]history.History, len(c.partitions))
+	for i := range c.partitions {
+		p := &c.partitions[i]
+		p.mu.Lock()
+		r, _ := p.Whole(at)
+		p.mu.Unlock()
+		all[uint32(i)] = r.History
+	}
+	return all
 }

@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"iter"
 	"math/rand/v2"
 	"os"
-	"syscall"
 	"time"
 
 	"weir/cluster/blocks"
@@ -38,8 +36,8 @@ func (c *Cluster) SaveWithNote(path, note string) (int, error) { return c.save(p
 // save calls finishing when it has read all partitions, before it replaces the old file.
 func (c *Cluster) save(path, note string, finishing func()) (int, error) {
 	n, err := c.writeSnapshot(path, note, finishing)
-	if errors.Is(err, syscall.ENOSPC) && c.giveUpChangeLog(path) {
-		return c.writeSnapshot(path, note, finishing)
+	if err != nil {
+		_ = c.SaveChanges() // they may still fit, and a node that stops has no other chance
 	}
 	return n, err
 }

@@ -172,8 +172,8 @@ groups:
         expr: weir_fault{kind="snapshot"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot save its buckets"
-          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds."
+          summary: "{{ $labels.instance }} cannot save its buckets, or found their file damaged"
+          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
       - alert: WeirRecordsAreNotSaved
         expr: weir_fault{kind="records"} == 1
         labels: {severity: warning}

@@ -52,11 +52,11 @@ func (n *Node) checkRecords() {
 	}
 	n.setFault(faults.InMemory, text)
 	if n.config.Snapshot != "" {
-		n.setVaryingFault(faults.Records, n.describeRecordsFile())
+		n.setVaryingFault(faults.Records, joinFaults(n.describeRecordsFile(), n.describeDamagedCopy()))
 	}
 }
 
-// describeRecordsFile returns the fault of the file, or "".
+// describeRecordsFile returns why the file is not saved, or "".
 func (n *Node) describeRecordsFile() string {
 	err := n.cluster.RecordsProblem()
 	_, unusable := errors.AsType[*recordfile.UnusableError](err)
@@ -71,6 +71,11 @@ func (n *Node) describeRecordsFile() string {
 		return fmt.Sprintf("cannot save its records to %s: %s. New overrides are on one disk fewer. Fix the disk or free some space; the node keeps trying",
 			n.recordsPath(), err)
 	}
+	return ""
+}
+
+// describeDamagedCopy returns the fault that lasts while the copy of a damaged file exists, or "".
+func (n *Node) describeDamagedCopy() string {
 	if _, err := os.Lstat(n.recordsPath() + recordfile.DamagedSuffix); err == nil {
 		return n.describeDamage()
 	}

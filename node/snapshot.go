@@ -17,6 +17,7 @@ import (
 
 	"weir/cluster"
 	"weir/cluster/faults"
+	"weir/internal/changelog"
 	"weir/policy"
 )
 
@@ -48,6 +49,7 @@ type snapshots struct {
 
 	mu       sync.Mutex
 	problems [2]string // of the last save, and of the last write of changes
+	damage   string    // see checkDamage
 }
 
 // openSnapshots loads the buckets from the file. It fails if it cannot write there, or if another
@@ -83,6 +85,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		return err
 	}
 	s.changes = func() error {
+		s.checkDamage()
 		if !s.soon.Swap(false) {
 			return n.cluster.SaveChanges()
 		}
@@ -108,6 +111,9 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		s.log.Info("no snapshot yet", "file", s.path)
+		n.cluster.KeepChangeLog(s.path)
+		// Changes without a snapshot would not reveal a start with another hash key. Later saves report errors.
+		_, _ = n.cluster.Save(s.path)
 	case err != nil:
 		s.unusable.Store(true)
 		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again", s.path, s.cause(err)))
@@ -117,8 +123,24 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	}
 	if !s.unusable.Load() {
 		n.cluster.KeepChangeLog(s.path)
+		s.checkDamage()
 	}
 	return s, nil
+}
+
+// checkDamage reports a fault while the copy of a damaged change log exists.
+func (s *snapshots) checkDamage() {
+	kept, text := s.path+".changes"+changelog.DamagedSuffix, ""
+	if _, err := os.Lstat(kept); err == nil {
+		text = "found damage in its changes, and loaded the intact part. Other nodes supply the rest, if they have it; otherwise some counts are wrong. " +
+			"Check the counts, then delete the damaged copy " + kept
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if text != s.damage {
+		s.damage = text
+		s.publish()
+	}
 }
 
 func (s *snapshots) start() {
@@ -210,7 +232,18 @@ func (s *snapshots) report(problem *string, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	*problem = s.describe(err)
-	s.fault(cmp.Or(s.problems[:]...))
+	s.publish()
+}
+
+// publish sets the fault. The caller must hold mu.
+func (s *snapshots) publish() { s.fault(joinFaults(cmp.Or(s.problems[:]...), s.damage)) }
+
+// joinFaults returns one text for two faults of the same kind, each of which may be empty.
+func joinFaults(first, second string) string {
+	if first == "" || second == "" {
+		return first + second
+	}
+	return first + ". It also " + second
 }
 
 // saveLast is save for a node that stops. It writes the whole snapshot, which is all that older releases read.

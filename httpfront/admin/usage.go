@@ -177,13 +177,14 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 // losses says why counts may be too low.
 func (a *Admin) losses(ctx context.Context) (reasons []string) {
 	var loss cluster.Loss
-	for _, s := range a.Cluster.StatusOfAll(ctx) {
+	all := a.Cluster.StatusOfAll(ctx)
+	for _, s := range all {
 		loss = loss.Add(s.Loss)
 	}
 	if loss.Partitions > 0 {
 		reasons = append(reasons, "the cluster "+loss.Describe())
 	}
-	return reasons
+	return append(reasons, describeDamage(all)...)
 }
 
 func refuseUsage(err error) server.Answer {

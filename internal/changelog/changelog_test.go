@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -71,6 +72,55 @@ func TestDamageCostsTheFrameAndNoEarlierOne(t *testing.T) {
 	}
 }
 
+func TestEveryFlippedBitBeforeTheLastSealIsAGap(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "changes")
+	w := NewWriter(path, 7, 0)
+	for _, content := range []string{"a", "b"} {
+		must(t, w.Append(1, []byte(content)), w.Sync())
+	}
+	must(t, w.Close())
+	whole, err := os.ReadFile(path)
+	must(t, err)
+	at := 0
+	for _, frame := range []struct {
+		size int
+		want string // 0 is the gap
+	}{{17, "0 1a 1b "}, {10, "0 1b "}, {9, "1a 0 1b "}, {10, "1a 0 "}, {9, "1a 1b "}} {
+		for range frame.size {
+			whole[at] ^= 1
+			must(t, os.WriteFile(path, whole, 0o600))
+			expect(t, fmt.Sprint("byte ", at), path, 7, frame.want)
+			whole[at] ^= 1
+			at++
+		}
+	}
+	must(t, os.WriteFile(path, make([]byte, len(whole)), 0o600))
+	expect(t, "only zeros", path, 7, "0 ")
+}
+
+func TestFramesAreWrittenAgainAfterAFailedSync(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "changes")
+	w := NewWriter(path, 7, 0)
+	must(t, w.Append(1, []byte("a")), w.Sync())
+	position, err := w.Mark(8)
+	must(t, err)
+	for i, meanwhile := range []func() error{func() error { return nil }, func() error { return w.Trim(position) }} {
+		safe := w.Size() - FrameOverhead
+		w.fsync = func(f *os.File) error { // like Linux, it drops what it could not write
+			w.fsync = (*os.File).Sync
+			_, err := f.WriteAt(make([]byte, w.Size()-safe), safe)
+			return errors.Join(err, syscall.EIO)
+		}
+		must(t, w.Append(1, []byte("b")))
+		if err := w.Sync(); !errors.Is(err, syscall.EIO) {
+			t.Errorf("got %v, want EIO", err)
+		}
+		must(t, meanwhile(), w.Sync())
+		expect(t, "after another sync", path, 8, []string{"1b ", "1b 1b "}[i])
+	}
+	must(t, w.Close())
+}
+
 func FuzzRead(f *testing.F) {
 	f.Add(appendFrame(appendMark(nil, 7), 1, []byte("a")))
 	f.Fuzz(func(t *testing.T, file []byte) {
@@ -79,6 +129,9 @@ func FuzzRead(f *testing.F) {
 		frames, size := read(t, path, 7)
 		w := NewWriter(path, 7, size)
 		must(t, w.Append(1, []byte("next")), w.Close())
+		if size == 0 {
+			frames = "" // the file begins anew
+		}
 		expect(t, "after another frame", path, 7, frames+"1next ")
 	})
 }

@@ -19,7 +19,7 @@ import (
 const MaxAge = 365 * 24 * time.Hour
 
 // DamagedSuffix ends the name under which a damaged file is kept.
-const DamagedSuffix = ".damaged"
+const DamagedSuffix = changelog.DamagedSuffix
 
 // slack is how many outdated bytes a file may have whatever its size.
 const slack = 1 << 20
@@ -93,14 +93,17 @@ func (d *disk) append(entries []records.Entry) error {
 	}
 	defer f.Close() // fsync has reported any error
 	err = writeEntries(f, d.id, slices.Values(entries))
+	before := d.size
 	if err == nil {
-		err = d.fsync(f)
+		if err = d.fsync(f); err != nil {
+			d.size = 0 // Linux has dropped the pages, also those with the last seal
+		}
 	}
 	if err == nil {
 		err = writeSeal(f, d.id)
 	}
 	if err != nil {
-		_ = f.Truncate(d.size) // if this fails too, the next save finds another size
+		_ = f.Truncate(before) // if this fails too, the next save finds another size
 		return err
 	}
 	d.size, err = f.Seek(0, io.SeekCurrent)

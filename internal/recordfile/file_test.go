@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -227,6 +228,22 @@ func TestFailedWriteIsRepeated(t *testing.T) {
 		same(t, "problem afterwards", s.Problem(), nil)
 		same(t, "the disk", parse(*s.synced.Load()), "a=1 b=2")
 	})
+}
+
+func TestFileIsWrittenAgainAfterAFailedSync(t *testing.T) {
+	s := start(t, nil)
+	must(t, s.save("a=1"))
+	must(t, s.save("b=2"))
+	safe := len(*s.synced.Load())
+	s.fsync.Store(new(func() error { // like Linux, it drops what it could not write
+		s.fsync.Store(nil)
+		content := s.content()
+		clear(content[safe:])
+		return errors.Join(os.WriteFile(s.path, content, 0o600), syscall.EIO)
+	}))
+	same(t, "a write fails", errors.Is(s.save("c=3"), syscall.EIO), true)
+	must(t, s.save("d=4"))
+	same(t, "the file", parse(s.content()), "a=1 b=2 c=3 d=4")
 }
 
 func TestHangingDiskBlocksNoWriteAndBoundsTheQueue(t *testing.T) {
