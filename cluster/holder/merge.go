@@ -93,6 +93,7 @@ func (p *Partition) sendMerge() {
 	switch m.Epoch = p.epoch; {
 	case o.head.ID != 0:
 		m.Flags = flagCopy
+		p.stampAge(&m.Stamp, at)
 	case o.carriesAll:
 		m.Flags = flagLast
 	}
@@ -185,13 +186,13 @@ func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
 		return false
 	}
 	a.number, a.heardAt = m.Number, p.now
-	if a.merged = p.history.Covers(history.Version{ID: m.Stamp.History, Number: m.Stamp.Number}); !a.merged {
+	if a.merged = !p.needs(&m.Stamp); !a.merged {
 		if !a.annex.add(&m.Stamp) {
 			a.annex = nil
 		} else if len(a.annex) == int(m.Stamp.Size) {
 			sealed, err := a.annex.decode(&m.Stamp)
 			if a.annex, a.merged = nil, err == nil && len(sealed.Parts) > 0; a.merged {
-				p.merge(&sealed)
+				p.mergeOffered(&sealed)
 			}
 		}
 	}
