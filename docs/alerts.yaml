@@ -186,6 +186,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has overrides, but no node saves them"
           description: "If all nodes stop, the overrides are lost. Restart the nodes one at a time with --snapshot."
+      - alert: WeirOverridesAreInert
+        expr: weir_fault{kind="inert"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the policy of {{ $labels.instance }} cannot apply some overrides"
+          description: "It lacks a flag or a bucket that they name, so these customers may have lost their plans. weir status has their number and the cause, and weir override list marks them. Put the name back into the policy, or change the overrides."
       - alert: WeirWebhooksFail
         expr: weir_fault{kind="webhook"} == 1
         for: 5m

@@ -49,6 +49,7 @@ var served = []string{
 	"POST /v1/inspect admin admin",
 	"GET /v1/policy admin admin",
 	"POST /v1/policy/reload admin admin",
+	"POST /v1/policy/preview admin admin",
 	"POST /v1/forget admin admin",
 	"POST /v1/dismiss admin admin",
 	"POST /v1/purge admin admin",
@@ -130,6 +131,8 @@ func askOf(method, path string) (ask, body string) {
 		return path, `{"caller":{"account":"2"},"for":"1h"}`
 	case "/v1/why":
 		return path, `{"account":"2"}`
+	case "/v1/policy/preview":
+		return path, `{"policy":"version: 1"}`
 	case "/v1/dismiss":
 		return path, `{}`
 	case "/v1/purge":

@@ -95,6 +95,7 @@ weir_fault{kind="clock"} 0
 weir_fault{kind="credentials"} 0
 weir_fault{kind="full"} 0
 weir_fault{kind="in_memory"} 0
+weir_fault{kind="inert"} 0
 weir_fault{kind="lost"} 0
 weir_fault{kind="policy"} 0
 weir_fault{kind="records"} 0

@@ -573,6 +573,8 @@ paths:
       tags: [Cluster]
       summary: The members and their partitions
       description: The cluster as this node sees it.
+      parameters:
+        - {name: refusals, in: query, description: 'Add the field `refusals`, which reads the counts of reported buckets.', schema: {type: boolean, default: false}}
       responses:
         '200':
           description: The cluster.
@@ -825,10 +827,53 @@ paths:
                 properties:
                   policy: {$ref: '#/components/schemas/PolicyHash'}
                   warnings:
-                    description: The warnings of `weir policy check`.
+                    description: The warnings of `weir policy check`, inert overrides, and what recent edits do to counts.
                     type: array
                     items: {type: string}
               example: {policy: 0c99675c3049dd9a, warnings: []}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '413': {$ref: '#/components/responses/TooLong'}
+        '415': {$ref: '#/components/responses/NotJSON'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/policy/preview:
+    servers: [*admin]
+    post:
+      operationId: previewPolicy
+      tags: [Policy]
+      summary: What a policy file would do to customers
+      description: |-
+        Compares the file with the policy in force and with the live counts, and changes nothing. If the file has an error, the answer is a
+        400 that shows where. With many customers it can take up to a minute.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [policy]
+              additionalProperties: false
+              properties:
+                policy: {description: The text of the file., type: string}
+                file: {description: 'Its name, for errors and warnings.', type: string}
+            example: {policy: "version: 1\nbuckets: {user: {limit: 10, window: 1s}}\n", file: limits.yaml}
+      responses:
+        '200':
+          description: The file is valid.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [in_force, effect]
+                properties:
+                  in_force: {$ref: '#/components/schemas/PolicyHash'}
+                  effect: {$ref: '#/components/schemas/Effect'}
+              example:
+                in_force: 0c99675c3049dd9a
+                effect: {locked_out: 0, freed: 0, buckets: [], changes: [], unchecked: [], incomplete: [], warnings: []}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}
@@ -1195,6 +1240,7 @@ paths:
       security: [token: [overrides]]
       parameters:
         - {name: dry_run, in: query, description: Only check the overrides., schema: {type: boolean, default: false}}
+        - &effect {name: effect, in: query, description: 'Add the field `effect`, which reads counts just before the change.', schema: {type: boolean, default: false}}
         - &by {name: by, in: query, description: The author. By default the address of the client., schema: {type: string, maxLength: 64}}
       requestBody:
         required: true
@@ -1221,6 +1267,7 @@ paths:
                   overrides:
                     description: All overrides that the subject has now. Absent if the request is a list.
                     $ref: '#/components/schemas/Overrides'
+                  effect: {$ref: '#/components/schemas/Effect'}
               example: {added: 1, changed: 0, unchanged: 0, capacity: 1048576, dry_run: false, storage: durable, unreached: 0}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -1269,6 +1316,7 @@ paths:
         - *account
         - *param
         - {name: name, in: query, description: Its name. By default the override without one., schema: {type: string}}
+        - *effect
         - *by
         - {name: reason, in: query, description: For the history., schema: {type: string, maxLength: 256}}
       responses:
@@ -1286,6 +1334,7 @@ paths:
                   overrides:
                     description: The overrides that the subject still has.
                     $ref: '#/components/schemas/Overrides'
+                  effect: {$ref: '#/components/schemas/Effect'}
               example: {was_set: true, storage: durable, unreached: 0, overrides: []}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
@@ -2476,7 +2525,7 @@ components:
           description: Limits by bucket. They beat the policy, flags and the request's `limits`. 0 is a ban.
           $ref: '#/components/schemas/Amounts'
         extra:
-          description: Units by bucket that are added to its limit. Extras of several overrides add up.
+          description: Units by bucket that are added to its limit, in each period. Extras of several overrides add up.
           $ref: '#/components/schemas/Amounts'
         billing_day: {description: The day on which the subject's months start., type: integer, minimum: 1, maximum: 31}
         zone: {description: The IANA time zone of the subject's periods., type: string}
@@ -2485,6 +2534,11 @@ components:
         for:
           description: Its end, from now. Only in requests.
           $ref: '#/components/schemas/Duration'
+        until_period_end:
+          description: |-
+            It ends with the customer's running period, and the node sets `until` to that instant. It is a 400 if the periods in question end at
+            different times. Only in requests.
+          type: boolean
         reason: {description: A note. The log shows it., type: string, maxLength: 256}
         by: {description: Its author. By default that of the call., type: string, maxLength: 64}
         at: {description: When it was set. Ignored in requests., type: string, format: date-time}
@@ -2493,12 +2547,114 @@ components:
           description: The parts that the policy in force cannot apply, each with the cause. Ignored in requests.
           type: array
           items: {type: string}
+        overruled:
+          description: |-
+            The parts that do not apply because another override takes precedence, each with that override. Ignored in requests. The answer to a
+            change names overrides of other subjects only with `effect=true`.
+          type: array
+          items: {type: string}
+        each_period:
+          description: The buckets in which its extra is granted again in each period. Ignored in requests.
+          type: array
+          items: {type: string}
     Overrides: {type: array, maxItems: 10000, items: {$ref: '#/components/schemas/Override'}}
     OverridesBody:
       oneOf:
         - $ref: '#/components/schemas/Override'
         - $ref: '#/components/schemas/Overrides'
     Amounts: {type: object, maxProperties: 64, additionalProperties: {type: integer, format: int64, minimum: 0}}
+    Effect:
+      description: |-
+        What a change does to customers now. A customer is locked out if a bucket admits one more unit before the change and none after it, and
+        freed in the opposite case. It covers the customers of reported buckets, and those with an override.
+      type: object
+      required: [locked_out, freed, buckets, changes, unchecked, incomplete, warnings]
+      properties:
+        locked_out: {description: 'Customers, each counted once.', type: integer, minimum: 0}
+        freed: {type: integer, minimum: 0}
+        buckets:
+          description: The customers whose limit changes, by bucket.
+          type: array
+          items:
+            type: object
+            required: [bucket, lower, higher, locked_out, freed]
+            properties:
+              bucket: {type: string}
+              lower: {type: integer, minimum: 0}
+              higher: {type: integer, minimum: 0}
+              locked_out: {type: integer, minimum: 0}
+              freed: {type: integer, minimum: 0}
+        changes:
+          description: |-
+            The five fullest limits that lock out, and five that free. For one override there are up to 20 of each, then the customer's other
+            changed limits, and those that refuse as before.
+          type: array
+          items: {$ref: '#/components/schemas/LimitChange'}
+        unchecked: {description: 'Limits that become stricter for customers whom weir cannot list, in sentences.', type: array, items: {type: string}}
+        incomplete: {$ref: '#/components/schemas/Incomplete'}
+        warnings: {type: array, items: {type: string}}
+        inert: {description: The overrides that a policy makes inert., $ref: '#/components/schemas/FlawedOverrides'}
+        anew:
+          description: The buckets that do not keep their counts under a policy.
+          type: array
+          items: {type: object, required: [bucket, reason], properties: {bucket: {type: string}, reason: {type: string}}}
+        overruled: {description: The overrides of the changed subjects that become overruled., $ref: '#/components/schemas/FlawedOverrides'}
+        rows:
+          description: The first 1,000 overrides of the request that differ from the stored ones.
+          type: array
+          items:
+            type: object
+            required: [index, override, after]
+            properties:
+              index: {type: integer, minimum: 0}
+              override: {description: Its name and subject., type: string}
+              before: {description: Absent if it is new., type: string}
+              after: {type: string}
+        customer:
+          description: The customer of one override, after the change.
+          type: object
+          required: [refused, unknown, unseen]
+          properties:
+            refused: {description: One of its limits refuses it., type: boolean}
+            unknown: {description: A count that could refuse it is unknown., type: boolean}
+            unseen: {description: 'weir has no count of it, so it may be misspelt.', type: boolean}
+    LimitChange:
+      type: object
+      required: [bucket, key, unknown, assumed, before, after]
+      properties:
+        bucket: {type: string}
+        key: {type: object, additionalProperties: {type: string}}
+        used: {description: Absent for a bucket with a window., type: integer, format: int64, minimum: 0}
+        unknown: {description: 'The count is unknown, so only a ban is known to refuse.', type: boolean}
+        assumed: {description: Requests may bring flags or limits that weir does not remember., type: boolean}
+        ends: {description: The end of the running period., type: string, format: date-time}
+        before: {$ref: '#/components/schemas/LimitState'}
+        after: {$ref: '#/components/schemas/LimitState'}
+        calendar:
+          description: Present if the billing day or the zone changes. Without these fields, requests and the policy choose them.
+          type: object
+          properties:
+            billing_day: {type: integer, minimum: 1, maximum: 31}
+            zone: {type: string}
+            from: {description: When it applies. Absent if at once., type: string, format: date-time}
+    LimitState:
+      type: object
+      required: [limit, unlimited, enforced, refuses]
+      properties:
+        limit: {type: integer, format: int64, minimum: 0}
+        window: {description: In seconds. Absent for periods and slots., type: number}
+        unlimited: {description: Also if the policy lacks the bucket., type: boolean}
+        enforced: {description: '`false` in shadow mode.', type: boolean}
+        refuses: {description: It refuses a request of one unit., type: boolean}
+    FlawedOverrides:
+      type: object
+      required: [count, first]
+      properties:
+        count: {type: integer, minimum: 1}
+        first:
+          type: array
+          maxItems: 5
+          items: {type: object, required: [override, cause], properties: {override: {type: string}, cause: {type: string}}}
     OneParam:
       description: One value of a param, such as an organisation.
       type: object
@@ -2556,9 +2712,26 @@ components:
               member: {description: The name of the member that has the fault., type: string}
               kind:
                 type: string
-                enum: [alone, certificate, clock, credentials, policy, snapshot, failed, slow, other_policy, other_secret, absent, full, lost, in_memory, records, webhook]
+                enum: [alone, certificate, clock, credentials, policy, snapshot, failed, slow, other_policy, other_secret, absent, full, lost, in_memory, inert, records, webhook]
               text: {description: 'What is wrong, what follows from it, and what to do. It continues the name of the member.', type: string}
               since: {description: When the member noticed it., type: string, format: date-time}
+        refusals:
+          description: How much the cluster refuses. Only with `refusals=true`.
+          type: object
+          required: [seconds, decided, refused, shadow]
+          properties:
+            seconds: {description: Over which the next three fields count., type: integer, minimum: 1}
+            decided: {type: integer, minimum: 0}
+            refused: {type: integer, minimum: 0}
+            shadow: {description: Refusals that buckets in shadow mode have left out., type: integer, minimum: 0}
+            exhausted:
+              description: The customers whom a reported bucket refuses now. Absent if no bucket is reported.
+              type: object
+              required: [customers, of, complete]
+              properties:
+                customers: {type: integer, minimum: 0}
+                of: {description: The customers whose counts were read., type: integer, minimum: 0}
+                complete: {description: '`false` if a node did not answer, or reading all counts would take more than a second.', type: boolean}
         rollback:
           description: How far back the cluster can go, node by node, without losing counts.
           type: object
@@ -2629,6 +2802,7 @@ components:
           properties:
             p50: {type: [number, 'null'], minimum: 0}
             p99: {type: [number, 'null'], minimum: 0}
+            shadow: {description: Refusals that buckets in shadow mode have left out. Absent without any., type: integer, minimum: 1}
         members:
           description: The members that answer now.
           type: array
@@ -2666,6 +2840,16 @@ components:
               caller_hash: {$ref: '#/components/schemas/CallerHash'}
               refused: {type: integer, minimum: 1}
         buckets:
+          type: array
+          maxItems: 20
+          items:
+            type: object
+            required: [bucket, refused]
+            properties:
+              bucket: {type: string}
+              refused: {type: integer, minimum: 1}
+        shadow:
+          description: What buckets in shadow mode would have refused.
           type: array
           maxItems: 20
           items:

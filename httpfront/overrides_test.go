@@ -36,7 +36,7 @@ func TestOverrideIsSetListedAndRemoved(t *testing.T) {
 	const (
 		launch = `{"params":{"org":"acme"},"name":"launch","extra":{"monthly":10000},"for":"3d","reason":"ticket 4711"}`
 		listed = `{"params":{"org":"acme"},"name":"launch","extra":{"monthly":10000},"until":"2026-01-04T00:00:00Z","reason":"ticket 4711",` +
-			`"by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H}`
+			`"by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H,"each_period":["monthly"]}`
 		added = `{"added":1,"changed":0,"unchanged":0,"capacity":1048576,`
 		none  = `{"overrides":[]}`
 	)
@@ -50,7 +50,7 @@ func TestOverrideIsSetListedAndRemoved(t *testing.T) {
 
 	call("POST", "?by=anna", launch)
 	n.limiter.SetPolicy(parsed(t, "version: 1\nbuckets: {daily: {limit: 5, period: day, key: [params.org]}}\n"))
-	inert := strings.TrimSuffix(listed, "}") + `,"inert":["extra.monthly: unknown bucket \"monthly\"; use daily"]}`
+	inert := strings.TrimSuffix(listed, `,"each_period":["monthly"]}`) + `,"inert":["extra.monthly: unknown bucket \"monthly\"; use daily"]}`
 	n.clock.Advance(72*time.Hour - 1)
 	same(t, "inert", call("GET", "", ""), `{"overrides":[`+inert+`]}`)
 	same(t, "what was listed can be set", call("POST", "", "["+strings.Replace(inert, "H", `""`, 1)+"]"),
@@ -93,7 +93,7 @@ func TestInvalidCallsChangeNoOverride(t *testing.T) {
 		{"POST", "", `{"account":"1","until":"monday"}`, `400 until: "monday" is no time of RFC 3339, such as 2027-01-04T00:00:00Z`},
 		{"POST", "", `{"account":"1","for":"3"}`, `400 for: "3" is no duration between 1ms and 366d, such as 3d or 12h`},
 		{"POST", "", `{"account":"1","for":"3d","until":"2027-01-04T00:00:00Z"}`, "400 for: give until or for, not both"},
-		{"POST", "?dryrun=true", good, `400 : unknown query parameter "dryrun"; use dry_run, by`},
+		{"POST", "?dryrun=true", good, `400 : unknown query parameter "dryrun"; use dry_run, effect, by`},
 		{"POST", "?dry_run", good, "400 dry_run: an empty value"},
 		{"POST", "?dry_run=1", good, "400 dry_run: write true or false"},
 		{"GET", "?param=org", "", "400 param: write a name and a value, as in org=acme"},

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"weir/internal/audit"
+	"weir/internal/effect"
 	"weir/internal/fair"
+	"weir/internal/override"
 	"weir/internal/records"
 	"weir/policy"
 )
@@ -51,13 +53,14 @@ func (l *Limiter) overrideChange(origin audit.Origin, before, after *Override) a
 }
 
 func (l *Limiter) describeTerms(o *Override) string {
-	switch {
-	case o == nil:
+	if o == nil {
 		return ""
-	case o.Until.IsZero():
-		return o.Summary()
 	}
-	return o.Summary() + ", " + audit.Until(o.Until)
+	summary := override.Summarize(o, effect.EachPeriod(l.Policy(), o))
+	if o.Until.IsZero() {
+		return summary
+	}
+	return summary + ", " + audit.Until(o.Until)
 }
 
 // historyOfSet returns the history for overrides that are about to be set. It leaves out those that change nothing.

@@ -21,6 +21,7 @@ import (
 
 	"weir/cluster"
 	"weir/internal/audit"
+	"weir/internal/effect"
 	"weir/internal/names"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -69,6 +70,7 @@ type Limiter struct {
 	journal *journal
 
 	overrides overrides
+	effects   *effect.Node
 	history   *audit.Log
 
 	longPeriods atomic.Bool
@@ -93,6 +95,7 @@ func New(config Config) (*Limiter, error) {
 	l.executors.New = func() any { return txn.NewExecutor(l.cluster.NewStore()) }
 	l.inForce.Store(newInForce(config.Policy, nil))
 	l.overrides.watch(l.cluster, config.Log)
+	l.watchEffects()
 	l.cluster.Room().SetRefuse(config.Policy.OnFull == policy.FullRefuse)
 	return l, nil
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/internal/effect"
 	"weir/internal/fair"
 	"weir/internal/features"
 	"weir/internal/override"
@@ -88,6 +89,10 @@ func (v *overrides) apply(r records.Record) {
 // After an error nothing has changed. It is an [*OverrideError], a [*cluster.OlderMemberError] or
 // [ErrTooManyOverrides].
 func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override) (OverridesSet, error) {
+	list, err := l.resolveEnds(ctx, list)
+	if err != nil {
+		return OverridesSet{}, err
+	}
 	batch, set, err := l.prepareOverrides(by, list)
 	if err == nil {
 		set.Written, err = l.writeOverrides(ctx, append(batch, l.historyOfSet(ctx, by, list)...))
@@ -97,7 +102,8 @@ func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override)
 		return OverridesSet{}, err
 	case len(list) == 1:
 		o := &list[0]
-		l.overrides.log.Info("an override is set", append(l.logSubject(o.Subject, o.Name), "terms", o.Summary(), "until", o.JSON().Until,
+		terms := override.Summarize(o, effect.EachPeriod(l.Policy(), o))
+		l.overrides.log.Info("an override is set", append(l.logSubject(o.Subject, o.Name), "terms", terms, "until", o.JSON().Until,
 			"reason", o.Reason, "by", cmp.Or(o.By, by), "storage", string(set.Storage), "unreached", set.Unreached)...)
 	case len(list) > 1:
 		l.overrides.log.Info("a list of overrides is set", "added", set.Added, "changed", set.Changed, "unchanged", set.Unchanged,
@@ -108,6 +114,10 @@ func (l *Limiter) SetOverrides(ctx context.Context, by string, list ...Override)
 
 // CheckOverrides returns what [Limiter.SetOverrides] would return now, and changes nothing.
 func (l *Limiter) CheckOverrides(ctx context.Context, list ...Override) (OverridesSet, error) {
+	list, err := l.resolveEnds(ctx, list)
+	if err != nil {
+		return OverridesSet{}, err
+	}
 	batch, set, err := l.prepareOverrides("", list)
 	if err == nil {
 		err = cmp.Or(l.cluster.Features().Check(ctx, features.Records), explainFull(l.cluster.Records().Check(batch)))

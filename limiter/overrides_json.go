@@ -27,6 +27,12 @@ func OverrideOf(j *override.JSON, now time.Time) (o Override, err error) {
 	switch {
 	case j.Until != "" && j.For != "":
 		return wrong("for", "give until or for, not both")
+	case j.UntilPeriodEnd && j.Until+j.For != "":
+		return wrong("until_period_end", "it contradicts until and for; give only one of them")
+	case j.UntilPeriodEnd:
+		o.Until = PeriodEnd()
+	case j.Until == override.PeriodEnd:
+		return wrong("until", `it takes only an instant; write "until_period_end": true instead`)
 	case j.Until != "":
 		if o.Until, err = time.Parse(time.RFC3339, j.Until); err != nil || o.Until.IsZero() {
 			return wrong("until", "%.40q is no time of RFC 3339, such as 2027-01-04T00:00:00Z", j.Until)

@@ -21,8 +21,8 @@ const policyName = ""
 func (c Config) hasPolicyFiles() bool { return c.PolicyFile != "" || c.EnvoyConfig != "" }
 
 // ReloadPolicy reads the policy file and the files of domains again. If one is invalid, the last
-// valid policy stays in force. The warnings end with what the edits of the last hour do to counts,
-// because the node may have loaded the files by itself already. These have no file and no line.
+// valid policy stays in force. The warnings end with inert overrides, and with what the edits of the
+// last hour do to counts, because the node may have loaded the files by itself already. These have no file and no line.
 func (n *Node) ReloadPolicy() (warnings []file.Problem, err error) {
 	if !n.config.hasPolicyFiles() {
 		return nil, errors.New("this node uses the built-in policy; to change it, start the node with a policy file")
@@ -30,7 +30,7 @@ func (n *Node) ReloadPolicy() (warnings []file.Problem, err error) {
 	if warnings, err = n.policyReloader.reload(true); err != nil {
 		return warnings, err
 	}
-	return append(warnings, n.recentEdits()...), nil
+	return slices.Concat(warnings, n.warnOfOverrides(), n.recentEdits()), nil
 }
 
 // openPolicy loads the policy unless one is given, adds the domains, and prepares reloads.

@@ -19,6 +19,7 @@ var layers = []string{
 	"httpfront",
 	"node",
 	"limiter",
+	"internal/effect",
 	"internal/overview",
 	"internal/fastjson",
 	"policy",

@@ -19,6 +19,7 @@ const (
 	Clock       Kind = "clock"       // its clock differs from those of the others
 	Credentials Kind = "credentials" // it refused a secret, tokens or certificate file
 	Full        Kind = "full"        // it has no room for new buckets, or drops counters
+	Inert       Kind = "inert"       // its policy cannot apply some overrides
 	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
 	Lost        Kind = "lost"        // it has opened partitions without their counts
 	Policy      Kind = "policy"      // it refused a policy file, or has no files for Envoy
@@ -38,7 +39,7 @@ const (
 
 // Own returns the kinds that a node notices about itself.
 func Own() []Kind {
-	return []Kind{Absent, Alone, Certificate, Clock, Credentials, Full, InMemory, Lost, Policy, Records, Snapshot, Webhook}
+	return []Kind{Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, Policy, Records, Snapshot, Webhook}
 }
 
 // Fault is one thing that is wrong with a member.

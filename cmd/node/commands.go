@@ -46,9 +46,10 @@ type explainArgs struct {
 }
 
 type policyCmd struct {
-	Init  initFlags  `cmd:"" help:"Print a short policy to start from."`
-	Check checkFlags `cmd:"" help:"Check a policy file and list its mistakes."`
-	Show  showFlags  `cmd:"" help:"Print the policy that a node would load."`
+	Init    initFlags   `cmd:"" help:"Print a short policy to start from."`
+	Check   checkFlags  `cmd:"" help:"Check a policy file and list its mistakes."`
+	Preview ask.Preview `cmd:"" help:"Show what a policy file would do to the customers of a running cluster."`
+	Show    showFlags   `cmd:"" help:"Print the policy that a node would load."`
 }
 
 type initFlags struct{}

@@ -55,26 +55,35 @@ func (c withCustomers) importCSV(text, flags string) string {
 	return strings.Replace(c.run("override import --by anna "+flags, file), file, "FILE", 1)
 }
 
+// withoutEffect removes the second paragraph from the output of a change. effect_test.go tests it.
+func withoutEffect(output string) string {
+	head, rest, _ := strings.Cut(output, "\n\n")
+	if _, overrides, ok := strings.Cut(rest, "\n\n"); ok {
+		return head + "\n\n" + overrides
+	}
+	return head + "\n"
+}
+
 func TestOverrideCommands(t *testing.T) {
 	t.Parallel()
 	c := startWithCustomers(t)
 	c.run("override set --param org=acme --flag PRO --billing-day 15 --by billing")
-	same(t, "set", c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna --reason", "a\x1b[2J"),
+	same(t, "set", withoutEffect(c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna --reason", "a\x1b[2J")),
 		`0 The override "launch" of org=acme is set
 `+inMemory+`
-CUSTOMER  NAME    CHANGES                    UNTIL                 BY       SET                   REASON
-org=acme  -       flags PRO, billing day 15  -                     billing  2026-01-01 00:00 UTC
-org=acme  launch  monthly +10000             2026-01-04 00:00 UTC  anna     2026-01-01 00:00 UTC  a\u001b[2J
+CUSTOMER  NAME    CHANGES                        UNTIL                 BY       SET                   REASON
+org=acme  -       flags PRO, billing day 15      -                     billing  2026-01-01 00:00 UTC
+org=acme  launch  monthly +10000 in each period  2026-01-04 00:00 UTC  anna     2026-01-01 00:00 UTC  a\u001b[2J
 `)
 	const left = `CUSTOMER  NAME  CHANGES                    UNTIL                 BY    SET                   REASON
 org=acme  -     no flags, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna  2026-01-01 00:00 UTC
 `
 	c.run("override remove --param org=acme --name launch")
-	same(t, "replace", c.run("override set --param org=acme --no-flags --zone Asia/Tokyo --until 2027-01-04 --by anna"),
+	same(t, "replace", withoutEffect(c.run("override set --param org=acme --no-flags --zone Asia/Tokyo --until 2027-01-04 --by anna")),
 		"0 The override of org=acme is set. It replaces: flags PRO, billing day 15\n"+inMemory+"\n"+left)
 	same(t, "list", c.run("override list"), "0 "+left)
 	same(t, "another name", c.run("override remove --param org=acme --name launch"), "1 There was no override \"launch\" of org=acme\n\n"+left)
-	same(t, "remove", c.run("override remove --param org=acme"), "0 The override of org=acme is removed\n"+inMemory)
+	same(t, "remove", withoutEffect(c.run("override remove --param org=acme")), "0 The override of org=acme is removed\n"+inMemory)
 	same(t, "block", c.run("block --param org=acme --for 1h"),
 		"0 org=acme is blocked until 01:00:00 UTC\nThis covers only requests that count in a bucket with params.org in its key\n"+inMemory)
 	same(t, "unblock", c.run("unblock --param org=acme"), "0 org=acme is no longer blocked\n"+inMemory)
@@ -106,11 +115,11 @@ c",anna,2026-01-01T00:00:00Z
 ,müller,block,,,,,,,yes,2026-01-02T00:00:00Z,,anna,2026-01-01T00:00:00Z
 `
 	c := startWithCustomers(t)
-	same(t, "dry run", c.importCSV(export, "--dry-run"), "0 The file is valid. Overrides that would be added: 6, changed: 0, unchanged: 0\n")
+	same(t, "dry run", linesWith(c.importCSV(export, "--dry-run"), "valid"), "0 The file is valid. Overrides that would be added: 6, changed: 0, unchanged: 0\n")
 	same(t, "an empty export", c.importCSV(c.run("override list --csv")[2:], "--dry-run"), "0 The file is valid. Overrides that would be added: 0, changed: 0, unchanged: 0\n")
 	same(t, "import", c.importCSV(export, ""), "0 Overrides added: 6, changed: 0, unchanged: 0\n"+inMemory)
 	same(t, "export", c.run("override list --csv"), "0 "+export)
-	same(t, "a formula is a name", c.run("override remove --param org==1+1 --name @x"), "0 The override \"@x\" of org==1+1 is removed\n"+inMemory)
+	same(t, "a formula is a name", withoutEffect(c.run("override remove --param org==1+1 --name @x")), "0 The override \"@x\" of org==1+1 is removed\n"+inMemory)
 
 	const saved = "Kunden 2027;;;\r\n\r\nParams.org;Name;Extra.monthly;Until;\r\nm\xfcller;a;10 000;04.01.2027 00:00:00,5;\r\n;;;;\r\n"
 	same(t, "from a spreadsheet", c.importCSV(saved, ""), "0 Overrides added: 0, changed: 0, unchanged: 1\n"+inMemory+
@@ -160,7 +169,7 @@ func TestChangesAreLoggedWithTheirAuthor(t *testing.T) {
 		got.WriteString(regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(m[1], "H"))
 	}
 	same(t, "log", got.String(), `"a list of overrides is set" added=2 changed=0 unchanged=0 by=anna storage=memory unreached=0
-"an override is set" param=org subject_hash=H name="" terms="monthly +5" until=2026-01-01T01:00:00Z reason=why by=anna storage=memory unreached=0
+"an override is set" param=org subject_hash=H name="" terms="monthly +5 in each period" until=2026-01-01T01:00:00Z reason=why by=anna storage=memory unreached=0
 "an override is removed" param=org subject_hash=H name="" was_set=true by=anna storage=memory unreached=0
 "a caller is blocked" caller_hash=H for=1h0m0s reason="" by=anna unreached=0
 "a caller is no longer blocked" caller_hash=H was_blocked=true by=anna unreached=0

@@ -52,7 +52,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		stats := one.Cluster().Stats()
 		const goingBack = "Can go back to release 1cf5206, with the flags and policy fields that it knows\n"
 		moves := fmt.Sprintf("\nReplication lag 0.000s; partitions moving 0, given %d, taken %d\n", stats.HandedOver.Load(), stats.TakenOver.Load())
-		expect(t, status, "Cluster test, as one sees it\n\n"+rows()+moves+goingBack+"\n"+note, "", "status", "--admin", "http://"+one.Self().Admin)
+		expect(t, status, "Cluster test, as one sees it\n\n"+rows()+moves+goingBack+"No request was decided in the last minute\n\n"+note, "", "status", "--admin", "http://"+one.Self().Admin)
 	}
 	const (
 		names       = "MEMBER  STATE   OWNED  BACKED  BUCKETS  VERSION             POLICY    ANSWERS\n"

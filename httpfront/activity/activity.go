@@ -30,6 +30,7 @@ type Config struct {
 	Name    string                   // of the node
 	Now     func() time.Time         // wall clock
 	Refused func() map[string]uint64 // refusals by bucket since the start of the node
+	Shadow  func() map[string]uint64 // the same for refusals that shadow mode has left out; may be nil
 }
 
 // Recorder holds the history of its own node, and copies of the others. It is safe for
@@ -49,6 +50,7 @@ type Recorder struct {
 	mu      sync.Mutex
 	calls   [len(bounds) + 1]uint64 // at the last update
 	buckets map[string]uint64       // refusals at the last update
+	shadow  map[string]uint64       // the same in shadow mode
 	current int64                   // step of the last update
 	own     history
 	peers   map[string]*peer
@@ -100,14 +102,10 @@ func (r *Recorder) Update() {
 		s.addCalls(i, n-r.calls[i])
 		r.calls[i] = n
 	}
-	buckets := r.config.Refused()
-	for bucket, n := range buckets {
-		if before := r.buckets[bucket]; n >= before { // otherwise the counter was reset
-			n -= before
-		}
-		s.Buckets.add(bucket, n)
+	r.buckets = s.Buckets.addGrowth(r.buckets, r.config.Refused())
+	if r.config.Shadow != nil {
+		r.shadow = s.Shadow.addGrowth(r.shadow, r.config.Shadow())
 	}
-	r.buckets = buckets
 	r.callers.drain(func(hash uint64, _ []byte, n uint64) { s.Callers.add(fmt.Sprintf("%016x", hash), n) })
 	r.keys.drain(func(_ uint64, params []byte, n uint64) { s.Keys.add(string(params), n) })
 	r.unlisted.drain(func(_ uint64, route []byte, n uint64) { s.Unlisted.add(string(route), n) })

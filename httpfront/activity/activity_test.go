@@ -222,7 +222,7 @@ func TestCountsAfterResetOfCounter(t *testing.T) {
 	n.refused["x"] = 2
 	n.Update()
 	n.pass(1)
-	same(t, "top", n.Top(), &Top{600, []Caller{}, []Bucket{{"x", 7}}, nil, nil})
+	same(t, "top", n.Top(), &Top{Seconds: 600, Callers: []Caller{}, Buckets: []Bucket{{"x", 7}}})
 }
 
 func TestConcurrentUpdatesCountOnce(t *testing.T) {

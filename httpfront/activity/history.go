@@ -13,6 +13,7 @@ type step struct {
 	Degraded uint64   `json:"degraded,omitzero"`
 	Calls    []uint64 `json:"calls,omitempty"`    // by duration, see [Durations]
 	Buckets  counts   `json:"buckets,omitempty"`  // refusals
+	Shadow   counts   `json:"shadow,omitempty"`   // refusals that shadow mode has left out, by bucket
 	Callers  counts   `json:"callers,omitempty"`  // refusals, by hash
 	Keys     counts   `json:"keys,omitempty"`     // refusals, by params
 	Unlisted counts   `json:"unlisted,omitempty"` // requests, by route
@@ -24,6 +25,7 @@ const perStep = 32
 // trim removes all but the buckets and callers with the most refusals.
 func (s *step) trim() {
 	s.Buckets = s.Buckets.top(perStep)
+	s.Shadow = s.Shadow.top(perStep)
 	s.Callers = s.Callers.top(perStep)
 	s.Keys = s.Keys.top(perStep)
 	s.Unlisted = s.Unlisted.top(perStep)
@@ -78,6 +80,17 @@ func (c *counts) add(name string, n uint64) {
 		*c = make(counts)
 	}
 	(*c)[name] += n
+}
+
+// addGrowth adds by how much some totals have grown, and returns the new ones.
+func (c *counts) addGrowth(before, totals map[string]uint64) map[string]uint64 {
+	for name, n := range totals {
+		if n >= before[name] { // otherwise the counter was reset
+			n -= before[name]
+		}
+		c.add(name, n)
+	}
+	return totals
 }
 
 func (c *counts) addAll(other counts) {

@@ -20,10 +20,11 @@ type Activity struct {
 	Missing  []string   `json:"missing"` // nodes that have not
 }
 
-// Minute has the durations of the last minute, like those of a step.
+// Minute has the durations of the last minute, like those of a step, and its refusals in shadow mode.
 type Minute struct {
-	P50 *float64 `json:"p50"`
-	P99 *float64 `json:"p99"`
+	P50    *float64 `json:"p50"`
+	P99    *float64 `json:"p99"`
+	Shadow uint64   `json:"shadow,omitzero"`
 }
 
 // Member is the state of one node.
@@ -57,7 +58,7 @@ func (r *Recorder) Activity(state State, others []string) *Activity {
 			last.add(&s)
 		}
 	}
-	a.Minute = Minute{quantile(0.50, last.Calls), quantile(0.99, last.Calls)}
+	a.Minute = Minute{quantile(0.50, last.Calls), quantile(0.99, last.Calls), shadowed(histories, r.current)}
 	a.Members = []Member{{r.config.Name, r.decided(&r.own), state}}
 	for _, name := range others {
 		if p := r.peers[name]; p != nil {
@@ -76,6 +77,18 @@ func (r *Recorder) histories() []*history {
 	return all
 }
 
+// shadowed returns how many refusals shadow mode has left out in the minute before a step.
+func shadowed(histories []*history, current int64) (sum uint64) {
+	for _, h := range histories {
+		for number := current - minute; number < current; number++ {
+			for _, n := range h.at(number).Shadow {
+				sum += n
+			}
+		}
+	}
+	return sum
+}
+
 // decided returns the number of decisions in the last minute.
 func (r *Recorder) decided(h *history) (n uint64) {
 	for number := r.current - minute; number < r.current; number++ {
@@ -89,6 +102,7 @@ type Top struct {
 	Seconds  int64    `json:"seconds"` // length of the history
 	Callers  []Caller `json:"callers"`
 	Buckets  []Bucket `json:"buckets"`
+	Shadow   []Bucket `json:"shadow,omitempty"` // what buckets in shadow mode would have refused
 	Keys     []Key    `json:"keys,omitempty"`
 	Unlisted []Route  `json:"unlisted,omitempty"`
 }
@@ -122,12 +136,13 @@ type Bucket struct {
 func (r *Recorder) Top() *Top {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var callers, buckets, keys, unlisted counts
+	var callers, buckets, shadow, keys, unlisted counts
 	for _, h := range r.histories() {
 		for number := r.current - Steps; number < r.current; number++ {
 			s := h.at(number)
 			callers.addAll(s.Callers)
 			buckets.addAll(s.Buckets)
+			shadow.addAll(s.Shadow)
 			keys.addAll(s.Keys)
 			unlisted.addAll(s.Unlisted)
 		}
@@ -138,6 +153,9 @@ func (r *Recorder) Top() *Top {
 	}
 	for _, name := range buckets.ranked(20) {
 		t.Buckets = append(t.Buckets, Bucket{name, buckets[name]})
+	}
+	for _, name := range shadow.ranked(20) {
+		t.Shadow = append(t.Shadow, Bucket{name, shadow[name]})
 	}
 	for _, params := range keys.ranked(20) {
 		t.Keys = append(t.Keys, Key{params, keys[params]})

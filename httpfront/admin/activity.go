@@ -64,6 +64,17 @@ func (a *Admin) refusals() map[string]uint64 {
 	return all
 }
 
+// shadowRefusals returns how many refusals shadow mode has left out, for each bucket that has any.
+func (a *Admin) shadowRefusals() map[string]uint64 {
+	all := make(map[string]uint64)
+	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+		if refused := o.ShadowRefused.Load(); refused > 0 {
+			all[name] = refused
+		}
+	})
+	return all
+}
+
 func (a *Admin) replication() activity.State {
 	now := a.Cluster.Replication()
 	return activity.State{Lag: now.Lag.Seconds(), Moving: now.Moving}

@@ -44,15 +44,17 @@ type Admin struct {
 	Activity *activity.Recorder   // the front records its decisions there
 	Metrics  *prometheus.Registry // of GET /metrics
 
-	usage usageLists
+	usage      usageLists
+	previewing chan struct{} // lets one preview of a policy run at a time
 }
 
 // New returns an Admin for a cluster that is not open yet.
 func New(config Config) *Admin {
 	a := &Admin{Config: config}
 	a.usage.reading = make(chan struct{}, 2)
+	a.previewing = make(chan struct{}, 1)
 	a.Metrics = a.newRegistry()
-	a.Activity = activity.New(activity.Config{Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals})
+	a.Activity = activity.New(activity.Config{Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals, Shadow: a.shadowRefusals})
 	a.Limiter.Observe(a.Activity)
 	a.Cluster.HandleQueries(activitySubject, a.answerActivity)
 	a.Cluster.HandleQueries(refusalsSubject, a.answerRefusals)
@@ -101,6 +103,7 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		post("/v1/inspect", server.WhenReady(a.Ready, a.inspect)),
 		raw("/v1/policy", server.RoleAdmin, a.showPolicy),
 		post("/v1/policy/reload", a.reloadPolicy),
+		post("/v1/policy/preview", server.WhenReady(a.Ready, a.previewPolicy)),
 		post("/v1/forget", a.forget),
 		post("/v1/dismiss", a.dismiss),
 		post("/v1/purge", a.purge),

@@ -44,6 +44,9 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	_, expect := a.Cluster.Expected()
 	info.Notes = overview.ZoneNotes(info.Members, a.Cluster.Replicas(), expect)
 	info.Rollback = a.rollback(info.Members, status)
+	if r.Query("refusals") == "true" {
+		info.Refusals = a.countRefusals(r.Context)
+	}
 	return answer(info, jsontext.WithIndent("  "))
 }
 

@@ -14,6 +14,7 @@ import (
 	"weir/cluster"
 	"weir/httpfront/server"
 	"weir/internal/audit"
+	"weir/internal/effect"
 	"weir/internal/fastjson"
 	"weir/internal/override"
 	"weir/limiter"
@@ -33,12 +34,16 @@ type written struct {
 
 // setOverrides serves POST /v1/overrides.
 func (a *Admin) setOverrides(r *server.Request) server.Answer {
-	if p := r.CheckQuery("dry_run", "by"); p != nil {
+	if p := r.CheckQuery("dry_run", "effect", "by"); p != nil {
 		return p.Answer()
 	}
-	dryRun := r.Query("dry_run") == "true"
-	if !dryRun && r.Query("dry_run") != "" && r.Query("dry_run") != "false" {
-		return badRequest("dry_run", "write true or false").Answer()
+	dryRun, p := queryBool(r, "dry_run")
+	if p != nil {
+		return p.Answer()
+	}
+	showsEffect, p := queryBool(r, "effect")
+	if p != nil {
+		return p.Answer()
 	}
 	origin, _ := r.Origin() // the query has no reason
 	origin.Import = fastjson.IsArray(r.Body)
@@ -48,6 +53,10 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	list, err := readOverrides(r.Body, a.Now())
 	for i := 0; origin.Verified && i < len(list); i++ {
 		list[i].By = origin.By
+	}
+	var foreseen *effect.Effect
+	if err == nil && showsEffect {
+		foreseen, err = a.effectOfSetting(r.Context, list)
 	}
 	var set limiter.OverridesSet
 	if err == nil && dryRun {
@@ -71,11 +80,12 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 		DryRun    bool `json:"dry_run"`
 		written
 		Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
-	}{set.Added, set.Changed, set.Unchanged, set.Capacity, dryRun, written(set.Written), nil}
+		Effect    *effect.Effect  `json:"effect,omitzero"`
+	}{set.Added, set.Changed, set.Unchanged, set.Capacity, dryRun, written(set.Written), nil, foreseen}
 	if !isList {
-		result.Overrides = a.describeOverrides(a.Limiter.Overrides(list[0].Subject), a.Limiter.InertParts())
+		result.Overrides = a.newDescriber(showsEffect).describe(a.Limiter.Overrides(list[0].Subject))
 	}
-	return answer(result, json.Deterministic(true))
+	return answer(result, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // readOverrides reads one override or a list.
@@ -129,19 +139,6 @@ func (l *overrideList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return err
 }
 
-func (a *Admin) describeOverrides(list []limiter.Override, inertParts func(*limiter.Override) []*policy.FieldError) []override.JSON {
-	described := make([]override.JSON, len(list))
-	for i, o := range list {
-		j := o.JSON()
-		j.Hash = hashText(a.Limiter.SubjectHash(o.Subject))
-		for _, part := range inertParts(&o) {
-			j.Inert = append(j.Inert, part.Error())
-		}
-		described[i] = j
-	}
-	return described
-}
-
 // querySubject reads the query parameter account, or param as in param=org=acme. Without either, the
 // subject is zero.
 func querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
@@ -178,9 +175,9 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 		Overrides []jsontext.Value `json:"overrides"`
 		Next      string           `json:"next,omitzero"`
 	}
-	size, inertParts := 0, a.Limiter.InertParts()
+	size, describer := 0, a.newDescriber(true)
 	add := func(list []limiter.Override) {
-		for _, j := range a.describeOverrides(list, inertParts) {
+		for _, j := range describer.describe(list) {
 			text, _ := json.Marshal(&j, json.Deterministic(true), jsontext.AllowInvalidUTF8(true)) // it cannot fail
 			page.Overrides, size = append(page.Overrides, text), size+len(text)
 		}
@@ -219,7 +216,7 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if !a.Ready() {
 		return server.NotReady().Answer()
 	}
-	if p := r.CheckQuery("account", "param", "name", "by", "reason"); p != nil {
+	if p := r.CheckQuery("account", "param", "name", "effect", "by", "reason"); p != nil {
 		return p.Answer()
 	}
 	subject, p := querySubject(r)
@@ -233,6 +230,14 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
+	showsEffect, p := queryBool(r, "effect")
+	if p != nil {
+		return p.Answer()
+	}
+	var foreseen *effect.Effect
+	if showsEffect {
+		foreseen = a.effectOfRemoving(r.Context, subject, r.Query("name"))
+	}
 	was, w, err := a.Limiter.RemoveOverride(audit.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
 	if err != nil {
 		return server.BadRequest(err).Answer()
@@ -241,5 +246,6 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 		Was bool `json:"was_set"`
 		written
 		Overrides []override.JSON `json:"overrides"` // that the subject still has
-	}{was, written(w), a.describeOverrides(a.Limiter.Overrides(subject), a.Limiter.InertParts())}, json.Deterministic(true))
+		Effect    *effect.Effect  `json:"effect,omitzero"`
+	}{was, written(w), a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject)), foreseen}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }

@@ -63,8 +63,9 @@ type explanation struct {
 // asks for limits, it gets them only if there are overrides or reported buckets.
 func (a *Admin) describeCustomer(ctx context.Context, e *explanation, s *selector, subjects []limiter.Subject) {
 	bucket, asked := s.Bucket, s.Limits || slices.ContainsFunc(a.Limiter.Policy().Buckets, func(b *policy.Bucket) bool { return b.Report })
+	describer := a.newDescriber(true)
 	for _, s := range subjects {
-		e.Overrides = append(e.Overrides, a.describeOverrides(a.Limiter.Overrides(s), a.Limiter.InertParts())...)
+		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
 	}
 	subjects = slices.DeleteFunc(subjects, func(s limiter.Subject) bool { return !a.Limiter.Policy().CountsBy(s.Param) })
 	if len(subjects) == 0 || !asked && e.Overrides == nil {

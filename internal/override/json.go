@@ -5,6 +5,9 @@ import "time"
 // MaxList is how many overrides one call can set, and one page can have.
 const MaxList = 10_000
 
+// PeriodEnd is the word of commands and files for [JSON].UntilPeriodEnd.
+const PeriodEnd = "period-end"
+
 // JSON is an override in the requests and answers of /v1/overrides.
 type JSON struct {
 	Account string            `json:"account,omitzero"`
@@ -23,14 +26,20 @@ type JSON struct {
 	Reason string `json:"reason,omitzero"`
 	By     string `json:"by,omitzero"`
 
+	// UntilPeriodEnd is only in requests. The node sets Until to the end of the customer's running period.
+	UntilPeriodEnd bool `json:"until_period_end,omitzero"`
+
 	// A node ignores these fields in a request, so that it accepts what it has listed.
 
 	At    string   `json:"at,omitzero"`
 	Hash  string   `json:"subject_hash,omitzero"`
 	Inert []string `json:"inert,omitzero"`
+
+	Overruled  []string `json:"overruled,omitzero"`   // parts that other overrides take precedence over
+	EachPeriod []string `json:"each_period,omitzero"` // buckets in which its extra is granted in each period
 }
 
-// JSON returns the override for an answer, without Hash and Inert.
+// JSON returns the override for an answer, without Hash and the fields that depend on the policy.
 func (o *Override) JSON() JSON {
 	j := JSON{Name: o.Name, Flags: o.Flags, Limits: o.Limits, Extra: o.Extra, Zone: o.Zone, Blocked: o.Blocked, Reason: o.Reason, By: o.By}
 	j.SetSubject(o.Subject)

@@ -45,7 +45,10 @@ type Override struct {
 }
 
 // Summary describes what the override changes, as in "flags PRO, monthly +10000, billing day 15".
-func (o *Override) Summary() string {
+func (o *Override) Summary() string { return Summarize(o, nil) }
+
+// Summarize is [Override.Summary] for a caller that knows which of the extras are in buckets with a period.
+func Summarize(o *Override, eachPeriod []string) string {
 	var parts []string
 	add := func(present bool, format string, args ...any) {
 		if present {
@@ -60,7 +63,9 @@ func (o *Override) Summary() string {
 		add(o.Limits[bucket] != 0, "%s = %d", bucket, o.Limits[bucket])
 	}
 	for _, bucket := range slices.Sorted(maps.Keys(o.Extra)) {
-		add(true, "%s +%d", bucket, o.Extra[bucket])
+		returns := slices.Contains(eachPeriod, bucket)
+		add(returns, "%s +%d in each period", bucket, o.Extra[bucket])
+		add(!returns, "%s +%d", bucket, o.Extra[bucket])
 	}
 	add(o.BillingDay != 0, "billing day %d", o.BillingDay)
 	add(o.Zone != "", "zone %s", o.Zone)

@@ -14,6 +14,7 @@ type Cluster struct {
 	Notes     []Note    `json:"notes,omitempty"` // what an operator should know
 	Members   []Member  `json:"members"`
 	Rollback  *Rollback `json:"rollback,omitempty"` // nil in the answers of older releases
+	Refusals  *Refusals `json:"refusals,omitempty"` // the same, and unless the request asks for them
 
 	PolicyError string `json:"policy_error,omitempty"` // for programs that are older than Faults
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/effect"
 	"weir/internal/override"
 	"weir/internal/sheet"
 )
@@ -38,7 +39,7 @@ type OverrideSet struct {
 	BillingDay *int64   `help:"Day on which the customer's months start." env:"-" placeholder:"DAY" group:"Override:"`
 	Zone       string   `help:"Time zone of the customer's periods, such as Europe/Berlin." env:"-" placeholder:"ZONE" group:"Override:"`
 	For        string   `help:"How long it applies, such as 3d." env:"-" placeholder:"DURATION" group:"Override:"`
-	Until      string   `help:"When it ends, such as 2027-01-04, '2027-01-04 09:00' or monday; in UTC, or in --zone." env:"-" placeholder:"TIME" group:"Override:"`
+	Until      string   `help:"When it ends, such as 2027-01-04, '2027-01-04 09:00', monday or period-end; in UTC, or in --zone." env:"-" placeholder:"TIME" group:"Override:"`
 	Reason     string   `help:"Reason, such as a ticket; the list and the log show it." env:"-" placeholder:"TEXT" group:"Override:"`
 	Author
 	AdminPort
@@ -46,16 +47,18 @@ type OverrideSet struct {
 
 // Help implements kong.HelpProvider.
 func (*OverrideSet) Help() string {
-	return `The override applies on all nodes, in the buckets whose key contains the account or the param. It replaces the customer's override with the same name, so give an addition a name of its own. Without --for or --until it never ends.
+	return `The override applies on all nodes, in the buckets whose key contains the account or the param. It replaces the customer's override with the same name, so give an addition a name of its own. Without --for or --until it never ends. An extra is granted in each period until then, so give a top-up --until period-end.
+
+The command prints the limits before and after, and whether the customer is refused now.
 
 Examples:
 
 	weir override set --param org=acme --flag PRO --billing-day 15
 	weir override set --param org=acme --name launch --extra monthly=10,000 \
-	    --until monday --reason "ticket 4711"`
+	    --until period-end --reason "ticket 4711"`
 }
 
-// Run sets the override, and prints all overrides of the customer.
+// Run sets the override, and prints its effect and all overrides of the customer.
 func (o *OverrideSet) Run(stdout io.Writer) error {
 	subject, err := o.subject(false)
 	if err != nil {
@@ -70,7 +73,7 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 		return err
 	}
 	var found overridesSet
-	line, err := o.askOverrides(o.sign(overridesPath, nil), request, &found)
+	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
 		return err
 	}
@@ -82,7 +85,8 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 			outcome = "is unchanged"
 		}
 	}
-	text := fmt.Sprintf("The %s %s\n%s\n%s", describeOverride(subject, o.Name), outcome, found.warnings(), describeOverrides(found.Overrides))
+	text := fmt.Sprintf("The %s %s\n%s%s\n%s", describeOverride(subject, o.Name), outcome, found.warnings(),
+		describeCustomerEffect(found.Effect, subject), describeOverrides(found.Overrides))
 	return o.print(stdout, text, line)
 }
 
@@ -101,7 +105,9 @@ func (o *OverrideSet) request(subject override.Subject, now time.Time) (j *overr
 	if j.Extra, err = parseAmounts(o.Extra); err != nil {
 		return nil, fmt.Errorf("--extra: %w", err)
 	}
-	if o.Until != "" {
+	if strings.EqualFold(o.Until, override.PeriodEnd) {
+		j.UntilPeriodEnd = true
+	} else if o.Until != "" {
 		zone := zoneOf(o.Zone)
 		until, ok := nextDay(o.Until, now.In(zone))
 		if !ok {
@@ -162,6 +168,7 @@ type overridesSet struct {
 	DryRun    bool `json:"dry_run"`
 	written
 	Overrides []override.JSON `json:"overrides,omitzero"`
+	Effect    *effect.Effect  `json:"effect,omitzero"`
 }
 
 func (s *overridesSet) isComplete() bool { return s.Capacity != nil }
@@ -175,7 +182,7 @@ type OverrideList struct {
 
 // Help implements kong.HelpProvider.
 func (*OverrideList) Help() string {
-	return `Lists the overrides that have not ended, of all customers or of one. Where those of a customer disagree, the lower one wins. With --json, each page of the answer is one line.
+	return `Lists the overrides that have not ended, of all customers or of one. Where those of a customer disagree, the lower one wins, and the list marks what is overruled. With --json, each page of the answer is one line.
 
 Examples:
 
@@ -240,10 +247,15 @@ func describeOverrides(list []override.JSON) string {
 		changes := summarize(j)
 		if len(j.Inert) > 0 {
 			changes += " (inert, see below)"
+		} else if len(j.Overruled) > 0 {
+			changes += " (overruled, see below)"
 		}
 		t.add(printable(subject.String()), orDash(j.Name), changes, localTime(j.Until), orDash(j.By), localTime(j.At), printable(j.Reason))
 		for _, cause := range j.Inert {
 			fmt.Fprintf(&notes, "Inert in the %s: %s\n", describeOverride(subject, j.Name), printable(cause))
+		}
+		for _, cause := range j.Overruled {
+			fmt.Fprintf(&notes, "Overruled in the %s: %s\n", describeOverride(subject, j.Name), printable(cause))
 		}
 	}
 	if t.write(&text); notes.Len() > 0 {
@@ -257,7 +269,7 @@ func summarize(j *override.JSON) string {
 	if j.BillingDay != nil {
 		o.BillingDay = int(*j.BillingDay)
 	}
-	return printable(o.Summary())
+	return printable(override.Summarize(&o, j.EachPeriod))
 }
 
 // localTime returns a time of an answer on this machine's clock.
@@ -279,7 +291,7 @@ type OverrideRemove struct {
 
 // Help implements kong.HelpProvider.
 func (*OverrideRemove) Help() string {
-	return `Removes one override on all nodes, and prints those that the customer still has. Counts stay as they are.
+	return `Removes one override on all nodes, and prints the limits before and after, and the overrides that the customer still has. Counts stay as they are.
 
 Exit status: 0 if the override is removed, 1 if there was none.
 
@@ -297,11 +309,11 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	query := queryOf(subject)
 	query.Set("name", o.Name)
 	var found overrideRemoved
-	line, err := o.askOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)
+	line, err := o.changeOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)
 	if err != nil {
 		return false, err
 	}
-	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings()
+	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings() + describeCustomerEffect(found.Effect, subject)
 	if !found.Was {
 		text = "There was no " + describeOverride(subject, o.Name) + "\n"
 		if o.Name == "" && len(found.Overrides) > 0 {
@@ -319,6 +331,7 @@ type overrideRemoved struct {
 	Was bool `json:"was_set"`
 	written
 	Overrides []override.JSON `json:"overrides"`
+	Effect    *effect.Effect  `json:"effect"`
 }
 
 func (r *overrideRemoved) isComplete() bool { return r.Storage != "" }

@@ -215,7 +215,10 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 	if _, ok := j.Subject(); !ok {
 		return j, 0, fmt.Errorf("line %d: name the customer in exactly one column, account or params.NAME", line)
 	}
-	if j.Until != "" { // after all columns, because it depends on the zone
+	if strings.EqualFold(j.Until, override.PeriodEnd) {
+		j.Until = ""
+		j.UntilPeriodEnd = true
+	} else if j.Until != "" { // after all columns, because it depends on the zone
 		if r.zones[j.Zone] == nil {
 			r.zones[j.Zone] = zoneOf(j.Zone)
 		}

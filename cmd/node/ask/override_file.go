@@ -56,6 +56,9 @@ func (r importRow) override() (o override.Override, err error) {
 	if j.For != "" {
 		return o, &policy.FieldError{Field: "for", Detail: "a duration has no start in a log; use until"}
 	}
+	if j.UntilPeriodEnd {
+		return o, &policy.FieldError{Field: "until", Detail: "a log has no running period; write a time"}
+	}
 	o, err = limiter.OverrideOf(&j, time.Time{})
 	o.At = time.Unix(int64(r.line), 0)
 	return o, err

@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/internal/effect"
 	"weir/internal/override"
 	"weir/internal/records"
 )
@@ -26,7 +27,7 @@ const (
 // OverrideImport sets the overrides of a CSV file.
 type OverrideImport struct {
 	File   string `arg:"" help:"CSV file, or - for standard input."`
-	DryRun bool   `help:"Only check the file, and count what would change." env:"-"`
+	DryRun bool   `help:"Only check the file, and show what would change." env:"-"`
 	Author
 	AdminPort
 }
@@ -35,7 +36,7 @@ type OverrideImport struct {
 func (*OverrideImport) Help() string {
 	return `Each row is one override. The header names the columns: account or params.NAME, and any of name, flags, limits.BUCKET, extra.BUCKET, billing_day, zone, until, for and reason. An empty cell sets nothing.
 
-The node checks the whole file first, so after an error in any row nothing has changed. Overrides that are not in the file stay.
+The node checks the whole file first, so after an error in any row nothing has changed. Overrides that are not in the file stay. A dry run shows the rows that differ from the stored overrides, and who would be locked out or freed.
 
 Examples:
 
@@ -74,6 +75,9 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, sum.warnings())
 	if guessed {
 		text += "The file is not UTF-8, and is read as Windows-1252. If that is wrong, names with accents do not match\n"
+	}
+	if differing := sum.Added + sum.Changed; sum.Effect != nil && differing > 0 {
+		text += describeEffect(sum.Effect) + describeRows(sum.Effect.Rows, differing)
 	}
 	line, _ := json.Marshal(&sum) // it cannot fail
 	return o.print(stdout, text, printable(string(line))+"\n")
@@ -164,13 +168,18 @@ func sizeOf(rows []importRow) (size int) {
 
 // sendLists sends the lists until one fails, and returns the sum of the answers.
 func (o *OverrideImport) sendLists(lists [][]importRow, query url.Values) (sum overridesSet, err error) {
+	send := o.askOverrides
+	if o.DryRun {
+		send = o.changeOverrides
+		o.Timeout = max(o.Timeout, previewTimeout)
+	}
 	for _, list := range lists {
 		bodies := make([]jsontext.Value, len(list))
 		for i := range list {
 			bodies[i] = list[i].body
 		}
 		var found overridesSet
-		if _, err := o.askOverrides(o.sign(overridesPath, query), bodies, &found); err != nil {
+		if _, err := send(o.sign(overridesPath, query), bodies, &found); err != nil {
 			return sum, o.withLine(err, list)
 		}
 		sum.Added, sum.Changed, sum.Unchanged = sum.Added+found.Added, sum.Changed+found.Changed, sum.Unchanged+found.Unchanged
@@ -178,8 +187,22 @@ func (o *OverrideImport) sendLists(lists [][]importRow, query url.Values) (sum o
 		if sum.Storage != "memory" && (sum.Storage == "" || found.Storage != "durable") { // the least safe
 			sum.Storage = found.Storage
 		}
+		if found.Effect != nil {
+			sum.addEffect(found.Effect, list)
+		}
 	}
 	return sum, nil
+}
+
+// addEffect adds the effect of one list, whose rows it gives their lines.
+func (s *overridesSet) addEffect(e *effect.Effect, list []importRow) {
+	for i := range e.Rows {
+		if row := &e.Rows[i]; row.Index >= 0 && row.Index < len(list) {
+			row.Line = list[row.Index].line
+		}
+	}
+	s.Effect = cmp.Or(s.Effect, new(effect.Effect))
+	s.Effect.Add(e)
 }
 
 // withLine replaces the index in a node's error, as in [3].flags, by the line of the file.

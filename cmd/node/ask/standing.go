@@ -87,7 +87,11 @@ func (s *standing) source() string {
 		text = english.Number(from.Base) + " from " + text
 	}
 	for _, extra := range from.Extras {
-		text += " + " + english.Number(extra.Extra) + " from " + describePart(extra)
+		text += " + " + english.Number(extra.Extra)
+		if s.Kind == "period" {
+			text += " in each period"
+		}
+		text += " from " + describePart(extra)
 	}
 	if !s.Enforced {
 		text += "; not enforced"
@@ -124,6 +128,8 @@ func tableOfLimits(limits []standing, given map[string]string) *table {
 	return t
 }
 
+const assumedNote = "assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n"
+
 // isUnread reports whether the count of an enforced limit is unknown.
 func isUnread(s standing) bool { return s.Unread && s.Enforced }
 
@@ -134,7 +140,7 @@ func (r *reasons) describeDoubts() string {
 		b.WriteString("?: the node with this count did not answer; see weir status\n")
 	}
 	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed }) {
-		b.WriteString("assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n")
+		b.WriteString(assumedNote)
 	}
 	return b.String()
 }

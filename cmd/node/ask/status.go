@@ -35,7 +35,7 @@ type cluster overview.Cluster
 // Run prints the members in a table, their faults, and notes. It reports whether all is well.
 func (s *Status) Run(stdout io.Writer) (well bool, err error) {
 	var found cluster
-	line, err := s.ask("/v1/cluster", nil, &found)
+	line, err := s.ask("/v1/cluster?refusals=true", nil, &found)
 	if err != nil {
 		return false, err
 	}
@@ -80,6 +80,7 @@ func (c *cluster) describe() string {
 	if r := c.Rollback; r != nil {
 		b.WriteString(printable(r.Text) + "\n")
 	}
+	b.WriteString(describeRefusals(c.Refusals))
 	b.WriteString("\n" + c.describeFaults())
 	for _, note := range c.Notes {
 		b.WriteString("Note: " + printable(note.Text) + "\n")

@@ -52,6 +52,10 @@ func (t *top) describe() string {
 		add(bucket.Name, bucket.Refused)
 	}
 	flush("BUCKET", "REFUSED", "")
+	for _, bucket := range t.Shadow {
+		add(bucket.Name, bucket.Refused)
+	}
+	flush("IN SHADOW MODE", "WOULD REFUSE", "")
 	for _, c := range t.Callers {
 		add(c.Hash, c.Refused)
 	}

@@ -29,9 +29,13 @@ function report(text, kind) {
   $("saved").focus();
 }
 
-// caveats returns the ways in which an answered change is not safe yet.
-function caveats({ storage, unreached }) {
+const sentence = (text) => `${text.replace(/^./, (c) => c.toUpperCase())}${text.endsWith("?") ? "" : "."}`;
+
+// caveats returns the ways in which an answered change is not safe yet, or may not be what was meant.
+function caveats({ storage, unreached, effect }) {
   return [
+    effect?.locked_out > 0 && "This locks the customer out now.",
+    ...(effect?.warnings ?? []).map(sentence),
     storage === "memory" && "The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot.",
     storage === "one_disk" && "The change is on one disk only, because no second one could be reached.",
     unreached > 0 && `${unreached} ${unreached === 1 ? "node does" : "nodes do"} not have it yet.`,
@@ -39,7 +43,7 @@ function caveats({ storage, unreached }) {
 }
 
 // send sends a change once, reports its outcome, and returns whether it is done. If the node objects to a field for which
-// inputs has an id, send throws an InputError.
+// inputs has an id, send throws an InputError. done is the report, or a function that makes it of the answer.
 export async function send({ method = "POST", path, query = {}, body, inputs = {}, done }) {
   const url = `${path}?${new URLSearchParams({ ...query, by: $("author").value.trim() })}`;
   let response;
@@ -58,10 +62,10 @@ export async function send({ method = "POST", path, query = {}, body, inputs = {
     const why = answer?.detail ? ` (${answer.detail})` : "";
     report(`No clear answer${why}. The change may have been made; look at this view before you repeat it.`, "broken");
   } else if (response.ok) {
-    report([done, ...caveats(answer)].join(" "), caveats(answer).length > 0 && "refusal");
+    report([typeof done === "function" ? done(answer) : done, ...caveats(answer)].join(" "), caveats(answer).length > 0 && "refusal");
   } else {
     const id = inputs[answer.field?.split(".")[0]];
-    if (id) throw new InputError(id, `${answer.detail.replace(/^./, (c) => c.toUpperCase())}${answer.detail.endsWith("?") ? "" : "."}`);
+    if (id) throw new InputError(id, sentence(answer.detail));
     report(`Nothing changed: ${answer.field ? `${answer.field}: ` : ""}${answer.detail}.`, "broken");
   }
   document.dispatchEvent(new Event("customerchange"));

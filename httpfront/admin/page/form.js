@@ -2,7 +2,7 @@
 
 import { attempt, clearErrors, confirmed, send } from "./changes.js";
 import { allBuckets } from "./limits.js";
-import { effectOf } from "./overrides.js";
+import { consequencesOf, effectOf } from "./overrides.js";
 import { $, children, create, mark, nodeTime, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
 import { dateOf, InputError, parseAmount, parseEnd } from "./values.js";
@@ -68,6 +68,30 @@ function bucketsOf({ account, params }) {
   return allBuckets().filter((b) => b.params.includes(param) || (b.key ?? ["caller"]).some((part) => parts.includes(part)));
 }
 
+// endsWithPeriod reports whether the override is to end with the customer's period. Extra units in a period do by default,
+// because they would be granted again in the next one.
+function endsWithPeriod() {
+  const kind = $("kind").value;
+  const text = $("until").value.trim();
+  if (text !== "") return kind !== "block" && /^period[- ]end$/i.test(text);
+  return kind === "extra" && allBuckets().some((b) => b.bucket === $("bucket").value && b.period);
+}
+
+// readEnd says how the form reads the field Until.
+function readEnd() {
+  const examples = "Monday, 3d or 2027-01-04";
+  if (endsWithPeriod()) return `The end of the running period${$("until").value.trim() ? "" : "; or write Monday, 3d, 2027-01-04 or never"}`;
+  try {
+    const end = parseEnd($("until"), nodeTime());
+    if (end) return dateOf(end * 1000);
+    if ($("kind").value === "block") return examples;
+    return $("until").value.trim() ? "No end" : `${examples}; empty for no end`;
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error;
+    return examples; // the operator may still be typing
+  }
+}
+
 // adapt shows the fields of the chosen kind, and how the form reads the end.
 function adapt() {
   const kind = $("kind").value;
@@ -77,14 +101,7 @@ function adapt() {
   const scope = perCredential ? "It covers one credential of the account. " : subject.ip ? "It covers requests without an account. " : "";
   write($("kind-hint"), scope + kinds[kind].hint);
   write($("add"), kind === "block" ? "Block…" : "Add the override");
-  let reading = "Monday, 3d or 2027-01-04";
-  try {
-    const end = parseEnd($("until"), nodeTime());
-    reading = end ? dateOf(end * 1000) : reading + (kind === "block" ? "" : "; empty for no end");
-  } catch (error) {
-    if (!(error instanceof InputError)) throw error; // the operator may still be typing
-  }
-  write($("until-hint"), reading);
+  write($("until-hint"), readEnd());
 }
 
 // Each override gets a new name, so it never replaces another one. The name stays until the form changes, so that
@@ -132,11 +149,14 @@ export function showForm({ limits, refusals }, shown) {
 function addOverride() {
   const kind = $("kind").value;
   const terms = kinds[kind].terms();
-  const end = parseEnd($("until"), nodeTime());
-  const until = end ? new Date(end * 1000).toISOString() : undefined;
-  const body = { ...subject, name: `${kind}-${suffix}`, ...terms, until, reason: $("note").value.trim() };
-  const done = `${labelOf(subject)} has ${effectOf(terms)}, ${until ? `until ${dateOf(until)}` : "with no end"}.`;
-  return send({ path: "v1/overrides", body, inputs, done });
+  const end = !endsWithPeriod() && parseEnd($("until"), nodeTime());
+  const ending = endsWithPeriod() ? { until_period_end: true } : { until: end ? new Date(end * 1000).toISOString() : undefined };
+  const body = { ...subject, name: `${kind}-${suffix}`, ...terms, ...ending, reason: $("note").value.trim() };
+  const done = (answer) => {
+    const o = answer.overrides.find(({ name }) => name === body.name) ?? body; // it may have ended already
+    return `${labelOf(body)} has ${effectOf(o)}, ${o.until ? `until ${dateOf(o.until)}` : "with no end"}. ${consequencesOf(answer)}`;
+  };
+  return send({ path: "v1/overrides", query: { effect: true }, body, inputs, done });
 }
 
 async function block() {

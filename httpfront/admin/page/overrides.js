@@ -6,19 +6,35 @@ import { labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
 // effectOf says what an override changes.
-export function effectOf({ flags, limits = {}, extra = {}, billing_day: day, zone }) {
+export function effectOf({ flags, limits = {}, extra = {}, each_period: eachPeriod = [], billing_day: day, zone }) {
+  const returns = (bucket) => (eachPeriod.includes(bucket) ? " in each period" : "");
   const effects = [
     flags && (flags.length ? `the plan ${flags.join(" ")}` : "no plan"),
     ...Object.entries(limits).map(([bucket, n]) => (n ? `a limit of ${whole.format(n)} in ${bucket}` : `a ban in ${bucket}`)),
-    ...Object.entries(extra).map(([bucket, n]) => `${whole.format(n)} more in ${bucket}`),
+    ...Object.entries(extra).map(([bucket, n]) => `${whole.format(n)} more in ${bucket}${returns(bucket)}`),
     day && `billing day ${day}`,
     zone && `the zone ${zone}`,
   ];
   return list(effects.filter(Boolean));
 }
 
+const limitOf = ({ limit, unlimited }) => (unlimited ? "unlimited" : whole.format(limit));
+
+// consequencesOf says what a change has done to the limits of its customer, and when a new billing day applies.
+export function consequencesOf({ effect }) {
+  if (!effect) return "";
+  const moves = effect.changes.filter((c) => limitOf(c.before) !== limitOf(c.after));
+  const sentences = moves.map((c) => `The limit in ${c.bucket} goes from ${limitOf(c.before)} to ${limitOf(c.after)}.`);
+  const calendars = effect.changes
+    .filter((c) => c.calendar)
+    .map(({ bucket, calendar: { from } }) => `In ${bucket}, the new calendar applies ${from ? `from ${dateOf(from)}` : "at once"}.`);
+  const distinct = [...new Set(sentences)];
+  const limits = distinct.length > 3 ? [...distinct.slice(0, 3), "Further limits change, too."] : distinct;
+  return [...(limits.length ? limits : ["No limit changes."]), ...new Set(calendars)].join(" ");
+}
+
 function overrideEntry(o) {
-  const query = { ...(o.account ? { account: o.account } : { param: labelOf(o) }), name: o.name };
+  const query = { ...(o.account ? { account: o.account } : { param: labelOf(o) }), name: o.name, effect: true };
   const what = `${effectOf(o)} for ${labelOf(o)}`;
   return {
     ...o,
@@ -26,7 +42,7 @@ function overrideEntry(o) {
     name: o.name ? `named ${o.name}` : "without a name",
     verb: "Remove",
     question: `Remove ${what}?`,
-    request: { method: "DELETE", path: "v1/overrides", query, done: `Removed ${what}.` },
+    request: { method: "DELETE", path: "v1/overrides", query, done: (answer) => `Removed ${what}. ${consequencesOf(answer)}` },
   };
 }
 
@@ -61,11 +77,11 @@ export function showOverrides({ blocks, overrides }, subject) {
     );
     return node;
   };
-  children($("overrides"), entries, item, ({ children: [effect, button, end, origin, inert] }, e) => {
+  children($("overrides"), entries, item, ({ children: [effect, button, end, origin, flaws] }, e) => {
     write(effect, e.effect.replace(/^./, (c) => c.toUpperCase()) + (hasSeveralParams ? ` for ${labelOf(e)}` : ""));
     write(end, e.until ? `Until ${dateOf(e.until)}` : "No end");
     write(origin, [e.reason, e.by && `by ${e.by}`, e.name].filter(Boolean).join(" · "));
-    write(inert, e.inert ? `Inert: ${e.inert.join("; ")}` : "");
+    write(flaws, [e.inert && `Inert: ${e.inert.join("; ")}`, e.overruled && `Overruled: ${e.overruled.join("; ")}`].filter(Boolean).join(". "));
     write(button, `${e.verb}…`);
     mark(button, "aria-label", `${e.verb}: ${effect.textContent}`);
     button.onclick = () => attempt(async () => (await confirmed(e.question, e.verb)) && send(e.request));

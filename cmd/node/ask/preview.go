@@ -1,0 +1,56 @@
+package ask
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"weir/internal/effect"
+	"weir/policy/file"
+)
+
+// Preview shows what a policy file would do to customers.
+type Preview struct {
+	File string `arg:"" help:"Policy file."`
+	AdminPort
+}
+
+// Help implements kong.HelpProvider.
+func (*Preview) Help() string {
+	return `Compares the file with the policy of a running node and with the live counts, and changes nothing. It shows who would be locked out or freed at once, which overrides would become inert, and which buckets would begin anew. weir can list the customers of reported buckets, and those with an override. It names every other limit that becomes stricter. It waits at least a minute, whatever --timeout says.
+
+Exit status: 0 if the file does no harm; 1 if it locks customers out or may do so, makes overrides inert, or makes a bucket begin anew; 2 after an error.
+
+Example:
+
+	weir policy preview limits.yaml`
+}
+
+// previewed is the answer of POST /v1/policy/preview.
+type previewed struct {
+	Effect *effect.Effect `json:"effect"`
+}
+
+func (p *previewed) isComplete() bool { return p.Effect != nil }
+
+// Run prints the effect, and reports whether it is harmless.
+func (p *Preview) Run(stdout io.Writer) (harmless bool, err error) {
+	text, err := file.Read(p.File)
+	if err != nil {
+		return false, err
+	}
+	request := struct {
+		Policy string `json:"policy"`
+		File   string `json:"file"`
+	}{string(text), p.File}
+	p.Timeout = max(p.Timeout, previewTimeout)
+	var found previewed
+	line, err := p.ask("/v1/policy/preview", request, &found)
+	if errors.Is(err, errNotFound) {
+		return false, fmt.Errorf("%s: this node runs an earlier release, which has no preview, or this is not its admin port", p.Admin)
+	}
+	if err != nil {
+		return false, err
+	}
+	return found.Effect.IsHarmless(), p.print(stdout, describeEffect(found.Effect), line)
+}

@@ -1,0 +1,134 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"slices"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/httpfront/activity"
+	"weir/httpfront/server"
+	"weir/internal/effect"
+	"weir/internal/fastjson"
+	"weir/internal/override"
+	"weir/internal/overview"
+	"weir/limiter"
+	"weir/policy"
+	"weir/policy/file"
+)
+
+const namesAreFull = "weir keeps no further names, so new customers without an override are missing; see weir purge"
+
+// previewPolicy serves POST /v1/policy/preview.
+func (a *Admin) previewPolicy(r *server.Request) server.Answer {
+	var req struct {
+		Policy string `json:"policy"`
+		File   string `json:"file"` // in messages
+	}
+	if err := fastjson.Decode(r.Body, &req); err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	if file.IsDomain([]byte(req.Policy)) {
+		return badRequest("policy", "this is a file for --envoy-config, whose customers weir cannot list; give a policy file").Answer()
+	}
+	ctx, cancel := context.WithTimeout(r.Context, usageTimeout)
+	defer cancel()
+	select {
+	case a.previewing <- struct{}{}:
+		defer func() { <-a.previewing }()
+	case <-ctx.Done():
+		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the node is busy with another preview; try again"}).Answer()
+	}
+	p, warnings, err := file.Parse(cmp.Or(req.File, "policy"), []byte(req.Policy))
+	if err != nil {
+		return badRequest("policy", err.Error()).Answer()
+	}
+	e := a.Limiter.Effects().OfPolicy(ctx, p)
+	for _, w := range warnings {
+		e.Warnings = append(e.Warnings, w.String())
+	}
+	if len(e.Buckets) > 0 && a.Limiter.NamesAreFull() {
+		e.Incomplete = append(e.Incomplete, namesAreFull)
+	}
+	return answer(struct {
+		InForce string         `json:"in_force"` // the hash of the policy that it is compared with
+		Effect  *effect.Effect `json:"effect"`
+	}{a.Limiter.Policy().Hash(), a.withLosses(ctx, e)}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+}
+
+// withLosses adds to an effect why its counts may be too low.
+func (a *Admin) withLosses(ctx context.Context, e *effect.Effect) *effect.Effect {
+	if len(e.Buckets) > 0 {
+		e.Incomplete = append(e.Incomplete, a.losses(ctx)...)
+	}
+	return e
+}
+
+// effectOfSetting returns what a list of overrides is about to do.
+func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*effect.Effect, error) {
+	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+	defer cancel()
+	e, err := a.Limiter.PreviewOverrides(ctx, list...)
+	if err != nil {
+		return nil, err
+	}
+	return a.withLosses(ctx, e), nil
+}
+
+// effectOfRemoving returns what the removal of an override is about to do.
+func (a *Admin) effectOfRemoving(ctx context.Context, s limiter.Subject, name string) *effect.Effect {
+	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
+	defer cancel()
+	return a.withLosses(ctx, a.Limiter.Effects().OfRemoval(ctx, s, name))
+}
+
+// queryBool reads a query parameter that is true or false, and false by default.
+func queryBool(r *server.Request, name string) (bool, *server.Problem) {
+	text := r.Query(name)
+	if !slices.Contains([]string{"", "true", "false"}, text) {
+		return false, badRequest(name, "write true or false")
+	}
+	return text == "true", nil
+}
+
+// describer describes overrides for the answer to one request.
+type describer struct {
+	limiter *limiter.Limiter
+	misfits func(*limiter.Override) []*policy.FieldError
+	marks   *effect.Marks
+}
+
+// newDescriber returns a describer. acrossSubjects is as in [effect.Node.Marks].
+func (a *Admin) newDescriber(acrossSubjects bool) describer {
+	return describer{a.Limiter, a.Limiter.InertParts(), a.Limiter.Effects().Marks(acrossSubjects)}
+}
+
+func (d describer) describe(list []limiter.Override) []override.JSON {
+	described := make([]override.JSON, len(list))
+	for i, o := range list {
+		j := o.JSON()
+		j.Hash = hashText(d.limiter.SubjectHash(o.Subject))
+		for _, part := range d.misfits(&o) {
+			j.Inert = append(j.Inert, part.Error())
+		}
+		j.Overruled = d.marks.Overruled(&o)
+		j.EachPeriod = effect.EachPeriod(d.limiter.Policy(), &o)
+		described[i] = j
+	}
+	return described
+}
+
+// countRefusals returns how much the cluster refuses now.
+func (a *Admin) countRefusals(ctx context.Context) *overview.Refusals {
+	a.fetchActivity(ctx)
+	history := a.Activity.Activity(activity.State{}, nil)
+	r := &overview.Refusals{Seconds: 60, Shadow: history.Minute.Shadow, Exhausted: a.Limiter.Effects().Exhausted(ctx)}
+	for i := len(history.Refused) - int(r.Seconds/history.Step); i < len(history.Refused); i++ {
+		r.Refused += history.Refused[i]
+		r.Decided += history.Refused[i] + history.Allowed[i]
+	}
+	return r
+}

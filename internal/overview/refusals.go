@@ -1,0 +1,17 @@
+package overview
+
+// Refusals says how much the cluster refuses now.
+type Refusals struct {
+	Seconds   int64      `json:"seconds"` // over which the next three fields count, on all nodes
+	Decided   uint64     `json:"decided"`
+	Refused   uint64     `json:"refused"`
+	Shadow    uint64     `json:"shadow"`             // refusals that buckets in shadow mode have left out
+	Exhausted *Exhausted `json:"exhausted,omitzero"` // nil if no bucket is reported
+}
+
+// Exhausted counts the customers whom a reported bucket refuses.
+type Exhausted struct {
+	Customers int  `json:"customers"`
+	Of        int  `json:"of"`       // customers whose counts were read
+	Complete  bool `json:"complete"` // false if a node did not answer, or there are more customers than a second allows
+}

@@ -1,0 +1,392 @@
+package limiter
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/effect"
+	"weir/internal/kinds"
+	"weir/internal/overview"
+	"weir/policy"
+	"weir/shard"
+)
+
+func withPolicy(t *testing.T, buckets string, f func(*testing.T, *sellers)) {
+	synctest.Test(t, func(t *testing.T) {
+		f(t, &sellers{editors: startLimiters(t, "", parse(t, "version: 1\nbuckets:\n"+buckets), func() *shard.Room { return nil })})
+	})
+}
+
+// take sends so many requests of one unit, and returns how many were allowed.
+func (s *sellers) take(n int, bucket, org, fields string) (allowed int) {
+	for range n {
+		if d := s.decide(bucket, org, fields); d.Allowed() {
+			allowed++
+		}
+	}
+	return allowed
+}
+
+// takeWith sends one request with these params.
+func (s *sellers) takeWith(bucket, params, fields string) {
+	s.t.Helper()
+	var request policy.Request
+	same(s.t, "error", json.Unmarshal(fmt.Appendf(nil, `{"buckets":[%q],"params":{%s}%s}`, bucket, params, fields), &request), nil)
+	_, err := s.next().Decide(s.t.Context(), &request)
+	same(s.t, "error", err, nil)
+}
+
+func (s *sellers) preview(list ...Override) *effect.Effect {
+	s.t.Helper()
+	e, err := s.next().PreviewOverrides(s.t.Context(), list...)
+	same(s.t, "error", err, nil)
+	return e
+}
+
+func (s *sellers) previewPolicy(buckets string) *effect.Effect {
+	return s.next().Effects().OfPolicy(s.t.Context(), parse(s.t, "version: 1\nbuckets:\n"+buckets))
+}
+
+// changesOf returns the changes of an effect, such as "m org:acme 5: 10 to 5!". The mark means that a limit refuses.
+func changesOf(e *effect.Effect) string {
+	state := func(s effect.State) string { return s.String() + map[bool]string{true: "!"}[s.Refuses] }
+	var rows []string
+	for _, c := range e.Changes {
+		used := map[bool]string{true: "?", false: "-"}[c.Unknown]
+		if c.Used != nil {
+			used = fmt.Sprint(*c.Used)
+		}
+		rows = append(rows, fmt.Sprintf("%s %s %s: %s to %s", c.Bucket, strings.Trim(fmt.Sprint(c.Key)[3:], "[]"), used, state(c.Before), state(c.After)))
+	}
+	return strings.Join(rows, "; ")
+}
+
+func org(name string) Subject { return Subject{Param: "org", Value: name} }
+
+// spanOf has a field of a policy for each way to choose a kind.
+var spanOf = map[kinds.Fields][]string{
+	kinds.Window:  {"window: 1h", "window: 1h, counts: cost", "window: 1h, burst: 3"},
+	kinds.Period:  {"period: month", "period: month, report: true", "period: day"},
+	kinds.Hold:    {"hold: 1h"},
+	kinds.Fixed:   {"fixed: 1h"},
+	kinds.Rolling: {"rolling: 1h"},
+}
+
+func eachSpan(t *testing.T, f func(t *testing.T, span string)) {
+	for field := range kinds.Choosing.Each() {
+		if len(spanOf[field]) == 0 {
+			t.Errorf("spanOf lacks %s", field)
+		}
+		for _, span := range spanOf[field] {
+			t.Run(span, func(t *testing.T) { f(t, span) })
+		}
+	}
+}
+
+// Each change is foreseen, then made, and then a request shows whether the preview was right.
+func TestPreviewOfAnOverrideForetellsTheNextRequest(t *testing.T) {
+	changes := []Override{
+		{Limits: amounts{"b": 2}}, {Limits: amounts{"b": 4}}, {Limits: amounts{"b": 0}}, {Extra: amounts{"b": 6}},
+		{Flags: []string{"PRO"}}, {Flags: []string{"ALL"}}, {Flags: []string{}},
+	}
+	eachSpan(t, func(t *testing.T, span string) {
+		withPolicy(t, "  b: {limit: 6, "+span+", key: [params.org], flags: {PRO: 12, ALL: unlimited}}", func(t *testing.T, s *sellers) {
+			turned := 0
+			for _, spent := range []int{2, 6} {
+				for i, first := range changes {
+					for j, second := range changes {
+						name := fmt.Sprint(spent, "-", i, "-", j)
+						first.Subject, second.Subject = org(name), org(name)
+						s.take(spent, "b", name, "")
+						s.set(first)
+						d := s.decide("b", name, `"action":"peek"`)
+						e := s.preview(second)
+						s.set(second)
+						was, is := !d.Allowed(), s.take(1, "b", name, "") == 0
+						same(t, first.Summary()+" to "+second.Summary()+" after "+name,
+							fmt.Sprint(e.Customer.Refused, e.LockedOut == 1, e.Freed == 1), fmt.Sprint(is, is && !was, was && !is))
+						turned += e.LockedOut + e.Freed
+					}
+				}
+			}
+			if turned < 24 {
+				t.Errorf("only %d changes have locked out or freed", turned)
+			}
+		})
+	})
+}
+
+func TestPreviewOfAPolicyForetellsTheNextRequest(t *testing.T) {
+	eachSpan(t, func(t *testing.T, span string) {
+		bucket := func(fields string) string { return "  b: {" + span + ", key: [params.org], " + fields + "}" }
+		edits := []string{
+			bucket("limit: 6, flags: {PRO: 6}"), bucket("limit: 6, flags: {PRO: 3}"), bucket("limit: 6, flags: {PRO: 12}"),
+			bucket("limit: 6, flags: {PRO: unlimited}"), bucket("limit: 6, flags: {PRO: 0}"), bucket("limit: 4, flags: {TEAM: 12}"),
+			bucket("limit: 6, flags: {PRO: 3}, enforce: false"), bucket("limit: 6, flags: {PRO: 3}"),
+			strings.Replace(bucket("limit: 6, flags: {PRO: 6}"), "1h", "2h", 1),
+			"  b: {limit: 6, fixed: 3h, key: [params.org], flags: {PRO: 6}}",
+		}
+		withPolicy(t, edits[0], func(t *testing.T, s *sellers) {
+			for i, edit := range edits[1:] {
+				var orgs []string
+				for _, spent := range []int{0, 2, 4, 12} {
+					orgs = append(orgs, fmt.Sprint(i, "-", spent))
+					if _, err := s.next().SetOverrides(t.Context(), "anna", Override{Subject: org(orgs[len(orgs)-1]), Flags: []string{"PRO"}}); err != nil {
+						s.set(Override{Subject: org(orgs[len(orgs)-1]), Flags: []string{"TEAM"}})
+					}
+					s.take(spent, "b", orgs[len(orgs)-1], "")
+				}
+				refused := func() (list []bool) {
+					for _, name := range orgs {
+						list = append(list, !new(s.decide("b", name, `"action":"peek"`)).Allowed())
+					}
+					return list
+				}
+				before, e := refused(), s.previewPolicy(edit)
+				same(t, "the preview changes nothing", fmt.Sprint(refused()), fmt.Sprint(before))
+				for _, l := range s.limiters {
+					l.SetPolicy(parse(t, "version: 1\nbuckets:\n"+edit))
+				}
+				var lockedOut, freed int
+				for n, is := range refused() {
+					if is && !before[n] {
+						lockedOut++
+					} else if !is && before[n] {
+						freed++
+					}
+				}
+				same(t, edits[i]+" to "+edit, fmt.Sprint(e.LockedOut, e.Freed), fmt.Sprint(lockedOut, freed))
+				for _, name := range orgs {
+					s.decide("b", name, `"action":"reset"`)
+					s.next().RemoveOverride(t.Context(), "anna", org(name), "")
+				}
+				s.clock.Advance(32 * 24 * time.Hour)
+			}
+		})
+	})
+}
+
+// A peek by the rule of another window would move the count to its key.
+func TestPreviewOfAnotherWindowRefillsNobody(t *testing.T) {
+	withPolicy(t, "  b: {limit: 4, window: 1h, key: [params.org], flags: {PRO: 4}}", func(t *testing.T, s *sellers) {
+		s.set(Override{Flags: []string{"PRO"}})
+		s.take(3, "b", "acme", "")
+		e := s.previewPolicy("  b: {limit: 2, window: 2h, key: [params.org], flags: {PRO: 2}}")
+		same(t, "changes", changesOf(e), "b org:acme -: 4 per 1h to 2 per 2h!")
+		same(t, "unchecked", fmt.Sprint(e.Unchecked), "[b: the limit goes from 4 per 1h to 2 per 2h, and the bucket is not reported]")
+		same(t, "left", s.take(4, "b", "acme", ""), 1)
+	})
+}
+
+func TestPreviewOfAPolicyCountsEachCustomerOnce(t *testing.T) {
+	const rules = "  a: {limit: %d, period: month, key: [params.org], report: true}\n  b: {limit: %[1]d, period: day, key: [params.org], report: true}"
+	withPolicy(t, fmt.Sprintf(rules, 9), func(t *testing.T, s *sellers) {
+		for spent := 1; spent <= 9; spent++ {
+			s.take(spent, "a", fmt.Sprint(spent), "")
+			s.take(spent, "b", fmt.Sprint(spent), "")
+		}
+		s.take(5, "a", "own", `"limits":{"a":20}`)
+		e := s.previewPolicy(fmt.Sprintf(rules, 3))
+		same(t, "customers", fmt.Sprint(e.LockedOut, e.Freed, e.IsHarmless(), e.Unchecked), "6 0 false []")
+		same(t, "buckets", fmt.Sprint(e.Buckets), "[{a 9 0 6 0} {b 9 0 6 0}]")
+		same(t, "the fullest", changesOf(e), "a org:8 8: 9 to 3!; b org:8 8: 9 to 3!; a org:7 7: 9 to 3!; b org:7 7: 9 to 3!; a org:6 6: 9 to 3!")
+		e = s.previewPolicy(fmt.Sprintf(rules, 10))
+		same(t, "a higher limit", fmt.Sprint(e.LockedOut, e.Freed, e.IsHarmless()), "0 1 true")
+		same(t, "exhausted", *s.next().Effects().Exhausted(t.Context()), overview.Exhausted{Customers: 1, Of: 10, Complete: true})
+
+		s.network.Isolate("c")
+		e = s.limiters[0].Effects().OfPolicy(t.Context(), parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, 10)))
+		same(t, "without a node", fmt.Sprint(len(e.Incomplete), e.IsHarmless()), "1 false")
+		same(t, "a census without a node", s.limiters[0].Effects().Exhausted(t.Context()).Complete, false)
+	})
+}
+
+func TestPreviewNamesWhatItCannotCheck(t *testing.T) {
+	const rules = `  r: {limit: 9, period: month, key: [params.org], flags: {PRO: 20}, report: true}
+  u: {limit: 9, period: month, key: [params.org], flags: {PRO: 20}}
+  c: {limit: 9, period: month, key: [caller], report: true}
+  s: {limit: 9, rolling: 1h, key: [ip], enforce: false}
+  w: {limit: 60, window: 1m, burst: 10, key: [ip]}
+`
+	withPolicy(t, rules, func(t *testing.T, s *sellers) {
+		for edit, want := range map[[2]string]string{
+			{"r: {limit: 9", "r: {limit: 8"}:              "",
+			{"u: {limit: 9", "u: {limit: 10"}:             "",
+			{"u: {limit: 9", "u: {limit: 8"}:              "u: the limit goes from 9 to 8, and the bucket is not reported",
+			{"{PRO: 20}}", "{TEAM: 20}}"}:                 "u: the limit of PRO goes from 20 to 9, and the bucket is not reported",
+			{"20}, report", "20, TRIAL: 1}, report"}:      "r: the limit of TRIAL goes from 9 to 1, and weir has not noted which requests bring that flag",
+			{"c: {limit: 9", "c: {limit: 8"}:              "c: the limit goes from 9 to 8, and callers without an account are not reported",
+			{", enforce: false", ""}:                      "s: it becomes enforced, and the bucket is not reported",
+			{"s: {limit: 9", "s: {limit: 1"}:              "",
+			{"burst: 10", "burst: 5"}:                     "w: the burst of the limit falls from 10 to 5, and the bucket is not reported",
+			{"  w:", "  n: {limit: 0, window: 1s}\n  w:"}: "n: it is new, and its limit is 0",
+		} {
+			e := s.previewPolicy(strings.Replace(rules, edit[0], edit[1], 1))
+			same(t, edit[1], strings.Join(e.Unchecked, "; "), want)
+			same(t, edit[1]+" is harmless", e.IsHarmless(), want == "")
+		}
+	})
+}
+
+func TestPreviewFindsCountersWithFurtherKeyParts(t *testing.T) {
+	const rules = `  r: {limit: 5, period: month, key: [params.org, params.model], report: true}
+  u: {limit: 5, period: month, key: [params.org, params.model]}
+  c: {limit: 5, period: month, key: [caller]}`
+	withPolicy(t, rules, func(t *testing.T, s *sellers) {
+		for _, params := range []string{`"org":"acme","model":"a"`, `"org":"acme","model":"a"`, `"org":"acme","model":"b"`, `"org":"beta","model":"a"`} {
+			s.takeWith("r", params, "")
+		}
+		e := s.preview(Override{Subject: acme, Limits: amounts{"r": 2, "u": 2}})
+		same(t, "changes", changesOf(e), "r model:a org:acme 2: 5 to 2!; r model:b org:acme 1: 5 to 2; u org:acme ?: 5 to 2")
+		same(t, "customer", *e.Customer, effect.Customer{Refused: true, Unknown: true})
+		same(t, "unchecked", fmt.Sprint(e.Unchecked), "[u: a limit is lowered, and weir cannot list the other parts of the key]")
+		same(t, "unseen", s.preview(Override{Subject: org("Acme"), Limits: amounts{"r": 2}}).Customer.Unseen, true)
+
+		s.takeWith("c", "", `,"caller":{"account":"ann","credential":"bot"},"billing_day":15`)
+		e = s.preview(Override{Subject: Subject{Value: "ann"}, Limits: amounts{"c": 1}})
+		same(t, "an account", changesOf(e), "c account:ann credential:bot 1: 5 to 1!; c account:ann credential:session 0: 5 to 1")
+	})
+}
+
+// Only reported buckets remember the flags of requests.
+func TestPreviewSeesAFlagInACountAboveTheOrdinaryLimit(t *testing.T) {
+	withPolicy(t, "  b: {limit: 2, period: month, key: [params.org], flags: {PRO: 9}}", func(t *testing.T, s *sellers) {
+		s.take(3, "b", "acme", `"caller":{"flags":["PRO"]}`)
+		s.take(2, "b", "full", "")
+		e := s.preview(Override{Subject: acme, Flags: []string{}}, Override{Subject: org("full"), Flags: []string{}})
+		same(t, "changes", changesOf(e), "b org:acme 3: 9 to 2!")
+		same(t, "assumed", e.Changes[0].Assumed, true)
+	})
+}
+
+func TestPeriodEndIsResolvedWhenItIsSet(t *testing.T) {
+	const rules = `  m: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}, report: true}
+  plain: {limit: 5, period: month, key: [params.org]}
+  d: {limit: 5, period: day, key: [params.team], flags: {PRO: 50}}
+  w: {limit: 5, period: week, key: [params.team]}
+  pair: {limit: 5, period: month, key: [params.shop, params.model], report: true}
+  rate: {limit: 5, window: 1s, key: [params.org]}
+  user: {limit: 5, window: 1s}`
+	withPolicy(t, rules, func(t *testing.T, s *sellers) {
+		s.on("01-10")
+		endOf := func(list ...Override) string {
+			last := &list[len(list)-1]
+			last.Name, last.Until = "top-up", PeriodEnd()
+			if _, err := s.next().SetOverrides(t.Context(), "anna", list...); err != nil {
+				return err.Error()
+			}
+			stored := s.next().Overrides(last.Subject)
+			return stored[slices.IndexFunc(stored, func(o Override) bool { return o.Name == last.Name })].Until.Format("01-02 15:04")
+		}
+		topUp := func(s Subject, bucket string) Override { return Override{Subject: s, Extra: amounts{bucket: 5}} }
+		team, shop := Subject{Param: "team", Value: "a"}, Subject{Param: "shop", Value: "a"}
+
+		same(t, "a new customer", endOf(topUp(org("new"), "m")), "02-01 00:00")
+		s.take(1, "m", "acme", `"billing_day":15`)
+		same(t, "the day of its requests", endOf(topUp(acme, "m")), "01-15 00:00")
+		s.take(1, "plain", "beta", `"billing_day":20`)
+		same(t, "the same without a report", endOf(topUp(org("beta"), "plain")), "01-20 00:00")
+		same(t, "a new day waits", endOf(Override{Subject: acme, BillingDay: 25}, topUp(acme, "m")), "01-15 00:00")
+		same(t, "or applies at once", endOf(Override{Subject: org("c"), BillingDay: 25, Zone: "Asia/Tokyo"}, topUp(org("c"), "m")), "01-24 15:00")
+		same(t, "a bucket without a period", endOf(topUp(org("new"), "rate")), "02-01 00:00")
+		same(t, "the periods of a plan", endOf(Override{Subject: team, Flags: []string{"PRO"}}), "01-11 00:00")
+		same(t, "two buckets", endOf(Override{Subject: team, Extra: amounts{"d": 1, "w": 1}}),
+			"override 0: until: the periods end at different times; give one of them: 2026-01-11T00:00:00Z (d), 2026-01-12T00:00:00Z (w)")
+		same(t, "no counter yet", endOf(topUp(shop, "pair")), "02-01 00:00")
+		s.takeWith("pair", `"shop":"a","model":"x"`, `,"billing_day":12`)
+		same(t, "one counter", endOf(topUp(shop, "pair")), "01-12 00:00")
+		s.takeWith("pair", `"shop":"a","model":"y"`, "")
+		same(t, "two counters", endOf(topUp(shop, "pair")),
+			"override 0: until: the periods end at different times; give one of them: 2026-01-12T00:00:00Z (pair), 2026-02-01T00:00:00Z (pair)")
+		same(t, "no period", endOf(topUp(Subject{Value: "ann"}, "user")),
+			"override 0: until: no bucket of this customer has a period, so period-end has no meaning; give a time")
+		same(t, "an invalid one", endOf(topUp(acme, "n")), `override 0: extra.n: unknown bucket "n"; use m or plain or rate`)
+
+		same(t, "in this period", s.take(20, "m", "acme", ""), 9)
+		s.on("01-15")
+		same(t, "in the next", s.take(20, "m", "acme", ""), 5)
+	})
+}
+
+func TestMarksSayWhatOverrulesAnOverride(t *testing.T) {
+	const rules = `  m: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}}
+  pair: {limit: 5, period: month, key: [params.org, params.model], flags: {PRO: 1000, SMALL: 5}}`
+	withPolicy(t, rules, func(t *testing.T, s *sellers) {
+		marks := func(subject Subject) string {
+			l, list := s.next(), []string{}
+			for _, o := range l.Overrides(subject) {
+				for _, mark := range l.Effects().Marks(true).Overruled(&o) {
+					list = append(list, o.Name+": "+mark)
+				}
+			}
+			return strings.Join(list, "; ")
+		}
+		set := func(subject Subject, name string, o Override) string {
+			s.clock.Advance(time.Minute)
+			o.Subject, o.Name = subject, name
+			warnings := s.preview(o).Warnings
+			s.set(o)
+			return strings.Join(warnings, "; ")
+		}
+		pro, tomorrow := []string{"PRO"}, time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
+		set(org("a"), "grace", Override{Flags: pro, BillingDay: 3})
+		set(org("a"), "plan", Override{Flags: pro, BillingDay: 3})
+		same(t, "equal values", marks(org("a")), "")
+		set(org("a"), "plan", Override{Flags: []string{}, BillingDay: 4})
+		same(t, "later values", marks(org("a")), `grace: flags, by the override "plan"; grace: billing_day, by the override "plan"`)
+		set(org("b"), "", Override{Limits: amounts{"m": 8}})
+		set(org("b"), "plan", Override{Flags: pro})
+		same(t, "an older limit", marks(org("b")), "plan: flags in m, by the limit of the override without a name")
+		set(org("b"), "plan", Override{Extra: amounts{"m": 1}})
+		set(org("b"), "ban", Override{Limits: amounts{"m": 0}, Until: tomorrow})
+		const ban = `the override "ban" until 2026-01-02 00:00 UTC`
+		same(t, "a ban", marks(org("b")), ": limits.m, by "+ban+"; plan: extra.m, by the ban of "+ban)
+		set(org("a"), BlockName, Override{Blocked: true, Until: tomorrow})
+		const block = "all limits, by the block until 2026-01-02 00:00 UTC"
+		same(t, "a block", marks(org("a")), "grace: "+block+"; plan: "+block)
+
+		large := Subject{Param: "model", Value: "large"}
+		const warning = "overrides of model and org both set flags in pair. The later one wins, so equal customers can get different limits; " +
+			"set them for one part of the key only"
+		same(t, "one part", set(org("early"), "plan", Override{Flags: pro}), "")
+		same(t, "another part", set(large, "size", Override{Flags: []string{"SMALL"}}), warning)
+		same(t, "the first again", set(org("late"), "plan", Override{Flags: pro}), warning)
+		same(t, "an equal plan", set(org("small"), "plan", Override{Flags: []string{"SMALL"}}), "")
+		same(t, "the earlier", marks(org("early")), `plan: flags in pair, by the override "size" of model=large, where a request has both`)
+		same(t, "the middle", marks(large), `size: flags in pair, by the override "plan" of org=late, where a request has both`)
+		same(t, "the later", marks(org("late")), "")
+		same(t, "a limit", set(large, "size", Override{Limits: amounts{"pair": 7}}), "in pair, a limit for model overrules the flags that overrides of org set")
+		same(t, "under a limit", marks(org("late")), `plan: flags in pair, by the limit of the override "size" of model=large, where a request has both`)
+	})
+}
+
+func TestInertOverridesAreCountedAfterEachChange(t *testing.T) {
+	const rules = "  m: {limit: 5, period: month, key: [params.org], flags: {%s: 50}}"
+	withPolicy(t, fmt.Sprintf(rules, "PRO"), func(t *testing.T, s *sellers) {
+		renamed, other := s.limiters[0], s.limiters[1]
+		set := func(name string, until time.Time) {
+			_, err := other.SetOverrides(t.Context(), "anna", Override{Subject: org(name), Flags: []string{"PRO"}, Until: until})
+			same(t, "error", err, nil)
+		}
+		inert := func() int { return renamed.Effects().Inert().Count }
+		renamed.SetPolicy(parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "TEAM")))
+		same(t, "without overrides", inert(), 0)
+		set("a", time.Time{})
+		set("b", s.clock.Now().Add(time.Hour))
+		same(t, "set through another node", inert(), 2)
+		same(t, "which can apply them", other.Effects().Inert().Count, 0)
+		same(t, "in a preview", fmt.Sprint(*other.Effects().OfPolicy(t.Context(), renamed.Policy()).Inert),
+			`{2 [{override of org=a flags: no bucket with params.org in its key has the flag "PRO"; use TEAM} `+
+				`{override of org=b flags: no bucket with params.org in its key has the flag "PRO"; use TEAM}]}`)
+		same(t, "they are no news", renamed.Effects().OfPolicy(t.Context(), parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "BIG"))).Inert, nil)
+		s.on("01-02")
+		same(t, "after an end", inert(), 1)
+		renamed.SetPolicy(other.Policy())
+		same(t, "with the old name", inert(), 0)
+	})
+}

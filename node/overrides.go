@@ -1,0 +1,30 @@
+package node
+
+import (
+	"fmt"
+
+	"weir/cluster/faults"
+	"weir/internal/english"
+	"weir/policy/file"
+)
+
+// checkOverrides reports a fault while the policy cannot apply some overrides, and returns its text. The text names no
+// customer, because the log shows it.
+func (n *Node) checkOverrides() string {
+	text := ""
+	if inert := n.limiter.Effects().Inert(); inert.Count > 0 {
+		text = fmt.Sprintf("has %s that its policy cannot apply, so customers may have the wrong limits (%s). "+
+			"Put the name back into the policy, or change the overrides; weir override list marks them",
+			english.Plural(int64(inert.Count), "inert override"), inert.First[0].Cause)
+	}
+	n.setVaryingFault(faults.Inert, text)
+	return text
+}
+
+// warnOfOverrides returns the fault of inert overrides as a warning of a reload.
+func (n *Node) warnOfOverrides() []file.Problem {
+	if text := n.checkOverrides(); text != "" {
+		return []file.Problem{{Text: "this node " + text}}
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package policy
+
+import (
+	"cmp"
+	"time"
+
+	"weir/internal/override"
+	"weir/leaky"
+)
+
+// CustomerLimit is the limit of one customer in one bucket.
+type CustomerLimit struct {
+	Rule       leaky.Rule
+	Limit      int64         // as a policy states it, with extras; the Rule has the burst instead
+	Window     time.Duration // of Limit
+	KeyWindow  time.Duration // in the key of the counter
+	Unlimited  bool
+	Overridden bool // an override sets the limit, so it does not depend on requests
+
+	BillingDay int    // that overrides give the customer's periods, or 0
+	Zone       string // the same, or ""
+}
+
+// LimitFor returns the limit for a claim, under the overrides of the subjects in the bucket's key. None may be nil.
+func (b *Bucket) LimitFor(c Claim, overrides []*override.Terms) CustomerLimit {
+	var source Source
+	in, ts := c.brought(), terms(overrides)
+	chosen := b.ruleFor(in, ts, &source)
+	l := CustomerLimit{
+		Rule: chosen.Rule, Limit: source.Base, Window: cmp.Or(b.Pace.Window, b.Window()), KeyWindow: chosen.keyWindow,
+		Unlimited: chosen.unlimited, Overridden: source.From == "override",
+	}
+	for _, extra := range source.Extras {
+		l.Limit += min(extra.Extra, b.MaxLimit())
+	}
+	l.Limit = min(l.Limit, b.MaxLimit())
+	plan, _ := ts.latest((*override.Terms).Plan)
+	if flag := b.bestFlag(in.flags, plan); flag != nil {
+		l.Window = cmp.Or(flag.Pace.Window, l.Window)
+	}
+	l.BillingDay, l.Zone = ts.calendar(b)
+	return l
+}
+
+// CountersIn is [Policy.CountersOf] for one bucket and one subject. It also returns the counters that an unlimited
+// plan skips, because they keep what was counted before.
+func (p *Policy) CountersIn(b *Bucket, keys Keys, s override.Subject, in Arrival) []Counter {
+	only := Policy{Buckets: []*Bucket{b}, Credentials: p.Credentials, formers: p.formers, periods: p.periods, ClientIP: p.ClientIP}
+	subjects := []override.Subject{s}
+	if counters := only.CountersOf(keys, subjects, in); len(counters) > 0 {
+		return counters
+	}
+	in.Overrides = nil
+	return only.CountersOf(keys, subjects, in)
+}
+
+// KeepsCountsOf reports whether the bucket continues the counts of one with the same name in an earlier policy.
+func (b *Bucket) KeepsCountsOf(before *Bucket) bool {
+	both := Policy{Buckets: []*Bucket{before, b}}
+	counters := both.bucketCounters()
+	return counters[1].difference(counters[0]) == ""
+}
