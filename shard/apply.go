@@ -21,7 +21,7 @@ func (t *Table) Apply(action leaky.Action, c *leaky.Check, now int64, changed fu
 	return t.applyToBucket(action, c, now, changed)
 }
 
-func (t *Table) applyToBucket(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) applyToBucket(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	if action == leaky.Reset && c.Former.Window != 0 {
 		t.put(c.Former.Fingerprint, 0, now, changed) // its share would otherwise move in
 	}
@@ -51,10 +51,14 @@ func (t *Table) applyToBucket(action leaky.Action, c *leaky.Check, now int64, ch
 	return res
 }
 
+// report receives the fingerprint of each changed word. It travels as a parameter: in a structure beside the table it
+// would escape to the heap, and cost every decision two allocations.
+type report = func(fingerprint uint64)
+
 func ignoreChange(uint64) {}
 
 // applyInTurn applies an action for a check that [leaky.Check.Queues].
-func (t *Table) applyInTurn(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) applyInTurn(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	w := t.Get(c.Fingerprint)
 	next, res := c.Turn(action, w, now)
 	spends := res.Allowed && c.Cost > 0 && !action.GivesBack()

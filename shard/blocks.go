@@ -10,7 +10,7 @@ import (
 var blockRoom, _ = leaky.NewRule(leaky.Bucket, 1, long)
 
 // applyWithBlock applies an action to a bucket with block_for, see package penalty.
-func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	if action == leaky.Reset {
 		t.put(c.Block.End(), 0, now, changed)
 		t.put(c.Block.Repeats(), 0, now, changed)
@@ -61,7 +61,7 @@ func (t *Table) overcharges(c *leaky.Check, now int64) bool {
 }
 
 // startBlock starts the next block, and returns its duration. That is 0 if the node has no room for it.
-func (t *Table) startBlock(c *leaky.Check, now int64, changed func(fingerprint uint64)) time.Duration {
+func (t *Table) startBlock(c *leaky.Check, now int64, changed report) time.Duration {
 	b := c.Block
 	if len(b.For) == 0 {
 		return 0

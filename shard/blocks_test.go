@@ -122,3 +122,17 @@ func TestBlocksLeaveRoomLikeLongLivedBuckets(t *testing.T) {
 		t.Errorf("%d turned away, %d held; want 1 and 140", refused, room.Held())
 	}
 }
+
+func TestApplyAllocatesNothing(t *testing.T) {
+	for _, c := range blockingChecks(time.Minute) {
+		table := NewTable(NewRoom(0))
+		table.Apply(leaky.Take, &c, spanStart, ignoreChange)
+		allocations := testing.AllocsPerRun(10, func() {
+			changes := 0
+			table.Apply(leaky.Peek, &c, spanStart, func(uint64) { changes++ })
+		})
+		if allocations != 0 {
+			t.Errorf("%s: %v allocations", c.Rule.Kind(), allocations)
+		}
+	}
+}

@@ -30,10 +30,9 @@ const (
 
 // span is such a bucket at one instant.
 type span struct {
-	table   *Table
-	check   *leaky.Check
-	now     int64
-	changed func(fingerprint uint64)
+	table *Table
+	check *leaky.Check
+	now   int64
 
 	step   int64 // the length of a cell; 0 for Fixed
 	head   int64 // of the stored word, without the number
@@ -127,33 +126,33 @@ func (s *span) count(age int64) int64 {
 }
 
 // setCell stores the count of a cell, and when its units return.
-func (s *span) setCell(age, count, returns int64) {
+func (s *span) setCell(age, count, returns int64, changed report) {
 	if count == 0 {
-		s.set(s.cell(age), 0)
+		s.set(s.cell(age), 0, changed)
 		return
 	}
-	s.set(s.cell(age), tally.New(count, s.latest(age)))
+	s.set(s.cell(age), tally.New(count, s.latest(age)), changed)
 	if s.rolls() {
 		before := int64(s.table.Get(s.mark(age))) / tick * tick // a concurrent take may have read the clock later
-		s.set(s.mark(age), max(returns+2*s.step, before)+count%markDigits)
+		s.set(s.mark(age), max(returns+2*s.step, before)+count%markDigits, changed)
 	}
 }
 
 // emptyIdleCells empties the cells that have returned, and those whose numbers come into use again. Their tallies
 // outlive them by up to a minute.
-func (s *span) emptyIdleCells() {
+func (s *span) emptyIdleCells(changed report) {
 	if s.behind == 0 {
 		return
 	}
 	for age := int64(1); age < s.behind+s.live; age++ {
 		if age < s.behind || age >= s.live {
-			s.set(s.cell(age), 0)
+			s.set(s.cell(age), 0, changed)
 		}
 	}
 }
 
-func (s *span) set(fingerprint uint64, word int64) {
-	s.table.put(fingerprint, leaky.Word(word), s.now, s.changed)
+func (s *span) set(fingerprint uint64, word int64, changed report) {
+	s.table.put(fingerprint, leaky.Word(word), s.now, changed)
 }
 
 // words yields the fingerprints of the head, and of all cells and marks that a decision may read or change.

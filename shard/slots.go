@@ -30,10 +30,9 @@ const (
 
 // row is a bucket of [leaky.Slots] at one instant.
 type row struct {
-	table   *Table
-	check   *leaky.Check
-	now     int64
-	changed func(fingerprint uint64)
+	table *Table
+	check *leaky.Check
+	now   int64
 }
 
 // occupancy is the result of a look at all seats.
@@ -44,22 +43,22 @@ type occupancy struct {
 }
 
 // applyToRow applies an action to a bucket of [leaky.Slots].
-func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
-	r := row{t, c, now, changed}
+func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	r := row{t, c, now}
 	o := r.survey()
 	switch {
 	case action.Takes() || action == leaky.Peek:
-		return r.take(o, action.Takes())
+		return r.take(o, action.Takes(), changed)
 	case action == leaky.Reset:
 		for seat := range o.length {
-			r.vacate(seat)
+			r.vacate(seat, changed)
 		}
 		o = occupancy{}
 	case o.own < 0 || action == leaky.Charge:
 	case action == leaky.Renew:
-		r.occupy(o.own, &o)
+		r.occupy(o.own, &o, changed)
 	default:
-		r.vacate(o.own)
+		r.vacate(o.own, changed)
 		o = r.survey()
 	}
 	res := r.result(o)
@@ -67,7 +66,7 @@ func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, chang
 	return res
 }
 
-func (r *row) take(o occupancy, spend bool) leaky.Result {
+func (r *row) take(o occupancy, spend bool, changed report) leaky.Result {
 	c, res := r.check, r.result(o)
 	switch {
 	case c.Rule.Bans():
@@ -86,7 +85,7 @@ func (r *row) take(o occupancy, spend bool) leaky.Result {
 		return r.table.room.peek(res)
 	case spend:
 		o.used++
-		r.occupy(o.free, &o)
+		r.occupy(o.free, &o, changed)
 		return r.result(o)
 	}
 	return res
@@ -137,19 +136,19 @@ func (r *row) owns(seat int64) bool {
 // expiry returns when a seat that is taken now is free again.
 func (r *row) expiry() int64 { return (r.now + int64(r.check.Rule.Window())) / tick * tick }
 
-func (r *row) occupy(seat int64, o *occupancy) {
+func (r *row) occupy(seat int64, o *occupancy, changed report) {
 	o.length, o.last = max(o.length, seat+1), max(o.last, r.expiry())
-	r.set(0, tally.New(o.length, o.last))
+	r.set(0, tally.New(o.length, o.last), changed)
 	for i, rest := int64(0), r.check.Ticket; i < ticketDigits; i, rest = i+1, rest/ticketBase {
-		r.set(firstWord(seat)+i, r.expiry()+int64(rest%ticketBase))
+		r.set(firstWord(seat)+i, r.expiry()+int64(rest%ticketBase), changed)
 	}
 }
 
 // vacate frees a seat. Its word goes halfway between those of this occupant and the next one, so that
 // copies keep their order although shifts are inexact.
-func (r *row) vacate(seat int64) {
+func (r *row) vacate(seat int64, changed report) {
 	if w := r.get(firstWord(seat)); w > r.now {
-		r.set(firstWord(seat), (w/tick+r.expiry()/tick)/2*tick+vacated)
+		r.set(firstWord(seat), (w/tick+r.expiry()/tick)/2*tick+vacated, changed)
 	}
 }
 
@@ -162,6 +161,6 @@ func (r *row) fingerprint(n int64) uint64 { return tally.Derive(r.check.Fingerpr
 
 func (r *row) get(n int64) int64 { return int64(r.table.Get(r.fingerprint(n))) }
 
-func (r *row) set(n, word int64) {
-	r.table.put(r.fingerprint(n), leaky.Word(word), r.now, r.changed)
+func (r *row) set(n, word int64, changed report) {
+	r.table.put(r.fingerprint(n), leaky.Word(word), r.now, changed)
 }

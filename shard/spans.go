@@ -11,8 +11,8 @@ import (
 const maxLive = 23
 
 // applyToSpan applies an action to a bucket of [leaky.Fixed] or [leaky.Rolling].
-func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
-	s := span{table: t, check: c, now: ceilTick(now), changed: changed}
+func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	s := span{table: t, check: c, now: ceilTick(now)}
 	s.locate()
 	var cells [maxLive]int64
 	counts := s.counts(cells[:0])
@@ -20,18 +20,18 @@ func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, chan
 	case action == leaky.Peek:
 		return s.peek(counts)
 	case action.Takes():
-		return s.take(counts)
+		return s.take(counts, changed)
 	case action == leaky.Reset:
-		s.refund(counts, leaky.MaxCost)
+		s.refund(counts, leaky.MaxCost, changed)
 	case c.Rule.Bans():
 	case action == leaky.Charge && s.lacksRoom(counts):
 		return t.room.admitUncounted(c.Rule.Balance(0, now))
 	case action == leaky.Charge:
 		if movesEnd := c.Until > 0 && counts[0] > 0; movesEnd || c.Cost > 0 {
-			s.spend(counts)
+			s.spend(counts, changed)
 		}
 	case action == leaky.Refund:
-		s.refund(counts, max(c.Cost, 0))
+		s.refund(counts, max(c.Cost, 0), changed)
 	}
 	res := s.result(counts, 1)
 	res.Flags = leaky.Flags{Allowed: true}
@@ -46,7 +46,7 @@ func (s *span) peek(counts []int64) leaky.Result {
 	return res
 }
 
-func (s *span) take(counts []int64) leaky.Result {
+func (s *span) take(counts []int64, changed report) leaky.Result {
 	c := s.check
 	res := s.result(counts, c.Cost)
 	if !res.Allowed || c.Cost == 0 {
@@ -56,7 +56,7 @@ func (s *span) take(counts []int64) leaky.Result {
 		_, taken := c.Rule.Take(0, s.now, c.Cost)
 		return s.table.room.turnAway(taken, res)
 	}
-	s.spend(counts)
+	s.spend(counts, changed)
 	return s.result(counts, 0)
 }
 
@@ -96,23 +96,23 @@ func (s *span) lacksRoom(counts []int64) bool {
 }
 
 // spend adds the cost to the present cell.
-func (s *span) spend(counts []int64) {
+func (s *span) spend(counts []int64, changed report) {
 	c := s.check
 	switch {
 	case s.rolls():
-		s.emptyIdleCells()
+		s.emptyIdleCells(changed)
 	case c.Until > 0:
 		s.head = ceilTick(s.now + int64(c.Until))
 	case counts[0] == 0:
 		s.head = s.now + s.length()
 	}
 	counts[0] = min(counts[0]+min(c.Cost, tally.Max), tally.Max)
-	s.set(s.headFingerprint(), s.latest(0)+s.number(0))
-	s.setCell(0, counts[0], s.now+s.length())
+	s.set(s.headFingerprint(), s.latest(0)+s.number(0), changed)
+	s.setCell(0, counts[0], s.now+s.length(), changed)
 }
 
 // refund takes units from the latest cells. An empty bucket of [leaky.Fixed] begins with its next request.
-func (s *span) refund(counts []int64, units int64) {
+func (s *span) refund(counts []int64, units int64, changed report) {
 	for age, n := range counts {
 		back := min(n, units)
 		if back == 0 {
@@ -120,6 +120,6 @@ func (s *span) refund(counts []int64, units int64) {
 		}
 		counts[age] -= back
 		units -= back
-		s.setCell(int64(age), n-back, s.returns(int64(age), n))
+		s.setCell(int64(age), n-back, s.returns(int64(age), n), changed)
 	}
 }

@@ -130,7 +130,7 @@ func (t *Table) noteNew(word leaky.Word, now int64) {
 }
 
 // take decides a check whose bucket is one word, and stores the new word.
-func (t *Table) take(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) take(c *leaky.Check, now int64, changed report) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	for {
 		p := t.first.Load().locate(fingerprint)
@@ -159,7 +159,7 @@ func (t *Table) take(c *leaky.Check, now int64, changed func(fingerprint uint64)
 }
 
 // charge adds the cost to such a bucket, whatever it holds.
-func (t *Table) charge(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) charge(c *leaky.Check, now int64, changed report) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	for {
 		p := t.first.Load().locate(fingerprint)
@@ -236,7 +236,7 @@ func (t *Table) Merge(fingerprint uint64, word leaky.Word, now int64) {
 }
 
 // refund gives the cost back to a bucket of one word.
-func (t *Table) refund(c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
+func (t *Table) refund(c *leaky.Check, now int64, changed report) leaky.Result {
 	var before leaky.Word
 	left := t.replace(c.Fingerprint, now, func(word leaky.Word) leaky.Word {
 		before = word
@@ -250,7 +250,7 @@ func (t *Table) refund(c *leaky.Check, now int64, changed func(fingerprint uint6
 
 // put stores a word and reports it, unless the table has it already. Otherwise callers could fill a backup's
 // stream by resets of invented keys.
-func (t *Table) put(fingerprint uint64, word leaky.Word, now int64, changed func(fingerprint uint64)) {
+func (t *Table) put(fingerprint uint64, word leaky.Word, now int64, changed report) {
 	if t.Get(fingerprint) != word {
 		t.Set(fingerprint, word, now)
 		t.help(now)
