@@ -59,6 +59,8 @@ type Result struct {
 	Debt int64 // units spent beyond the limit, rounded up
 	Used int64 // units spent in a period, or slots held; 0 in other buckets
 
+	Unlimited bool // the customer's plan is unlimited; Limit is then the highest there is
+
 	hasUsed bool
 	assumed bool // the request has asked for what is known, but the bucket's period is not reported
 }
@@ -213,6 +215,9 @@ func (d *Decision) AppendJSON(dst []byte) []byte {
 		}
 		if r.assumed {
 			dst = append(dst, `,"assumed":true`...)
+		}
+		if r.Unlimited {
+			dst = append(dst, `,"unlimited":true`...)
 		}
 		if r.Shadow {
 			dst = append(dst, `,"enforced":false`...)

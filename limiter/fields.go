@@ -59,7 +59,7 @@ func describable(plan *policy.Plan, results []txn.Outcome, refusal int) (shown [
 		return []int{refusal}
 	}
 	for i, b := range plan.Buckets[:len(results)] {
-		if isDescribable(b, &results[i]) {
+		if isDescribable(b, &plan.Checks[i], &results[i]) {
 			shown = append(shown, i)
 		}
 	}
@@ -68,8 +68,8 @@ func describable(plan *policy.Plan, results []txn.Outcome, refusal int) (shown [
 
 // isDescribable reports whether the headers of an allowed request may describe the bucket. One that is keyed
 // by an e-mail address would reveal what other callers did with that address.
-func isDescribable(b *policy.Bucket, o *txn.Outcome) bool {
-	return o.Computed() && !b.Shadow && !slices.Contains(b.Parts(), policy.KeyEmail)
+func isDescribable(b *policy.Bucket, c *leaky.Check, o *txn.Outcome) bool {
+	return o.Computed() && !c.Shadow && !slices.Contains(b.Parts(), policy.KeyEmail)
 }
 
 // moreAfter returns the whole seconds until the bucket admits one unit more than now, or 0

@@ -28,7 +28,7 @@ type formatter struct {
 func (f *formatter) headersForPrograms() {
 	if plan := &f.item.plan; plan.SuccessHeaders && f.item.Decision.Allowed() {
 		for i, b := range slices.Backward(plan.Buckets) {
-			if b.Scope != policy.ScopeGlobal && !slices.Contains(b.Parts(), policy.KeyEmail) && !b.Shadow && f.item.txn.Outcomes[i].Answered() {
+			if b.Scope != policy.ScopeGlobal && !slices.Contains(b.Parts(), policy.KeyEmail) && !plan.Checks[i].Shadow && f.item.txn.Outcomes[i].Answered() {
 				f.describe(i)
 				return
 			}
@@ -88,7 +88,7 @@ func (f *formatter) collect() {
 	f.Buckets, f.Main = slices.Grow(f.Buckets[:0], len(item.plan.Buckets)), nil
 	for i, b := range item.plan.Buckets {
 		o := &item.txn.Outcomes[i]
-		if b.Shadow || !o.Computed() {
+		if item.plan.Checks[i].Shadow || !o.Computed() {
 			continue
 		}
 		f.Buckets = append(f.Buckets, factsOf(b.Name, b.Notify, &item.plan.Checks[i], o))
@@ -129,7 +129,7 @@ func tightest(item *Item, fewest bool) int {
 	at, checks, outcomes := -1, item.plan.Checks, item.txn.Outcomes
 	for i, b := range item.plan.Buckets {
 		switch left := outcomes[i].Remaining; {
-		case !isDescribable(b, &outcomes[i]):
+		case !isDescribable(b, &checks[i], &outcomes[i]):
 		case at < 0, fewest && left < outcomes[at].Remaining, !fewest && lessShare(left, checks[i].Rule.Limit(), outcomes[at].Remaining, checks[at].Rule.Limit()):
 			at = i
 		}

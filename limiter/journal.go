@@ -40,12 +40,12 @@ const (
 // many refusals of known callers.
 type journalPage struct {
 	mu      sync.Mutex
-	tallies []tally
+	tallies []repeats
 	records []record // with the same indexes
 }
 
-// tally identifies a record and counts its refusals.
-type tally struct {
+// repeats identifies a record and counts its refusals.
+type repeats struct {
 	id    uint64 // hash of the reason, the bucket, the caller, the route and the address
 	count uint64
 	last  int64 // Unix nanoseconds
@@ -160,7 +160,7 @@ func (j *journal) add(r *refused, at time.Time, rules *policy.Policy, keys polic
 	p := &half[subject%journalPages]
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	i := slices.IndexFunc(p.tallies, func(t tally) bool { return t.id == id })
+	i := slices.IndexFunc(p.tallies, func(t repeats) bool { return t.id == id })
 	if i < 0 || now-p.tallies[i].last >= int64(remembered) {
 		i = p.begin(i, id)
 		p.records[i] = r.record(at, rules, keys)
@@ -181,7 +181,7 @@ func (p *journalPage) begin(i int, id uint64) int {
 	case i >= 0:
 	case len(p.tallies) < pageRecords:
 		i = len(p.tallies)
-		p.tallies, p.records = append(p.tallies, tally{}), append(p.records, record{})
+		p.tallies, p.records = append(p.tallies, repeats{}), append(p.records, record{})
 	default:
 		i = 0
 		for n := range p.tallies {
@@ -190,7 +190,7 @@ func (p *journalPage) begin(i int, id uint64) int {
 			}
 		}
 	}
-	p.tallies[i] = tally{id: id}
+	p.tallies[i] = repeats{id: id}
 	return i
 }
 
@@ -231,7 +231,7 @@ func (j *journal) erase(now time.Time) {
 		p.mu.Lock()
 		for i := range p.tallies {
 			if now.UnixNano()-p.tallies[i].last >= int64(remembered) {
-				p.tallies[i], p.records[i] = tally{}, record{}
+				p.tallies[i], p.records[i] = repeats{}, record{}
 			}
 		}
 		p.mu.Unlock()

@@ -64,11 +64,18 @@ func (l *Limiter) blockedFor(plan *policy.Plan) time.Duration {
 // runPlans runs one transaction for each request, which gives each check its outcome.
 func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
 	b.txns = b.txns[:0]
+	b.watched = b.watched[:0]
 	b.carriers.Action = leaky.Peek
 	b.carriers.Checks = b.carriers.Checks[:0]
 	for _, item := range b.planned {
 		item.txn.Action = item.plan.Action
 		item.txn.Checks = item.plan.Checks
+		if item.isWatched() {
+			item.watchThresholds()
+			item.liftLimits()
+			item.addMarks()
+			b.watched = append(b.watched, item)
+		}
 		b.txns = append(b.txns, &item.txn)
 		b.carriers.Checks = append(b.carriers.Checks, item.plan.Carriers...)
 	}
@@ -76,9 +83,23 @@ func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
 		l.run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
 	}
 	l.run(ctx, p, txn.Options{}, b.txns...)
+	for _, item := range b.watched {
+		item.removeMarks()
+	}
+	l.settleOverage(ctx, p, b.watched)
 	for _, item := range b.planned {
 		item.endPeriods()
 	}
+}
+
+// isWatched reports whether a bucket of the request has thresholds, or counts overage.
+func (i *Item) isWatched() bool {
+	for n := range i.plan.Periods {
+		if b := i.plan.Buckets[i.plan.Periods[n].At]; b.Notify != nil || countsOverage(b) {
+			return true
+		}
+	}
+	return false
 }
 
 // verdict returns the index of the check that refuses the request, or -1. It also sets the delay of a request that

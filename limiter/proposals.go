@@ -8,6 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"weir/internal/features"
 	"weir/internal/names"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -26,7 +27,7 @@ type proposal struct {
 
 // ServeNames makes the cluster answer other nodes' proposals of periods. Call it before the cluster is opened.
 func (l *Limiter) ServeNames() {
-	l.cluster.QueriesNeed(subjectPropose, rpc.Records)
+	l.cluster.Features().QueriesNeed(subjectPropose, features.Records)
 	l.cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
 		var list []proposal
 		if err := json.Unmarshal([]byte(text), &list); err != nil {

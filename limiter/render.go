@@ -3,6 +3,7 @@ package limiter
 import (
 	"cmp"
 	"net/http"
+	"slices"
 
 	"weir/internal/response"
 	"weir/leaky"
@@ -40,11 +41,7 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 		d.Receipt = l.receipt(&item.txn, plan.Now)
 	}
 	for i := range outcomes {
-		b := plan.Buckets[i]
-		d.add(b.Name, &plan.Checks[i], &outcomes[i])
-		if item.Request.Known && outcomes[i].Answered() {
-			d.Results[len(d.Results)-1].assumed = !b.Period.IsZero() && !b.Report
-		}
+		item.listResult(i)
 	}
 	if plan.Forbidden {
 		d.Status, d.Reason = http.StatusForbidden, ReasonNoIdentity
@@ -73,6 +70,22 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 	}
 }
 
+// listResult adds the outcome at that index to the decision's results, if a node has answered. The answer to an API
+// server's take leaves an unlimited plan out, as if the bucket did not apply.
+func (i *Item) listResult(at int) {
+	d, b, c, o := &i.Decision, i.plan.Buckets[at], &i.plan.Checks[at], &i.txn.Outcomes[at]
+	unlimited := c.Shadow && slices.ContainsFunc(i.plan.Periods, func(s policy.PeriodStep) bool { return s.At == at && s.Unlimited })
+	hidden := unlimited && i.Takes() && !i.Request.Known
+	if hidden || !o.Answered() {
+		return
+	}
+	d.add(b.Name, c, o)
+	r := &d.Results[len(d.Results)-1]
+	r.Shadow = b.Shadow
+	r.Unlimited = unlimited
+	r.assumed = i.Request.Known && !b.Period.IsZero() && !b.Report
+}
+
 // waitOf returns the wait of a refusal by the bucket at that index, or by a block.
 func waitOf(item *Item, at int) millis {
 	if at < 0 {
@@ -81,7 +94,7 @@ func waitOf(item *Item, at int) millis {
 	if reason := reasonOf(&item.txn, at); reason == ReasonFull || reason == ReasonUnreachable {
 		return uncomputedWait
 	}
-	return ceilMillis(retryAfter(item.plan.Buckets[at].Rule, item.txn.Outcomes[at].Result))
+	return ceilMillis(retryAfter(item.plan.Checks[at].Rule, item.txn.Outcomes[at].Result))
 }
 
 // refuse writes the default refusal of the bucket at that index, or of a block.

@@ -16,6 +16,7 @@ import (
 type Batch struct {
 	items     []Item
 	planned   []*Item // the valid items
+	watched   []*Item // those of them with thresholds or overage
 	txns      []*txn.Txn
 	carriers  txn.Txn // see policy.Plan
 	refused   refused
@@ -39,6 +40,11 @@ type Item struct {
 	plan    policy.Plan
 	txn     txn.Txn
 	blocked time.Duration
+
+	// Only if the batch lists the item as watched.
+	overages []overage
+	watches  []watch
+	marked   []leaky.Check // the checks of the plan, and those of the marks
 }
 
 // Reset empties the batch.
@@ -89,10 +95,10 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 	l.plan(p, b)
 	l.resolvePeriods(ctx, p, b.planned)
 	l.runPlans(ctx, p, b)
+	l.notify(ctx, p, b.watched)
 	for i, item := range b.planned {
 		fair.Yield(i)
 		refusal := item.verdict()
-		l.notify(item)
 		l.render(&p.render, &b.formatter, item, refusal)
 		l.recordItem(p, b, item, refusal)
 	}

@@ -76,7 +76,9 @@ func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standin
 	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
 		all = append(all, l.standing(p, &counters[i], check, o, now))
 		checks = append(checks, *check)
-		checks[len(checks)-1].Block = counters[i].Block()
+		if !check.Shadow { // an unlimited plan ignores a block
+			checks[len(checks)-1].Block = counters[i].Block()
+		}
 	})
 	for i, end := range l.blockEnds(ctx, p, checks) {
 		all[i].block(end, now)
@@ -138,6 +140,7 @@ func (l *Limiter) standing(p *inForce, c *policy.Counter, check *leaky.Check, o 
 		Source:  Source{From: source.From, Flag: source.Flag, Base: source.Base},
 		Assumed: !b.Report && source.From != "override",
 	}
+	s.Unlimited = check.Shadow
 	if !o.Allowed && o.Computed() {
 		s.RetryAfter = ceilMillis(retryAfter(check.Rule, o.Result)).duration().Seconds()
 	}

@@ -1,18 +1,20 @@
 package limiter
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"strconv"
 	"time"
 
+	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
 )
 
 // Event says that a count has reached a threshold of its bucket's notify. The JSON names are those of webhooks.
 type Event struct {
-	ID        string            `json:"-"` // the same on all nodes, and if a count reaches the threshold again
+	ID        string            `json:"-"` // the same on all nodes; new under another limit, and after the count was well below
 	At        time.Time         `json:"-"`
 	Bucket    string            `json:"bucket"`
 	Key       map[string]string `json:"key"`       // without e-mail and network addresses
@@ -22,52 +24,127 @@ type Event struct {
 	Ends      time.Time         `json:"ends"`
 }
 
-// notify sends the notices that a request causes.
-func (l *Limiter) notify(item *Item) {
-	for i := range item.plan.Periods {
-		if s := &item.plan.Periods[i]; item.plan.Buckets[s.At].Notify != nil && item.counts() {
-			l.notifyOfPeriod(item, s)
+// notify sends the notices that are due after the requests of a batch, see marks.go.
+func (l *Limiter) notify(ctx context.Context, p *inForce, items []*Item) {
+	var changes markChanges
+	for _, item := range items {
+		for i := range item.watches {
+			changes.review(item, &item.watches[i])
+		}
+	}
+	if len(changes.takes) == 0 {
+		return
+	}
+	t := &txn.Txn{Action: leaky.Take, Each: true, Checks: changes.takes}
+	l.run(ctx, p, txn.Options{}, t)
+	for _, n := range changes.notices {
+		o := &t.Outcomes[n.take]
+		won := o.Computed() && o.Allowed
+		undecided := !o.Computed()
+		if won || undecided && n.crosses {
+			l.send(n)
 		}
 	}
 }
 
-// notifyOfPeriod sends a notice for each threshold that the item has taken a period's count to. The holder decides in order, so
-// one request does that.
-func (l *Limiter) notifyOfPeriod(item *Item, s *policy.PeriodStep) {
-	t, c := &item.txn, &item.plan.Checks[s.At]
-	if o := &t.Outcomes[s.At]; o.Computed() && o.Allowed && !o.ShadowRefused && (t.Action != leaky.TakeAll || !t.Refused()) {
-		after := used(&c.Rule, o)
-		l.notifyBetween(item, s, after-c.Cost, after)
+// markChanges collects what the requests of a batch do to marks.
+type markChanges struct {
+	takes   []leaky.Check
+	values  map[uint64]mark // by fingerprint, after these takes
+	notices []dueNotice
+}
+
+// dueNotice is a notice that a request sends if its take from the mark wins.
+type dueNotice struct {
+	item    *Item
+	watch   *watch
+	take    int   // its index
+	used    int64 // after the request
+	crosses bool  // the request itself takes the count to the threshold, so it can do without the mark
+}
+
+func (m *markChanges) add(changed *marker, take leaky.Check) {
+	if m.values == nil {
+		m.values = make(map[uint64]mark)
 	}
-	for _, u := range t.Undone { // later takes have seen the count above the threshold, and keep it there
-		if u.At == s.At {
-			l.notifyBetween(item, s, c.Rule.Limit()-u.Before, min(c.Rule.Limit()-u.Before+c.Cost, c.Rule.Limit()-u.After))
+	m.values[take.Fingerprint] = changed.value
+	m.takes = append(m.takes, take)
+}
+
+// review applies the rule of notices to one threshold of a request.
+func (m *markChanges) review(item *Item, w *watch) {
+	at := item.plan.Periods[w.step].At
+	c, o := &item.plan.Checks[at], &item.txn.Outcomes[at]
+	if !w.read || !o.Computed() {
+		return
+	}
+	sent, above := &w.sent, &w.above
+	sent.value = max(sent.value, m.values[sent.check.Fingerprint])
+	above.value = max(above.value, m.values[above.check.Fingerprint])
+
+	limit := c.Rule.Limit()
+	level := threshold(limit, w.percent)
+	after := used(&c.Rule, o)
+	before := after
+	if !item.txn.Refused() || item.hasTaken(o) {
+		before -= c.Cost
+	}
+	low := before <= level-max(level/5, 2)
+	exhausted := w.percent == 100 && !o.Allowed && c.Cost <= limit && before+c.Cost > limit
+
+	if low && sent.value.isSet() {
+		m.add(sent, sent.arm())
+	}
+	switch {
+	case after < level && !exhausted:
+		if above.value.isSet() {
+			m.add(above, above.arm())
 		}
+		return
+	case before >= level && above.value.isSet(), sent.value.isSet():
+		return
+	case exhausted && low: // smaller requests still pass. Only a fall from higher up arms a mark, or each refusal would send one
+		if !sent.value.isArmed() {
+			return
+		}
+		m.add(sent, sent.warn())
+	default:
+		m.add(sent, sent.set())
+	}
+	m.notices = append(m.notices, dueNotice{item, w, len(m.takes) - 1, after, before < level && level <= after})
+	if !above.value.isSet() {
+		m.add(above, above.set())
 	}
 }
 
-func (l *Limiter) notifyBetween(item *Item, s *policy.PeriodStep, before, after int64) {
+// send sends a notice in all three ways: as an effect, a log line and an event.
+func (l *Limiter) send(n dueNotice) {
+	item, percent := n.item, n.watch.percent
+	s := &item.plan.Periods[n.watch.step]
 	b, c := item.plan.Buckets[s.At], &item.plan.Checks[s.At]
-	for _, percent := range b.Notify {
-		limit := c.Rule.Limit()
-		if threshold := threshold(limit, percent); limit == 0 || before >= threshold || after < threshold {
-			continue
-		}
-		id := l.keys.Values(policy.Entry{Key: "notice", Value: fmt.Sprint(c.Fingerprint, percent, limit)})
-		e := Event{
-			ID: fmt.Sprintf("evt_%016x", id), At: item.plan.Now, Bucket: b.Name, Key: maps.Collect(s.ReadableKey(b, item.Request).All()),
-			Threshold: percent, Used: after, Limit: limit, Ends: s.End.UTC(),
-		}
-		item.Decision.Effects = append(item.Decision.Effects, "notify:"+b.Name+":"+strconv.Itoa(percent))
-		attributes := []any{"bucket", b.Name, "threshold", percent, "used", after, "limit", limit, "event", e.ID}
-		if b.Report { // otherwise a param may be a secret
-			attributes = append(attributes, "key", e.Key)
-		}
-		l.log.Info("a count has reached a threshold", attributes...)
-		if l.notified != nil {
-			l.notified(e)
-		}
+	e := Event{
+		ID: l.eventID(c, n.watch), At: item.plan.Now, Bucket: b.Name, Key: maps.Collect(s.ReadableKey(b, item.Request).All()),
+		Threshold: percent, Used: n.used, Limit: c.Rule.Limit(), Ends: s.End.UTC(),
 	}
+	item.Decision.Effects = append(item.Decision.Effects, "notify:"+b.Name+":"+strconv.Itoa(percent))
+	attributes := []any{"bucket", b.Name, "threshold", percent, "used", e.Used, "limit", e.Limit, "event", e.ID}
+	if b.Report { // otherwise a param may be a secret
+		attributes = append(attributes, "key", e.Key)
+	}
+	l.log.Info("a count has reached a threshold", attributes...)
+	if l.notified != nil {
+		l.notified(e)
+	}
+}
+
+// eventID returns the ID of a notice whose mark has just changed. The first one is that of releases without marks, so
+// receivers can drop the repeats of an upgrade.
+func (l *Limiter) eventID(c *leaky.Check, w *watch) string {
+	text := fmt.Sprint(c.Fingerprint, w.percent, c.Rule.Limit())
+	if m := w.sent.value; m.generation() > 0 || !m.isSet() {
+		text += fmt.Sprint(" ", m.generation(), m.isSet())
+	}
+	return fmt.Sprintf("evt_%016x", l.keys.Values(policy.Entry{Key: "notice", Value: text}))
 }
 
 // threshold returns the lowest count that is at least a percentage of the limit.

@@ -24,6 +24,9 @@ type Usage struct {
 	Limit  int64             `json:"limit"`
 	Starts time.Time         `json:"starts,omitzero"` // of its period
 	Ends   time.Time         `json:"ends,omitzero"`   // when the whole limit is back
+
+	// Unlimited means that the customer's plan is unlimited. Limit is then the highest that the bucket can have.
+	Unlimited bool `json:"unlimited,omitzero"`
 }
 
 // UsageQuery selects counts of reported buckets. The zero query selects all running periods.
@@ -45,6 +48,7 @@ type UsageList struct {
 type usageRow struct {
 	name        names.Name
 	used, limit int64
+	unlimited   bool
 }
 
 // UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.
@@ -73,7 +77,7 @@ func (u *UsageList) At(i int) (Usage, UsagePosition) {
 	r := &u.rows[i]
 	b := u.policy.BucketOf(r.name)
 	return Usage{
-		Bucket: b.Name, Key: maps.Collect(r.name.Fields().Key.All()), Used: r.used, Limit: r.limit,
+		Bucket: b.Name, Key: maps.Collect(r.name.Fields().Key.All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
 		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
 	}, r.position()
 }
@@ -103,7 +107,7 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	}
 	list := &UsageList{policy: p.Policy}
 	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
-		r := usageRow{counters[i].Name, used(&check.Rule, o), check.Rule.Limit()}
+		r := usageRow{counters[i].Name, used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
 		if o.Cause != txn.Decided {
 			list.Unread++
 		} else if float64(r.used)*100 >= q.Above*float64(r.limit) {

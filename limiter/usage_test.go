@@ -365,10 +365,10 @@ func TestOneRequestReachesEachThreshold(t *testing.T) {
 		}
 		effects := func(fields string) string { return fmt.Sprint(s.decide("monthly", "acme", fields).Effects) }
 		same(t, "below", effects(`"cost":79`), "[]")
-		same(t, "peek and refusal", effects(`"action":"peek"`)+effects(`"cost":22`), "[][]")
+		same(t, "peek and refusal", effects(`"action":"peek"`)+effects(`"cost":101`), "[][]")
 		same(t, "reached", effects("")+effects(""), "[notify:monthly:80][]")
-		same(t, "refund", effects(`"action":"refund","cost":10`), "[]")
-		same(t, "both", effects(`"action":"charge","cost":40`), "[notify:monthly:80 notify:monthly:100]")
+		same(t, "refund", effects(`"action":"refund","cost":20`), "[]")
+		same(t, "both", effects(`"action":"charge","cost":50`), "[notify:monthly:80 notify:monthly:100]")
 		s.set(Override{Extra: amounts{"monthly": 100}})
 		same(t, "of a new limit", effects(`"cost":49`), "[notify:monthly:80]")
 		text, _ := json.Marshal(events[2])
@@ -377,7 +377,7 @@ func TestOneRequestReachesEachThreshold(t *testing.T) {
 		for _, e := range events {
 			firsts = append(firsts, slices.IndexFunc(events, func(other Event) bool { return other.ID == e.ID }))
 		}
-		same(t, "IDs", fmt.Sprint(firsts), "[0 0 2 3]")
+		same(t, "IDs", fmt.Sprint(firsts), "[0 1 2 3]")
 	})
 }
 

@@ -151,7 +151,8 @@ func (p *Policy) counterOf(keys Keys, b *Bucket, req *Request, in Arrival) (Coun
 }
 
 // Peek returns a check that peeks at the counter, with the limit that was last used with it and the overrides
-// in force. A period that has ended keeps the limit of its last take. source may be nil.
+// in force. A period that has ended keeps the limit of its last take. The check is a shadow if the plan is unlimited.
+// source may be nil.
 func (p *Policy) Peek(c *Counter, overrides *override.Index, now time.Time, source *Source) leaky.Check {
 	var ts terms
 	if len(overrides.Params()) > 0 {
@@ -165,10 +166,12 @@ func (p *Policy) Peek(c *Counter, overrides *override.Index, now time.Time, sour
 		return check
 	}
 	f := c.Name.Fields()
-	check := leaky.Check{Partition: f.Partition, Fingerprint: f.Fingerprint, Rule: c.Bucket.ruleFor(ClaimOf(c.Name).brought(), ts, source).Rule, Cost: 1}
+	chosen := c.Bucket.ruleFor(ClaimOf(c.Name).brought(), ts, source)
+	check := leaky.Check{Partition: f.Partition, Fingerprint: f.Fingerprint, Rule: chosen.Rule, Cost: 1, Shadow: chosen.unlimited}
 	end := time.Unix(p.Ends(c.Bucket, c.Name), 0)
 	if !end.After(now) {
 		check.Rule, _ = c.Bucket.WithLimit(f.Limit)
+		check.Shadow = f.Limit == c.Bucket.MaxLimit() // a name has no other trace of an unlimited plan
 	}
 	setPeriod(&check, c.Bucket.Period, time.Unix(f.Label, 0), end, now)
 	return check

@@ -24,6 +24,8 @@ type PeriodStep struct {
 	Recorded bool // the name is that of a record
 	Proposed bool
 
+	Unlimited bool // the customer's plan is unlimited, so the check only counts for the usage list
+
 	terms  terms
 	params Params
 	route  *Route // nil if the request names its buckets
@@ -32,6 +34,13 @@ type PeriodStep struct {
 
 // HasOverride reports whether the step's customer has an override.
 func (s *PeriodStep) HasOverride() bool { return len(s.terms) > 0 }
+
+// onlyCount makes the step's check that of an unlimited plan, which refuses nothing even after a failure.
+func (s *PeriodStep) onlyCount(c *leaky.Check) {
+	s.Unlimited = true
+	c.Shadow = true
+	c.Block = nil
+}
 
 // Prefetch starts to load what [Policy.BindPeriods] will look up into the processor's cache.
 func (p *Plan) Prefetch() {
@@ -228,7 +237,11 @@ func (p *Policy) Alternative(proposed names.Name, i int) names.Name {
 func (p *Policy) Rename(plan *Plan, req *Request, s *PeriodStep, n names.Name) {
 	b, c := plan.Buckets[s.At], &plan.Checks[s.At]
 	if b.Report && req.usesRemembered(b, plan.Action) {
-		c.Rule = b.ruleFor(ClaimOf(n).brought(), s.terms, nil).Rule
+		chosen := b.ruleFor(ClaimOf(n).brought(), s.terms, nil)
+		c.Rule = chosen.Rule
+		if chosen.unlimited {
+			s.onlyCount(c)
+		}
 	}
 	s.Name = n
 	s.End = time.Unix(p.Ends(b, n), 0)

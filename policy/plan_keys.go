@@ -45,7 +45,7 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		if !ordinary {
 			terms = p.termsOf(b)
 			own := b.ruleFor(req.brings(b), terms, nil)
-			if chosen = &own; own.unlimited {
+			if chosen = &own; own.unlimited && !b.Report {
 				continue
 			}
 		}
@@ -70,6 +70,9 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		plan.Extended = plan.Extended || b.kind().Absolute()
 		if !b.Period.IsZero() {
 			plan.Periods = append(plan.Periods, PeriodStep{Key: check.Fingerprint, terms: terms, params: plan.Params, route: p.route, named: plan.Route})
+			if chosen.unlimited {
+				plan.Periods[len(plan.Periods)-1].onlyCount(&check)
+			}
 		}
 		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
 	}

@@ -9,9 +9,6 @@ import (
 	"weir/leaky"
 )
 
-// pending is the After of an [Undone] whose refund is under way.
-const pending = math.MinInt64
-
 // maxLosses is how many races a transaction may lose before it is refused.
 const maxLosses = 3
 
@@ -201,7 +198,6 @@ func (e *Executor) undo(ctx context.Context, began time.Time) {
 		for i, o := range t.Outcomes {
 			if t.parts[i].taken && o.Cause == Decided && t.Checks[i].Refundable(o.Result) {
 				e.add(t, i, i+1)
-				t.Undone = append(t.Undone, Undone{At: i, Before: o.Remaining + t.Checks[i].Cost, After: pending})
 			}
 		}
 		losers = append(losers, t)
@@ -215,13 +211,6 @@ func (e *Executor) undo(ctx context.Context, began time.Time) {
 	deadline, hurried := ctx.Deadline()
 	hurried = hurried && time.Until(deadline) < min(time.Second, 10*time.Since(began)) // a retry that runs out of time could fail open
 	for _, t := range losers {
-		for i := range t.Undone {
-			if u := &t.Undone[i]; u.After == pending && t.Outcomes[u.At].Computed() {
-				u.After = t.Outcomes[u.At].Remaining - t.Outcomes[u.At].Excess
-			} else if u.After == pending {
-				u.After = u.Before
-			}
-		}
 		for i := range t.parts {
 			t.Outcomes[i], t.parts[i].taken = t.parts[i].shown, false
 		}

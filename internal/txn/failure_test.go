@@ -91,18 +91,3 @@ func TestLostGroup(t *testing.T) {
 		}
 	}
 }
-
-// A rival fills bucket 8, and takes a unit of bucket 2 before the refund.
-func TestUndoneShowsTheCountAroundARefund(t *testing.T) {
-	s, loser := newStore(), over(leaky.TakeAll, 1, 2, 8)
-	s.before = func(round int) {
-		if round == 3 {
-			s.Set(2, 2e9, 0)
-			s.Set(8, 8e9, 0)
-		}
-	}
-	NewExecutor(s).Run(t.Context(), []*Txn{loser}, Options{})
-	if got := fmt.Sprintf("%+v", loser.Undone); got != "[{At:0 Before:2 After:1}]" {
-		t.Errorf("got %s", got)
-	}
-}

@@ -66,8 +66,15 @@ func (e *Executor) expectsPlenty() bool {
 	}
 	scarce := e.store.Scarce()
 	for _, t := range e.open {
+		if len(t.Checks) > maxGuarded {
+			return false
+		}
 		for i := range t.Checks {
-			if c := &t.Checks[i]; i == maxGuarded || !guardable(c) || scarce.has(c) || e.claims[c.Fingerprint] > c.Rule.Limit()/2 {
+			c := &t.Checks[i]
+			if c.PeekOnly && c.Shadow { // it neither takes nor refuses
+				continue
+			}
+			if !guardable(c) || scarce.has(c) || e.claims[c.Fingerprint] > c.Rule.Limit()/2 {
 				return false
 			}
 		}

@@ -38,7 +38,7 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 			t := txns[n]
 			t.Outcomes = slices.Grow(t.Outcomes[:0], len(t.Checks))[:len(t.Checks)]
 			clear(t.Outcomes)
-			t.Degraded, t.refused, t.losses, t.next, t.parts, t.Undone = false, false, 0, 0, t.parts[:0], t.Undone[:0]
+			t.Degraded, t.refused, t.losses, t.next, t.parts = false, false, 0, 0, t.parts[:0]
 		}
 		switch {
 		case first.Action == leaky.TakeAll:

@@ -22,19 +22,12 @@ type Txn struct {
 	// Set by [Executor.Run].
 	Degraded bool      // a failure may have made the outcomes less exact
 	Outcomes []Outcome // of each check
-	Undone   []Undone
 
 	refused bool
 	state   state  // in a TakeAll of several groups
 	losses  uint8  // races that a TakeAll has lost
 	parts   []part // of each check, in a TakeAll of several groups
 	next    int    // first check of the next group to take
-}
-
-// Undone is a check that a TakeAll has taken and refunded.
-type Undone struct {
-	At            int   // its index
-	Before, After int64 // remaining units before the take and after the refund; negative beyond the limit
 }
 
 // Store decides groups of checks. The replies are valid until its next call.

@@ -1,0 +1,115 @@
+package limiter
+
+// Whether a notice is due depends on two marks for each threshold. They are counters of the same period and partition as
+// the count, so they are copied, saved and merged with it, and holders of every release keep them.
+//
+//	sent   the notice has been sent under this limit. Each limit has its own, because the requests of one customer can
+//	       bring different ones. It is armed again when a request finds the count well below the threshold
+//	above  the customer was told, and is still at or above the threshold. So a new limit does not repeat a notice
+//
+// A take or a charge reads its marks in the same message as its count. Only a change of a mark needs a further one. A change
+// is a take under a limit that admits it once, so of all nodes and requests one wins, and sends the notice.
+
+import (
+	"slices"
+
+	"weir/internal/tally"
+	"weir/leaky"
+)
+
+// mark is the count of a mark. It only grows. The steps leave space for the sum of several copies after a split.
+type mark int64
+
+const (
+	warnStep       mark = 1   // a request was refused well below the limit, so the notice is due once more
+	setStep        mark = 16  // the notice was sent
+	generationStep mark = 256 // the mark was armed again
+)
+
+func (m mark) generation() mark { return m - m%generationStep }
+func (m mark) isArmed() bool    { return m%generationStep == 0 }
+func (m mark) isSet() bool      { return m%generationStep >= setStep }
+
+// marker is a mark as a request has read it.
+type marker struct {
+	check leaky.Check // that reads it
+	value mark
+}
+
+// watch is one threshold of one check.
+type watch struct {
+	step        int // index in the plan's periods
+	percent     int
+	sent, above marker
+	read        bool // a node has answered for both marks
+}
+
+// markerOf returns a mark of a count. The limit is 0 for a mark that all limits share.
+func markerOf(count *leaky.Check, percent int, limit int64) marker {
+	const firstWord = 1 << 61 // neither slots, cells, blocks nor the ends of periods derive from it. Snapshots hold the result
+	fingerprint := tally.Derive(tally.Derive(count.Fingerprint, firstWord+uint64(percent)), uint64(limit))
+	// Under any action, a ban reports its count and changes nothing. As a shadow it refuses nothing either.
+	return marker{check: leaky.Check{Partition: count.Partition, Fingerprint: fingerprint, Rule: withLimit(count.Rule, 0), PeekOnly: true, Shadow: true}}
+}
+
+// raise adds units to the mark, and returns the take that does so at the holder unless the mark is beyond highest.
+func (m *marker) raise(units, highest mark) leaky.Check {
+	m.value += units
+	c := m.check
+	return leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: withLimit(c.Rule, int64(highest+units)), Cost: int64(units)}
+}
+
+func (m *marker) warn() leaky.Check { return m.raise(warnStep, m.value.generation()) }
+func (m *marker) set() leaky.Check  { return m.raise(setStep, m.value.generation()+setStep-1) }
+func (m *marker) arm() leaky.Check  { return m.raise(generationStep-m.value%generationStep, m.value) }
+
+// watchThresholds lists the thresholds that the request can reach.
+func (i *Item) watchThresholds() {
+	i.watches = i.watches[:0]
+	for n := range i.plan.Periods {
+		s := &i.plan.Periods[n]
+		c := &i.plan.Checks[s.At]
+		if !i.counts() || s.Unlimited || c.Rule.Bans() {
+			continue
+		}
+		for _, percent := range i.plan.Buckets[s.At].Notify {
+			i.watches = append(i.watches, watch{step: n, percent: percent, sent: markerOf(c, percent, c.Rule.Limit()), above: markerOf(c, percent, 0)})
+		}
+	}
+}
+
+// addMarks puts the checks of the marks into the transaction. They come before their count, because a refusal ends a take.
+func (i *Item) addMarks() {
+	if len(i.watches) == 0 {
+		return
+	}
+	i.marked = i.marked[:0]
+	for at := range i.plan.Checks {
+		for n := range i.watches {
+			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
+				i.marked = append(i.marked, w.sent.check, w.above.check)
+			}
+		}
+		i.marked = append(i.marked, i.plan.Checks[at])
+	}
+	i.txn.Checks = i.marked
+}
+
+// removeMarks reads the outcomes of the marks, and leaves the transaction with the checks of the plan.
+func (i *Item) removeMarks() {
+	if len(i.watches) == 0 {
+		return
+	}
+	t := &i.txn
+	for at := range i.plan.Checks {
+		for n := range i.watches {
+			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
+				w.sent.value = mark(t.Outcomes[at].Excess)
+				w.above.value = mark(t.Outcomes[at+1].Excess)
+				w.read = t.Outcomes[at].Computed() // they are in one group
+				t.Outcomes = slices.Delete(t.Outcomes, at, at+2)
+			}
+		}
+	}
+	t.Checks = i.plan.Checks
+}

@@ -1,0 +1,132 @@
+package limiter
+
+// A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices are about what a customer was
+// served. So a period in shadow mode that has either is run under the highest limit, and the asking node then works out
+// what the true limit would have answered. Holders of every release can do their part, and it needs no further message.
+
+import (
+	"context"
+
+	"weir/internal/kinds"
+	"weir/internal/tally"
+	"weir/internal/txn"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// countsOverage reports whether a bucket counts served requests beyond its limit.
+func countsOverage(b *policy.Bucket) bool { return b.Shadow && (b.Report || b.Notify != nil) }
+
+// overage is a check of such a bucket.
+type overage struct {
+	at   int        // its index
+	rule leaky.Rule // its true rule
+}
+
+// withLimit returns the rule of a period with another limit, and the same end.
+func withLimit(rule leaky.Rule, limit int64) leaky.Rule {
+	with, _ := leaky.NewRule(rule.Kind(), limit, rule.Window()) // callers stay within the bounds
+	return with.EndingIn(rule.Interval())
+}
+
+// liftLimits gives the highest limit to the checks that count overage. A check with a block keeps its limit, because the
+// holder must know when a block would start.
+func (i *Item) liftLimits() {
+	i.overages = i.overages[:0]
+	for n := range i.plan.Periods {
+		at := i.plan.Periods[n].At
+		if !countsOverage(i.plan.Buckets[at]) {
+			continue
+		}
+		c := &i.plan.Checks[at]
+		i.overages = append(i.overages, overage{at, c.Rule})
+		if c.Block == nil {
+			c.Rule = withLimit(c.Rule, kinds.MaxTally)
+		}
+	}
+}
+
+// settleOverage gives the checks their true limits and outcomes again. It then corrects the counts that a take has
+// got wrong: by overage of a request that another bucket has refused, or by lack of it under a block.
+func (l *Limiter) settleOverage(ctx context.Context, p *inForce, items []*Item) {
+	var due corrections
+	for _, item := range items {
+		for _, over := range item.overages {
+			item.restoreLimit(over, &due)
+		}
+	}
+	if len(due) == 0 {
+		return
+	}
+	charges, refunds := &txn.Txn{Action: leaky.Charge}, &txn.Txn{Action: leaky.Refund}
+	for _, c := range due {
+		switch {
+		case c.Cost > 0:
+			charges.Checks = append(charges.Checks, c)
+		case c.Cost < 0:
+			c.Cost = -c.Cost
+			refunds.Checks = append(refunds.Checks, c)
+		}
+	}
+	l.run(ctx, p, txn.Options{}, charges, refunds)
+}
+
+// corrections has the units that counters lack as the cost of a check, by fingerprint. A negative cost is an excess.
+type corrections map[uint64]leaky.Check
+
+func (due *corrections) add(c leaky.Check, units int64) {
+	if *due == nil {
+		*due = make(corrections)
+	}
+	c.Rule = withLimit(c.Rule, kinds.MaxTally)
+	c.Block = nil
+	c.Cost = min((*due)[c.Fingerprint].Cost+units, leaky.MaxCost)
+	(*due)[c.Fingerprint] = c
+}
+
+// restoreLimit turns the outcome of a check into that under its true rule. Counts include the corrections that earlier
+// requests of the batch have made due.
+func (i *Item) restoreLimit(over overage, due *corrections) {
+	t := &i.txn
+	c, o := &t.Checks[over.at], &t.Outcomes[over.at]
+	lifted := c.Rule
+	c.Rule = over.rule
+	if t.Action == leaky.Reset {
+		delete(*due, c.Fingerprint)
+	}
+	if !o.Computed() {
+		o.Remaining = max(o.Remaining-(lifted.Limit()-c.Rule.Limit()), 0)
+		return
+	}
+	if c.Block != nil {
+		if t.Action.Takes() && o.ShadowRefused && !t.Refused() {
+			due.add(*c, c.Cost)
+		}
+		o.Excess += (*due)[c.Fingerprint].Cost
+		return
+	}
+
+	count := max(used(&lifted, o)+(*due)[c.Fingerprint].Cost, 0)
+	var taken int64
+	if i.hasTaken(o) {
+		taken = min(c.Cost, count)
+	}
+	before := leaky.Word(tally.New(count-taken, 0))
+	if t.Action.Adjusts() {
+		o.Result = c.Rule.Balance(before, 0)
+	} else {
+		o.Result = c.Enforced(c.Rule.Peek(before, 0, c.Cost))
+	}
+	if o.ShadowRefused && t.Refused() && o.Cause == txn.Decided && taken > 0 {
+		due.add(*c, -taken)
+		count -= taken
+	}
+	o.Remaining = max(c.Rule.Limit()-count, 0)
+	o.Excess = max(count-c.Rule.Limit(), 0)
+}
+
+// hasTaken reports whether the request is a take whose units stay in the bucket with this outcome.
+func (i *Item) hasTaken(o *txn.Outcome) bool {
+	undone := i.txn.Action == leaky.TakeAll && i.txn.Refused()
+	return i.Takes() && o.Allowed && !o.ShadowRefused && !undone
+}

@@ -1,0 +1,121 @@
+package limiter
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/policy"
+)
+
+const budget = "limit: 1000, report: true, notify: [80%, 100%]"
+
+// listen returns a function that lists the events so far as threshold@used, with a letter for each ID.
+func (s *sellers) listen() func() string {
+	var ids, events []string
+	for _, l := range s.limiters {
+		l.notified = func(e Event) {
+			if !slices.Contains(ids, e.ID) {
+				ids = append(ids, e.ID)
+			}
+			events = append(events, fmt.Sprintf("%d@%d%c", e.Threshold, e.Used, 'a'+slices.Index(ids, e.ID)))
+		}
+	}
+	return func() string { return strings.Join(events, " ") }
+}
+
+// play makes a request of acme for each word of a script: a cost to take, +cost to charge, -cost to refund, ?cost to peek,
+// or reset. After =limit, requests bring that limit.
+func (s *sellers) play(script string) {
+	limit := "1000"
+	for word := range strings.FieldsSeq(script) {
+		action, cost := map[byte]string{'+': "charge", '-': "refund", '?': "peek"}[word[0]], strings.TrimLeft(word, "+-?")
+		switch {
+		case word[0] == '=':
+			limit = word[1:]
+			continue
+		case word == "reset":
+			action, cost = word, "0"
+		}
+		s.decide("monthly", "acme", fmt.Sprintf(`"action":%q,"cost":%s,"limits":{"monthly":%s}`, action, cost, limit))
+	}
+}
+
+func TestRuleOfNotices(t *testing.T) {
+	for _, c := range []struct{ name, script, want string }{
+		{"the first refusal is 100%", "300 300 300 300 300 300 100", "80@900a 100@900b"},
+		{"a ban or an impossible cost is not", "500 1001 ?600 =0 1", ""},
+		{"an early refusal leaves one for the end", "400 700 10 700 10 700 580 1", "100@400a 80@1000b 100@1000c"},
+		{"a lowered limit", "700 =800 ?1 1 1 =600 1 1", "80@701a 100@702b"},
+		{"a new limit repeats nothing", "900 =1100 1 =950 1 =1100 198", "80@900a 100@1100b"},
+		{"a new limit is reached anew", "1000 =5000 1000 =2400 1", "80@1000a 100@1000b 80@2001c"},
+		{"limits that alternate", "900 =5000 1 =1000 1 =5000 1 =1000 1", "80@900a"},
+		{"an estimate", "1000 -950 750 +200", "80@1000a 100@1000b 80@800c 100@1000d"},
+		{"a reset", "800 reset 800", "80@800a 80@800b"},
+		{"a count that hovers", "800 -159 1 158 -159 159", "80@800a"},
+		{"a count a fifth below", "800 -160 160", "80@800a 80@800b"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			for _, mode := range []string{"", "mode: all"} {
+				withQuota(t, mode, budget, func(t *testing.T, s *sellers) {
+					events := s.listen()
+					s.play(c.script)
+					same(t, "events "+mode, events(), c.want)
+				})
+			}
+		})
+	}
+}
+
+func TestBatchNotifiesAsItsRequestsWould(t *testing.T) {
+	withQuota(t, "", budget, func(t *testing.T, s *sellers) {
+		events := s.listen()
+		var b Batch
+		for _, step := range []struct {
+			action string
+			cost   int64
+		}{{"take", 800}, {"take", 1}, {"refund", 700}, {"take", 1}, {"take", 800}, {"take", 100}, {"take", 100}} {
+			b.Add(&policy.Request{Route: "GET /open", Params: policy.Params{"org": "acme"}, Action: step.action, Cost: &step.cost})
+		}
+		s.next().DecideBatch(t.Context(), &b)
+		var effects [][]string
+		for _, item := range b.Items() {
+			effects = append(effects, item.Decision.Effects)
+		}
+		same(t, "effects", fmt.Sprint(effects), "[[notify:monthly:80] [] [] [] [notify:monthly:80] [notify:monthly:100] []]")
+		s.play("100 1")
+		same(t, "events", events(), "80@800a 80@902b 100@902c")
+	})
+}
+
+func TestThresholdsCostNoFurtherRoundTrip(t *testing.T) {
+	groups := func(mode, quota string) (sent []int64) {
+		withQuota(t, mode, quota, func(t *testing.T, s *sellers) {
+			s.edit("version: 1\n" + mode + "\nbuckets: {monthly: {period: month, counts: cost, key: [params.org], " + quota + "}, " +
+				"all: {limit: 1000, window: 1h, key: []}}\nroutes: {GET /open: [all, monthly]}")
+			total := func() (n int64) {
+				for _, l := range s.limiters {
+					n += l.cluster.Stats().Local.Load() + l.cluster.Stats().Forwarded.Load()
+				}
+				return n
+			}
+			for _, cost := range []int64{1, 850, 140} { // far below, above 80%, and then at the limit
+				s.batch("GET /open", nil, cost, 5)
+				time.Sleep(time.Second)
+				before := total()
+				for range s.limiters {
+					s.batch("GET /open", nil, 1)
+				}
+				sent = append(sent, total()-before)
+			}
+		})
+		return sent
+	}
+	for _, mode := range []string{"", "mode: all"} {
+		for _, quota := range []string{"limit: 1000", "limit: 1000, enforce: false"} {
+			same(t, mode+" "+quota, fmt.Sprint(groups(mode, quota+", notify: [80%, 100%]")), fmt.Sprint(groups(mode, quota)))
+		}
+	}
+}
