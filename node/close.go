@@ -53,6 +53,7 @@ func (n *Node) close(ctx context.Context) error {
 	if n.cluster.Replication().Held > 0 {
 		unsaved = n.keep(ctx)
 	}
+	n.handOverWebhooks(ctx)
 	n.leave(ctx)
 	err = errors.Join(err, unsaved, n.stop(ctx))
 	if ctx.Err() != nil {

@@ -5,16 +5,20 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"weir/cluster/faults"
+	"weir/internal/english"
 	"weir/internal/webhook"
 	"weir/limiter"
 )
 
 const (
-	lastDeliveries = 2 * time.Second // how long a stopping node tries to deliver its webhooks
+	lastDeliveries = 20 * time.Second // the longest time for which a stopping node delivers webhooks that no other has adopted
 	dropsShownFor  = time.Hour
 )
 
@@ -62,12 +66,44 @@ func (n *Node) notify(e limiter.Event) {
 			Type      string    `json:"type"`
 			Timestamp time.Time `json:"timestamp"`
 			limiter.Event
-		}{"usage.threshold_reached", e.At.UTC().Truncate(time.Millisecond), e})
+			Text string `json:"text"`
+		}{"usage.threshold_reached", e.At.UTC().Truncate(time.Millisecond), e, describeEvent(e)})
 		n.webhook.Send(e.ID, body)
 	}
 	if n.config.Notify != nil {
 		n.config.Notify(e)
 	}
+}
+
+// describeEvent returns a notice as a sentence for a chat.
+func describeEvent(e limiter.Event) string {
+	var parts []string
+	for _, name := range slices.Sorted(maps.Keys(e.Key)) {
+		parts = append(parts, name+"="+e.Key[name])
+	}
+	bucket := chatCode(e.Bucket)
+	if len(parts) > 0 {
+		bucket += " of " + chatCode(strings.Join(parts, " "))
+	}
+	news := fmt.Sprintf("has reached %d%%", e.Threshold)
+	if e.Threshold == 100 && e.Used < e.Limit {
+		news = "has refused a request that did not fit"
+	}
+	return fmt.Sprintf("The quota %s %s: %s of %s are used, until %s.",
+		bucket, news, english.Number(e.Used), english.Number(e.Limit), e.Ends.Format("2006-01-02 15:04 MST"))
+}
+
+var chatEscapes = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'")
+
+// chatCode returns a caller's text as a code span in Slack's markup, so that it can neither mention nor link anything.
+func chatCode(text string) string {
+	text = strings.Map(func(r rune) rune {
+		if !unicode.IsPrint(r) {
+			return unicode.ReplacementChar
+		}
+		return r
+	}, text)
+	return "`" + chatEscapes.Replace(text) + "`"
 }
 
 // checkWebhook reports a fault while deliveries fail, and for some time after an event was dropped.
@@ -87,10 +123,10 @@ func describeWebhook(s webhook.Stats, now time.Time) string {
 	return strings.Join(problems, ". It ")
 }
 
-// closeWebhook tries briefly to deliver the queued events.
+// closeWebhook tries to deliver the queued events in the time that is left.
 func (n *Node) closeWebhook(ctx context.Context) {
 	if n.webhook != nil {
-		ctx, cancel := context.WithTimeout(ctx, min(lastDeliveries, left(ctx)/2))
+		ctx, cancel := context.WithTimeout(ctx, min(lastDeliveries, left(ctx)/4*3))
 		defer cancel()
 		n.webhook.Close(ctx)
 	}

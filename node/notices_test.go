@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/internal/webhook"
+	"weir/limiter"
 )
 
 func TestDroppedWebhooksAreAFaultForAnHour(t *testing.T) {
@@ -16,6 +17,21 @@ func TestDroppedWebhooksAreAFaultForAnHour(t *testing.T) {
 	} {
 		if got := describeWebhook(stats, now.Add(since)); got != want {
 			t.Errorf("after %s: got %q, want %q", since, got, want)
+		}
+	}
+}
+
+func TestNoticeIsASentenceThatMentionsNobody(t *testing.T) {
+	ends := time.Date(2026, 2, 1, 0, 0, 0, 0, time.UTC)
+	for want, e := range map[string]limiter.Event{
+		"The quota `all` has reached 80%: 4,000 of 5,000 are used, until 2026-02-01 00:00 UTC.": {Threshold: 80, Used: 4000},
+		"The quota `all` of `org='&lt;!channel&gt;\ufffd&amp; team=a` has refused a request that did not fit: 4,900 of 5,000 are used, until 2026-02-01 00:00 UTC.": {
+			Threshold: 100, Used: 4900, Key: map[string]string{"team": "a", "org": "`<!channel>\n&"},
+		},
+	} {
+		e.Bucket, e.Limit, e.Ends = "all", 5000, ends
+		if got := describeEvent(e); got != want {
+			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
 }

@@ -93,6 +93,7 @@ func (n *Node) open(ctx context.Context) error {
 		}
 		return errors.Join(&ConfigError{field, err}, ports.rpc.Close())
 	}
+	n.serveWebhooks()
 	n.cluster.Open(n.certificates.listenRPC(ports.rpc))
 	n.checkTimer.start(checkEvery, n.check)
 	if err := n.cluster.AwaitExpected(ctx); err != nil {

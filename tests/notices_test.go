@@ -110,13 +110,12 @@ func TestEachThresholdGivesOneEventAmongConcurrentCallers(t *testing.T) {
 			c.DecideMany(100, noticeRequest("open", "mixed")) // the other half of its limit
 			var effects []string
 			for _, a := range answers {
-				if d := nodetest.Parse[nodetest.Decision](t, a[0]); !d.Allowed || len(d.Effects) > 0 {
-					effects = append(effects, fmt.Sprint(d.Allowed, d.Effects, d.Headers))
-				}
+				d := nodetest.Parse[nodetest.Decision](t, a[0])
+				same(t, "allowed", d.Allowed, true)
+				effects = append(effects, d.Effects...)
 			}
 			slices.Sort(effects)
-			same(t, "the effects of acme", strings.Join(effects, ", "),
-				"true [notify:monthly:100] map[Near:100], true [notify:monthly:50] map[Near:50], true [notify:monthly:80] map[Near:80]")
+			same(t, "the effects of acme", strings.Join(effects, " "), "notify:monthly:100 notify:monthly:50 notify:monthly:80")
 			for _, n := range c.Nodes {
 				if stats := n.WebhookStats(); stats.Delivered > 0 || stats.Dropped > 0 {
 					t.Errorf("before the receiver is back: %+v", stats)
@@ -131,13 +130,16 @@ func TestEachThresholdGivesOneEventAmongConcurrentCallers(t *testing.T) {
 			var events []string // one for each ID
 			for _, req := range r.requests() {
 				e := nodetest.Parse[struct {
-					Type, Timestamp string
+					Type, Timestamp, Text string
 					limiter.Event
 				}](t, req.body)
-				events = append(events, fmt.Sprint(e.Key["org"], " ", e.Threshold, "% ", e.Used))
+				events = append(events, fmt.Sprint(e.Key["org"], " ", e.Threshold, "%"))
+				if e.Used < int64(2*e.Threshold) && e.Threshold < 100 { // any request from the threshold on can win its mark
+					t.Errorf("an early notice: %s", req.body)
+				}
 			}
 			slices.Sort(events)
-			same(t, "the events", strings.Join(events, ", "), "acme 100% 200, acme 50% 100, acme 80% 160, mixed 100% 200, mixed 50% 100, mixed 80% 160")
+			same(t, "the events", strings.Join(events, ", "), "acme 100%, acme 50%, acme 80%, mixed 100%, mixed 50%, mixed 80%")
 		})
 	}
 }
@@ -177,11 +179,32 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 	id := (<-events).ID
 	got := r.requests()[id]
 	same(t, "the body", got.body, `{"type":"usage.threshold_reached","timestamp":"2026-01-01T00:00:00Z","bucket":"monthly",`+
-		`"key":{"org":"=1+1 \"é\""},"threshold":50,"used":100,"limit":200,"ends":"2026-02-01T00:00:00Z"}`)
+		`"key":{"org":"=1+1 \"é\""},"threshold":50,"used":100,"limit":200,"ends":"2026-02-01T00:00:00Z",`+
+		`"text":"The quota `+"`monthly` of `org==1+1 \\\"é\\\"`"+` has reached 50%: 100 of 200 are used, until 2026-02-01 00:00 UTC."}`)
 	mac := hmac.New(sha256.New, []byte(key))
 	io.WriteString(mac, id+"."+got.header.Get("Webhook-Timestamp")+"."+got.body)
 	same(t, "the signature", got.header.Get("Webhook-Signature"), "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
 	if strings.Contains(log.String(), "T0KEN") || !strings.Contains(log.String(), `will be sent again" event=`+id) {
 		t.Errorf("the log has the URL, or lacks the failure:\n%s", log)
 	}
+}
+
+func TestStoppingNodesHandTheirWebhooksOn(t *testing.T) {
+	t.Parallel()
+	r := startWebhookReceiver(t)
+	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) { c.Webhook = r.url })
+	r.down.Store(true)
+	const customers = 12
+	for i := range customers {
+		c.Decide(fmt.Sprintf(`{"route":"GET /open","params":{"org":"o%d"},"limits":{"monthly":1}}`, i))
+	}
+	for _, n := range c.Nodes[:2] {
+		same(t, "error", n.Close(context.Background()), nil)
+		same(t, "dropped", n.WebhookStats().Dropped, 0)
+	}
+	last := c.Nodes[2]
+	same(t, "queued", last.WebhookStats().Queued, 3*customers)
+	r.down.Store(false)
+	same(t, "error", last.Close(context.Background()), nil)
+	same(t, "delivered", len(r.requests()), 3*customers)
 }

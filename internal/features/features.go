@@ -33,6 +33,8 @@ const (
 	Spans
 	// Blocks stands for checks with block_for. To a peer without it, such calls fail.
 	Blocks
+	// Webhooks stands for the query by which a stopping node hands its undelivered webhooks to another.
+	Webhooks
 )
 
 // Feature is a row of the table.
@@ -77,6 +79,7 @@ var table = [...]Feature{
 		Checks:   "limits with block_for",
 		Rollback: "refuse block_for, which is in use",
 	},
+	{Bit: Webhooks, Name: "the hand-over of webhooks"},
 }
 
 // All has the features of this build.

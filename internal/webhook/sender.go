@@ -50,15 +50,20 @@ type Sender struct {
 	emptied     chan struct{} // nil before Close; closed when the queue is empty
 	abandoned   []string      // IDs of the events whose last attempt failed during Close
 	stats       Stats
+
+	leaving   bool // HandOver has begun
+	forgotten int  // events that were handed over, and may still be in a channel
 }
 
-// event is an event in the queue. Sender.mu guards failures and timer.
+// event is an event in the queue. Sender.mu guards the fields from failures on.
 type event struct {
 	id       string
 	body     []byte
 	since    time.Time
 	failures int
 	timer    *time.Timer // of the next attempt
+
+	forgotten bool // another Sender has adopted it
 }
 
 // Stats describes the deliveries of a Sender. Its texts contain no part of the URL.
@@ -100,17 +105,24 @@ func (s *Sender) Send(id string, body []byte) {
 	case s.queued[id] != nil:
 	case s.emptied != nil:
 		cause = "the node stops"
-	case len(s.queued) >= maxQueued:
+	case s.capacity() == 0:
 		cause = "the queue is full"
 	default:
-		e := &event{id: id, body: body, since: time.Now()}
-		s.queued[id] = e
-		s.fresh <- e
+		s.enqueue(&event{id: id, body: body, since: time.Now()})
 	}
 	s.mu.Unlock()
 	if cause != "" {
 		s.drop(id, cause)
 	}
+}
+
+// capacity returns how many further events fit. The caller must hold s.mu.
+func (s *Sender) capacity() int { return maxQueued - len(s.queued) - s.forgotten }
+
+// enqueue adds an event that fits. The caller must hold s.mu.
+func (s *Sender) enqueue(e *event) {
+	s.queued[e.id] = e
+	s.fresh <- e
 }
 
 // Stats returns the current figures. Those of a nil Sender are zero.
@@ -131,6 +143,9 @@ func (s *Sender) work(ctx context.Context, events <-chan *event) {
 		case <-ctx.Done():
 			return
 		case e := <-events:
+			if s.isForgotten(e) {
+				continue
+			}
 			last := s.awaitTurn(ctx)
 			failed := s.post(ctx, e)
 			if failed != nil && ctx.Err() != nil {
@@ -139,6 +154,12 @@ func (s *Sender) work(ctx context.Context, events <-chan *event) {
 			s.finish(e, failed, last)
 		}
 	}
+}
+
+func (s *Sender) isForgotten(e *event) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return e.forgotten
 }
 
 // awaitTurn waits while the receiver is overloaded. It reports whether Close has begun, so that the attempt is the last.
@@ -158,6 +179,10 @@ func (s *Sender) awaitTurn(ctx context.Context) (last bool) {
 // finish records the outcome of an attempt, and schedules the next one if there is any.
 func (s *Sender) finish(e *event, failed *failure, last bool) {
 	s.mu.Lock()
+	if e.forgotten {
+		s.mu.Unlock()
+		return
+	}
 	if failed == nil {
 		s.stats.Delivered++
 		s.remove(e)
@@ -251,6 +276,6 @@ func (s *Sender) Close(ctx context.Context) {
 	s.config.Log.Warn("stopped before all webhooks were delivered", "dropped", len(lost))
 	slices.Sort(lost)
 	for ids := range slices.Chunk(lost, idsInALine) {
-		s.config.Log.Info("webhooks dropped at the stop", "events", strings.Join(ids, ","))
+		s.config.Log.Warn("webhooks dropped at the stop", "events", strings.Join(ids, ","))
 	}
 }

@@ -197,7 +197,7 @@ func TestCloseTriesOnceMoreAndLogsTheRest(t *testing.T) {
 		}
 		r.Send("late", nil)
 		r.expect(t, Stats{Delivered: 1, Dropped: 3, Failures: 4, LastFailure: "status 500", LastDrop: "the node stops"})
-		for _, want := range []string{`delivered" dropped=2`, "events=hangs,refused\n", `dropped" event=late`} {
+		for _, want := range []string{`delivered" dropped=2`, `WARN msg="webhooks dropped at the stop" events=hangs,refused`, `dropped" event=late`} {
 			if !strings.Contains(r.log.String(), want) {
 				t.Errorf("the log lacks %s:\n%s", want, &r.log)
 			}

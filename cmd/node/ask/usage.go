@@ -147,15 +147,25 @@ func (u *Usage) describe(rows []limiter.Usage) string {
 	t := &table{numbers: []bool{false, false, true, true, true, false, false}}
 	t.add("BUCKET", "CUSTOMER", "USED", "LIMIT", "FULL", "FROM", "UNTIL")
 	for _, r := range rows {
-		t.add(printable(r.Bucket), orDash(describeParams(r.Key)), english.Number(r.Used), english.Number(r.Limit), fullness(r), minute(r.Starts), minute(r.Ends))
+		t.add(printable(r.Bucket), orDash(describeParams(r.Key)), english.Number(r.Used), limitOf(r), fullness(r), minute(r.Starts), minute(r.Ends))
 	}
 	var text strings.Builder
 	t.write(&text)
 	return text.String()
 }
 
+func limitOf(r limiter.Usage) string {
+	if r.Unlimited {
+		return "unlimited"
+	}
+	return english.Number(r.Limit)
+}
+
 // fullness returns the used share of a limit. It rounds down, so that only a spent limit shows 100%.
 func fullness(r limiter.Usage) string {
+	if r.Unlimited {
+		return "-"
+	}
 	if r.Limit == 0 {
 		return "ban"
 	}

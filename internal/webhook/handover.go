@@ -1,0 +1,82 @@
+package webhook
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+)
+
+// Pending is an event that one Sender hands to another.
+type Pending struct {
+	ID   string `json:"id"`
+	Body []byte `json:"body"`
+}
+
+// handOverBytes is the size from which a list of events gets no further one.
+const handOverBytes = 32 << 10
+
+// HandOver offers the queued events to the function, the oldest first and in small lists, until it declines one. The
+// Sender forgets those that the function accepts, and returns their number. It adopts no events afterwards.
+//
+// Deliveries go on meanwhile, so the receiver may get an event from both senders.
+func (s *Sender) HandOver(accept func([]Pending) bool) (count int) {
+	s.mu.Lock()
+	s.leaving = true
+	events := slices.SortedFunc(maps.Values(s.queued), func(a, b *event) int { return a.since.Compare(b.since) })
+	s.mu.Unlock()
+	for len(events) > 0 {
+		var list []Pending
+		for size := 0; size < handOverBytes && len(list) < len(events); {
+			e := events[len(list)]
+			list = append(list, Pending{e.id, e.body})
+			size += len(e.id) + len(e.body)
+		}
+		if !accept(list) {
+			break
+		}
+		count += s.forget(events[:len(list)])
+		events = events[len(list):]
+	}
+	return count
+}
+
+// forget takes events off the queue, and returns how many were still on it.
+func (s *Sender) forget(events []*event) (count int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range events {
+		if s.queued[e.id] != e {
+			continue
+		}
+		if e.timer != nil {
+			e.timer.Stop()
+		}
+		e.forgotten = true
+		s.remove(e)
+		count++
+	}
+	s.forgotten += count
+	return count
+}
+
+// Adopt queues the events of another Sender: all of them, or after an error none. A nil Sender adopts none.
+func (s *Sender) Adopt(events []Pending) error {
+	if s == nil {
+		return errors.New("this node has no webhook")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.leaving || s.emptied != nil {
+		return errors.New("this node stops")
+	}
+	if len(events) > s.capacity() {
+		return errors.New("the queue is full")
+	}
+	for _, e := range events {
+		if s.queued[e.ID] == nil {
+			s.enqueue(&event{id: e.ID, body: e.Body, since: time.Now()})
+		}
+	}
+	return nil
+}
