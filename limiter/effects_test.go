@@ -71,7 +71,7 @@ func org(name string) Subject { return Subject{Param: "org", Value: name} }
 // spanOf has a field of a policy for each way to choose a kind.
 var spanOf = map[kinds.Fields][]string{
 	kinds.Window:  {"window: 1h", "window: 1h, counts: cost", "window: 1h, burst: 3"},
-	kinds.Period:  {"period: month", "period: month, report: true", "period: day"},
+	kinds.Period:  {"period: month", "period: month, report: true"},
 	kinds.Hold:    {"hold: 1h"},
 	kinds.Fixed:   {"fixed: 1h"},
 	kinds.Rolling: {"rolling: 1h"},

@@ -98,6 +98,10 @@ func (p *Policy) BucketOf(n names.Name) *Bucket { return p.bucketShaped[n.Bucket
 // one for each kind of credential in a bucket that counts by caller. Their names are proposals unless in.Names
 // has them.
 func (p *Policy) CountersOf(keys Keys, subjects []override.Subject, in Arrival) (counters []Counter) {
+	return p.countersAmong(slices.Concat([]*Bucket{p.Global}, p.Buckets), keys, subjects, in)
+}
+
+func (p *Policy) countersAmong(buckets []*Bucket, keys Keys, subjects []override.Subject, in Arrival) (counters []Counter) {
 	req := Request{Params: Params{}}
 	for _, s := range subjects {
 		if s.Param == "" {
@@ -107,7 +111,7 @@ func (p *Policy) CountersOf(keys Keys, subjects []override.Subject, in Arrival) 
 		}
 	}
 	lacks := func(name string) bool { return req.Params[name] == "" }
-	for _, b := range slices.Concat([]*Bucket{p.Global}, p.Buckets) {
+	for _, b := range buckets {
 		if b == nil || len(b.Subjects()) == 0 || slices.ContainsFunc(b.params, lacks) || b.ofAccount && req.Caller.Account == "" {
 			continue
 		}

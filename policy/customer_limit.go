@@ -45,13 +45,12 @@ func (b *Bucket) LimitFor(c Claim, overrides []*override.Terms) CustomerLimit {
 // CountersIn is [Policy.CountersOf] for one bucket and one subject. It also returns the counters that an unlimited
 // plan skips, because they keep what was counted before.
 func (p *Policy) CountersIn(b *Bucket, keys Keys, s override.Subject, in Arrival) []Counter {
-	only := Policy{Buckets: []*Bucket{b}, Credentials: p.Credentials, formers: p.formers, periods: p.periods, ClientIP: p.ClientIP}
-	subjects := []override.Subject{s}
-	if counters := only.CountersOf(keys, subjects, in); len(counters) > 0 {
+	buckets, subjects := []*Bucket{b}, []override.Subject{s}
+	if counters := p.countersAmong(buckets, keys, subjects, in); len(counters) > 0 {
 		return counters
 	}
 	in.Overrides = nil
-	return only.CountersOf(keys, subjects, in)
+	return p.countersAmong(buckets, keys, subjects, in)
 }
 
 // KeepsCountsOf reports whether the bucket continues the counts of one with the same name in an earlier policy.

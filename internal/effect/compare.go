@@ -221,8 +221,7 @@ func (c *comparison) finish() *Effect {
 }
 
 func (c *comparison) describe(e *example) Change {
-	isOverridden := e.before.Overridden && e.after.Overridden
-	isKnown := e.Bucket.Report || isOverridden || e.after.bans()
+	isKnown := e.Bucket.Report || e.after.Overridden
 	change := Change{
 		Bucket: e.Bucket.Name, Key: maps.Collect(e.Key.All()), Before: e.was, After: e.is, Assumed: !isKnown,
 		Unknown: e.isUnknown(),
