@@ -2097,6 +2097,10 @@ components:
           description: 'Only present as `true`, after `known`: the period is not reported, so another billing day or limit may select another answer.'
           type: boolean
           const: true
+        unlimited:
+          description: 'Only present as `true`: the plan is unlimited, and the reported bucket only counts. The answer to a take leaves such a bucket out.'
+          type: boolean
+          const: true
         enforced:
           description: 'Only present as `false`: the policy only tries this limit out, and `allowed` shows its result.'
           type: boolean
@@ -2451,8 +2455,9 @@ components:
       properties: &usage
         bucket: {type: string}
         key: {description: 'Params by name, and `account`, `credential`, `application` or `route`.', type: object, additionalProperties: {type: string}}
-        used: {description: It can exceed the limit., type: integer, format: int64, minimum: 0}
+        used: {description: 'It can exceed the limit. In a window it is the used share, in units of the present limit.', type: integer, format: int64, minimum: 0}
         limit: {description: The limit of its last take; in a running period with the overrides in force., type: integer, format: int64, minimum: 0}
+        unlimited: {description: 'Only present as `true`: the plan is unlimited, and `limit` is the highest there is.', type: boolean, const: true}
         starts: {description: Only of a period., type: string, format: date-time}
         ends: {description: When the whole limit is back. Absent for slots and for an empty window., type: string, format: date-time}
     Standing:

@@ -168,7 +168,7 @@ func TestWhyExplainsRefusals(t *testing.T) {
 	expect(t, exitFailed, `Account 1001 is limited now: refused by bucket guild:emojis:list::guild_id, free again in 1s
 
 BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
-global (credential=bot)     3     50  2026-01-01 00:00:01 UTC  policy (assumed)
+global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
 `+assumedNote+`
 LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis

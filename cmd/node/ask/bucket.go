@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/english"
 )
 
 // bucket is the result of one bucket in a decision.
@@ -18,6 +20,7 @@ type bucket struct {
 	Used       *int64  `json:"used"` // of a period, or slots
 	Debt       int64   `json:"debt"`
 	Never      bool    `json:"never"`
+	Unlimited  bool    `json:"unlimited"`
 	Assumed    bool    `json:"assumed"`  // a period that is not reported
 	Enforced   *bool   `json:"enforced"` // true if absent
 }
@@ -35,6 +38,8 @@ func (b *bucket) outlook() string {
 // note explains a state that the numbers do not show well. It is empty for most buckets.
 func (b *bucket) note(now time.Time) string {
 	switch {
+	case b.Unlimited:
+		return "the plan is unlimited; it has used " + english.Number(b.used())
 	case !b.isEnforced():
 		return "not enforced, so it refuses nothing"
 	case b.Limit == 0:

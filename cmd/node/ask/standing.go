@@ -110,20 +110,39 @@ func describePart(part limiter.SourcePart) string {
 	return text
 }
 
+// used returns what the customer has used. A window knows only its share: after a change of its limit, the same
+// requests fill another number of units.
+func (s *standing) used() string {
+	switch {
+	case s.Unread:
+		return "?"
+	case !kinds.Labelled(s.Kind).Drains:
+		return english.Number(s.Used)
+	case s.Limit == 0:
+		return "-"
+	case s.Used > 0 && s.Used*100 < s.Limit:
+		return "<1%"
+	}
+	return fullness(s.Usage)
+}
+
+// keepsShare reports whether an override has changed the limit of a window that is in use.
+func keepsShare(s standing) bool {
+	overridden := s.Source.Override != nil || len(s.Source.Extras) > 0
+	return overridden && s.Used > 0 && kinds.Labelled(s.Kind).Drains
+}
+
 func tableOfLimits(limits []standing, given map[string]string) *table {
 	t := &table{numbers: []bool{false, true, true, false, false}}
 	t.add("BUCKET", "USED", "LIMIT", "ALL BACK BY", "LIMIT FROM")
 	for _, s := range limits {
-		used, back := english.Number(s.Used), "-"
+		back := "-"
 		if kinds.Labelled(s.Kind).Calendar {
 			back = minute(s.Ends)
 		} else if !s.Ends.IsZero() && !s.Unread {
 			back = s.Ends.Local().Format("2006-01-02 15:04:05 MST")
 		}
-		if s.Unread {
-			used = "?"
-		}
-		t.add(s.name(given), used, english.Number(s.Limit), back, s.source())
+		t.add(s.name(given), s.used(), limitOf(s.Usage), back, s.source())
 	}
 	return t
 }
@@ -138,6 +157,9 @@ func (r *reasons) describeDoubts() string {
 	var b strings.Builder
 	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer; see weir status\n")
+	}
+	if slices.ContainsFunc(r.Limits, keepsShare) {
+		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")
 	}
 	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed }) {
 		b.WriteString(assumedNote)
