@@ -247,6 +247,9 @@ func (p *Policy) Rename(plan *Plan, req *Request, s *PeriodStep, n names.Name) {
 	s.End = time.Unix(p.Ends(b, n), 0)
 	c.Fingerprint = s.Key
 	setPeriod(c, b.Period, time.Unix(n.Label(), 0), s.End.Add(b.kept()), plan.Now)
+	if c.Block != nil {
+		c.Block.PeriodLeft = min(max(s.End.Sub(plan.Now), 1), leaky.MaxWindow)
+	}
 	plan.waitWithin(s)
 }
 

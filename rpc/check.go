@@ -17,10 +17,11 @@ import (
 //	long       the former bucket
 //	zoned      the time that is left of a period, and [leaky.Zoned]
 //	span       the wait, the until and the former bucket; for peers with Spans
-//	blocking   the check without its block as one element, then the block's fingerprint, whether the check is an attempt, and
-//	           the list of its durations. Only this form lacks the seven elements; for peers with Blocks
+//	blocking   the check without its block as one element, then the block's fingerprint, whether the check is an attempt, the
+//	           time left of its period, and the list of its durations.
+//	           Only this form lacks the seven elements; for peers with Blocks
 const (
-	blockingCheck = 4
+	blockingCheck = 5
 	shortCheck    = 7
 	extendedCheck = 8
 	longCheck     = 9
@@ -54,6 +55,7 @@ func (e *encoder) check(c *leaky.Check) {
 	e.bucket(c)
 	e.uint(c.Block.Fingerprint)
 	e.flags(c.Attempt)
+	e.uint(uint64(c.Block.PeriodLeft))
 	e.array(len(c.Block.For))
 	for _, length := range c.Block.For {
 		e.uint(uint64(length))
@@ -105,6 +107,7 @@ func (d *decoder) check(c *leaky.Check) {
 	d.bucket(c, d.array("check", shortCheck, spanCheck, 1))
 	c.Block = &penalty.Block{Fingerprint: d.uint("block", maxUint64)}
 	d.flags("attempt", &c.Attempt)
+	c.Block.PeriodLeft = d.span("period left")
 	for range d.array("durations", 0, penalty.MaxDurations, 1) {
 		c.Block.For = append(c.Block.For, d.span("duration"))
 	}

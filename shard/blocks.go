@@ -18,20 +18,30 @@ func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, c
 	rest := time.Duration(max(int64(t.Get(c.Block.End()))-now, 0))
 	switch {
 	case action == leaky.Release || action == leaky.Renew:
-		return t.applyToBucket(action, c, now, changed)
+		return t.ownResult(action, c, now, changed)
 	case action.Adjusts():
 		if action == leaky.Charge && rest == 0 && t.overcharges(c, now) {
 			rest = t.startBlock(c, now, changed)
 		}
-		res := t.applyToBucket(action, c, now, changed)
+		res := t.ownResult(action, c, now, changed)
 		res.RetryAfter = max(res.RetryAfter, rest)
 		return res
 	case rest > 0:
-		return blocked(t.applyToBucket(leaky.Peek, c, now, changed), rest)
+		return blocked(t.ownResult(leaky.Peek, c, now, changed), rest)
 	}
-	res := t.applyToBucket(action, c, now, changed)
+	res := t.ownResult(action, c, now, changed)
 	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
 		return blocked(res, t.startBlock(c, now, changed))
+	}
+	return res
+}
+
+// ownResult applies an action as if the bucket had no block.
+func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+	res := t.applyToBucket(action, c, now, changed)
+	if left := c.Block.PeriodLeft; left > 0 {
+		res.RetryAfter = min(res.RetryAfter, left)
+		res.ResetAfter = min(res.ResetAfter, left)
 	}
 	return res
 }

@@ -19,12 +19,15 @@ import (
 // MaxDurations is how long the list of a block_for may be.
 const MaxDurations = 8
 
-// Block is the block_for of one key in one bucket. It does not change once a check has it.
+// Block is the block_for of one key in one bucket.
 type Block struct {
 	// Fingerprint stands for the key in that bucket, in every period and under every window.
 	Fingerprint uint64
 	// For has the durations of the first block, the second and so on. The last one repeats. It is empty only in a reset.
 	For []time.Duration
+	// PeriodLeft bounds the bucket's own waits, unless it is 0. The rule of a reported period has a later end than the
+	// period, and once a wait includes the block, the asking node can no longer correct it.
+	PeriodLeft time.Duration
 }
 
 // The words derive from numbers that neither slots, cells nor the ends of periods have. Snapshots hold their fingerprints.
