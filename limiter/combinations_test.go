@@ -92,6 +92,23 @@ func TestOwnLimitUnderABannedPlanHasTheBucketsBurst(t *testing.T) {
 	})
 }
 
+func TestCostAboveTheLimitWaitsForTheWindowOfItsPlan(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 1m}}"))
+		same(t, "header", s.decide("posts", "acme", `"cost":5,`+asPro).Headers[0], Header{"Retry-After", "60"})
+	})
+}
+
+func TestSlotIsReleasedAfterThePlanHasBecomeUnlimited(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit("version: 1\nbuckets: {running: {limit: 1, hold: 1h, key: [params.org], flags: {PRO: unlimited}}}")
+		hold := fmt.Sprintf(`"hold":%q`, s.decide("running", "acme", "").Hold)
+		s.set(Override{Flags: []string{"PRO"}})
+		same(t, "held after a renewal", s.decide("running", "acme", hold+`,"action":"renew"`).Results[0].Used, 1)
+		same(t, "held after the release", s.decide("running", "acme", hold+`,"action":"release"`).Results[0].Used, 0)
+	})
+}
+
 func TestChargeShowsTheDebtOfAnEarlierPolicy(t *testing.T) {
 	withSellers(t, 0, func(t *testing.T, s *sellers) {
 		s.edit(posts("limit: 4, window: 1h"))

@@ -45,7 +45,7 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		if !ordinary {
 			terms = p.termsOf(b)
 			own := b.ruleFor(req.brings(b), terms, nil)
-			if chosen = &own; own.unlimited && !b.Report {
+			if chosen = &own; own.unlimited && p.skipsUnlimited(b) {
 				continue
 			}
 		}
@@ -78,6 +78,10 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 	}
 	return nil
 }
+
+// skipsUnlimited reports whether an unlimited plan skips the bucket. It does not if its usage is reported, or if the
+// request may hold a slot there from an earlier plan.
+func (p *planner) skipsUnlimited(b *Bucket) bool { return !b.Report && p.req.Hold == "" }
 
 // appendKey appends the parts of a bucket's key to an empty key, and returns the length of the first, which
 // chooses the partition. If the request lacks a value, it returns the name of its field.
