@@ -118,6 +118,7 @@ func New(config Config) *Cluster {
 	c.gate.cluster = c
 	c.gate.queries = map[string]features.Set{subjectJunk: features.Histories, subjectDismiss: features.Histories}
 	c.initRecords()
+	c.initArchive()
 	c.peers = holder.NewPeers(c.self, config.Replicas, config.ForwardTimeout, c.now())
 	c.peers.SetCountsLast(config.CountsLast)
 	c.config.RPC.Behind = c.fellBehind

@@ -32,6 +32,7 @@ func (l *Limiter) ServeCalendars() {
 	l.cluster.Features().QueriesNeed(subjectDigest, features.Zones)
 	l.cluster.HandleQueries(subjectCalendars, l.answerCalendars)
 	l.cluster.HandleQueries(subjectDigest, func(context.Context, string) (string, error) { return l.inForce.Load().digest(), nil })
+	l.serveRestores()
 }
 
 func (f *inForce) digest() string {

@@ -35,6 +35,8 @@ const (
 	Blocks
 	// Webhooks stands for the query by which a stopping node hands its undelivered webhooks to another.
 	Webhooks
+	// Backups stands for the queries of weir backup and weir restore.
+	Backups
 )
 
 // Feature is a row of the table.
@@ -80,6 +82,7 @@ var table = [...]Feature{
 		Rollback: "refuse block_for, which is in use",
 	},
 	{Bit: Webhooks, Name: "the hand-over of webhooks"},
+	{Bit: Backups, Name: "backup and restore"},
 }
 
 // All has the features of this build.

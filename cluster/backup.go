@@ -1,0 +1,160 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/backup"
+	"weir/internal/fair"
+	"weir/internal/features"
+	"weir/internal/records"
+	"weir/ring"
+)
+
+// The kinds of content, beside the tables of records.
+const (
+	contentBuckets = "buckets"
+	contentBlocks  = "blocks"
+)
+
+// backupChunk is the size of a frame of records. A restore locks the set for one at a time.
+const backupChunk = 32 << 10
+
+// WriteBackup writes the buckets, blocks and records of the whole cluster as a stream. The backup has every
+// change from before the call, unless the result says that it is incomplete. After an error it has no end.
+func (c *Cluster) WriteBackup(ctx context.Context, to io.Writer, source backup.Source) (backup.End, error) {
+	origin := c.origin()
+	b := backupRun{Cluster: c, file: backup.NewWriter(to, backup.Head{
+		ID: rand.Text(), Created: c.config.Wall().UTC().Truncate(time.Second), Policy: source.Policy,
+		RingFormat: origin.Format, Partitions: origin.Partitions, HashKey: origin.HashKey,
+	})}
+	b.lacks(source.Incomplete()...)
+	if err := b.writeText(ctx, source.Note); err != nil {
+		return backup.End{}, err
+	}
+	if err := b.writeRecords(ctx); err != nil {
+		return backup.End{}, err
+	}
+	if err := b.writePartitions(ctx); err != nil {
+		return backup.End{}, err
+	}
+	if len(b.end.Incomplete) == 0 {
+		b.lacks(source.Incomplete()...)
+	}
+	b.warnOfAbsent()
+	return b.end, b.file.Close(b.end)
+}
+
+// backupRun is a backup that is being written.
+type backupRun struct {
+	*Cluster
+	file *backup.Writer
+	end  backup.End
+}
+
+func (b *backupRun) has(kind string, count int) {
+	b.end.Contents = append(b.end.Contents, backup.Content{Kind: kind, Count: count})
+}
+
+func (b *backupRun) lacks(causes ...string) { b.end.Incomplete = append(b.end.Incomplete, causes...) }
+
+func (b *backupRun) writeText(ctx context.Context, note string) error {
+	b.spreadBlocks(ctx)
+	b.has(contentBlocks, len(b.Blocks()))
+	clock := b.savingClock()
+	return b.file.Write(backup.TextFrame, append(clockBytes(clock), b.text(note, clock)...))
+}
+
+func (b *backupRun) writeRecords(ctx context.Context) error {
+	b.FlushNotes(ctx)
+	if err := b.AwaitRecords(ctx); err != nil && !b.records.caughtUp.Load() {
+		b.lacks("this node has not got the overrides and names of the other members")
+	}
+	set := b.Records()
+	set.Sweep()
+	for _, t := range records.Tables() {
+		b.has(t.String(), set.Size(t).Records)
+	}
+	chunks := 0
+	for chunk := range records.Chunks(set.Entries(), backupChunk) {
+		if err := b.file.Write(backup.RecordsFrame, chunk); err != nil {
+			return err
+		}
+		chunks++
+		fair.Yield(chunks)
+	}
+	return nil
+}
+
+// writePartitions asks for each partition, and again for those that had no holder. In the end it is content with the
+// copies of backups. It wants these at once if a holder may run a release that cannot answer.
+func (b *backupRun) writePartitions(ctx context.Context) error {
+	missing := make([]uint32, ring.Partitions)
+	for i := range missing {
+		missing[i] = uint32(i)
+	}
+	older := b.Features().Check(ctx, features.Backups)
+	buckets := 0
+	var deadline time.Time
+	for op := byte(archiveRead); ; {
+		last := !deadline.IsZero() && time.Now().After(deadline)
+		if last {
+			op = archiveReadCopy
+		}
+		var left []uint32
+		for _, partition := range missing {
+			frame := b.askHolder(ctx, op, partition, nil)
+			r, ok := decodeArchive(frame, b.loadingClock())
+			if !ok {
+				left = append(left, partition)
+				continue
+			}
+			live, _ := r.History.Buckets(b.clock())
+			buckets += live
+			if err := b.file.Write(backup.PartitionFrame, frame); err != nil {
+				return err
+			}
+		}
+		missing = left
+		if len(missing) == 0 || last {
+			break
+		}
+		if deadline.IsZero() {
+			deadline = time.Now().Add(holderPatience)
+		}
+		if older != nil {
+			op = archiveReadCopy
+		}
+		if err := b.pause(ctx); err != nil {
+			return err
+		}
+	}
+	b.has(contentBuckets, buckets)
+	if len(missing) > 0 {
+		b.lacks(describeMissing(len(missing), older))
+	}
+	return nil
+}
+
+func describeMissing(partitions int, older error) string {
+	text := fmt.Sprintf("%d of %d partitions could not be read", partitions, ring.Partitions)
+	if older != nil {
+		return text + ", and " + older.Error()
+	}
+	return text + ", because no node that holds them answered; see weir status"
+}
+
+// warnOfAbsent names the members that may count without the others.
+func (b *backupRun) warnOfAbsent() {
+	byName := b.members.Load().byName
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		if p := byName[name]; p.failed.Load() || b.peers.Silent(b.now(), p.node) {
+			b.end.Warnings = append(b.end.Warnings, fmt.Sprintf("node %q does not answer. If it is only cut off, what it has counted since is missing", name))
+		}
+	}
+}

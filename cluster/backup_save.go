@@ -1,0 +1,132 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"weir/internal/backup"
+	"weir/internal/features"
+	"weir/rpc"
+)
+
+// A restore ends when every member has written it to its disk. The query is the ID of the restore, a space and the
+// backup's note. The answer is empty after success, saveBusy if the member needs more time, or else a problem.
+const (
+	subjectSave = "restore.save"
+	saveBusy    = "busy"
+
+	savePatience = 45 * time.Second
+)
+
+// save has all living members save what is restored, and reports those that have not.
+func (r *restoreRun) save(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, savePatience)
+	defer cancel()
+	r.pushNotes(ctx)
+	query := rand.Text() + " " + r.note
+	var mu sync.Mutex
+	var problems []string
+	await := func(member string, ask func() (string, error)) {
+		answer, err := ask()
+		for err == nil && answer == saveBusy && ctx.Err() == nil {
+			answer, err = ask()
+		}
+		if err != nil || answer == saveBusy {
+			answer = "it does not answer in time"
+		}
+		if answer != "" {
+			mu.Lock()
+			defer mu.Unlock()
+			problems = append(problems, fmt.Sprintf("node %q has not saved the restore (%s), so a stop of all nodes could lose some of it; see weir status", member, answer))
+		}
+	}
+	var calls sync.WaitGroup
+	for _, p := range r.members.Load().living() {
+		if p.has(features.Backups) {
+			calls.Go(func() {
+				await(p.node.Name, func() (string, error) { return r.queryPatiently(ctx, p, subjectSave, query) })
+			})
+		}
+	}
+	await(r.self.Name, func() (string, error) { return r.subjects[subjectSave](ctx, query) })
+	calls.Wait()
+	slices.Sort(problems)
+	r.report.Incomplete = append(r.report.Incomplete, problems...)
+}
+
+// saver answers queries about subjectSave. It runs one save at a time, which may outlast several queries.
+type saver struct {
+	cluster *Cluster
+
+	mu   sync.Mutex
+	last *saving // nil before the first
+}
+
+type saving struct {
+	restore string
+	done    chan struct{}
+	err     error // once done is closed
+}
+
+func (s *saver) answer(ctx context.Context, query string) (string, error) {
+	restore, note, _ := strings.Cut(query, " ")
+	run := s.begin(restore, note)
+	select {
+	case <-run.done:
+	case <-time.After(rpc.DefaultTimeout / 2):
+		return saveBusy, nil
+	case <-ctx.Done():
+		return saveBusy, nil
+	}
+	switch {
+	case run.restore != restore:
+		return saveBusy, nil
+	case run.err != nil:
+		return run.err.Error(), nil
+	}
+	return "", nil
+}
+
+// begin returns the save of a restore, or that of another one which is still running.
+func (s *saver) begin(restore, note string) *saving {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.last != nil && (s.last.restore == restore || !isClosed(s.last.done)) {
+		return s.last
+	}
+	run := &saving{restore: restore, done: make(chan struct{})}
+	s.last = run
+	go func() { // Close does not wait for it, because a disk may hang
+		defer close(run.done)
+		run.err = s.cluster.saveRestored(note)
+	}()
+	return run
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
+
+// saveRestored writes buckets, blocks, calendars and records to this node's disk, if it has one.
+func (c *Cluster) saveRestored(note string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), savePatience)
+	defer cancel()
+	own := c.askLimiter(ctx, backup.SubjectMergeNote, note) // again, to prolong the restored counters of edited periods
+	c.ForgetRefusals()
+	err := c.SaveNote(own)
+	if c.records.file != nil {
+		err = errors.Join(err, c.syncRecords(ctx))
+	}
+	return err
+}

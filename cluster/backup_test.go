@@ -1,0 +1,178 @@
+package cluster
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"weir/cluster/blocks"
+	"weir/internal/backup"
+	"weir/internal/features"
+	"weir/leaky"
+	"weir/rpc"
+)
+
+// backUp returns a backup that a node has written, and its end.
+func backUp(t *testing.T, c *Cluster) ([]byte, backup.End) {
+	t.Helper()
+	var file bytes.Buffer
+	end, err := c.WriteBackup(t.Context(), &file, backup.Source{Incomplete: func() []string { return nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return file.Bytes(), end
+}
+
+// restore checks and restores a backup. It returns what became of buckets and blocks, or the error.
+func restore(t *testing.T, c *Cluster, file []byte) string {
+	report, err := c.RestoreBackup(t.Context(), bytes.NewReader(file), backup.Target{})
+	if err == nil {
+		report, err = c.RestoreBackup(t.Context(), bytes.NewReader(file), backup.Target{Confirm: report.ID})
+	}
+	if err != nil {
+		return err.Error()
+	}
+	return fmt.Sprint(report.Contents[:2], report.Incomplete)
+}
+
+func TestRestoreAddsToACountingClusterAndReachesItsDisks(t *testing.T) {
+	withFleet(t, 2, func(t *testing.T, f *fleet) {
+		orgs := f.orgs(leaky.Period, 1000)
+		old, _ := f.node("n9", "n9:active")
+		f.settle(old)
+		inOld := func(action leaky.Action, cost int64) {
+			for _, c := range orgs {
+				c.Cost = cost
+				old.Decide(t.Context(), one(c), Options{Action: action})
+			}
+		}
+		inOld(leaky.Take, 400)
+		_, _ = old.Block(t.Context(), Block{Caller: 1, Rest: time.Hour})
+		first, _ := backUp(t, old)
+		inOld(leaky.Refund, 100)
+		second, _ := backUp(t, old)
+
+		f.ask("n1", leaky.Take, orgs, 7)
+		same(t, "first", restore(t, f.nodes["n1"].Cluster, first), "[{buckets 300 0 0 0} {blocks 1 0 0 0}] []")
+		for _, name := range f.names() { // at once
+			f.crash(f.nodes[name])
+			delete(f.nodes, name)
+		}
+		f.up("n2", "n1")
+		f.expect("after a crash", orgs, 407)
+		same(t, "blocked", f.nodes["n2"].Blocked(1) > 0, true)
+
+		f.nodes["n2"].Unblock(t.Context(), 1)
+		f.ask("n1", leaky.Reset, orgs[:100], 0)
+		same(t, "first again", restore(t, f.nodes["n2"].Cluster, first), "[{buckets 0 300 0 0} {blocks 0 0 1 0}] []")
+		f.expect("reset", orgs[:100], 0)
+		same(t, "second", restore(t, f.nodes["n2"].Cluster, second), "[{buckets 300 0 0 0} {blocks 0 0 1 0}] []")
+		f.expect("after the second", orgs[100:], 307)
+		for name, n := range f.nodes {
+			same(t, "blocked at "+name, n.Blocked(1), 0)
+			same(t, "taken over by "+name, n.Stats().TakenOver.Load(), 0)
+		}
+	})
+}
+
+// withoutBackups makes nodes state the features of release 0.4.
+func (w *world) withoutBackups(names ...string) {
+	w.beforeOpen = func(c *Cluster) {
+		for _, name := range names {
+			if c.Self() == name {
+				c.config.RPC.Capabilities &^= rpc.Capabilities(features.Backups)
+				c.server = rpc.NewServer(c.config.RPC, handler{c})
+			}
+		}
+	}
+}
+
+func TestBackupReadsTheCopiesOfAnOlderMember(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.withoutBackups("n2")
+		nodes := w.together(both, "n1", "n2")
+		act(t, nodes[0], leaky.Take, daily(t, owned(t, both, "n2"), 9, 1))
+		time.Sleep(100 * time.Millisecond)
+		file, end := backUp(t, nodes[0])
+		same(t, "buckets", fmt.Sprint(end.Contents[len(end.Contents)-1], end.Incomplete), "{buckets 1} []")
+		same(t, "restore", restore(t, nodes[0], file), `node "n2" runs a release without backup and restore; upgrade it first`)
+	})
+}
+
+func TestBackupNamesPartitionsThatItCannotRead(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.withoutBackups("n2")
+		w.configure = func(c *Config) { c.Replicas = 0 }
+		nodes := w.together(both, "n1", "n2")
+		theirs := 0
+		for i := range nodes[1].partitions {
+			if nodes[1].partitions[i].status(nodes[1].now()).Holds {
+				theirs++
+			}
+		}
+		_, end := backUp(t, nodes[0])
+		same(t, "causes", fmt.Sprint(end.Incomplete),
+			fmt.Sprintf(`[%d of 1021 partitions could not be read, and node "n2" runs a release without backup and restore; upgrade it first]`, theirs))
+	})
+}
+
+func TestRefusedRestoreChangesNothing(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		lone := func(name string, change ...func(*Config)) *Cluster {
+			c, _ := w.node(name, name+":active", change...)
+			w.settle(c)
+			return c
+		}
+		old := lone("n1")
+		act(t, old, leaky.Take, daily(t, 1020, 9, 1))
+		path := filepath.Join(t.TempDir(), "snapshot")
+		_, err := old.Save(path)
+		same(t, "saving", err, nil)
+		act(t, old, leaky.Take, daily(t, 0, 9, 1))
+		act(t, old, leaky.Take, daily(t, 1020, 9, 1))
+		_, _ = old.Block(t.Context(), Block{Caller: 1, Rest: time.Hour})
+		file, _ := backUp(t, old)
+		same(t, "closing", old.Close(), nil)
+
+		other := lone("n2", func(c *Config) { c.HashKey = 7 })
+		same(t, "another hash key", restore(t, other, file),
+			"the backup's keys are hashed with another hash key; start the nodes with the hash-key of the old --secret-file")
+		same(t, "its buckets", other.LiveBuckets(), 0)
+		same(t, "closing", other.Close(), nil)
+
+		w.beforeOpen = func(c *Cluster) { _, _ = c.Restore(path) }
+		c := lone("n1")
+		same(t, "a cut file", restore(t, c, file[:len(file)-1]), "the backup is damaged: its end is missing")
+		_, err = c.RestoreBackup(t.Context(), bytes.NewReader(file), backup.Target{Confirm: "another"})
+		same(t, "no check", fmt.Sprint(err), "confirm is not the ID of this backup; check the backup first, and send the id of that answer")
+		time.Sleep(time.Minute) // the node folds the history of its snapshot
+		same(t, "a later state of the snapshot", restore(t, c, file), errEntangled.Error())
+		same(t, "buckets", c.LiveBuckets(), 1)
+		same(t, "blocks", len(c.Blocks()), 0)
+	})
+}
+
+func TestRestoredBlocksDisplaceNone(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		old, _ := w.node("n1", "n1:active")
+		c, _ := w.node("n2", "n2:active")
+		w.settle(old)
+		w.settle(c)
+		var full []blocks.Entry
+		for caller := range uint64(blocks.MaxEntries - 1) {
+			until := c.clock() + int64(time.Hour)
+			full = append(full, blocks.Entry{Caller: 10 + caller, Change: blocks.Change{At: 1}, Until: until, KeepUntil: until})
+		}
+		c.blocks.Merge(full, c.clock())
+		for caller, rest := range []time.Duration{time.Millisecond, time.Hour, time.Hour} {
+			_, _ = old.Block(t.Context(), Block{Caller: 1 + uint64(caller), Rest: rest})
+		}
+		file, _ := backUp(t, old)
+		time.Sleep(time.Millisecond)
+		same(t, "restore", restore(t, c, file),
+			"[{buckets 0 0 0 0} {blocks 1 0 0 1}] [no capacity for 1 block, because at most 4,096 callers can be blocked]")
+		same(t, "the oldest", c.Blocked(10) > 0, true)
+	})
+}

@@ -1,0 +1,72 @@
+package history
+
+import (
+	"slices"
+
+	"weir/leaky"
+	"weir/shard"
+)
+
+// A backup holds a sealed history of each partition, and a restore merges it like any other copy. But a later
+// backup may follow at any time, and can replace the shares of the first only while these are parts. So
+// restored parts name a member that never answers, and are never folded. Their words expire as usual.
+
+// archivist stands for backups among [Origin].Members.
+const archivist = 0
+
+// Archive returns the sealed history for a backup.
+func (h *History) Archive(t *shard.Table, now int64) History {
+	sealed := h.Seal(t, nil, now)
+	sealed.Saved, sealed.Parts = now, slices.Clone(sealed.Parts)
+	for i := range sealed.Parts {
+		sealed.Parts[i].Members = []uint32{archivist}
+	}
+	return sealed
+}
+
+// Overlap says how a sealed history relates to a partition.
+type Overlap uint8
+
+const (
+	Covered   Overlap = iota + 1 // the partition has all its changes
+	Adds                         // a merge adds exactly the changes that the partition lacks
+	Entangled                    // the shares cannot be told apart, so a merge would keep the higher counts
+)
+
+// Overlap compares a sealed history with this one and its table.
+func (h *History) Overlap(t *shard.Table, other *History, now int64) Overlap {
+	ours, theirs := newSide(h.Seal(t, nil, now).Parts), newSide(other.Parts)
+	overlap := Covered
+	for _, g := range groups(ours, theirs) {
+		switch {
+		case ours.coversAll(g.theirs):
+		case theirs.coversAll(g.ours) && !g.hasHead:
+			overlap = Adds
+		default:
+			return Entangled
+		}
+	}
+	return overlap
+}
+
+// Buckets returns how many words the table of a sealed history had, by whether they have expired since.
+func (h *History) Buckets(now int64) (live, expired int) {
+	add := func(w leaky.Word) {
+		if leaky.Expired(w, now) {
+			expired++
+		} else {
+			live++
+		}
+	}
+	for _, c := range sum(h.Parts) {
+		if c.units > 0 {
+			add(signed(c.units, c.expiry))
+		}
+	}
+	for _, w := range h.Parts[len(h.Parts)-1].Words {
+		if !isCount(w.Word) {
+			add(w.Word)
+		}
+	}
+	return live, expired
+}
