@@ -31,7 +31,7 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	}
 	endpoint, param, p := s.adminRoutes.find(r.Method, []byte(r.URL.Path))
 	if p == nil && endpoint.Role != RoleNone {
-		p = s.browserProblem(r)
+		p = s.browserProblem(endpoint, r)
 	}
 	var holder tokens.Holder
 	if p == nil {
@@ -39,7 +39,7 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	}
 	if p == nil && endpoint.Raw != nil {
 		recorder := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
-		endpoint.Raw.ServeHTTP(recorder, r)
+		endpoint.Raw.ServeHTTP(recorder, withHolder(r, holder))
 		s.count(endpoint, recorder.status)
 		return
 	}

@@ -14,7 +14,7 @@ import (
 // request to the admin listener: from another origin, or by a host name that an attacker
 // has pointed to this node. Other programs send no Origin, and a Host that they were
 // configured with.
-func (s *Server) browserProblem(r *http.Request) *Problem {
+func (s *Server) browserProblem(e *Endpoint, r *http.Request) *Problem {
 	if host := hostOf(r); !s.isAdminHost(host, r) {
 		detail := fmt.Sprintf("the admin port does not answer to the name %.80q; use the node's address, or allow the name with --admin-host", host)
 		return &Problem{Status: http.StatusForbidden, Detail: detail}
@@ -33,10 +33,23 @@ func (s *Server) browserProblem(r *http.Request) *Problem {
 		}
 	}
 	if r.Method == http.MethodPost {
-		// Browsers let any page post other types without asking the server first.
-		if t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || t != TypeJSON {
-			return &Problem{Status: http.StatusUnsupportedMediaType, Detail: "Content-Type must be application/json"}
-		}
+		return typeProblem(e, r)
+	}
+	return nil
+}
+
+// typeBytes is the type of a body that a raw handler reads as a stream.
+const typeBytes = "application/octet-stream"
+
+// typeProblem refuses the types that browsers let any page post without asking the server first.
+func typeProblem(e *Endpoint, r *http.Request) *Problem {
+	wanted := TypeJSON
+	if e.Raw != nil {
+		wanted = typeBytes
+	}
+	t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if safe := t == wanted || t == TypeJSON; err != nil || !safe {
+		return &Problem{Status: http.StatusUnsupportedMediaType, Detail: "Content-Type must be " + wanted}
 	}
 	return nil
 }
