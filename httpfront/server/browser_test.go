@@ -68,7 +68,7 @@ func TestRefusesForeignPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.Header.Set("Content-Type", tt.contentType)
-		p := n.server.browserProblem(r)
+		p := n.server.browserProblem(new(Endpoint), r)
 		if (p == nil) != tt.want || p != nil && p.Status != 415 {
 			t.Errorf("Content-Type %q: %v", tt.contentType, p)
 		}
