@@ -10,6 +10,7 @@ import (
 	"weir/internal/fair"
 	"weir/internal/features"
 	"weir/internal/names"
+	"weir/internal/override"
 	"weir/internal/records"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -27,6 +28,8 @@ type Usage struct {
 
 	// Unlimited means that the customer's plan is unlimited. Limit is then the highest that the bucket can have.
 	Unlimited bool `json:"unlimited,omitzero"`
+	// Plan is the customer's flag in this bucket, see [policy.Policy.FlagOf]. Only a [UsageList] sets it.
+	Plan string `json:"plan,omitzero"`
 }
 
 // UsageQuery selects counts of reported buckets. The zero query selects all running periods.
@@ -41,8 +44,10 @@ type UsageQuery struct {
 type UsageList struct {
 	Unread int // counts that no holder has answered for; the list lacks them
 
-	policy *policy.Policy
-	rows   []usageRow
+	policy    *policy.Policy
+	overrides *override.Index
+	read      time.Time
+	rows      []usageRow
 }
 
 type usageRow struct {
@@ -79,6 +84,7 @@ func (u *UsageList) At(i int) (Usage, UsagePosition) {
 	return Usage{
 		Bucket: b.Name, Key: maps.Collect(r.name.Fields().Key.All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
 		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
+		Plan: u.policy.FlagOf(r.name, u.overrides, u.read),
 	}, r.position()
 }
 
@@ -105,7 +111,7 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 			return !c.Bucket.Report || q.Bucket != "" && c.Bucket.Name != q.Bucket
 		})
 	}
-	list := &UsageList{policy: p.Policy}
+	list := &UsageList{policy: p.Policy, overrides: &l.overrides.index, read: now}
 	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
 		r := usageRow{counters[i].Name, used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
 		if o.Cause != txn.Decided {

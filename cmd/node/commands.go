@@ -29,6 +29,7 @@ type commandLine struct {
 	Purge   ask.Purge   `cmd:"" help:"Drop the counters that a flood has left." group:"On call:"`
 
 	Override ask.Override `cmd:"" help:"Change the plan or the limits of a customer." group:"Customers:"`
+	History  ask.History  `cmd:"" help:"Show who has changed a customer, and why." group:"Customers:"`
 	Usage    ask.Usage    `cmd:"" help:"List how much of their quotas customers have used." group:"Customers:"`
 
 	Ready   ask.Ready    `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`

@@ -16,7 +16,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -34,6 +33,8 @@ type Access struct {
 	TLSCert   string        `name:"tls-cert" help:"The node's own certificate, PEM; it is trusted under every name." placeholder:"FILE" group:"Node to ask:"`
 	Timeout   time.Duration `help:"How long to wait for the answer." default:"5s" placeholder:"DURATION" group:"Node to ask:"`
 	JSON      bool          `name:"json" help:"Print the answer as the node sends it." group:"Output:"`
+
+	chosen string // see choose
 }
 
 const maxAnswer = 8 << 20 // bytes; a cluster of a thousand members takes less
@@ -44,6 +45,10 @@ var errNotFound = errors.New("HTTP 404: this is the other port of the node, or a
 // and begin with "DELETE ". Otherwise the method is POST if there is a body. The node accepts tokens of
 // the given roles.
 func (a *Access) send(address, path string, body []byte, roles ...string) ([]byte, error) {
+	address, err := a.choose(address)
+	if err != nil {
+		return nil, err
+	}
 	node, err := a.locate(address)
 	if err != nil {
 		return nil, err
@@ -130,26 +135,6 @@ func readFile(flag, path string) ([]byte, error) {
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
 	return data, nil
-}
-
-// readToken returns the first usable token of the file. A line holds a token, or a role and a
-// token; the role must be one of roles.
-func readToken(path string, roles []string) (string, error) {
-	data, err := readFile("token-file", path)
-	if err != nil {
-		return "", err
-	}
-	for line := range strings.Lines(string(data)) {
-		field := strings.Fields(line)
-		switch {
-		case len(field) == 0 || strings.HasPrefix(field[0], "#"):
-		case len(field) == 1:
-			return field[0], nil
-		case len(field) == 2 && slices.Contains(roles, field[0]):
-			return field[1], nil
-		}
-	}
-	return "", fmt.Errorf("--token-file: %s has no token with the role %s", path, strings.Join(roles, " or "))
 }
 
 // receive returns the body of an answer with status 200, or the problem that another one reports.

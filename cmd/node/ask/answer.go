@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 
@@ -10,7 +11,7 @@ import (
 
 // AdminPort holds the flags of the commands that ask the admin port of a node.
 type AdminPort struct {
-	Admin string `help:"Admin address of the node." default:"127.0.0.1:8081" placeholder:"ADDRESS" group:"Node to ask:"`
+	Admin string `help:"Admin address of the node. Of several, separated by commas, the first that is ready." default:"127.0.0.1:8081" placeholder:"ADDRESS" group:"Node to ask:"`
 	Access
 }
 
@@ -60,7 +61,7 @@ func (a *Access) ask(at listener, path string, request any, found answer) (line 
 	}
 	compact := jsontext.Value(raw)
 	if compact.Compact() != nil || json.Unmarshal(compact, found) != nil || !found.isComplete() {
-		return "", fmt.Errorf("%s: this is not the %s listener of a node", at.address, at.name)
+		return "", fmt.Errorf("%s: this is not the %s listener of a node", cmp.Or(a.chosen, at.address), at.name)
 	}
 	return printable(string(compact)) + "\n", nil
 }

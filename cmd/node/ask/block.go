@@ -16,7 +16,7 @@ type Block struct {
 	Param  Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
 	For    string `help:"How long, from 1ms to 30d, such as 1h." env:"-" placeholder:"DURATION" group:"Block:"`
 	Reason string `help:"Reason, such as a ticket; weir why and the log show it." env:"-" placeholder:"TEXT" group:"Block:"`
-	By     string `help:"Who blocks; your login name if not given." env:"-" placeholder:"NAME" group:"Block:"`
+	By     string `help:"Who blocks, unless the token has a name; your login name if not given." env:"-" placeholder:"NAME" group:"Block:"`
 	AdminPort
 }
 
@@ -89,7 +89,8 @@ func (b *blocked) isComplete() bool { return b.Hash != "" && !b.EndsAt.IsZero() 
 type Unblock struct {
 	Caller
 	Credential
-	Param Param `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
+	Param  Param  `help:"Value of the key part params.NAME, instead of a caller." env:"-" placeholder:"NAME=VALUE" group:"Caller:"`
+	Reason string `help:"Reason, for the history." env:"-" placeholder:"TEXT"`
 	Author
 	AdminPort
 }
@@ -116,7 +117,7 @@ func (u *Unblock) Run(stdout io.Writer) error {
 	var lines string
 	was := false
 	for _, caller := range callers {
-		line, err := u.ask(u.sign("/v1/unblock", nil), caller, &found)
+		line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), caller, &found)
 		if err != nil {
 			return err
 		}
@@ -136,7 +137,7 @@ func (u *Unblock) unblockParam(stdout io.Writer) error {
 		return err
 	}
 	var found unblocked
-	line, err := u.ask(u.sign("/v1/unblock", nil), ref, &found)
+	line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), ref, &found)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,7 @@ import (
 
 // Author holds the flag that names the author of a change.
 type Author struct {
-	By string `help:"Your name, for the log; your login name if not given." env:"-" placeholder:"NAME"`
+	By string `help:"Your name, unless the token has one; your login name if not given." env:"-" placeholder:"NAME"`
 }
 
 // sign adds the author to the query of a target, which nodes of earlier versions ignore.

@@ -44,6 +44,8 @@ type Decide struct {
 	TestGlobalLimit *int64 `help:"Enforce them with this global limit." env:"-" placeholder:"N" group:"With a policy in test mode:"`
 
 	Author
+	Reason string `help:"Reason of a charge, refund or reset, for the history." env:"-" placeholder:"TEXT" group:"Action:"`
+
 	HTTP  string `name:"http" help:"HTTP API of the node." default:"127.0.0.1:8080" placeholder:"ADDRESS" group:"Node to ask:"`
 	Admin string `help:"Admin address of the node, instead of --http." placeholder:"ADDRESS" group:"Node to ask:"`
 	Access
@@ -98,7 +100,7 @@ func (d *Decide) Run(stdout io.Writer) (good bool, err error) {
 	}
 	path := "/v1/decide"
 	if d.Action != "take" && d.Action != "peek" {
-		path = d.sign(path, nil)
+		path = d.sign(path, withReason(nil, d.Reason))
 	}
 	before := d.peekBefore()
 	found, line, err := d.decide(path, d.request())

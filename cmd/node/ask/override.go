@@ -284,7 +284,8 @@ func localTime(text string) string {
 // OverrideRemove removes one override.
 type OverrideRemove struct {
 	Customer
-	Name string `help:"Its name, if it has one." env:"-" placeholder:"NAME" group:"Override:"`
+	Name   string `help:"Its name, if it has one." env:"-" placeholder:"NAME" group:"Override:"`
+	Reason string `help:"Reason, for the history." env:"-" placeholder:"TEXT" group:"Override:"`
 	Author
 	AdminPort
 }
@@ -306,7 +307,7 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	query := queryOf(subject)
+	query := withReason(queryOf(subject), o.Reason)
 	query.Set("name", o.Name)
 	var found overrideRemoved
 	line, err := o.changeOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)

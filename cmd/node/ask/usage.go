@@ -28,6 +28,7 @@ type Usage struct {
 	Bucket   string `arg:"" optional:"" help:"Bucket with report: true; all of them if not given."`
 	Above    string `help:"Only counts of at least this share of their limit, such as 80%." env:"-" placeholder:"PERCENT"`
 	Previous bool   `help:"The period before the running one." env:"-"`
+	Plan     bool   `help:"Add a last column with each customer's plan." env:"-"`
 	CSV      bool   `name:"csv" help:"Print CSV." env:"-"`
 	Customer
 	AdminPort
@@ -71,7 +72,7 @@ func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	case err != nil:
 		return false, err
 	case u.CSV:
-		err = writeUsage(stdout, all.Usage)
+		err = writeUsage(stdout, all.Usage, u.Plan)
 	default:
 		err = u.print(stdout, u.describe(all.Usage), lines)
 	}
@@ -149,6 +150,12 @@ func (u *Usage) describe(rows []limiter.Usage) string {
 	for _, r := range rows {
 		t.add(printable(r.Bucket), orDash(describeParams(r.Key)), english.Number(r.Used), limitOf(r), fullness(r), minute(r.Starts), minute(r.Ends))
 	}
+	if u.Plan {
+		t.numbers, t.rows[0] = append(t.numbers, false), append(t.rows[0], "PLAN")
+		for i, r := range rows {
+			t.rows[1+i] = append(t.rows[1+i], orDash(printable(r.Plan)))
+		}
+	}
 	var text strings.Builder
 	t.write(&text)
 	return text.String()
@@ -176,7 +183,7 @@ func fullness(r limiter.Usage) string {
 func minute(t time.Time) string { return t.Local().Format("2006-01-02 15:04 MST") }
 
 // writeUsage writes counts as CSV, with a column for each part that their keys have.
-func writeUsage(w io.Writer, rows []limiter.Usage) error {
+func writeUsage(w io.Writer, rows []limiter.Usage, withPlan bool) error {
 	seen := make(map[string]bool)
 	for _, r := range rows {
 		for part := range r.Key {
@@ -191,13 +198,20 @@ func writeUsage(w io.Writer, rows []limiter.Usage) error {
 		}
 		cells = append(cells, printable(part))
 	}
-	_ = out.Write(append(cells, "used", "limit", "starts", "ends")) // Error reports it
+	cells = append(cells, "used", "limit", "starts", "ends")
+	if withPlan {
+		cells = append(cells, "plan")
+	}
+	_ = out.Write(cells) // Error reports it
 	for _, r := range rows {
 		cells = append(cells[:0], sheet.Text(printable(r.Bucket)))
 		for _, part := range parts {
 			cells = append(cells, sheet.Text(printable(r.Key[part])))
 		}
 		cells = append(cells, strconv.FormatInt(r.Used, 10), strconv.FormatInt(r.Limit, 10), r.Starts.Format(time.RFC3339), r.Ends.Format(time.RFC3339))
+		if withPlan {
+			cells = append(cells, sheet.Text(printable(r.Plan)))
+		}
 		_ = out.Write(cells)
 	}
 	out.Flush()
