@@ -36,6 +36,8 @@ var served = []string{
 	"GET /csv.js admin none",
 	"GET /customer.js admin none",
 	"GET /form.js admin none",
+	"GET /history.js admin none",
+	"GET /refund.js admin none",
 	"GET /overrides.js admin none",
 	"GET /quotas.js admin none",
 	"GET /refusals.js admin none",

@@ -155,7 +155,7 @@ func TestHistoryHasCorrectionsOfOperatorsOnly(t *testing.T) {
 	n.do("api", "api POST /v1/decide", `{"method":"GET","path":"/orgs/globex","cost":70}`)
 	n.clock.Advance(32 * 24 * time.Hour)
 	n.do("sam", "POST /v1/decide", `{"method":"GET","path":"/orgs/globex","cost":30,"action":"refund","reserved_at":"2026-01-01T00:00:00Z"}`)
-	n.hasHistory("param=org=globex", "sam*|refund 30|monthly|70 of 5,000|40 of 5,000, in the period until 2026-02-01 00:00 UTC|")
+	n.hasHistory("param=org=globex", "sam*|refund 30|monthly|70 in the period until 2026-02-01 00:00 UTC|40 in the period until 2026-02-01 00:00 UTC|")
 
 	n.do("api", "api POST /v1/allowances/greet", `{"action":"reset","subject":{"account":"7"}}`)
 	n.do("anna", "api POST /v1/allowances/greet?by=anna", `{"action":"reset","subject":{"account":"7"}}`)

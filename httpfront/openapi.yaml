@@ -1547,6 +1547,12 @@ paths:
   /form.js:
     servers: [*admin]
     get: {operationId: getPageFormScript, tags: [Status page], summary: Its script for adding overrides and blocks, security: [], responses: *page}
+  /history.js:
+    servers: [*admin]
+    get: {operationId: getPageHistoryScript, tags: [Status page], summary: Its script for a customer's past, security: [], responses: *page}
+  /refund.js:
+    servers: [*admin]
+    get: {operationId: getPageRefundScript, tags: [Status page], summary: Its script for refunds and resets, security: [], responses: *page}
   /overrides.js:
     servers: [*admin]
     get: {operationId: getPageOverridesScript, tags: [Status page], summary: Its script for listing overrides, security: [], responses: *page}
@@ -2458,6 +2464,7 @@ components:
         used: {description: 'It can exceed the limit. In a window it is the used share, in units of the present limit.', type: integer, format: int64, minimum: 0}
         limit: {description: The limit of its last take; in a running period with the overrides in force., type: integer, format: int64, minimum: 0}
         unlimited: {description: 'Only present as `true`: the plan is unlimited, and `limit` is the highest there is.', type: boolean, const: true}
+        plan: {description: Only in `/v1/usage`. The flag that the customer has in this bucket., type: string}
         starts: {description: Only of a period., type: string, format: date-time}
         ends: {description: When the whole limit is back. Absent for slots and for an empty window., type: string, format: date-time}
     Standing:

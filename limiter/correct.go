@@ -83,11 +83,20 @@ func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.O
 // the bucket was and is empty.
 func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]int64) (audit.Change, bool) {
 	check, o := &item.txn.Checks[at], &item.txn.Outcomes[at]
+	bucket, scope := item.plan.Buckets[at], " of "+english.Number(check.Rule.Limit())
+	if check.Rule.Limit() == bucket.MaxLimit() { // an unlimited plan
+		scope = " used"
+	}
+	for _, s := range item.plan.Periods {
+		if s.At == at && !s.End.After(item.plan.Now) { // the rule has today's limit, not that of the period
+			scope = " in the period " + audit.Until(s.End)
+		}
+	}
 	describe := func(count int64, known bool) string {
 		if !known {
 			return unknownCount
 		}
-		return english.Number(count) + " of " + english.Number(check.Rule.Limit())
+		return english.Number(count) + scope
 	}
 	before, knewBefore := counts[check.Fingerprint]
 	after, knowsAfter := used(&check.Rule, o), o.Cause == txn.Decided
@@ -95,15 +104,10 @@ func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]int
 	if !knowsAfter {
 		delete(counts, check.Fingerprint)
 	}
-	c := origin.Change(0, item.Request.Action, item.plan.Buckets[at].Name)
+	c := origin.Change(0, item.Request.Action, bucket.Name)
 	c.Before, c.After = describe(before, knewBefore), describe(after, knowsAfter)
 	if c.Action != audit.Reset {
 		c.Units = check.Cost
-	}
-	for _, s := range item.plan.Periods {
-		if s.At == at && !s.End.After(item.plan.Now) {
-			c.After += ", in the period " + audit.Until(s.End)
-		}
 	}
 	staysEmpty := knewBefore && knowsAfter && before == 0 && after == 0
 	return c, !staysEmpty

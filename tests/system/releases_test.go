@@ -48,6 +48,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
 				run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
+				run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
 			}
 			if old.hasPrograms() {

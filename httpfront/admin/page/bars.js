@@ -1,8 +1,7 @@
 // A bar shows how much of a limit a customer has used.
 
-import { showBucket } from "./limits.js";
+import { canRefund, offerRefund } from "./refund.js";
 import { $, children, mark, whole, write } from "./shared.js";
-import { paramsOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
 // shareOf rounds down, so that only a full quota shows 100 %.
@@ -68,6 +67,7 @@ export function showBars({ limits, incomplete }, subject) {
     write(part("doubt"), doubts.filter(Boolean).join(" "));
     mark(node, "class", l.unread || l.assumed || isLow ? "unsure" : refuses(l) && "full");
     fill(node, l.unread ? { used: 0, limit: 1 } : l);
-    node.querySelector("button").onclick = () => showBucket(l.bucket, paramsOf(l.key), l.key);
+    node.querySelector("button").hidden = !canRefund(l);
+    node.querySelector("button").onclick = () => offerRefund(l);
   });
 }

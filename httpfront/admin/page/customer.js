@@ -2,9 +2,11 @@
 
 import { showBars } from "./bars.js";
 import { resetForm, showForm } from "./form.js";
+import { readPast, showPast } from "./history.js";
 import { showOverrides } from "./overrides.js";
+import { setPrevious } from "./refund.js";
 import { showRefusals } from "./refusals.js";
-import { $, children, clock, create, exact, list, mark, read, write } from "./shared.js";
+import { $, children, clock, create, exact, isSupport, list, mark, read, write } from "./shared.js";
 import { isCustomer, labelOf, subjectAt } from "./subjects.js";
 
 const interval = 30000; // milliseconds between two updates; each asks every node
@@ -32,7 +34,7 @@ function notesOf({ limits, overrides, blocks, refusals, missing, incomplete }) {
 async function load() {
   const request = ++latest;
   askedAt = performance.now();
-  const { answer: raw, problem } = await read("v1/why", { ...subject, limits: true });
+  const [{ answer: raw, problem }, past] = await Promise.all([read("v1/why", { ...subject, limits: true }), readPast(subject)]);
   if (request !== latest) return;
   $("standing").hidden = !raw;
   write($("customer-time"), raw ? `at ${clock(Date.now() / 1000, exact)}` : "");
@@ -51,6 +53,9 @@ async function load() {
   showBars(answer, subject);
   showOverrides(answer, subject);
   showForm(answer, subject);
+  if (isSupport() && !isCustomer(subject)) $("changing").hidden = true;
+  showPast(past, subject);
+  setPrevious(past.previous ? past.previous.usage : []);
 }
 
 // updateCustomer asks the node again if the view is old.

@@ -9,8 +9,7 @@ let buckets = new Map(); // its buckets, by name
 let policy = ""; // its hash
 
 // learn fetches the routes and buckets of a new policy. The form begins with a route that has a limit.
-export async function learn({ name, members }) {
-  const hash = members.find((m) => m.name === name)?.policy ?? policy;
+export async function learn(hash) {
   if (hash === policy) return;
   const answer = await get("v1/routes");
   routes = answer.routes;
@@ -236,7 +235,7 @@ function propose(title, action, fields, names) {
 async function change({ title, request }) {
   const unsure = `the ${request.action} may not have reached every bucket. Check what is left before you repeat it.`;
   try {
-    const response = await call("v1/decide", JSON.stringify(request));
+    const response = await call(`v1/decide?${new URLSearchParams({ by: $("author").value.trim() })}`, JSON.stringify(request));
     const answer = await response.json();
     if (response.status >= 500) return { text: "No answer: " + unsure }; // perhaps from a proxy
     if (!response.ok) return { text: `Nothing changed: ${answer.detail}.` };

@@ -215,6 +215,14 @@ function members({ cluster, activity }) {
   children($("cluster-notes"), cluster.notes ?? [], () => create("p"), (node, note) => write(node, note.text + "."));
 }
 
+// blockedOf returns the cell that names the customer of some blocks, unless weir knows only a hash.
+function blockedOf(blocks) {
+  const [{ account, params }] = blocks;
+  if (params) return { text: labelOf({ params }), link: linkTo({ params }) };
+  const credentials = blocks.map((b) => [b.credential, b.application].filter(Boolean).join(" ")).sort();
+  return account && { text: `${labelOf({ account })} (${credentials.join(", ")})`, link: linkTo({ account }) };
+}
+
 function top({ top: t, blocks }) {
   const empty = [["None", ""]];
   const caller = (hash) => ({ text: hash, kind: "hash", link: linkTo({ caller_hash: hash }) });
@@ -225,7 +233,9 @@ function top({ top: t, blocks }) {
   $("unlisted").hidden = !t.unlisted;
   rows("top-unlisted", (t.unlisted ?? []).slice(0, 10).map((u) => [u.route, number(u.requests)]));
   $("blocked").hidden = blocks.length === 0;
-  rows("blocks", blocks.map((b) => [b.params ? { text: labelOf(b), link: linkTo(b) } : caller(b.caller_hash), moment(b.ends_at), { text: [b.by, b.reason].filter(Boolean).join(": ") || "–", kind: "word" }]));
+  const story = (b) => [b.by, b.reason].filter(Boolean).join(": ") || "–";
+  const alike = Map.groupBy(blocks, (b) => JSON.stringify([b.account ?? b.caller_hash, moment(b.ends_at), story(b)]));
+  rows("blocks", [...alike.values()].map((all) => [blockedOf(all) ?? caller(all[0].caller_hash), moment(all[0].ends_at), { text: story(all[0]), kind: "word" }]));
   for (const node of document.querySelectorAll(".span")) write(node, `in ${t.seconds / 60} minutes`);
 }
 
@@ -236,17 +246,30 @@ let next = 0; // timer of the next update
 
 function show(data) {
   last = data;
-  const { cluster } = data;
-  write($("seen"), `${cluster.label}, as ${cluster.name} sees it, ${clock(data.at, exact)}`);
-  showMessages(verdict(data));
-  for (const part of [strips, minutes, ring, members, top]) part(data);
+  const { session } = data;
+  write($("seen"), `${session.label}, as ${session.node} sees it, ${clock(data.at, exact)}`);
+  document.body.classList.toggle("support", session.support);
+  showAuthor(session.author);
+  if (session.support) document.title = `weir ${session.label}`;
+  else showCluster(data);
   document.body.classList.remove("lost");
   $("main").hidden = false;
   $("login").hidden = true;
   $("forget").hidden = !sessionStorage.getItem("token");
-  setNodeTime(data.activity.end);
+  setNodeTime(Math.floor(Date.parse(session.time) / 1000));
   updateCustomer();
   updateQuotas();
+}
+
+function showCluster(data) {
+  showMessages(verdict(data));
+  for (const part of [strips, minutes, ring, members, top]) part(data);
+}
+
+// showAuthor fills in the name of the token, because the node then ignores any other.
+function showAuthor(name) {
+  if (name || $("author").readOnly) $("author").value = name ?? "";
+  $("author").readOnly = $("refund-author").readOnly = Boolean(name);
 }
 
 function showMessages(messages) {
@@ -259,7 +282,7 @@ function showMessages(messages) {
       write(part, text);
     });
   });
-  document.title = `${$("verdict").firstChild.textContent} ${last.cluster.label}`;
+  document.title = `${$("verdict").firstChild.textContent} ${last.session.label}`;
 }
 
 // showLost reports that the node does not answer, with links to the others.
@@ -267,19 +290,24 @@ function showLost() {
   if (!last) write($("seen"), "This node does not answer. The page keeps trying.");
   if (!last || document.body.classList.contains("lost")) return;
   document.body.classList.add("lost");
-  const { name, members } = last.cluster;
+  const { name, members } = last.cluster ?? { name: last.session.node, members: [] };
   const others = members.filter((m) => m.name !== name && m.state === "active").flatMap((m) => [" ", { text: m.name, link: pageOf(m) }]);
   const text = `${name} does not answer. The data is of ${clock(last.at, exact)}.` + (others.length ? " Other nodes:" : "");
   showMessages([{ kind: "broken", parts: [text, ...others] }]);
 }
 
+async function readCluster() {
+  const [cluster, activity, top, { blocks }] = await Promise.all(["v1/cluster", "v1/activity", "v1/top", "v1/blocks"].map(get));
+  return { cluster, activity, top, blocks };
+}
+
 async function update() {
   let data = null;
   try {
-    const cluster = await get("v1/cluster"); // first alone: without a token, one request is enough
-    const [activity, top, { blocks }] = await Promise.all(["v1/activity", "v1/top", "v1/blocks"].map(get));
-    await learn(cluster);
-    data = { cluster, activity, top, blocks, at: Date.now() / 1000 };
+    const session = await get("v1/session"); // first alone: without a token, one request is enough
+    const overview = session.support ? {} : await readCluster();
+    await learn(session.policy);
+    data = { session, ...overview, at: Date.now() / 1000 };
   } catch (error) {
     if (error instanceof AccessError) return login(error.message);
   }

@@ -2,7 +2,7 @@
 
 import { countOf, nameOf, refuses } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
-import { $, duration, exact, hour, list, mark, number, rows, write } from "./shared.js";
+import { $, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
 import { parseParams, readable } from "./subjects.js";
 import { dateOf } from "./values.js";
 
@@ -75,7 +75,7 @@ export function showRefusals(answer, subject) {
   $("recent").hidden = answer.refusals.length === 0;
   const row = (r) => [
     ["bucket", "global", "concurrency"].includes(r.reason)
-      ? { text: bucketOf(r), link: r.params && isBucket(r.bucket) && "#try" }
+      ? { text: bucketOf(r), link: !isSupport() && r.params && isBucket(r.bucket) && "#try" }
       : `(${r.reason})`,
     number(r.count),
     hour(r.last, exact),

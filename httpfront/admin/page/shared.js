@@ -7,6 +7,9 @@ export const $ = (id) => document.getElementById(id);
 // AccessError means that the node needs a token, or another one.
 export class AccessError extends Error {}
 
+// isSupport reports whether the token has the role support.
+export const isSupport = () => document.body.classList.contains("support");
+
 // call sends a request to the node and returns the answer. The timeout is in milliseconds.
 export async function call(path, body, { method = body === undefined ? "GET" : "POST", timeout = 5000 } = {}) {
   const headers = {};
@@ -17,8 +20,9 @@ export async function call(path, body, { method = body === undefined ? "GET" : "
     method, headers, body,
     cache: "no-store", signal: AbortSignal.timeout(timeout),
   });
+  if (response.status === 403 && isSupport() && method !== "GET") return response; // the token is good for other changes
   if (response.status === 403 || (response.status === 401 && token)) throw new AccessError(`No: ${(await response.json()).detail}.`);
-  if (response.status === 401) throw new AccessError("This node needs a token of the role admin. The browser forgets it when you close the tab.");
+  if (response.status === 401) throw new AccessError("This node needs a token of the role admin or support. The browser forgets it when you close the tab.");
   return response;
 }
 
@@ -28,15 +32,17 @@ export async function get(path) {
   return response.json();
 }
 
-// read returns the answer to a question, or else the problem as the end of a sentence.
+// read returns the answer to a question, or else the problem as the end of a sentence. isRefused means that the node has
+// done nothing.
 export async function read(path, request, options) {
   try {
     const response = await call(path, request && JSON.stringify(request), options);
     const answer = await response.json();
-    return response.ok ? { answer } : { problem: (answer.field ? answer.field + ": " : "") + answer.detail };
+    return response.ok ? { answer } : { problem: (answer.field ? answer.field + ": " : "") + answer.detail, isRefused: response.status < 500 };
   } catch (error) {
-    if (error instanceof AccessError) login(error.message);
-    return { problem: error instanceof AccessError ? "the node refused the token." : "this node does not respond." };
+    if (!(error instanceof AccessError)) return { problem: "this node does not respond." };
+    login(error.message);
+    return { problem: "the node refused the token.", isRefused: true };
   }
 }
 
