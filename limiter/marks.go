@@ -44,12 +44,10 @@ type watch struct {
 	read        bool // a node has answered for both marks
 }
 
-// markerOf returns a mark of a count. The limit is 0 for a mark that all limits share.
-func markerOf(count *leaky.Check, percent int, limit int64) marker {
+// markOf returns the fingerprint of a mark. The limit is 0 for a mark that all limits share.
+func markOf(count uint64, percent int, limit int64) uint64 {
 	const firstWord = 1 << 61 // neither slots, cells, blocks nor the ends of periods derive from it. Snapshots hold the result
-	fingerprint := tally.Derive(tally.Derive(count.Fingerprint, firstWord+uint64(percent)), uint64(limit))
-	// Under any action, a ban reports its count and changes nothing. As a shadow it refuses nothing either.
-	return marker{check: leaky.Check{Partition: count.Partition, Fingerprint: fingerprint, Rule: withLimit(count.Rule, 0), PeekOnly: true, Shadow: true}}
+	return tally.Derive(tally.Derive(count, firstWord+uint64(percent)), uint64(limit))
 }
 
 // raise adds units to the mark, and returns the take that does so at the holder unless the mark is beyond highest.
@@ -69,11 +67,17 @@ func (i *Item) watchThresholds() {
 	for n := range i.plan.Periods {
 		s := &i.plan.Periods[n]
 		c := &i.plan.Checks[s.At]
-		if !i.counts() || s.Unlimited || c.Rule.Bans() {
+		thresholds := i.plan.Buckets[s.At].Notify
+		if thresholds == nil || !i.counts() || s.Unlimited || c.Rule.Bans() {
 			continue
 		}
-		for _, percent := range i.plan.Buckets[s.At].Notify {
-			i.watches = append(i.watches, watch{step: n, percent: percent, sent: markerOf(c, percent, c.Rule.Limit()), above: markerOf(c, percent, 0)})
+		// Under any action, a ban reports its count and changes nothing. As a shadow it refuses nothing either.
+		reader := marker{check: leaky.Check{Partition: c.Partition, Rule: withLimit(c.Rule, 0), PeekOnly: true, Shadow: true}}
+		for _, percent := range thresholds {
+			i.watches = append(i.watches, watch{step: n, percent: percent, sent: reader, above: reader})
+			w := &i.watches[len(i.watches)-1]
+			w.sent.check.Fingerprint = markOf(c.Fingerprint, percent, c.Rule.Limit())
+			w.above.check.Fingerprint = markOf(c.Fingerprint, percent, 0)
 		}
 	}
 }

@@ -83,10 +83,12 @@ func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
 		l.run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
 	}
 	l.run(ctx, p, txn.Options{}, b.txns...)
-	for _, item := range b.watched {
-		item.removeMarks()
+	if len(b.watched) > 0 {
+		for _, item := range b.watched {
+			item.removeMarks()
+		}
+		l.settleOverage(ctx, p, b.watched)
 	}
-	l.settleOverage(ctx, p, b.watched)
 	for _, item := range b.planned {
 		item.endPeriods()
 	}

@@ -41,7 +41,11 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 		d.Receipt = l.receipt(&item.txn, plan.Now)
 	}
 	for i := range outcomes {
-		item.listResult(i)
+		if c := &plan.Checks[i]; c.Shadow || item.Request.Known {
+			item.listAnnotated(i)
+		} else {
+			d.add(plan.Buckets[i].Name, c, &outcomes[i])
+		}
 	}
 	if plan.Forbidden {
 		d.Status, d.Reason = http.StatusForbidden, ReasonNoIdentity
@@ -70,11 +74,11 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 	}
 }
 
-// listResult adds the outcome at that index to the decision's results, if a node has answered. The answer to an API
+// listAnnotated is [Decision.add] for a check that refuses nothing, or that an operator asks about. The answer to an API
 // server's take leaves an unlimited plan out, as if the bucket did not apply.
-func (i *Item) listResult(at int) {
+func (i *Item) listAnnotated(at int) {
 	d, b, c, o := &i.Decision, i.plan.Buckets[at], &i.plan.Checks[at], &i.txn.Outcomes[at]
-	unlimited := c.Shadow && slices.ContainsFunc(i.plan.Periods, func(s policy.PeriodStep) bool { return s.At == at && s.Unlimited })
+	unlimited := slices.ContainsFunc(i.plan.Periods, func(s policy.PeriodStep) bool { return s.At == at && s.Unlimited })
 	hidden := unlimited && i.Takes() && !i.Request.Known
 	if hidden || !o.Answered() {
 		return
