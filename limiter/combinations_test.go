@@ -117,3 +117,18 @@ func TestChargeShowsTheDebtOfAnEarlierPolicy(t *testing.T) {
 		same(t, "charge", s.ask("posts", "acme", `"action":"charge"`), "4/4 until 01-01 03:00")
 	})
 }
+
+func TestShadowQuotaWithABlockCountsAllThatIsServed(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 4, period: month, report: true, enforce: false, block_for: 1m"))
+		for _, step := range [][2]string{
+			{`"cost":9`, "used 9, remaining 0, debt 5"},
+			{`"cost":3,"action":"charge","limits":{"posts":0}`, "used 12, remaining 0, debt 12"},
+			{`"cost":11,"action":"refund","limits":{"posts":0}`, "used 1, remaining 0, debt 1"},
+			{`"action":"peek"`, "used 1, remaining 3, debt 0"},
+		} {
+			r := s.decide("posts", "acme", step[0]).Results[0]
+			same(t, step[0], fmt.Sprintf("used %d, remaining %d, debt %d", r.Used, r.Remaining, r.Debt), step[1])
+		}
+	})
+}

@@ -99,10 +99,8 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 		return
 	}
 	if c.Block != nil {
-		if t.Action.Takes() && o.ShadowRefused && !t.Refused() {
-			due.add(*c, c.Cost)
-		}
-		o.Excess += (*due)[c.Fingerprint].Cost
+		due.add(*c, i.uncounted(c, o, (*due)[c.Fingerprint].Cost))
+		o.Recount((*due)[c.Fingerprint].Cost)
 		return
 	}
 
@@ -123,6 +121,20 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 	}
 	o.Remaining = max(c.Rule.Limit()-count, 0)
 	o.Excess = max(count-c.Rule.Limit(), 0)
+}
+
+// uncounted returns the units that a check which has kept its limit has failed to count: a served take that it would
+// have refused, or a correction under a ban. Earlier requests of the batch have left pending units.
+func (i *Item) uncounted(c *leaky.Check, o *txn.Outcome, pending int64) int64 {
+	switch action := i.txn.Action; {
+	case action.Takes() && o.ShadowRefused && !i.txn.Refused():
+		return c.Cost
+	case action == leaky.Charge && c.Rule.Bans():
+		return c.Cost
+	case action == leaky.Refund && c.Rule.Bans():
+		return -min(c.Cost, used(&c.Rule, o)+pending)
+	}
+	return 0
 }
 
 // hasTaken reports whether the request is a take whose units stay in the bucket with this outcome.

@@ -27,6 +27,15 @@ func (o *Outcome) Counted() (remaining int64, resetAfter time.Duration) {
 	return o.Remaining + o.withheld.units, o.ResetAfter - o.withheld.time
 }
 
+// Recount adds units to the count that the outcome of a period with a block shows. They may be negative.
+func (o *Outcome) Recount(units int64) {
+	o.setRemaining(o.Remaining + o.withheld.units - o.Excess - units)
+	if o.RetryAfter > 0 {
+		o.withheld.units = o.Remaining
+		o.Remaining = 0
+	}
+}
+
 // setAttempt says whether the peeks at the transactions' checks stand for their takes.
 func setAttempt(txns []*Txn, attempt bool) {
 	for _, t := range txns {
