@@ -5,9 +5,21 @@ import { $, children, mark, whole, write } from "./shared.js";
 import { dateOf } from "./values.js";
 
 // shareOf rounds down, so that only a full quota shows 100 %.
-export const shareOf = ({ used, limit }) => (limit > 0 ? `${whole.format(Math.floor((100 * used) / limit))}\u00a0%` : "banned");
+export function shareOf({ used, limit, unlimited }) {
+  if (unlimited) return "unlimited";
+  return limit > 0 ? `${whole.format(Math.floor((100 * used) / limit))}\u00a0%` : "banned";
+}
 
-export const countOf = ({ used, limit }) => `${whole.format(used)} of ${whole.format(limit)}`;
+// A window knows only its share: after a change of its limit, the same requests fill another number of units.
+const isShare = ({ kind, limit }) => kind === "window" && limit > 0;
+
+export function countOf(l) {
+  if (l.unlimited) return whole.format(l.used);
+  return `${isShare(l) ? shareOf(l) : whole.format(l.used)} of ${whole.format(l.limit)}`;
+}
+
+// useOf returns the count with its share.
+export const useOf = (l) => (isShare(l) ? countOf(l) : `${countOf(l)} (${shareOf(l)})`);
 
 // fill sets the length of the bar in a node.
 export function fill(node, { used, limit }) {
@@ -27,18 +39,20 @@ export function nameOf({ bucket, key }, { account, params = {} }) {
 const overrideOf = ({ name, until }) =>
   (name ? `the override ${name}` : "the override without a name") + (until ? `, until ${dateOf(until)}` : "");
 
-function sourceOf({ from, flag, base, override, extras }) {
+function sourceOf({ source: { from, flag, base, override, extras }, unlimited }) {
   const origins = {
     policy: "from the policy",
     flag: `from the plan ${flag}${override ? `, set by ${overrideOf(override)}` : ", as in its last request"}`,
     request: "as in its last request",
     override: override && `from ${overrideOf(override)}`,
   };
+  if (unlimited) return `Unlimited ${origins[from]}.`;
   const added = extras.map((extra) => `${whole.format(extra.extra)} more from ${overrideOf(extra)}`);
   return `${[`${whole.format(base)} ${origins[from]}`, ...added].join("; ")}.`;
 }
 
-function returnOf({ kind, limit, ends }) {
+function returnOf({ kind, limit, ends, unlimited }) {
+  if (unlimited) return `Counted until ${dateOf(ends)}.`;
   if (limit === 0) return "The limit 0 is a ban.";
   if (kind === "slots") return "A slot returns when its request ends.";
   if (!ends) return "";
@@ -61,8 +75,8 @@ export function showBars({ limits, incomplete }, subject) {
     ];
     const hedge = isLow ? "at least " : l.assumed ? "probably " : "";
     write(part("name"), nameOf(l, subject));
-    write(part("count"), l.unread ? `unknown, of ${whole.format(l.limit)}` : `${hedge}${countOf(l)} (${shareOf(l)})`);
-    write(part("source"), sourceOf(l.source));
+    write(part("count"), l.unread ? `unknown, of ${l.unlimited ? "no limit" : whole.format(l.limit)}` : hedge + useOf(l));
+    write(part("source"), sourceOf(l));
     write(part("returns"), returnOf(l));
     write(part("doubt"), doubts.filter(Boolean).join(" "));
     mark(node, "class", l.unread || l.assumed || isLow ? "unsure" : refuses(l) && "full");

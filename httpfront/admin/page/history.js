@@ -1,6 +1,6 @@
 // This part shows the past of a customer: the counts of the previous period, and who has changed what.
 
-import { countOf, nameOf, shareOf } from "./bars.js";
+import { nameOf, useOf } from "./bars.js";
 import { allBuckets } from "./limits.js";
 import { $, read, rows, whole, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
@@ -26,7 +26,8 @@ export async function readPast(subject) {
     isCustomer(subject) && ask("v1/history"),
     isReported(subject) && ask("v1/usage", { previous: true, limit: 200 }),
   ]);
-  const isShown = ({ key }) => Object.entries(subject.params ?? {}).every(([name, value]) => (key[`params.${name}`] ?? key[name]) === value);
+  const isShown = ({ key }) =>
+    Object.entries(subject.params ?? {}).every(([name, value]) => (key[`params.${name}`] ?? key[name]) === value);
   return { history, previous: previous && { ...previous, usage: previous.answer?.usage.filter(isShown) ?? [] } };
 }
 
@@ -43,7 +44,7 @@ function showHistory({ answer, problem }) {
 }
 
 function showPrevious({ answer, problem, usage }, subject) {
-  const row = (u) => [nameOf(u, subject), `${countOf(u)} (${shareOf(u)})`, dateOf(u.ends)];
+  const row = (u) => [nameOf(u, subject), useOf(u), dateOf(u.ends)];
   rows("previous", usage.map(row));
   $("previous").hidden = usage.length === 0;
   const doubt = answer?.incomplete.length ? `This list is incomplete: ${answer.incomplete.join("; ")}.` : "";
