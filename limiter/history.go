@@ -26,9 +26,24 @@ func (l *Limiter) openHistory() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), historyTimeout)
 		defer cancel()
 		if _, err := l.cluster.WriteRecords(ctx, batch); err != nil {
-			l.log.Warn("a change is missing from the history, and only the log has it", "error", err.Error())
+			l.warnOfHistory(err)
 		}
 	})
+}
+
+func (l *Limiter) warnOfHistory(err error) {
+	l.log.Warn("a change is missing from the history, and only the log has it", "error", err.Error())
+}
+
+// historyRecords returns the records of changes to overrides, or none if they do not fit. A full history must not
+// prevent the change.
+func (l *Limiter) historyRecords(changes ...audit.Change) []records.Record {
+	batch := l.history.Records(changes...)
+	if err := l.cluster.Records().Check(batch); err != nil {
+		l.warnOfHistory(err)
+		return nil
+	}
+	return batch
 }
 
 // overrideChange describes how one override replaces another. One of them may be nil.
@@ -77,7 +92,7 @@ func (l *Limiter) historyOfSet(ctx context.Context, by string, list []Override) 
 			changes = append(changes, l.overrideChange(origin, before, o))
 		}
 	}
-	return l.history.Records(changes...)
+	return l.historyRecords(changes...)
 }
 
 // historyOfRemoval returns the history for an override that is about to be removed.
@@ -88,7 +103,7 @@ func (l *Limiter) historyOfRemoval(ctx context.Context, by string, s Subject, na
 	}
 	origin := audit.OriginOf(ctx)
 	origin.By = by
-	return l.history.Records(l.overrideChange(origin, before, nil))
+	return l.historyRecords(l.overrideChange(origin, before, nil))
 }
 
 // findOverride returns an override in force, or nil.

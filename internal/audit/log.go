@@ -132,10 +132,9 @@ func (l *Log) Records(changes ...Change) []records.Record {
 	return batch
 }
 
-// drop returns a record that has long expired. Unlike a removal it leaves no marker, which would defeat the bound. A node
-// that was away may bring the change back, and a later write drops it again.
+// drop returns the removal of a record. A node that was away may bring a change back, and a later write drops it again.
 func drop(key string) records.Record {
-	return records.Record{Table: records.History, Key: key, Expires: time.Unix(1, 0)}
+	return records.Record{Table: records.History, Key: key, Removed: true}
 }
 
 func shorten(text string) string {

@@ -54,8 +54,11 @@ func (n *node) lists(customer uint64, want ...string) {
 	}
 }
 
+// holds checks the size of the table a minute later.
 func (n *node) holds(changes int) {
 	n.t.Helper()
+	n.clock = n.clock.Add(time.Minute)
+	n.set.Sweep()
 	if size := n.set.Size(records.History); size.Records != changes || size.Markers != 0 {
 		n.t.Errorf("the table has %+v, want %d records and no marker", size, changes)
 	}
@@ -81,7 +84,6 @@ func TestChangesEndAfterMaxAge(t *testing.T) {
 	n.lists(1, "new", "old")
 	n.clock = n.clock.Add(time.Microsecond)
 	n.lists(1, "new")
-	n.set.Sweep()
 	n.holds(1)
 }
 
@@ -110,6 +112,7 @@ func TestImportsDisplaceOnlyImports(t *testing.T) {
 	away.pull(n)
 	n.holds(11)
 	n.add(11, Import, "row")
+	n.pull(away) // which has not got the write yet
 	n.holds(10)
 	n.lists(10)
 	n.lists(9)

@@ -63,6 +63,10 @@ const (
 // Retention is how long the set keeps a marker: a year, and some time for clocks that differ.
 const Retention = 400 * 24 * time.Hour
 
+// historyRetention is how long the set keeps a marker of the [History]. It must outlast the pushes and pulls that are under
+// way. A longer one would defeat the history's bound, and a change that comes back later does no harm.
+const historyRetention = time.Minute
+
 var (
 	// ErrFull means that a write would take a table beyond [MaxRecords] or [MaxBytes].
 	ErrFull = errors.New("the table is full")

@@ -120,9 +120,14 @@ func (s *Set) stamp(r Record, now time.Time, by uint64) Entry {
 	}
 	r.Change = lww.Change{At: now.UnixNano(), By: by}.After(old.Change, latest)
 	if r.Removed {
-		r.Value, r.Expires = "", time.Time{}
-		if r.Table.stored() == Names {
+		r.Value = ""
+		switch r.Table {
+		case Overrides:
+			r.Expires = time.Time{}
+		case Names:
 			r.Expires = old.Expires // the marker need not outlast the name
+		case History:
+			r.Expires = now.Add(historyRetention)
 		}
 	}
 	return encode(&r)
