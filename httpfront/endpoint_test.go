@@ -55,6 +55,8 @@ var served = []string{
 	"POST /v1/forget admin admin",
 	"POST /v1/dismiss admin admin",
 	"POST /v1/purge admin admin",
+	"GET /v1/backup admin admin",
+	"POST /v1/restore admin admin",
 	"GET /v1/routes admin admin",
 	"GET /v1/blocks admin admin",
 	"POST /v1/block admin admin",

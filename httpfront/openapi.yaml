@@ -960,6 +960,89 @@ paths:
         '431': {$ref: '#/components/responses/LongHeaders'}
         '503': {$ref: '#/components/responses/Unavailable'}
 
+  /v1/backup:
+    servers: [*admin]
+    get:
+      operationId: getBackup
+      tags: [Cluster]
+      summary: A backup of the whole cluster
+      description: |-
+        Streams the counts, blocks, calendars and records of all members. The end of the file says whether the backup is complete;
+        `weir backup` and `POST /v1/restore` read it. After an error the node breaks the connection.
+      parameters:
+        - {name: by, in: query, description: The author. By default the address of the client., schema: {type: string, maxLength: 64}}
+      responses:
+        '200':
+          description: The file.
+          content: {application/octet-stream: {schema: {type: string, format: binary}}}
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
+  /v1/restore:
+    servers: [*admin]
+    post:
+      operationId: restoreBackup
+      tags: [Cluster]
+      summary: Check a backup, or restore it
+      description: |-
+        Send the file twice. Without `confirm`, the cluster checks all of it and changes nothing. With `confirm`, it merges the file
+        as it arrives: it adds what it lacks, and undoes no later change. So the call can be repeated after an error.
+      parameters:
+        - {name: confirm, in: query, description: The `id` in the answer to the check., schema: {type: string}}
+        - {name: by, in: query, description: The author. By default the address of the client., schema: {type: string, maxLength: 64}}
+      requestBody:
+        required: true
+        content: {application/octet-stream: {schema: {type: string, format: binary}}}
+      responses:
+        '200':
+          description: The backup can be restored, or is restored.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, created, restored, contents, incomplete, warnings]
+                properties:
+                  id: {description: Identifies the backup., type: string}
+                  created: {description: When the backup began., type: string, format: date-time}
+                  restored: {description: '`false` after a check.', type: boolean}
+                  contents:
+                    description: What becomes of each kind of content. All but `merged` is skipped.
+                    type: array
+                    items:
+                      type: object
+                      required: [kind, merged, present, newer, expired]
+                      properties:
+                        kind: {description: '`buckets`, `blocks`, or a table of records, such as `overrides`.', type: string}
+                        merged: {description: The cluster lacked them or had an older state., type: integer, minimum: 0}
+                        present: {description: The cluster has them already., type: integer, minimum: 0}
+                        newer: {description: The cluster has changed or removed them since., type: integer, minimum: 0}
+                        expired: {description: They have ended., type: integer, minimum: 0}
+                  incomplete: {description: Why something is missing or not saved. Empty if nothing is., type: array, items: {type: string}}
+                  warnings: {description: Counts that may not apply or add up., type: array, items: {type: string}}
+              example:
+                id: 4X2VDYJQFWFWBXTC4XMHZA5QM5
+                created: '2026-01-10T03:00:00Z'
+                restored: true
+                contents: [{kind: buckets, merged: 5103, present: 0, newer: 0, expired: 12}]
+                incomplete: []
+                warnings: []
+        '400': {$ref: '#/components/responses/BadRequest'}
+        '401': {$ref: '#/components/responses/Unauthorized'}
+        '403': {$ref: '#/components/responses/Forbidden'}
+        '409':
+          description: |-
+            The file is intact, but the cluster refuses it: it has another hash key, a member runs an earlier release, the counts
+            would not add up, or `confirm` names another backup.
+          content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+        '415':
+          description: The body is not `application/octet-stream`.
+          content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+        '431': {$ref: '#/components/responses/LongHeaders'}
+        '503': {$ref: '#/components/responses/Unavailable'}
+
   /v1/purge:
     servers: [*admin]
     post:

@@ -149,6 +149,10 @@ func (s *sightings) ask() {
 			for range 3 {
 				s.add(e.Method, e.Path, n.sendAs("GET", address+"/v1/forward-auth/plain", "", "Authorization", asAdmin, "X-Forwarded-For", "192.0.2.2"))
 			}
+		case "/v1/restore":
+			checked, refused := n.restores("Authorization", asAdmin)
+			s.add(e.Method, e.Path, checked)
+			s.add(e.Method, e.Path, refused)
 		case "/v1/policy":
 			for _, headers := range [][]string{{"Range", "bytes=0-3"}, {"Range", "bytes=9999-"}, {"If-None-Match", "*"}, {"If-Match", `"another"`}} {
 				send(e, address, "", append(headers, "Authorization", asAdmin)...)

@@ -32,6 +32,9 @@ type commandLine struct {
 	History  ask.History  `cmd:"" help:"Show who has changed a customer, and why." group:"Customers:"`
 	Usage    ask.Usage    `cmd:"" help:"List how much of their quotas customers have used." group:"Customers:"`
 
+	Backup  ask.Backup  `cmd:"" help:"Write the counts and records of a cluster to a file." group:"Backups:"`
+	Restore ask.Restore `cmd:"" help:"Merge such a file into a cluster." group:"Backups:"`
+
 	Ready   ask.Ready    `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
 	Policy  policyCmd    `cmd:"" help:"Work with policy files." group:"Other commands:"`
 	Replay  replayFlags  `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`

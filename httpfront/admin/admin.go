@@ -107,6 +107,8 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		post("/v1/forget", a.forget),
 		post("/v1/dismiss", a.dismiss),
 		post("/v1/purge", a.purge),
+		raw("/v1/backup", server.RoleAdmin, a.writeBackup),
+		{Method: http.MethodPost, Path: "/v1/restore", Listener: server.OnAdmin, Role: server.RoleAdmin, Raw: http.HandlerFunc(a.restoreBackup)},
 		support(get("/v1/routes", server.RoleAdmin, a.listRoutes)),
 		get("/rlconfig", server.RoleAdmin, a.listDomains),
 		raw("/metrics", server.RoleMetrics, a.metricsHandler().ServeHTTP),

@@ -125,7 +125,9 @@ func (d *Document) operation(method, path string, item map[string]any) (*Operati
 	}
 	here := pointer("paths", path, method)
 	var err error
-	if _, body := d.resolve(here + "/requestBody"); body["required"] == true { // the server ignores other bodies
+	_, body := d.resolve(here + "/requestBody")
+	content, _ := body["content"].(map[string]any)
+	if body["required"] == true && content["application/octet-stream"] == nil { // the server ignores optional bodies, and bytes have no schema
 		if o.request, err = d.compile(here + "/requestBody/content/application~1json/schema"); err != nil {
 			return nil, err
 		}

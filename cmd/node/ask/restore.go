@@ -1,0 +1,131 @@
+package ask
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/internal/backup"
+	"weir/internal/english"
+)
+
+// Restore merges a backup into a cluster.
+type Restore struct {
+	File   string `arg:"" help:"File of weir backup, or - for standard input."`
+	DryRun bool   `help:"Only check the file, and count what would change." env:"-"`
+	Author
+	AdminPort
+}
+
+// Help implements kong.HelpProvider.
+func (*Restore) Help() string {
+	return `Adds what the cluster lacks, and never undoes a later change. The cluster needs the hash key of the old one. It may have any size, and may be counting already. The cluster checks the whole file before anything changes. Repeating a restore is harmless.
+
+Exit status: 0, or 1 if the restore is incomplete, or 2 after an error.
+
+Examples:
+
+	weir restore weir.backup --dry-run
+	weir restore weir.backup`
+}
+
+// Run checks and restores the backup, and reports whether that is complete. stderr gets the progress.
+func (r *Restore) Run(stdout, stderr io.Writer) (complete bool, err error) {
+	file, release, err := openTwice(r.File)
+	if err != nil {
+		return false, fileError(r.File, err)
+	}
+	defer release()
+	if _, _, err := backup.Verify(fromStart(file), nil); err != nil {
+		return false, fmt.Errorf("%w; nothing has changed", fileError(r.File, err))
+	}
+	report, err := r.upload(file, "Checking", nil, stderr)
+	if err != nil {
+		return false, fmt.Errorf("%w; nothing has changed", err)
+	}
+	if !r.DryRun {
+		if report, err = r.upload(file, "Restoring", url.Values{"confirm": {report.ID}}, stderr); err != nil {
+			return false, fmt.Errorf("%w; a part may be restored, and repeating the command is harmless", err)
+		}
+	}
+	line, _ := json.Marshal(&report) // it cannot fail
+	err = r.print(stdout, describeRestore(&report), printable(string(line))+"\n")
+	printCauses(stderr, "restore", report.Warnings, report.Incomplete)
+	return len(report.Incomplete) == 0, err
+}
+
+// upload sends the whole file.
+func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values, stderr io.Writer) (report backup.Report, err error) {
+	var sent int64
+	shown := progress{to: stderr}
+	body := watchedReader{fromStart(file), func(n int) {
+		shown.show(func() string {
+			return fmt.Sprintf("%s: %d%% of %s", doing, 100*sent/file.Size(), byteSize(file.Size()))
+		})
+		sent += int64(n)
+	}}
+	err = r.stream(r.sign("/v1/restore", query), body, func(answer io.Reader) error {
+		if json.UnmarshalRead(io.LimitReader(answer, maxAnswer), &report) != nil || report.ID == "" {
+			return errors.New("this is not the admin listener of a node")
+		}
+		return nil
+	})
+	return report, err
+}
+
+func fromStart(file *io.SectionReader) io.Reader { return io.NewSectionReader(file, 0, file.Size()) }
+
+// openTwice opens a file that can be read more than once. It copies a pipe to a temporary file.
+func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
+	in, closeIn := os.Stdin, func() {}
+	if path != "-" {
+		if in, err = os.Open(path); err != nil {
+			return nil, nil, err
+		}
+		closeIn = func() { in.Close() }
+	}
+	if info, err := in.Stat(); err == nil && (info.Mode().IsRegular() || info.IsDir()) {
+		return io.NewSectionReader(in, 0, info.Size()), closeIn, nil
+	}
+	defer closeIn()
+	spool, err := os.CreateTemp("", "weir-restore-")
+	if err != nil {
+		return nil, nil, fmt.Errorf("a pipe needs a temporary file (%v); set TMPDIR, or name a file", err)
+	}
+	remove := removeAtExit(spool.Name())
+	release = func() {
+		spool.Close()
+		remove()
+	}
+	size, err := io.Copy(spool, in)
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return io.NewSectionReader(spool, 0, size), release, nil
+}
+
+func describeRestore(r *backup.Report) string {
+	var text strings.Builder
+	if r.Restored {
+		fmt.Fprintf(&text, "Restored the backup of %s\n", minute(r.Created))
+	} else {
+		fmt.Fprintf(&text, "The backup of %s can be restored. Nothing has changed\n", minute(r.Created))
+	}
+	t := &table{numbers: []bool{false, true, true, true, true}}
+	t.add("", "MERGED", "ALREADY HERE", "NEWER HERE", "EXPIRED")
+	for _, o := range r.Contents {
+		row := []string{printable(o.Kind)}
+		for _, n := range []int{o.Merged, o.Present, o.Newer, o.Expired} {
+			row = append(row, english.Number(int64(n)))
+		}
+		t.add(row...)
+	}
+	t.write(&text)
+	return text.String()
+}

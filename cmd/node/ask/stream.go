@@ -1,0 +1,124 @@
+package ask
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"weir/internal/backup"
+)
+
+// streamTimeout is the least time for which a node may pause during a backup or a restore.
+const streamTimeout = time.Minute
+
+// stream sends a request to the admin port, with GET if body is nil, and passes the body of the answer to read.
+// The call may take any time, as long as bytes keep flowing.
+func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) error) error {
+	node, err := p.locate(p.Admin)
+	if err != nil {
+		return err
+	}
+	client, err := p.client(node)
+	if err != nil {
+		return err
+	}
+	client.Timeout = 0
+	patience := max(p.Timeout, streamTimeout)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	idle := time.AfterFunc(patience, cancel)
+	defer idle.Stop()
+	flowing := func(int) { idle.Reset(patience) }
+
+	method := http.MethodGet
+	if body != nil {
+		method, body = http.MethodPost, watchedReader{body, flowing}
+	}
+	path, query, _ := strings.Cut(path, "?")
+	target := node.JoinPath(path)
+	target.RawQuery = query
+	req, err := http.NewRequestWithContext(ctx, method, target.String(), body)
+	if err != nil {
+		return err
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", backup.MediaType)
+		req.Header.Set("Expect", "100-continue") // otherwise a refusal could get lost in the upload
+		client.Transport.(*http.Transport).ExpectContinueTimeout = time.Second
+	}
+	if p.TokenFile != "" {
+		token, err := readToken(p.TokenFile, []string{"admin"})
+		if err != nil {
+			return err
+		}
+		req.Header.Set("Authorization", "Bearer "+token)
+	}
+
+	resp, err := client.Do(req)
+	if err == nil && resp.StatusCode == http.StatusOK {
+		defer resp.Body.Close()
+		if err = read(watchedReader{resp.Body, flowing}); err == nil {
+			return nil
+		}
+	} else if _, err = p.receive(resp, err); resp == nil {
+		err = p.explain(err, node)
+	}
+	switch {
+	case ctx.Err() != nil:
+		err = fmt.Errorf("no progress within %s", patience)
+	case err == errNotFound:
+		err = errors.New("this node runs an earlier release, which has no backup and restore, or this is not its admin port")
+	}
+	return fmt.Errorf("%s: %s", node.Redacted(), printable(err.Error()))
+}
+
+// watchedReader reports the size of each read.
+type watchedReader struct {
+	from io.Reader
+	read func(n int)
+}
+
+func (r watchedReader) Read(b []byte) (int, error) {
+	n, err := r.from.Read(b)
+	r.read(n)
+	return n, err
+}
+
+// progressEvery is the time between two lines of progress.
+const progressEvery = 2 * time.Second
+
+// progress prints how far a command has come. Whole lines suit terminals and the logs of jobs alike.
+type progress struct {
+	to   io.Writer
+	next time.Time
+}
+
+// show prints the first line at once, and then one every few seconds.
+func (p *progress) show(line func() string) {
+	if now := time.Now(); !now.Before(p.next) {
+		p.next = now.Add(progressEvery)
+		fmt.Fprintln(p.to, line())
+	}
+}
+
+// byteSize returns a size such as 12.3 MB.
+func byteSize(bytes int64) string {
+	if bytes < 1e6 {
+		return fmt.Sprintf("%d kB", (bytes+999)/1000)
+	}
+	return fmt.Sprintf("%.1f MB", float64(bytes)/1e6)
+}
+
+// printCauses prints warnings, and why a backup or a restore is incomplete.
+func printCauses(stderr io.Writer, what string, warnings, incomplete []string) {
+	for _, warning := range warnings {
+		fmt.Fprintln(stderr, "weir: warning:", printable(warning))
+	}
+	for _, cause := range incomplete {
+		fmt.Fprintf(stderr, "weir: the %s is incomplete: %s\n", what, printable(cause))
+	}
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"time"
+
+	"weir/httpfront/server"
+	"weir/internal/backup"
+)
+
+// streamTimeout is how long a client may pause while it reads or sends a backup. The whole may take any time.
+const streamTimeout = time.Minute
+
+// writeBackup serves GET /v1/backup.
+func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
+	call := server.RequestOf(r)
+	if p := a.streamProblem(call, "by"); p != nil {
+		writeAnswer(w, p.Answer())
+		return
+	}
+	w.Header().Set("Content-Type", backup.MediaType)
+	if r.Method == http.MethodHead {
+		return
+	}
+	stream := stream{w, http.NewResponseController(w), r.Body}
+	_ = stream.control.SetReadDeadline(time.Time{}) // otherwise it would end the request's context
+	p := a.Limiter.Policy()
+	end, err := a.Cluster.WriteBackup(r.Context(), stream, backup.Source{
+		Policy:     p.Hash(),
+		Note:       p.EncodeWindows(0),
+		Incomplete: func() []string { return a.losses(r.Context()) },
+	})
+	if err != nil {
+		a.Log.Info("a backup has ended early", "by", call.Author(), "error", err)
+		panic(http.ErrAbortHandler) // so that no client takes the stream for whole
+	}
+	a.Log.Info("a backup is written, as an operator asked", "complete", len(end.Incomplete) == 0, "by", call.Author())
+}
+
+// restoreBackup serves POST /v1/restore. Without the parameter confirm it only checks the backup.
+func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
+	call := server.RequestOf(r)
+	if p := a.streamProblem(call, "confirm", "by"); p != nil {
+		writeAnswer(w, p.Answer())
+		return
+	}
+	stream := stream{w, http.NewResponseController(w), r.Body}
+	target := backup.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
+	report, err := a.Cluster.RestoreBackup(r.Context(), stream, target)
+	result := answer(report)
+	if err != nil {
+		result = refuseRestore(err).Answer()
+		_, _ = io.Copy(io.Discard, stream) // a client that is still sending would miss the answer
+	}
+	switch {
+	case target.Confirm == "":
+	case err != nil:
+		a.Log.Info("a restore has ended early", "by", call.Author(), "error", err)
+	default:
+		a.Log.Info("a backup is restored, as an operator asked", "created", report.Created, "complete", len(report.Incomplete) == 0, "by", call.Author())
+	}
+	_ = stream.control.SetWriteDeadline(time.Now().Add(streamTimeout))
+	writeAnswer(w, result)
+}
+
+// streamProblem returns why the node refuses a backup or a restore before it begins, or nil.
+func (a *Admin) streamProblem(call *server.Request, parameters ...string) *server.Problem {
+	if !a.Ready() {
+		return server.NotReady()
+	}
+	return call.CheckQuery(parameters...)
+}
+
+func refuseRestore(err error) *server.Problem {
+	p := &server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}
+	if _, damaged := errors.AsType[backup.FileError](err); damaged {
+		p.Status = http.StatusBadRequest
+	}
+	if _, refused := errors.AsType[backup.Conflict](err); refused {
+		p.Status = http.StatusConflict
+	}
+	return p
+}
+
+// stream gives each read and write of a call a deadline of its own, in place of the server's for the whole call.
+// If a deadline cannot be set, the read or write fails too.
+type stream struct {
+	answer  io.Writer
+	control *http.ResponseController
+	body    io.Reader
+}
+
+func (s stream) Read(b []byte) (int, error) {
+	_ = s.control.SetReadDeadline(time.Now().Add(streamTimeout))
+	n, err := s.body.Read(b)
+	if err == io.EOF {
+		_ = s.control.SetReadDeadline(time.Time{}) // otherwise it would end the request's context
+	}
+	return n, err
+}
+
+func (s stream) Write(b []byte) (int, error) {
+	_ = s.control.SetWriteDeadline(time.Now().Add(streamTimeout))
+	return s.answer.Write(b)
+}
+
+// writeAnswer writes the answer of a raw handler.
+func writeAnswer(w http.ResponseWriter, a server.Answer) {
+	w.Header().Set("Content-Type", a.ContentType)
+	w.Header().Set("Content-Length", strconv.Itoa(len(a.Body)))
+	for _, h := range a.Headers {
+		w.Header().Add(h.Name, h.Value)
+	}
+	w.WriteHeader(a.Status)
+	_, _ = w.Write(a.Body) // an error means that the client has left
+}
