@@ -24,10 +24,14 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run executes one command and returns its exit status. An error takes exactly one line.
+// run executes one command and returns its exit status. Each error takes exactly one line.
 func run(args []string, stdout, stderr io.Writer) int {
 	status, err := execute(args, stdout, stderr)
-	if err != nil {
+	if list, ok := err.(interface{ Lines() []string }); ok {
+		for _, line := range list.Lines() {
+			fmt.Fprintln(stderr, "weir:", line)
+		}
+	} else if err != nil {
 		fmt.Fprintln(stderr, "weir:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	return status

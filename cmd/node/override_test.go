@@ -108,8 +108,7 @@ func TestExportOfOverridesCanBeImported(t *testing.T) {
 	const export = `account,params.org,name,flags,limits.monthly,limits.user,extra.monthly,billing_day,zone,blocked,until,reason,by,at
 '007,,,,,0,,,,,,,anna,2026-01-01T00:00:00Z
 '123456789012345000,,,,,9,,,,,,,anna,2026-01-01T00:00:00Z
-,'=1+1,'@x,(none),,,,,,,,"'-a,""b""
-c",anna,2026-01-01T00:00:00Z
+,'=1+1,'@x,(none),,,,,,,,"'-a,""b""\u000ac",anna,2026-01-01T00:00:00Z
 ,müller,z,PRO,20000,,,15,Europe/Berlin,,,,anna,2026-01-01T00:00:00Z
 ,müller,a,,,,10000,,,,2027-01-04T00:00:00.5Z,,anna,2026-01-01T00:00:00Z
 ,müller,block,,,,,,,yes,2026-01-02T00:00:00Z,,anna,2026-01-01T00:00:00Z
@@ -135,7 +134,8 @@ func TestInvalidImportNamesItsLineAndChangesNothing(t *testing.T) {
 	}
 	c := startWithCustomers(t)
 	for file, want := range map[string]string{
-		"org,limit\nacme,5":          "line 1: no header has a column account or params.NAME; begin the file with a line such as params.org,flags,limits.monthly",
+		"org,limit\nacme,5": "line 1: no header has a column account or params.NAME; begin the file with a line such as params.org,flags,limits.monthly, " +
+			"or name the column as in --column 'Customer ID=params.org'",
 		"account,biling day":         `line 1: unknown column "biling day"; did you mean billing_day?`,
 		"account,flags,Flag":         `line 1: the column "Flag" is there twice`,
 		"account,limits.usr\n\n1,1":  `line 3: limits.usr: unknown bucket "usr"; did you mean "user"?`,

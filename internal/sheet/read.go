@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -102,12 +101,12 @@ func lineOf(data []byte, c rune) int {
 func (r *Reader) DecimalComma() bool { return r.csv.Comma == ';' }
 
 // Next returns the next row that has a value, with a cell for each column, and its line. At the end the
-// error is io.EOF. Other errors name their line.
+// error is io.EOF. Other errors name their line, and Next can go on after them.
 func (r *Reader) Next() (row []Cell, line int, err error) {
 	for {
 		cells, err := r.csv.Read()
 		if wrong, ok := errors.AsType[*csv.ParseError](err); ok {
-			return nil, 0, fmt.Errorf(`line %d: a quote is unmatched; put the whole cell in quotes, and write "" for each quote in it`, r.HeaderLine+wrong.StartLine)
+			return nil, r.HeaderLine + wrong.StartLine, fmt.Errorf(`line %d: a quote is unmatched; put the whole cell in quotes, and write "" for each quote in it`, r.HeaderLine+wrong.StartLine)
 		}
 		if err != nil {
 			return nil, 0, io.EOF
@@ -115,7 +114,7 @@ func (r *Reader) Next() (row []Cell, line int, err error) {
 		line, _ = r.csv.FieldPos(0)
 		line += r.HeaderLine
 		if row, err = r.row(cells); err != nil {
-			return nil, 0, fmt.Errorf("line %d: %w", line, err)
+			return nil, line, fmt.Errorf("line %d: %w", line, err)
 		}
 		if slices.ContainsFunc(row, func(c Cell) bool { return !c.IsEmpty() }) {
 			return row, line, nil
@@ -147,34 +146,13 @@ func (c Cell) IsEmpty() bool { return strings.TrimSpace(string(c)) == "" }
 
 // Text returns the cell without surrounding space. It undoes [Text], and the form ="007" of other programs.
 func (c Cell) Text() string {
-	if isGuarded(string(c)) {
-		return string(c[len(guard):])
+	s := unguardFormulas(string(c))
+	if isGuarded(s) {
+		return s[len(guard):]
 	}
-	s := strings.TrimSpace(string(c))
+	s = strings.TrimSpace(s)
 	if len(s) > 2 && strings.HasPrefix(s, `="`) && strings.HasSuffix(s, `"`) {
 		return s[2 : len(s)-1]
 	}
 	return s
-}
-
-// rewritten matches what a spreadsheet makes of a numeric ID, and its error values.
-var rewritten = regexp.MustCompile(`^(\d([.,]\d+)?[eE]\+\d+|\d+[.,]0+|\d{1,3}(,\d{3})+|#(NAME\?|REF!|VALUE!|N/A|DIV/0!|NUM!|#+))$`)
-
-// ID is like [Cell.Text], but refuses a cell that seems to have lost its identifier.
-func (c Cell) ID() (string, error) {
-	switch s := strings.TrimSpace(string(c)); {
-	case isTotal(s):
-		return "", fmt.Errorf("%q looks like a row of sums; delete the row, or write '%[1]s if that is the name", s)
-	case s != "" && s[0] <= '9' && rewritten.MatchString(s):
-		return "", fmt.Errorf("%q looks like an ID that a spreadsheet has rewritten; format the column as text and enter the IDs again, or write '%[1]s if that is the ID", s)
-	}
-	return c.Text(), nil
-}
-
-// Rounded reports whether the cell is a number with more than the 15 digits that spreadsheets keep, and
-// if so, whether all further digits are 0.
-func (c Cell) Rounded() (long, rounded bool) {
-	const kept = 15
-	long = len(c) > kept && isDigits(string(c))
-	return long, long && strings.Trim(string(c[kept:]), "0") == ""
 }

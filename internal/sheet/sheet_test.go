@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	_ "time/tzdata"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -77,8 +78,8 @@ func TestTextGuardsWhatSpreadsheetsChange(t *testing.T) {
 }
 
 func TestIDRefusesRewrittenCells(t *testing.T) {
-	for _, c := range []Cell{"1.2E+17", "1,23457E+17", "1001.0", "1,001", "#NAME?", "Total"} {
-		if id, err := c.ID(); err == nil {
+	for _, c := range []Cell{"1.2E+17", "1,23457E+17", "1001.0", "1,001", "1.001", "12.345.678", "#NAME?", "Total"} {
+		if id, err := c.ID(true); err == nil {
 			t.Errorf("%q is the ID %q", c, id)
 		}
 	}
@@ -106,6 +107,9 @@ func TestParseTime(t *testing.T) {
 	for text, want := range map[string]string{
 		"2027-01-04":                "2027-01-03T23:00:00Z",
 		"04.01.2027":                "2027-01-03T23:00:00Z",
+		"04.01.27":                  "2027-01-03T23:00:00Z",
+		"31.12.27 9:00":             "2027-12-31T08:00:00Z",
+		"14/01/27":                  "2027-01-13T23:00:00Z",
 		"4-Jan-27":                  "2027-01-03T23:00:00Z",
 		"2027-01-04 9:00":           "2027-01-04T08:00:00Z",
 		"2027-01-04 09:00:00 UTC":   "2027-01-04T09:00:00Z",
@@ -118,7 +122,7 @@ func TestParseTime(t *testing.T) {
 		"2027-02-30":                `"2027-02-30" is not a date; write for example 2027-01-04, or 2027-01-04T09:00:00+01:00`,
 		"46391":                     `"46391" is not a date; write for example 2027-01-04, or 2027-01-04T09:00:00+01:00`,
 	} {
-		at, err := ParseTime(text, time.FixedZone("", 3600))
+		at, err := ParseTime(text, time.FixedZone("", 3600), 0)
 		got := at.UTC().Format(time.RFC3339)
 		if err != nil {
 			got = err.Error()
@@ -129,21 +133,87 @@ func TestParseTime(t *testing.T) {
 	}
 }
 
+func TestOtherDatesOfAFileDecideTheOrder(t *testing.T) {
+	for _, c := range []struct {
+		text   string
+		others []string
+		want   string
+	}{
+		{"04/02/2027", []string{"15/01/2027"}, "2027-02-04"},
+		{"04/02/2027", []string{"1/15/27", "2027-01-20"}, "2027-04-02"},
+		{"28/01/27", []string{"15/01/27"}, "2027-01-28"},
+		{"28/01/27", []string{"1/15/27"}, `"28/01/27" has no clear year; write a date as in 2027-01-04`},
+		{"04/02/2027", []string{"15/01/2027", "1/15/2027"}, `"04/02/2027" has two readings; write 2027-04-02 or 2027-02-04`},
+	} {
+		var shown Order
+		for _, other := range c.others {
+			shown |= OrderOf(other)
+		}
+		at, err := ParseTime(c.text, time.UTC, shown)
+		got := at.Format(time.DateOnly)
+		if err != nil {
+			got = err.Error()
+		}
+		if got != c.want {
+			t.Errorf("%s beside %s: %s, want %s", c.text, c.others, got, c.want)
+		}
+	}
+}
+
+func TestDateIsTheFirstInstantOfItsDay(t *testing.T) {
+	for input, want := range map[string]string{
+		"America/Santiago 2027-09-05":    "2027-09-05T01:00:00-03:00", // midnight is skipped
+		"America/Havana 2027-11-07":      "2027-11-07T00:00:00-04:00", // and repeated
+		"Europe/Berlin 2027-03-28 02:30": "2027-03-28T03:00:00+02:00",
+		"Europe/Berlin 2027-10-31 02:30": "2027-10-31T02:30:00+02:00",
+		"Europe/Berlin 2027-10-31 03:30": "2027-10-31T03:30:00+01:00",
+		"Pacific/Kiritimati 2027-01-04":  "2027-01-04T00:00:00+14:00",
+	} {
+		name, text, _ := strings.Cut(input, " ")
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if at, err := ParseTime(text, zone, 0); at.Format(time.RFC3339) != want || err != nil {
+			t.Errorf("%s: %s, %v; want %s", input, at, err, want)
+		}
+	}
+}
+
+func TestFormulaAfterASemicolonIsText(t *testing.T) {
+	for s, want := range map[string]string{"x;=1+1;": "x;'=1+1;", `x;"@A1`: `x;'"@A1`, "=a; -b": "'=a;' -b", "x;'=1": "x;''=1", "a;b": "a;b"} {
+		if got := Text(s); got != want {
+			t.Errorf("%q becomes %q, want %q", s, got, want)
+		}
+	}
+}
+
+func TestRepairedUndoesOnlyMisreadUTF8(t *testing.T) {
+	for c, want := range map[Cell]Cell{"MÃ¼ller": "Müller", "Ã\u0081lvaro": "Álvaro", "æ\u009d±äº¬": "東京", "Müller": "Müller", "SÃO": "SÃO", "'MÃ¼ller": "'MÃ¼ller", "東京": "東京"} {
+		if got, changed := c.Repaired(); got != want || changed != (c != want) {
+			t.Errorf("%q becomes %q, %t; want %q", c, got, changed, want)
+		}
+	}
+}
+
 // No input is a panic, and every name returns from a file as it was written.
 func FuzzSheet(f *testing.F) {
-	for _, s := range []string{"=1+1", "''007", "a;b,\"c\"", "1.2E+17", "org;n\na;10.000", "1/14/27", `="x"`, "' a"} {
+	for _, s := range []string{"=1+1", "''007", "a;b,\"c\"", "1.2E+17", "org;n\na;10.000", "1/14/27", `="x"`, "' a", "x;=1+1;", "x;'=1", "; -", "'MAR-1", "MÃ¼ller", "Summe", "1.001", "'x;=1"} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
 		readAll(s)
 		ParseAmount(s, false)
-		ParseTime(s, time.UTC)
+		ParseTime(s, time.UTC, 0)
 		if s == "" || !utf8.ValidString(s) || strings.ContainsAny(s, "\x00\r") {
 			return
 		}
 		var file strings.Builder
 		csv.NewWriter(&file).WriteAll([][]string{{"org", "n"}, {Text(s), "1"}})
-		id, err := Cell(Text(s)).ID()
+		if safe, err := Cell(SafeText(s)).ID(true); safe != s || err != nil {
+			t.Errorf("%q returns from a safe file as %q, %v", s, safe, err)
+		}
+		id, err := Cell(Text(s)).ID(false)
 		if got := readAll(file.String()); got != "2:"+s+"=1" || id != s || err != nil {
 			t.Errorf("%q returns as %q, and as the ID %q, %v", s, got, id, err)
 		}

@@ -4,27 +4,70 @@ package sheet
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+	"unicode"
 )
 
 // guard makes a spreadsheet keep a cell as text.
 const guard = "'"
+
+// ByteOrderMark tells a spreadsheet that a file is UTF-8. Scripts would take it for a part of the first column's name.
+const ByteOrderMark = "\ufeff"
 
 // Text returns the cell for a name or a note, to be written with encoding/csv. It puts an apostrophe before
 // what a spreadsheet would run as a formula, such as =1+1, or rewrite as a number or a date, such as 007.
 // [Cell.Text] removes it again.
 func Text(s string) string {
 	if isGuarded(s) || isFragile(s) {
-		return guard + s
+		s = guard + s
 	}
-	return s
+	return guardFormulas(s)
+}
+
+// SafeText is [Text] for a file that only spreadsheets and imports read. It guards all that a spreadsheet might change
+// in any language, such as MAR-1, true or $5.
+func SafeText(s string) string {
+	if isGuarded(s) || isFragile(s) || mayChange(s) {
+		s = guard + s
+	}
+	return guardFormulas(s)
 }
 
 // isGuarded reports whether s begins with an apostrophe that is not part of the text. That of
 // 's-Hertogenbosch is.
 func isGuarded(s string) bool {
 	rest := strings.TrimLeft(s, guard)
-	return rest != s && (isFragile(rest) || isDigits(rest))
+	return rest != s && (isFragile(rest) || mayChange(rest))
+}
+
+var truthValues = strings.Fields("true false wahr falsch vrai faux verdadero falso vero verdadeiro waar onwaar sant falskt prawda fałsz истина ложь")
+
+// mayChange reports whether a spreadsheet in some language may read s as a value, or an import may mistrust it.
+func mayChange(s string) bool {
+	if strings.ContainsFunc(s, unicode.IsDigit) || slices.Contains(truthValues, strings.ToLower(s)) {
+		return true
+	}
+	_, looksBroken := Cell(s).Repaired()
+	return looksBroken || Cell(s).MayBeTotal()
+}
+
+// innerFormula matches a formula after a semicolon, with the apostrophes before it. Where semicolons separate, a
+// spreadsheet begins a cell there, even inside quotes.
+var innerFormula = regexp.MustCompile(`;('*)([\s"]*[=+\-@＝＋－＠])`)
+
+func guardFormulas(s string) string {
+	if !strings.Contains(s, ";") {
+		return s
+	}
+	return innerFormula.ReplaceAllString(s, ";'$1$2")
+}
+
+func unguardFormulas(s string) string {
+	if !strings.Contains(s, ";'") {
+		return s
+	}
+	return innerFormula.ReplaceAllStringFunc(s, func(found string) string { return strings.Replace(found, ";'", ";", 1) })
 }
 
 // numeric matches what spreadsheets read as a number, a date or a time.

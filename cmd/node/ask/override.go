@@ -111,7 +111,7 @@ func (o *OverrideSet) request(subject override.Subject, now time.Time) (j *overr
 		zone := zoneOf(o.Zone)
 		until, ok := nextDay(o.Until, now.In(zone))
 		if !ok {
-			if until, err = sheet.ParseTime(o.Until, zone); err != nil {
+			if until, err = sheet.ParseTime(o.Until, zone, 0); err != nil {
 				return nil, fmt.Errorf("--until: %w", err)
 			}
 		}
@@ -151,7 +151,7 @@ func zoneOf(name string) *time.Location {
 // nextDay returns the start of tomorrow, or of the next weekday with that name.
 func nextDay(word string, now time.Time) (start time.Time, ok bool) {
 	for days := 1; days <= 7; days++ {
-		start = time.Date(now.Year(), now.Month(), now.Day()+days, 0, 0, 0, 0, now.Location())
+		start = sheet.InZone(time.Date(now.Year(), now.Month(), now.Day()+days, 0, 0, 0, 0, time.UTC), now.Location())
 		if name := start.Weekday().String(); strings.EqualFold(word, "tomorrow") || strings.EqualFold(word, name) || strings.EqualFold(word, name[:3]) {
 			return start, true
 		}
@@ -169,6 +169,10 @@ type overridesSet struct {
 	written
 	Overrides []override.JSON `json:"overrides,omitzero"`
 	Effect    *effect.Effect  `json:"effect,omitzero"`
+
+	// Of an import.
+	Ended    int      `json:"ended,omitzero"`
+	Warnings []string `json:"warnings,omitzero"`
 }
 
 func (s *overridesSet) isComplete() bool { return s.Capacity != nil }
@@ -176,7 +180,8 @@ func (s *overridesSet) isComplete() bool { return s.Capacity != nil }
 // OverrideList lists overrides.
 type OverrideList struct {
 	Customer
-	CSV bool `name:"csv" help:"Print CSV, which weir override import reads." env:"-"`
+	CSV         bool `name:"csv" help:"Print CSV, which weir override import reads." env:"-"`
+	Spreadsheet bool `help:"Print CSV that survives a spreadsheet: with a byte order mark, and an apostrophe before every name that it might change." env:"-"`
 	AdminPort
 }
 
@@ -196,6 +201,7 @@ func (o *OverrideList) Run(stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
+	o.CSV = o.CSV || o.Spreadsheet
 	if o.CSV && o.JSON {
 		return errors.New("--csv contradicts --json; give only one of them")
 	}
@@ -219,7 +225,7 @@ func (o *OverrideList) Run(stdout io.Writer) error {
 	}
 	switch {
 	case o.CSV:
-		return writeOverrides(stdout, all)
+		return writeOverrides(stdout, all, o.Spreadsheet)
 	case len(all) == 0 && subject.Value != "":
 		return o.print(stdout, "There is no "+describeOverride(subject, "")+"\n", lines.String())
 	case len(all) == 0:

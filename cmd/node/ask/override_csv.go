@@ -3,19 +3,15 @@ package ask
 import (
 	"cmp"
 	"encoding/csv"
-	"errors"
-	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
-	"unicode"
 
 	"weir/internal/override"
 	"weir/internal/sheet"
-	"weir/internal/spelling"
 )
 
 // column is a column of a CSV file of overrides. Its name is that of a field of the API.
@@ -45,19 +41,12 @@ func parseColumn(name string) (c column, ok bool) {
 
 func (c column) isSubject() bool { return c.field == "account" || c.field == "params" }
 
-// isHeader reports whether a line has two or more names, one of which is that of a subject.
-func isHeader(names []string) bool {
-	named, hasSubject := 0, false
-	for _, name := range names {
-		if c, ok := parseColumn(name); name != "" {
-			named, hasSubject = named+1, hasSubject || ok && c.isSubject()
-		}
-	}
-	return named >= 2 && hasSubject
-}
-
 // writeOverrides writes overrides as CSV, with a column for each param and bucket that they have.
-func writeOverrides(w io.Writer, list []override.JSON) error {
+func writeOverrides(w io.Writer, list []override.JSON, forSpreadsheet bool) error {
+	guard, err := cellWriter(w, forSpreadsheet)
+	if err != nil {
+		return err
+	}
 	columns := columnsOf(list)
 	out, row := csv.NewWriter(w), make([]string, len(columns))
 	for i, c := range columns {
@@ -66,7 +55,7 @@ func writeOverrides(w io.Writer, list []override.JSON) error {
 	_ = out.Write(row) // Error reports it
 	for n := range list {
 		for i, c := range columns {
-			row[i] = c.cell(&list[n])
+			row[i] = c.cell(&list[n], guard)
 		}
 		_ = out.Write(row)
 	}
@@ -105,7 +94,8 @@ func columnsOf(list []override.JSON) (columns []column) {
 }
 
 // cell returns the column's cell for an override.
-func (c column) cell(j *override.JSON) string {
+func (c column) cell(j *override.JSON, guard func(string) string) string {
+	text := func(s string) string { return guard(escape(s)) }
 	amount := func(amounts map[string]int64) string {
 		if n, ok := amounts[c.key]; ok {
 			return strconv.FormatInt(n, 10)
@@ -114,16 +104,16 @@ func (c column) cell(j *override.JSON) string {
 	}
 	switch c.field {
 	case "account":
-		return sheet.Text(j.Account)
+		return text(j.Account)
 	case "params":
-		return sheet.Text(j.Params[c.key])
+		return text(j.Params[c.key])
 	case "name":
-		return sheet.Text(j.Name)
+		return text(j.Name)
 	case "flags":
 		if j.Flags != nil && len(j.Flags) == 0 {
 			return noFlags
 		}
-		return sheet.Text(strings.Join(j.Flags, " "))
+		return text(strings.Join(j.Flags, " "))
 	case "limits":
 		return amount(j.Limits)
 	case "extra":
@@ -133,152 +123,55 @@ func (c column) cell(j *override.JSON) string {
 			return strconv.FormatInt(*j.BillingDay, 10)
 		}
 	case "zone":
-		return sheet.Text(j.Zone)
+		return text(j.Zone)
 	case "blocked":
 		if j.Blocked {
 			return "yes"
 		}
 	case "until":
-		return sheet.Text(j.Until)
+		return text(j.Until)
 	case "reason":
-		return sheet.Text(j.Reason)
+		return text(j.Reason)
 	case "by":
-		return sheet.Text(printable(j.By))
+		return text(j.By)
 	case "at":
-		return sheet.Text(j.At)
+		return text(j.At)
 	case "inert":
-		return sheet.Text(printable(strings.Join(j.Inert, "; ")))
+		return text(strings.Join(j.Inert, "; "))
 	}
 	return ""
 }
 
-// overrideReader reads the overrides of a CSV file.
-type overrideReader struct {
-	*sheet.Reader
-	columns []column
-	zones   map[string]*time.Location
-
-	longIDs, roundedIDs int // see [sheet.Cell.Rounded]
-	firstRounded        int // its line
+// escape writes the characters that printable escapes as \u000a, so that a row is one line. unescape undoes that.
+func escape(text string) string {
+	return printable(escapePattern.ReplaceAllStringFunc(text, func(found string) string {
+		if unescape(found) == found {
+			return found
+		}
+		return `\u005c` + found[1:] // it only looks like an escape
+	}))
 }
 
-func newOverrideReader(data []byte) (*overrideReader, error) {
-	rows, err := sheet.NewReader(data, isHeader)
-	if errors.Is(err, sheet.ErrNoHeader) {
-		return nil, errors.New("line 1: no header has a column account or params.NAME; begin the file with a line such as params.org,flags,limits.monthly")
-	} else if err != nil {
-		return nil, err
+var escapePattern = regexp.MustCompile(`\\u[0-9a-f]{4}`)
+
+func unescape(text string) string {
+	if !strings.Contains(text, `\u`) {
+		return text
 	}
-	r := &overrideReader{Reader: rows, zones: make(map[string]*time.Location)}
-	seen := make(map[column]bool)
-	for _, name := range rows.Header {
-		c, ok := parseColumn(name)
-		switch {
-		case name == "":
-		case !ok:
-			hint := "use account, params.NAME, name, flags, limits.BUCKET, extra.BUCKET, billing_day, zone, until, for or reason"
-			if meant := spelling.Closest(c.field, plainFields); meant != "" && c.key == "" {
-				hint = "did you mean " + meant + "?"
-			}
-			return nil, fmt.Errorf("line %d: unknown column %.64q; %s", rows.HeaderLine, name, hint)
-		case seen[c]:
-			return nil, fmt.Errorf("line %d: the column %.64q is there twice", rows.HeaderLine, name)
+	return escapePattern.ReplaceAllStringFunc(text, func(found string) string {
+		n, _ := strconv.ParseInt(found[2:], 16, 32) // the pattern has only digits
+		if c := rune(n); c == '\\' || isCommand(c) {
+			return string(c)
 		}
-		r.columns, seen[c] = append(r.columns, c), true
-	}
-	return r, nil
+		return found
+	})
 }
 
-// next returns the next override and its line, or io.EOF. It leaves most checks to the node.
-func (r *overrideReader) next() (j override.JSON, line int, err error) {
-	row, line, err := r.Next()
-	if err == io.EOF && r.longIDs > 0 && r.roundedIDs == r.longIDs {
-		err = fmt.Errorf("line %d: every long ID has zeros after its 15th digit, as if a spreadsheet had rounded it; "+
-			"format the column as text and enter the IDs again, or put ' before them if they are right", r.firstRounded)
+// cellWriter begins a CSV file, and returns the function that makes its cells of text.
+func cellWriter(w io.Writer, forSpreadsheet bool) (func(string) string, error) {
+	if !forSpreadsheet {
+		return sheet.Text, nil
 	}
-	if err != nil {
-		return j, 0, err
-	}
-	for i, c := range r.columns {
-		if row[i].IsEmpty() {
-			continue
-		}
-		if err := r.read(&j, c, row[i]); err != nil {
-			return j, 0, fmt.Errorf("line %d: %s: %w", line, c, err)
-		}
-		if long, rounded := row[i].Rounded(); long && c.isSubject() {
-			if r.longIDs++; rounded {
-				r.roundedIDs, r.firstRounded = r.roundedIDs+1, cmp.Or(r.firstRounded, line)
-			}
-		}
-	}
-	if _, ok := j.Subject(); !ok {
-		return j, 0, fmt.Errorf("line %d: name the customer in exactly one column, account or params.NAME", line)
-	}
-	if strings.EqualFold(j.Until, override.PeriodEnd) {
-		j.Until = ""
-		j.UntilPeriodEnd = true
-	} else if j.Until != "" { // after all columns, because it depends on the zone
-		if r.zones[j.Zone] == nil {
-			r.zones[j.Zone] = zoneOf(j.Zone)
-		}
-		until, err := sheet.ParseTime(j.Until, r.zones[j.Zone])
-		if err != nil {
-			return j, 0, fmt.Errorf("line %d: until: %w", line, err)
-		}
-		j.Until = until.Format(time.RFC3339Nano)
-	}
-	return j, line, nil
-}
-
-// read reads a cell that is not empty.
-func (r *overrideReader) read(j *override.JSON, c column, cell sheet.Cell) (err error) {
-	text := cell.Text()
-	switch c.field {
-	case "account":
-		j.Account, err = cell.ID()
-	case "params":
-		j.Params = made(j.Params)
-		j.Params[c.key], err = cell.ID()
-	case "name":
-		j.Name = text
-	case "flags":
-		if j.Flags = []string{}; text != noFlags {
-			if j.Flags = strings.FieldsFunc(text, func(c rune) bool { return c == ',' || unicode.IsSpace(c) }); len(j.Flags) == 0 {
-				return fmt.Errorf("%.40q names no flag; write %s for none", text, noFlags)
-			}
-		}
-	case "limits":
-		j.Limits = made(j.Limits)
-		j.Limits[c.key], err = sheet.ParseAmount(text, r.DecimalComma())
-	case "extra":
-		j.Extra = made(j.Extra)
-		j.Extra[c.key], err = sheet.ParseAmount(text, r.DecimalComma())
-	case "billing_day":
-		day, err := sheet.ParseAmount(text, r.DecimalComma())
-		if j.BillingDay = &day; err != nil {
-			return fmt.Errorf("%.40q is no day of the month; write 1 to 31", text)
-		}
-	case "zone":
-		j.Zone = text
-	case "blocked":
-		if j.Blocked = strings.EqualFold(text, "yes"); !j.Blocked && !strings.EqualFold(text, "no") {
-			return fmt.Errorf("write yes or no, not %.40q", text)
-		}
-	case "until":
-		j.Until = text
-	case "for":
-		j.For = text
-	case "reason":
-		j.Reason = text
-	}
-	return err
-}
-
-// made returns the map, or a new one if it is nil.
-func made[V any](m map[string]V) map[string]V {
-	if m == nil {
-		return make(map[string]V)
-	}
-	return m
+	_, err := io.WriteString(w, sheet.ByteOrderMark)
+	return sheet.SafeText, err
 }

@@ -15,15 +15,18 @@ import (
 // policy cannot apply causes a warning.
 func ReadOverrides(path string, p *policy.Policy) (_ *override.Index, warnings []string, _ error) {
 	const mostWarnings = 5
-	rows, guessed, err := (&OverrideImport{File: path}).readRows()
+	file, err := readOverrideFile(path, new(columnNames))
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %s", path, printable(err.Error()))
 	}
-	if guessed {
-		warnings = append(warnings, path+" is not UTF-8, and is read as Windows-1252")
+	if err := file.err(path); err != nil {
+		return nil, nil, err
+	}
+	for _, warning := range file.warnings {
+		warnings = append(warnings, path+": "+printable(warning))
 	}
 	index, check, inertParts := new(override.Index), limiter.OverrideChecker(p), 0
-	for _, row := range rows {
+	for _, row := range file.rows {
 		o, err := row.override()
 		var inert []*policy.FieldError
 		if err == nil {

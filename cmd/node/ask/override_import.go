@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -16,7 +15,6 @@ import (
 
 	"weir/internal/effect"
 	"weir/internal/override"
-	"weir/internal/records"
 )
 
 const (
@@ -28,6 +26,7 @@ const (
 type OverrideImport struct {
 	File   string `arg:"" help:"CSV file, or - for standard input."`
 	DryRun bool   `help:"Only check the file, and show what would change." env:"-"`
+	columnNames
 	Author
 	AdminPort
 }
@@ -36,7 +35,7 @@ type OverrideImport struct {
 func (*OverrideImport) Help() string {
 	return `Each row is one override. The header names the columns: account or params.NAME, and any of name, flags, limits.BUCKET, extra.BUCKET, billing_day, zone, until, for and reason. An empty cell sets nothing.
 
-The node checks the whole file first, so after an error in any row nothing has changed. Overrides that are not in the file stay. A dry run shows the rows that differ from the stored overrides, and who would be locked out or freed.
+The node checks the whole file first, so after an error in any row nothing has changed. Rows whose end has passed are skipped. Overrides that are not in the file stay. A dry run shows the rows that differ from the stored overrides, and who would be locked out or freed.
 
 Examples:
 
@@ -44,22 +43,18 @@ Examples:
 	weir override import customers.csv`
 }
 
-// importRow is an override of the file.
-type importRow struct {
-	subject override.Subject
-	line    int
-	body    jsontext.Value
-}
-
 // Run checks the file, sets its overrides, and prints how many have changed.
 func (o *OverrideImport) Run(stdout io.Writer) error {
-	rows, guessed, err := o.readRows()
+	if err := o.columnNames.check(); err != nil {
+		return err
+	}
+	file, err := readOverrideFile(o.File, &o.columnNames)
 	if err != nil {
 		return fmt.Errorf("%s: %s", o.File, printable(err.Error()))
 	}
-	lists := splitRows(rows)
-	sum, err := o.sendLists(lists, url.Values{"dry_run": {"true"}})
-	if err != nil {
+	lists := splitRows(file.rows)
+	sum, err := o.sendLists(file, lists, url.Values{"dry_run": {"true"}})
+	if err := cmp.Or(file.err(o.File), err); err != nil {
 		return err
 	}
 	if sum.Added > *sum.Capacity {
@@ -68,52 +63,19 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 	verb := "The file is valid. Overrides that would be added"
 	if !o.DryRun {
 		verb = "Overrides added"
-		if sum, err = o.sendLists(lists, nil); err != nil {
-			return fmt.Errorf("%w; at least %d of %d overrides are set, and repeating the import is harmless", err, sum.Added+sum.Changed+sum.Unchanged, len(rows))
+		sum, err = o.sendLists(file, lists, nil)
+		if err := cmp.Or(err, file.err(o.File)); err != nil {
+			return fmt.Errorf("%v; at least %d of %d overrides are set, and repeating the import is harmless", err, sum.Added+sum.Changed+sum.Unchanged, len(file.rows))
 		}
 	}
-	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, sum.warnings())
-	if guessed {
-		text += "The file is not UTF-8, and is read as Windows-1252. If that is wrong, names with accents do not match\n"
-	}
+	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, sum.warnings()) + file.notes()
 	if differing := sum.Added + sum.Changed; sum.Effect != nil && differing > 0 {
 		text += describeEffect(sum.Effect) + describeRows(sum.Effect.Rows, differing)
 	}
+	sum.Ended = file.ended
+	sum.Warnings = file.warnings
 	line, _ := json.Marshal(&sum) // it cannot fail
 	return o.print(stdout, text, printable(string(line))+"\n")
-}
-
-// readRows returns the rows of the file, and whether its encoding is a guess.
-func (o *OverrideImport) readRows() (rows []importRow, guessed bool, err error) {
-	data, err := readImport(o.File)
-	if err != nil {
-		return nil, false, err
-	}
-	r, err := newOverrideReader(data)
-	if err != nil {
-		return nil, false, err
-	}
-	lines := make(map[string]int) // by key
-	for {
-		j, line, err := r.next()
-		if err == io.EOF {
-			return rows, r.Guessed, nil
-		} else if err != nil {
-			return nil, false, err
-		}
-		subject, _ := j.Subject()
-		key := override.Key(subject, j.Name)
-		body, err := json.Marshal(&j)
-		switch {
-		case err != nil || len(body) > 4*records.MaxValue:
-			return nil, false, fmt.Errorf("line %d: the row is too long", line)
-		case lines[key] != 0:
-			return nil, false, fmt.Errorf("line %d: the %s is also in line %d; delete one row, or give it another name", line, describeOverride(subject, j.Name), lines[key])
-		case len(rows) == records.MaxRecords:
-			return nil, false, fmt.Errorf("line %d: a cluster holds at most %d overrides", line, records.MaxRecords)
-		}
-		rows, lines[key] = append(rows, importRow{subject, line, body}), line
-	}
 }
 
 func readImport(path string) ([]byte, error) {
@@ -166,22 +128,36 @@ func sizeOf(rows []importRow) (size int) {
 	return size
 }
 
-// sendLists sends the lists until one fails, and returns the sum of the answers.
-func (o *OverrideImport) sendLists(lists [][]importRow, query url.Values) (sum overridesSet, err error) {
+// sendList sends a list until the node accepts it, and returns the rows that are left. The file notes the others.
+func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.Values) (_ []importRow, found overridesSet, _ error) {
 	send := o.askOverrides
-	if o.DryRun {
+	if o.DryRun && len(file.bad) == 0 {
 		send = o.changeOverrides
 		o.Timeout = max(o.Timeout, previewTimeout)
 	}
-	for _, list := range lists {
+	for !file.hasEnoughBad() {
 		bodies := make([]jsontext.Value, len(list))
 		for i := range list {
 			bodies[i] = list[i].body
 		}
-		var found overridesSet
-		if _, err := send(o.sign(overridesPath, query), bodies, &found); err != nil {
-			return sum, o.withLine(err, list)
+		_, err := send(o.sign(overridesPath, query), bodies, &found)
+		rest, isAboutRow := file.withoutRefused(list, err)
+		if !isAboutRow {
+			return list, found, err
 		}
+		list = rest
+	}
+	return list, found, nil
+}
+
+// sendLists sends the lists until one fails, and returns the sum of the answers. It removes the rows that the node refuses.
+func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query url.Values) (sum overridesSet, _ error) {
+	for i := range lists {
+		list, found, err := o.sendList(file, lists[i], query)
+		if err != nil {
+			return sum, err
+		}
+		lists[i] = list
 		sum.Added, sum.Changed, sum.Unchanged = sum.Added+found.Added, sum.Changed+found.Changed, sum.Unchanged+found.Unchanged
 		sum.Capacity, sum.DryRun, sum.Unreached = cmp.Or(sum.Capacity, found.Capacity), found.DryRun, max(sum.Unreached, found.Unreached)
 		if sum.Storage != "memory" && (sum.Storage == "" || found.Storage != "durable") { // the least safe
@@ -203,21 +179,4 @@ func (s *overridesSet) addEffect(e *effect.Effect, list []importRow) {
 	}
 	s.Effect = cmp.Or(s.Effect, new(effect.Effect))
 	s.Effect.Add(e)
-}
-
-// withLine replaces the index in a node's error, as in [3].flags, by the line of the file.
-func (o *OverrideImport) withLine(err error, list []importRow) error {
-	p, ok := errors.AsType[*problem](err)
-	if !ok {
-		return err
-	}
-	index, field, _ := strings.Cut(strings.TrimPrefix(p.Field, "["), "]")
-	i, notIndex := strconv.Atoi(index)
-	if notIndex != nil || i < 0 || i >= len(list) {
-		return err
-	}
-	if field != "" {
-		field = strings.TrimPrefix(field, ".") + ": "
-	}
-	return fmt.Errorf("%s: line %d: %s", o.File, list[i].line, printable(field+p.Detail))
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"weir/internal/english"
-	"weir/internal/sheet"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -25,11 +24,12 @@ const (
 
 // Usage lists the counts of reported buckets.
 type Usage struct {
-	Bucket   string `arg:"" optional:"" help:"Bucket with report: true; all of them if not given."`
-	Above    string `help:"Only counts of at least this share of their limit, such as 80%." env:"-" placeholder:"PERCENT"`
-	Previous bool   `help:"The period before the running one." env:"-"`
-	Plan     bool   `help:"Add a last column with each customer's plan." env:"-"`
-	CSV      bool   `name:"csv" help:"Print CSV." env:"-"`
+	Bucket      string `arg:"" optional:"" help:"Bucket with report: true; all of them if not given."`
+	Above       string `help:"Only counts of at least this share of their limit, such as 80%." env:"-" placeholder:"PERCENT"`
+	Previous    bool   `help:"The period before the running one." env:"-"`
+	Plan        bool   `help:"Add a last column with each customer's plan." env:"-"`
+	CSV         bool   `name:"csv" help:"Print CSV." env:"-"`
+	Spreadsheet bool   `help:"Print CSV that survives a spreadsheet: with a byte order mark, and an apostrophe before every name that it might change." env:"-"`
 	Customer
 	AdminPort
 }
@@ -72,7 +72,7 @@ func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	case err != nil:
 		return false, err
 	case u.CSV:
-		err = writeUsage(stdout, all.Usage, u.Plan)
+		err = writeUsage(stdout, all.Usage, u.Plan, u.Spreadsheet)
 	default:
 		err = u.print(stdout, u.describe(all.Usage), lines)
 	}
@@ -87,6 +87,7 @@ func (u *Usage) query() (url.Values, error) {
 	if err != nil {
 		return nil, err
 	}
+	u.CSV = u.CSV || u.Spreadsheet
 	if u.CSV && u.JSON {
 		return nil, errors.New("--csv contradicts --json; give only one of them")
 	}
@@ -183,7 +184,11 @@ func fullness(r limiter.Usage) string {
 func minute(t time.Time) string { return t.Local().Format("2006-01-02 15:04 MST") }
 
 // writeUsage writes counts as CSV, with a column for each part that their keys have.
-func writeUsage(w io.Writer, rows []limiter.Usage, withPlan bool) error {
+func writeUsage(w io.Writer, rows []limiter.Usage, withPlan, forSpreadsheet bool) error {
+	guard, err := cellWriter(w, forSpreadsheet)
+	if err != nil {
+		return err
+	}
 	seen := make(map[string]bool)
 	for _, r := range rows {
 		for part := range r.Key {
@@ -204,13 +209,13 @@ func writeUsage(w io.Writer, rows []limiter.Usage, withPlan bool) error {
 	}
 	_ = out.Write(cells) // Error reports it
 	for _, r := range rows {
-		cells = append(cells[:0], sheet.Text(printable(r.Bucket)))
+		cells = append(cells[:0], guard(printable(r.Bucket)))
 		for _, part := range parts {
-			cells = append(cells, sheet.Text(printable(r.Key[part])))
+			cells = append(cells, guard(printable(r.Key[part])))
 		}
 		cells = append(cells, strconv.FormatInt(r.Used, 10), strconv.FormatInt(r.Limit, 10), r.Starts.Format(time.RFC3339), r.Ends.Format(time.RFC3339))
 		if withPlan {
-			cells = append(cells, sheet.Text(printable(r.Plan)))
+			cells = append(cells, guard(printable(r.Plan)))
 		}
 		_ = out.Write(cells)
 	}

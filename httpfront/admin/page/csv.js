@@ -14,13 +14,16 @@ function isFragile(text) {
 // guard puts an apostrophe before a fragile text, and before one that looks guarded.
 function guard(text) {
   const rest = text.replace(/^'+/, "");
-  return isFragile(text) || (rest !== text && (isFragile(rest) || digits.test(rest))) ? `'${text}` : text;
+  const looksGuarded = rest !== text && (isFragile(rest) || /\p{Nd}/u.test(rest));
+  return isFragile(text) || looksGuarded ? `'${text}` : text;
 }
 
-// Some spreadsheets split at semicolons, and would find a formula after one.
+// Where semicolons separate, a spreadsheet begins a cell after one, even inside quotes.
+const guardFormulas = (text) => text.replace(/;(?='*[\s"]*[=+\-@＝＋－＠])/gu, ";'");
+
 const quote = (cell) => (/[",;]|^\s/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell);
 
-const cellOf = (name) => guard(printable(name).replaceAll("\n", "\\u000a"));
+const cellOf = (name) => guardFormulas(guard(printable(name).replaceAll("\n", "\\u000a")));
 const columnOf = (part) => cellOf(/^(account|credential|application|route|params\..*)$/.test(part) ? part : `params.${part}`);
 
 // usageCSV returns rows of /v1/usage as weir usage --csv does, with a column for each part of their keys.

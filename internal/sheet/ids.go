@@ -1,0 +1,95 @@
+package sheet
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"golang.org/x/text/encoding/charmap"
+)
+
+var (
+	// rewritten matches what a spreadsheet makes of a numeric ID, and its error values.
+	rewritten = regexp.MustCompile(`^(\d([.,]\d+)?[eE]\+\d+|\d+[.,]0+|\d{1,3}(,\d{3})+|#(NAME\?|REF!|VALUE!|N/A|DIV/0!|NUM!|#+))$`)
+	// groupedByDots matches thousands where the comma is the decimal sign. Four groups may be an IP address.
+	groupedByDots = regexp.MustCompile(`^[1-9]\d{0,2}(\.\d{3}){1,2}$`)
+	// retyped matches what a spreadsheet makes of names such as MAR-1, jan-2027, true and $5. Such a name may also be right.
+	retyped = regexp.MustCompile(`^(\d\d?-` + months + `|` + months + `-\d\d|TRUE|FALSE|WAHR|FALSCH|VRAI|FAUX|[$€£][\d,]+\.00)$`)
+)
+
+const months = `(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
+
+// ID is like [Cell.Text], but refuses a cell that seems to have lost its identifier. With decimalComma, that
+// includes 1.001.
+func (c Cell) ID(decimalComma bool) (string, error) {
+	s := strings.TrimSpace(string(c))
+	if isTotal(s) {
+		return "", TotalError(s)
+	}
+	if s == "" || s[0] > '9' {
+		return c.Text(), nil
+	}
+	if grouped := decimalComma && groupedByDots.MatchString(s); grouped || rewritten.MatchString(s) {
+		return "", fmt.Errorf("%q looks like an ID that a spreadsheet has rewritten; format the column as text and enter the IDs again, or write '%[1]s if that is the ID", s)
+	}
+	return c.Text(), nil
+}
+
+// TotalError returns the error for the label of a row of sums.
+func TotalError(label string) error {
+	return fmt.Errorf("%q looks like a row of sums; delete the row, or write '%[1]s if that is the name", label)
+}
+
+// totals are the labels of a row of sums in the languages of spreadsheets, besides those of isTotal.
+var totals = strings.Split("totals,subtotal,summe,gesamt,gesamtsumme,gesamtergebnis,ergebnis,total général,somme,total general,suma,total geral,soma,"+
+	"totale,totale complessivo,somma,totaal,eindtotaal,summa,totalt,totalsumma,i alt,hovedtotal,yhteensä,razem,suma końcowa,celkem,celkový součet,"+
+	"összesen,végösszeg,toplam,genel toplam,итого,общий итог,всего,合計,総計,集計,合计,总计,總計,합계,총합계", ",")
+
+// MayBeTotal reports whether the cell is the label of a row of sums in some language. Those are also names, so only
+// the last row of a table counts as one.
+func (c Cell) MayBeTotal() bool {
+	label := strings.ToLower(strings.TrimRight(strings.TrimSpace(string(c)), " :"))
+	return isTotal(label) || slices.Contains(totals, label)
+}
+
+// Retyped reports whether the cell looks like a name that a spreadsheet has read as a date, a truth value or a price.
+func (c Cell) Retyped() bool {
+	s := strings.TrimSpace(string(c))
+	return len(s) <= len("$1,000,000,000.00") && retyped.MatchString(s)
+}
+
+// Repaired undoes what happens to a cell if a spreadsheet opens UTF-8 as Windows-1252, and saves it: Müller becomes
+// MÃ¼ller. It reports whether it has changed the cell. An apostrophe protects a cell.
+func (c Cell) Repaired() (Cell, bool) {
+	if isASCII(string(c)) || strings.HasPrefix(string(c), guard) {
+		return c, false
+	}
+	var bytes []byte
+	for _, r := range c {
+		b, ok := charmap.Windows1252.EncodeRune(r)
+		if !ok && r > 0xff {
+			return c, false
+		} else if !ok { // Windows passes the five bytes that the code page lacks as they are
+			b = byte(r)
+		}
+		bytes = append(bytes, b)
+	}
+	if !utf8.Valid(bytes) {
+		return c, false
+	}
+	return Cell(bytes), true
+}
+
+func isASCII(s string) bool {
+	return !strings.ContainsFunc(s, func(c rune) bool { return c >= utf8.RuneSelf })
+}
+
+// Rounded reports whether the cell is a number with more than the 15 digits that spreadsheets keep, and
+// if so, whether all further digits are 0.
+func (c Cell) Rounded() (long, rounded bool) {
+	const kept = 15
+	long = len(c) > kept && isDigits(string(c))
+	return long, long && strings.Trim(string(c[kept:]), "0") == ""
+}
