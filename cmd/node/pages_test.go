@@ -132,12 +132,12 @@ func readFromEnvironment(t *testing.T, command []string, flag *kong.Flag) {
 	})
 }
 
-// knownFlags returns the flags in the help of weir serve and weir replay.
+// knownFlags returns the flags in the help of the commands whose flags pages name by themselves.
 func knownFlags(t *testing.T) map[string]bool {
 	t.Helper()
 	var help bytes.Buffer
-	for _, command := range []string{"serve", "replay"} {
-		if _, _, err := parseFlags([]string{command, "--help"}, &help); err != nil {
+	for _, command := range []string{"serve", "replay", "override import", "override list"} {
+		if _, _, err := parseFlags(append(strings.Fields(command), "--help"), &help); err != nil {
 			t.Fatal(err)
 		}
 	}
