@@ -2,6 +2,7 @@ package limiter
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -130,5 +131,19 @@ func TestShadowQuotaWithABlockCountsAllThatIsServed(t *testing.T) {
 			r := s.decide("posts", "acme", step[0]).Results[0]
 			same(t, step[0], fmt.Sprintf("used %d, remaining %d, debt %d", r.Used, r.Remaining, r.Debt), step[1])
 		}
+	})
+}
+
+func TestUsageListsNoCustomerWithoutAName(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.set(Override{BillingDay: 15})
+		s.ask("seats", "acme", `"caller":{"ip":"192.0.2.1"}`)
+		same(t, "a caller without an account", s.usage(UsageQuery{}), "")
+
+		s.ask("plain", "acme", "")
+		s.edit(strings.Replace(plans, "plain: {", "plain: {report: true, ", 1))
+		same(t, "before its next request", s.usage(UsageQuery{}), "")
+		s.ask("plain", "acme", "")
+		same(t, "after it", s.usage(UsageQuery{}), "[org:acme] 2/100 12-15 to 01-15")
 	})
 }

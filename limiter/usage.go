@@ -184,6 +184,9 @@ func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) (counters []
 			continue
 		}
 		key := name.Fields().Key
+		if key == "" && len(b.Parts()) > 0 { // the name only keeps the calendar of an override
+			continue
+		}
 		if !slices.ContainsFunc(q.Subjects, func(s Subject) bool { return key.Value(policy.PartOf(s.Param)) != s.Value }) {
 			counters = append(counters, policy.Counter{Bucket: b, Key: key, Name: name})
 		}
