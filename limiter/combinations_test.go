@@ -147,3 +147,12 @@ func TestUsageListsNoCustomerWithoutAName(t *testing.T) {
 		same(t, "after it", s.usage(UsageQuery{}), "[org:acme] 2/100 12-15 to 01-15")
 	})
 }
+
+func TestOverruledBanTakesNoExtraAway(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.set(Override{Subject: Subject{Value: "ann"}, Limits: amounts{"seats": 0}, Extra: amounts{"seats": 2}})
+		s.clock.Advance(time.Minute)
+		s.set(Override{Limits: amounts{"seats": 6}})
+		same(t, "take", s.ask("seats", "acme", `"caller":{"account":"ann"}`), "1/8 until 02-01 00:00")
+	})
+}

@@ -53,8 +53,8 @@ func TestTermsMergeTheOverridesInForce(t *testing.T) {
 		Override{Name: "launch", Limits: amounts{"other": 9}, Extra: amounts{"m": 10}, Until: time.Unix(0, 400)},
 	)
 	for now, want := range map[int64]merged{
-		99:  {"free", "block", "free", "Asia/Tokyo", false, 0, 0, 3},
-		100: {"free", "ban", "free", "Asia/Tokyo", false, 0, 0, 3},
+		99:  {"free", "block", "free", "Asia/Tokyo", false, 0, 17, 3},
+		100: {"free", "ban", "free", "Asia/Tokyo", false, 0, 17, 3},
 		299: {"free", "plan", "free", "Asia/Tokyo", false, 50, 17, 3},
 		300: {"plan", "plan", "plan", "Asia/Tokyo", true, 50, 10, 15},
 		499: {"plan", "plan", "plan", "Asia/Tokyo", true, 50, 0, 15},

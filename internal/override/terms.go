@@ -111,7 +111,7 @@ func (t *Terms) Limit(bucket string) (limit int64, from Origin, ok bool) {
 }
 
 // Extra returns the sum of the extras in a bucket, at most math.MaxInt64/2, so that adding a limit cannot
-// overflow. It is 0 if [Terms.Limit] is a ban. The sum can be more than the bucket holds.
+// overflow. The sum can be more than the bucket holds. The caller must not add it to a ban.
 func (t *Terms) Extra(bucket string) (sum int64) {
 	t.EachExtra(bucket, func(n int64, _ Origin) { sum += min(n, math.MaxInt64/2-sum) })
 	return sum
@@ -120,9 +120,6 @@ func (t *Terms) Extra(bucket string) (sum int64) {
 // EachExtra calls f with each summand of [Terms.Extra], in the order of their ends.
 func (t *Terms) EachExtra(bucket string, f func(extra int64, from Origin)) {
 	if t.latest(tagExtra) == nil {
-		return
-	}
-	if limit, _, ok := t.Limit(bucket); ok && limit == 0 {
 		return
 	}
 	for ; t != nil; t = t.next {
