@@ -1,0 +1,133 @@
+package model
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// Calendar has the fields of a bucket that say when its periods end.
+type Calendar struct {
+	Period string // minute, hour, day, week, month, or a duration
+	Zone   string // empty for UTC
+	Starts int    // a day of the month; or of the week, from 1 for Monday
+
+	editedAt time.Time // when it has replaced
+	former   *Calendar // this one, if any
+}
+
+// after returns the calendar as the successor of another.
+func (c Calendar) after(former Calendar, now time.Time) Calendar {
+	if c.Period != former.Period {
+		return c
+	}
+	if c.Zone == former.Zone && c.Starts == former.Starts {
+		return former
+	}
+	c.editedAt = now
+	c.former = &former
+	return c
+}
+
+// HasZone reports whether the period is a unit of the calendar, rather than a duration.
+func (c Calendar) HasZone() bool {
+	return slices.Contains([]string{"minute", "hour", "day", "week", "month"}, c.Period)
+}
+
+// with returns the calendar of a customer who may have a billing day or a zone.
+func (c Calendar) with(billingDay int, zone string) Calendar {
+	if billingDay != 0 && c.Period == "month" {
+		c.Starts = billingDay
+	}
+	if zone != "" && c.HasZone() {
+		c.Zone = zone
+		c.former = nil
+	}
+	if c.former != nil {
+		c.former = new(c.former.with(billingDay, ""))
+	}
+	return c
+}
+
+// around returns the start and the end of the period that contains an instant. One that was running during an edit
+// has begun by the former calendar.
+func (c Calendar) around(t time.Time) (starts, ends time.Time) {
+	starts, ends = c.boundaries(t)
+	if c.former != nil && !c.editedAt.Before(starts) {
+		starts, _ = c.former.around(c.editedAt)
+	}
+	return starts, ends
+}
+
+func (c Calendar) boundaries(t time.Time) (starts, ends time.Time) {
+	zone := location(c.Zone)
+	if length := c.length(); length > 0 {
+		_, offset := t.In(zone).Zone()
+		sinceEpoch := time.Duration(t.UnixNano()) + time.Duration(offset)*time.Second
+		starts = t.Add(-sinceEpoch % length)
+		return starts.UTC(), starts.Add(length).UTC()
+	}
+	year, month, today := t.In(zone).Date()
+	midnight := func(day int) time.Time { return time.Date(year, month, day, 0, 0, 0, 0, zone) }
+	first, next := today, today+1
+	for !c.beginsOn(midnight(first)) {
+		first--
+	}
+	for !c.beginsOn(midnight(next)) {
+		next++
+	}
+	return midnight(first).UTC(), midnight(next).UTC()
+}
+
+func (c Calendar) beginsOn(day time.Time) bool {
+	starts := max(c.Starts, 1)
+	switch c.Period {
+	case "week":
+		return day.Weekday() == time.Weekday(starts%7)
+	case "month":
+		isLastDay := day.AddDate(0, 0, 1).Day() == 1
+		if isLastDay {
+			return starts >= day.Day()
+		}
+		return starts == day.Day()
+	}
+	return true
+}
+
+// length returns 0 for periods that begin at a midnight.
+func (c Calendar) length() time.Duration {
+	switch c.Period {
+	case "day", "week", "month":
+		return 0
+	case "minute":
+		return time.Minute
+	case "hour":
+		return time.Hour
+	}
+	return must(time.ParseDuration(c.Period))
+}
+
+// namesLast returns how long weir keeps a name after its period: longer than any period, even if clocks change in it.
+func (c Calendar) namesLast() time.Duration {
+	const day = 24 * time.Hour
+	longest := map[string]time.Duration{"day": day, "week": 7 * day, "month": 31 * day}[c.Period]
+	return longest + c.length() + 3*time.Hour
+}
+
+var locations sync.Map // by name, because loading one reads a file
+
+func location(name string) *time.Location {
+	zone, ok := locations.Load(name)
+	if !ok {
+		zone = must(time.LoadLocation(name))
+		locations.Store(name, zone)
+	}
+	return zone.(*time.Location)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

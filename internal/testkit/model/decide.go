@@ -1,0 +1,135 @@
+package model
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Decide answers a request. It must name a route or buckets of the policy.
+func (w *Weir) Decide(r Request) Decision {
+	checks, invalid := w.plan(&r)
+	if invalid != "" {
+		return Decision{Invalid: invalid}
+	}
+	blocked := w.blockedByOperator(checks)
+	checks = slices.DeleteFunc(checks, func(c *check) bool { return c.skipped })
+	if r.Action.asks() && r.CanWait && !w.lineUp(checks) {
+		return Decision{Invalid: "can_wait"}
+	}
+	if r.Action == Take && blocked > 0 {
+		return Decision{Reason: "blocked", RetryAfter: blocked}
+	}
+	for _, c := range checks {
+		if c.Kind == Period && r.Action.counts() {
+			c.draft(&r)
+		}
+	}
+	switch r.Action {
+	case Take:
+		return w.take(checks, &r)
+	case Peek:
+		return peek(checks, blocked)
+	case Release, Renew:
+		return w.endOrRenew(checks, &r)
+	}
+	return w.correct(checks, &r)
+}
+
+// plan returns a check for each bucket that the action concerns, or else the field that the request lacks.
+func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
+	route := Route{Buckets: r.Buckets}
+	if i := slices.IndexFunc(w.policy.Routes, func(route Route) bool { return route.Name == r.Route }); i >= 0 {
+		route = w.policy.Routes[i]
+	}
+	var lines []*check
+	for _, b := range w.policy.bucketsOf(route.Buckets) {
+		cost, concerned := costIn(b, r, route)
+		skipsAccount := b.keyHas("anonymous") && r.Caller.Account != ""
+		if !concerned || skipsAccount {
+			continue
+		}
+		k, missing := keyOf(b, r)
+		switch {
+		case missing != "" && b.Optional:
+		case missing != "":
+			return nil, missing
+		case r.CanWait && b.Wait > 0:
+			lines = append(lines, w.newCheck(b, k, r, cost))
+		default:
+			checks = append(checks, w.newCheck(b, k, r, cost))
+		}
+	}
+	return append(checks, lines...), ""
+}
+
+// costIn returns the units of a request in a bucket, and whether its action concerns that bucket.
+func costIn(b *Bucket, r *Request, route Route) (units int64, concerned bool) {
+	switch {
+	case r.Action == Release || r.Action == Renew:
+		return 1, b.Kind == Hold
+	case b.Kind == Hold:
+		return 1, !r.Action.corrects()
+	}
+	if own, ok := ownCost(b, r); ok {
+		return own, true
+	}
+	units, priced := route.Costs[b.Name]
+	if !priced {
+		units = 1
+	}
+	if !r.Action.corrects() {
+		return units, true
+	}
+	settlesCost := r.Cost != nil || r.Costs != nil // that must not count the request again
+	countsRequests := b.Counts == "" || priced
+	return units, countsRequests && !settlesCost
+}
+
+// ownCost returns the cost that a request brings for a bucket.
+func ownCost(b *Bucket, r *Request) (units int64, ok bool) {
+	if name, isNamed := strings.CutPrefix(b.Counts, "costs."); isNamed {
+		units, ok = r.Costs[name]
+		return units, ok
+	}
+	correctsQuota := r.Action.corrects() && len(r.Buckets) == 1 && r.ReservedAt.IsZero() && b.Kind != Window
+	applies := b.Counts == "cost" || correctsQuota
+	if r.Cost == nil || !applies {
+		return 0, false
+	}
+	return *r.Cost, true
+}
+
+// blockedByOperator returns how long an operator has blocked a customer in the checks' keys.
+func (w *Weir) blockedByOperator(checks []*check) (longest time.Duration) {
+	for _, c := range checks {
+		if !c.Shadow {
+			longest = max(longest, c.terms.blockedUntil.Sub(w.now))
+		}
+	}
+	return roundUp(longest)
+}
+
+// lineUp lets a request wait for the shortest wait of its buckets, and never beyond the end of a period. It
+// reports whether the buckets can be combined.
+func (w *Weir) lineUp(checks []*check) bool {
+	var spending []*Bucket
+	var waits []time.Duration
+	for _, c := range checks {
+		if c.cost > 0 || c.hasLine() {
+			spending = append(spending, c.Bucket)
+		}
+		if c.hasLine() {
+			waits = append(waits, c.Wait)
+		}
+		if c.Kind == Period && !c.Shadow {
+			waits = append(waits, max(c.period.ends.Sub(w.now)-time.Millisecond, 1))
+		}
+	}
+	for _, c := range checks {
+		if c.hasLine() {
+			c.patience = slices.Min(waits)
+		}
+	}
+	return misfitInLine(spending) == nil
+}

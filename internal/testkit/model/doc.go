@@ -1,0 +1,23 @@
+// Package model is weir as its manual describes it: one slow node without failures, whose clock a test moves.
+// The properties in tests/properties compare the limiter with it.
+//
+// It keeps lists of takes and exact fractions, and imports nothing from the product. If the two disagree, the
+// manual says which one is wrong. If the manual is silent, it lacks a sentence.
+//
+//	file           what it has                        manual
+//	policy.go      a policy, and what weir refuses    policy.md
+//	weir.go        counts, their keys, and edits      policy.md, "Keys" and "Changing it while nodes run"
+//	decide.go      the buckets and costs of a request api.md; policy.md, "routes" and "Waiting for a turn"
+//	limit.go       which limit applies                policy.md, "Plans, costs and bans"
+//	actions.go     each action over all buckets       api.md, "Actions"; policy.md, "mode"
+//	check.go       each action in one bucket          the same
+//	window.go      rate limits                        concepts.md, "Rate limits"
+//	ledger.go      all other kinds                    concepts.md, "Kinds of limit"
+//	block.go       block_for                          policy.md, "Blocks"
+//	calendar.go    the ends of periods                policy.md, "Periods"
+//	period.go      a customer's running period        usage.md, "Billing days"
+//	override.go    overrides                          overrides.md
+//	period_end.go  overrides until the period ends    the same
+//	usage.go       the usage list                     usage.md
+//	notices.go     notices                            notices.md, "When a notice is due"
+package model

@@ -1,0 +1,176 @@
+package model
+
+import (
+	"cmp"
+	"time"
+)
+
+// period is one period of one customer's quota.
+type period struct {
+	starts, ends time.Time
+	billingDay   int    // that has chosen it, or 0
+	zone         string // of the override that has chosen it
+	takes        ledger
+	thresholds   map[int]*threshold // by percentage
+
+	// A named period is the customer's only one until it ends, whatever billing day or zone it gets meanwhile.
+	named   bool
+	listed  bool      // its name is readable, because a request has come under report
+	drafted time.Time // until then it is as if named, although nothing has counted
+	last    lastTake
+}
+
+// lastTake is what weir remembers of a reported customer.
+type lastTake struct {
+	claim      claim
+	billingDay int
+	limit      limit
+}
+
+func (p *period) contains(t time.Time) bool { return !t.Before(p.starts) && t.Before(p.ends) }
+
+// isReported reports whether the usage list shows a count. Of callers, it shows only accounts.
+func (c *count) isReported(b *Bucket) bool { return b.Report && !c.key.isAnonymousCaller(b) }
+
+// keepsNames reports whether weir remembers the customer's period: with report, or if an override has chosen it.
+func (c *count) keepsNames(b *Bucket, t terms) bool {
+	setsDay := t.billingDay != 0 && b.Period == "month"
+	setsZone := t.zone != "" && b.HasZone()
+	return c.isReported(b) || setsDay || setsZone
+}
+
+// periodAt returns the period in which a request with that billing day counts at an instant.
+func (c *count) periodAt(at, now time.Time, b *Bucket, billingDay int, t terms) *period {
+	if p := c.keptAt(at, now); p != nil {
+		return p
+	}
+	if c.keepsNames(b, t) {
+		return c.choose(at, b, billingDay, t)
+	}
+	return c.periodOf(b, at, billingDay, "") // each billing day has a count of its own
+}
+
+// keptAt returns the named or drafted period that contains an instant, or nil.
+func (c *count) keptAt(at, now time.Time) *period {
+	if p := c.namedAt(at); p != nil {
+		return p
+	}
+	for _, p := range c.periods {
+		if p.contains(at) && now.Before(p.drafted) {
+			return p
+		}
+	}
+	return nil
+}
+
+// choose returns the period that is about to be named. An override's billing day beats that of the request, and a
+// reported customer keeps its last day and its last claim until a request brings others.
+func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period {
+	var remembered lastTake
+	before := c.namedBefore(at, b)
+	if before != nil && b.Report {
+		remembered = before.last
+	}
+	remembered.billingDay = cmp.Or(billingDay, remembered.billingDay)
+	chosen := c.periodOf(b, at, cmp.Or(t.billingDay, remembered.billingDay), t.zone)
+	if before != nil && before.ends.After(chosen.starts) {
+		chosen.starts = before.ends
+	}
+	for _, p := range c.periods { // a customer who has counted without a name goes on there, so nobody is refilled
+		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
+			chosen = p
+			remembered.billingDay = cmp.Or(remembered.billingDay, p.billingDay)
+		}
+	}
+	chosen.last = remembered
+	return chosen
+}
+
+// periodOf finds a period by its end.
+func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *period {
+	starts, ends := b.with(billingDay, zone).around(at)
+	found := &period{ends: ends}
+	for _, p := range c.periods {
+		if p.ends.Equal(ends) {
+			found = p
+		}
+	}
+	if found.starts.IsZero() {
+		c.periods = append(c.periods, found)
+	}
+	found.starts = starts
+	found.billingDay = billingDay
+	found.zone = zone
+	return found
+}
+
+func (c *count) namedAt(t time.Time) *period {
+	for _, p := range c.periods {
+		if p.named && p.contains(t) {
+			return p
+		}
+	}
+	return nil
+}
+
+// namedBefore returns the latest named period that has ended, or nil. A name lasts for one further period.
+func (c *count) namedBefore(t time.Time, b *Bucket) (latest *period) {
+	for _, p := range c.periods {
+		if !p.named || p.ends.After(t) || !t.Before(p.ends.Add(b.namesLast())) {
+			continue
+		}
+		if latest == nil || p.ends.After(latest.ends) {
+			latest = p
+		}
+	}
+	return latest
+}
+
+// followCalendar lets the running periods end at the next boundary of the bucket's calendar, which may be new.
+func (c *count) followCalendar(b *Bucket, now time.Time) {
+	for _, p := range c.periods {
+		if p.contains(now) && p.zone == "" {
+			_, p.ends = b.with(p.billingDay, "").around(now)
+		}
+	}
+}
+
+// draft keeps the period that nodes have agreed on for a take or a charge, even if that counts nothing. They must
+// agree where a billing day or a zone gives them a choice.
+func (c *check) draft(r *Request) {
+	p := c.period
+	hasChoice := c.Period == "month" || p.zone != ""
+	isNew := !p.named && !c.now.Before(p.drafted)
+	if hasChoice && isNew && c.count.keepsNames(c.Bucket, c.terms) {
+		p.drafted = c.now.Add(10 * time.Second)
+		c.rememberTake(r)
+	}
+}
+
+// remember names the period of a take or a charge, once it has counted.
+func (c *check) remember(r *Request) {
+	p := c.period
+	keepsName := c.count.keepsNames(c.Bucket, c.terms) || c.now.Before(p.drafted)
+	hasCounted := p.takes.sum() > 0 && p.ends.After(c.now)
+	if keepsName && hasCounted && !p.named {
+		p.named = true
+		p.last.limit = c.limit
+	}
+	if p.named {
+		p.listed = p.listed || c.Report
+		c.rememberTake(r)
+	}
+}
+
+func (c *check) rememberTake(r *Request) {
+	if !c.Report || r.Action != Take {
+		return
+	}
+	last := &c.period.last
+	last.limit = c.limit
+	if !r.Known {
+		last.claim = claimOf(c.Bucket, r)
+		last.claim.flags = []string{c.bestPlan(last.claim.flags).Flag}
+		last.billingDay = cmp.Or(r.BillingDay, last.billingDay)
+	}
+}

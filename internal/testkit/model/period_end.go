@@ -1,0 +1,72 @@
+package model
+
+import (
+	"slices"
+	"time"
+)
+
+// SetOverrideUntilPeriodEnd sets an override that ends with the running period of its subject, and returns that
+// instant. It reports false if the override could not apply, or if the periods in question have no common end.
+func (w *Weir) SetOverrideUntilPeriodEnd(o Override) (time.Time, bool) {
+	before := slices.Clone(w.overrides)
+	o.Until = time.Time{}
+	if !w.policy.canApply(o) {
+		return time.Time{}, false
+	}
+	w.SetOverride(o) // its own billing day and zone apply to a customer who has not counted yet
+	var ends []time.Time
+	for _, b := range w.policy.periodsInQuestion(o) {
+		ends = append(ends, w.periodEnds(b, o.Subject)...)
+	}
+	w.overrides = before
+	if ends = slices.CompactFunc(ends, time.Time.Equal); len(ends) != 1 {
+		return time.Time{}, false
+	}
+	o.Until = ends[0]
+	return o.Until, w.SetOverride(o)
+}
+
+// periodsInQuestion returns the quotas that an override changes, or else all of its subject.
+func (p *Policy) periodsInQuestion(o Override) []*Bucket {
+	var changed, all []*Bucket
+	for i := range p.Buckets {
+		b := &p.Buckets[i]
+		if b.Kind != Period || !b.CountsBy(o.Subject) {
+			continue
+		}
+		all = append(all, b)
+		_, setsLimit := o.Limits[b.Name]
+		_, addsExtra := o.Extra[b.Name]
+		setsPlan := o.Flags != nil && len(b.Plans) > 0
+		if setsLimit || addsExtra || setsPlan {
+			changed = append(changed, b)
+		}
+	}
+	if changed == nil {
+		return all
+	}
+	return changed
+}
+
+// periodEnds returns the ends of a subject's running periods in a bucket, or else that of the period which its next
+// request would begin. If the key has further parts, weir finds only named periods.
+func (w *Weir) periodEnds(b *Bucket, s Subject) (ends []time.Time) {
+	for _, c := range w.counts {
+		if p := c.namedAt(w.now); p != nil && p.listed && c.belongsTo(b) && c.key.contains(s) {
+			ends = append(ends, p.ends)
+		}
+	}
+	if ends != nil {
+		return ends
+	}
+	k := key{account: s.Value}
+	if s.Param != "" {
+		k = key{params: s.Param + "=" + s.Value + " "}
+	}
+	c := w.countOf(b, k)
+	p := c.keptAt(w.now, w.now)
+	if p == nil {
+		p = c.choose(w.now, b, 0, w.termsOf(b, k))
+	}
+	return []time.Time{p.ends}
+}

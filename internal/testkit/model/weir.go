@@ -1,0 +1,140 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Weir is the model of a cluster.
+type Weir struct {
+	now       time.Time
+	policy    Policy
+	calendars map[string]Calendar // the latest of each bucket and length of a period
+	overrides []Override          // the latest last
+	counts    []*count            // it never drops one
+	holds     map[string][]*count // in which each hold has a slot
+	notices   []Notice
+}
+
+// New returns a model without counts. The policy must pass [Policy.Check].
+func New(p Policy, now time.Time) *Weir {
+	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count)}
+	w.Load(p)
+	return w
+}
+
+// Advance moves the clock forward.
+func (w *Weir) Advance(d time.Duration) { w.now = w.now.Add(d) }
+
+// Load replaces the policy with one that passes [Policy.Check]. Counts stay, see [identity].
+func (w *Weir) Load(p Policy) {
+	p.Buckets = slices.Clone(p.Buckets)
+	for i := range p.Buckets {
+		b := &p.Buckets[i]
+		b.Calendar = b.after(w.calendars[b.Name+b.Period], w.now)
+		w.calendars[b.Name+b.Period] = b.Calendar
+		for _, c := range w.counts {
+			if c.belongsTo(b) {
+				c.followCalendar(b, w.now)
+			}
+		}
+	}
+	w.policy = p
+}
+
+// count is what weir knows of one value of one bucket's key.
+type count struct {
+	bucket   string
+	identity string
+	key      key
+
+	level   level     // of a window
+	ledger  ledger    // of fixed, rolling and hold
+	periods []*period // of a quota, in the order of their first use
+	block   block
+}
+
+// identity returns all that an edit must keep for a bucket to keep its counts. Otherwise they begin anew, and the
+// old ones return if the edit is undone.
+func identity(b *Bucket) string {
+	text := strings.ReplaceAll(fmt.Sprint(b.Kind, b.Key), "anonymous", "caller") // both count the same addresses
+	switch b.Kind {
+	case Period:
+		return text + b.Period
+	case Rolling:
+		return text + b.Span.String()
+	}
+	return text
+}
+
+func (c *count) belongsTo(b *Bucket) bool { return c.bucket == b.Name && c.identity == identity(b) }
+
+// countOf finds a count. It appears with its first request.
+func (w *Weir) countOf(b *Bucket, k key) *count {
+	for _, c := range w.counts {
+		if c.belongsTo(b) && c.key == k {
+			return c
+		}
+	}
+	c := &count{bucket: b.Name, identity: identity(b), key: k}
+	w.counts = append(w.counts, c)
+	return c
+}
+
+// key is a request's value for each part of a bucket's key. Other parts are empty.
+type key struct {
+	account, address string
+	params           string // as in "org=acme model=large"
+}
+
+// keyOf returns the key of a request in a bucket, or else the field that the request lacks.
+func keyOf(b *Bucket, r *Request) (k key, missing string) {
+	for _, part := range b.Key {
+		name, isParam := strings.CutPrefix(part, "params.")
+		switch {
+		case isParam && r.Params[name] == "":
+			return key{}, part
+		case isParam:
+			k.params += name + "=" + r.Params[name] + " "
+		case part == "account" && r.Caller.Account == "":
+			return key{}, "caller.account"
+		case part == "ip64" || r.Caller.Account == "":
+			k.address = r.Caller.IP
+		default:
+			k.account = r.Caller.Account
+		}
+	}
+	return k, ""
+}
+
+// contains reports whether the subject of an override is in the key.
+func (k key) contains(s Subject) bool {
+	if s.Param == "" {
+		return k.account == s.Value
+	}
+	return slices.Contains(strings.Fields(k.params), s.Param+"="+s.Value)
+}
+
+// isAnonymousCaller reports whether the bucket counts by caller, and this one has no account.
+func (k key) isAnonymousCaller(b *Bucket) bool { return b.keyHas("caller") && k.account == "" }
+
+// readable returns the key as lists and notices show it: without addresses.
+func (k key) readable(b *Bucket) map[string]string {
+	parts := make(map[string]string)
+	if k.isAnonymousCaller(b) {
+		return parts
+	}
+	if k.account != "" {
+		parts["account"] = k.account
+	}
+	if b.keyHas("caller") {
+		parts["credential"] = "session"
+	}
+	for param := range strings.FieldsSeq(k.params) {
+		name, value, _ := strings.Cut(param, "=")
+		parts[name] = value
+	}
+	return parts
+}

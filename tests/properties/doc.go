@@ -1,0 +1,10 @@
+// Package properties compares the limiter with the model in internal/testkit/model.
+//
+// A property draws a policy and a schedule: requests of every action, lists, pauses, overrides and edits of the
+// policy. After each step both must have the same decisions and notices, and from time to time the same usage. A
+// failure prints the shortest schedule that rapid finds.
+//
+// The seed is fixed. To try others:
+//
+//	go test ./tests/properties -rapid.seed 0 -rapid.checks 10000
+package properties

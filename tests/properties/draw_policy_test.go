@@ -1,0 +1,265 @@
+package properties
+
+import (
+	"math/bits"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"time"
+
+	"weir/internal/kinds"
+	"weir/internal/testkit/model"
+)
+
+// dice draws the values of one step. Rapid chooses only its seed, so a failing schedule shrinks step by step, and the
+// steps that remain stay as they were.
+type dice struct{ *rand.Rand }
+
+func newDice(schedule, step uint64) dice { return dice{rand.New(rand.NewPCG(schedule, step))} }
+
+func (d dice) below(n int) int { return d.IntN(n) }
+
+func (d dice) oneIn(n int) bool { return d.below(n) == n-1 }
+
+func pick[T any](d dice, choices ...T) T { return choices[d.below(len(choices))] }
+
+// The limiter rounds a unit's share of its window to nanoseconds, and the model does not round. So that their answers
+// are equal, limits with all extras stay below 17, each of which divides 9,009 ms, and bursts are multiples of them.
+const highestLimit = 6
+
+var (
+	windows   = []time.Duration{90090 * time.Millisecond, 9009 * time.Second, 9009 * time.Millisecond, 18018 * time.Second}
+	multiples = []int64{2, 4}
+
+	spans      = []time.Duration{time.Hour, 2 * time.Second, 100 * time.Second, 24 * time.Hour}
+	periods    = []string{"month", "day", "month", "hour", "week", "15m", "minute"}
+	zones      = []string{"Europe/Berlin", "America/New_York", "Asia/Kolkata"}
+	days       = []int{31, 10, 21} // of customers. After an edit, their counts could not be told from those of the same starts
+	thresholds = [][]int{{50, 100}, {80}, {30, 60, 120}}
+	blocks     = [][]time.Duration{{90 * time.Second}, {time.Second, 30 * time.Second, 10 * time.Minute}, {5 * time.Minute, time.Minute}}
+	flags      = []string{"PRO", "TEAM"}
+	keys       = [][]string{
+		{"params.org"}, {"caller"}, {"params.org"}, {"params.org", "caller"}, {"account"}, {}, {"ip64"}, {"anonymous"},
+	}
+)
+
+// kindsOfPolicies returns the first row of the table of kinds for each field that chooses one.
+func kindsOfPolicies() (all []*kinds.Traits) {
+	for field := range kinds.Choosing.Each() {
+		kind, _ := kinds.Choose(field)
+		all = append(all, kind)
+	}
+	return all
+}
+
+func traitsOf(b *model.Bucket) *kinds.Traits {
+	all := kindsOfPolicies()
+	return all[slices.IndexFunc(all, func(k *kinds.Traits) bool { return k.Field.String() == string(b.Kind) })]
+}
+
+// option draws the value of a field, or removes it if the bucket has it.
+type option struct {
+	field  kinds.Fields // 0 if every kind has it
+	oneIn  int          // how many of the buckets that accept it have it at first
+	toggle func(dice, *model.Bucket)
+}
+
+var options = []option{
+	{0, 4, func(_ dice, b *model.Bucket) { b.Shadow = !b.Shadow }},
+	{0, 4, func(_ dice, b *model.Bucket) { b.Optional = !b.Optional }},
+	{0, 2, func(_ dice, b *model.Bucket) { b.ExemptFromGlobal = !b.ExemptFromGlobal }},
+	{0, 4, func(d dice, b *model.Bucket) { toggleList(&b.BlockFor, pick(d, blocks...)) }},
+	{0, 12, func(d dice, b *model.Bucket) {
+		toggleList(&b.Exempt, []netip.Prefix{netip.MustParsePrefix(pick(d, callers...).IP + "/32")})
+	}},
+	{kinds.Counts, 2, func(d dice, b *model.Bucket) { toggle(&b.Counts, pick(d, "cost", "cost", "costs.tokens")) }},
+	{kinds.Burst, 4, func(d dice, b *model.Bucket) { toggle(&b.Burst, b.Limit*pick(d, multiples...)) }},
+	{kinds.Wait, 3, func(d dice, b *model.Bucket) {
+		toggle(&b.Wait, max(b.Span, time.Second)*pick[time.Duration](d, 2, 1, 6)/2)
+	}},
+	{kinds.Report, 2, func(_ dice, b *model.Bucket) { b.Report = !b.Report }},
+	{kinds.Notify, 2, func(d dice, b *model.Bucket) { toggleList(&b.Notify, pick(d, thresholds...)) }},
+	{kinds.Zone, 4, func(d dice, b *model.Bucket) {
+		if b.Kind != model.Period || b.HasZone() {
+			toggle(&b.Zone, pick(d, zones...))
+		}
+	}},
+	{kinds.Starts, 4, func(d dice, b *model.Bucket) {
+		if b.Period == "week" {
+			toggle(&b.Starts, 1+d.below(7))
+		} else if b.Kind != model.Period || b.Period == "month" {
+			toggle(&b.Starts, pick(d, 15, 25))
+		}
+	}},
+}
+
+func toggle[T comparable](field *T, value T) {
+	var zero T
+	if *field != zero {
+		value = zero
+	}
+	*field = value
+}
+
+func toggleList[T any](field *[]T, value []T) {
+	if *field != nil {
+		value = nil
+	}
+	*field = value
+}
+
+func (d dice) limit() int64 {
+	if d.oneIn(12) {
+		return 0
+	}
+	return 1 + int64(d.below(highestLimit))
+}
+
+func (d dice) span(kind model.Kind) time.Duration {
+	if kind == model.Window {
+		return pick(d, windows...)
+	}
+	return pick(d, spans...)
+}
+
+// bucket draws a bucket with options that its kind accepts.
+func (d dice) bucket(name string, kind *kinds.Traits) model.Bucket {
+	b := model.Bucket{Name: name, Kind: model.Kind(kind.Field.String()), Limit: d.limit(), Key: pick(d, keys...)}
+	if kind.Calendar {
+		b.Period = pick(d, periods...)
+	} else {
+		b.Span = d.span(b.Kind)
+	}
+	for _, o := range options {
+		accepted := o.field == 0 || kind.Accepts(o.field)
+		if accepted && d.oneIn(o.oneIn) {
+			o.toggle(d, &b)
+		}
+	}
+	for _, flag := range flags {
+		if d.oneIn(2) {
+			b.Plans = append(b.Plans, d.plan(flag, kind))
+		}
+	}
+	return b
+}
+
+func (d dice) plan(flag string, kind *kinds.Traits) model.Plan {
+	if d.oneIn(5) {
+		return model.Plan{Flag: flag, Unlimited: true}
+	}
+	p := model.Plan{Flag: flag, Limit: d.limit()}
+	if !kind.Drains || p.Limit == 0 {
+		return p
+	}
+	if d.oneIn(3) {
+		p.Window = pick(d, windows...)
+	}
+	if d.oneIn(5) {
+		p.Burst = p.Limit * pick(d, multiples...)
+	}
+	return p
+}
+
+func (d dice) global() model.Bucket {
+	b := d.bucket(model.Global, traitsOf(&model.Bucket{Kind: model.Window}))
+	return model.Bucket{
+		Name: b.Name, Kind: b.Kind, Key: []string{"caller"}, Limit: b.Limit, Span: b.Span, Burst: b.Burst, Plans: b.Plans, Shadow: b.Shadow,
+	}
+}
+
+// kind draws from the table of kinds. One with many options comes more often.
+func (d dice) kind() *kinds.Traits {
+	var choices []*kinds.Traits
+	for _, kind := range kindsOfPolicies() {
+		choices = append(choices, slices.Repeat([]*kinds.Traits{kind}, 1+bits.OnesCount(uint(kind.Options))/2)...)
+	}
+	return pick(d, choices...)
+}
+
+// policy draws a policy. Some have combinations that weir must refuse.
+func (d dice) policy() model.Policy {
+	first := d.kind()
+	p := model.Policy{ModeAll: d.oneIn(3), Buckets: []model.Bucket{d.bucket("a", first)}}
+	for _, name := range []string{"b", "c"}[:d.below(3)] {
+		p.Buckets = append(p.Buckets, d.bucket(name, pick(d, first, d.kind(), d.kind())))
+	}
+	for _, name := range []string{"GET /x", "GET /y"} {
+		route := model.Route{Name: name, Buckets: d.someBuckets(p)}
+		if d.oneIn(4) {
+			route.Costs = map[string]int64{route.Buckets[0]: int64(d.below(4))}
+		}
+		p.Routes = append(p.Routes, route)
+	}
+	if d.oneIn(4) {
+		p.Buckets = append(p.Buckets, d.global())
+	}
+	return p
+}
+
+// someBuckets returns the names of one or more buckets, in any order.
+func (d dice) someBuckets(p model.Policy) (names []string) {
+	for _, b := range p.Buckets {
+		if b.Name == model.Global {
+			continue
+		}
+		if names == nil || !d.oneIn(3) {
+			names = slices.Insert(names, d.below(len(names)+1), b.Name)
+		}
+	}
+	if len(names) > 1 && d.oneIn(4) {
+		return names[1:]
+	}
+	return names
+}
+
+// edit returns the policy with one change, which may be one that weir must refuse.
+func (d dice) edit(p model.Policy) model.Policy {
+	p.Buckets = slices.Clone(p.Buckets)
+	b := &p.Buckets[d.below(len(p.Buckets))]
+	b.Plans = slices.Clone(b.Plans)
+	changes := []func(){
+		func() { d.editLimit(b) },
+		func() { d.editSpan(b) },
+		func() { d.editPlan(b) },
+		func() { p.ModeAll = !p.ModeAll },
+	}
+	if b.Name != model.Global {
+		editOption := func() { d.editOption(b) }
+		replace := func() { *b = d.bucket(b.Name, d.kind()) }
+		changes = append(changes, editOption, editOption, editOption, editOption, replace)
+	}
+	pick(d, changes...)()
+	return p
+}
+
+func (d dice) editLimit(b *model.Bucket) {
+	multiple := b.Burst / max(b.Limit, 1)
+	b.Limit = d.limit()
+	b.Burst = b.Limit * multiple
+}
+
+func (d dice) editSpan(b *model.Bucket) {
+	if b.Kind == model.Period {
+		b.Calendar = model.Calendar{Period: pick(d, periods...)}
+	} else {
+		b.Span = d.span(b.Kind)
+	}
+}
+
+func (d dice) editPlan(b *model.Bucket) {
+	flag := pick(d, flags...)
+	b.Plans = slices.DeleteFunc(b.Plans, func(p model.Plan) bool { return p.Flag == flag })
+	if !d.oneIn(3) {
+		b.Plans = append(b.Plans, d.plan(flag, traitsOf(b)))
+	}
+}
+
+// editOption mostly chooses an option that the kind accepts.
+func (d dice) editOption(b *model.Bucket) {
+	choices := slices.Clone(options)
+	if !d.oneIn(6) {
+		choices = slices.DeleteFunc(choices, func(o option) bool { return o.field != 0 && !traitsOf(b).Accepts(o.field) })
+	}
+	pick(d, choices...).toggle(d, b)
+}

@@ -1,0 +1,119 @@
+package properties
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"weir/internal/testkit/model"
+)
+
+// mapping is a YAML mapping on one line.
+type mapping []string
+
+func (m *mapping) set(name string, value any) { *m = append(*m, fmt.Sprint(name, ": ", value)) }
+
+func (m *mapping) setIf(given bool, name string, value any) {
+	if given {
+		m.set(name, value)
+	}
+}
+
+func (m mapping) String() string { return "{" + strings.Join(m, ", ") + "}" }
+
+func list[T any](items []T) string {
+	var texts []string
+	for _, item := range items {
+		texts = append(texts, fmt.Sprint(item))
+	}
+	return "[" + strings.Join(texts, ", ") + "]"
+}
+
+// fileOf writes a policy as its author would.
+func fileOf(p model.Policy) string {
+	var top, buckets, routes strings.Builder
+	if p.ModeAll {
+		top.WriteString("mode: all\n")
+	}
+	for _, b := range p.Buckets {
+		if b.Name == model.Global {
+			fmt.Fprintf(&top, "global: %s\n", fieldsOf(b))
+		} else {
+			fmt.Fprintf(&buckets, "  %s: %s\n", b.Name, fieldsOf(b))
+		}
+	}
+	for _, r := range p.Routes {
+		var items []string
+		for _, name := range r.Buckets {
+			if cost, ok := r.Costs[name]; ok {
+				name = fmt.Sprintf("{%s: %d}", name, cost)
+			}
+			items = append(items, name)
+		}
+		fmt.Fprintf(&routes, "  %s: %s\n", r.Name, list(items))
+	}
+	return "version: 1\n" + top.String() + "buckets:\n" + buckets.String() + "routes:\n" + routes.String()
+}
+
+func fieldsOf(b model.Bucket) (m mapping) {
+	m.set("limit", b.Limit)
+	m.setIf(b.Kind == model.Period, "period", b.Period)
+	m.setIf(b.Kind != model.Period, string(b.Kind), b.Span)
+	m.setIf(b.Zone != "", "zone", b.Zone)
+	m.setIf(b.Starts != 0 && b.Period == "week", "starts", time.Weekday(b.Starts%7))
+	m.setIf(b.Starts != 0 && b.Period != "week", "starts", b.Starts)
+	m.setIf(b.Name == model.Global, "effect", "none")
+	m.setIf(b.Name != model.Global, "key", list(b.Key))
+	m.setIf(b.Optional, "optional", true)
+	m.setIf(b.Counts != "", "counts", b.Counts)
+	m.setIf(b.Burst != 0, "burst", b.Burst)
+	m.setIf(b.Wait != 0, "wait", b.Wait)
+	m.setIf(b.Shadow, "enforce", false)
+	m.setIf(b.ExemptFromGlobal, "exempt_from_global", true)
+	m.setIf(b.Report, "report", true)
+
+	m.setIf(b.BlockFor != nil, "block_for", list(b.BlockFor))
+	m.setIf(b.Exempt != nil, "exempt", list(b.Exempt))
+
+	var thresholds []string
+	for _, percent := range b.Notify {
+		thresholds = append(thresholds, fmt.Sprint(percent, "%"))
+	}
+	m.setIf(b.Notify != nil, "notify", list(thresholds))
+
+	var flags mapping
+	for _, p := range b.Plans {
+		flags.set(p.Flag, planOf(p))
+	}
+	m.setIf(flags != nil, "flags", flags)
+	return m
+}
+
+func planOf(p model.Plan) any {
+	switch {
+	case p.Unlimited:
+		return "unlimited"
+	case p.Window == 0 && p.Burst == 0:
+		return p.Limit
+	}
+	var m mapping
+	m.set("limit", p.Limit)
+	m.setIf(p.Window != 0, "window", p.Window)
+	m.setIf(p.Burst != 0, "burst", p.Burst)
+	return m
+}
+
+// changedLines returns the lines that only one of two files has, as a diff does.
+func changedLines(before, after string) (diff string) {
+	for line := range strings.Lines(before) {
+		if !strings.Contains(after, line) {
+			diff += "\n-" + strings.TrimSpace(line)
+		}
+	}
+	for line := range strings.Lines(after) {
+		if !strings.Contains(before, line) {
+			diff += "\n+" + strings.TrimSpace(line)
+		}
+	}
+	return diff
+}

@@ -1,0 +1,255 @@
+package properties
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"math"
+	"slices"
+	"strconv"
+	"testing/synctest"
+	"time"
+
+	"weir/cluster"
+	"weir/internal/testkit/fabric"
+	"weir/internal/testkit/model"
+	"weir/internal/testkit/testclock"
+	"weir/limiter"
+	"weir/policy"
+	"weir/ring"
+	"weir/rpc"
+)
+
+// product is a cluster of limiters in a bubble of synctest. It takes and returns the types of the model. Decisions
+// read a clock that stands still, while the nodes do their periodic work in the bubble's time.
+type product struct {
+	t         test
+	clock     *testclock.Clock
+	clusters  []*cluster.Cluster
+	limiters  []*limiter.Limiter
+	turn      int
+	notices   []model.Notice // since the last look
+	noticeIDs []string
+}
+
+// test is a *testing.T or a *rapid.T.
+type test interface {
+	Context() context.Context
+	Cleanup(func())
+	Fatalf(format string, args ...any)
+}
+
+// fixedMembers is a membership that never changes.
+type fixedMembers struct{ view *ring.View }
+
+func (m fixedMembers) View() *ring.View            { return m.view }
+func (fixedMembers) Changed() <-chan struct{}      { return nil }
+func (fixedMembers) Doubt(string)                  {}
+func (fixedMembers) Alone() bool                   { return false }
+func (fixedMembers) JoinErrors() []*ring.JoinError { return nil }
+func (fixedMembers) Forget(string) bool            { return false }
+
+// viewOf returns the view of so many nodes. Placing the partitions takes longer than a schedule, so make it once.
+func viewOf(nodes int) *ring.View {
+	var members []ring.Member
+	for i := range nodes {
+		name := "node" + strconv.Itoa(i)
+		members = append(members, ring.Member{Name: name, Boot: 1, State: ring.Active, RPC: name + ":1"})
+	}
+	return ring.NewView(members)
+}
+
+func startProduct(t test, view *ring.View, first *policy.Policy, now time.Time) *product {
+	p := &product{t: t, clock: testclock.New()}
+	p.clock.Advance(now.Sub(p.clock.Now()))
+	network := fabric.New()
+	for _, m := range view.Members() {
+		c := cluster.New(cluster.Config{
+			RPC:     rpc.Config{Self: rpc.Node{Name: m.Name, Boot: 1}, Clock: p.clock.Nanoseconds, Dial: network.Dialer(m.Name)},
+			Members: fixedMembers{view}, Wall: p.clock.Now,
+		})
+		l, err := limiter.New(limiter.Config{
+			Policy: first, Keys: policy.NewKeys([16]byte{}, ring.Partitions), Cluster: c, Now: p.clock.Now, Notify: p.notify,
+		})
+		p.must(err)
+		l.ServeCalendars()
+		l.ServeNames()
+		c.Open(network.Listen(m.RPC))
+		t.Cleanup(func() { c.Close() })
+		p.clusters = append(p.clusters, c)
+		p.limiters = append(p.limiters, l)
+	}
+	for i, c := range p.clusters {
+		p.must(c.AwaitOwn(t.Context()))
+		p.limiters[i].LearnCalendars(t.Context())
+	}
+	return p
+}
+
+func (p *product) must(err error) {
+	if err != nil {
+		p.t.Fatalf("%v", err)
+	}
+}
+
+// next returns each node in turn. Before that, what the manual allows to take a moment has happened: all nodes have
+// the names of periods, and none repeats a refusal from memory.
+func (p *product) next() *limiter.Limiter {
+	for _, c := range p.clusters {
+		c.FlushNotes(p.t.Context())
+		c.ForgetRefusals()
+	}
+	p.turn++
+	return p.limiters[p.turn%len(p.limiters)]
+}
+
+func (p *product) advance(d time.Duration) {
+	p.next()
+	synctest.Wait()
+	p.clock.Advance(d)
+	for _, c := range p.clusters {
+		c.Records().Sweep() // of expired names
+	}
+}
+
+// sweep lets the nodes drop all counts that have expired.
+func (p *product) sweep() { time.Sleep(11 * time.Second) }
+
+func (p *product) load(next *policy.Policy) {
+	for _, l := range p.limiters {
+		l.SetPolicy(next)
+	}
+}
+
+func (p *product) setOverride(o model.Override) bool {
+	_, err := p.next().SetOverrides(p.t.Context(), "", limiter.Override{
+		Subject: limiter.Subject(o.Subject), Name: o.Name, Flags: o.Flags, Limits: o.Limits, Extra: o.Extra,
+		BillingDay: o.BillingDay, Zone: o.Zone, Blocked: o.Blocked, Until: o.Until,
+	})
+	if _, invalid := errors.AsType[*limiter.OverrideError](err); invalid {
+		return false
+	}
+	p.must(err)
+	return true
+}
+
+func (p *product) setOverrideUntilPeriodEnd(o model.Override) (time.Time, bool) {
+	o.Until = limiter.PeriodEnd()
+	if !p.setOverride(o) {
+		return time.Time{}, false
+	}
+	stored := p.next().Overrides(limiter.Subject(o.Subject))
+	return stored[slices.IndexFunc(stored, func(s limiter.Override) bool { return s.Name == o.Name })].Until.UTC(), true
+}
+
+func (p *product) removeOverride(s model.Subject, name string) {
+	_, _, err := p.next().RemoveOverride(p.t.Context(), "", limiter.Subject(s), name)
+	p.must(err)
+}
+
+// decide sends the requests as one list, in JSON.
+func (p *product) decide(requests []model.Request) (decisions []model.Decision) {
+	var batch limiter.Batch
+	for _, r := range requests {
+		var request policy.Request
+		p.must(json.Unmarshal([]byte(toJSON(r)), &request))
+		batch.Add(&request)
+	}
+	p.next().DecideBatch(p.t.Context(), &batch)
+	for _, item := range batch.Items() {
+		if invalid, ok := errors.AsType[*policy.FieldError](item.Err); ok {
+			decisions = append(decisions, model.Decision{Invalid: invalid.Field})
+			continue
+		}
+		p.must(item.Err)
+		decisions = append(decisions, p.read(item.Decision.AppendJSON(nil)))
+	}
+	return decisions
+}
+
+// seconds is a duration in an answer.
+type seconds float64
+
+func (s seconds) duration() time.Duration {
+	return time.Duration(math.Round(float64(s)*1000)) * time.Millisecond
+}
+
+// read decodes the answer of POST /v1/decide.
+func (p *product) read(text []byte) model.Decision {
+	var answer struct {
+		Reason, Hold string
+		Degraded     bool
+		Headers      map[string]string
+		Effects      []string
+		Delay        seconds
+		HoldFor      seconds   `json:"hold_for"`
+		ReservedAt   time.Time `json:"reserved_at"`
+		Body         struct {
+			RetryAfter seconds `json:"retry_after"`
+		}
+		Buckets []struct {
+			Bucket                       string
+			Allowed, Never, Unlimited    bool
+			Enforced                     *bool
+			Limit, Remaining, Used, Debt int64
+			RetryAfter                   seconds `json:"retry_after"`
+			ResetAfter                   seconds `json:"reset_after"`
+		}
+	}
+	p.must(json.Unmarshal(text, &answer))
+	header := strconv.Itoa(max(int(math.Ceil(float64(answer.Body.RetryAfter))), 1))
+	if answer.Degraded || header != cmp.Or(answer.Headers["Retry-After"], "1") {
+		p.t.Fatalf("the answer is degraded, or Retry-After is not its wait in whole seconds: %s", text)
+	}
+	d := model.Decision{
+		Reason: answer.Reason, RetryAfter: answer.Body.RetryAfter.duration(), Delay: answer.Delay.duration(),
+		Effects: answer.Effects, ReservedAt: answer.ReservedAt, Hold: answer.Hold, HoldFor: answer.HoldFor.duration(),
+	}
+	for _, b := range answer.Buckets {
+		d.Results = append(d.Results, model.Result{
+			Bucket: b.Bucket, Allowed: b.Allowed, Never: b.Never, Shadow: b.Enforced != nil, Unlimited: b.Unlimited,
+			Limit: b.Limit, Remaining: b.Remaining, Used: b.Used, Debt: b.Debt,
+			RetryAfter: b.RetryAfter.duration(), ResetAfter: b.ResetAfter.duration(),
+		})
+	}
+	return d
+}
+
+// notify fails if a receiver would drop the notice as a repeat.
+func (p *product) notify(e limiter.Event) {
+	if slices.Contains(p.noticeIDs, e.ID) {
+		p.t.Fatalf("a notice has the ID of an earlier one: %+v", e)
+	}
+	p.noticeIDs = append(p.noticeIDs, e.ID)
+	p.notices = append(p.notices, model.Notice{
+		Bucket: e.Bucket, Key: e.Key, Threshold: e.Threshold, Used: e.Used, Limit: e.Limit, Ends: e.Ends,
+	})
+}
+
+// takeNotices returns the notices since the last call.
+func (p *product) takeNotices() []model.Notice {
+	notices := p.notices
+	p.notices = nil
+	return notices
+}
+
+func (p *product) usage(previous bool) (rows []model.Usage) {
+	list, err := p.next().Usage(p.t.Context(), limiter.UsageQuery{Previous: previous})
+	p.must(err)
+	for i := range list.Len() {
+		u, _ := list.At(i)
+		rows = append(rows, model.Usage{
+			Bucket: u.Bucket, Key: u.Key, Used: u.Used, Limit: u.Limit, Unlimited: u.Unlimited, Starts: u.Starts, Ends: u.Ends,
+		})
+	}
+	return rows
+}
+
+func toJSON(v any) string {
+	text, err := json.Marshal(v)
+	if err != nil {
+		panic(err)
+	}
+	return string(text)
+}
