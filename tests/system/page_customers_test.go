@@ -197,11 +197,11 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.shows("#until-hint", monday)
 	s.pictureAt("status-page-customer", 1040, 840)
 	s.press("\r")
-	s.shows("#saved", "org=acme has 10,000 more in monthly, until "+monday+".")
+	s.shows("#saved", "org=acme has 10,000 more in monthly in each period, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
 	s.shows(firstBar, "monthly", "50,000 of 60,000 (83 %)",
-		"50,000 from the plan PRO, set by the override without a name; 10,000 more from the override extra-N, until "+monday+".", "Returns on "+march+".")
+		"50,000 from the plan PRO, set by the override without a name; 10,000 more in each period from the override extra-N, until "+monday+".", "Returns on "+march+".")
 	s.shows("#overrides :is(b, p)", "The plan PRO", "No end", "contract 17 · by billing · without a name",
-		"10,000 more in monthly", "Until "+monday, "ticket 4711 · by anna · named extra-N")
+		"10,000 more in monthly in each period", "Until "+monday, "ticket 4711 · by anna · named extra-N")
 	s.shows("#reason", "Not limited now, as far as weir knows. Last refused at N by monthly (org=acme) (POST /chat as session, 1 time since N).")
 	same(t, "acme is allowed", fmt.Sprint(s.spend("acme", 1)), "true")
 	s.pictureAt("status-page-override", 1040, 860)
@@ -228,6 +228,7 @@ func TestStatusPageChangesCustomers(t *testing.T) {
 	s.checksAndRemovesOverrides()
 	s.blocks()
 	s.admitsDoubts()
+	s.showsEffects()
 	s.readsAmountsAndEnds()
 	for _, complaint := range s.complaints() {
 		if !strings.Contains(complaint, "status of 400") {
@@ -273,7 +274,7 @@ func (s *shop) keepsNamesAsText() {
 	s.press("\r")
 	s.shows("#bars li:first-child .count", "98 of 5,000 (1 %)")
 	s.enter("amount", "1")
-	s.shows("#overrides b", "1 more in monthly")
+	s.shows("#overrides b", "1 more in monthly in each period")
 	s.size(375, 760)
 	same(s.t, "does not fit", strings.Join(seen[[]string](s.browser, beyond), "\n"), "")
 	s.size(1040, 760)
@@ -299,17 +300,17 @@ func (s *shop) checksAndRemovesOverrides() {
 	s.shows("#change .error", `No bucket with params.org in its key has the flag "pro"; did you mean "PRO"?`)
 	s.focuses("#plan[aria-invalid]")
 	s.enter("plan", "PRO")
-	s.shows("#saved", "org=new has the plan PRO, with no end."+memory)
+	s.shows("#saved", "org=new has the plan PRO, with no end. The limit in monthly goes from 5,000 to 50,000."+memory)
 	s.choose("kind", "Bi")
 	s.enter("day", "15")
-	s.shows("#saved", "org=new has billing day 15, with no end."+memory)
+	s.shows("#saved", "org=new has billing day 15, with no end. No limit changes. In monthly, the new calendar applies at once."+memory)
 	s.choose("kind", "O")
 	s.enter("amount", "0")
 	s.shows("#reason", "Refused: monthly has the limit 0, which is a ban.")
 	s.click(`#overrides [aria-label="Remove: A ban in monthly"]`)
 	s.shows("#sure-question", "Remove a ban in monthly for org=new?")
 	s.click("#sure-yes")
-	s.shows("#saved", "Removed a ban in monthly for org=new."+memory)
+	s.shows("#saved", "Removed a ban in monthly for org=new. The limit in monthly goes from 0 to 50,000."+memory)
 	s.shows(firstBar, "monthly", "0 of 50,000 (0 %)", "50,000 from the plan PRO, set by the override plan-N.", "Returns on Thu, Jan 15, 2026, 00:00 UTC.")
 }
 
@@ -373,7 +374,7 @@ func (s *shop) admitsDoubts() {
 	s.shows("#saved", "No clear answer. The change may have been made; look at this view before you repeat it.")
 	answer("v1/usage", `answer.incomplete = ["a node did not answer"]`)
 	s.click("#add") // the same override again
-	s.shows("#saved:not(.broken) ~ * #overrides b", "7 more in monthly")
+	s.shows("#saved:not(.broken) ~ * #overrides b", "7 more in monthly in each period")
 
 	s.click("#back")
 	s.shows("#quota-warning", "This list is incomplete: a node did not answer.")

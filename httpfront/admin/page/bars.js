@@ -39,7 +39,7 @@ export function nameOf({ bucket, key }, { account, params = {} }) {
 const overrideOf = ({ name, until }) =>
   (name ? `the override ${name}` : "the override without a name") + (until ? `, until ${dateOf(until)}` : "");
 
-function sourceOf({ source: { from, flag, base, override, extras }, unlimited }) {
+function sourceOf({ source: { from, flag, base, override, extras }, kind, unlimited }) {
   const origins = {
     policy: "from the policy",
     flag: `from the plan ${flag}${override ? `, set by ${overrideOf(override)}` : ", as in its last request"}`,
@@ -47,7 +47,9 @@ function sourceOf({ source: { from, flag, base, override, extras }, unlimited })
     override: override && `from ${overrideOf(override)}`,
   };
   if (unlimited) return `Unlimited ${origins[from]}.`;
-  const added = extras.map((extra) => `${whole.format(extra.extra)} more from ${overrideOf(extra)}`);
+  const added = extras.map(
+    (extra) => `${whole.format(extra.extra)} more${kind === "period" ? " in each period" : ""} from ${overrideOf(extra)}`,
+  );
   return `${[`${whole.format(base)} ${origins[from]}`, ...added].join("; ")}.`;
 }
 

@@ -80,7 +80,8 @@ function endsWithPeriod() {
 // readEnd says how the form reads the field Until.
 function readEnd() {
   const examples = "Monday, 3d or 2027-01-04";
-  if (endsWithPeriod()) return `The end of the running period${$("until").value.trim() ? "" : "; or write Monday, 3d, 2027-01-04 or never"}`;
+  if (endsWithPeriod())
+    return `The end of the running period${$("until").value.trim() ? "" : "; or write Monday, 3d, 2027-01-04 or never"}`;
   try {
     const end = parseEnd($("until"), nodeTime());
     if (end) return dateOf(end * 1000);

@@ -81,7 +81,10 @@ export function showOverrides({ blocks, overrides }, subject) {
     write(effect, e.effect.replace(/^./, (c) => c.toUpperCase()) + (hasSeveralParams ? ` for ${labelOf(e)}` : ""));
     write(end, e.until ? `Until ${dateOf(e.until)}` : "No end");
     write(origin, [e.reason, e.by && `by ${e.by}`, e.name].filter(Boolean).join(" · "));
-    write(flaws, [e.inert && `Inert: ${e.inert.join("; ")}`, e.overruled && `Overruled: ${e.overruled.join("; ")}`].filter(Boolean).join(". "));
+    write(
+      flaws,
+      [e.inert && `Inert: ${e.inert.join("; ")}`, e.overruled && `Overruled: ${e.overruled.join("; ")}`].filter(Boolean).join(". "),
+    );
     write(button, `${e.verb}…`);
     mark(button, "aria-label", `${e.verb}: ${effect.textContent}`);
     button.onclick = () => attempt(async () => (await confirmed(e.question, e.verb)) && send(e.request));

@@ -6,7 +6,7 @@ import { learn } from "./limits.js";
 import { updateQuotas } from "./quotas.js";
 import "./search.js";
 import {
-  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, rows, setNodeTime, tenth, whole, write,
+  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
 } from "./shared.js";
 import { labelOf, linkTo, readable } from "./subjects.js";
 
@@ -59,6 +59,28 @@ function explainFaults(faults, cluster, add) {
     const link = member && member.state !== "failed" && name !== cluster.name ? pageOf(member) : "";
     add({ text: name, link }, ` ${text}.`, others.length ? ` The same holds for ${list(others.map((f) => f.member))}.` : "");
   }
+}
+
+// ---- how much the cluster refuses ----
+
+const harmInterval = 10000; // milliseconds; the node reads the counts of customers for it
+let harmAskedAt = -Infinity;
+
+function harmOf({ decided, refused, shadow, exhausted: e }) {
+  const share = `${whole.format(refused)} of ${whole.format(decided)} requests (${percent(refused, decided)})`;
+  const counted = e && `${whole.format(e.customers)} of ${e.complete ? "" : "the "}${whole.format(e.of)}${e.complete ? "" : " that could be read in time"}`;
+  return [
+    decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute.",
+    shadow > 0 && `Shadow mode would add ${whole.format(shadow)}.`,
+    e && `Customers with an exhausted quota: ${counted}.`,
+  ].filter(Boolean).join(" ");
+}
+
+async function harm() {
+  if ($("overview").hidden || performance.now() - harmAskedAt < harmInterval) return;
+  harmAskedAt = performance.now();
+  const { answer } = await read("v1/cluster?refusals=true");
+  write($("harm"), answer ? harmOf(answer.refusals) : "");
 }
 
 // ---- the last minutes ----
@@ -226,7 +248,9 @@ function blockedOf(blocks) {
 function top({ top: t, blocks }) {
   const empty = [["None", ""]];
   const caller = (hash) => ({ text: hash, kind: "hash", link: linkTo({ caller_hash: hash }) });
-  rows("top-buckets", t.buckets.length ? t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: linkTo({ bucket: b.bucket }) }, number(b.refused)]) : empty);
+  const refusing = t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: linkTo({ bucket: b.bucket }) }, number(b.refused)]);
+  const shadows = (t.shadow ?? []).slice(0, 10).map((b) => [`${b.bucket} (shadow mode, so admitted)`, number(b.refused)]);
+  rows("top-buckets", refusing.length + shadows.length ? [...refusing, ...shadows] : empty);
   rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [caller(c.caller_hash), number(c.refused)]) : empty);
   $("keys").hidden = !t.keys;
   rows("top-keys", (t.keys ?? []).slice(0, 10).map((k) => [{ text: readable(k.params), link: linkTo({ params: Object.fromEntries(new URLSearchParams(k.params)) }) }, number(k.refused)]));
@@ -263,7 +287,7 @@ function show(data) {
 
 function showCluster(data) {
   showMessages(verdict(data));
-  for (const part of [strips, minutes, ring, members, top]) part(data);
+  for (const part of [harm, strips, minutes, ring, members, top]) part(data);
 }
 
 // showAuthor fills in the name of the token, because the node then ignores any other.
