@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/httpfront/activity"
 	"weir/httpfront/server"
 	"weir/internal/audit"
 	"weir/internal/records"
@@ -178,6 +179,12 @@ func TestBlocksNameTheirAccount(t *testing.T) {
 	n.do("sam", "POST /v1/block", `{"caller":{"account":"7","credential":"bearer","application":"app"},"for":"1h","reason":"spam"}`)
 	n.do("root", "POST /v1/block", `{"caller":{"ip":"192.0.2.1"},"for":"1h"}`)
 	same(t, "blocks", listed(), "// 7/bearer/app 7/session/")
+	n.do("root", "GET /v1/top", "")
+	n.do("api", "api POST /v1/decide", `{"buckets":["user"],"caller":{"account":"7"}}`)
+	n.clock.Advance(activity.Step)
+	if top := n.do("root", "GET /v1/top", ""); !strings.Contains(top, `"refused":1,"account":"7"}`) {
+		t.Errorf("the top does not name the account: %s", top)
+	}
 	byHash := `{"caller_hash":"` + hashes["7/session/"] + `"`
 	n.do("sam", "POST /v1/unblock", byHash+`}`)
 	n.hasHistory("account=7",

@@ -2934,6 +2934,7 @@ components:
             properties:
               caller_hash: {$ref: '#/components/schemas/CallerHash'}
               refused: {type: integer, minimum: 1}
+              account: {description: 'While the caller is blocked, if weir knows it.', type: string}
         buckets:
           type: array
           maxItems: 20

@@ -308,7 +308,7 @@ func TestCountsRefusalsOfCallers(t *testing.T) {
 	n.pass(1)
 	var want []Caller
 	for caller := uint64(1); caller <= callerWays; caller++ {
-		want = append(want, Caller{fmt.Sprintf("%016x", caller*callerSets), 4 * ((each + caller - 1) / caller)})
+		want = append(want, Caller{Hash: fmt.Sprintf("%016x", caller*callerSets), Refused: 4 * ((each + caller - 1) / caller)})
 	}
 	same(t, "callers", n.Top().Callers, want)
 }

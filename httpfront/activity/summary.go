@@ -123,6 +123,7 @@ type Route struct {
 type Caller struct {
 	Hash    string `json:"caller_hash"`
 	Refused uint64 `json:"refused"`
+	Account string `json:"account,omitzero"` // while the caller is blocked, if weir knows it
 }
 
 // Bucket has the refusals by one bucket.
@@ -149,7 +150,7 @@ func (r *Recorder) Top() *Top {
 	}
 	t := &Top{Seconds: int64(Steps * Step / time.Second), Callers: []Caller{}, Buckets: []Bucket{}}
 	for _, hash := range callers.ranked(20) {
-		t.Callers = append(t.Callers, Caller{hash, callers[hash]})
+		t.Callers = append(t.Callers, Caller{Hash: hash, Refused: callers[hash]})
 	}
 	for _, name := range buckets.ranked(20) {
 		t.Buckets = append(t.Buckets, Bucket{name, buckets[name]})

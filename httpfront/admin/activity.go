@@ -91,5 +91,10 @@ func (a *Admin) showActivity(r *server.Request) server.Answer {
 // showTop serves GET /v1/top.
 func (a *Admin) showTop(r *server.Request) server.Answer {
 	a.fetchActivity(r.Context)
-	return answer(a.Activity.Top())
+	top := a.Activity.Top()
+	for i, c := range top.Callers {
+		hash, _ := parseHash(c.Hash) // the recorder has written it
+		top.Callers[i].Account = a.Limiter.History().Blocked(hash).Account
+	}
+	return answer(top)
 }

@@ -99,14 +99,13 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	b.showsMembers(f, 2)
 	const block = `{"caller":{"account":"1000"},"for":"30d","reason":"it does not wait","by":"anna"}`
 	var blocked struct {
-		Caller string    `json:"caller_hash"`
 		EndsAt time.Time `json:"ends_at"`
 	}
 	status, text := nodetest.ReadAnswer(f.send("POST", f.net.At(2, 8081)+"/v1/block", strings.NewReader(block)))
 	if err := json.Unmarshal([]byte(text), &blocked); err != nil || status != 200 {
 		t.Fatal(status, text)
 	}
-	soon(b, "a caller is blocked", b.table, "#blocks tbody", blocked.Caller+"|"+blocked.EndsAt.Local().Format("Jan 2 15:04")+"|anna: it does not wait")
+	soon(b, "a caller is blocked", b.table, "#blocks tbody", "account 1000 (session)|"+blocked.EndsAt.Local().Format("Jan 2 15:04")+"|anna: it does not wait")
 	b.tries(f)
 	b.legible("all is well")
 	f.start(4, append(another, "--name", "four")...)

@@ -57,6 +57,9 @@ func (t *top) describe() string {
 	}
 	flush("IN SHADOW MODE", "WOULD REFUSE", "")
 	for _, c := range t.Callers {
+		if c.Account != "" {
+			c.Hash += " (account " + c.Account + ", blocked)"
+		}
 		add(c.Hash, c.Refused)
 	}
 	flush("CALLER", "REFUSED", "\nWhat a caller requests: weir why --caller HASH\n")

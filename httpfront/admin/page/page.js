@@ -250,8 +250,9 @@ function top({ top: t, blocks }) {
   const caller = (hash) => ({ text: hash, kind: "hash", link: linkTo({ caller_hash: hash }) });
   const refusing = t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: linkTo({ bucket: b.bucket }) }, number(b.refused)]);
   const shadows = (t.shadow ?? []).slice(0, 10).map((b) => [`${b.bucket} (shadow mode, so admitted)`, number(b.refused)]);
+  const refused = ({ account, caller_hash: hash }) => (account ? { text: `${labelOf({ account })}, blocked`, link: linkTo({ account }) } : caller(hash));
   rows("top-buckets", refusing.length + shadows.length ? [...refusing, ...shadows] : empty);
-  rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [caller(c.caller_hash), number(c.refused)]) : empty);
+  rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [refused(c), number(c.refused)]) : empty);
   $("keys").hidden = !t.keys;
   rows("top-keys", (t.keys ?? []).slice(0, 10).map((k) => [{ text: readable(k.params), link: linkTo({ params: Object.fromEntries(new URLSearchParams(k.params)) }) }, number(k.refused)]));
   $("unlisted").hidden = !t.unlisted;
