@@ -2723,6 +2723,7 @@ components:
         unknown: {description: 'The count is unknown, so only a ban is known to refuse.', type: boolean}
         assumed: {description: Requests may bring flags or limits that weir does not remember., type: boolean}
         ends: {description: The end of the running period., type: string, format: date-time}
+        blocked_until: {description: The end of a block of `block_for` that refuses after the change., type: string, format: date-time}
         before: {$ref: '#/components/schemas/LimitState'}
         after: {$ref: '#/components/schemas/LimitState'}
         calendar:

@@ -24,6 +24,9 @@ func (l *Limiter) watchEffects() {
 		Flush:   func(ctx context.Context) { l.cluster.FlushNotes(ctx) },
 		Find:    l.findCounted,
 		Peek:    l.peekEach,
+		BlockEnds: func(ctx context.Context, checks []leaky.Check) []time.Time {
+			return l.blockEnds(ctx, l.inForce.Load(), checks)
+		},
 	}}
 	l.cluster.Records().Watch(records.Overrides, l.effects.Notice)
 }

@@ -171,6 +171,29 @@ func TestPreviewOfAPolicyForetellsTheNextRequest(t *testing.T) {
 	})
 }
 
+func TestPreviewKnowsThatAHigherLimitEndsNoBlock(t *testing.T) {
+	eachSpan(t, func(t *testing.T, span string) {
+		bucket := "  b: {limit: 6, " + span + ", key: [params.org], flags: {ALL: unlimited}, scope: shared"
+		withPolicy(t, bucket+", block_for: 2h}", func(t *testing.T, s *sellers) {
+			s.set(Override{Flags: []string{}})
+			s.take(7, "b", "acme", "")
+			topUp := Override{Subject: acme, Extra: amounts{"b": 60}}
+			e := s.preview(topUp)
+			same(t, "a top-up", fmt.Sprint(e.Freed, e.Customer.Refused, e.Changes[0].BlockedUntil.Sub(s.clock.Now()).Round(time.Minute)), "0 true 2h0m0s")
+			same(t, "an unlimited plan", s.preview(Override{Subject: acme, Flags: []string{"ALL"}}).Freed, 1)
+			s.set(Override{Limits: amounts{"b": 0}})
+			same(t, "after a ban", s.preview(topUp).Freed, 0)
+			s.set(Override{Flags: []string{"ALL"}})
+			same(t, "after an unlimited plan", s.preview(topUp).LockedOut, 1)
+			s.set(topUp)
+			same(t, "the next request", s.take(1, "b", "acme", ""), 0)
+			if !strings.Contains(span, "window") { // which keeps the spent share
+				same(t, "a policy without blocks", s.previewPolicy(bucket+"}").Freed, 1)
+			}
+		})
+	})
+}
+
 // A peek by the rule of another window would move the count to its key.
 func TestPreviewOfAnotherWindowRefillsNobody(t *testing.T) {
 	withPolicy(t, "  b: {limit: 4, window: 1h, key: [params.org], flags: {PRO: 4}}", func(t *testing.T, s *sellers) {

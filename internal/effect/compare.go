@@ -53,6 +53,7 @@ type example struct {
 func (n *Node) newComparison(ctx context.Context, now time.Time) *comparison {
 	c := &comparison{reader: n.newReader(ctx, now), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
 	c.visit = c.tally
+	c.withBlocks = true
 	return c
 }
 
@@ -228,6 +229,9 @@ func (c *comparison) describe(e *example) Change {
 	}
 	if !change.Unknown && !e.before.drains() {
 		change.Used = new(e.count.units)
+	}
+	if e.is.Refuses && e.after.isBlocking(e.count) {
+		change.BlockedUntil = e.count.blockedUntil
 	}
 	if !e.Bucket.Period.IsZero() {
 		change.Ends = c.periodEnd(&e.counter)

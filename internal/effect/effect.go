@@ -37,6 +37,8 @@ type Source struct {
 	Find func(context.Context, []names.Name)
 	// Peek returns the outcome of a peek at each check.
 	Peek func(context.Context, []leaky.Check) []txn.Outcome
+	// BlockEnds returns when the block of each check ends, or the zero time if none lasts.
+	BlockEnds func(context.Context, []leaky.Check) []time.Time
 }
 
 // Node answers questions about the customers of one limiter. It is safe for concurrent use.
@@ -91,7 +93,8 @@ type Change struct {
 	Before  State             `json:"before"`
 	After   State             `json:"after"`
 
-	Calendar *Calendar `json:"calendar,omitzero"` // if the billing day or the zone changes
+	BlockedUntil time.Time `json:"blocked_until,omitzero"` // if a block of block_for refuses after the change
+	Calendar     *Calendar `json:"calendar,omitzero"`      // if the billing day or the zone changes
 }
 
 // State is a limit in one world.

@@ -129,7 +129,8 @@ func describeTightening(flag string, before, after *limit) string {
 // compareOperations notes the rules of operations that become stricter. Their keys are never known.
 func (c *comparison) compareOperations() {
 	limitOf := func(p *policy.Policy, r *policy.OperationRule) limit {
-		return limit{policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}, !p.Switches.TurnOff(r) && !p.TestMode}
+		own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
+		return limit{CustomerLimit: own, enforced: !p.Switches.TurnOff(r) && !p.TestMode}
 	}
 	former := make(map[string]limit)
 	for _, r := range c.world.policy.OperationRules {

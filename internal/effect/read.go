@@ -57,6 +57,8 @@ type reader struct {
 
 	// thorough also searches reported buckets for counts from before they were reported, at 33 peeks for each month.
 	thorough bool
+	// withBlocks also reads the blocks of buckets with block_for.
+	withBlocks bool
 
 	batch []counter
 }
@@ -176,26 +178,38 @@ func (r *reader) add(c *counter) {
 // flush reads and visits the counters that were added.
 func (r *reader) flush() {
 	r.findPeriods()
+	counters := make([]*counter, 0, len(r.batch))
 	checks := make([]leaky.Check, 0, len(r.batch))
 	for i := range r.batch {
 		if c := &r.batch[i]; !c.partial {
+			counters = append(counters, c)
 			checks = append(checks, r.checkOf(c))
 		}
 	}
-	var outcomes []txn.Outcome
 	if len(checks) > 0 {
-		outcomes = r.node.Peek(r.ctx, checks)
+		r.read(counters, checks)
 	}
-	next := 0
 	for i := range r.batch {
-		c := &r.batch[i]
-		if !c.partial {
-			c.setCount(checks[next].Rule, &outcomes[next])
-			next++
-		}
-		r.visit(c)
+		r.visit(&r.batch[i])
 	}
 	r.batch = r.batch[:0]
+}
+
+// read gives each counter the count that its check finds.
+func (r *reader) read(counters []*counter, checks []leaky.Check) {
+	outcomes := r.node.Peek(r.ctx, checks)
+	for i, c := range counters {
+		c.setCount(checks[i].Rule, &outcomes[i])
+	}
+	if !r.withBlocks {
+		return
+	}
+	for i, c := range counters {
+		checks[i].Block = c.Block()
+	}
+	for i, end := range r.node.BlockEnds(r.ctx, checks) {
+		counters[i].count.blockedUntil = end
+	}
 }
 
 // findPeriods gives counters without a record the period in which their requests have counted.
@@ -221,17 +235,20 @@ func (r *reader) findPeriods() {
 	}
 }
 
-// checkOf returns the check that reads a counter. A ban hides the count, and an unlimited plan has no rule of its
+// checkOf returns the check that reads a counter. A ban hides the count and the block, and an unlimited plan has no rule of its
 // own, so their checks have the limit 1.
 func (r *reader) checkOf(c *counter) leaky.Check {
 	check := r.world.policy.Peek(&c.Counter, r.node.Overrides, r.now, nil)
+	check.Shadow = false
+	check.Block = nil // it would hide the count
 	hasOwnRule := !check.Rule.Bans() && !c.before.Unlimited
 	switch {
-	case hasOwnRule, c.Name != "":
+	case hasOwnRule:
 	case c.before.drains():
 		check.Rule, _ = policy.NewBucketRule(c.Bucket.CountsCost(), 1, c.before.KeyWindow)
 	default:
-		check.Rule, _ = c.Bucket.WithLimit(1)
+		rule, _ := c.Bucket.WithLimit(1)
+		check.Rule = rule.EndingIn(check.Rule.Interval())
 	}
 	return check
 }

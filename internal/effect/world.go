@@ -47,6 +47,7 @@ func claimOf(b *policy.Bucket, flags ...string) policy.Claim {
 type limit struct {
 	policy.CustomerLimit
 	enforced bool
+	blocks   bool // its bucket has block_for
 }
 
 // limitOf returns the limit of some subjects in a bucket of the world. A nil bucket has none.
@@ -61,7 +62,7 @@ func (w world) limitOf(b *policy.Bucket, claim policy.Claim, subjects []override
 		}
 	}
 	isOff := w.policy.Switches.DisableRateLimits || w.policy.TestMode
-	return limit{b.LimitFor(claim, terms), !b.Shadow && !isOff}
+	return limit{CustomerLimit: b.LimitFor(claim, terms), enforced: !b.Shadow && !isOff, blocks: b.BlockFor != nil}
 }
 
 // canRefuse reports whether the limit ever refuses a request.
@@ -97,14 +98,24 @@ type count struct {
 	units  int64         // unless the bucket drains
 	drains time.Duration // until it is empty, if it does
 	window time.Duration // to which drains refers
+
+	blockedUntil time.Time // by block_for; zero if no block lasts
 }
 
 func (c count) isEmpty() bool { return c.units == 0 && c.drains == 0 }
+
+// isBlocking reports whether a block refuses, whatever the limit is.
+func (l *limit) isBlocking(c count) bool {
+	return l.canRefuse() && l.blocks && !c.blockedUntil.IsZero()
+}
 
 // refuses reports whether the limit refuses a request of one unit at that count.
 func (l *limit) refuses(c count) bool {
 	if !l.canRefuse() {
 		return false
+	}
+	if l.isBlocking(c) {
+		return true
 	}
 	if !l.drains() {
 		return c.units >= l.Rule.Limit()

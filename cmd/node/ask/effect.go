@@ -211,6 +211,8 @@ func describeRefusing(c *effect.Change, given map[string]string) string {
 	switch {
 	case c.After.Limit == 0:
 		return text + ", whose limit is 0"
+	case !c.BlockedUntil.IsZero():
+		return text + ", which has blocked it until " + minute(c.BlockedUntil) + " unless you reset it"
 	case c.Assumed:
 		return text + ", unless its requests bring a higher limit"
 	case !c.Ends.IsZero():
