@@ -190,7 +190,7 @@ func (b *browser) reportsFailedRefunds() {
 		`Response.json({allowed: true, buckets: [], degraded: true})`: "Degraded" + unsure,
 		`Promise.reject(new TypeError())`:                             "No answer" + unsure,
 	} {
-		seen[bool](b, `window.original ??= fetch, fetch = (path, options) => path === "v1/decide" ? `+answer+` : original(path, options), true`)
+		seen[bool](b, `window.original ??= fetch, fetch = (path, options) => path.startsWith("v1/decide") ? `+answer+` : original(path, options), true`)
 		b.click("#refund-request")
 		b.click("#confirm")
 		soon(b, answer, b.text, "#changed", want)
