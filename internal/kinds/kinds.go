@@ -9,7 +9,7 @@
 //  2. its arithmetic, in package leaky if one word holds its state, or else in package shard;
 //  3. a field in fields.go and in policy.Limit, if policies can choose it;
 //  4. a row in package features, because earlier releases cannot decide it;
-//  5. its rules in the model, and its row in the table of docs/concepts.md. Their tests fail until then.
+//  5. its rules in the model, and its column in the table of docs/concepts.md. Their tests fail until then.
 package kinds
 
 import (

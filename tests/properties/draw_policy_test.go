@@ -184,6 +184,9 @@ func (d dice) policy() model.Policy {
 	for _, name := range []string{"b", "c"}[:d.below(3)] {
 		p.Buckets = append(p.Buckets, d.bucket(name, pick(d, first, d.kind(), d.kind())))
 	}
+	if first.Accepts(kinds.Wait) && d.oneIn(2) {
+		p.Buckets = d.line(first)
+	}
 	for _, name := range []string{"GET /x", "GET /y"} {
 		route := model.Route{Name: name, Buckets: d.someBuckets(p)}
 		if d.oneIn(4) {
@@ -195,6 +198,22 @@ func (d dice) policy() model.Policy {
 		p.Buckets = append(p.Buckets, d.global())
 	}
 	return p
+}
+
+// line draws buckets in which requests can line up together. By chance that would be rare.
+func (d dice) line(kind *kinds.Traits) []model.Bucket {
+	buckets := []model.Bucket{d.bucket("a", kind), d.bucket("b", kind)}
+	for i := range buckets {
+		b := &buckets[i]
+		b.Key = buckets[0].Key
+		b.Wait = 2 * max(buckets[0].Span, b.Span)
+		b.Shadow = false
+		b.ExemptFromGlobal = true
+	}
+	if d.oneIn(3) {
+		buckets = append(buckets, d.bucket("c", traitsOf(&model.Bucket{Kind: model.Period})))
+	}
+	return buckets
 }
 
 // someBuckets returns the names of one or more buckets, in any order.

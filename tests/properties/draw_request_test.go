@@ -19,11 +19,12 @@ var (
 		model.Take, model.Peek, model.Peek, model.Charge, model.Charge, model.Refund, model.Refund, model.Reset,
 	}
 
-	// Schedules begin on an ordinary day, before the end of a month, and before clocks change in Europe.
+	// Schedules begin on an ordinary day, before the end of a month, and before clocks change in Europe. The last
+	// lies between two microseconds, as a real clock mostly does.
 	starts = []time.Time{
 		time.Date(2026, time.January, 20, 9, 30, 0, 0, time.UTC),
 		time.Date(2026, time.January, 31, 23, 57, 0, 250e6, time.UTC),
-		time.Date(2026, time.March, 28, 22, 10, 7, 1e6, time.UTC),
+		time.Date(2026, time.March, 28, 22, 10, 7, 1_000_300, time.UTC),
 	}
 )
 

@@ -111,6 +111,9 @@ func (s *schedule) note(format string, args ...any) {
 
 // same fails with the schedule so far, unless the product's value looks like the model's.
 func (s *schedule) same(what string, got, want any) {
+	if s.model.Unsure() {
+		s.t.Skip("the manual allows several answers")
+	}
 	if g, w := fmt.Sprintf("%+v", got), fmt.Sprintf("%+v", want); g != w {
 		s.t.Fatalf("%s differs\n\n%s\n\nlimiter: %s\nmodel:   %s", what, strings.Join(s.log, "\n"), g, w)
 	}
@@ -136,8 +139,7 @@ func overstatesBlocks(b model.Bucket) bool { return b.Kind == model.Window && b.
 
 func (s *schedule) ask() { s.decide(s.request(s.policy, s.customer)) }
 
-// askList sends a list, which is answered as if its requests had come one after another. There are three exceptions:
-// slots; notices, which race in mode all; and what a block refuses in shadow mode, which counts after the list.
+// askList sends a list, which is answered as if its requests had come one after another.
 func (s *schedule) askList() {
 	customer := s.customer
 	if customer.Caller.Flags == nil && s.has(isReported) { // weir remembers a plan only after the list
@@ -151,11 +153,21 @@ func (s *schedule) askList() {
 			requests = append(requests, s.request(s.policy, customer))
 		}
 	}
-	noticesRace := s.overlap(requests) && s.has(func(b model.Bucket) bool { return b.Notify != nil })
-	countsLate := s.has(func(b model.Bucket) bool { return b.Kind == model.Period && b.Shadow && b.BlockFor != nil })
-	if !s.hasKind(model.Hold) && !noticesRace && !countsLate {
+	if !s.has(func(b model.Bucket) bool { return racesInList(b, s.overlap(requests)) }) {
 		s.decide(requests...)
 	}
+}
+
+// racesInList reports whether the answers of a bucket to a list may differ from those to single requests.
+func racesInList(b model.Bucket, overlap bool) bool {
+	switch {
+	case b.Kind == model.Hold:
+		return true
+	case b.Kind == model.Period && b.Shadow && b.BlockFor != nil: // what a block would refuse counts after the list
+		return true
+	}
+	dependsOnOrder := b.Notify != nil || b.BlockFor != nil
+	return overlap && dependsOnOrder
 }
 
 func isReported(b model.Bucket) bool { return b.Report }
@@ -208,7 +220,7 @@ func (s *schedule) decide(requests ...model.Request) {
 		if s.overlap(requests) {
 			s.same("the verdict", got[i].Reason == "", want.Reason == "")
 		} else {
-			s.same("the decision", specified(got[i]), specified(want))
+			s.same("the decision", specified(r, got[i]), specified(r, want))
 		}
 		s.last = want
 		if want.Hold != "" || !want.ReservedAt.IsZero() {
@@ -234,16 +246,18 @@ func (s *schedule) overlap(requests []model.Request) bool {
 	return len(requests) > 1 && len(s.policy.Buckets) > 1 && slices.ContainsFunc(requests, takesAll)
 }
 
-// specified clears what the manual leaves open: when the count behind a ban would be empty, and the wait that a
-// correction shows there.
-func specified(d model.Decision) model.Decision {
+// specified clears the waits that the manual leaves open: those of a reservation's period, which may have ended, and
+// those of a ban, except that of its refusal.
+func specified(request model.Request, d model.Decision) model.Decision {
 	d.Results = slices.Clone(d.Results)
-	for i, r := range d.Results {
-		if r.Limit == 0 {
-			d.Results[i].ResetAfter = 0
+	for i := range d.Results {
+		r := &d.Results[i]
+		if r.Limit > 0 && request.ReservedAt.IsZero() {
+			continue
 		}
-		if r.Limit == 0 && r.Allowed {
-			d.Results[i].RetryAfter = 0
+		r.ResetAfter = 0
+		if r.Allowed {
+			r.RetryAfter = 0
 		}
 	}
 	return d

@@ -108,7 +108,7 @@ func (w *Weir) addReceipt(d *Decision, checks []*check, hold string) {
 	for _, c := range checks {
 		switch c.Kind {
 		case Period:
-			d.ReservedAt = w.now
+			d.ReservedAt = w.now.Truncate(time.Millisecond)
 		case Hold:
 			w.holds[hold] = append(w.holds[hold], c.count)
 			d.Hold = hold

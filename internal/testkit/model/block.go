@@ -33,7 +33,7 @@ func (c *check) startBlock() {
 	b.ends = c.now.Add(c.BlockFor[next])
 	if len(c.BlockFor) > 1 {
 		b.repeats = next + 1
-		b.forgotten = b.ends.Add(slices.Max(c.BlockFor))
+		b.forgotten = b.ends.Add(slices.Max(c.BlockFor) + time.Microsecond - 1).Truncate(time.Microsecond)
 	}
 }
 

@@ -2,6 +2,7 @@ package model
 
 import (
 	"cmp"
+	"slices"
 	"time"
 )
 
@@ -68,6 +69,9 @@ func (c *count) keptAt(at, now time.Time) *period {
 func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period {
 	var remembered lastTake
 	before := c.namedBefore(at, b)
+	if searches := before == nil || !b.Report; searches && c.wasCutShort(at, b) {
+		c.unsure = true
+	}
 	if before != nil && b.Report {
 		remembered = before.last
 	}
@@ -84,6 +88,23 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	}
 	chosen.last = remembered
 	return chosen
+}
+
+// wasCutShort reports whether the customer has a count in a month that an edit of starts may have ended early. Until
+// its former end, weir cannot tell it from the count of a billing day.
+func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
+	if b.Period != "month" || b.former == nil {
+		return false
+	}
+	return slices.ContainsFunc(c.periods, func(p *period) bool {
+		endedLately := !p.ends.After(at) && at.Before(p.ends.Add(b.namesLast()))
+		return endedLately && p.takes.sum() > 0
+	})
+}
+
+// Unsure reports whether weir may have chosen another period than the model, see wasCutShort.
+func (w *Weir) Unsure() bool {
+	return slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
 
 // periodOf finds a period by its end.

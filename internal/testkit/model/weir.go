@@ -54,6 +54,7 @@ type count struct {
 	ledger  ledger    // of fixed, rolling and hold
 	periods []*period // of a quota, in the order of their first use
 	block   block
+	unsure  bool // see [Weir.Unsure]
 }
 
 // identity returns all that an edit must keep for a bucket to keep its counts. Otherwise they begin anew, and the
