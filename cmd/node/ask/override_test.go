@@ -2,6 +2,7 @@ package ask
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"testing"
 	"time"
@@ -24,7 +25,11 @@ func TestRowsOfASubjectShareAList(t *testing.T) {
 		rows = append(rows, importRow{subject: override.Subject{Value: strconv.Itoa(i % 3334)}, line: i})
 	}
 	lists := splitRows(rows)
-	if got := fmt.Sprint(len(lists), len(lists[0]), lists[1]); got != "2 9999 [{{ 999} 999 []} {{ 999} 4333 []} {{ 999} 7667 []}]" {
+	got := fmt.Sprint(len(lists), len(lists[0]))
+	for _, row := range lists[1] {
+		got += fmt.Sprintf(" %s:%d", row.subject.Value, row.line)
+	}
+	if got != "2 9999 999:999 999:4333 999:7667" {
 		t.Error(got)
 	}
 }
@@ -32,8 +37,8 @@ func TestRowsOfASubjectShareAList(t *testing.T) {
 func FuzzOverrideReader(f *testing.F) {
 	f.Add("title\nparams.org;flags;limits.m;billing day;zone;until;\n'=1;A B;10 000;15;Asia/Tokyo;04.01.2027;\n")
 	f.Fuzz(func(t *testing.T, file string) {
-		r, err := newOverrideReader([]byte(file))
-		for err == nil {
+		r, err := newOverrideReader([]byte(file), new(columnNames))
+		for r != nil && err != io.EOF {
 			var j override.JSON
 			if j, _, err = r.next(); err == nil {
 				if s, ok := j.Subject(); !ok {
