@@ -142,7 +142,7 @@ func TestStatusOfAllMembersThatAnswer(t *testing.T) {
 		got := a.StatusOfAll(t.Context()) // without n3, which does not answer
 		for name, m := range got {
 			within(t, "the clock of "+name, m.Clock.Sub(began), 0, 2*hop)
-			m.Clock = time.Time{}
+			m.Clock, m.Attendance.Met = time.Time{}, nil
 			got[name] = m
 		}
 		none := []faults.Fault{}

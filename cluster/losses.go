@@ -59,14 +59,19 @@ func (c *Cluster) wallTime(instant int64) time.Time {
 
 const subjectDismiss = "dismiss"
 
-// Dismiss makes all nodes forget their losses, and returns the number of partitions that had one. unreached is
-// the number of living members that did not answer.
+// Dismiss makes all nodes stop reporting losses and members that have not returned, and returns
+// the number of partitions that had a loss. unreached is the number of living members that did not answer.
 func (c *Cluster) Dismiss(ctx context.Context) (partitions, unreached int) {
 	return c.sumOfAll(ctx, subjectDismiss, "")
 }
 
 func (c *Cluster) answerDismiss(context.Context, string) (string, error) {
-	out, dismissed := newOutput(), 0
+	c.peers.DismissAwaited(c.now())
+	return strconv.Itoa(c.dismissLosses()), nil
+}
+
+func (c *Cluster) dismissLosses() (dismissed int) {
+	out := newOutput()
 	for i := range uint32(len(c.partitions)) {
 		c.step(i, &out.Out, func(p *holder.Partition) {
 			if p.Dismiss(c.now()) {
@@ -76,7 +81,7 @@ func (c *Cluster) answerDismiss(context.Context, string) (string, error) {
 		})
 	}
 	c.emit(out)
-	return strconv.Itoa(dismissed), nil
+	return dismissed
 }
 
 // arrivalTime is how long a node that starts may take to offer its copies.
@@ -97,6 +102,6 @@ func (c *Cluster) dismissUnknowable() {
 	case time.Duration(now-c.opened.Load()) >= arrivalTime && c.olderSnapshot.Swap(false):
 		c.Dismiss(context.Background())
 	case older && c.peers.HasBroken():
-		_, _ = c.answerDismiss(context.Background(), "")
+		c.dismissLosses()
 	}
 }

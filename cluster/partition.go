@@ -10,7 +10,6 @@ import (
 	"weir/internal/kinds"
 	"weir/internal/txn"
 	"weir/leaky"
-	"weir/shard"
 )
 
 // partition adds locks to a holder.Partition.
@@ -217,18 +216,11 @@ func (c *Cluster) decideAlone(g *group) {
 	if g.maybeTaken {
 		p.DelayLocal(c.now())
 	}
-	var table *shard.Table
-	checks := p.Locate(g.checks, at)
-	for i := range checks {
-		for fingerprint := range p.Table().Words(&checks[i], at) {
-			table = p.LocalTable(fingerprint, at) // the same table each time
-		}
-	}
-	g.results = txn.Apply(g.options.Action, localStore{table}, checks, g.results, at)
+	g.results = txn.Apply(g.options.Action, localStore{p.Partition}, p.Locate(g.checks, at), g.results, at)
 }
 
 // localStore has the buckets of a node that decides alone.
-type localStore struct{ *shard.Table }
+type localStore struct{ *holder.Partition }
 
 // Apply implements [txn.Buckets]. It uses separate slots: the holder merges this table later, and the real ones would
 // then be occupied by requests that have ended. A renewal is allowed, because the holder may have its slot.
@@ -236,7 +228,7 @@ func (s localStore) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 	if kinds.Of(check.Rule.Kind()).Tickets {
 		check = &aside([]leaky.Check{*check})[0]
 	}
-	res := s.Table.Apply(action, check, at, func(uint64) {})
+	res := s.ApplyAlone(action, check, at)
 	res.Allowed = res.Allowed || action == leaky.Renew
 	return res
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/cluster/faults"
+	"weir/internal/roster"
 	"weir/ring"
 	"weir/rpc"
 )
@@ -104,11 +105,14 @@ type MemberStatus struct {
 
 	Loss          Loss      `json:"loss,omitzero"`
 	ExtendedUntil time.Time `json:"extended_until,omitzero"` // when its last word of a period or slots expires
+
+	Attendance roster.Attendance `json:"attendance,omitzero"`
 }
 
 // Status returns the status of this node.
 func (c *Cluster) Status() MemberStatus {
 	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.faults.List(), Clock: c.config.Wall(), Loss: c.Loss()}
+	s.Attendance = c.peers.Attendance(c.now())
 	if room := c.config.Room; room.HoldsExtended(c.clock()) {
 		s.ExtendedUntil = c.wallTime(room.ExtendedUntil())
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/roster"
 	"weir/rpc"
 )
 
@@ -15,9 +16,13 @@ type absence struct {
 	broken   bool  // some member has
 	brokenAt int64 // the last time
 
-	awaited    []uint32 // members from before this node's start that it has not seen since
-	awaitUntil int64
-	returnedAt int64 // when a member last became active
+	awaited     []uint32 // members from before this node's start that it has not seen since
+	awaitUntil  int64
+	reportUntil int64    // when their counts will have expired; 0 until that is needed
+	renamed     bool     // this node's disk has a roster without it
+	met         []uint32 // members that it has seen since its start
+	doubtUntil  int64    // see missesMembers
+	returnedAt  int64    // when a member last became active
 
 	lasting  func() time.Duration // see SetCountsLast
 	countEnd int64                // when the counts of other nodes will have expired
@@ -49,7 +54,49 @@ func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
 	defer d.mu.Unlock()
 	d.absence.noteBreak(now - int64(ago))
 	d.absence.awaited = slices.DeleteFunc(slices.Clone(roster), func(m uint32) bool { return m == nameHash(d.self) })
+	d.absence.renamed = len(roster) > 0 && len(d.absence.awaited) == len(roster)
 	d.absence.awaitUntil = now + int64(forgetAfter)
+	d.setMissing(now, d.absence.awaitedAt(now))
+}
+
+// awaitedAt returns a copy of the awaited members, as long as they may still be starting.
+func (a *absence) awaitedAt(now int64) []uint32 {
+	if now >= a.awaitUntil {
+		return nil
+	}
+	return slices.Clone(a.awaited)
+}
+
+// missingMembers returns the members that were failed, silent, slow or awaited at the last beat. Each may have counts
+// that this node lacks.
+func (d *Detector) missingMembers() []uint32 {
+	if missing := d.missing.Load(); missing != nil {
+		return *missing
+	}
+	return nil
+}
+
+// missesMembers reports whether members are missing, or were so lately that their copies may still be on their way.
+func (d *Detector) missesMembers() bool { return d.missing.Load() != nil }
+
+// setMissing must be called with mu held.
+func (d *Detector) setMissing(now int64, members []uint32) {
+	if len(members) > 0 {
+		d.absence.doubtUntil = now + int64(mergeTime)
+	}
+	if now >= d.absence.doubtUntil {
+		d.missing.Store(nil)
+		return
+	}
+	d.missing.Store(new(members))
+}
+
+// doubtMembers notes that the others have missed this node. The caller must hold mu.
+func (d *Detector) doubtMembers(now int64) {
+	if len(d.members) > 0 {
+		d.absence.doubtUntil = now + int64(mergeTime)
+		d.setMissing(now, d.missingMembers())
+	}
 }
 
 // learnBreak notes what another node knows.
@@ -66,6 +113,8 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
+const maxMet = 1024
+
 // compare notes which members have died or arrived between two views.
 func (a *absence) compare(now int64, before, after []Member) {
 	for _, m := range after {
@@ -74,6 +123,9 @@ func (a *absence) compare(now int64, before, after []Member) {
 		}
 		if slices.ContainsFunc(before, died) {
 			a.noteBreak(now)
+		}
+		if m.State != Failed && len(a.met) < maxMet && !slices.Contains(a.met, nameHash(m.Node)) {
+			a.met = append(a.met, nameHash(m.Node))
 		}
 		inactive := func(old Member) bool { return old.Name == m.Name && old.State != Active }
 		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, nameHash(m.Node))) {
@@ -109,6 +161,28 @@ func (d *Detector) AwaitsMembers(now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.absence.awaited) > 0 && now < d.absence.awaitUntil
+}
+
+// Attendance returns which members from before this node's start are missing, until their counts have expired.
+func (d *Detector) Attendance(now int64) roster.Attendance {
+	last := d.countsLast(now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	a := &d.absence
+	if a.reportUntil == 0 {
+		a.reportUntil = max(a.awaitUntil, now+int64(last))
+	}
+	if now >= a.reportUntil {
+		return roster.Attendance{Met: slices.Clone(a.met)}
+	}
+	return roster.Attendance{Awaited: slices.Clone(a.awaited), Met: slices.Clone(a.met), Renamed: a.renamed}
+}
+
+// DismissAwaited makes Attendance report no missing member. Their counts still add up if they return.
+func (d *Detector) DismissAwaited(now int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.absence.reportUntil = now
 }
 
 // Roster returns the sorted hashes of the names of all members, including failed and awaited ones.

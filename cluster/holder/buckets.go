@@ -6,7 +6,6 @@ import (
 
 	"weir/internal/features/needs"
 	"weir/internal/kinds"
-	"weir/internal/tally"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -17,6 +16,13 @@ import (
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
 // of such an action waits until the backup has the change, see BackupHas.
 func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	if p.journals(action, check, at) {
+		return p.applyAndNote(action, check, at)
+	}
+	return p.apply(action, check, at)
+}
+
+func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	if action.GivesBack() {
 		return p.giveBack(action, check, at)
 	}
@@ -48,9 +54,8 @@ func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) lea
 
 // giveBack applies a refund, a reset or a release.
 func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	before := p.table.Get(check.Fingerprint)
 	if action == leaky.Reset {
-		p.noteReset(check, at)
+		p.noteLostReset(check, at)
 	}
 	changed := false
 	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
@@ -60,20 +65,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	if changed && needs.Partition(check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
 	}
-	if action == leaky.Refund {
-		p.noteRefund(check, before)
-	}
 	return res
-}
-
-// noteRefund tells the history of the units that a refund could not remove from the word before it.
-func (p *Partition) noteRefund(check *leaky.Check, before leaky.Word) {
-	if !kinds.Of(check.Rule.Kind()).Calendar || check.Rule.Bans() {
-		return
-	}
-	if p.history.Overdraw(check.Fingerprint, check.Cost-tally.Count(before)) {
-		p.revised()
-	}
 }
 
 // begins reports whether a take or a charge with this result is the first of a count.

@@ -42,6 +42,7 @@ type Detector struct {
 	suspected    atomic.Bool                           // at the last beat this node suspected itself
 	circuits     atomic.Pointer[map[rpc.Node]struct{}] // the open ones
 	reach        atomic.Pointer[reachability]          // at the last beat; replaced only when it changes
+	missing      atomic.Pointer[[]uint32]              // see missingMembers; nil unless missesMembers
 
 	mu       sync.Mutex
 	members  []Member // all others in the view
@@ -129,11 +130,16 @@ func (d *Detector) Tick(now int64, out *Out) {
 	defer d.mu.Unlock()
 	open := make(map[rpc.Node]struct{})
 	var reach reachability
+	missing := d.absence.awaitedAt(now)
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
 		unresponsive := d.silent(now, c) || d.slow(now, c)
 		if m.State != Failed && unresponsive {
 			open[m.Node] = struct{}{}
+		}
+		doubtful := unresponsive || now-c.activeAt >= d.silenceLimit // it may take over even if this node is at fault
+		if m.State == Failed || m.State == Active && doubtful {
+			missing = append(missing, nameHash(m.Node))
 		}
 		if m.State != Failed || !unresponsive || now-c.pingedAt >= int64(failedBeat) {
 			c.pingedAt = now
@@ -151,6 +157,7 @@ func (d *Detector) Tick(now int64, out *Out) {
 		}
 	}
 	d.circuits.Store(&open)
+	d.setMissing(now, missing)
 	if old := d.reach.Load(); !slices.Equal(old.with, reach.with) || !slices.Equal(old.without, reach.without) {
 		d.reach.Store(&reach)
 	}
@@ -224,6 +231,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 	for _, c := range d.contacts {
 		c.activeAt, c.unanswered = max(c.activeAt, now), 0
 	}
+	d.doubtMembers(now)
 	pauses := d.pauses.Add(1)
 	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
 	return pauses

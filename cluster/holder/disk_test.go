@@ -1,8 +1,6 @@
 package holder
 
 import (
-	"slices"
-
 	"weir/internal/history"
 )
 
@@ -20,7 +18,7 @@ type disk struct {
 func (d *disk) write(n *node, save func(*Partition, int64) (history.Record, bool)) {
 	for _, p := range n.parts {
 		if r, ok := save(p, n.w.now); ok {
-			d.records = r.Append(slices.Clip(d.records))
+			d.records = r.Append(d.records)
 		}
 	}
 	d.roster, d.saved = n.peers.Roster(n.w.now), n.w.now
@@ -45,7 +43,7 @@ func (d *disk) load(n *node) {
 		p.EndReplay(d.saved, d.roster)
 		p.KeepChangeLog(false)
 	}
-	if len(records) > 0 {
+	if d.saved != 0 { // with so few partitions, a member may have had none
 		n.peers.Resume(w.now, d.roster, 0)
 	}
 	var save func()

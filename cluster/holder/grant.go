@@ -16,6 +16,9 @@ type grant struct {
 	sentAt  int64 // last
 }
 
+// maxJournalsSent bounds how often a handover waits for the journal, or a busy partition would never move.
+const maxJournalsSent = 4
+
 // handOver gives the lease to the owner, which is the backup by now, as soon as the owner's own
 // view agrees.
 func (p *Partition) handOver(owner rpc.Node) {
@@ -32,6 +35,10 @@ func (p *Partition) handOver(owner rpc.Node) {
 	}
 	if !p.confirm() {
 		return
+	}
+	if p.journaling.unshared && l.journalsSent < maxJournalsSent {
+		l.journalsSent++
+		p.shareJournal()
 	}
 	s := &l.backup
 	if s.stale || s.dirty.exceeds(rpc.MaxWords) {

@@ -4,8 +4,6 @@ import (
 	"time"
 
 	"weir/internal/history"
-	"weir/internal/kinds"
-	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -18,8 +16,13 @@ func (p *Partition) fork() {
 	p.discardPartialCounts()
 	at := p.clock()
 	p.history.Fork(p.newHistoryID(at), p.table, p.peers.Roster(p.now), at)
-	if since, ok := p.brokenSince(at); ok && !p.hasCopy() {
+	since, broken := p.brokenSince(at)
+	if broken && !p.hasCopy() {
 		p.history.Loss = history.Loss{At: at, Since: since, Until: p.countsEnd(at)}
+	}
+	if broken || p.hasCopy() || p.peers.missesMembers() {
+		p.openJournal()
+		p.history.Journal.Since = at
 	}
 	p.unsaved.replaces = p.unsaved.replaces || !p.hasCopy()
 	p.revised()
@@ -49,24 +52,12 @@ func (p *Partition) countsEnd(at int64) int64 {
 	return max(at+int64(p.peers.countsLast(p.now)), p.room.ExtendedUntil())
 }
 
-// noteReset tells the history of a reset that a later merge may need to know of. Short windows are left out, because
-// some programs reset them with every login.
-func (p *Partition) noteReset(check *leaky.Check, at int64) {
-	w, window, revised := p.table.Get(check.Fingerprint), check.Rule.Window(), p.history.Revised
-	if tally.Is(w) && window >= 24*time.Hour {
-		p.history.Erase(check.Fingerprint, tally.Count(w))
-	}
-	if window >= time.Hour && at-p.history.Loss.At < int64(window) {
-		p.history.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts)
-	}
-	if p.history.Revised != revised {
-		p.revised()
-	}
-}
-
 // inheritLoss makes a new holder go on marking the answers of a partition that lacks counts.
 func (p *Partition) inheritLoss() {
-	p.lostAt = p.history.Loss.At
+	p.lostAt = 0
+	if p.history.Lost() {
+		p.lostAt = p.history.Loss.At
+	}
 	p.reviewLost()
 }
 
@@ -115,5 +106,6 @@ func (p *Partition) Tidy(now int64) bool {
 	if calm && p.history.Fold(p.peers.reachesAll) {
 		p.revised()
 	}
+	p.tidyJournal(calm, at)
 	return p.lease.backup.stale
 }

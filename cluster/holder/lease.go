@@ -13,12 +13,13 @@ const retryAfter = 100 * time.Millisecond
 
 // lease is what the holder keeps: its backup, and other copies of the partition.
 type lease struct {
-	backup   stream             // to the backup
-	next     stream             // to a new copy that will replace the backup
-	obsolete map[rpc.Node]int64 // other copies, and when each was last asked to drop it
-	askedAt  int64              // when the last offer or revocation was sent
-	wanted   bool               // the owner has accepted the offer
-	arrivals []*arrival         // copies that other nodes offer for merging
+	backup       stream             // to the backup
+	next         stream             // to a new copy that will replace the backup
+	obsolete     map[rpc.Node]int64 // other copies, and when each was last asked to drop it
+	askedAt      int64              // when the last offer or revocation was sent
+	wanted       bool               // the owner has accepted the offer
+	journalsSent int                // for the handover
+	arrivals     []*arrival         // copies that other nodes offer for merging
 }
 
 // maintainLease keeps a backup where the view wants it. If this node is not the owner, the
@@ -27,6 +28,7 @@ func (p *Partition) maintainLease() {
 	l := &p.lease
 	want, owns := p.backupPlace()
 	p.forgetLost()
+	p.maintainJournal()
 	if p.inquiry.number != 0 && p.now-p.inquiry.sentAt >= int64(p.peers.RelayTimeout()) {
 		p.startSurvey() // a late answer to the inquiry still counts
 		if p.role != roleHolder {

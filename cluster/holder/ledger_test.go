@@ -10,27 +10,42 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
-var ledgers = flag.Int("ledgers", 40, "random schedules to compare with a ledger")
+var ledgers = flag.Int("ledgers", 25, "random schedules to compare with a ledger")
 
-// Each partition has quotas that are used all the time. It also has buckets of every kind that are filled at the
-// start, and then reset or refunded once.
+// Each partition has quotas of every kind that counts, which are used all the time. They begin nearly empty, so a
+// refund often finds fewer units than were reserved. It also has buckets of every kind that are filled at the
+// start, and then reset or refunded once. Those that count get further takes before and after.
 const (
 	quotas       = 24
-	correcteds   = 16
-	openingUnits = 1_000_000 // units of each quota at the start, so that no refund finds too few
-	filled       = 100       // units of the other buckets
+	correcteds   = 24
+	openingUnits = 10  // units of each quota at the start
+	filled       = 100 // units of the other buckets
 )
 
-var correctedKinds = []leaky.Kind{leaky.Meter, leaky.Quota, leaky.Lockout, leaky.Period}
+var (
+	countingKinds  = kindsThatCount()
+	correctedKinds = append([]leaky.Kind{leaky.Meter, leaky.Quota, leaky.Lockout}, countingKinds...)
+)
+
+func kindsThatCount() (found []leaky.Kind) {
+	for _, kind := range kinds.All() {
+		if kind.Counts {
+			found = append(found, leaky.Kind(kind.Number))
+		}
+	}
+	return found
+}
 
 // operation is a call of a client.
 type operation struct {
 	action leaky.Action
 	key    key
 	cost   int64
+	then   func() // runs when a node has first applied it
 }
 
 // entry is a line of the ledger: what a node has answered.
@@ -39,6 +54,8 @@ type entry struct {
 	units    int64
 	node     *node
 	at       int64
+	resets   bool
+	unaware  bool // its node has been replaced as the holder, but has no sign of that yet
 	degraded bool // it was decided alone, or refunds a lost bucket that drains
 }
 
@@ -53,7 +70,7 @@ type ledger struct {
 	w            *world
 	operations   []operation // the fingerprint of a call is an index into these
 	entries      []entry
-	corrected    map[key]int // how often a node has applied the correction
+	times        map[key]int // how often a node has applied each call
 	crashes      []crash
 	disturbances []int64 // times at which a change began or ended
 	disks        map[string]*disk
@@ -62,10 +79,17 @@ type ledger struct {
 	quiet        bool
 }
 
-func (l *ledger) check(k key, cost int64) *leaky.Check {
-	kind, limit := leaky.Period, int64(leaky.MaxPeriodLimit)
+func kindOf(k key) leaky.Kind {
 	if k.fingerprint > quotas {
-		kind, limit = correctedKinds[k.fingerprint%4], filled
+		return correctedKinds[int(k.fingerprint)%len(correctedKinds)]
+	}
+	return countingKinds[int(k.fingerprint)%len(countingKinds)]
+}
+
+func (l *ledger) check(k key, cost int64) *leaky.Check {
+	kind, limit := kindOf(k), int64(filled)
+	if kinds.Of(kind).Counts {
+		limit = leaky.MaxPeriodLimit
 	}
 	rule, err := leaky.NewRule(kind, limit, window)
 	if err != nil {
@@ -77,40 +101,56 @@ func (l *ledger) check(k key, cost int64) *leaky.Check {
 // used returns the units of a bucket at a node.
 func (l *ledger) used(p *Partition, k key) int64 {
 	c := l.check(k, 0)
-	return c.Rule.Used(p.Peek(c, l.w.now))
+	return c.Rule.Used(p.Apply(leaky.Peek, c, l.w.now))
 }
 
 // decide applies a call at the holder.
 func (l *ledger) decide(v *visit) {
 	op, at := l.operations[v.key.fingerprint], l.w.now
+	if l.times[v.key]++; l.times[v.key] > 1 && op.action == leaky.Refund { // package cluster repeats none
+		v.reply(outcome{decided: true})
+		return
+	}
 	c, before := l.check(op.key, op.cost), l.used(v.p, op.key)
 	e := entry{key: op.key, units: -op.cost, node: v.n, at: at}
+	e.unaware = !v.p.disturbed() && slices.ContainsFunc(l.w.nodes, func(n *node) bool {
+		return n != v.n && n.up && n.parts[op.key.partition].role == roleHolder
+	})
+	v.p.Apply(op.action, c, at)
+	drains := !kinds.Of(c.Rule.Kind()).Counts
 	switch op.action {
 	case leaky.Take:
-		v.p.Take(c, at)
 		e.units = op.cost
 	case leaky.Refund:
-		v.p.Refund(c, at)
-		e.degraded = before < op.cost && v.p.history.Lost() && c.Rule.Kind() != leaky.Period
+		e.degraded = drains && before < op.cost && v.p.history.Lost()
 	case leaky.Reset:
-		v.p.Reset(c, at)
+		e.resets = !drains
 	}
-	if op.key.fingerprint > quotas {
-		if l.corrected[op.key]++; l.corrected[op.key] > 1 { // a repeated call, which package cluster avoids
-			e.degraded = true
-		}
+	if l.times[v.key] > 1 && drains {
+		e.degraded = true
 	}
+	l.applied(v.key)
 	l.w.note("%s decides p%d key %d: %d after %d", v.n.id.Name, op.key.partition, op.key.fingerprint, e.units, before)
 	l.entries = append(l.entries, e)
 	v.reply(outcome{decided: true, allowed: true})
+}
+
+// applied lets the client of a call go on.
+func (l *ledger) applied(call key) {
+	if op := &l.operations[call.fingerprint]; op.then != nil {
+		l.w.after(l.w.rand.Int64N(300*ms), op.then)
+		op.then = nil
+	}
 }
 
 // decideAlone applies a take that no holder has answered.
 func (l *ledger) decideAlone(n *node, call key) {
 	op := l.operations[call.fingerprint]
 	if p := n.parts[op.key.partition]; n.up && op.action == leaky.Take && p.role != roleHolder {
-		p.LocalTable(op.key.fingerprint, l.w.now).Take(l.check(op.key, op.cost), l.w.now)
-		l.entries = append(l.entries, entry{op.key, op.cost, n, l.w.now, true})
+		p.ApplyAlone(leaky.Take, l.check(op.key, op.cost), l.w.now)
+		l.w.note("%s decides p%d key %d alone: %d", n.id.Name, op.key.partition, op.key.fingerprint, op.cost)
+		l.entries = append(l.entries, entry{key: op.key, units: op.cost, node: n, at: l.w.now, degraded: true})
+		l.applied(call)
 	}
 }
 
@@ -131,7 +171,7 @@ func (l *ledger) fill() {
 				if fingerprint > quotas {
 					units = filled
 				}
-				p.Take(l.check(k, units), l.w.now)
+				p.Apply(leaky.Take, l.check(k, units), l.w.now)
 				l.entries = append(l.entries, entry{key: k, units: units})
 			}
 		}
@@ -139,14 +179,14 @@ func (l *ledger) fill() {
 	l.w.run(l.w.now + 2*saveEvery)
 }
 
-// clients reserve units and settle for fewer. Operators correct the other buckets within the time span.
+// clients reserve units at one node, and settle for fewer at any. Operators correct the other buckets within the time span.
 func (l *ledger) clients(span int64) {
 	w := l.w
 	var next func()
 	next = func() {
 		if k := (key{w.rand.Uint32N(partitions), 1 + w.rand.Uint64N(quotas)}); !l.quiet {
-			l.call(operation{leaky.Take, k, 500})
-			w.after(w.rand.Int64N(300*ms), func() { l.call(operation{leaky.Refund, k, 1 + w.rand.Int64N(499)}) })
+			settle := func() { l.call(operation{action: leaky.Refund, key: k, cost: 500 - w.rand.Int64N(20)}) }
+			l.call(operation{leaky.Take, k, 500, settle})
 		}
 		if !w.stop {
 			w.after(w.rand.Int64N(20*ms), next)
@@ -155,11 +195,14 @@ func (l *ledger) clients(span int64) {
 	next()
 	for p := range uint32(partitions) {
 		for i := range uint64(correcteds) {
-			op := operation{leaky.Reset, key{p, quotas + 1 + i}, filled}
+			op := operation{action: leaky.Reset, key: key{p, quotas + 1 + i}, cost: filled}
 			if i >= correcteds/2 {
 				op.action, op.cost = leaky.Refund, 40
 			}
 			w.after(w.rand.Int64N(span), func() { l.call(op) })
+			for n := 0; n < 3 && kinds.Of(kindOf(op.key)).Counts; n++ {
+				w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Take, key: op.key, cost: 1 << n}) })
+			}
 		}
 	}
 }
@@ -179,6 +222,14 @@ func (l *ledger) apply(c change) {
 	case "join": // a new node that meets no other cannot know that there are counts
 		if len(able) > 0 && !w.split {
 			w.apply(c)
+		}
+	case "return": // in any order
+		down := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.up || w.current(n.id.Name) != n })
+		if len(able) == 0 { // as with a join
+			down = slices.DeleteFunc(down, func(n *node) bool { return l.disks[n.id.Name].saved == 0 })
+		}
+		if len(down) > 0 {
+			w.start(down[c.who%len(down)].id.Name)
 		}
 	case "rest": // long enough for folding
 		l.quiet = true
@@ -227,6 +278,9 @@ func (l *ledger) keptAnything(name string) bool {
 // excused reports whether a failure may have lost the entry: it was answered just before its node crashed, or
 // it was degraded.
 func (l *ledger) excused(e entry) bool {
+	if e.unaware { // it is in no journal, so a merge may put it in the wrong order
+		return true
+	}
 	if e.degraded && (e.units < 0 || !e.node.up || slices.ContainsFunc(l.crashes, func(c crash) bool { return c.at >= e.at })) {
 		return true
 	}
@@ -254,6 +308,13 @@ func (l *ledger) compare() (exact, all int) {
 	least, most := map[key]int64{}, map[key]int64{}
 	for _, e := range l.entries {
 		excused := l.excused(e)
+		if e.resets {
+			least[e.key] = 0
+			if !excused {
+				most[e.key] = 0
+			}
+			continue
+		}
 		if !excused || e.units < 0 {
 			least[e.key] += e.units
 		}
@@ -311,13 +372,13 @@ func randomDisturbances(seed uint64) schedule {
 // playLedger runs the schedule, brings all nodes back, and compares the counts.
 func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 	w = newWorld(s.seed)
-	l := &ledger{w: w, corrected: map[key]int{}, disks: map[string]*disk{}, old: map[string]disk{}, stale: map[string]bool{}}
+	l := &ledger{w: w, times: map[key]int{}, disks: map[string]*disk{}, old: map[string]disk{}, stale: map[string]bool{}}
 	w.logging, w.ledger = logging, l
 	w.firstMembers(s.members)
 	w.run(w.now + 3000*ms) // the disks forget the copies of the first moves
 	l.fill()
 	for name, d := range l.disks {
-		l.old[name] = *d
+		l.old[name] = disk{slices.Clip(d.records), d.roster, d.saved}
 	}
 	if s.class == "lossy" {
 		w.loss, w.hold = 0.03, 0.01
@@ -334,9 +395,10 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 	w.run(w.now + (last+2000)*ms)
 	w.loss, w.hold = 0, 0
 	for again := true; again; w.run(w.now + w.rand.Int64N(1000*ms)) {
-		l.apply(change{what: "return"})
+		l.apply(change{what: "return", who: w.rand.IntN(8)})
 		again = len(w.faults) == 0 && slices.ContainsFunc(w.nodes, func(n *node) bool { return (!n.up || n.leaving) && w.current(n.id.Name) == n })
 	}
+	l.quiet = true
 	w.settle()
 	if len(w.faults) == 0 {
 		exact, all = l.compare()

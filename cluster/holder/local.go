@@ -14,9 +14,11 @@ import (
 func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	if p.local == nil {
 		p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
-		p.localHead = history.Version{ID: p.newHistoryID(at)}
+		p.localHistory = history.History{Head: history.Version{ID: p.newHistoryID(at)}}
+		p.localHistory.Journal.Since = at
+		p.localHistory.Journal.Open(nil, at+int64(foldAfter))
 	}
-	p.localHead.Number++
+	p.localHistory.Head.Number++
 	switch copied, base := p.table.Get(fingerprint), p.localBase[fingerprint]; {
 	case copied == base:
 	case tally.Is(copied) || tally.Is(base): // the copy has changed, and the local changes come on top
@@ -34,13 +36,28 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	return p.local
 }
 
+// ApplyAlone is Apply for the [Partition.LocalTable]. No other call may run at the same time.
+func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	for fingerprint := range p.table.Words(check, at) {
+		p.LocalTable(fingerprint, at)
+	}
+	if !changesCount(action, check) {
+		return p.local.Apply(action, check, at, func(uint64) {})
+	}
+	before, journal := history.Before(p.local, check, at), &p.localHistory.Journal
+	res := p.local.Apply(action, check, at, func(uint64) {})
+	journal.Ignore(&before) // the copy may have changed
+	journal.Note(p.localHistory.Head, p.local, &before, action, check.Cost, at)
+	return res
+}
+
 // DelayLocal keeps the local table from the holder until that has read all calls sent so far. Call it
 // for a take that is decided locally while it may still wait at the holder. In a bucket that drains, a
 // merge after the take counts it once, but a merge before it twice.
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 
 func (p *Partition) sealLocal() history.History {
-	return history.Alone(p.localHead, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
+	return history.Alone(&p.localHistory, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
 }
 
 // Alone returns the local decisions that no holder has yet, and false if there are none.
@@ -52,10 +69,15 @@ func (p *Partition) Alone() (history.Record, bool) {
 }
 
 func (p *Partition) restoreLocal(sealed *history.History, at int64) {
-	p.local, p.localBase, p.localHead = shard.NewTable(p.room), make(map[uint64]leaky.Word), sealed.Head
+	p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
+	p.localHistory = history.History{Head: sealed.Head, Journal: sealed.Journal}
 	for _, part := range sealed.Parts {
 		for _, w := range part.Words {
-			p.local.Set(w.Fingerprint, w.Word, at)
+			if w.Word < 0 { // units of the copy that were refunded
+				p.localBase[w.Fingerprint] = -w.Word
+			} else {
+				p.local.Set(w.Fingerprint, w.Word, at)
+			}
 		}
 	}
 }
@@ -65,7 +87,7 @@ func (p *Partition) mergeLocal() {
 	if p.local == nil {
 		return
 	}
-	if !p.history.Covers(p.localHead) {
+	if !p.history.Covers(p.localHistory.Head) {
 		sealed := p.sealLocal()
 		p.merge(&sealed)
 	}
@@ -75,6 +97,7 @@ func (p *Partition) mergeLocal() {
 func (p *Partition) dropLocal() {
 	p.local.Clear() // returns its memory to the room
 	p.local, p.localBase, p.localStream = nil, nil, offer{}
+	p.localHistory = history.History{}
 }
 
 // sendLocal offers the local table to the holder.
@@ -91,7 +114,7 @@ func (p *Partition) sendLocal() {
 	case to.IsZero() || to == p.peers.self || p.peers.unresponsive(p.now, to) || !p.peers.hasRead(to, p.localAfter):
 		return
 	case o.to != to:
-		*o = offer{stream: newStream(to), head: p.localHead, accepted: true}
+		*o = offer{stream: newStream(to), head: p.localHistory.Head, accepted: true}
 		p.local.Range(p.clock(), func(fingerprint uint64, _ leaky.Word) bool {
 			o.dirty.add(fingerprint)
 			return true
@@ -108,7 +131,7 @@ func (p *Partition) sendLocal() {
 func (p *Partition) onLocalReceived(m *rpc.Message) {
 	o := &p.localStream
 	switch done := o.answered(m); {
-	case done && (o.head == p.localHead || o.dirty.empty() && o.head.ID == 0):
+	case done && (o.head == p.localHistory.Head || o.dirty.empty() && o.head.ID == 0):
 		p.dropLocal()
 	case done && o.head.ID != 0:
 		*o = offer{} // there were further decisions, which the next tick offers

@@ -88,15 +88,17 @@ type Partition struct {
 
 	newcomers map[uint64]newcomer // see Junk
 
-	unsaved   unsaved
-	histories uint64 // begun by this node
-	calmSince int64  // when the situation, the history or the place of a copy last changed
+	unsaved    unsaved
+	noting     sync.Mutex // held by a decision that the journal may need, before changing
+	journaling journaling
+	histories  uint64 // begun by this node
+	calmSince  int64  // when the situation, the history or the place of a copy last changed
 
-	local       *shard.Table          // decisions made while no holder could be reached; nil if there are none
-	localBase   map[uint64]leaky.Word // the words that it has got from table
-	localHead   history.Version
-	localStream offer // of these, to the holder
-	localAfter  int64 // see DelayLocal
+	local        *shard.Table          // decisions made while no holder could be reached; nil if there are none
+	localBase    map[uint64]leaky.Word // the words that it has got from table
+	localHistory history.History       // its head and its journal
+	localStream  offer                 // of these, to the holder
+	localAfter   int64                 // see DelayLocal
 
 	situation Situation // without pauses, at the last call of maintain
 	waiting   []*Call
@@ -227,6 +229,7 @@ func (p *Partition) begin() {
 // words, and was the backup and took over, the unacknowledged changes are enough.
 func (p *Partition) stepDown(to claim, tookOver bool) {
 	p.markUnsent()
+	p.outdateCopies()
 	merging := offer{stream: newStream(to.node), head: p.history.Head}
 	if backup := &p.lease.backup; tookOver && backup.to == to.node {
 		merging.dirty = backup.dirty

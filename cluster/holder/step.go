@@ -95,6 +95,9 @@ func (p *Partition) IdleUntil() int64 {
 		want, owns := p.backupPlace()
 		b := &p.lease.backup
 		sent := want.IsZero() || !b.lags() && b.inFlight == 0 && p.peers.inView(want)
+		if p.journaling.unshared && p.peers.missesMembers() {
+			return 0
+		}
 		if owns && sent && b.to == want && b.revocation == 0 && len(p.lease.obsolete) == 0 && len(p.lease.arrivals) == 0 {
 			return math.MaxInt64
 		}

@@ -103,7 +103,10 @@ func (p *Partition) Unsaved(at int64) (history.Record, bool) {
 	if !p.hasCopy() || len(u.list) == 0 && !u.revised && !u.replaces {
 		return history.Record{}, false
 	}
-	r := history.Record{Partition: p.id, Revises: u.revised, History: p.history}
+	r := history.Record{Partition: p.id, Revises: u.revised, History: history.History{Head: p.history.Head}}
+	if u.revised {
+		r.History = p.history.Clone()
+	}
 	if u.replaces {
 		r, _ = p.Whole(at)
 	} else {
@@ -126,7 +129,7 @@ func (p *Partition) Whole(at int64) (history.Record, bool) {
 		return history.Record{}, false
 	}
 	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
-	return history.Record{Partition: p.id, Replaces: true, Revises: true, History: p.history, Words: all}, true
+	return history.Record{Partition: p.id, Replaces: true, Revises: true, History: p.history.Clone(), Words: all}, true
 }
 
 func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }

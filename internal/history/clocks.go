@@ -80,6 +80,7 @@ func (h *History) reviveTable(t *shard.Table, other *History, by, now int64, cha
 	}
 	if revised { // else a repeated offer would keep the backup behind for ever
 		h.Parts = parts[:frozen]
+		h.Journal.trackTable(t, now) // these units are no new takes
 		h.Revise()
 	}
 	return revised

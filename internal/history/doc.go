@@ -1,7 +1,8 @@
-// Package history merges two copies of a partition by two rules:
+// Package history merges two copies of a partition by three rules:
 //
 //  1. An older copy never overrules a newer one of the same history, so refunds and resets last.
 //  2. Counts of separate histories add up, once.
+//  3. A correction applies to the whole count, also to the part that its copy has not seen.
 //
 // # Histories
 //
@@ -21,6 +22,22 @@
 //
 // To merge is to keep the newer share of each history. So a second merge of the same copy changes
 // nothing. Once no newer share can turn up, [History.Fold] drops the part and remembers only its version.
+//
+// # Corrections
+//
+// A share falls only by the units that its table had. So the sum of the shares is too high if a refund or reset has
+// concerned units of another history, and too low if two histories have removed the same ones. The [Journal] has such
+// corrections with their times, and all other changes of counters while a copy may be elsewhere. A merge replays the
+// entries of both sides in the order of their times, as one node would have applied them:
+//
+//	                      share a   share b   replay
+//	100 are used              100                100
+//	a reserves 500            600                600
+//	b refunds 499                      -100      101    it has found only 100
+//
+// The entries of a history come from the side with its newer share. The head's share takes the difference between
+// replay and sum, as an entry that later replays ignore. So the order of merges does not matter. Changes without an
+// entry get the times that favor the customer.
 //
 // # Buckets that drain
 //

@@ -18,6 +18,8 @@ import (
 //	version   ID, number
 //	loss      at, since, until, [fingerprint, presumed units], [fingerprint, version of its reset]
 //	origin    [version], horizon, [member]
+//
+// Presumed and erased units are for release 0.4, see legacy.go. The journal travels among the latter.
 
 // ErrInvalid means that bytes are no history or record.
 var ErrInvalid = errors.New("invalid history")
@@ -26,11 +28,12 @@ var ErrInvalid = errors.New("invalid history")
 func (h *History) Append(b []byte, now int64) []byte {
 	b = appendNumbers(appendVersion(appendNumbers(b, now), h.Head), int64(h.Revised), h.Begun, h.Saved)
 	b = appendNumbers(b, h.Loss.At, h.Loss.Since, h.Loss.Until)
-	b = appendMap(b, h.Loss.Presumed, func(b []byte, units int64) []byte { return appendNumbers(b, units) })
+	old := h.oldTables()
+	b = appendMap(b, old.presumed, func(b []byte, units int64) []byte { return appendNumbers(b, units) })
 	b = appendMap(b, h.Loss.Resets, appendVersion)
-	b = appendMap(b, h.Erasures, func(b []byte, e Erasure) []byte { return appendNumbers(appendVersion(b, e.Version), e.Units) })
+	b = appendErasures(b, old.erasures, h.Journal.pieces())
 	b = appendNumbers(h.Folded.append(b), int64(len(h.Parts)))
-	for _, p := range h.Parts {
+	for _, p := range h.partsWith(old.presumed, -1) {
 		b = appendWords(p.append(b), p.Words)
 	}
 	return b
@@ -47,6 +50,20 @@ func appendMap[V any](b []byte, m map[uint64]V, value func([]byte, V) []byte) []
 	b = appendNumbers(b, int64(len(m)))
 	for _, fingerprint := range slices.Sorted(maps.Keys(m)) {
 		b = value(binary.BigEndian.AppendUint64(b, fingerprint), m[fingerprint])
+	}
+	return b
+}
+
+func appendErasures(b []byte, erasures map[uint64]erasure, pieces []erasure) []byte {
+	b = appendNumbers(b, int64(len(erasures)+len(pieces)))
+	add := func(fingerprint uint64, e erasure) {
+		b = appendNumbers(appendVersion(binary.BigEndian.AppendUint64(b, fingerprint), e.Version), e.units)
+	}
+	for _, fingerprint := range slices.Sorted(maps.Keys(erasures)) {
+		add(fingerprint, erasures[fingerprint])
+	}
+	for _, piece := range pieces {
+		add(0, piece)
 	}
 	return b
 }
@@ -175,8 +192,10 @@ func (d *decoder) units() int64 { return int64(min(d.number(), tally.Max)) }
 func (d *decoder) history() (h History) {
 	d.number() // the clock
 	h.Head, h.Revised, h.Begun, h.Saved = d.version(), d.number(), d.instant(), d.instant()
-	h.Loss = Loss{d.instant(), d.instant(), d.instant(), byFingerprint(d, d.units), byFingerprint(d, d.version)}
-	h.Erasures = byFingerprint(d, func() Erasure { return Erasure{d.version(), d.units()} })
+	h.Loss = Loss{At: d.instant(), Since: d.instant(), Until: d.instant()}
+	old := oldTables{presumed: byFingerprint(d, d.units)}
+	h.Loss.Resets = byFingerprint(d, d.version)
+	old.erasures, h.Journal = d.erasures()
 	h.Folded = d.origin()
 	h.Parts = list(d, 13, func() Part {
 		p := Part{d.origin(), d.words()}
@@ -185,7 +204,25 @@ func (d *decoder) history() (h History) {
 		}
 		return p
 	})
+	h.adoptOldTables(old)
 	return h
+}
+
+func (d *decoder) erasures() (map[uint64]erasure, Journal) {
+	type keyed struct {
+		fingerprint uint64
+		erasure
+	}
+	erasures := make(map[uint64]erasure)
+	var pieces []erasure
+	for _, e := range list(d, 18, func() keyed { return keyed{d.wide(), erasure{d.version(), d.units()}} }) {
+		if e.fingerprint == 0 {
+			pieces = append(pieces, e.erasure)
+		} else {
+			erasures[e.fingerprint] = e.erasure
+		}
+	}
+	return erasures, d.journal(pieces)
 }
 
 func (d *decoder) version() Version { return Version{d.wide(), d.number()} }

@@ -51,17 +51,26 @@ type Part struct {
 	Words []Word
 }
 
-// History describes the table of a partition. The zero History stands for an unknown one. Its slices and
-// maps are never changed in place, so a copy of the value stays valid.
+// History describes the table of a partition. The zero History stands for an unknown one. Only its journal
+// is changed in place, so the result of [History.Clone] stays valid.
 type History struct {
-	Head     Version // the writer raises its number with each change of the table
-	Revised  uint64  // number of the last change of any field below
-	Folded   Origin  // of the shares that count as the head's
-	Parts    []Part  // the oldest first
-	Loss     Loss
-	Erasures map[uint64]Erasure // by fingerprint
-	Begun    int64              // when the oldest of its histories began; 0 for decisions that a node made alone
-	Saved    int64              // when this copy was last current; 0 unless it comes from a disk
+	Head    Version // the writer raises its number with each change of the table
+	Revised uint64  // number of the last change of any field below
+	Folded  Origin  // of the shares that count as the head's
+	Parts   []Part  // the oldest first
+	Loss    Loss
+	Journal Journal
+	Begun   int64 // when the oldest of its histories began; 0 for decisions that a node made alone
+	Saved   int64 // when this copy was last current; 0 unless it comes from a disk
+
+	erasures map[uint64]erasure // of release 0.4, by fingerprint
+}
+
+// Clone returns a copy that later changes do not affect.
+func (h *History) Clone() History {
+	c := *h
+	c.Journal = h.Journal.clone()
+	return c
 }
 
 // Known reports whether h is not the zero History.
@@ -85,6 +94,9 @@ func (h *History) Fork(id uint64, t *shard.Table, members []uint32, now int64) {
 	if h.Known() {
 		*h = h.Seal(t, members, now)
 		h.limitParts(t)
+		for _, a := range h.Journal.accounts {
+			a.at = max(a.at, now)
+		}
 	} else if *h = (History{Begun: now}); HasCounts(t, now) {
 		h.Adopt(now)
 	}
@@ -112,7 +124,7 @@ func HasCounts(t *shard.Table, now int64) (found bool) {
 // Seal returns a history that needs no table, because the head's share is its last part.
 func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
 	own := Part{Origin: h.Folded.join(Origin{Versions: []Version{h.Head}, Members: members})}
-	inherited := h.Loss.addPresumed(sum(h.Parts))
+	inherited := sum(h.Parts)
 	if len(inherited) == 0 {
 		own.Words = make([]Word, 0, t.Len())
 	}
@@ -131,23 +143,42 @@ func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
 			own.Words = append(own.Words, Word{fingerprint, signed(-c.units, c.expiry)})
 		}
 	}
-	sealed := *h
+	sealed := h.Clone()
 	sealed.Folded, sealed.Parts = Origin{}, append(slices.Clip(h.Parts), own)
+	for _, a := range sealed.Journal.accounts {
+		count := func(cell int) (int64, bool) { return a.count(t, cell, now), true }
+		a.catchUp(h.Head, a.hasLapsed(t, now), cmp.Or(h.Saved, now), count)
+	}
 	return sealed
 }
 
-// Alone returns the sealed history of a table in which a node has decided alone. base has the words that
-// the table has taken over from a copy of the partition. Resets are left out, because the holder may have got
-// the same call.
-func Alone(head Version, t *shard.Table, base map[uint64]leaky.Word, members []uint32, now int64) History {
+// Alone returns the sealed history of a table in which a node has decided alone. head has its version and its journal,
+// and base the words that the table has taken over from a copy of the partition.
+//
+// The holder may have got the same reset. So lowered words are left out, unless the journal can tell.
+func Alone(head *History, t *shard.Table, base map[uint64]leaky.Word, members []uint32, now int64) History {
 	var inherited Part
 	for fingerprint, w := range base {
 		inherited.Words = append(inherited.Words, Word{fingerprint, w})
 	}
-	h := (&History{Head: head, Parts: []Part{inherited}}).Seal(t, members, now)
+	h := (&History{Head: head.Head, Parts: []Part{inherited}}).Seal(t, members, now)
 	h.Parts = h.Parts[1:]
 	own := &h.Parts[0]
-	own.Words = slices.DeleteFunc(own.Words, func(w Word) bool { return !tally.Is(w.Word) && w.Word <= base[w.Fingerprint] })
+	h.Journal = head.Journal.clone()
+	complete := len(h.Journal.accounts) < minorAccounts
+	heads := make(map[uint64]bool) // a count means nothing without its head, which the holder may have lost
+	for fingerprint := range h.Journal.accounts {
+		heads[headOf(fingerprint)] = true
+	}
+	own.Words = slices.DeleteFunc(own.Words, func(w Word) bool {
+		switch {
+		case w.Word < 0:
+			return !complete
+		case heads[w.Fingerprint]:
+			return false
+		}
+		return !tally.Is(w.Word) && w.Word <= base[w.Fingerprint]
+	})
 	return h
 }
 
@@ -170,8 +201,9 @@ func (h *History) Fold(heard func(members []uint32) bool) (folded bool) {
 	return folded
 }
 
-// Prune frees the memory of expired words in parts. It changes no result.
+// Prune frees the memory of expired words in parts, and of expired accounts. It changes no result.
 func (h *History) Prune(t *shard.Table, now int64) {
+	h.Journal.drop(func(a *account) bool { return a.until <= now })
 	expired := func(w Word) bool {
 		if !isCount(w.Word) {
 			return leaky.Expired(w.Word, now)

@@ -40,7 +40,7 @@ func (r *replica) fork() *replica {
 }
 
 func (r *replica) clone() *replica {
-	c := &replica{r.History, shard.NewTable(shard.NewRoom(0)), r.now}
+	c := &replica{r.Clone(), shard.NewTable(shard.NewRoom(0)), r.now}
 	r.table.Range(*r.now, func(fingerprint uint64, w leaky.Word) bool {
 		c.table.Set(fingerprint, w, *r.now)
 		return true
@@ -148,39 +148,6 @@ func TestInstantsKeepWhatOneSideHasLowered(t *testing.T) {
 	}
 }
 
-func TestCorrectionsOfLostUnitsApplyOnce(t *testing.T) {
-	lost := open(new(t0)).add(600).set(2, month)
-	a := open(lost.now)
-	a.Loss = Loss{At: *a.now, Since: *a.now, Until: month}
-	a.Overdraw(1, 499)
-	a.ResetLost(2, false)
-	later := a.clone().fork().add(7)
-	same(t, "while it is lost", later.count(), 7)
-	same(t, "when it returns", fmt.Sprint(lost.merge(a).count(), lost.table.Get(2), lost.Lost()), "101 0 false")
-	same(t, "with a later copy", fmt.Sprint(lost.set(2, t0+hour).merge(later).count(), lost.table.Get(2)), fmt.Sprint(108, t0+hour))
-}
-
-func TestCorrectionsApplyDuringASecondLoss(t *testing.T) {
-	lost := open(new(t0)).add(600)
-	lost.Loss = Loss{At: *lost.now, Since: *lost.now, Until: month}
-	a := open(lost.now)
-	a.Loss = Loss{At: *a.now, Since: *a.now, Until: month}
-	a.Overdraw(1, 500)
-	same(t, "the count", a.merge(lost).count(), 100)
-	same(t, "the loss that remains", a.Loss.At, lost.Loss.At)
-}
-
-func TestResetOnBothSidesErasesOnce(t *testing.T) {
-	a := open(new(t0)).add(400)
-	b := a.clone().fork()
-	for _, side := range []*replica{a, b} {
-		side.Erase(1, 400)
-		side.add(-400).add(300)
-	}
-	same(t, "after the split", b.merge(a).count(), 600)
-	same(t, "with a later copy", b.merge(a.add(5)).count(), 605)
-}
-
 func TestAnyOrderOfForksAndMergesGivesTheSum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		total := int64(1_000_000)
@@ -213,10 +180,14 @@ func TestAnyOrderOfForksAndMergesGivesTheSum(t *testing.T) {
 func sample(shift int64) Record {
 	words := []Word{{1, signed(5, month+shift)}, {2, signed(-5, month+shift)}, {3, leaky.Word(t0 + shift + 7)}}
 	return Record{Partition: 1020, Replaces: true, Revises: true, Words: append(words, Word{4, 0}), History: History{
-		Head: Version{math.MaxUint64, 9}, Revised: 8, Begun: t0 + shift, Erasures: map[uint64]Erasure{1: {Version{2, 3}, 400}},
-		Folded: Origin{[]Version{{1, 2}}, 3, []uint32{4, math.MaxUint32}},
-		Parts:  []Part{{Origin{Versions: []Version{{5, 6}}}, words}},
-		Loss:   Loss{t0 + shift, t0 + 1 + shift, month + shift, map[uint64]int64{1: 499}, map[uint64]Version{3: {5, 4}}},
+		Head: Version{math.MaxUint64, 9}, Revised: 8, Begun: t0 + shift,
+		Journal: Journal{t0 + shift, month + shift, []uint32{4}, map[uint64]*account{1: {
+			counter{1, manyCells}, []entry{{Version{2, 3}, t0 + shift, 499, -100, 998, refunded}}, []cell{{998, 7}}, t0 + shift, month + shift,
+		}}},
+		erasures: map[uint64]erasure{2: {Version{2, 3}, 400}},
+		Folded:   Origin{[]Version{{1, 2}}, 3, []uint32{4, math.MaxUint32}},
+		Parts:    []Part{{Origin{Versions: []Version{{5, 6}}}, words}},
+		Loss:     Loss{t0 + shift, t0 + 1 + shift, month + shift, map[uint64]Version{3: {5, 4}}},
 	}}
 }
 

@@ -16,23 +16,30 @@ const Lasting = 30 * time.Second
 // Merge merges a sealed history into this one and its table, and reports each word that it changes. No
 // decision may run at the same time.
 func (h *History) Merge(t *shard.Table, other *History, now int64, changed func(fingerprint uint64)) {
-	m := merger{table: t, now: now, changed: changed, ours: newSide(h.Seal(t, nil, now).Parts), theirs: newSide(other.Parts)}
-	m.ours.resets, m.theirs.resets = h.resetsOf(other), other.resetsOf(h)
+	sealed := h.Seal(t, nil, now)
+	m := merger{table: t, now: now, changed: changed, ours: sideOf(&sealed, other), theirs: sideOf(other, &sealed)}
+	m.version = Version{h.Head.ID, max(h.Head.Number, other.Head.Number) + 1}
 	parts, own := join(m.ours, m.theirs)
-	shares := sum(append(slices.Clip(parts), own))
-	addErasedTwice(h, other, shares)
-	loss := mergeLoss(h, other, shares)
-	m.mergeCounts(h.Loss.addPresumed(sum(m.ours.parts)), other.Loss.addPresumed(sum(m.theirs.parts)), loss.addPresumed(shares))
-	m.mergeInstants()
+	base, isOurs := ancestor(m.ours, m.theirs, now)
+	total := sum(append(slices.Clip(parts), own))
+	journal := m.settle(total)
+	m.applyOldResets(total)
+	heads := m.mergeSpans(total, base)
+	m.mergeCounts(total)
+	m.mergeInstants(base, isOurs)
+	for _, head := range heads {
+		m.set(head.Fingerprint, head.Word)
+	}
+	journal.trackTable(t, now)
 
-	h.Erasures = latestErasures(h.Erasures, other.Erasures)
+	loss := mergeLoss(h, other)
 	if other.Begun != 0 {
 		h.Begun = min(h.Begun, other.Begun)
 	}
-	h.Parts, h.Folded, h.Loss = parts, own.Origin, loss
+	h.Parts, h.Folded, h.Loss, h.Journal = parts, own.Origin, loss, journal
 	h.Folded.Versions = slices.DeleteFunc(slices.Clone(own.Versions), func(v Version) bool { return v.ID == h.Head.ID })
 	h.limitParts(t)
-	h.Head.Number = max(h.Head.Number, other.Head.Number)
+	h.Head = m.version
 	h.Revise()
 }
 
@@ -42,6 +49,7 @@ type merger struct {
 	now          int64
 	changed      func(fingerprint uint64)
 	ours, theirs side
+	version      Version // of the merge
 }
 
 func (m *merger) set(fingerprint uint64, w leaky.Word) {
@@ -52,26 +60,20 @@ func (m *merger) set(fingerprint uint64, w leaky.Word) {
 }
 
 // mergeCounts replaces our counts by the total.
-func (m *merger) mergeCounts(ours, theirs, total counts) {
-	for fingerprint := range ours {
+func (m *merger) mergeCounts(total counts) {
+	for fingerprint := range m.ours.counts {
 		if _, kept := total[fingerprint]; !kept {
 			m.set(fingerprint, 0)
 		}
 	}
 	for fingerprint, c := range total {
-		if m.ours.hasReset(fingerprint) {
-			c.units = ours[fingerprint].units
-		} else if m.theirs.hasReset(fingerprint) {
-			c.units = theirs[fingerprint].units
-		}
 		m.set(fingerprint, signed(max(c.units, 0), max(c.expiry, tally.Expiry(m.table.Get(fingerprint)))))
 	}
 }
 
 // mergeInstants merges the words of all other kinds.
-func (m *merger) mergeInstants() {
-	base, isOurs := ancestor(m.ours, m.theirs)
-	theirs := instants(m.theirs.parts[len(m.theirs.parts)-1])
+func (m *merger) mergeInstants(base map[uint64]leaky.Word, isOurs bool) {
+	theirs := m.theirs.instants
 	merge := func(fingerprint uint64) {
 		our, their, was := m.table.Get(fingerprint), theirs[fingerprint], live(base[fingerprint], m.now)
 		switch lasts := int64(was)-m.now >= int64(Lasting); {
@@ -106,18 +108,34 @@ func live(w leaky.Word, now int64) leaky.Word {
 	return w
 }
 
-// ancestor returns the instants of the last state that both sides have had, as far as a part has them.
-func ancestor(ours, theirs side) (words map[uint64]leaky.Word, isOurs bool) {
+// ancestor returns the instants of the last state that both sides have had, as far as a part has them. Common
+// parts need not descend from each other. So a word also belongs to it if either side has kept it since any of them.
+func ancestor(ours, theirs side, now int64) (words map[uint64]leaky.Word, isOurs bool) {
 	var last Part
 	var number uint64
+	kept := make(map[uint64]leaky.Word)
 	for i, sides := range [][2]side{{ours, theirs}, {theirs, ours}} {
 		for _, p := range sides[0].parts {
-			if p.latest().Number > number && sides[1].covers(p) {
+			if !sides[1].covers(p) {
+				continue
+			}
+			if p.latest().Number > number {
 				last, number, isOurs = p, p.latest().Number, i == 0
+			}
+			for _, w := range p.Words {
+				lasts := !isCount(w.Word) && int64(w.Word)-now >= int64(Lasting)
+				if lasts && (ours.keeps(w) || theirs.keeps(w)) {
+					kept[w.Fingerprint] = w.Word
+				}
 			}
 		}
 	}
-	return instants(last), isOurs
+	return union(kept, instants(last)), isOurs
+}
+
+// keeps reports whether the side has this instant, as far as the clocks of two nodes can tell.
+func (s *side) keeps(w Word) bool {
+	return time.Duration(s.instants[w.Fingerprint]-w.Word).Abs() < time.Duration(sameTime)
 }
 
 func instants(p Part) map[uint64]leaky.Word {

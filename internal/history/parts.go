@@ -3,6 +3,8 @@ package history
 import (
 	"cmp"
 	"slices"
+
+	"weir/leaky"
 )
 
 // side is the parts of one copy.
@@ -10,7 +12,24 @@ type side struct {
 	parts   []Part
 	numbers map[uint64]uint64 // by ID
 	horizon uint32
-	resets  map[uint64]Version // that apply to the buckets of the other side
+
+	// For a merge.
+	history   *History              // sealed
+	counts    counts                // of its table
+	sinceFork counts                // the share of the head, if all of it is later than Journal.Since
+	instants  map[uint64]leaky.Word // its other words
+	resets    map[uint64]Version    // that apply to the buckets of the other side
+}
+
+// sideOf returns the side of a sealed history in a merge with another.
+func sideOf(h, other *History) side {
+	s := newSide(h.Parts)
+	head := h.Parts[len(h.Parts)-1:]
+	s.history, s.counts, s.instants, s.resets = h, sum(h.Parts), instants(head[0]), h.resetsOf(other)
+	if unmixed := len(head[0].Versions) == 1 && head[0].Horizon == 0; unmixed && h.Journal.Since != 0 {
+		s.sinceFork = sum(head)
+	}
+	return s
 }
 
 func newSide(parts []Part) side {

@@ -1,0 +1,144 @@
+package holder
+
+import (
+	"time"
+
+	"weir/internal/history"
+	"weir/internal/kinds"
+	"weir/leaky"
+	"weir/rpc"
+)
+
+// Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
+// keeps the [history.Journal] open then. It goes to the backup and the disk with the whole history: at once after a
+// correction that found too few units, and otherwise at a bounded rate.
+
+const (
+	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
+	minJournalPause = 4 * Beat             // a new backup is complete only in such a pause
+)
+
+// journaling is what the holder keeps about the journal.
+type journaling struct {
+	unshared bool  // it has entries that the backup and the disk lack
+	dueAt    int64 // when they may get these
+	missedAt int64 // when a member was last missing
+}
+
+// journals reports whether the journal may need the action. Undisturbed counters must get through it quickly.
+func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) bool {
+	switch {
+	case p.disturbed(), action == leaky.Reset:
+		return changesCount(action, check)
+	case action == leaky.Refund:
+		return changesCount(action, check) && !history.FindsUnits(p.table, check, at)
+	}
+	return false
+}
+
+func changesCount(action leaky.Action, check *leaky.Check) bool {
+	if action == leaky.Peek || !kinds.Of(check.Rule.Kind()).Counts {
+		return false
+	}
+	return action == leaky.Reset || !check.Rule.Bans()
+}
+
+func (p *Partition) disturbed() bool { return p.history.Journal.IsOpen() || p.peers.missesMembers() }
+
+// applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only
+// corrections that find too few units: it may have been replaced a moment ago.
+func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	p.noting.Lock()
+	defer p.noting.Unlock()
+	before := history.Before(p.table, check, at)
+	res := p.apply(action, check, at)
+	overdraws, disturbed := before.Overdraws(action, check.Cost), p.disturbed()
+	if !overdraws && !disturbed {
+		return res
+	}
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	next := history.Version{ID: p.history.Head.ID, Number: p.history.Head.Number + 1}
+	if !p.history.Journal.Note(next, p.table, &before, action, check.Cost, at) {
+		return res
+	}
+	p.history.Head = next
+	// The caller repeats a reset if this node fails now. Short windows are left out, because some programs reset them
+	// with every login.
+	repeatable := action == leaky.Reset && before.Units() > 0 && check.Rule.Window() >= 24*time.Hour
+	if urgent := overdraws && disturbed; urgent || repeatable {
+		p.shareJournal()
+	} else {
+		p.journaling.unshared = true
+	}
+	return res
+}
+
+// noteLostReset notes a reset of a bucket whose units may be lost, unless its window is short.
+func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
+	window := check.Rule.Window()
+	if window < time.Hour || at-p.history.Loss.At >= int64(window) {
+		return
+	}
+	if p.history.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts) {
+		p.shareJournal()
+	}
+}
+
+// shareJournal has the copies and the disk get the history. Unlike revised, it does not postpone the fold.
+func (p *Partition) shareJournal() {
+	j := &p.journaling
+	p.unsaved.revised = true
+	if max(len(p.lease.backup.annex.data), len(p.lease.next.annex.data)) > rpc.MaxChunk {
+		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a history of several chunks would never arrive
+		return
+	}
+	p.history.Revise()
+	p.lease.backup.revise()
+	p.lease.next.revise()
+	pause := max(time.Duration(p.history.Words()+p.history.Journal.Entries())*journalPace, minJournalPause)
+	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
+}
+
+// maintainJournal opens the journal while members are missing, and shares it when that is due.
+func (p *Partition) maintainJournal() {
+	j := &p.journaling
+	due := j.dueAt == 0 && p.disturbed() // it was urgent
+	if p.peers.missesMembers() {
+		p.openJournal()
+		due = p.now >= j.dueAt
+	}
+	if due && j.unshared {
+		p.shareJournal()
+	}
+}
+
+// outdateCopies makes the history newer than that of the backup, which may lack entries of the journal. Otherwise a
+// holder that has merged the backup's copy would not want this one.
+func (p *Partition) outdateCopies() {
+	if p.role == roleHolder && p.history.Journal.Entries() > 0 {
+		p.history.Head.Number++
+	}
+}
+
+func (p *Partition) openJournal() {
+	p.journaling.missedAt = p.now
+	missing, at := p.peers.missingMembers(), p.clock()
+	if j := &p.history.Journal; j.Until <= at+int64(foldAfter) || !j.Awaits(missing) {
+		j.Open(missing, p.countsEnd(at))
+	}
+}
+
+// tidyJournal closes the journal once no copy can turn up that it would concern.
+func (p *Partition) tidyJournal(calm bool, at int64) {
+	p.maintainJournal()
+	j := &p.history.Journal
+	switch {
+	case !calm || p.now-p.journaling.missedAt < int64(foldAfter) || p.confirmedAtPause != p.peers.CountPauses(p.now):
+	case !j.IsOpen():
+		j.Forget(at - int64(foldAfter))
+	case at >= j.Until, !p.history.Lost() && p.peers.reachesAll(j.Members):
+		p.history.CloseJournal()
+		p.shareJournal()
+	}
+}

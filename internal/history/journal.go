@@ -1,0 +1,206 @@
+package history
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"weir/leaky"
+	"weir/shard"
+)
+
+// Journal has the recent changes of counters with their times, so that a merge can put those of separate histories
+// in order. It always takes corrections that find too few units. While it is open, it takes all other changes too.
+//
+// It may lack any change: [account.catchUp] finds the difference to the table, and times it in the customer's favor.
+type Journal struct {
+	Since   int64    // when the head's history began; 0 if that is unknown
+	Until   int64    // when it closes at the latest; 0 if it is closed
+	Members []uint32 // it stays open until these are back, see [Origin]
+
+	accounts map[uint64]*account // by the fingerprint of the bucket
+}
+
+// Bounds on the accounts of a journal. What matters less leaves room for what matters more.
+const (
+	maxAccounts   = 1024 // for corrections of counts that last an hour or more
+	minorAccounts = 256  // for takes, and for corrections of other counts
+	calmAccounts  = 16   // for the latter while the journal is closed; some programs reset a count with every login
+)
+
+// IsOpen reports whether the journal takes all changes.
+func (j *Journal) IsOpen() bool { return j.Until != 0 }
+
+// Open keeps the journal open until these members are back, or until that instant.
+func (j *Journal) Open(members []uint32, until int64) {
+	j.Members = Origin{Members: j.Members}.join(Origin{Members: members}).Members
+	j.Until = max(j.Until, until)
+}
+
+// Awaits reports whether the journal stays open for all these members.
+func (j *Journal) Awaits(members []uint32) bool {
+	return !slices.ContainsFunc(members, func(m uint32) bool { return !slices.Contains(j.Members, m) })
+}
+
+// Entries returns the number of entries.
+func (j *Journal) Entries() (n int) {
+	for _, a := range j.accounts {
+		n += len(a.entries)
+	}
+	return n
+}
+
+// Forget drops the accounts that have not changed since that instant.
+func (j *Journal) Forget(since int64) {
+	j.drop(func(a *account) bool { return a.at < since })
+}
+
+func (j *Journal) drop(unwanted func(*account) bool) {
+	maps.DeleteFunc(j.accounts, func(_ uint64, a *account) bool { return unwanted(a) })
+	if len(j.accounts) == 0 {
+		j.accounts = nil
+	}
+}
+
+func (j *Journal) put(a *account) {
+	if j.accounts == nil {
+		j.accounts = make(map[uint64]*account)
+	}
+	j.accounts[a.fingerprint] = a
+}
+
+func (j *Journal) clone() Journal {
+	c := Journal{Since: j.Since, Until: j.Until, Members: j.Members}
+	for _, a := range j.accounts {
+		twin := *a
+		twin.cells = slices.Clone(a.cells)
+		twin.entries = slices.Clone(a.entries)
+		c.put(&twin)
+	}
+	return c
+}
+
+// trackTable notes what the table has after a merge.
+func (j *Journal) trackTable(t *shard.Table, now int64) {
+	for _, a := range j.accounts {
+		for i, c := range a.cells {
+			a.cells[i].units = a.count(t, c.number, now)
+		}
+	}
+}
+
+// CloseJournal closes the journal, and forgets all corrections.
+func (h *History) CloseJournal() {
+	h.Journal, h.erasures = Journal{}, nil
+	if !h.Lost() {
+		h.Loss = Loss{}
+	}
+}
+
+// Change is a counter just before an action, see [History.Before].
+type Change struct {
+	counter
+	present int          // the number of the present cell
+	units   [reach]int64 // by the age of the cell
+	lapsed  bool         // it has a count whose span has ended
+	until   int64
+	lasting bool
+}
+
+// Before reads the counter of a check whose kind counts. Apply the action then, and pass the result to [Journal.Note].
+// Nothing else may change that counter meanwhile.
+func Before(t *shard.Table, check *leaky.Check, now int64) Change {
+	c := Change{counter: counterOf(check), lasting: check.Rule.Window() >= time.Hour}
+	c.present = c.presentCell(t, check, now)
+	c.until = now + int64(c.life(check))
+	c.lapsed = c.hasLapsed(t, now)
+	for age := range c.reach() {
+		c.units[age] = c.count(t, older(c.present, age), now)
+	}
+	return c
+}
+
+// Units returns what the counter had before the action.
+func (c *Change) Units() (units int64) {
+	for _, n := range c.units {
+		units += n
+	}
+	return units
+}
+
+// Overdraws reports whether the action may concern more units than the counter had.
+func (c *Change) Overdraws(action leaky.Action, cost int64) bool {
+	return action == leaky.Reset || action == leaky.Refund && cost > c.Units()
+}
+
+// Note enters an action in the journal as that version, and reports whether it did.
+func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action, cost, now int64) bool {
+	gained := c.count(t, c.present, now) - c.units[0]
+	corrects := action == leaky.Reset || action == leaky.Refund && cost > 0
+	if !corrects && gained <= 0 {
+		return false
+	}
+	a := j.accountFor(c, corrects)
+	if a == nil || len(a.entries) >= maxEntries && action != leaky.Reset {
+		return false
+	}
+	a.layout = c.layout
+	a.catchUp(v, c.lapsed, now, c.had)
+	a.until = max(a.until, c.until)
+	e := entry{Version: v, at: now, cell: c.present, applied: gained}
+	switch action {
+	case leaky.Reset:
+		e.kind = reset
+	case leaky.Refund:
+		e.kind, e.units = refunded, min(cost, maxUnits)
+	default:
+		e.kind, e.units = taken, gained
+	}
+	a.add(e)
+	a.track(c.present, c.units[0]+gained)
+	for age := 1; age < c.reach() && corrects; age++ {
+		cell := older(c.present, age)
+		if left := c.count(t, cell, now); left != c.units[age] {
+			a.add(entry{Version: v, at: now, cell: cell, kind: removed, applied: left - c.units[age]})
+			a.track(cell, left)
+		}
+	}
+	a.dropReturned(c.present)
+	a.shorten(v.ID, len(j.accounts))
+	return true
+}
+
+// Ignore says that the counter has changed since its last entry only by units of other histories.
+func (j *Journal) Ignore(c *Change) {
+	if a := j.accounts[c.fingerprint]; a != nil {
+		a.cells = nil
+	}
+}
+
+// had returns the units that a cell had, and false if it is out of reach.
+func (c *Change) had(cell int) (units int64, ok bool) {
+	if age := ageOf(cell, c.present); age < c.reach() {
+		return c.units[age], true
+	}
+	return 0, false
+}
+
+// accountFor returns the account of a counter. It opens one if there is room, and else returns nil.
+func (j *Journal) accountFor(c *Change, corrects bool) *account {
+	if a := j.accounts[c.fingerprint]; a != nil {
+		return a
+	}
+	room := minorAccounts
+	switch {
+	case corrects && c.lasting:
+		room = maxAccounts
+	case !j.IsOpen():
+		room = calmAccounts
+	}
+	if len(j.accounts) >= room {
+		return nil
+	}
+	a := &account{counter: c.counter}
+	j.put(a)
+	return a
+}

@@ -1,0 +1,109 @@
+package history
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+)
+
+// A journal is encoded like a history. Applied units are signed varints.
+//
+//	journal   since, until, [member], [account]
+//	account   fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
+//
+// Release 0.4 refuses a history with further bytes. So these travel as erasures with the fingerprint 0, which no
+// bucket has: 16 bytes in each version, and then one erasure with their number. That release keeps only the last of
+// them, so it drops the journal, which it would not continue.
+
+const pieceSize = 16
+
+// pieces returns the erasures that carry the journal.
+func (j *Journal) pieces() (pieces []erasure) {
+	if !j.IsOpen() && len(j.accounts) == 0 && j.Since == 0 {
+		return nil
+	}
+	b := j.append(nil)
+	for piece := range slices.Chunk(b, pieceSize) {
+		var padded [pieceSize]byte
+		copy(padded[:], piece)
+		pieces = append(pieces, erasure{Version: Version{binary.BigEndian.Uint64(padded[:]), binary.BigEndian.Uint64(padded[8:])}})
+	}
+	return append(pieces, erasure{units: int64(len(b))})
+}
+
+func (j *Journal) append(b []byte) []byte {
+	b = AppendMembers(appendNumbers(b, j.Since, j.Until), j.Members)
+	b = appendNumbers(b, int64(len(j.accounts)))
+	for _, fingerprint := range slices.Sorted(maps.Keys(j.accounts)) {
+		a := j.accounts[fingerprint]
+		b = appendNumbers(binary.BigEndian.AppendUint64(b, fingerprint), int64(a.layout), a.at, a.until, int64(len(a.cells)))
+		for _, c := range a.cells {
+			b = appendNumbers(b, int64(c.number), c.units)
+		}
+		b = appendNumbers(b, int64(len(a.entries)))
+		for _, e := range a.entries {
+			b = appendNumbers(appendVersion(b, e.Version), e.at, int64(e.kind), int64(e.cell), e.units)
+			b = binary.AppendVarint(b, e.applied)
+		}
+	}
+	return b
+}
+
+// journal decodes the result of [Journal.pieces].
+func (d *decoder) journal(pieces []erasure) (j Journal) {
+	if len(pieces) < 2 {
+		return Journal{}
+	}
+	var b []byte
+	for _, p := range pieces[:len(pieces)-1] {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(b, p.ID), p.Number)
+	}
+	inner := decoder{rest: b[:min(int64(len(b)), pieces[len(pieces)-1].units)], shift: d.shift}
+	j.Since = inner.instant()
+	j.Until = inner.instant()
+	j.Members = inner.members()
+	for _, a := range list(&inner, 13, inner.account) {
+		j.put(a)
+	}
+	if inner.err != nil { // a later release may append more
+		d.fail()
+	}
+	return j
+}
+
+func (d *decoder) account() *account {
+	a := &account{counter: counter{d.wide(), layout(d.below(int(manyCells) + 1))}, at: d.instant(), until: d.instant()}
+	cells := 1
+	if a.layout == manyCells {
+		cells = cellNumbers
+	}
+	a.cells = list(d, 2, func() cell { return cell{d.below(cells), d.units()} })
+	a.entries = list(d, 14, func() entry {
+		return entry{
+			Version: d.version(), at: d.instant(), kind: entryKind(d.below(int(entryKinds))), cell: d.below(cells),
+			units: d.units(), applied: d.difference(),
+		}
+	})
+	return a
+}
+
+// below reads a number that must be less than the bound.
+func (d *decoder) below(bound int) int {
+	n := d.number()
+	if n >= uint64(bound) {
+		d.fail()
+		return 0
+	}
+	return int(n)
+}
+
+// difference reads a signed number of units.
+func (d *decoder) difference() int64 {
+	v, n := binary.Varint(d.rest)
+	if n <= 0 {
+		d.fail()
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return min(max(v, -maxUnits), maxUnits)
+}

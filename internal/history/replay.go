@@ -1,0 +1,190 @@
+package history
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+)
+
+// sameTime is how much later than a refund another history's take may seem, and still be the one that it settles.
+// The clocks of two nodes are not compared exactly.
+const sameTime = int64(time.Second)
+
+// replay returns the units of the cells that the entries concern, had one node applied them all in order. Shares that
+// no entry explains come first if they are takes, and just before the next merge if they are refunds.
+func (a *account) replay(shares counts) map[int]int64 {
+	units := a.unexplained(shares)
+	owed := make(map[int]int64)
+	for cell, n := range units {
+		units[cell], owed[cell] = max(n, 0), max(-n, 0)
+	}
+	pay := func(cell int) { units[cell], owed[cell] = max(units[cell]-owed[cell], 0), 0 }
+	var unmet []entry // refunds, with the units that they have not found
+	for _, e := range a.entries {
+		switch e.kind {
+		case taken:
+			units[e.cell] += e.units
+			unmet = slices.DeleteFunc(unmet, func(refund entry) bool { return e.at-refund.at > sameTime })
+			for i := range unmet {
+				if unmet[i].ID != e.ID {
+					back := min(unmet[i].units, e.units, units[e.cell])
+					unmet[i].units -= back
+					units[e.cell] -= back
+				}
+			}
+		case refunded:
+			for age := range a.reach() {
+				cell := older(e.cell, age)
+				back := min(e.units, units[cell])
+				e.units -= back
+				units[cell] -= back
+			}
+			unmet = append(unmet, e)
+		case reset:
+			for age := range a.reach() {
+				cell := older(e.cell, age)
+				units[cell], owed[cell] = 0, 0
+			}
+		case vanished:
+			units[e.cell] -= min(e.units, units[e.cell])
+		case settled:
+			pay(e.cell)
+		}
+	}
+	for cell := range owed {
+		pay(cell)
+	}
+	return units
+}
+
+// unexplained returns the units that no entry has added, for each cell that an entry can change.
+func (a *account) unexplained(shares counts) map[int]int64 {
+	units := make(map[int]int64)
+	for _, e := range a.entries {
+		for age := range a.reach() {
+			cell := older(e.cell, age)
+			units[cell] = shares[a.word(cell)].units
+		}
+	}
+	for _, e := range a.entries {
+		units[e.cell] -= e.applied
+	}
+	return units
+}
+
+// settle replaces the sums of the shares by the results of a replay, and returns the journal of the merged history.
+// A later replay undoes what this one has settled. So it does no harm if two holders merge the same copies.
+func (m *merger) settle(total counts) Journal {
+	ours, theirs := &m.ours.history.Journal, &m.theirs.history.Journal
+	merged := Journal{Since: ours.Since, Until: ours.Until, Members: ours.Members}
+	merged.Open(theirs.Members, theirs.Until)
+	for _, j := range []*Journal{ours, theirs} {
+		for fingerprint, a := range j.accounts {
+			if merged.accounts[fingerprint] == nil && a.until > m.now {
+				merged.put(m.joinAccounts(a.counter, total))
+			}
+		}
+	}
+	for _, a := range merged.accounts {
+		m.settleAccount(a, a.replay(total), total)
+	}
+	for fingerprint, c := range total { // the units that these refunds concern may be in a third copy
+		if c.units < 0 && c.expiry > m.now && len(merged.accounts) < maxAccounts {
+			a := &account{counter: counter{fingerprint: fingerprint}, until: c.expiry}
+			m.settleAccount(a, map[int]int64{0: 0}, total)
+			merged.put(a)
+		}
+	}
+	return merged
+}
+
+func (m *merger) settleAccount(a *account, result map[int]int64, total counts) {
+	a.at = max(a.at, m.now)
+	for _, cell := range slices.Sorted(maps.Keys(result)) {
+		if units, c := result[cell], total[a.word(cell)]; units != c.units {
+			a.add(entry{Version: m.version, cell: cell, kind: settled, applied: units - c.units})
+			a.track(cell, units)
+			total[a.word(cell)] = count{units, cmp.Or(c.expiry, a.until)}
+		}
+	}
+	a.shorten(m.version.ID, 1)
+}
+
+// joinAccounts returns an account with the entries that belong to the merged shares.
+func (m *merger) joinAccounts(c counter, total counts) *account {
+	joined := &account{counter: c}
+	ours, theirs := m.ours.history.Journal.accounts[c.fingerprint], m.theirs.history.Journal.accounts[c.fingerprint]
+	switch {
+	case theirs == nil:
+		joined.include(ours, ours.usableWith(m.theirs.history))
+		joined.includeUnseen(&m.theirs, &m.ours, total, m.now)
+	case ours == nil:
+		joined.include(theirs, theirs.usableWith(m.ours.history))
+		joined.includeUnseen(&m.ours, &m.theirs, total, m.now)
+	default:
+		theirsIsNewer := func(e entry) bool { return m.theirs.numbers[e.ID] > m.ours.numbers[e.ID] }
+		joined.include(ours, func(e entry) bool { return !theirsIsNewer(e) })
+		joined.include(theirs, theirsIsNewer)
+	}
+	entries := joined.entries
+	for i := range entries {
+		entries[i].at = cmp.Or(entries[i].at, m.now) // release 0.4 keeps no times
+	}
+	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.Number, b.Number)) })
+	joined.entries = nil
+	for _, e := range entries {
+		joined.add(e)
+	}
+	return joined
+}
+
+// usableWith returns a test for the entries that remain after a merge with a history that lacks this account. A
+// correction that this history has seen must not apply again, because nothing tells which of its takes came later.
+// What such a correction has settled must then stay.
+func (a *account) usableWith(h *History) func(entry) bool {
+	knowsCorrection := slices.ContainsFunc(a.entries, func(e entry) bool {
+		overdrew := e.kind == reset || e.kind == refunded && e.units > -e.applied
+		return overdrew && h.Covers(e.Version)
+	})
+	if !knowsCorrection {
+		return func(entry) bool { return true }
+	}
+	return func(e entry) bool { return e.kind != settled && !h.Covers(e.Version) }
+}
+
+// include adds the wanted entries of another account.
+func (a *account) include(other *account, wanted func(entry) bool) {
+	a.layout = max(a.layout, other.layout) // a merge cannot tell the layout of an account that it opens
+	a.until = max(a.until, other.until)
+	for _, c := range other.cells {
+		a.track(c.number, 0)
+	}
+	for _, e := range other.entries {
+		if wanted(e) {
+			a.entries = append(a.entries, e)
+		}
+	}
+}
+
+// includeUnseen adds entries for the changes of a side without an account, as far as the other side lacks them. Their
+// times follow the rule of [account.catchUp].
+func (a *account) includeUnseen(from, other *side, total counts, now int64) {
+	h := from.history
+	if other.history.Covers(h.Head) {
+		return
+	}
+	for _, c := range a.cells {
+		word := a.word(c.number)
+		unseen := total[word].units - other.counts[word].units
+		e := entry{Version: h.Head, cell: c.number}
+		if unseen < 0 {
+			e.kind, e.at, e.units, e.applied = vanished, cmp.Or(h.Saved, now), -unseen, unseen
+		} else if own := min(unseen, from.sinceFork[word].units); own > 0 {
+			e.kind, e.at, e.units, e.applied = taken, h.Journal.Since, own, own
+		} else {
+			continue
+		}
+		a.entries = append(a.entries, e)
+	}
+}

@@ -1,0 +1,43 @@
+package tests
+
+import (
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
+	"weir/internal/wiring/program"
+)
+
+func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [params.org], report: true}}\n")
+	named := func(name string) func(*program.Config) {
+		return func(c *program.Config) { c.Name, c.Snapshot = name, filepath.Join(dir, name) }
+	}
+	first := nodetest.Start(t, 1, rules, testclock.New(), named("one"))
+	first.Add(named("two"))
+	first.Decide(`{"buckets":["monthly"],"params":{"org":"acme"}}`)
+	for _, n := range first.Nodes {
+		if _, err := n.Cluster().Save(filepath.Join(dir, n.Self().Name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, n := range first.Nodes {
+		if err := n.Kill(); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	admin := "http://" + nodetest.Start(t, 1, rules, testclock.New(), named("one")).Nodes[0].Self().Admin
+	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, "the cluster has restarted without 1 node that may have later counts") {
+		t.Errorf("after the restart: %s", body)
+	}
+	nodetest.ReadAnswer(http.Post(admin+"/v1/dismiss", "application/json", strings.NewReader("{}")))
+	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, `"incomplete":[]`) {
+		t.Errorf("after a dismissal: %s", body)
+	}
+}
