@@ -160,9 +160,9 @@ urlpatterns: list[Any] = []
 
 @functools.cache
 def configure_django() -> None:
-    from django.conf import settings  # type: ignore[import-untyped]
-    from django.http import FileResponse, HttpResponse, StreamingHttpResponse  # type: ignore[import-untyped]
-    from django.urls import re_path  # type: ignore[import-untyped]
+    from django.conf import settings
+    from django.http import FileResponse, HttpResponse, StreamingHttpResponse
+    from django.urls import re_path
 
     def view(request: Any) -> Any:
         set_up = SetUp(request.headers["X-Set-Up"])
@@ -180,7 +180,7 @@ def configure_django() -> None:
 @functools.cache
 def with_django(header: str) -> Any:
     from django.conf import settings
-    from django.core.wsgi import get_wsgi_application  # type: ignore[import-untyped]
+    from django.core.wsgi import get_wsgi_application
 
     configure_django()
     set_up = SetUp(header)

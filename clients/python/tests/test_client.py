@@ -8,7 +8,7 @@ import pytest
 import trustme
 from harness import ALLOWED, PATIENCE, Connect, Fake, Node, host_of, response
 
-from weir_client import AwayError, Client, RequestError
+from weir_client import AwayError, Check, Client, RequestError
 from weir_client.limits import WeirStorage
 
 
@@ -190,3 +190,14 @@ def test_settles_in_the_period_of_the_reservation(connect: Connect, fake: Fake) 
     request["params"]["org"] = "changed"
     reservation.settle(7)
     assert fake.calls[1] == [{"params": {"org": "acme"}, "action": "charge", "cost": 2, "reserved_at": "then"}]
+
+
+@pytest.mark.parametrize("block_for", ["300d", ["300d", "366d"]])
+def test_block_for(connect: Connect, node: Node, key: str, block_for: str | list[str]) -> None:
+    weir = connect(node.url)
+    check: Check = {"key": key, "limit": 1, "window": "1d", "block_for": block_for}
+    assert [round(weir.check([check]).checks[0].retry_after / 86400) for _ in range(2)] == [0, 300]
+    weir.check([check], action="refund")
+    assert not weir.check([check])
+    weir.check([check], action="reset")
+    assert weir.check([check])

@@ -8,11 +8,11 @@ import fastapi
 import flask
 import httpx
 import pytest
-from django.conf import settings  # type: ignore[import-untyped]
-from django.core.asgi import get_asgi_application  # type: ignore[import-untyped]
-from django.core.wsgi import get_wsgi_application  # type: ignore[import-untyped]
-from django.http import HttpResponse  # type: ignore[import-untyped]
-from django.urls import re_path  # type: ignore[import-untyped]
+from django.conf import settings
+from django.core.asgi import get_asgi_application
+from django.core.wsgi import get_wsgi_application
+from django.http import HttpResponse
+from django.urls import re_path
 from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
 from starlette.middleware.gzip import GZipMiddleware
 from starlette.testclient import TestClient, WebSocketDenialResponse

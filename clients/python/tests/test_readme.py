@@ -40,25 +40,25 @@ def test_both_middlewares_share_a_limit_of_the_main_readme(binary: str, tmp_path
 
 def test_cors(node: Node, dead: str) -> None:
     weirs = (kind(f"http://{dead}", when_away="closed") for kind in (AsyncClient, Client))
-    first = run_example(3, node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware)
-    second = run_example(4, node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
+    first = run_example(4, node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware)
+    second = run_example(5, node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
     for api in (TestClient(first["app"]), second["app"].test_client()):
         answer = api.get("/", headers={"Origin": "https://app.example"})
         assert (answer.status_code, answer.headers["Access-Control-Allow-Origin"]) == (503, "https://app.example")
 
 
 def test_verify(node: Node, dead: str, capsys: Any) -> None:
-    run_example(6, node, weir=Client(f"http://{dead}", when_away="open"))
+    run_example(7, node, weir=Client(f"http://{dead}", when_away="open"))
     assert capsys.readouterr().out.startswith(f"starting although a node is unavailable: http://{dead}: ")
 
 
 def test_reservation(node: Node) -> None:
-    names = run_example(5, node, generate=lambda: 120)
+    names = run_example(6, node, generate=lambda: 120)
     assert [result.used for result in names["weir"].check(names["checks"], action="peek").checks] == [120, 0]
 
 
 def test_waiting(node: Node) -> None:
     refusal = flask.Response(status=429, headers={"Retry-After": "3000"})
     with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
-        names = run_example(7, node, weir=weir, Check=Check, call_provider=lambda: refusal)
+        names = run_example(8, node, weir=weir, Check=Check, call_provider=lambda: refusal)
         assert not weir.wait(names["provider"])

@@ -1,6 +1,6 @@
 """Clients for weir, a distributed rate limiter.
 
-The modules asgi and wsgi have middleware, and limits has a storage for Flask-Limiter and slowapi.
+The modules asgi, wsgi and django have middleware, and limits has a storage for Flask-Limiter and slowapi.
 """
 
 from ._async_client import AsyncClient, AsyncReservation

@@ -16,7 +16,7 @@ from ._sender import AsyncSender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
 from ._turns import pause_request, turn_request
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
-from ._wire import ALLOWANCES, CHECK, DECIDE
+from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
 
 class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
@@ -83,6 +83,13 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
     async def _ask(self, path: str, request: JSON) -> Decision:
         await self._sender().send(job := Job(path, request))
         return self._decision(job)
+
+    async def _answers(self, requests: Sequence[Request]) -> Sequence[Answer]:
+        """Like decide_all, but errors and outages are returned as they are, without the log or when_away."""
+        if not requests:
+            return ()
+        await self._sender().send(job := Job(DECIDE, *requests))
+        return job.answers
 
     async def _verify(self, address: Address) -> WeirError | None:
         url, outcome = address.url, await self._probe(address)

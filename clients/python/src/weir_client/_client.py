@@ -17,7 +17,7 @@ from ._sender import Sender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
 from ._turns import pause_request, turn_request
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
-from ._wire import ALLOWANCES, CHECK, DECIDE
+from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
 
 class Client(BaseClient[int, Sender]):
@@ -116,6 +116,13 @@ class Client(BaseClient[int, Sender]):
     def _ask(self, path: str, request: JSON) -> Decision:
         self._sender().send(job := Job(path, request))
         return self._decision(job)
+
+    def _answers(self, requests: Sequence[Request]) -> Sequence[Answer]:
+        """Like decide_all, but errors and outages are returned as they are, without the log or when_away."""
+        if not requests:
+            return ()
+        self._sender().send(job := Job(DECIDE, *requests))
+        return job.answers
 
     def _verify(self, address: Address) -> WeirError | None:
         url, outcome = address.url, self._probe(address)

@@ -20,7 +20,7 @@ def check_functions(options: Mapping[str, object], *, may_be_async: bool) -> Non
         if option and not callable(option):
             raise TypeError(f"{name}: must be a function")
         if not may_be_async and inspect.iscoroutinefunction(option):
-            raise TypeError(f"{name}: must not be async with WSGI")
+            raise TypeError(f"{name}: must not be async with WSGI or Django")
 
 
 def describe(

@@ -7,6 +7,8 @@ from contextlib import suppress
 from typing import Any
 from urllib.parse import quote, unquote_to_bytes
 
+FlaskMatch = tuple[Any, Mapping[str, Any]] | Exception | None
+
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _MAX_LAYERS = 32  # an attribute app may also lead back
 
@@ -34,7 +36,7 @@ def _loosely_stripped(app: object, scope: Mapping[str, Any]) -> str | None:
     if "litestar_app" in scope and "route_handler" in scope:  # the router has already removed it
         return path
     if root := scope.get("root_path"):
-        for layer in _layers(app):
+        for layer in layers(app):
             if hasattr(layer, "asgi_router"):  # Litestar serves /x/shop/login as /login
                 return "/" + "/".join(filter(None, path.split(root, 1)[-1].split("/")))
             if hasattr(layer, "asgi_http_class"):  # Quart serves /shoplogin as /login
@@ -47,15 +49,15 @@ def _roots(app: object, scope: Mapping[str, Any]) -> Iterator[str | None]:
     if "app_root_path" in scope:  # Starlette has appended mounts to root_path
         yield scope["app_root_path"]
         return
-    yield from (layer.root_path for layer in _layers(app) if hasattr(layer, "openapi") and hasattr(layer, "root_path"))
+    yield from (layer.root_path for layer in layers(app) if hasattr(layer, "openapi") and hasattr(layer, "root_path"))
     if (django := sys.modules.get("django.core.handlers.asgi")) and django.settings.configured:
         yield django.settings.FORCE_SCRIPT_NAME
     yield scope.get("root_path")
 
 
-def wsgi_path(app: object, environ: Mapping[str, Any]) -> bytes:
+def wsgi_path(environ: Mapping[str, Any], match: FlaskMatch) -> bytes:
     """Return the path. With Flask, all spellings of a number or UUID, such as 7 and 007, give the same one."""
-    if match := _flask_match(app, environ):
+    if isinstance(match, tuple):
         rule, values = match
         if not all(isinstance(value, str) for value in values.values()):
             with suppress(Exception):
@@ -67,26 +69,28 @@ def has_automatic_options(app: object, environ: Mapping[str, Any]) -> bool:
     """Report whether Flask answers this OPTIONS request itself, without a view."""
     if not hasattr(getattr(getattr(app, "wsgi_app", app), "__self__", None), "url_map"):
         return False  # middleware in between may pass the request to another application
-    match = _flask_match(app, environ)
-    return bool(match and getattr(match[0], "provide_automatic_options", False))
+    match = flask_match(app, environ)
+    return bool(isinstance(match, tuple) and getattr(match[0], "provide_automatic_options", False))
 
 
-def _flask_match(app: object, environ: Mapping[str, Any]) -> tuple[Any, Mapping[str, Any]] | None:
-    """Return the rule that Flask will choose, and its values."""
-    flask = next((layer for layer in _layers(app) if hasattr(layer, "url_map")), None)
+def flask_match(app: object, environ: Mapping[str, Any]) -> FlaskMatch:
+    """Return the rule that Flask will choose and its values, or else its redirect or error."""
+    flask = next((layer for layer in layers(app) if hasattr(layer, "url_map")), None)
     # The application's own converters may query a database, which must not precede the limit.
     if flask and flask.url_map.converters == flask.url_map.default_converters:
-        with suppress(Exception):  # such as a 404, which Flask will find again
+        try:
             if hasattr(flask, "create_url_adapter"):  # it knows the subdomain
                 urls = flask.create_url_adapter(flask.request_class(environ, populate_request=False))
             else:  # plain Werkzeug
                 urls = flask.url_map.bind_to_environ(environ)
             rule, values = urls.match(return_rule=True)
             return rule, values
+        except Exception as error:  # such as a 404, which Flask will find again
+            return error
     return None
 
 
-def _layers(app: object) -> Iterator[Any]:
+def layers(app: object) -> Iterator[Any]:
     """Yield the application and those that it wraps. By convention, middleware keeps the next one in app."""
     for _ in range(_MAX_LAYERS):
         yield getattr(app, "__self__", app)  # Flask's wsgi_app is a method

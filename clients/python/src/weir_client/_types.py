@@ -73,6 +73,7 @@ class Check(TypedDict, total=False):
     burst: int
     wait: str
     pause: str
+    block_for: str | Sequence[str]
     fixed: str
     ends_in: str
     rolling: str

@@ -10,7 +10,8 @@ from ._asgi_slots import Slots
 from ._async_client import AsyncClient
 from ._errors import RequestError
 from ._middleware import Params, check_functions, describe, further_headers, is_preflight, recover, refusal
-from ._paths import asgi_path
+from ._routers import asgi_target
+from ._target import REDIRECTS, Choice, was_served
 from ._types import Caller, Decision, Details, Request
 from ._upgrade import Feature
 
@@ -58,6 +59,7 @@ class WeirMiddleware:
         self.app = app
         self._client = client
         self._waiting = Feature()
+        self._may_defer = True
         self._parts: dict[str, Any] = {"caller": caller, "params": params, "costs": costs, "details": details}
         self._revoke_session = revoke_session
         self._on_notice = on_notice
@@ -67,11 +69,10 @@ class WeirMiddleware:
     async def __call__(self, scope: _Scope, receive: _Receive, send: _Send) -> None:
         if scope["type"] not in ("http", "websocket"):
             return await self.app(scope, receive, send)
-        request, decision = await self._decide(scope)
-        if self._revoke_session and "revoke_session" in decision.effects:
-            await _awaited(self._revoke_session(scope, decision))
-        if self._on_notice and any(effect.startswith("notify:") for effect in decision.effects):
-            await _awaited(self._on_notice(scope, decision))
+        request, is_deferred = await self._describe(scope)
+        if is_deferred:
+            return await self._run_deferred(request, scope, receive, send)
+        decision = await self._decide(scope, request)
         if not decision:
             return await _refuse(scope, send, decision)
 
@@ -92,6 +93,19 @@ class WeirMiddleware:
         await asyncio.sleep(delay)
         await self.app(scope, receive, send)
 
+    async def _run_deferred(self, request: Request, scope: _Scope, receive: _Receive, send: _Send) -> None:
+        """Run the application, and count the request unless it is redirected."""
+
+        async def respond(message: _Message) -> None:
+            if message["type"] == "http.response.start" and message["status"] not in REDIRECTS:
+                if was_served(request["method"], message["status"]):
+                    self._may_defer = False
+                async with self._client.keep(request, await self._decide(scope, request)):
+                    pass  # its work is done
+            await send(message)
+
+        await self.app(scope, receive, respond)
+
     async def _ask(self, request: Request) -> Decision:
         if self._waiting.is_worth_trying():
             try:
@@ -100,19 +114,31 @@ class WeirMiddleware:
                 self._waiting.postpone(error)
         return await self._client.decide(request)
 
-    async def _decide(self, scope: _Scope) -> tuple[Request, Decision]:
+    async def _describe(self, scope: _Scope) -> tuple[Request, bool]:
+        """Return the request for weir, and whether it is deferred."""
         method, headers = scope.get("method", "GET"), dict(scope["headers"])
         ip, _ = scope.get("client") or (None, None)
         if ip == "testclient":  # Starlette's; those of Flask and Django use this address
             ip = "127.0.0.1"
         language = headers.get(b"accept-language", b"").decode("latin-1")
         parts = {name: await _awaited(part(scope)) for name, part in self._parts.items() if part}
-        request = describe(method, asgi_path(self.app, scope), ip, language, **parts)
+        target = asgi_target(self.app, scope)
+        choice = Choice(describe(method, target.plain, ip, language, **parts), target, self._may_defer)
+        return choice.conclude(await self._client._answers(choice.peeks))
+
+    async def _decide(self, scope: _Scope, request: Request) -> Decision:
+        """Take the request's units, and run the hooks for the decision's effects."""
         try:
-            return request, await self._ask(request)
+            decision = await self._ask(request)
         except RequestError as error:
-            preflight = is_preflight(method, lambda name: headers.get(name.encode(), b"").decode("latin-1"))
-            return request, recover(error, request, preflight)
+            headers = dict(scope["headers"])
+            preflight = is_preflight(request["method"], lambda name: headers.get(name.encode(), b"").decode("latin-1"))
+            decision = recover(error, request, preflight)
+        if self._revoke_session and "revoke_session" in decision.effects:
+            await _awaited(self._revoke_session(scope, decision))
+        if self._on_notice and any(effect.startswith("notify:") for effect in decision.effects):
+            await _awaited(self._on_notice(scope, decision))
+        return decision
 
 
 async def _refuse(scope: _Scope, send: _Send, decision: Decision) -> None:

@@ -9,11 +9,11 @@ from typing import Any
 from ._client import Client
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from ._cors import Cors, cors_headers, django_cors, flask_cors
-from ._errors import RequestError
-from ._middleware import Params, check_functions, describe, further_headers, is_preflight, recover, refusal
-from ._paths import has_automatic_options, wsgi_path
+from ._gate import Gate
+from ._middleware import Params, check_functions, further_headers, is_preflight, refusal
+from ._paths import has_automatic_options
+from ._routers import wsgi_target
 from ._types import Caller, Decision, Details, Request
-from ._upgrade import Feature
 from ._wsgi_slots import Slots
 
 __all__ = ["WeirMiddleware", "django_cors", "flask_cors"]
@@ -48,14 +48,10 @@ class WeirMiddleware:
         if not isinstance(client, Client):
             raise TypeError("client: WSGI needs a weir_client.Client")
         self.app = app
-        self._client = client
-        self._waiting = Feature()
-        self._parts: dict[str, Any] = {"caller": caller, "params": params, "costs": costs, "details": details}
-        self._revoke_session = revoke_session
-        self._on_notice = on_notice
+        parts = {"caller": caller, "params": params, "costs": costs, "details": details}
+        self._gate = Gate(client, parts, revoke_session, on_notice)
         self._cors = cors
-        hooks = {"revoke_session": revoke_session, "on_notice": on_notice, "cors": cors}
-        check_functions({**self._parts, **hooks}, may_be_async=False)
+        check_functions({"cors": cors}, may_be_async=False)
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         method = environ["REQUEST_METHOD"]
@@ -66,17 +62,10 @@ class WeirMiddleware:
                 return []
             if has_automatic_options(self.app, environ):
                 return self.app(environ, start_response)
-        path = wsgi_path(self.app, environ)
-        parts = {name: part(environ) for name, part in self._parts.items() if part}
-        request = describe(method, path, environ.get("REMOTE_ADDR"), environ.get("HTTP_ACCEPT_LANGUAGE"), **parts)
-        try:
-            decision = self._ask(request)
-        except RequestError as error:
-            decision = recover(error, request, preflight)
-        if self._revoke_session and "revoke_session" in decision.effects:
-            self._revoke_session(environ, decision)
-        if self._on_notice and any(effect.startswith("notify:") for effect in decision.effects):
-            self._on_notice(environ, decision)
+        request, is_deferred = self._gate.describe(environ, method, wsgi_target(self.app, environ), environ)
+        if is_deferred:
+            return self._run_deferred(request, environ, start_response)
+        decision = self._gate.decide(environ, request, preflight)
         if not decision:
             headers, body = refusal(decision, method)
             headers += cors_headers(self._cors, environ)
@@ -90,19 +79,20 @@ class WeirMiddleware:
         app = functools.partial(self._run_after, decision.delay) if decision.delay else self.app
         if not decision.hold:
             return app(environ, start)
-        return Slots(app, environ, start, self._client.keep(request, decision))
+        return Slots(app, environ, start, self._gate.client.keep(request, decision))
 
     def _run_after(self, delay: float, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         time.sleep(delay)
         return self.app(environ, start_response)
 
-    def _ask(self, request: Request) -> Decision:
-        if self._waiting.is_worth_trying():
-            try:
-                return self._client.decide({**request, "can_wait": True})
-            except RequestError as error:
-                self._waiting.postpone(error)
-        return self._client.decide(request)
+    def _run_deferred(
+        self, request: Request, environ: WSGIEnvironment, start_response: StartResponse
+    ) -> Iterable[bytes]:
+        def start(status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], object]:
+            self._gate.settle(environ, request, int(status[:3]))
+            return start_response(status, headers, exc_info)
+
+        return self.app(environ, start)
 
 
 def _header(environ: WSGIEnvironment, name: str) -> str | None:

@@ -1,0 +1,62 @@
+"""Asks weir for the blocking middleware: that for WSGI and that for Django."""
+
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from ._client import Client
+from ._errors import RequestError
+from ._middleware import check_functions, describe, recover
+from ._target import REDIRECTS, Choice, Target, was_served
+from ._types import Decision, Request
+from ._upgrade import Feature
+
+Hook = Callable[[Any, Decision], object] | None
+
+
+class Gate:
+    """The client and the options. Each option gets the subject, which is an environ or an HttpRequest."""
+
+    def __init__(self, client: Client, parts: Mapping[str, Any], revoke_session: Hook, on_notice: Hook) -> None:
+        check_functions({**parts, "revoke_session": revoke_session, "on_notice": on_notice}, may_be_async=False)
+        self.client = client
+        self._parts = parts
+        self._revoke_session = revoke_session
+        self._on_notice = on_notice
+        self._waiting = Feature()
+        self._may_defer = True
+
+    def describe(self, subject: object, method: str, target: Target, meta: Mapping[str, Any]) -> tuple[Request, bool]:
+        """Return the request for weir, and whether it is deferred. meta has the CGI variables."""
+        parts = {name: part(subject) for name, part in self._parts.items() if part}
+        request = describe(method, target.plain, meta.get("REMOTE_ADDR"), meta.get("HTTP_ACCEPT_LANGUAGE"), **parts)
+        choice = Choice(request, target, self._may_defer)
+        return choice.conclude(self.client._answers(choice.peeks))
+
+    def decide(self, subject: object, request: Request, preflight: bool) -> Decision:
+        """Take the request's units, and run the hooks for the decision's effects."""
+        try:
+            decision = self._ask(request)
+        except RequestError as error:
+            decision = recover(error, request, preflight)
+        if self._revoke_session and "revoke_session" in decision.effects:
+            self._revoke_session(subject, decision)
+        if self._on_notice and any(effect.startswith("notify:") for effect in decision.effects):
+            self._on_notice(subject, decision)
+        return decision
+
+    def settle(self, subject: object, request: Request, status: int) -> None:
+        """Count a deferred request, unless it was redirected."""
+        if status in REDIRECTS:
+            return
+        if was_served(request["method"], status):
+            self._may_defer = False
+        with self.client.keep(request, self.decide(subject, request, preflight=False)):
+            pass  # its work is done
+
+    def _ask(self, request: Request) -> Decision:
+        if self._waiting.is_worth_trying():
+            try:
+                return self.client.decide({**request, "can_wait": True})
+            except RequestError as error:
+                self._waiting.postpone(error)
+        return self.client.decide(request)

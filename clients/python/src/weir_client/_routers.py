@@ -1,0 +1,84 @@
+"""Asks the application's router what it will make of a request."""
+
+import sys
+from collections.abc import Iterable, Mapping
+from contextlib import suppress
+from typing import Any
+from urllib.parse import unquote_to_bytes, urlsplit
+
+from ._paths import asgi_path, flask_match, layers, wsgi_path
+from ._target import Target
+
+_STARLETTE_CONVERTERS = {"str", "path", "int", "float", "uuid"}
+
+
+def wsgi_target(app: object, environ: Mapping[str, Any]) -> Target:
+    if _is_django(app, "wsgi"):
+        return django_target(str(environ.get("PATH_INFO", "")).encode("latin-1"))
+    match = flask_match(app, environ)
+    path = wsgi_path(environ, match)
+    return Target(path, path, _adds_slash(match, path))
+
+
+def asgi_target(app: object, scope: Mapping[str, Any]) -> Target:
+    path = asgi_path(app, scope)
+    if scope["type"] != "http":
+        return Target(path, path)
+    if _is_django(app, "asgi"):
+        return django_target(path)
+    return Target(path, path, _starlette_redirects(app, scope))
+
+
+def django_target(path: bytes, urlconf: object = None, language: str | None = None) -> Target:
+    from ._django_urls import read
+
+    with suppress(Exception):  # such as a broken URLconf, which Django will report
+        plain, redirects = read(path.decode(), urlconf, language)
+        return Target(path, plain.encode(), redirects)
+    return Target(path, path)
+
+
+def _is_django(app: object, protocol: str) -> bool:
+    """Report whether Django serves in this process, and no other router. Wrappers may hide its handler."""
+    django = sys.modules.get(f"django.core.handlers.{protocol}")
+    if not django or not django.settings.configured:
+        return False
+    return not any(hasattr(layer, "url_map") or hasattr(layer, "routes") for layer in layers(app))
+
+
+def _adds_slash(match: object, path: bytes) -> bool:
+    """Report whether Flask will redirect to the same path with a slash."""
+    url = getattr(match, "new_url", "")
+    return bool(url) and unquote_to_bytes(urlsplit(url).path).endswith(path + b"/")
+
+
+def _starlette_redirects(app: object, scope: Mapping[str, Any]) -> bool:
+    converters = sys.modules.get("starlette.convertors")
+    if not converters or converters.CONVERTOR_TYPES.keys() != _STARLETTE_CONVERTERS:
+        return False  # the application's own converters must not precede the limit
+    with suppress(Exception):
+        return _router_redirects(app, dict(scope))
+    return False
+
+
+def _router_redirects(app: object, scope: dict[str, Any]) -> bool:
+    """Report whether the router, or one that is mounted in it, serves the path only with or without its last slash."""
+    routers = (getattr(layer, "router", layer) for layer in layers(app))
+    router = next((router for router in routers if hasattr(router, "redirect_slashes")), None)
+    if router is None:
+        return False
+    if found := _first_match(router.routes, scope):
+        route, child_scope = found
+        is_mount = hasattr(route, "routes") and hasattr(route, "app")
+        return is_mount and _router_redirects(route.app, scope | child_scope)
+    path = scope["path"]
+    other = path.rstrip("/") if path.endswith("/") else f"{path}/"
+    return bool(router.redirect_slashes and _first_match(router.routes, scope | {"path": other}))
+
+
+def _first_match(routes: Iterable[Any], scope: dict[str, Any]) -> tuple[Any, dict[str, Any]] | None:
+    for route in routes:
+        match, child_scope = route.matches(scope)
+        if match.name != "NONE":
+            return route, child_scope
+    return None

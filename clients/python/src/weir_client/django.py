@@ -1,0 +1,118 @@
+"""Middleware for Django's MIDDLEWARE. It serves under WSGI and ASGI, and limits django.test.Client, too."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import ExitStack
+from typing import Any
+
+from django.conf import settings
+from django.core.exceptions import ImproperlyConfigured
+from django.http import HttpResponse
+from django.utils.module_loading import import_string
+
+from ._client import Client
+from ._completion import Completion, split
+from ._gate import Gate
+from ._middleware import further_headers, is_preflight, refusal
+from ._routers import django_target
+
+__all__ = ["WeirMiddleware"]
+
+_PARTS = ("caller", "params", "costs", "details")
+_OPTIONS = ("client", *_PARTS, "revoke_session", "on_notice")
+
+
+class WeirMiddleware:
+    """Limits every request by the policy's route for its method and path, as the URLconf reads that path.
+
+    The setting WEIR is a dict with a weir_client.Client as "client", and optionally the functions caller, params,
+    costs, details, revoke_session and on_notice of wsgi.WeirMiddleware. Here they get the HttpRequest. Each value
+    may be a dotted path.
+    """
+
+    def __init__(self, get_response: Callable[[Any], Any]) -> None:
+        options = _options()
+        parts = {name: options[name] for name in _PARTS}
+        self._gate = Gate(options["client"], parts, options["revoke_session"], options["on_notice"])
+        self._get_response = get_response
+
+    def __call__(self, http: Any) -> Any:
+        path = http.path_info.encode(errors="surrogatepass")
+        target = django_target(path, getattr(http, "urlconf", None), getattr(http, "LANGUAGE_CODE", None))
+        request, is_deferred = self._gate.describe(http, http.method, target, http.META)
+        if is_deferred:
+            response = self._get_response(http)
+            if response.status_code != 404:  # earlier middleware turns that into the redirect
+                self._gate.settle(http, request, response.status_code)
+            return response
+
+        decision = self._gate.decide(http, request, is_preflight(http.method, http.headers.get))
+        if not decision:
+            headers, body = refusal(decision, http.method)
+            return HttpResponse(body, status=decision.status, headers=dict(headers))
+
+        with ExitStack() as held:
+            held.enter_context(self._gate.client.keep(request, decision))
+            if decision.delay:
+                time.sleep(decision.delay)
+            response = self._get_response(http)
+            for name, value in further_headers(decision, {name.lower() for name in response.headers}):
+                response[name] = value
+            if decision.hold and response.streaming:
+                _hold_while_streaming(http.method, response, held)
+        return response
+
+
+def _options() -> dict[str, Any]:
+    given = getattr(settings, "WEIR", {})
+    if unknown := given.keys() - _OPTIONS:
+        raise ImproperlyConfigured(f"WEIR: unknown option {min(unknown)!r}; the options are {', '.join(_OPTIONS)}")
+    options = dict.fromkeys(_OPTIONS)
+    options |= {name: import_string(value) if isinstance(value, str) else value for name, value in given.items()}
+    if not isinstance(options["client"], Client):
+        raise ImproperlyConfigured('WEIR: "client" must be a weir_client.Client, also under ASGI')
+    return options
+
+
+def _hold_while_streaming(method: str, response: Any, held: ExitStack) -> None:
+    """Pass the slots on to the response's content, unless no server would send it."""
+    completion = Completion(method, response.status_code, response.items())
+    if not completion.is_completed_by(b""):
+        kind = _AsyncStream if response.is_async else _SyncStream
+        response.streaming_content = kind(response.streaming_content, completion, held.pop_all().close)
+
+
+class _Stream:
+    """Content that releases the slots before its last byte, or else when Django closes the response."""
+
+    def __init__(self, chunks: Any, completion: Completion, release: Callable[[], None]) -> None:
+        self._chunks = chunks
+        self._completion = completion
+        self.close = release
+
+
+class _SyncStream(_Stream):
+    def __iter__(self) -> Iterator[bytes]:
+        for chunk in self._chunks:
+            if self._completion.is_completed_by(chunk):
+                most, chunk = split(chunk)
+                if most:
+                    yield most
+                self.close()
+            yield chunk
+        self.close()
+
+
+class _AsyncStream(_Stream):
+    async def __aiter__(self) -> AsyncIterator[bytes]:
+        try:
+            async for chunk in self._chunks:
+                if self._completion.is_completed_by(chunk):
+                    most, chunk = split(chunk)
+                    if most:
+                        yield most
+                    await asyncio.to_thread(self.close)
+                yield chunk
+        finally:  # Django does not close a response whose client has left
+            await asyncio.to_thread(self.close)
