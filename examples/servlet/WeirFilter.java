@@ -1,0 +1,130 @@
+package example;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import com.google.gson.JsonElement;
+import com.google.gson.JsonObject;
+import jakarta.servlet.DispatcherType;
+import jakarta.servlet.FilterChain;
+import jakarta.servlet.ServletException;
+import jakarta.servlet.http.HttpFilter;
+import jakarta.servlet.http.HttpServletRequest;
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+import java.net.URI;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.concurrent.ScheduledThreadPoolExecutor;
+
+/** Limits every request by the policy's route for its method and path. Register it with async support. */
+public final class WeirFilter extends HttpFilter {
+  private static final int MAX_ID_BYTES = 256;
+  private static final int MAX_LANGUAGE_CHARS = 256;
+
+  private final Weir weir;
+  private final boolean failOpen;
+  private final ScheduledThreadPoolExecutor renewals = new ScheduledThreadPoolExecutor(4);
+
+  /**
+   * @param token a token of role decide, or null if the nodes have no --tokens-file
+   * @param timeoutMillis how long to wait for each node
+   * @param failOpen whether requests pass while no node answers; otherwise they get a 503
+   */
+  public WeirFilter(List<URI> nodes, String token, long timeoutMillis, boolean failOpen) {
+    this.weir = new Weir(List.copyOf(nodes), token, timeoutMillis);
+    this.failOpen = failOpen;
+    renewals.setRemoveOnCancelPolicy(true);
+  }
+
+  @Override
+  protected void doFilter(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+      throws IOException, ServletException {
+    if (request.getDispatcherType() != DispatcherType.REQUEST) { // it was counted when it arrived
+      chain.doFilter(request, response);
+      return;
+    }
+
+    JsonObject take = describe(request);
+    JsonObject decision;
+    try {
+      decision = weir.decide(take).orElse(null);
+    } catch (Weir.Rejection rejection) {
+      if (!List.of("path", "method").contains(rejection.field)) {
+        throw rejection; // a mistake in the policy, the token or this filter
+      }
+      response.sendError(HttpServletResponse.SC_BAD_REQUEST);
+      return;
+    }
+    if (decision == null) {
+      fallBack(request, response, chain);
+      return;
+    }
+
+    decision.getAsJsonObject("headers").asMap().forEach((name, value) -> response.setHeader(name, value.getAsString()));
+    if (!decision.get("allowed").getAsBoolean()) {
+      refuse(response, decision);
+    } else if (decision.has("hold")) {
+      new Slots(weir, take, decision).run(request, response, chain, renewals);
+    } else {
+      chain.doFilter(request, response);
+    }
+  }
+
+  @Override
+  public void destroy() {
+    renewals.shutdownNow();
+  }
+
+  /** Returns the request for weir. Add your flags, params and costs here. */
+  private static JsonObject describe(HttpServletRequest request) {
+    var caller = new JsonObject();
+    caller.addProperty("ip", request.getRemoteAddr());
+    if (request.getRemoteUser() != null) {
+      caller.addProperty("account", identifier(request.getRemoteUser()));
+    }
+    var take = new JsonObject();
+    take.addProperty("method", request.getMethod());
+    take.addProperty("path", request.getRequestURI()); // not decoded, and with the context path
+    take.add("caller", caller);
+    String language = request.getHeader("Accept-Language");
+    if (language != null) {
+      take.addProperty("accept_language", language.substring(0, Math.min(language.length(), MAX_LANGUAGE_CHARS)));
+    }
+    return take;
+  }
+
+  /** Returns a value that weir accepts. Long ones are hashed, as the clients do. */
+  private static String identifier(String text) {
+    byte[] bytes = text.getBytes(UTF_8);
+    if (bytes.length <= MAX_ID_BYTES) {
+      return text;
+    }
+    try {
+      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
+    } catch (NoSuchAlgorithmException e) {
+      throw new AssertionError("every JDK has SHA-256", e);
+    }
+  }
+
+  private void fallBack(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
+      throws IOException, ServletException {
+    if (failOpen) {
+      chain.doFilter(request, response);
+      return;
+    }
+    response.setHeader("Retry-After", "1");
+    response.sendError(HttpServletResponse.SC_SERVICE_UNAVAILABLE);
+  }
+
+  private static void refuse(HttpServletResponse response, JsonObject decision) throws IOException {
+    response.setStatus(decision.get("status").getAsInt());
+    if (response.getContentType() == null) {
+      response.setContentType("application/json");
+    }
+    JsonElement body = decision.get("body");
+    boolean isText = body.isJsonPrimitive() && !response.getContentType().contains("json");
+    response.getOutputStream().write((isText ? body.getAsString() : body.toString()).getBytes(UTF_8));
+  }
+}

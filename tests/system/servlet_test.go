@@ -1,0 +1,214 @@
+//go:build system
+
+package system
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
+)
+
+const (
+	servletExample = "../../examples/servlet"
+	servletToken   = "a-token-for-the-filter"
+	servletPolicy  = `version: 1
+buckets:
+  login: {limit: 2, window: 1m}
+  two: {limit: 2, hold: 600ms}
+  one: {limit: 1, hold: 1h}
+routes:
+  POST /login: [login]
+  GET /parked: [two]
+  GET /one/:kind: [one]
+  GET /finish: []
+`
+)
+
+// The tests are over before a JVM would profit from its optimizing compiler.
+var quickJVM = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
+
+func TestServletFilter(t *testing.T) {
+	t.Parallel()
+	for _, program := range []string{"java", "javac", "mvn"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip(err) // scripts/test installs no JDK
+		}
+	}
+	weir := newFilterProxy(t)
+	unready := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer unready.Close()
+	api := startServlet(t, unready.URL, weir.URL)
+
+	t.Run("counts by method and path", func(t *testing.T) {
+		same(t, "statuses", api.statuses(t, "POST /login", "POST /%6cogin;x?y"), "200 200")
+		refusal := api.send(t, "POST /login")
+		_, body := nodetest.ReadAnswer(refusal, nil)
+		code := nodetest.Parse[map[string]any](t, body)["code"]
+		got := fmt.Sprintln(refusal.StatusCode, refusal.Header.Get("Retry-After"), refusal.Header.Get("Content-Type"), code)
+		same(t, "refusal", got, "429 30 application/json RATE_LIMITED\n")
+	})
+
+	t.Run("asynchronous handlers keep their slots", func(t *testing.T) {
+		var responses []*http.Response
+		var statuses []int
+		for range 6 {
+			response := api.send(t, "GET /parked")
+			responses = append(responses, response)
+			statuses = append(statuses, response.StatusCode)
+		}
+		same(t, "six handlers", fmt.Sprint(statuses), "[200 200 429 429 429 429]")
+		eventually(t, "the filter renews", func() bool { return weir.renewals.Load() >= 2 })
+		same(t, "finish", api.statuses(t, "GET /finish"), "200")
+		for _, response := range responses {
+			nodetest.ReadAnswer(response, nil)
+		}
+		next := api.send(t, "GET /parked")
+		defer next.Body.Close()
+		same(t, "the next handler", fmt.Sprint(next.StatusCode), "200")
+	})
+
+	t.Run("a sequential client finds its slot free", func(t *testing.T) {
+		for kind, status := range map[string]string{
+			"plain": "200", "length": "200", "close": "200", "empty": "204", "redirect": "302",
+			"broken": "500", "async": "200", "dispatch": "200", "timeout": "500",
+		} {
+			same(t, kind, api.statuses(t, "GET /one/"+kind, "GET /one/plain"), status+" 200")
+		}
+		same(t, "HEAD", api.statuses(t, "HEAD /one/length", "GET /one/plain"), "200 200")
+	})
+
+	t.Run("a rejected request never passes", func(t *testing.T) {
+		same(t, "the caller's path", api.statuses(t, "GET /one/a%0Ab"), "400")
+		same(t, "a route that the policy lacks", api.statuses(t, "GET /unlisted"), "500")
+	})
+
+	t.Run("fails closed", func(t *testing.T) {
+		weir.Close()
+		same(t, "status", api.statuses(t, "GET /finish"), "503")
+	})
+}
+
+// filterProxy stands in front of a node. It requires the token, counts renewals, and delays
+// releases, so that a client would overtake one that came after its response.
+type filterProxy struct {
+	*httptest.Server
+	renewals atomic.Int64
+}
+
+func newFilterProxy(t *testing.T) *filterProxy {
+	address := nodetest.Start(t, 1, nodetest.ParsePolicy(t, servletPolicy), testclock.New()).Next()
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	forward.Transport = &http.Transport{DisableKeepAlives: true}
+	p := &filterProxy{}
+	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Authorization") != "Bearer "+servletToken {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		switch {
+		case bytes.Contains(body, []byte(`"action":"release"`)):
+			time.Sleep(50 * time.Millisecond)
+		case bytes.Contains(body, []byte(`"action":"renew"`)):
+			p.renewals.Add(1)
+		}
+		forward.ServeHTTP(w, r)
+	}))
+	t.Cleanup(p.Close)
+	return p
+}
+
+// servletAPI is the URL of testdata/servlet/App.java.
+type servletAPI string
+
+func startServlet(t *testing.T, nodes ...string) servletAPI {
+	classes := t.TempDir()
+	classPath := classes + string(os.PathListSeparator) + filepath.Join(servletJars(t), "*")
+	sources, _ := filepath.Glob(servletExample + "/*.java")
+	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", classPath, "-d", classes, "testdata/servlet/App.java")
+	javac.Args = append(javac.Args, sources...)
+	for _, option := range quickJVM {
+		javac.Args = append(javac.Args, "-J"+option)
+	}
+	if out, err := javac.CombinedOutput(); err != nil {
+		t.Fatalf("javac: %v\n%s", err, out)
+	}
+
+	line := append([]string{"java"}, quickJVM...)
+	line = append(line, "-cp", classPath, "App", t.TempDir(), servletToken)
+	tomcat := nodetest.RunLine(t, nil, append(line, nodes...)...)
+	eventually(t, "Tomcat prints its port", func() bool { return strings.HasSuffix(tomcat.Stdout.String(), "\n") })
+	return servletAPI("http://127.0.0.1:" + strings.TrimSpace(tomcat.Stdout.String()))
+}
+
+// servletJars returns a directory with the example's dependencies. Maven is slow, so it runs
+// only once for each version of pom.xml.
+func servletJars(t *testing.T) string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = t.TempDir()
+	}
+	pom := servletExample + "/pom.xml"
+	jars := filepath.Join(cache, "weir", fmt.Sprintf("servlet-%.8x", sha256.Sum256([]byte(nodetest.ReadFile(t, pom)))))
+	complete := filepath.Join(jars, "complete")
+	if _, err := os.Stat(complete); err == nil {
+		return jars
+	}
+	mvn := exec.CommandContext(t.Context(), "mvn", "-B", "-q", "-f", pom, "-DoutputDirectory="+jars,
+		"org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies")
+	mvn.Env = append(os.Environ(), "MAVEN_OPTS="+strings.Join(quickJVM, " ")+" "+os.Getenv("MAVEN_OPTS"))
+	if out, err := mvn.CombinedOutput(); err != nil {
+		t.Fatalf("mvn: %v\n%s", err, out)
+	}
+	if err := os.WriteFile(complete, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return jars
+}
+
+// send makes a request such as "GET /path". It has a connection of its own, so it does not wait
+// for the server's thread of the request before.
+func (api servletAPI) send(t *testing.T, line string) *http.Response {
+	t.Helper()
+	method, path, _ := strings.Cut(line, " ")
+	request, err := http.NewRequestWithContext(t.Context(), method, string(api)+path, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	transport := &http.Transport{}
+	t.Cleanup(transport.CloseIdleConnections)
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return response
+}
+
+// statuses makes each request as soon as the response before has ended.
+func (api servletAPI) statuses(t *testing.T, lines ...string) string {
+	t.Helper()
+	var statuses []string
+	for _, line := range lines {
+		status, _ := nodetest.ReadAnswer(api.send(t, line), nil)
+		statuses = append(statuses, fmt.Sprint(status))
+	}
+	return strings.Join(statuses, " ")
+}
