@@ -1,6 +1,7 @@
 // Counters in fixed windows, for the stores of other libraries. Those compare the count with their limit themselves, so the limit
 // in weir is the largest one, and refused hits count too.
 import { FirstUse } from "./first-use.js";
+import { KeyOrder } from "./key-order.js";
 import { applyInPeriod, type Count, hasPeriod } from "./periods.js";
 import { keyOf, maxLimit, maxSpan, type StoreClient, spanOf, timeLeft } from "./store-client.js";
 import type { Action } from "./types.js";
@@ -22,7 +23,12 @@ interface Change {
   span?: number;
   /** In a charge: milliseconds until the new end. */
   endsIn?: number;
+  /** In a take: it changes nothing if the count would exceed this. */
+  limit?: number;
 }
+
+/** How often `raise` tries to reach its target exactly while others change the count. */
+const raiseTries = 3;
 
 /** Throws a TypeError unless weir can count in a window of so many milliseconds. */
 export function checkWindow(ms: number): void {
@@ -33,21 +39,65 @@ export function checkWindow(ms: number): void {
 export class Counters {
   readonly #client: StoreClient;
   readonly #firstUse: FirstUse;
+  readonly #order: KeyOrder;
   readonly #startedAt = performance.now(); // the process that this one replaces may have used periods until then
   #fellBackAt = -Infinity; // when this one last used a period
 
   constructor(client: StoreClient, prefix: string) {
     this.#client = client;
     this.#firstUse = new FirstUse(client, prefix);
+    this.#order = new KeyOrder(client.timeout);
   }
 
   /** Applies an action, and returns the count after it. An older cluster counts in periods, and ignores `span` and `endsIn`. */
   apply(action: Action, counter: Counter, change: Change = {}): Promise<Count> {
+    const operation = () => this.#apply(action, counter, change);
+    return action === "reset" ? this.#order.alone(counter.name, operation) : this.#order.together(counter.name, operation);
+  }
+
+  /** Resets a count, and reports whether it had any hits. */
+  delete(counter: Counter): Promise<boolean> {
+    return this.#order.alone(counter.name, async () => {
+      const { current } = await this.#apply("peek", counter);
+      await this.#apply("reset", counter);
+      return current > 0;
+    });
+  }
+
+  /** Raises a count to at least so many units, and ends it after `span` milliseconds. */
+  raise(counter: Counter, units: number, span: number): Promise<Count> {
+    return this.#order.alone(counter.name, () => this.#raise(counter, units, span));
+  }
+
+  /** Like `raise`, but it also lowers a count. That takes a reset, so other processes may then see 0 for a moment. */
+  set(counter: Counter, units: number, span: number): Promise<Count> {
+    return this.#order.alone(counter.name, async () => {
+      const { current } = await this.#apply("peek", counter);
+      if (current > units) await this.#apply("reset", counter);
+      return this.#raise(counter, units, span);
+    });
+  }
+
+  /** The target is the limit of the take that adds the difference. So if two processes raise a count at once, only one adds. */
+  async #raise(counter: Counter, units: number, span: number): Promise<Count> {
+    const target = Math.min(units, maxLimit);
+    for (let tries = 0; ; tries++) {
+      const count = await this.#apply("charge", counter, { cost: 0, endsIn: span });
+      const cost = target - count.current;
+      if (cost <= 0) return count;
+      if (tries === raiseTries) return this.#apply("charge", counter, { cost, endsIn: span });
+      const raised = await this.#apply("take", counter, { cost, span, limit: target });
+      const hasItsEnd = count.current > 0 || raised.ttl === spanOf(span); // unless another process has begun it meanwhile
+      if (hasItsEnd && raised.current >= target) return raised;
+    }
+  }
+
+  #apply(action: Action, counter: Counter, change: Change = {}): Promise<Count> {
     return this.#client.run(
       () => this.#applyAfterUpgrade(action, counter, change),
       () => {
         this.#fellBackAt = performance.now();
-        return applyInPeriod(this.#client, action, counter.name, counter.window, change.cost);
+        return applyInPeriod(this.#client, action, counter.name, counter.window, change);
       },
     );
   }
@@ -67,7 +117,8 @@ export class Counters {
     }
     // The first hit carries the period's count over, which takes two calls. Until then, concurrent hits add it themselves.
     const age = spanOf(change.span ?? window) - count.ttl;
-    if (action !== "take" || age < 0 || age > 2 * this.#client.timeout) return count;
+    const isHit = action === "take" && change.limit === undefined;
+    if (!isHit || age < 0 || age > 2 * this.#client.timeout) return count;
     if (performance.now() - this.#fellBackAt > window && (await this.#firstUse.age(joins ? 0 : window)) > window) return count;
     const period = await applyInPeriod(this.#client, "peek", name, window);
     if (period.current === 0) return count;
@@ -75,10 +126,10 @@ export class Counters {
     return { current: count.current + period.current, ttl: period.ttl };
   }
 
-  async #applyFixed(action: Action, key: string, window: number, { cost, span = window, endsIn }: Change): Promise<Count> {
+  async #applyFixed(action: Action, key: string, window: number, change: Change): Promise<Count> {
+    const { cost, span = window, endsIn, limit = maxLimit } = change;
     const ends_in = endsIn === undefined ? undefined : `${spanOf(endsIn)}ms`;
-    const [result] = await this.#client.check(action, [{ key, limit: maxLimit, fixed: `${spanOf(span)}ms`, cost, ends_in }]);
-    const unspent = action === "take" && !result.allowed ? (cost ?? 1) : 0; // beyond the largest limit
-    return { current: (result.used ?? 0) + unspent, ttl: timeLeft(result, spanOf(endsIn ?? span)) };
+    const result = await this.#client.count(action, { key, limit, fixed: `${spanOf(span)}ms`, cost, ends_in });
+    return { current: result.used ?? 0, ttl: timeLeft(result, spanOf(endsIn ?? span)) };
   }
 }

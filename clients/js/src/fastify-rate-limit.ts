@@ -17,9 +17,19 @@ export interface FastifyStore {
 /** The plugin's settings for all routes, or with `routeInfo` for one. */
 interface Settings {
   timeWindow?: unknown;
+  max?: unknown;
   continueExceeding?: boolean;
   exponentialBackoff?: boolean;
   routeInfo?: { method?: string | string[]; url?: string };
+}
+
+/** Returns the window and `max` of a call. Since version 10 the plugin passes these two. Before, it passed `max` and perhaps `ban`. */
+function readArguments(settings: Settings, third: number, fourth = -1): { window: number; max: number } {
+  const { timeWindow } = settings;
+  const givenMax = fourth < 0 ? Infinity : fourth;
+  if (typeof timeWindow !== "number") return { window: third, max: givenMax };
+  const thirdIsMax = third !== timeWindow || third === settings.max;
+  return { window: timeWindow, max: thirdIsMax ? third : givenMax };
 }
 
 /** Returns a store for @fastify/rate-limit: `app.register(rateLimit, { store: weirStore({ nodes }) })`. */
@@ -34,7 +44,8 @@ export function weirStore({ prefix = "fastify-rate-limit-", ...options }: StoreO
 
     constructor(settings: Settings) {
       const { timeWindow, routeInfo } = settings;
-      if (typeof timeWindow === "number") checkWindow(timeWindow);
+      // The plugin makes undefined of a string that it cannot read.
+      if ("timeWindow" in settings && typeof timeWindow !== "function") checkWindow(Number(timeWindow));
       this.#settings = settings;
       this.#prefix = prefix + JSON.stringify(routeInfo ? [routeInfo.method, routeInfo.url] : []);
     }
@@ -55,7 +66,8 @@ export function weirStore({ prefix = "fastify-rate-limit-", ...options }: StoreO
     }
 
     #method(apply: (counter: Counter, max: number) => Promise<Result>): Count {
-      return (key, done, window, max = Infinity) => {
+      return (key, done, third, fourth) => {
+        const { window, max } = readArguments(this.#settings, third, fourth);
         const counter = { name: this.#prefix + key, window, joins: typeof this.#settings.timeWindow === "function" };
         apply(counter, max).then((result) => done(null, result), done);
       };

@@ -14,8 +14,14 @@ export function hasPeriod(window: number): boolean {
 }
 
 /** Applies an action to the present period. It throws a TypeError if there is none for the window. */
-export async function applyInPeriod(client: StoreClient, action: Action, name: string, window: number, cost = 1): Promise<Count> {
+export async function applyInPeriod(
+  client: StoreClient,
+  action: Action,
+  name: string,
+  window: number,
+  { cost = 1, limit = maxLimit }: { cost?: number; limit?: number } = {},
+): Promise<Count> {
   if (!hasPeriod(window)) throw new TypeError(`weir: cannot count in a window of ${window} ms; use whole seconds, or upgrade all nodes`);
-  const [result] = await client.check(action, [{ key: await keyOf(name), limit: maxLimit, period: `${window / 1000}s`, cost }]);
+  const result = await client.count(action, { key: await keyOf(name), limit, period: `${window / 1000}s`, cost });
   return { current: result.used ?? 0, ttl: timeLeft(result, window) };
 }

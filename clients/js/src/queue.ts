@@ -16,7 +16,7 @@ const maxText = 64 << 10;
 const minShare = 16;
 
 /** Cloudflare Workers end a request that waits for the call or the timer of another one. There, requests never share a call. */
-const isolated = "WebSocketPair" in globalThis;
+export const isolated = "WebSocketPair" in globalThis;
 
 /**
  * What all requests of a call have in common. Takes can then go to a second node although charges cannot, and a node decides

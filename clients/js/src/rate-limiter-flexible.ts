@@ -4,7 +4,7 @@ import StoreAbstract from "rate-limiter-flexible/lib/RateLimiterStoreAbstract.js
 import { checkUnits } from "./actions.js";
 import { type Counter, Counters } from "./counters.js";
 import type { Count } from "./periods.js";
-import { maxSpan, StoreClient, type StoreOptions, spanOf } from "./store-client.js";
+import { maxLimit, maxSpan, StoreClient, type StoreOptions, spanOf } from "./store-client.js";
 
 /** The library's options, and those of the client under `weir`. */
 export interface RateLimiterWeirOptions extends Omit<IRateLimiterStoreOptions, "storeClient"> {
@@ -18,6 +18,11 @@ function spanOrLongest(ms: number): number {
   return ms > 0 ? spanOf(ms) : maxSpan;
 }
 
+/** Throws a TypeError if no count can exceed the points, so that the limiter would never refuse. */
+function checkPoints(points: number): void {
+  if (points >= maxLimit) throw new TypeError(`weir: points must be below ${maxLimit}; count in larger units, such as kilobytes`);
+}
+
 /**
  * A limiter of rate-limiter-flexible: `new RateLimiterWeir({ weir: { nodes }, points: 5, duration: 60 })`. The library's base class
  * provides blocks, insurance and even execution, and calls the methods that begin with an underscore.
@@ -25,8 +30,10 @@ function spanOrLongest(ms: number): number {
 export class RateLimiterWeir extends Base {
   readonly #counters: Counters;
 
+  /** Throws a TypeError if `points` is 50 billion or more. */
   constructor({ weir, ...options }: RateLimiterWeirOptions) {
     super(options);
+    checkPoints(this.points);
     this.#counters = new Counters(new StoreClient(weir), this.keyPrefix);
   }
 
@@ -36,13 +43,11 @@ export class RateLimiterWeir extends Base {
 
   protected async _upsert(name: string, points: number | string, ms: number, replaces = false, { lowers = false } = {}): Promise<Count> {
     const [counter, units, span] = [this.#counter(name), Number(points), spanOrLongest(ms)];
+    checkPoints(this.points); // it has a setter
     checkUnits("points", Math.abs(units));
     if (!replaces) return this.#counters.apply(units < 0 ? "refund" : "take", counter, { cost: Math.abs(units), span });
-    // A block only raises the count. A reset would admit concurrent requests until the charge.
-    const count = await (lowers
-      ? this.#counters.apply("reset", counter)
-      : this.#counters.apply("charge", counter, { cost: 0, endsIn: span }));
-    return count.current >= units ? count : this.#counters.apply("charge", counter, { cost: units - count.current, endsIn: span });
+    // A block only raises the count. A reset would admit the requests of other processes for a moment.
+    return lowers ? this.#counters.set(counter, units, span) : this.#counters.raise(counter, units, span);
   }
 
   protected async _get(name: string): Promise<Count | null> {
@@ -50,10 +55,8 @@ export class RateLimiterWeir extends Base {
     return count.current > 0 ? count : null;
   }
 
-  protected async _delete(name: string): Promise<boolean> {
-    const existed = (await this._get(name)) !== null;
-    await this.#counters.apply("reset", this.#counter(name));
-    return existed;
+  protected _delete(name: string): Promise<boolean> {
+    return this.#counters.delete(this.#counter(name));
   }
 
   protected _getRateLimiterRes(_name: string, changed: number | string, { current, ttl }: Count): RateLimiterRes {

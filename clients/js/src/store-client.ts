@@ -29,7 +29,7 @@ export async function keyOf(name: string): Promise<string> {
 }
 
 /** Returns the milliseconds until a count ends. Nodes round up, so one that has just begun may seem longer than its span. */
-export function timeLeft({ reset_after }: Checked, span: number): number {
+export function timeLeft({ reset_after }: Pick<Checked, "reset_after">, span: number): number {
   const ms = Math.round(reset_after * 1000);
   return ms === span + 1 ? span : ms;
 }
@@ -58,6 +58,16 @@ export class StoreClient {
     return answer.checks as Results<Checks>;
   }
 
+  /** Applies an action to a count, and returns the result. With the largest limit, a take counts even if it does not fit. */
+  async count(action: Action, check: AnyCheck): Promise<Checked> {
+    const [result] = await this.check(action, [check]);
+    const overflows = action === "take" && !result.allowed && check.limit === maxLimit;
+    if (!overflows) return result;
+    const used = result.used ?? 0;
+    const [full] = used < maxLimit ? await this.check("charge", [{ ...check, cost: maxLimit - used }]) : [result];
+    return { ...full, used: used + (check.cost ?? 1) };
+  }
+
   /** Runs `withSpans`, or `withPeriods` if the cluster is too old for that. It warns of errors, because the libraries may swallow them. */
   async run<T>(withSpans: () => Promise<T>, withPeriods: () => Promise<T>): Promise<T> {
     try {
@@ -82,4 +92,5 @@ export class StoreClient {
 }
 
 const tooOld =
-  "weir: a node is too old for fixed windows, so this store aligns its windows to the clock and extends none; upgrade all nodes";
+  "weir: a node is too old for fixed windows, so this store aligns its windows to the clock, extends none, " +
+  "and counts each value of a computed window apart; upgrade all nodes";

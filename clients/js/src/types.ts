@@ -265,7 +265,13 @@ export interface Pace {
  * Any check. A `fixed` count lasts that long from its first unit, and in a `charge`, `ends_in` sets its end anew. A `rolling` one
  * never admits more than its limit in any such span. Without a span, a `peek`, `refund` or `reset` means the key's fixed count.
  */
-export type AnyCheck = Omit<Check, "window"> & (
+export type AnyCheck = Omit<Check, "window"> & {
+  /**
+   * Shuts the key out for so long once it exceeds the limit, such as `15m`, or up to 8 durations for repeats. Repeat it in every
+   * call but a `reset`: a check without it ignores the block.
+   */
+  block_for?: string | readonly string[];
+} & (
     | (ApiCheck & Pace & { fixed?: never; rolling?: never })
     | { fixed?: string; ends_in?: string; window?: never; period?: never; hold?: never; rolling?: never }
     | { rolling: string; window?: never; period?: never; hold?: never; fixed?: never }

@@ -50,3 +50,10 @@ test("the error for an invalid check names the member", async () => {
     return true;
   });
 });
+test("block_for shuts a key out beyond its window, until a reset", async () => {
+  const check = { key: fresh(), limit: 1, window: "1h", block_for: ["2d", "5d"] };
+  const take = async () => Math.round((await weir.check([check])).checks[0]!.retry_after / 3600);
+  assert.deepEqual([await take(), await take(), await take()], [0, 48, 48]);
+  await weir.check([check], { action: "reset" });
+  assert.equal(await take(), 0);
+});

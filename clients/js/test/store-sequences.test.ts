@@ -109,7 +109,9 @@ for (const blockDuration of [0, 2.5 * hour]) {
       }
       const call = async (storage: ThrottlerStorage) => {
         const { totalHits, isBlocked, timeToExpire, timeToBlockExpire } = await storage.increment(key, ttl, 3, blockDuration, "default");
-        return [totalHits, isBlocked, blockDuration ? isBlocked && hours(timeToBlockExpire * 1000) : hours(timeToExpire * 1000)];
+        if (blockDuration) return [totalHits, isBlocked, isBlocked && hours(timeToBlockExpire * 1000)];
+        // For the last hit that fits, weir reports when all hits have returned.
+        return [totalHits, isBlocked, totalHits !== 3 && hours(timeToExpire * 1000)];
       };
       assert.deepEqual(await call(weir), await call(memory), `step ${i}`);
     }
