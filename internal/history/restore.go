@@ -18,6 +18,7 @@ const archivist = 0
 func (h *History) Archive(t *shard.Table, now int64) History {
 	sealed := h.Seal(t, nil, now)
 	sealed.Saved, sealed.Parts = now, slices.Clone(sealed.Parts)
+	sealed.Journal.Until, sealed.Journal.Members = 0, nil // another cluster would await these members in vain
 	for i := range sealed.Parts {
 		sealed.Parts[i].Members = []uint32{archivist}
 	}

@@ -60,3 +60,13 @@ func TestBucketsOfABackupExpire(t *testing.T) {
 		same(t, "live and expired", [2]int{live, expired}, want)
 	}
 }
+
+func TestRestoredPartitionAwaitsNoMemberOfTheOldCluster(t *testing.T) {
+	now := t0
+	old := open(&now).add(400)
+	old.Journal.Open([]uint32{7}, month)
+	r := open(&now)
+	r.restore(old.backup())
+	same(t, "the journal is open", r.Journal.IsOpen(), false)
+	same(t, "that of the old cluster", old.Journal.IsOpen(), true)
+}
