@@ -30,6 +30,7 @@ func (s *shop) showsEffects() {
 	s.click("#sure-yes")
 	s.shows("#saved", "Removed 100 more in monthly in each period for org=full. The limit in monthly goes from 5,100 to 5,000. "+
 		"This locks the customer out now."+memory)
+	s.shows("#no-overrides", "None.") // otherwise Tab may stop at a button that is about to go
 	s.tabTo("amount")
 	s.press("5\t\tnever\r")
 	s.shows("#saved", "org=full has 5 more in monthly in each period, with no end. The limit in monthly goes from 5,000 to 5,005. "+
