@@ -156,3 +156,13 @@ func TestOverruledBanTakesNoExtraAway(t *testing.T) {
 		same(t, "take", s.ask("seats", "acme", `"caller":{"account":"ann"}`), "1/8 until 02-01 00:00")
 	})
 }
+
+func TestLineDoesNotLengthenABlock(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit("version: 1\nbuckets: {sms: {limit: 1, window: 1s, wait: 2s, block_for: 1m, key: [params.org]}}")
+		for range 4 {
+			s.ask("sms", "acme", `"can_wait":true`)
+		}
+		same(t, "wait of a request that cannot line up", s.decide("sms", "acme", "").Results[0].RetryAfter, time.Minute)
+	})
+}

@@ -47,7 +47,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64) lea
 		res = p.fromNow(res, at)
 	}
 	if full(check, res) && !check.Queues() {
-		return p.withExcess(check, res)
+		return p.withExcess(action, check, res)
 	}
 	return res
 }
@@ -98,10 +98,19 @@ func full(check *leaky.Check, res leaky.Result) bool {
 
 // withExcess adds a debt that a former rule has left to the delays of a result. It reads the clock
 // again, because at an earlier instant a concurrent take looks like such a debt.
-func (p *Partition) withExcess(check *leaky.Check, res leaky.Result) leaky.Result {
-	excess := check.Rule.Excess(p.table.Get(check.Fingerprint), p.clock())
-	if res.ResetAfter += excess; res.RetryAfter > 0 {
-		res.RetryAfter += excess
+func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leaky.Result) leaky.Result {
+	word, now := p.table.Get(check.Fingerprint), p.clock()
+	excess := check.Rule.Excess(word, now)
+	res.ResetAfter += excess
+	if excess == 0 || res.RetryAfter == 0 {
+		return res
+	}
+	own := check.Rule.Peek(word, now, check.Cost) // the result's wait may be that of a block
+	if action.Adjusts() {
+		own = check.Rule.Balance(word, now)
+	}
+	if own.RetryAfter > 0 {
+		res.RetryAfter = max(res.RetryAfter, own.RetryAfter+excess)
 	}
 	return res
 }
