@@ -92,7 +92,9 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.SuspicionMaxTimeoutMult = 2
 	c.DeadNodeReclaimTime = time.Millisecond // a dead member's name is free at once; 0 would mean never
 	c.Delegate, c.Events, c.Conflict, c.Merge, c.Alive = d, d, d, d, d
-	c.Logger = stdlog.New(libraryLog{config.Log}, "", 0)
+	acks := new(udpAcks)
+	c.Ping = acks
+	c.Logger = stdlog.New(libraryLog{config.Log, acks}, "", 0)
 	if config.InStep { // the library's timers count from its start
 		time.Sleep(time.Until(time.Now().Truncate(gossipInterval).Add(gossipInterval)))
 	}
@@ -136,7 +138,10 @@ func (g *gossip) setKeys(keys []Key) error {
 
 // libraryLog receives the log of the library. Most of it is for debugging only, and peers
 // can cause any amount.
-type libraryLog struct{ log *slog.Logger }
+type libraryLog struct {
+	log  *slog.Logger
+	acks *udpAcks
+}
 
 // emptyLabel is in the library's line about a connection that ends without a word, as port checks of load
 // balancers do. Nodes of any cluster send a label.
@@ -146,7 +151,6 @@ const otherSecret = "gossip under another secret, or none, is refused; nodes of 
 
 // warnings are for the operator, by the part of the library's line that causes them.
 var warnings = []struct{ part, warning string }{
-	{"over TCP but UDP probes failed", "gossip reaches a node by TCP only, so it may count as failed; open its --gossip port for UDP"},
 	{"unacceptable label", "gossip of another cluster is refused; nodes of one cluster have the same label"},
 	{"Decrypt packet failed", otherSecret},
 	{"could decrypt the message", otherSecret},
@@ -157,6 +161,10 @@ var warnings = []struct{ part, warning string }{
 // Write implements io.Writer. The library calls it once for each line.
 func (l libraryLog) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
+	if strings.Contains(text, "over TCP but UDP probes failed") {
+		l.missedProbe(culprit(text))
+		return len(line), nil
+	}
 	for _, w := range warnings {
 		if strings.Contains(text, w.part) && !strings.Contains(text, emptyLabel) {
 			l.log.Warn(w.warning, culprit(text))
@@ -165,6 +173,15 @@ func (l libraryLog) Write(line []byte) (int, error) {
 	}
 	l.log.Debug("gossip", "library", text)
 	return len(line), nil
+}
+
+// missedProbe logs that a node has answered a probe over TCP, but not in time over UDP.
+func (l libraryLog) missedProbe(node slog.Attr) {
+	if l.acks.recent(node.Value.String()) {
+		l.log.Warn("a node answers gossip late, although UDP reaches it; look at the CPU load of both nodes, and for lost packets", node)
+		return
+	}
+	l.log.Warn("gossip reaches a node by TCP only, so it may count as failed; unless a node is overloaded, open its --gossip port for UDP", node)
 }
 
 // culprit returns the host or member that a line of the library names, or else the line.

@@ -214,7 +214,7 @@ func TestIsNotAloneIfSeedIsItself(t *testing.T) {
 // The rest of the library's log is for debugging.
 func TestLogsWarningsOfLibrary(t *testing.T) {
 	var log logged
-	l := libraryLog{log.logger()}
+	l := libraryLog{log.logger(), new(udpAcks)}
 	for _, line := range []string{
 		"[DEBUG] memberlist: Stream connection from=10.0.0.2:1\n",
 		"[WARN] memberlist: Was able to connect to n2 over TCP but UDP probes failed, network may be misconfigured\n",
@@ -230,7 +230,7 @@ func TestLogsWarningsOfLibrary(t *testing.T) {
 		_, rest, _ := strings.Cut(line, " ") // the time
 		says.WriteString(rest)
 	}
-	const want = `level=WARN msg="gossip reaches a node by TCP only, so it may count as failed; open its --gossip port for UDP" node=n2
+	const want = `level=WARN msg="gossip reaches a node by TCP only, so it may count as failed; unless a node is overloaded, open its --gossip port for UDP" node=n2
 level=WARN msg="gossip of another cluster is refused; nodes of one cluster have the same label" peer=10.0.0.2:1
 `
 	if says.String() != want {
