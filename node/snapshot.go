@@ -119,7 +119,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again", s.path, s.cause(err)))
 	default:
 		n.config.Policy = n.config.Policy.AfterWindows(loaded.Note)
-		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed)
+		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed.Round(time.Millisecond).String())
 	}
 	if !s.unusable.Load() {
 		n.cluster.KeepChangeLog(s.path)

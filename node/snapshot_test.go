@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -48,7 +49,9 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 		return lines.String()
 	}
 	run("first start", true)
-	run("restart", false)
+	if log := run("restart", false); !regexp.MustCompile(`"snapshot loaded".* passed=[0-9m]+(\.\d{1,3})?m?s\n`).MatchString(log) {
+		t.Errorf("the log has no rounded age of the snapshot:\n%s", log)
+	}
 	saved, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
