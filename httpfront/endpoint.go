@@ -20,9 +20,13 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodGet, Path: "/openapi.json", Listener: server.OnAPI, Role: server.RoleNone, Handle: f.describeAPI},
 	}
 	if f.config.ForwardAuth {
+		role := server.RoleDecide
+		if f.config.ForwardAuthNoToken {
+			role = server.RoleNone
+		}
 		table = append(table,
-			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.forwardAuth},
-			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth/{path}", Rest: true, Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.forwardAuth},
+			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth", Listener: server.OnAPI, Role: role, Handle: f.forwardAuth},
+			server.Endpoint{Method: server.AnyMethod, Path: "/v1/forward-auth/{path}", Rest: true, Listener: server.OnAPI, Role: role, Handle: f.forwardAuth},
 		)
 	}
 	return append(table, f.admin.Endpoints()...)

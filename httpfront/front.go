@@ -46,6 +46,9 @@ type Config struct {
 	MaxConnections int           // of the API listener; default 16384
 	IdleTimeout    time.Duration // of connections; default 2 minutes
 
+	// ForwardAuthNoToken serves /v1/forward-auth without a token, for gateways that cannot send one.
+	ForwardAuthNoToken bool
+
 	Tokens *tokens.Set // shared with other fronts; default: its own
 }
 

@@ -46,6 +46,8 @@ type serveFlags struct {
 	MaxBuckets  int64  `help:"Most live buckets in memory, including copies; when they are full, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
 	Snapshot    string `help:"File to save all buckets to, regularly and at the end, and to load them from at the start." placeholder:"FILE" group:"Policy and buckets:"`
 
+	ForwardAuthNoToken bool `help:"Answer /v1/forward-auth without a token, although there is a --tokens-file." group:"Policy and buckets:"`
+
 	Envoy        string `help:"Answer Envoy's rate limit protocol at this address, over gRPC." placeholder:"HOST:PORT" group:"Envoy:"`
 	EnvoyConfig  string `help:"Directory with limits in the YAML of envoyproxy/ratelimit." placeholder:"DIR" group:"Envoy:"`
 	EnvoyHeaders bool   `help:"Have gateways send X-RateLimit headers and Retry-After to clients." group:"Envoy:"`
@@ -158,6 +160,8 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 		IdleTimeout:  f.IdleTimeout,
 		EnvoyHeaders: f.EnvoyHeaders,
 		EnvoyNoToken: f.EnvoyNoToken,
+
+		ForwardAuthNoToken: f.ForwardAuthNoToken,
 	}, nil
 }
 
@@ -254,6 +258,8 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--max-buckets: %d is negative", f.MaxBuckets)
 	case f.Envoy != "" && f.EnvoyConfig == "":
 		return errors.New("--envoy: without rules it would allow everything; name their directory with --envoy-config")
+	case f.ForwardAuthNoToken && !f.ForwardAuth:
+		return errors.New("--forward-auth-no-token: it needs --forward-auth")
 	case isDirectory(f.Snapshot):
 		return fmt.Errorf("--snapshot: %s is a directory; name a file in it", f.Snapshot)
 	}

@@ -66,6 +66,9 @@ func (f *serveFlags) logWarnings(log *slog.Logger, policy []file.Problem) {
 	if f.Envoy != "" && (f.TokensFile == "" || f.EnvoyNoToken) && reachable(f.Envoy) {
 		log.Warn("every machine that reaches --envoy may spend and refill its limits; let only gateways reach it, or require tokens", "address", f.Envoy)
 	}
+	if f.ForwardAuthNoToken && reachable(f.HTTP) {
+		log.Warn("every machine that reaches --http may spend limits through /v1/forward-auth; let only gateways and API servers reach it", "address", f.HTTP)
+	}
 	var open []string
 	for _, l := range f.listeners() {
 		if l.open() {

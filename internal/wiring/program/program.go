@@ -20,6 +20,8 @@ type Config struct {
 	ForwardAuth bool          // serve /v1/forward-auth for proxies
 	IdleTimeout time.Duration // of HTTP connections
 
+	ForwardAuthNoToken bool // /v1/forward-auth needs no token
+
 	EnvoyHeaders bool // send weir's headers in Envoy's protocol
 	EnvoyNoToken bool // calls of that protocol need no token
 }
@@ -42,6 +44,8 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			ForwardAuth:  c.ForwardAuth,
 			IdleTimeout:  c.IdleTimeout,
 			Tokens:       &all.tokens,
+
+			ForwardAuthNoToken: c.ForwardAuthNoToken,
 
 			CertificateExpiry: n.CertificateExpiry,
 			WebhookStats:      n.WebhookStats,
