@@ -2124,7 +2124,7 @@ components:
       type: integer
       format: int64
       minimum: 1
-    Used: {description: 'Only for periods and slots: the units spent, or the slots held.', type: integer, format: int64, minimum: 0}
+    Used: {description: 'For every kind but `window`: the units spent, including a debt, or the slots held.', type: integer, format: int64, minimum: 0}
     ReservedAt:
       description: The instant of a take that counted in a period (RFC 3339). Send it with `charge` and `refund` to settle in that period.
       type: string
