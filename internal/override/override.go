@@ -1,6 +1,15 @@
 // Package override describes what operators have decided about single customers: a plan, limits,
 // extras, a billing day or a zone. It encodes an [Override] as a record of the replicated set, and keeps
 // all of them in an [Index] for the planner. It knows no policy, does no I/O and reads no clock.
+//
+// # Records
+//
+// A record's key is the param, the value and the name, separated by the byte 0. An empty param means an
+// account. Its value is the version, the byte 1, and a list of fields. Each field is a tag byte, a string
+// after its length, and a number. Lengths and numbers are unsigned varints. The tags are in record.go.
+//
+// Readers skip unknown tags, so a new field needs no new version. A node ignores a record of another
+// version, and logs a warning.
 package override
 
 import (

@@ -9,9 +9,7 @@ import (
 	"time"
 )
 
-// A record's key is the param, the value and the name, separated by the byte 0. Its value is a version
-// byte and a list of fields. Each field is a tag byte, a string after its length, and a number. Lengths
-// and numbers are unsigned varints. Readers skip unknown tags, so a new field needs no new version.
+// The package comment describes the layout of a record.
 const (
 	version   = 1
 	separator = "\x00"

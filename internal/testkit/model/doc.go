@@ -15,7 +15,7 @@
 //	ledger.go      all other kinds                    concepts.md, "Kinds of limit"
 //	block.go       block_for                          policy.md, "Blocks"
 //	calendar.go    the ends of periods                policy.md, "Periods"
-//	period.go      a customer's running period        usage.md, "Billing days"
+//	period.go      a customer's running period        policy.md, "Billing days"
 //	override.go    overrides                          overrides.md
 //	period_end.go  overrides until the period ends    the same
 //	usage.go       the usage list                     usage.md
