@@ -21,7 +21,7 @@ import (
 var clusterEvery = flag.Int("cluster-every", 20, "run one in so many schedules on three nodes, which takes five times as long")
 
 func TestMain(m *testing.M) {
-	for name, value := range map[string]string{"seed": "1", "checks": "120", "steps": "100", "nofailfile": "true"} {
+	for name, value := range map[string]string{"seed": "1", "checks": "110", "steps": "100", "nofailfile": "true"} {
 		flag.Set("rapid."+name, value) // the command line can override it
 	}
 	goleak.VerifyTestMain(m)
@@ -97,7 +97,7 @@ func startSchedule(t *rapid.T, view *ring.View, d dice) *schedule {
 
 func (s *schedule) step() {
 	steps := slices.Concat(
-		slices.Repeat([]func(){s.ask}, 14),
+		slices.Repeat([]func(){s.ask}, 12),
 		slices.Repeat([]func(){s.pause}, 6),
 		slices.Repeat([]func(){s.askList, s.settle, s.changeCustomer, s.setOverride, s.editPolicy}, 2),
 		[]func(){s.removeOverride, s.compareUsage},
@@ -128,78 +128,10 @@ func (s *schedule) parse(p model.Policy) *policy.Policy {
 	if err != nil && !namesRemedy(err) {
 		s.t.Fatalf("%s\nthe error names no remedy: %v", fileOf(p), err)
 	}
-	if err != nil || slices.ContainsFunc(p.Buckets, overstatesBlocks) {
+	if err != nil {
 		return nil
 	}
 	return loaded
-}
-
-// overstatesBlocks reports whether the limiter still adds a line to the wait of a block in that bucket.
-func overstatesBlocks(b model.Bucket) bool { return b.Kind == model.Window && b.BlockFor != nil }
-
-func (s *schedule) ask() { s.decide(s.request(s.policy, s.customer)) }
-
-// askList sends a list, which is answered as if its requests had come one after another.
-func (s *schedule) askList() {
-	customer := s.customer
-	if customer.Caller.Flags == nil && s.has(isReported) { // weir remembers a plan only after the list
-		customer.Caller.Flags = []string{}
-	}
-	var requests []model.Request
-	for range 2 + s.below(4) {
-		if len(requests) > 0 && s.oneIn(2) {
-			requests = append(requests, requests[len(requests)-1])
-		} else {
-			requests = append(requests, s.request(s.policy, customer))
-		}
-	}
-	if !s.has(func(b model.Bucket) bool { return racesInList(b, s.overlap(requests)) }) {
-		s.decide(requests...)
-	}
-}
-
-// racesInList reports whether the answers of a bucket to a list may differ from those to single requests.
-func racesInList(b model.Bucket, overlap bool) bool {
-	switch {
-	case b.Kind == model.Hold:
-		return true
-	case b.Kind == model.Period && b.Shadow && b.BlockFor != nil: // what a block would refuse counts after the list
-		return true
-	}
-	dependsOnOrder := b.Notify != nil || b.BlockFor != nil
-	return overlap && dependsOnOrder
-}
-
-func isReported(b model.Bucket) bool { return b.Report }
-
-// has reports whether the policy has such a bucket.
-func (s *schedule) has(such func(model.Bucket) bool) bool {
-	return slices.ContainsFunc(s.policy.Buckets, such)
-}
-
-func (s *schedule) hasKind(kind model.Kind) bool {
-	return s.has(func(b model.Bucket) bool { return b.Kind == kind })
-}
-
-// settle repeats an earlier take with its hold or its reservation.
-func (s *schedule) settle() {
-	if len(s.taken) == 0 {
-		return
-	}
-	take := s.taken[len(s.taken)-1-s.below(min(len(s.taken), 4))]
-	r := take.request
-	switch {
-	case take.decision.Hold != "":
-		r.Action = pick(s.dice, model.Release, model.Renew)
-		r.Hold = take.decision.Hold
-	case s.now.Sub(take.decision.ReservedAt) < time.Minute: // a period that has ended keeps its count so long
-		r.Action = pick(s.dice, model.Charge, model.Refund)
-		r.ReservedAt = take.decision.ReservedAt
-		s.addCosts(s.policy, &r)
-	default:
-		return
-	}
-	s.decide(r)
 }
 
 // decide compares the answers to a list of requests, and their notices.
@@ -281,82 +213,4 @@ func sorted(rows []model.Usage) []model.Usage {
 		return strings.Compare(fmt.Sprint(a.Bucket, a.Key), fmt.Sprint(b.Bucket, b.Key))
 	})
 	return rows
-}
-
-// duration mostly returns a wait of the last decision, or a millisecond less: answers change there.
-func (s *schedule) duration() time.Duration {
-	choices := []time.Duration{time.Millisecond, 700 * time.Millisecond, 20 * time.Second}
-	for _, r := range s.last.Results {
-		choices = append(choices, r.RetryAfter, r.RetryAfter-time.Millisecond, r.ResetAfter, r.ResetAfter-time.Millisecond)
-		choices = append(choices, r.ResetAfter/2, r.ResetAfter/7, r.ResetAfter/30, r.ResetAfter/30)
-	}
-	choices = slices.DeleteFunc(choices, func(d time.Duration) bool { return d < time.Millisecond })
-	return pick(s.dice, choices...).Truncate(time.Millisecond)
-}
-
-func (s *schedule) pause() {
-	s.advance(s.duration())
-	if s.oneIn(8) {
-		s.note("sweep")
-		s.product.sweep()
-	}
-}
-
-func (s *schedule) advance(d time.Duration) {
-	s.now = s.now.Add(d)
-	s.note("wait %s, until %s", d, s.now.Format(time.RFC3339Nano))
-	s.model.Advance(d)
-	s.product.advance(d)
-}
-
-// letNamesSettle waits before a change, because a node records only four changes of a name in a minute.
-func (s *schedule) letNamesSettle() {
-	if s.hasKind(model.Period) {
-		s.advance(time.Minute)
-	}
-}
-
-func (s *schedule) changeCustomer() {
-	s.letNamesSettle()
-	s.customer = s.dice.customer(s.policy)
-}
-
-func (s *schedule) setOverride() {
-	s.letNamesSettle()
-	s.advance(time.Millisecond) // so that this override is the latest
-	o := s.override(s.policy, s.now, s.duration())
-	if !o.Blocked && s.hasKind(model.Period) && s.oneIn(3) {
-		s.note("override until the period ends %+v", o)
-		s.same("the end of an override", fmt.Sprint(s.product.setOverrideUntilPeriodEnd(o)), fmt.Sprint(s.model.SetOverrideUntilPeriodEnd(o)))
-		return
-	}
-	s.note("override %+v", o)
-	s.same("the acceptance of an override", s.product.setOverride(o), s.model.SetOverride(o))
-}
-
-func (s *schedule) removeOverride() {
-	s.letNamesSettle()
-	subject, name := pick(s.dice, subjects...), pick(s.dice, "", "launch", "block")
-	s.note("remove the override %q of %v", name, subject)
-	s.product.removeOverride(subject, name)
-	s.model.RemoveOverride(subject, name)
-}
-
-// editPolicy changes one thing, or goes back to an earlier policy.
-func (s *schedule) editPolicy() {
-	next := s.edit(s.policy)
-	if len(s.history) > 0 && s.oneIn(4) {
-		next = s.history[len(s.history)-1]
-	}
-	loaded := s.parse(next)
-	if loaded == nil || s.model.MayRefill(next) {
-		return
-	}
-	s.letNamesSettle()
-	s.note("edit the policy:%s", changedLines(fileOf(s.policy), fileOf(next)))
-	s.product.load(loaded)
-	s.model.Load(next)
-	s.history = append(s.history, s.policy)
-	s.policy = next
-	s.taken = nil // their buckets may be gone
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -42,8 +43,11 @@ func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
 	if i := slices.IndexFunc(w.policy.Routes, func(route Route) bool { return route.Name == r.Route }); i >= 0 {
 		route = w.policy.Routes[i]
 	}
-	var lines []*check
-	for _, b := range w.policy.bucketsOf(route.Buckets) {
+	buckets := w.policy.bucketsOf(route.Buckets)
+	if r.CanWait { // those with wait count last
+		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(min(a.Wait, 1), min(b.Wait, 1)) })
+	}
+	for _, b := range buckets {
 		cost, concerned := costIn(b, r, route)
 		skipsAccount := b.keyHas("anonymous") && r.Caller.Account != ""
 		if !concerned || skipsAccount {
@@ -54,13 +58,11 @@ func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
 		case missing != "" && b.Optional:
 		case missing != "":
 			return nil, missing
-		case r.CanWait && b.Wait > 0:
-			lines = append(lines, w.newCheck(b, k, r, cost))
 		default:
 			checks = append(checks, w.newCheck(b, k, r, cost))
 		}
 	}
-	return append(checks, lines...), ""
+	return checks, ""
 }
 
 // costIn returns the units of a request in a bucket, and whether its action concerns that bucket.

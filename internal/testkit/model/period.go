@@ -178,7 +178,7 @@ func (c *check) remember(r *Request) {
 		p.last.limit = c.limit
 	}
 	if p.named {
-		p.listed = p.listed || c.Report
+		p.listed = p.listed || c.count.isReported(c.Bucket)
 		c.rememberTake(r)
 	}
 }

@@ -14,6 +14,7 @@ type window struct {
 	*level
 	burst   int64
 	deepest fraction // the share at which a charge stops
+	hasLine bool
 }
 
 // openWindow drains a level until now. From then on it drains at the rate of this request's limit.
@@ -26,8 +27,8 @@ func openWindow(b *Bucket, v *level, l limit, now time.Time) window {
 		v.moveTo(b, l.drains)
 	}
 
-	w := window{v, l.units, deepest(b, l.drains)}
-	if b.hasLine() {
+	w := window{v, l.units, deepest(b, l.drains), b.hasLine()}
+	if w.hasLine {
 		w.deepest = w.deepest.plus(ratio(b.Wait, l.drains))
 	}
 	return w
@@ -73,11 +74,12 @@ func (w window) charge(units int64) {
 	w.share = w.share.plus(w.shareOf(units)).atMost(w.deepest).atLeast(w.share)
 }
 
-// refund also forgives a debt that only an earlier policy has allowed.
+// refund also forgives a debt that only an earlier policy has allowed, unless that counts as a line.
 func (w window) refund(units int64) {
-	if units > 0 {
-		w.share = w.share.atMost(w.deepest).minus(w.shareOf(units)).atLeast(fraction{})
+	if units > 0 && !w.hasLine {
+		w.share = w.share.atMost(w.deepest)
 	}
+	w.share = w.share.minus(w.shareOf(units)).atLeast(fraction{})
 }
 
 func (w window) reset() { w.share = fraction{} }
