@@ -2,6 +2,15 @@
 //
 // Each change is a record of the replicated set, so every node has all of them, and no two writes conflict. A record
 // names its customer by a keyed hash, because the value of a param may be a secret.
+//
+// # Format
+//
+// A key begins with [records.HistoryPrefix] and a byte for its kind. Numbers have 8 bytes, and are big-endian.
+//
+// A change has the kind 'c', or 'i' if it is part of an import. The customer's hash, the time in Unix nanoseconds and
+// a random number follow. The value is the change in JSON, as in GET /v1/history, without "at".
+//
+// A blocked caller has the kind 'b', which its hash follows. The value is a [Blocked] in JSON.
 package audit
 
 import (

@@ -1,6 +1,20 @@
 // Package names keeps what weir knows about the counter of a customer's period: its readable key, the limit that
 // was last used with it, and the calendar by which it runs. It encodes a [Name] as a record of the replicated set,
 // and keeps all of them in an [Index] for the planner. It knows no policy, does no I/O and reads no clock.
+//
+// # Format
+//
+// The key of a record is the fingerprint and the label. Its value has these [Fields]. Numbers are big-endian, and
+// instants are Unix seconds.
+//
+//	version                     1 byte, 1
+//	Fingerprint, Bucket         8 bytes each
+//	Partition                   4 bytes
+//	First, Label, Starts, Ends  4 bytes each
+//	Day, AskedDay               1 byte each
+//	OwnLimit, Limit             8 bytes each
+//	Zone, Flag                  strings, each after its length as a varint
+//	Key                         name and value of each part, as such strings
 package names
 
 import (

@@ -7,7 +7,10 @@
 // frames before it had reached the disk when it was written.
 //
 // A reader skips bytes that are no intact frame. After the last seal they are a torn write, which nobody was
-// told had succeeded. Before a seal they are damage.
+// told had succeeded. Before a seal they are damage. A file that was cut short after a seal cannot be told from
+// one with a torn write.
+//
+// A chunk has about 16 KiB at most. testdata/version1.records is a sample.
 package recordfile
 
 import (

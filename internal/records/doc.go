@@ -4,6 +4,12 @@
 // A set has one record for each table and key: that of the latest change, by the rules of package lww. So all
 // nodes end with the same set, in whatever order and how often they merge each other's records.
 //
+// # Format
+//
+// On disk and between nodes, a chunk is a series of entries, each after its size in 2 bytes, big-endian. [Entry] has
+// the layout. Its table is 0 for overrides, and 1 for names and the history (see [HistoryPrefix]). Of several entries
+// with one table and key, the latest wins, and then the one whose node has the highest boot number.
+//
 // # Markers
 //
 // A removal is a change too. It leaves a marker, so that a node that missed it cannot bring the record back. An
