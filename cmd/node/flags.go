@@ -57,7 +57,7 @@ type serveFlags struct {
 	WebhookSecretFile string `help:"File with the whsec_ secret that signs webhooks; several, one on each line, during a rotation." placeholder:"FILE" group:"Notices:"`
 
 	SecretFile string   `help:"File with the secret that all nodes of the cluster share; weir secret new prints one." placeholder:"FILE" group:"Protection:"`
-	TokensFile string   `help:"File with a role (decide, metrics, overrides, admin) and a token on each line; HTTP callers then need a token." placeholder:"FILE" group:"Protection:"`
+	TokensFile string   `help:"File with a role (decide, metrics, overrides, support, admin), a token and optionally a name on each line; HTTP callers then need a token." placeholder:"FILE" group:"Protection:"`
 	TLSCert    string   `name:"tls-cert" help:"Certificate of this node with its intermediates, PEM; turns on TLS for HTTP, admin and Envoy." placeholder:"FILE" group:"Protection:"`
 	TLSKey     string   `name:"tls-key" help:"Key of the certificate, PEM." placeholder:"FILE" group:"Protection:"`
 	TLSCA      string   `name:"tls-ca" help:"Authorities of the nodes' certificates, PEM; turns on TLS between nodes. Their certificates need the URI weir:<cluster> among their names." placeholder:"FILE" group:"Protection:"`
