@@ -16,13 +16,16 @@ import (
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
 // of such an action waits until the backup has the change, see BackupHas.
 func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
-	if p.journals(action, check, at) {
-		return p.applyAndNote(action, check, at)
-	}
-	return p.apply(action, check, at)
+	return p.apply(action, check, at, false)
 }
 
-func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+// apply is Apply, which the compiler inlines, so that an undisturbed take needs no further call. noting says that
+// applyAndNote is the caller.
+func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, noting bool) leaky.Result {
+	unusual := action.GivesBack() || p.disturbed()
+	if unusual && !noting && p.journals(action, check, at) {
+		return p.applyAndNote(action, check, at)
+	}
 	if action.GivesBack() {
 		return p.giveBack(action, check, at)
 	}

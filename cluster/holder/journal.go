@@ -51,7 +51,7 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	p.noting.Lock()
 	defer p.noting.Unlock()
 	before := history.Before(p.table, check, at)
-	res := p.apply(action, check, at)
+	res := p.apply(action, check, at, true)
 	overdraws, disturbed := before.Overdraws(action, check.Cost), p.disturbed()
 	if !overdraws && !disturbed {
 		return res
