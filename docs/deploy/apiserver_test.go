@@ -153,6 +153,15 @@ func (k *kubernetes) eventually(what string, holds func() bool) {
 // addKinds adds the kinds of an operator, from files in a module.
 func (k *kubernetes) addKinds(module string, files ...string) {
 	k.t.Helper()
+	dir := k.download(module)
+	for _, file := range files {
+		k.run("kubectl create -f " + filepath.Join(dir, file))
+	}
+}
+
+// download returns the directory of a module.
+func (k *kubernetes) download(module string) string {
+	k.t.Helper()
 	download := exec.Command("go", "mod", "download", "-json", module)
 	download.Dir = k.dir // outside this module, which does not need it
 	out, err := download.Output()
@@ -160,9 +169,7 @@ func (k *kubernetes) addKinds(module string, files ...string) {
 	if err != nil || json.Unmarshal(out, &m) != nil {
 		k.t.Fatalf("%s: %v\n%s", module, err, out)
 	}
-	for _, file := range files {
-		k.run("kubectl create -f " + filepath.Join(m.Dir, file))
-	}
+	return m.Dir
 }
 
 // commandsIn returns the commands in the first comment of a file.
@@ -221,8 +228,10 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 	}
 	k.expect("statefulset/weir", "{.spec.replicas}", "5")
 	k.run("sed -i 's/replicas: 3/replicas: 5/' " + dir + "/weir.yaml && " + apply)
-	k.run("kubectl scale statefulset/weir --replicas=0 && " + apply + " --force-conflicts")
+	k.run("kubectl scale statefulset/weir --replicas=0 && " + apply) // no conflict, as kustomization.yaml says
 	k.expect("statefulset/weir", "{.spec.replicas}", "5")
+
+	t.Run("chart", func(t *testing.T) { checkChart(&kubernetes{t: t, dir: k.dir, env: k.env}) })
 }
 
 // get returns fields of objects.

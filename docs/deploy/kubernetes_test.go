@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/yaml"
 	"sigs.k8s.io/kustomize/api/krusty"
+	"sigs.k8s.io/kustomize/api/resource"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 )
 
@@ -63,8 +64,14 @@ func render(t *testing.T, dir string) *manifest {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return decode(t, objects.Resources())
+}
+
+// decode returns the manifest of a cluster with the name weir.
+func decode(t *testing.T, objects []*resource.Resource) *manifest {
+	t.Helper()
 	m := &manifest{services: map[string]*core.Service{}}
-	for _, o := range objects.Resources() {
+	for _, o := range objects {
 		var object any
 		switch o.GetKind() {
 		case "ConfigMap":

@@ -1,15 +1,17 @@
-# weir on Kubernetes: three nodes on three machines. Copy this folder, and set the image and
-# policy.yaml. Run once:
+# weir on Kubernetes without Helm: three nodes on three machines. The chart in ../helm can do more.
+# These files have fixed names, so use no namePrefix, and install them once in a namespace.
+# Copy this folder, and set the image and policy.yaml. Run once:
 #
 #   weir secret new > secret
-#   for role in decide metrics admin; do echo "$role $(openssl rand -hex 32)"; done > tokens
+#   for role in decide metrics overrides admin; do echo "$role $(openssl rand -hex 32)"; done > tokens
 #   sed -n 's/^metrics //p' tokens | tr -d '\n' > metrics-token
 #   kubectl create secret generic weir --from-file=secret --from-file=tokens --from-file=metrics-token
 #
-# Then, and after each change: kubectl apply --server-side -k .
+# Then, and after each change: weir policy check policy.yaml && kubectl apply --server-side -k .
 #
 # After "kubectl scale", write the same number into weir.yaml. Until then --server-side reports a
 # conflict. Without that flag, kubectl would undo the scaling and could end several pods at once.
+# After scaling to zero there is no conflict: the next apply starts the cluster again.
 # If you have installed without it, check the number and add --force-conflicts once.
 #
 # With more nodes than zones, a bucket survives the loss of a zone only if "weir status" shows the

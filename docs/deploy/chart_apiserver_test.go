@@ -1,0 +1,98 @@
+package deploy
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// checkChart installs the packaged chart. The kinds of Prometheus and cert-manager must exist.
+func checkChart(k *kubernetes) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		k.t.Skip(err)
+	}
+	here, err := filepath.Abs(".")
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	k.run(here + "/../../scripts/pack-chart . 0.4-25-g5402a86")
+	k.run("kubectl create namespace shop && kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted")
+	k.run("kubectl create namespace gateways && kubectl config set-context --current --namespace shop")
+	values := " weir-chart.tgz --set image.repository=weir --set-file policy=" + here + "/kubernetes/policy.yaml "
+
+	const gateway = "github.com/envoyproxy/gateway@v1.6.0"
+	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_securitypolicies.yaml")
+	k.addKind(gateway, "charts/gateway-helm/crds/gatewayapi-crds.yaml", "referencegrants.gateway.networking.k8s.io")
+	k.addKind("istio.io/api@v1.28.0", "kubernetes/customresourcedefinitions.gen.yaml", "authorizationpolicies.security.istio.io")
+	k.run("kubectl wait --for condition=Established --all customresourcedefinitions")
+	for _, file := range variants(k.t) {
+		// The longest name that Helm allows, with characters that a Service's name may not have.
+		name := "1." + strings.Repeat("x", 51)
+		k.run("helm template " + name + values + "-f " + filepath.Join(here, file) + " | kubectl create --dry-run=server --warnings-as-errors -f -")
+	}
+	k.checkLifeOfRelease(values)
+}
+
+// checkLifeOfRelease installs, upgrades, removes and installs again.
+func (k *kubernetes) checkLifeOfRelease(values string) {
+	install := "helm upgrade --install a" + values
+	k.runWithCheck(install)
+	k.expect("statefulset/a-weir", "{..image} {..env[?(@.name=='WEIR_JOIN')].value}", "weir:0.4-25-g5402a86 dns+a-weir-nodes:7946")
+	k.eventually("there are three pods", func() bool { return k.get("pods", "{..hostname}") == "a-weir-0 a-weir-1 a-weir-2" })
+	secret := k.get("secret/a-weir", "{.data}")
+	if secret == "" {
+		k.t.Fatal("there is no Secret")
+	}
+
+	out := k.runWithCheck(install + "--set size.customers=1000000")
+	k.expect("statefulset/a-weir", "{..limits.memory} {..requests.storage}", "1780Mi 1Gi")
+	if !strings.Contains(out, "ask for volumes of 2Gi") {
+		k.t.Errorf("the notes do not say how to grow the volumes:\n%s", out)
+	}
+	k.refuses(install+"--set replicas=1", "set replicas to 2 first")
+	k.run("helm uninstall a")
+	k.runWithCheck(install)
+	k.expect("secret/a-weir", "{.data}", secret)
+
+	k.run("kubectl delete secret/a-weir")
+	k.refuses(install, "their Secret does not")
+}
+
+// runWithCheck runs a command of Helm. No container runs here, so it marks the job that checks the policy as complete.
+func (k *kubernetes) runWithCheck(command string) string {
+	k.t.Helper()
+	now := time.Now().UTC().Format(time.RFC3339)
+	status := k.write("complete", `{"status": {"startTime": "`+now+`", "completionTime": "`+now+`", "succeeded": 1,
+		"conditions": [{"type": "SuccessCriteriaMet", "status": "True"}, {"type": "Complete", "status": "True"}]}}`)
+	return k.run(command + ` --timeout 2m & helm=$!
+		until kubectl patch job/a-weir-check --subresource status --type merge --patch-file ` + status + `; do
+			kill -0 $helm
+			sleep 0.2
+		done
+		wait $helm`)
+}
+
+func (k *kubernetes) refuses(command, want string) {
+	k.t.Helper()
+	if out := k.run("! " + command + " --timeout 1s 2>&1"); !strings.Contains(out, want) {
+		k.t.Errorf("%s says\n%s\nwant %q", command, out, want)
+	}
+}
+
+// addKind adds one of the kinds in a file of a module.
+func (k *kubernetes) addKind(module, file, name string) {
+	k.t.Helper()
+	data, err := os.ReadFile(filepath.Join(k.download(module), file))
+	if err != nil {
+		k.t.Fatal(err)
+	}
+	for document := range strings.SplitSeq(string(data), "\n---\n") {
+		if strings.Contains(document, "\n  name: "+name+"\n") {
+			k.run("kubectl create -f " + k.write("kind", document))
+			return
+		}
+	}
+	k.t.Fatalf("%s has no kind %s", file, name)
+}

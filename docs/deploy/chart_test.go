@@ -1,0 +1,201 @@
+package deploy
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/yaml"
+	"sigs.k8s.io/kustomize/api/provider"
+	"sigs.k8s.io/kustomize/api/resource"
+)
+
+// helm runs a command of Helm with the values that the chart requires, and returns its output.
+func helm(t *testing.T, args ...string) (string, error) {
+	t.Helper()
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip(err)
+	}
+	required := []string{"--set", "image.repository=registry.example/weir", "--set-file", "policy=kubernetes/policy.yaml"}
+	c := exec.Command("helm", slices.Concat(args[:1], required, args[1:])...)
+	c.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull)
+	var stderr bytes.Buffer
+	c.Stderr = &stderr
+	out, err := c.Output()
+	if err != nil {
+		return "", fmt.Errorf("%w\n%s%s", err, out, &stderr)
+	}
+	return string(out), nil
+}
+
+// template renders the chart as the release weir.
+func template(t *testing.T, flags ...string) []*resource.Resource {
+	t.Helper()
+	out, err := helm(t, append([]string{"template", "weir", "helm", "--namespace=shop", "--set=image.tag=v1.0.0"}, flags...)...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	objects, err := provider.NewDefaultDepProvider().GetResourceFactory().SliceFromBytes([]byte(out))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return objects
+}
+
+// variants returns the files with values that turn on the optional parts.
+func variants(t *testing.T) []string {
+	t.Helper()
+	files, err := filepath.Glob("testdata/*.yaml")
+	if err != nil || len(files) == 0 {
+		t.Fatal(files, err)
+	}
+	return files
+}
+
+func TestChartIsConsistent(t *testing.T) {
+	for _, file := range variants(t) {
+		if _, err := helm(t, "lint", "--strict", "helm", "--set=image.tag=1", "-f", file); err != nil {
+			t.Error(err)
+		}
+		m := decode(t, template(t, "-f", file))
+		m.checkSelectors(t)
+		m.checkPorts(t)
+		m.checkSeeds(t)
+	}
+}
+
+// The chart is the source of truth. The files for Kustomize must describe the same nodes.
+func TestKustomizeAgreesWithChart(t *testing.T) {
+	flags := map[bool][]string{true: {"-f", "testdata/tls.yaml"}}
+	for _, all := range []bool{false, true} {
+		want := decode(t, template(t, flags[all]...)).essence(t)
+		got := render(t, copyFolder(t, all)).essence(t)
+		if got != want {
+			t.Errorf("Kustomize has\n%s\nbut the chart has\n%s", got, want)
+		}
+	}
+}
+
+// onlyInChart matches the labels that tell releases apart.
+var onlyInChart = regexp.MustCompile(`"app.kubernetes.io/(component|instance)":"\w+",`)
+
+// essence returns the nodes in JSON, without order, defaults, and the settings for releases and the admin Service.
+func (m *manifest) essence(t *testing.T) string {
+	node := m.node()
+	node.ImagePullPolicy = ""
+	node.Env = slices.DeleteFunc(node.Env, func(v core.EnvVar) bool { return v.Name == "WEIR_CLUSTER" || v.Name == "WEIR_ADMIN_HOST" })
+	slices.SortFunc(node.Env, func(a, b core.EnvVar) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(node.VolumeMounts, func(a, b core.VolumeMount) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortFunc(m.set.Spec.Template.Spec.Volumes, func(a, b core.Volume) int { return cmp.Compare(a.Name, b.Name) })
+	for _, probe := range []*core.Probe{node.StartupProbe, node.LivenessProbe, node.ReadinessProbe} {
+		probe.TimeoutSeconds = cmp.Or(probe.TimeoutSeconds, 1)
+		probe.HTTPGet.Scheme = cmp.Or(probe.HTTPGet.Scheme, core.URISchemeHTTP)
+	}
+	m.set.Spec.VolumeClaimTemplates[0].APIVersion = ""
+	m.set.Spec.VolumeClaimTemplates[0].Kind = ""
+	data, err := json.Marshal([]any{m.set.Spec, m.budget.Spec, m.services["weir-nodes"].Spec, m.network.Spec.Egress, m.config.Data})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return onlyInChart.ReplaceAllString(string(data), "")
+}
+
+func TestChartRefusesValuesWithoutEffect(t *testing.T) {
+	for values, want := range map[string]string{
+		"replica=3":                           "replica",
+		"image.tag=":                          "set image.tag",
+		"webhook.url=billing":                 "webhook",
+		"admin.from[0].podselector.a=b":       "podselector",
+		"monitoring.rules=true":               "needs monitoring.podMonitor",
+		"tls.existingSecret=mine":             "needs tls.enabled",
+		"envoy.limits.shop=x":                 "name your gateways",
+		"envoyGateway.enabled=true":           "set envoyGateway.gateway",
+		"istio.enabled=true,tls.enabled=true": "without TLS",
+		"envoyGateway.enabled=true,envoyGateway.gateway=g,networkPolicy.enabled=false": "needs networkPolicy.enabled",
+	} {
+		_, err := helm(t, "template", "weir", "helm", "--set=image.tag=1,"+values)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", values, err, want)
+		}
+	}
+}
+
+func TestChartSizesNodes(t *testing.T) {
+	for values, want := range map[string]string{
+		"size.customers=0":                  "1Gi 900MiB 1Gi",
+		"size.customers=1000000":            "1780Mi 1564MiB 2Gi",
+		"size.buckets=14000000":             "2Gi 1800MiB 2Gi",
+		"size.memoryMiB=512,size.diskGiB=5": "512Mi 450MiB 5Gi",
+	} {
+		m := decode(t, template(t, "--set", values))
+		disk := m.set.Spec.VolumeClaimTemplates[0].Spec.Resources.Requests.Storage()
+		if got := fmt.Sprint(m.node().Resources.Limits.Memory(), " ", m.setting("GOMEMLIMIT"), " ", disk); got != want {
+			t.Errorf("%s: got %s, want %s", values, got, want)
+		}
+	}
+}
+
+func TestWebhookOpensEgress(t *testing.T) {
+	const port = `{"ports":[{"protocol":"TCP","port":%d}]}`
+	const namespace = `,{"to":[{"namespaceSelector":{"matchLabels":{"kubernetes.io/metadata.name":%q}}}]}`
+	for values, want := range map[string]string{
+		"webhook.url=https://hooks.example.com/a:1":         fmt.Sprintf(port, 443),
+		"webhook.url=http://u:p@192.0.2.1:8000/":            fmt.Sprintf(port, 8000),
+		"webhook.url=http://billing/weir":                   fmt.Sprintf(port+namespace, 80, "shop"),
+		"webhook.url=http://billing.pay.svc.cluster.local/": fmt.Sprintf(port+namespace, 80, "pay"),
+		"webhook.existingSecret=slack":                      fmt.Sprintf(port, 443),
+	} {
+		added := decode(t, template(t, "--set", values)).network.Spec.Egress[3:]
+		if got, _ := json.Marshal(added); string(got) != "["+want+"]" {
+			t.Errorf("%s: got %s, want %s", values, got, want)
+		}
+	}
+}
+
+// Envoy Gateway calls without a token, so the API port must not be open to the whole namespace.
+func TestEnvoyGatewayNarrowsTheAPIPort(t *testing.T) {
+	m := decode(t, template(t, "--set", "envoyGateway.enabled=true,envoyGateway.gateway=public"))
+	var got []string
+	for _, peer := range m.network.Spec.Ingress[0].From {
+		labels := peer.PodSelector.MatchLabels
+		got = append(got, labels["app.kubernetes.io/component"]+labels["gateway.envoyproxy.io/owning-gateway-name"])
+	}
+	if !slices.Equal(got, []string{"test", "public"}) || m.setting("WEIR_FORWARD_AUTH_NO_TOKEN") != "true" {
+		t.Errorf("port 8080 is open to %q, with the settings %v", got, m.node().Env)
+	}
+}
+
+func TestAlertsSelectTheirRelease(t *testing.T) {
+	objects := template(t, "-f", "testdata/gateways.yaml")
+	data, err := objects[slices.IndexFunc(objects, func(o *resource.Resource) bool { return o.GetKind() == "PrometheusRule" })].AsYAML()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var rule struct{ Spec json.RawMessage }
+	if err := yaml.Unmarshal(data, &rule); err != nil {
+		t.Fatal(err)
+	}
+	for _, expr := range regexp.MustCompile(`"expr":"(\\.|[^"])*"`).FindAllString(string(rule.Spec), -1) {
+		metrics := regexp.MustCompile(`\b(weir_\w+|up\b)`).FindAllString(expr, -1)
+		if strings.Count(expr, `{job=\"weir.shop\"`) != len(metrics) {
+			t.Errorf("a metric in %s selects other jobs", expr)
+		}
+	}
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip(err)
+	}
+	check := exec.Command("promtool", "check", "rules", "/dev/stdin")
+	check.Stdin = bytes.NewReader(rule.Spec)
+	if out, err := check.CombinedOutput(); err != nil || bytes.Contains(out, []byte(" 0 rules")) {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

@@ -1,0 +1,41 @@
+{{- $name := include "weir.name" . }}
+{{- $nodes := include "weir.nodes" . -}}
+# API servers and gateways use this service.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{ $nodes }}
+spec:
+  selector: {{ $nodes }}
+  ports:
+    {{- if .Values.envoy.limits }}
+    - {name: grpc, port: 8082, targetPort: grpc} # Istio reads the protocol from the name
+    {{- end }}
+    - {name: {{ include "weir.scheme" . }}, port: 8080, targetPort: http}
+---
+# Billing systems, backups and the status page use this one.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-admin
+  labels: {{ $nodes }}
+spec:
+  selector: {{ $nodes }}
+  ports:
+    - {name: {{ include "weir.scheme" . }}, port: 8081, targetPort: admin}
+---
+# Nodes find each other by this name. They need it before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-nodes
+  labels: {{ $nodes }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{ $nodes }}
+  ports:
+    - {name: gossip, port: 7946, targetPort: gossip}
+    - {name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP}
+    - {name: rpc, port: 7947, targetPort: rpc}
