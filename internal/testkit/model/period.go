@@ -80,7 +80,9 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	if before != nil && before.ends.After(chosen.starts) {
 		chosen.starts = before.ends
 	}
-	for _, p := range c.periods { // a customer who has counted without a name goes on there, so nobody is refilled
+	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
+	byDay := func(p, q *period) int { return cmp.Compare(p.billingDay, q.billingDay) }
+	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
 			chosen = p
 			remembered.billingDay = cmp.Or(remembered.billingDay, p.billingDay)
@@ -184,12 +186,14 @@ func (c *check) remember(r *Request) {
 }
 
 func (c *check) rememberTake(r *Request) {
-	if !c.Report || r.Action != Take {
+	if !c.Report {
 		return
 	}
 	last := &c.period.last
-	last.limit = c.limit
-	if !r.Known {
+	if r.Action == Take || last.limit.units == 0 { // after a ban, a charge knows better
+		last.limit = c.limit
+	}
+	if r.Action == Take && !r.Known {
 		last.claim = claimOf(c.Bucket, r)
 		last.claim.flags = []string{c.bestPlan(last.claim.flags).Flag}
 		last.billingDay = cmp.Or(r.BillingDay, last.billingDay)
