@@ -166,3 +166,14 @@ func TestLineDoesNotLengthenABlock(t *testing.T) {
 		same(t, "wait of a request that cannot line up", s.decide("sms", "acme", "").Results[0].RetryAfter, time.Minute)
 	})
 }
+
+func TestPeriodEndFollowsTheRememberedBillingDayOfAnAccount(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		ann := Subject{Value: "ann"}
+		s.edit("version: 1\nbuckets: {monthly: {limit: 9, period: month, report: true}}")
+		s.ask("monthly", "", `"caller":{"account":"ann"},"billing_day":20`)
+		s.on("01-21")
+		s.set(Override{Subject: ann, Extra: amounts{"monthly": 1}, Until: PeriodEnd()})
+		same(t, "end", s.next().Overrides(ann)[0].Until.UTC().Format(time.DateOnly), "2026-02-20")
+	})
+}

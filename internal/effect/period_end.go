@@ -93,7 +93,10 @@ func (n *Node) EndWithPeriods(ctx context.Context, list []override.Override, ind
 func (e *periodEnds) add(c *counter, end time.Time) {
 	switch {
 	case !c.hasBegun():
-		e.next = end
+		hasOwnDay := c.Name != "" && c.Name.Fields().AskedDay != 0
+		if hasOwnDay || e.next.IsZero() { // an account has a counter for each credential
+			e.next = end
+		}
 		e.unknown = e.unknown || c.unread && c.Bucket.Period.IsMonth()
 	case !slices.ContainsFunc(e.running, end.Equal):
 		e.running = append(e.running, end)
