@@ -38,8 +38,11 @@ func (s *schedule) askList() {
 // races reports whether the answers of a bucket to a list may differ from those to single requests.
 func (s *schedule) races(b model.Bucket, requests []model.Request) bool {
 	givesBack := func(r model.Request) bool { return r.Action == model.Refund || r.Action == model.Reset }
+	bringsNoPlan := func(r model.Request) bool { return r.Action == model.Charge || r.Known }
 	switch {
 	case b.Kind == model.Hold:
+		return true
+	case b.Report && slices.ContainsFunc(requests, bringsNoPlan): // it records the plan from before the list
 		return true
 	case b.Kind == model.Period && b.Shadow && b.BlockFor != nil: // what a block would refuse counts after the list
 		return true

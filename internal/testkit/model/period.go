@@ -69,9 +69,6 @@ func (c *count) keptAt(at, now time.Time) *period {
 func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period {
 	var remembered lastTake
 	before := c.namedBefore(at, b)
-	if searches := before == nil || !b.Report; searches && c.wasCutShort(at, b) {
-		c.unsure = true
-	}
 	if before != nil && b.Report {
 		remembered = before.last
 	}
@@ -80,7 +77,13 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	if before != nil && before.ends.After(chosen.starts) {
 		chosen.starts = before.ends
 	}
+	if before != nil && b.Report { // weir knows the customer
+		chosen.last = remembered
+		return chosen
+	}
+
 	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
+	c.unsure = c.unsure || c.wasCutShort(at, b)
 	byDay := func(p, q *period) int { return cmp.Compare(p.billingDay, q.billingDay) }
 	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
