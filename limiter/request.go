@@ -52,7 +52,10 @@ func (b *Batch) Reset() { b.items = b.items[:0] }
 
 // Add adds a request. The item is valid until the next call.
 func (b *Batch) Add(request *policy.Request) *Item {
-	b.items = slices.Grow(b.items, 1)[:len(b.items)+1] // an earlier item keeps its memory
+	if len(b.items) == cap(b.items) {
+		b.items = slices.Grow(b.items, max(len(b.items), 1)) // items are large, so copy them seldom
+	}
+	b.items = b.items[:len(b.items)+1] // an earlier item keeps its memory
 	item := &b.items[len(b.items)-1]
 	item.plan.Reset()
 	item.Decision.reset()

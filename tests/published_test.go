@@ -152,7 +152,7 @@ func TestLimitsOfDockerHub(t *testing.T) {
 	p.expect(3, "HEAD"+manifest, anonymous, "3 allowed; 200 ratelimit-limit=10;w=3600 ratelimit-remaining=10;w=3600")
 	p.expect(10, "GET"+manifest, anonymous, "10 allowed; 200 "+spent)
 	p.expect(1, "GET"+manifest, `"caller":{"ip":"2001:db8::2"}`,
-		"0 allowed; 429 Content-Type=text/plain; charset=utf-8 Retry-After=3780 "+spent+` "You have reached your pull rate limit."`)
+		"0 allowed; 429 Content-Type=text/plain; charset=utf-8 Retry-After=3600 "+spent+` "You have reached your pull rate limit."`)
 	p.expect(1, "HEAD"+manifest, anonymous, "1 allowed; 200 "+spent)
 	p.expect(1, "GET"+manifest, onPlan("ann", "FREE"), "1 allowed; 200 ratelimit-limit=100;w=3600 ratelimit-remaining=99;w=3600")
 
