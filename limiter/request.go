@@ -2,7 +2,6 @@ package limiter
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"weir/internal/fair"
@@ -53,7 +52,7 @@ func (b *Batch) Reset() { b.items = b.items[:0] }
 // Add adds a request. The item is valid until the next call.
 func (b *Batch) Add(request *policy.Request) *Item {
 	if len(b.items) == cap(b.items) {
-		b.items = slices.Grow(b.items, max(len(b.items), 1)) // items are large, so copy them seldom
+		b.items = append(make([]Item, 0, max(2*len(b.items), 1)), b.items...) // items are large, so copy them seldom
 	}
 	b.items = b.items[:len(b.items)+1] // an earlier item keeps its memory
 	item := &b.items[len(b.items)-1]
