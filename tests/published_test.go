@@ -75,7 +75,7 @@ func TestLimitsOfHubSpot(t *testing.T) {
 	const daily, interval = "X-HubSpot-RateLimit-Daily-Remaining=", "X-HubSpot-RateLimit-Interval-Milliseconds=10000 X-HubSpot-RateLimit-Max="
 	ann := onPlan("ann", "FREE")
 	p.expect(100, "GET /crm/deals", ann, "100 allowed; 200 "+daily+"249900 "+interval+"100")
-	p.expect(6, "POST /crm/deals/search", ann, "5 allowed; 429 Retry-After=2 "+daily+`249895 {"errorType":"RATE_LIMIT","policyName":"SECONDLY"}`)
+	p.expect(6, "POST /crm/deals/search", ann, "5 allowed; 429 Retry-After=1 "+daily+`249895 {"errorType":"RATE_LIMIT","policyName":"SECONDLY"}`)
 	p.Clock.Advance(9900 * time.Millisecond)
 	p.expect(1, "PATCH /crm/deals/7", ann, "0 allowed; 429 Retry-After=1 "+daily+"249895 "+interval+`100 {"errorType":"RATE_LIMIT","policyName":"TEN_SECONDLY_ROLLING"}`)
 	p.expect(1, "GET /crm/deals", onPlan("bob", "OAUTH"), "1 allowed; 200 "+interval+"100")
@@ -100,7 +100,7 @@ func TestLimitsOfSalesforce(t *testing.T) {
 	p.override(`{"account":"trial","limits":{"batches":2}}`) // 15,000 would take long
 	p.expect(1, "POST /async/job/1/batch", onPlan("trial", ""), "1 allowed; 200 Sforce-Limit-Info=api-usage=1/100000")
 	p.expect(2, "PUT /data/jobs/ingest/2/batches", onPlan("trial", ""),
-		`1 allowed; 403 Retry-After=87840 Sforce-Limit-Info=api-usage=2/100000 [{"errorCode":"REQUEST_LIMIT_EXCEEDED"}]`)
+		`1 allowed; 403 Retry-After=86400 Sforce-Limit-Info=api-usage=2/100000 [{"errorCode":"REQUEST_LIMIT_EXCEEDED"}]`)
 }
 
 func TestLimitsOfTwilio(t *testing.T) {
@@ -109,7 +109,7 @@ func TestLimitsOfTwilio(t *testing.T) {
 	p.expect(3, "POST /Senders/1/Messages", ann+`,"can_wait":true,"cost":10`, "3 allowed; 200 delay=20")
 	p.expect(1, "POST /Senders/2/Messages", ann+`,"can_wait":true`, "1 allowed; 200")
 	p.override(`{"account":"bob","limits":{"messages":2}}`) // 2,000 would take long
-	p.expect(3, "POST /Messages", onPlan("bob", ""), `2 allowed; 429 Retry-After=2 {"code":63017}`)
+	p.expect(3, "POST /Messages", onPlan("bob", ""), `2 allowed; 429 Retry-After=1 {"code":63017}`)
 	p.expect(101, "GET /Calls", ann, `100 allowed; 429 Retry-After=1 {"code":20429}`)
 	p.expect(6, "POST /Verifications/555", ann, `5 allowed; 429 Retry-After=600 {"code":60203}`)
 	p.expect(1, "POST /Verifications/555", ann+`,"action":"reset"`, "1 allowed; 200") // a code was checked
