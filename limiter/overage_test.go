@@ -89,7 +89,7 @@ func TestUnlimitedPlanIsCountedButNeverRefused(t *testing.T) {
 			text, _ := json.Marshal(u)
 			return string(text)
 		}
-		const want = `{"bucket":"monthly","key":{"org":"acme"},"used":40,"limit":50000000000,"starts":"2026-01-01T00:00:00Z","ends":"2026-02-01T00:00:00Z","unlimited":true}`
+		const want = `{"bucket":"monthly","key":{"org":"acme"},"used":40,"limit":50000000000,"starts":"2026-01-01T00:00:00Z","ends":"2026-02-01T00:00:00Z","unlimited":true,"plan":"ENT"}`
 		same(t, "usage", row(ofMonthly), want)
 
 		s.decide("monthly", "acme", `"action":"refund","cost":5,`+unlimited)
