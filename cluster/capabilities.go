@@ -104,9 +104,10 @@ func (g *gate) Sidelined(member string) *features.Feature {
 
 // admits reports whether all members that may get partitions can decide the checks, and notes what the checks use.
 func (g *gate) admits(checks []leaky.Check) bool {
+	usual := g.InUse() & features.Periods // needs neither a look at the members, nor a note
 	for i := range checks {
 		needed := needs.Check(&checks[i])
-		if needed == 0 {
+		if needed&^usual == 0 {
 			continue
 		}
 		if member, _ := g.Lacking(needed); member != "" {

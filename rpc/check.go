@@ -46,11 +46,8 @@ func (e *encoder) form(c *leaky.Check, kind *kinds.Traits) int {
 	return shortCheck
 }
 
-func (e *encoder) check(c *leaky.Check) {
-	if c.Block == nil {
-		e.bucket(c)
-		return
-	}
+// blocking writes a check that has a block.
+func (e *encoder) blocking(c *leaky.Check) {
 	e.array(blockingCheck)
 	e.bucket(c)
 	e.uint(c.Block.Fingerprint)

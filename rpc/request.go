@@ -121,7 +121,11 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 	for _, group := range req.Groups {
 		e.array(len(group))
 		for i := range group {
-			e.check(&group[i])
+			if c := &group[i]; c.Block == nil {
+				e.bucket(c)
+			} else {
+				e.blocking(c)
+			}
 		}
 	}
 	e.end()

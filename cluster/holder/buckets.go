@@ -37,7 +37,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 		}
 		changed = true
 		p.changing.Lock()
-		p.change(fingerprint, units, p.mustSave(action, check, fingerprint, at))
+		p.change(fingerprint, units, p.logged && p.mustSave(action, check, fingerprint, at))
 		p.changing.Unlock()
 	})
 	if changed && begins(check, res) {
@@ -46,7 +46,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}
-	if waitsForAnEnd(check, res) {
+	if !res.Allowed && waitsForAnEnd(check, res) {
 		res = p.fromNow(res, at)
 	}
 	if full(check, res) && !check.Queues() {
@@ -63,7 +63,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	changed := false
 	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
 		changed = true
-		p.change(fingerprint, 0, p.mustSave(action, check, fingerprint, at))
+		p.change(fingerprint, 0, p.logged && p.mustSave(action, check, fingerprint, at))
 	})
 	if changed && needs.Partition(check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
@@ -79,7 +79,7 @@ func begins(check *leaky.Check, res leaky.Result) bool {
 // waitsForAnEnd reports whether a refusal lasts until an instant that the words have. The wait of a bucket of one word is
 // bounded by its rule, and that of a ban or of slots is a convention.
 func waitsForAnEnd(check *leaky.Check, res leaky.Result) bool {
-	if res.Allowed || res.RetryAfter == 0 || check.Rule.Bans() {
+	if res.RetryAfter == 0 || check.Rule.Bans() {
 		return false
 	}
 	return needs.Partition(check) && !kinds.Of(check.Rule.Kind()).Tickets

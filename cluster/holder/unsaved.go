@@ -34,7 +34,7 @@ func lasts(w leaky.Word, at int64) bool { return tally.Is(w) || int64(w)-at >= i
 // mustSave reports whether an action that has changed a word of the check's bucket must mark it for the disk.
 func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
 	switch kind := kinds.Of(check.Rule.Kind()); {
-	case check.Block.Has(fingerprint):
+	case check.Block != nil && check.Block.Has(fingerprint):
 		return true
 	case kind.Tickets: // even a release raises the words of a seat
 		return check.Rule.Window() >= history.Lasting

@@ -42,9 +42,9 @@ func (b *Block) End() uint64 { return tally.Derive(b.Fingerprint, endWord) }
 // Repeats returns the fingerprint of the word that counts the blocks.
 func (b *Block) Repeats() uint64 { return tally.Derive(b.Fingerprint, repeatsWord) }
 
-// Has reports whether a word belongs to the block, which may be nil.
+// Has reports whether a word belongs to the block.
 func (b *Block) Has(fingerprint uint64) bool {
-	return b != nil && (fingerprint == b.End() || fingerprint == b.Repeats())
+	return fingerprint == b.End() || fingerprint == b.Repeats()
 }
 
 // Longest returns the longest duration, after which repeats are forgotten.
