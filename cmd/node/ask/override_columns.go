@@ -10,10 +10,21 @@ import (
 
 // columnNames says how to read the header of a file that another program has exported.
 type columnNames struct {
-	Column             []string `help:"Read a column of the file as one of weir's, as in 'Customer ID=params.org'. Repeatable." placeholder:"NAME=COLUMN" sep:"none" env:"-"`
-	IgnoreColumn       []string `help:"Skip this column of the file. Repeatable." placeholder:"NAME" sep:"none" env:"-"`
+	Column             repeated `help:"Read a column of the file as one of weir's, as in 'Customer ID=params.org'. Repeatable." placeholder:"NAME=COLUMN" env:"-"`
+	IgnoreColumn       repeated `help:"Skip this column of the file. Repeatable." placeholder:"NAME" env:"-"`
 	IgnoreOtherColumns bool     `help:"Skip every column that --column does not name." env:"-"`
 }
+
+// repeated has the values of a flag, each after a NUL. Unlike a slice, it leaves the command comparable.
+type repeated struct{ text string }
+
+// UnmarshalText adds a value.
+func (r *repeated) UnmarshalText(value []byte) error {
+	r.text += "\x00" + string(value)
+	return nil
+}
+
+func (r repeated) values() []string { return strings.Split(r.text, "\x00")[1:] }
 
 // ignored is the column of cells that an import skips.
 var ignored column
@@ -31,7 +42,7 @@ func cutColumn(flag string) (name string, c column, ok bool) {
 const columnHint = "account, params.NAME, name, flags, limits.BUCKET, extra.BUCKET, billing_day, zone, until, for or reason"
 
 func (n *columnNames) check() error {
-	for _, flag := range n.Column {
+	for _, flag := range n.Column.values() {
 		if _, _, ok := cutColumn(flag); !ok {
 			return fmt.Errorf("--column %.80q: write the name in the file, =, and one of %s", flag, columnHint)
 		}
@@ -41,12 +52,12 @@ func (n *columnNames) check() error {
 
 // columnOf returns the column that a name of the header stands for, and whether it knows the name.
 func (n *columnNames) columnOf(name string) (column, bool) {
-	for _, flag := range n.Column {
+	for _, flag := range n.Column.values() {
 		if given, c, _ := cutColumn(flag); strings.EqualFold(given, name) {
 			return c, true
 		}
 	}
-	if name == "" || n.IgnoreOtherColumns || hasName(n.IgnoreColumn, name) {
+	if name == "" || n.IgnoreOtherColumns || hasName(n.IgnoreColumn.values(), name) {
 		return ignored, true
 	}
 	return parseColumn(name)
@@ -72,7 +83,7 @@ func (n *columnNames) isHeader(names []string) bool {
 
 // columnsOf returns the column of each name in a header. A flag that names none is an error, or its cells would go unread.
 func (n *columnNames) columnsOf(header []string) (columns []column, _ error) {
-	for _, flag := range n.Column {
+	for _, flag := range n.Column.values() {
 		if name, _, _ := cutColumn(flag); !hasName(header, name) {
 			return nil, fmt.Errorf("--column names %.64q, but the header has no such column", name)
 		}
