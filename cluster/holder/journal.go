@@ -76,6 +76,13 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 
 // noteLostReset notes a reset of a bucket whose units may be lost, unless its window is short.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
+	if b := check.Block; b != nil { // it may be long whatever the window is
+		ended := p.history.ResetLost(b.End(), false)
+		forgotten := p.history.ResetLost(b.Repeats(), false)
+		if ended || forgotten {
+			p.shareJournal()
+		}
+	}
 	window := check.Rule.Window()
 	if window < time.Hour || at-p.history.Loss.At >= int64(window) {
 		return

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/kinds"
+	"weir/internal/penalty"
 	"weir/leaky"
 )
 
@@ -18,10 +19,13 @@ var ledgers = flag.Int("ledgers", 25, "random schedules to compare with a ledger
 
 // Each partition has quotas of every kind that counts, which are used all the time. They begin nearly empty, so a
 // refund often finds fewer units than were reserved. It also has buckets of every kind that are filled at the
-// start, and then reset or refunded once. Those that count get further takes before and after.
+// start, and then reset or refunded once. Those that count get further takes before and after. The last ones are blocked at the
+// start, and half of those are reset.
 const (
 	quotas       = 24
 	correcteds   = 24
+	blockeds     = 6
+	allBuckets   = quotas + correcteds + blockeds
 	openingUnits = 10  // units of each quota at the start
 	filled       = 100 // units of the other buckets
 )
@@ -86,7 +90,14 @@ func kindOf(k key) leaky.Kind {
 	return countingKinds[int(k.fingerprint)%len(countingKinds)]
 }
 
+func isBlocked(k key) bool { return k.fingerprint > quotas+correcteds }
+
 func (l *ledger) check(k key, cost int64) *leaky.Check {
+	if isBlocked(k) {
+		rule, _ := leaky.NewRule([]leaky.Kind{leaky.Bucket, leaky.Fixed, leaky.Rolling}[k.fingerprint%3], 1, time.Second)
+		block := &penalty.Block{Fingerprint: k.fingerprint + 1000, For: []time.Duration{window, window}}
+		return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost, Block: block}
+	}
 	kind, limit := kindOf(k), int64(filled)
 	if kinds.Of(kind).Counts {
 		limit = leaky.MaxPeriodLimit
@@ -98,10 +109,17 @@ func (l *ledger) check(k key, cost int64) *leaky.Check {
 	return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost}
 }
 
-// used returns the units of a bucket at a node.
+// used returns the units of a bucket at a node. A block counts as a filled bucket.
 func (l *ledger) used(p *Partition, k key) int64 {
 	c := l.check(k, 0)
-	return c.Rule.Used(p.Apply(leaky.Peek, c, l.w.now))
+	res := p.Apply(leaky.Peek, c, l.w.now)
+	switch {
+	case !isBlocked(k):
+		return c.Rule.Used(res)
+	case res.Allowed:
+		return 0
+	}
+	return filled
 }
 
 // decide applies a call at the holder.
@@ -117,7 +135,7 @@ func (l *ledger) decide(v *visit) {
 		return n != v.n && n.up && n.parts[op.key.partition].role == roleHolder
 	})
 	v.p.Apply(op.action, c, at)
-	drains := !kinds.Of(c.Rule.Kind()).Counts
+	drains := !kinds.Of(c.Rule.Kind()).Counts || isBlocked(op.key)
 	switch op.action {
 	case leaky.Take:
 		e.units = op.cost
@@ -166,12 +184,16 @@ func (l *ledger) call(op operation) {
 func (l *ledger) fill() {
 	for _, n := range l.w.nodes {
 		for _, p := range n.parts {
-			for fingerprint := uint64(1); fingerprint <= quotas+correcteds && p.Decides(l.w.now); fingerprint++ {
+			for fingerprint := uint64(1); fingerprint <= allBuckets && p.Decides(l.w.now); fingerprint++ {
 				k, units := key{p.id, fingerprint}, int64(openingUnits)
 				if fingerprint > quotas {
 					units = filled
 				}
-				p.Apply(leaky.Take, l.check(k, units), l.w.now)
+				action := leaky.Take
+				if isBlocked(k) {
+					action = leaky.Charge
+				}
+				p.Apply(action, l.check(k, units), l.w.now)
 				l.entries = append(l.entries, entry{key: k, units: units})
 			}
 		}
@@ -203,6 +225,9 @@ func (l *ledger) clients(span int64) {
 			for n := 0; n < 3 && kinds.Of(kindOf(op.key)).Counts; n++ {
 				w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Take, key: op.key, cost: 1 << n}) })
 			}
+		}
+		for i := range uint64(blockeds / 2) {
+			w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Reset, key: key{p, allBuckets - i}, cost: filled}) })
 		}
 	}
 }
@@ -330,7 +355,7 @@ func (l *ledger) compare() (exact, all int) {
 			if p.history.Lost() {
 				l.w.fault("%s reports that partition %d lacks counts", n.id.Name, p.id)
 			}
-			for fingerprint := uint64(1); fingerprint <= quotas+correcteds; fingerprint++ {
+			for fingerprint := uint64(1); fingerprint <= allBuckets; fingerprint++ {
 				k := key{p.id, fingerprint}
 				if used := l.used(p, k); used < least[k] || used > most[k] {
 					l.w.fault("%s has %d units of %s %d in partition %d; the ledger has %d to %d",
