@@ -2,6 +2,7 @@ package records
 
 import (
 	"cmp"
+	"slices"
 	"unsafe"
 
 	"github.com/dchest/siphash"
@@ -86,7 +87,7 @@ func (s *Set) replace(p place, e Entry) {
 	}
 	switch {
 	case p.entry == "":
-		l.slots = append(l.slots, added)
+		l.slots = append(withRoom(l.slots), added)
 	case e != "":
 		old, l.slots[p.at] = l.slots[p.at], added
 	case len(l.slots) == 1:
@@ -106,4 +107,12 @@ func (s *Set) replace(p place, e Entry) {
 	size := &s.sizes[cmp.Or(e, old.entry).table()]
 	size.add(old.entry.size(s.swept), -1)
 	size.add(e.size(s.swept), 1)
+}
+
+// withRoom returns the slots with room for one more. They grow by an eighth, where append would double them.
+func withRoom(slots []slot) []slot {
+	if len(slots) < cap(slots) {
+		return slots
+	}
+	return append(slices.Grow([]slot(nil), len(slots)+len(slots)/8+4), slots...)
 }
