@@ -180,6 +180,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot save its overrides and names, or found their file damaged"
           description: "They are on one disk fewer. weir status names the file, the error and the remedy."
+      - alert: WeirIsNearABound
+        expr: weir_fault{kind="near_bound"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used nine tenths of its capacity for overrides, names, history or blocks"
+          description: "At the bound, new ones are refused, or missing from lists. More nodes do not raise it. weir status names the bound and the remedy, and weir_bound_used_ratio shows how fast it fills."
       - alert: WeirOverridesAreInMemoryOnly
         expr: weir_fault{kind="in_memory"} == 1
         labels: {severity: warning}

@@ -46,6 +46,13 @@ func TestMetricsAtTheStart(t *testing.T) {
 weir_anonymous_counters_held 0
 weir_blocked_total 0
 weir_blocks 0
+weir_bound_used_ratio{bound="blocks"} 0
+weir_bound_used_ratio{bound="customers"} 0
+weir_bound_used_ratio{bound="history_bytes"} 0
+weir_bound_used_ratio{bound="name_bytes"} 0
+weir_bound_used_ratio{bound="names"} 0
+weir_bound_used_ratio{bound="override_bytes"} 0
+weir_bound_used_ratio{bound="overrides"} 0
 weir_bucket_capacity 0
 weir_buckets_held 0
 weir_cached_refusals_total 0
@@ -97,6 +104,7 @@ weir_fault{kind="full"} 0
 weir_fault{kind="in_memory"} 0
 weir_fault{kind="inert"} 0
 weir_fault{kind="lost"} 0
+weir_fault{kind="near_bound"} 0
 weir_fault{kind="policy"} 0
 weir_fault{kind="records"} 0
 weir_fault{kind="snapshot"} 0

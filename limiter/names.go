@@ -49,13 +49,3 @@ func (l *Limiter) recordName(item *Item, s *policy.PeriodStep) {
 		l.cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
 	}
 }
-
-// NamesAreFull reports whether new customers get no names, see [MaxNames]. A node with a lower capacity for buckets
-// keeps fewer.
-func (l *Limiter) NamesAreFull() bool {
-	most := int64(MaxNames)
-	if capacity := l.cluster.Room().Capacity(); capacity > 0 {
-		most = min(most, capacity)
-	}
-	return int64(l.names.Len()) >= most
-}

@@ -31,7 +31,7 @@ type Subject = override.Subject
 // BlockName is the name of the override that blocks a param's value. No other override has it.
 const BlockName = "block"
 
-// ErrTooManyOverrides means that the cluster has no capacity for further overrides.
+// ErrTooManyOverrides means that the cluster has no capacity for further overrides. Blocks still fit.
 var ErrTooManyOverrides = fmt.Errorf("a cluster holds at most %d overrides, or %d MiB of them; remove some first", records.MaxRecords, records.MaxBytes>>20)
 
 // OverrideError says which override of a list is invalid.
@@ -173,7 +173,7 @@ func (l *Limiter) prepareOverrides(by string, list []Override) (batch []records.
 		if isFurther {
 			state.count++
 		}
-		r := records.Record{Table: records.Overrides}
+		r := records.Record{Table: records.Overrides, Urgent: o.Blocked}
 		if r.Key, r.Value = o.Encode(); !o.Until.IsZero() {
 			r.Expires = o.Until.Add(time.Microsecond - 1).Truncate(time.Microsecond)
 		}

@@ -47,6 +47,7 @@ func (n *Node) check(ctx context.Context) {
 	n.checkLoss()
 	n.checkFull()
 	n.checkRecords()
+	n.checkBounds()
 	n.checkOverrides()
 	n.checkWebhook()
 	n.checkClock(ctx)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/faults"
+	"weir/internal/bounds"
 	"weir/internal/recordfile"
 	"weir/internal/records"
 )
@@ -55,6 +56,9 @@ func (n *Node) checkRecords() {
 		n.setVaryingFault(faults.Records, joinFaults(n.describeRecordsFile(), n.describeDamagedCopy()))
 	}
 }
+
+// checkBounds reports a fault while overrides, names, history or blocks are near a bound.
+func (n *Node) checkBounds() { n.setVaryingFault(faults.NearBound, bounds.Fault(n.limiter.Bounds())) }
 
 // describeRecordsFile returns why the file is not saved, or "".
 func (n *Node) describeRecordsFile() string {

@@ -15,7 +15,7 @@ import (
 // severity ranks kinds of faults: those that change decisions now above those that may later.
 func severity(kind faults.Kind) int {
 	return slices.Index([]faults.Kind{
-		faults.Certificate, faults.Credentials, faults.Policy, faults.Snapshot, faults.InMemory, faults.Records, faults.Clock,
+		faults.Certificate, faults.Credentials, faults.Policy, faults.Snapshot, faults.InMemory, faults.Records, faults.NearBound, faults.Clock,
 		faults.Absent, faults.Inert, faults.OtherPolicy, faults.Slow, faults.Full, faults.OtherSecret, faults.Alone, faults.Failed, faults.Lost,
 	}, kind)
 }

@@ -13,6 +13,10 @@ func (c collector) collectRecords(m metrics) {
 		count(float64(size.Records), table.String())
 		bytes(float64(size.Bytes), table.String())
 	}
+	used := m.gauge("weir_bound_used_ratio", "Share that is in use of each bound on overrides, names, history and blocks.", "bound")
+	for _, u := range c.Limiter.Bounds() {
+		used(u.Ratio(), u.Label)
+	}
 	stats := c.Cluster.RecordStats()
 	writes := m.counter("weir_record_writes_total", "Writes of overrides and of the history through this node, by where they were stored when it answered.", "storage")
 	writes(float64(stats.Durable.Load()), string(cluster.Durable))

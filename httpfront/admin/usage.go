@@ -170,7 +170,7 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}
 	if len(q.Subjects) == 0 && a.Limiter.NamesAreFull() {
-		list.incomplete = append(list.incomplete, "weir keeps no further names, so new customers without an override are missing; see weir purge")
+		list.incomplete = append(list.incomplete, namesAreFull)
 	}
 	return list, nil
 }

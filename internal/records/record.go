@@ -79,6 +79,7 @@ var (
 type Record struct {
 	Table   Table
 	Removed bool // in a write: remove the key. For a watcher: the key was removed, or has expired
+	Urgent  bool // in a write: a batch of such records may take the table to twice its bounds
 	Key     string
 	Value   string     // any bytes
 	Expires time.Time  // on the wall clock, in whole microseconds; zero means never

@@ -66,8 +66,8 @@ func (s *Set) check(batch []Record) error {
 		most[batch[i].Table].add(batch[i].size(s.swept), 1)
 	}
 	for t := range Table(tables) {
-		if s.fits(t, most[t]) != nil {
-			if err := s.fits(t, s.growth(t, batch)); err != nil {
+		if s.fits(t, most[t], s.Bound(t)) != nil {
+			if err := s.fits(t, s.growth(t, batch), s.boundFor(t, batch)); err != nil {
 				return err
 			}
 		}
@@ -100,14 +100,14 @@ func (s *Set) growth(t Table, batch []Record) (growth Size) {
 }
 
 // fits returns an error if the table may not grow by that much. It may always shrink.
-func (s *Set) fits(t Table, growth Size) error {
+func (s *Set) fits(t Table, growth, bound Size) error {
 	after := s.sizes[t]
 	after.add(growth, 1)
 	switch {
-	case growth.Records > 0 && after.Records > s.bound.Records*t.periods():
-		return fmt.Errorf("%w: there would be %d %s, and at most %d fit", ErrFull, after.Records, t, s.bound.Records*t.periods())
-	case growth.Bytes > 0 && after.Bytes > s.bound.Bytes:
-		return fmt.Errorf("%w: the %s would take %d bytes, and at most %d fit", ErrFull, t, after.Bytes, s.bound.Bytes)
+	case growth.Records > 0 && after.Records > bound.Records:
+		return fmt.Errorf("%w: there would be %d %s, and at most %d fit", ErrFull, after.Records, t, bound.Records)
+	case growth.Bytes > 0 && after.Bytes > bound.Bytes:
+		return fmt.Errorf("%w: the %s would take %d bytes, and at most %d fit", ErrFull, t, after.Bytes, bound.Bytes)
 	}
 	return nil
 }

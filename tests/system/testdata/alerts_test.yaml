@@ -166,6 +166,7 @@ tests:
       - {series: 'weir_fault{job="weir", instance="a", kind="records"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="in_memory"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="inert"}', values: "0x7 1x8 0x4"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="near_bound"}', values: "0x7 1x8 0x4"}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m45s, exp_samples: []}
       - expr: *firing
@@ -183,6 +184,7 @@ tests:
           - {labels: '{alertname="WeirRecordsAreNotSaved", instance="a"}', value: 1}
           - {labels: '{alertname="WeirOverridesAreInMemoryOnly", instance="a"}', value: 1}
           - {labels: '{alertname="WeirOverridesAreInert", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirIsNearABound", instance="a"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: *faults}
       - {expr: *firing, eval_time: 4m15s, exp_samples: []}
 
