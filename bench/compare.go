@@ -68,6 +68,7 @@ func parts() []part {
 		{"javascript", (*comparison).inJavaScript},
 		{"python", (*comparison).inPython},
 		{"hops", (*comparison).hops},
+		{"delay", (*comparison).delay},
 		{"chat", (*comparison).chat},
 		{"baseline", (*comparison).againstBaseline},
 		{"kinds", (*comparison).kinds},

@@ -20,7 +20,7 @@ var (
 
 // readmeTargets are the targets of the README's request, for weir ÷ Redis.
 var readmeTargets = map[*measure]float64{
-	returningLatency: 1.3, newLatency: 1.5, serversCPU: 1.7, throughput64: 1.5, throughput512: 2,
+	returningLatency: 1.3, newLatency: 1.5, serversCPU: 1.7, throughput64: 1.5, throughput512: 2, newOrgs: 1,
 }
 
 // usualSteps are those of every comparison with Redis.
@@ -56,19 +56,24 @@ func (c *comparison) hops() error {
 	if err := c.againstRedis(p, 1, readmePolicy, usualSteps...); err != nil {
 		return err
 	}
-	text, err := os.ReadFile(readmePolicy)
-	if err != nil {
-		return err
-	}
-	if text, err = withUsersByOrg(text); err != nil {
-		return err
-	}
-	policy, err := c.writePolicy(text)
+	policy, err := c.policyWithUsersByOrg()
 	if err != nil {
 		return err
 	}
 	p.name = "three nodes, users keyed by organisation"
 	return c.againstRedis(p, 3, policy, usualSteps...)
+}
+
+// policyWithUsersByOrg writes the result of [withUsersByOrg] to a file, and returns its name.
+func (c *comparison) policyWithUsersByOrg() (string, error) {
+	text, err := os.ReadFile(readmePolicy)
+	if err != nil {
+		return "", err
+	}
+	if text, err = withUsersByOrg(text); err != nil {
+		return "", err
+	}
+	return c.writePolicy(text)
 }
 
 // withUsersByOrg returns the README's policy with the bucket user in the partition of the organisation.

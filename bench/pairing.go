@@ -27,6 +27,7 @@ type measure struct {
 
 var (
 	returningLatency = &measure{"900 decisions/s, returning callers: p50 (µs)", p50, true}
+	returningTail    = &measure{"900 decisions/s, returning callers: p99 (µs)", p99, true}
 	newLatency       = &measure{"900 decisions/s, new callers: p50 (µs)", p50, true}
 	serversCPU       = &measure{"900 decisions/s, returning callers: servers' CPU µs per decision", cpu, true}
 	throughput64     = &measure{"64 concurrent: decisions/s", decisions, false}
@@ -196,7 +197,7 @@ func (p *pairing) returningCallers() error {
 	if err != nil {
 		return err
 	}
-	return p.measure(run, returningLatency, serversCPU)
+	return p.measure(run, returningLatency, returningTail, serversCPU)
 }
 
 // newCallers measures ordinary load in which each request has a new account of a known organisation.

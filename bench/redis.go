@@ -51,7 +51,10 @@ func (c *comparison) addRedis(t *target, args ...string) (string, error) {
 		return "", err
 	}
 	t.processes = append(t.processes, server)
-	return at[0].HTTP, server.AwaitReady(patience)
+	if err := server.AwaitReady(patience); err != nil {
+		return "", err
+	}
+	return c.reach(at[0].HTTP)
 }
 
 // awaitReplica waits until a replica has acknowledged a write.

@@ -9,10 +9,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
 	"weir/bench/process"
+	"weir/bench/relay"
 )
 
 // patience is how long a target may take to become ready.
@@ -63,7 +65,11 @@ func (t *target) stop() {
 }
 
 // programs are the paths of the programs to measure.
-type programs struct{ weir, redis, table, self, baseline string }
+type programs struct {
+	weir, redis, table, self, baseline string
+
+	network *relay.Network // between their hosts; nil for plain loopback
+}
 
 // nodeName stands for the name of each node in the arguments of startWeir.
 const nodeName = "{node}"
@@ -80,13 +86,17 @@ func (p programs) startWeir(ctx context.Context, nodes int, policy string, args 
 	}
 	t.addresses = at
 	t.counted = func(ctx context.Context) (int64, error) { return sumUsage(ctx, at[0].Admin) }
-	var seeds []string
-	for _, a := range at {
-		seeds = append(seeds, a.Gossip)
+	var seeds, placing []string
+	t.hosts = make([]string, nodes)
+	for i := range at {
+		if t.hosts[i], placing, err = p.place(&at[i]); err != nil {
+			return nil, err
+		}
+		seeds = append(seeds, at[i].Gossip)
 	}
 	for i, a := range at {
 		name, own := fmt.Sprintf("node%d", i+1), []string{"--policy", policy, "--join", strings.Join(seeds, ",")}
-		for _, arg := range args {
+		for _, arg := range slices.Concat(placing, args) {
 			own = append(own, strings.ReplaceAll(arg, nodeName, name))
 		}
 		node, err := process.StartNode(p.weir, name, a, own...)
@@ -95,7 +105,6 @@ func (p programs) startWeir(ctx context.Context, nodes int, policy string, args 
 			return nil, err
 		}
 		t.processes = append(t.processes, node)
-		t.hosts = append(t.hosts, a.HTTP)
 	}
 	for i, node := range t.processes {
 		err := node.AwaitReady(patience)
@@ -116,7 +125,7 @@ func (c *comparison) startWithDisks(build string, nodes int, policy string, args
 	if err != nil {
 		return nil, err
 	}
-	return programs{weir: build}.startWeir(c.ctx, nodes, policy, append(args, "--snapshot", filepath.Join(directory, nodeName))...)
+	return programs{weir: build, network: c.network}.startWeir(c.ctx, nodes, policy, append(args, "--snapshot", filepath.Join(directory, nodeName))...)
 }
 
 // awaitSettled waits until a node sees all members, and no partition moves.

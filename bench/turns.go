@@ -79,3 +79,4 @@ func calls(r *load.Result) float64     { return r.CallsPerSecond }
 func decisions(r *load.Result) float64 { return r.DecisionsPerSecond }
 func cpu(r *load.Result) float64       { return r.ServerCPU }
 func p50(r *load.Result) float64       { return r.Latency.P50 }
+func p99(r *load.Result) float64       { return r.Latency.P99 }

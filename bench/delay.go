@@ -1,0 +1,85 @@
+package main
+
+import (
+	"net"
+	"time"
+
+	"weir/bench/process"
+	"weir/bench/relay"
+)
+
+// roundTrip is that between any two hosts of the part delay.
+const roundTrip = 5 * time.Millisecond
+
+// farHost is where relays listen, at the ports of their servers. Nodes advertise it, so they reach each other through them.
+const farHost = "127.0.0.2"
+
+var (
+	farMedian = &measure{"returning callers: p50 (µs)", p50, true}
+	farTail   = &measure{"returning callers: p99 (µs)", p99, true}
+	farNew    = &measure{"new callers: p99 (µs)", p99, true}
+)
+
+// delay measures the README's request on a slow network, in two partitions and in one.
+func (c *comparison) delay() error {
+	onePartition, err := c.policyWithUsersByOrg()
+	if err != nil {
+		return err
+	}
+	c.network = relay.New(roundTrip)
+	defer func() {
+		c.network.Close()
+		c.network = nil
+	}()
+	compare := func(name, policy string, tail float64) error {
+		p := pairing{name: name, language: golang, workload: readmeRequest, targets: map[*measure]float64{farTail: tail, farNew: tail}}
+		return c.againstRedis(p, 3, policy, (*pairing).farAway)
+	}
+	if err := compare("README's request", readmePolicy, 2.2); err != nil {
+		return err
+	}
+	return compare("users keyed by organisation", onePartition, 1.2)
+}
+
+// farAway measures ordinary load from known accounts, and from new ones. Its warm-up has several callers,
+// because a single one would take a minute.
+func (p *pairing) farAway() error {
+	run := p.population(ordinaryAccounts, ordinaryCallers)
+	run.Requests = run.Accounts
+	if err := p.once("warm-up", p.workload.route, run); err != nil {
+		return err
+	}
+	run.Requests, run.AtOnce, run.Pause = 0, 2*ordinaryCallers, ordinaryPause
+	if err := p.measure(run, farMedian, farTail); err != nil {
+		return err
+	}
+	run.First, run.Accounts = 0, 0
+	return p.measure(run, farNew)
+}
+
+// reach returns the address at which other hosts reach a server.
+func (p programs) reach(server string) (string, error) {
+	if p.network == nil {
+		return server, nil
+	}
+	return p.network.Forward(onFarHost(server), server)
+}
+
+// place puts a node on a host of its own, if there is a network. It returns the address at which clients reach the node,
+// and the node's further flags. Gossip has no delay, because no request waits for it.
+func (p programs) place(a *process.Addresses) (api string, flags []string, err error) {
+	if p.network == nil {
+		return a.HTTP, nil, nil
+	}
+	a.Gossip = onFarHost(a.Gossip)
+	if _, err := p.reach(a.RPC); err != nil {
+		return "", nil, err
+	}
+	api, err = p.reach(a.HTTP)
+	return api, []string{"--advertise", farHost}, err
+}
+
+func onFarHost(address string) string {
+	_, port, _ := net.SplitHostPort(address)
+	return net.JoinHostPort(farHost, port)
+}
