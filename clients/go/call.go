@@ -70,6 +70,9 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 		timedOut := nodeCtx.Err() != nil
 		cancel()
 		c.nodes.end(n)
+		if err == nil {
+			c.queue.singles.Store(int32(singlesAt(c.nodes.timed(n, began))))
+		}
 		var problem *Problem
 		if err == nil || errors.As(err, &problem) {
 			if c.nodes.answered(n) {

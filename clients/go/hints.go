@@ -100,7 +100,7 @@ func (p *nodePool) prefer(nodes []*node, h hint) {
 		return
 	}
 	owner := p.all[index]
-	if i := slices.Index(nodes, owner); i > 0 && !nodes[0].failed && !owner.failed && !owner.abandoned && owner.calls < maxCalls {
+	if i := slices.Index(nodes, owner); i > 0 && !nodes[0].failed && !owner.failed && !owner.abandoned && !p.pilesUp(owner) {
 		copy(nodes[1:], nodes[:i])
 		nodes[0] = owner
 	}

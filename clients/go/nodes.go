@@ -21,6 +21,9 @@ type node struct {
 	name   string      // from its hints; empty before the first
 	calls  int         // under way
 
+	quickest time.Duration // of its calls; 0 before the first answer
+	awaited  time.Time     // since when it has owed an answer, if calls are under way
+
 	failed    bool      // whether the latest call failed
 	skipUntil time.Time // if it did
 	timeouts  int       // in a row
@@ -74,6 +77,9 @@ func (p *nodePool) end(n *node)   { p.count(n, -1) }
 func (p *nodePool) count(n *node, calls int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if n.calls == 0 {
+		n.awaited = time.Now()
+	}
 	n.calls += calls
 }
 

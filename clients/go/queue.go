@@ -4,11 +4,12 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	// maxCalls is how many calls are under way at once while nodes answer fast. With manyRequests or more, one further call runs.
+	// maxCalls is how many calls are under way at once while nodes are near and answer fast. With manyRequests or more, one further call runs.
 	maxCalls     = 2
 	manyRequests = 60
 	// Calls take even shares of the requests, but at least minShare, so that nodes have work while the client reads
@@ -58,7 +59,8 @@ type answer interface {
 
 // queue collects requests until a call can take them.
 type queue struct {
-	sendCalls func() // runs in a goroutine of its own; makes calls until next returns no requests
+	sendCalls func()       // runs in a goroutine of its own; makes calls until next returns no requests
+	singles   atomic.Int32 // see singlesAt
 
 	mu      sync.Mutex
 	waiting []*queuedRequest // the oldest first
@@ -125,6 +127,9 @@ func (q *queue) start() {
 
 // mostCalls returns how many calls should be under way. The caller must hold q.mu.
 func (q *queue) mostCalls() int {
+	if singles := q.singles.Load(); singles > 0 {
+		return int(singles)
+	}
 	if q.sent+len(q.waiting) >= manyRequests {
 		return maxCalls + 1
 	}
@@ -133,6 +138,9 @@ func (q *queue) mostCalls() int {
 
 // share returns how many requests a call should take. The caller must hold q.mu.
 func (q *queue) share() int {
+	if q.sent+len(q.waiting) <= int(q.singles.Load()) {
+		return 1
+	}
 	calls := q.mostCalls()
 	if q.calls > calls { // the others are slow, and would keep the rest waiting
 		return len(q.waiting)

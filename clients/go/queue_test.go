@@ -19,12 +19,12 @@ func requestOf(account int) Request {
 	return Request{Route: "GET /a", Caller: Caller{Account: fmt.Sprint(account)}}
 }
 
-// echoAccounts returns a slow node that answers with the account as the remaining units. It
+// echoAccounts returns a slow but near node that answers with the account as the remaining units. It
 // appends the number of requests in each call to calls.
 func echoAccounts(calls *[]int) http.HandlerFunc {
 	var mu sync.Mutex
 	return func(w http.ResponseWriter, r *http.Request) {
-		time.Sleep(time.Millisecond)
+		time.Sleep(farAway / 2)
 		requests := 0
 		answerEach(func(request string) string {
 			requests++
