@@ -20,11 +20,14 @@ stop_all() {
   wait 2>/dev/null
 }
 
-# eventually repeats a command until it succeeds, for at most ten minutes.
+# eventually repeats a command until it succeeds, for at most ten minutes, and while all started programs run.
 eventually() {
-  local deadline=$((SECONDS + 600))
+  local deadline=$((SECONDS + 600)) program
   until "$@" >/dev/null 2>&1; do
     ((SECONDS < deadline)) || { echo "never succeeded: $*" >&2; return 1; }
+    for program in "${started[@]}"; do
+      kill -0 "$program" 2>/dev/null || { echo "a part of the cluster has ended before: $*" >&2; return 1; }
+    done
     sleep 1
   done
 }

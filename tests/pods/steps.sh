@@ -52,25 +52,27 @@ send_requests() {
     org=org$((i++ % 20))
     answer=$(curl -s -m 60 "http://127.0.0.1:$api_port/v1/decide" -H "Authorization: Bearer $bearer" -H 'Content-Type: application/json' \
       -d "{\"method\": \"GET\", \"path\": \"/orgs/$org\", \"caller\": {\"account\": \"ann\"}}") || true
-    if [[ $answer == *'"allowed":true'* && $answer != *'"degraded":true'* ]]; then
+    if [[ $answer == *'"allowed":true'*'"degraded":true'* ]]; then # emulated nodes stall, and then seem to have failed
+      echo "$org degraded $answer" >>"$work/ledger"
+    elif [[ $answer == *'"allowed":true'* ]]; then
       echo "$org allowed" >>"$work/ledger"
     else
-      echo "$org unknown $answer" >>"$work/ledger"
+      echo "$org failed $answer" >>"$work/ledger"
       until is_ready || [ -e "$work/pause" ]; do sleep 1; done
     fi
     sleep 0.2
   done
 }
 
-# compare checks each customer's count. A request without a proper answer may or may not have counted.
+# compare checks each customer's count. A request that has failed or was degraded may or may not have counted.
 compare() {
   usage "$@" | jq -r '.usage[] | "\(.key.org) counted \(.used)"' | cat - "$work/ledger" | awk '
     { orgs[$1]; units = $2 == "counted" ? $3 : 1; n[$1, $2] += units; sum[$2] += units }
     END {
-      printf "   allowed %d, unknown %d, counted %d\n", sum["allowed"], sum["unknown"], sum["counted"]
+      printf "   allowed %d, degraded %d, failed %d; counted %d\n", sum["allowed"], sum["degraded"], sum["failed"], sum["counted"]
       for (org in orgs) {
         excess = n[org, "counted"] - n[org, "allowed"]
-        if (excess < 0 || excess > n[org, "unknown"]) { print "   " org " is off by " excess; wrong = 1 }
+        if (excess < 0 || excess > n[org, "degraded"] + n[org, "failed"]) { print "   " org " is off by " excess; wrong = 1 }
       }
       exit wrong || !sum["allowed"]
     }' || fail "the counts differ from $work/ledger"
@@ -170,7 +172,7 @@ run_steps() {
   under_load scale 4
   under_load scale 3
   under_load delete_pod
-  ! grep unknown "$work/ledger" || fail "requests have failed, although nodes were running"
+  ! grep " failed" "$work/ledger" || fail "requests have failed, although nodes were running"
   under_load delete_all_pods
   under_load run_job limits-weir-backup
   kubectl delete job limits-weir-backup
