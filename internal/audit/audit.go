@@ -1,14 +1,17 @@
 // Package audit keeps the history of customers: who has changed an override, a block or a count, when, and why.
 //
-// Each change is a record of the replicated set, so every node has all of them, and no two writes conflict. A record
+// Changes are records of the replicated set, so every node has all of them, and no two writes conflict. A record
 // names its customer by a keyed hash, because the value of a param may be a secret.
 //
 // # Format
 //
 // A key begins with [records.HistoryPrefix] and a byte for its kind. Numbers have 8 bytes, and are big-endian.
 //
-// A change has the kind 'c', or 'i' if it is part of an import. The customer's hash, the time in Unix nanoseconds and
+// A change has the kind 'c'. The customer's hash, the time in Unix nanoseconds and
 // a random number follow. The value is the change in JSON, as in GET /v1/history, without "at".
+//
+// The rows of an import share records of the kind 'r', whose key has their number in place of the hash. In the value, each
+// row has the customer's hash, the length of its change in 2 bytes, and the change.
 //
 // A blocked caller has the kind 'b', which its hash follows. The value is a [Blocked] in JSON.
 package audit

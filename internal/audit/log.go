@@ -12,6 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/internal/fair"
 	"weir/internal/records"
 )
 
@@ -19,17 +20,17 @@ import (
 // displaces only older imports.
 const (
 	MaxAge         = 400 * 24 * time.Hour
-	MaxPerCustomer = 100
-	MaxChanges     = 100_000 // beyond it, the log drops the oldest tenth
+	MaxPerCustomer = 100     // of imports, the log only hides the others
+	MaxChanges     = 100_000 // beyond it, the log drops the oldest tenth, or the oldest records of imports
 
 	maxText = 512 // bytes of Name, Before and After
 )
 
 // The byte after [records.HistoryPrefix] is the kind of a record. The hash of a customer or a caller follows, and for a
-// change its time and a random number. Numbers are big-endian, and have 8 bytes.
+// change its time and a random number. An import has the number of its rows for a hash. Numbers are big-endian, and have 8 bytes.
 const (
 	kindChange  = 'c'
-	kindImport  = 'i'
+	kindImport  = 'r' // see [imports]
 	kindBlocked = 'b' // see [Blocked]
 
 	atKind     = len(records.HistoryPrefix)
@@ -58,12 +59,13 @@ type Log struct {
 	now   func() time.Time
 	write func(context.Context, []records.Record)
 
-	mu    sync.Mutex
-	pools map[byte]*pool // by kind
-	last  int64          // the time of the last change that this node has made
+	mu      sync.Mutex
+	changes pool
+	imports imports
+	last    int64 // the time of the last change that this node has made
 }
 
-// pool has the changes of one kind.
+// pool has the changes that are no imports.
 type pool struct {
 	keys  map[uint64][]string // by customer, the oldest first
 	count int
@@ -72,10 +74,9 @@ type pool struct {
 
 // New returns the log in a set. now is the wall clock, and write writes records on all nodes.
 func New(set *records.Set, now func() time.Time, write func(context.Context, []records.Record)) *Log {
-	l := &Log{set: set, now: now, write: write, pools: make(map[byte]*pool)}
-	for _, kind := range []byte{kindChange, kindImport} {
-		l.pools[kind] = &pool{keys: make(map[uint64][]string), most: MaxChanges}
-	}
+	l := &Log{set: set, now: now, write: write}
+	l.changes = pool{keys: make(map[uint64][]string), most: MaxChanges}
+	l.imports.most = MaxChanges
 	set.Watch(records.History, l.apply)
 	return l
 }
@@ -84,8 +85,12 @@ func (l *Log) apply(batch []records.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, r := range batch {
-		if len(r.Key) == keySize && l.pools[r.Key[atKind]] != nil {
-			l.pools[r.Key[atKind]].apply(r.Key, r.Removed)
+		switch {
+		case len(r.Key) != keySize:
+		case r.Key[atKind] == kindChange:
+			l.changes.apply(r.Key, r.Removed)
+		case r.Key[atKind] == kindImport:
+			l.imports.apply(r)
 		}
 	}
 }
@@ -118,15 +123,42 @@ func (l *Log) Add(ctx context.Context, changes []Change, more ...records.Record)
 // Records returns the records that add the changes to the history, and those that keep it within its bounds. It is for
 // changes that are records themselves, so that one write has both.
 func (l *Log) Records(changes ...Change) []records.Record {
-	now := l.now()
-	keys, dropped := l.place(changes, now)
-	batch := make([]records.Record, 0, len(keys)+len(dropped))
+	var single, imported []row
 	for i, c := range changes {
+		fair.Yield(i)
 		c.Name, c.Before, c.After = shorten(c.Name), shorten(c.Before), shorten(c.After)
 		value, _ := json.Marshal(&c, jsontext.AllowInvalidUTF8(true)) // it cannot fail
-		batch = append(batch, records.Record{Table: records.History, Key: keys[i], Value: string(value), Expires: now.Add(MaxAge)})
+		if c.Action == Import {
+			imported = append(imported, row{c.Customer, string(value)})
+		} else {
+			single = append(single, row{c.Customer, string(value)})
+		}
 	}
-	for _, key := range dropped {
+	now := l.now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last = max(l.last, now.UnixNano()-1)
+	ahead := l.imports.after(l.last)
+	var batch []records.Record
+	// add adds a record after all others of its customers. The nodes that made those may have clocks that are ahead.
+	add := func(kind byte, number uint64, value string, rows ...row) (key string) {
+		l.last++
+		at := l.last
+		for _, r := range rows {
+			at = max(at, l.changes.latest(r.customer)+1, ahead[r.customer]+1)
+		}
+		key = newKey(kind, number, uint64(at), rand.Uint64())
+		batch = append(batch, records.Record{Table: records.History, Key: key, Value: value, Expires: now.Add(MaxAge)})
+		return key
+	}
+	var added []string
+	for _, r := range single {
+		added = append(added, add(kindChange, r.customer, r.change, r))
+	}
+	for rows, value := range pack(imported) {
+		add(kindImport, uint64(len(rows)), value, rows...)
+	}
+	for _, key := range append(l.changes.displaced(added), l.imports.displaced(len(imported))...) {
 		batch = append(batch, drop(key))
 	}
 	return batch
@@ -144,39 +176,19 @@ func shorten(text string) string {
 	return strings.ToValidUTF8(text[:maxText-len("…")], "") + "…"
 }
 
-// place returns the keys of new changes, and the keys that they displace.
-func (l *Log) place(changes []Change, now time.Time) (keys, dropped []string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	added := make(map[*pool][]string)
-	for _, c := range changes {
-		kind := byte(kindChange)
-		if c.Action == Import {
-			kind = kindImport
-		}
-		l.last = max(l.last+1, now.UnixNano())
-		key := newKey(kind, c.Customer, uint64(max(l.last, l.latest(c.Customer)+1)), rand.Uint64())
-		keys = append(keys, key)
-		added[l.pools[kind]] = append(added[l.pools[kind]], key)
+// latest returns the time of a customer's last change, or 0.
+func (p *pool) latest(customer uint64) int64 {
+	if keys := p.keys[customer]; len(keys) > 0 {
+		return timeOf(keys[len(keys)-1])
 	}
-	for p, keys := range added {
-		dropped = append(dropped, p.displaced(keys)...)
-	}
-	return keys, dropped
-}
-
-// latest returns the time of a customer's last change. The node that made it may have a clock that is ahead.
-func (l *Log) latest(customer uint64) (at int64) {
-	for _, p := range l.pools {
-		if keys := p.keys[customer]; len(keys) > 0 {
-			at = max(at, timeOf(keys[len(keys)-1]))
-		}
-	}
-	return at
+	return 0
 }
 
 // displaced returns the keys that must go when others are added.
 func (p *pool) displaced(added []string) (dropped []string) {
+	if len(added) == 0 {
+		return nil
+	}
 	grown := make(map[uint64][]string, len(added))
 	for _, key := range added {
 		customer := customerOf(key)
@@ -209,20 +221,21 @@ func (p *pool) displaced(added []string) (dropped []string) {
 
 // Of returns the changes of a customer, the latest first.
 func (l *Log) Of(customer uint64) (changes []Change) {
-	var keys []string
 	l.mu.Lock()
-	for _, p := range l.pools {
-		keys = append(keys, p.keys[customer]...)
-	}
+	found := l.imports.of(customer)
+	keys := slices.Clone(l.changes.keys[customer])
 	l.mu.Unlock()
-	slices.SortFunc(keys, byTime)
 	for _, key := range keys {
+		r, _ := l.set.Get(records.History, key)
+		found = append(found, stored{key, r.Value})
+	}
+	slices.SortStableFunc(found, func(a, b stored) int { return byTime(a.key, b.key) })
+	for _, s := range found {
 		var c Change
-		r, ok := l.set.Get(records.History, key)
-		if !ok || json.Unmarshal([]byte(r.Value), &c) != nil {
+		if _, inForce := l.set.Get(records.History, s.key); !inForce || json.Unmarshal([]byte(s.value), &c) != nil {
 			continue
 		}
-		c.At = time.Unix(0, timeOf(key)).UTC().Truncate(time.Millisecond)
+		c.At = time.Unix(0, timeOf(s.key)).UTC().Truncate(time.Millisecond)
 		if n := len(changes); n > 0 && changes[n-1].continuesWith(&c) {
 			changes[n-1].Name += ", " + c.Name
 		} else {

@@ -37,7 +37,7 @@ func (n *node) add(customer uint64, action string, names ...string) {
 }
 
 func (n *node) pull(from *node) {
-	if _, err := n.set.Pull(from.set.Answer); err != nil {
+	if _, err := n.set.Pull(records.Peer{Ask: from.set.Answer}, records.History); err != nil {
 		n.t.Fatal(err)
 	}
 }
@@ -97,14 +97,14 @@ func TestCustomerKeepsItsLatestChanges(t *testing.T) {
 		want = append([]string{fmt.Sprint(i)}, want...)
 	}
 	n.lists(1, append(want[:MaxPerCustomer], "by hand")...)
-	n.holds(MaxPerCustomer + 2)
-	n.add(3, Reset, want...)
 	n.holds(2*MaxPerCustomer + 2)
+	n.add(3, Reset, want...)
+	n.holds(3*MaxPerCustomer + 2)
 }
 
 func TestImportsDisplaceOnlyImports(t *testing.T) {
 	n, away := newNode(t), newNode(t)
-	n.pools[kindImport].most = 10
+	n.imports.most = 10
 	n.add(1, Set, "by hand")
 	for customer := range uint64(10) {
 		n.add(10-customer, Import, "row")
@@ -113,16 +113,52 @@ func TestImportsDisplaceOnlyImports(t *testing.T) {
 	n.holds(11)
 	n.add(11, Import, "row")
 	n.pull(away) // which has not got the write yet
-	n.holds(10)
+	n.holds(11)
 	n.lists(10)
-	n.lists(9)
-	n.lists(8, "row")
+	n.lists(9, "row")
 	n.lists(1, "row", "by hand")
 
 	n.pull(away)
 	n.add(12, Import, "row")
-	n.holds(10)
-	n.lists(8)
+	n.holds(11)
+	n.lists(10)
+	n.lists(9)
+}
+
+func TestRowsOfAnImportShareRecords(t *testing.T) {
+	n := newNode(t)
+	n.imports.most = 1500
+	rows := func(name string) (changes []Change) {
+		for customer := range uint64(1000) {
+			changes = append(changes, Change{Customer: customer, Action: Import, Name: name})
+		}
+		return append(changes, Change{Customer: 999, Action: Import, Name: name + "+"})
+	}
+	n.Add(t.Context(), rows("a"))
+	n.holds(3)
+	n.lists(0, "a")
+	n.Add(t.Context(), rows("b"))
+	n.holds(4)
+	n.lists(0, "b")
+	n.lists(999, "b+", "b", "a+", "a")
+}
+
+func TestChangeFollowsAnImportByAClockThatIsAhead(t *testing.T) {
+	a, b := newNode(t), newNode(t)
+	a.clock = a.clock.Add(time.Minute)
+	a.add(1, Import, "first")
+	b.pull(a)
+	b.add(1, Set, "second")
+	b.add(1, Import, "third")
+	b.lists(1, "third", "second", "first")
+}
+
+func TestLargestRowFitsIntoARecord(t *testing.T) {
+	n := newNode(t)
+	escaped := func(bytes int) string { return strings.Repeat("\x01", bytes) }
+	c := Change{Action: Import, Name: escaped(maxText), Before: escaped(maxText), After: escaped(maxText), By: escaped(64), Reason: escaped(maxReason)}
+	n.Add(t.Context(), []Change{c, c})
+	n.holds(2)
 }
 
 func TestBlockOfSeveralCredentialsIsOneChange(t *testing.T) {
