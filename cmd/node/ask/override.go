@@ -187,7 +187,7 @@ type OverrideList struct {
 
 // Help implements kong.HelpProvider.
 func (*OverrideList) Help() string {
-	return `Lists the overrides that have not ended, of all customers or of one. Where those of a customer disagree, the lower one wins, and the list marks what is overruled. With --json, each page of the answer is one line.
+	return `Lists the overrides that have not ended, of all customers or of one. Where those of a customer disagree, the lower one wins, and the list marks what is overruled. Each page of up to 10,000 overrides is a table of its own, or with --json one line.
 
 Examples:
 
@@ -205,33 +205,48 @@ func (o *OverrideList) Run(stdout io.Writer) error {
 	if o.CSV && o.JSON {
 		return errors.New("--csv contradicts --json; give only one of them")
 	}
-	var all []override.JSON
-	var lines strings.Builder
+	if o.CSV {
+		e := newExport(o.Spreadsheet)
+		err := o.eachPage(subject, func(page []override.JSON, _ string) error {
+			e.add(page)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return e.writeTo(stdout)
+	}
+	gap := ""
+	return o.eachPage(subject, func(page []override.JSON, line string) error {
+		text := ""
+		switch {
+		case o.JSON:
+		case len(page) > 0:
+			text, gap = gap+describeOverrides(page), "\n"
+		case subject.Value != "":
+			text = "There is no " + describeOverride(subject, "") + "\n"
+		case gap == "":
+			text = "There are no overrides\n"
+		}
+		return o.print(stdout, text, line)
+	})
+}
+
+// eachPage passes each page of the list to use, with its line of JSON.
+func (o *OverrideList) eachPage(subject override.Subject, use func(page []override.JSON, line string) error) error {
 	query := queryOf(subject)
 	query.Set("limit", strconv.Itoa(override.MaxList))
-	for more := true; more; {
+	for {
 		var page overridePage
 		line, err := o.askOverrides(overridesPath+"?"+query.Encode(), nil, &page)
 		if err != nil {
 			return err
 		}
-		if o.JSON {
-			lines.WriteString(line)
-		} else {
-			all = append(all, page.Overrides...)
+		if err := use(page.Overrides, line); err != nil || page.Next == "" {
+			return err
 		}
 		query.Set("after", page.Next)
-		more = page.Next != ""
 	}
-	switch {
-	case o.CSV:
-		return writeOverrides(stdout, all, o.Spreadsheet)
-	case len(all) == 0 && subject.Value != "":
-		return o.print(stdout, "There is no "+describeOverride(subject, "")+"\n", lines.String())
-	case len(all) == 0:
-		return o.print(stdout, "There are no overrides\n", lines.String())
-	}
-	return o.print(stdout, describeOverrides(all), "")
 }
 
 // overridePage is the answer of GET /v1/overrides.

@@ -1,10 +1,11 @@
 package ask
 
 import (
+	"bytes"
 	"cmp"
+	"compress/flate"
 	"encoding/csv"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -41,56 +42,99 @@ func parseColumn(name string) (c column, ok bool) {
 
 func (c column) isSubject() bool { return c.field == "account" || c.field == "params" }
 
-// writeOverrides writes overrides as CSV, with a column for each param and bucket that they have.
-func writeOverrides(w io.Writer, list []override.JSON, forSpreadsheet bool) error {
-	guard, err := cellWriter(w, forSpreadsheet)
-	if err != nil {
+// export writes overrides as CSV, with a column for each param and bucket that they have. Only the last page completes
+// the header, so the rows wait compressed. An export that fails therefore writes nothing that could pass for whole.
+type export struct {
+	forSpreadsheet bool
+	columns        []column // in the order in which they were found; earlier rows lack the later ones
+	spool          bytes.Buffer
+	deflate        *flate.Writer
+}
+
+func newExport(forSpreadsheet bool) *export {
+	e := &export{forSpreadsheet: forSpreadsheet}
+	e.deflate, _ = flate.NewWriter(&e.spool, flate.BestSpeed) // the level is valid
+	for _, field := range []string{"name", "flags", "billing_day", "zone", "until", "reason", "by", "at"} {
+		e.use(true, column{field: field})
+	}
+	return e
+}
+
+func (e *export) use(needed bool, c column) {
+	if needed && !slices.Contains(e.columns, c) {
+		e.columns = append(e.columns, c)
+	}
+}
+
+func (e *export) useColumnsOf(j *override.JSON) {
+	for key := range j.Params {
+		e.use(true, column{"params", key})
+	}
+	for key := range j.Limits {
+		e.use(true, column{"limits", key})
+	}
+	for key := range j.Extra {
+		e.use(true, column{"extra", key})
+	}
+	e.use(j.Account != "", column{field: "account"})
+	e.use(j.Blocked, column{field: "blocked"})
+	e.use(len(j.Inert) > 0, column{field: "inert"})
+}
+
+func (e *export) add(page []override.JSON) {
+	guard, _ := cellWriter(io.Discard, e.forSpreadsheet)
+	rows := csv.NewWriter(e.deflate)
+	var row []string
+	for i := range page {
+		e.useColumnsOf(&page[i])
+		row = row[:0]
+		for _, c := range e.columns {
+			row = append(row, c.cell(&page[i], guard))
+		}
+		_ = rows.Write(row) // to memory
+	}
+	rows.Flush()
+}
+
+// header returns the columns in the order of the file.
+func (e *export) header() []column {
+	e.use(!slices.ContainsFunc(e.columns, column.isSubject), column{field: "account"})
+	order := slices.Insert(slices.Insert(slices.Clone(plainFields), 3, "limits", "extra"), 1, "params")
+	return slices.SortedFunc(slices.Values(e.columns), func(a, b column) int {
+		return cmp.Or(slices.Index(order, a.field)-slices.Index(order, b.field), strings.Compare(a.key, b.key))
+	})
+}
+
+// writeTo ends the export.
+func (e *export) writeTo(w io.Writer) error {
+	if _, err := cellWriter(w, e.forSpreadsheet); err != nil {
 		return err
 	}
-	columns := columnsOf(list)
-	out, row := csv.NewWriter(w), make([]string, len(columns))
-	for i, c := range columns {
+	header := e.header()
+	row := make([]string, len(header))
+	positions := make([]int, len(header)) // of e.columns in the header
+	for i, c := range header {
 		row[i] = c.String()
+		positions[slices.Index(e.columns, c)] = i
 	}
-	_ = out.Write(row) // Error reports it
-	for n := range list {
-		for i, c := range columns {
-			row[i] = c.cell(&list[n], guard)
+	_ = e.deflate.Close() // to memory
+	rows, out := csv.NewReader(flate.NewReader(&e.spool)), csv.NewWriter(w)
+	rows.FieldsPerRecord, rows.ReuseRecord = -1, true
+	for out.Write(row) == nil {
+		cells, err := rows.Read()
+		if err == io.EOF {
+			break
 		}
-		_ = out.Write(row)
+		if err != nil {
+			return err
+		}
+		clear(row)
+		for i, cell := range cells {
+			row[positions[i]] = cell
+		}
 	}
 	out.Flush()
 	return out.Error()
-}
-
-func columnsOf(list []override.JSON) (columns []column) {
-	used := make(map[column]bool)
-	use := func(needed bool, fields ...string) {
-		for i := 0; needed && i < len(fields); i++ {
-			used[column{field: fields[i]}] = true
-		}
-	}
-	use(true, "name", "flags", "billing_day", "zone", "until", "reason", "by", "at")
-	use(len(list) == 0, "account")
-	for i := range list {
-		j := &list[i]
-		for key := range j.Params {
-			used[column{"params", key}] = true
-		}
-		for key := range j.Limits {
-			used[column{"limits", key}] = true
-		}
-		for key := range j.Extra {
-			used[column{"extra", key}] = true
-		}
-		use(j.Account != "", "account")
-		use(j.Blocked, "blocked")
-		use(len(j.Inert) > 0, "inert")
-	}
-	order := slices.Insert(slices.Insert(slices.Clone(plainFields), 3, "limits", "extra"), 1, "params")
-	return slices.SortedFunc(maps.Keys(used), func(a, b column) int {
-		return cmp.Or(slices.Index(order, a.field)-slices.Index(order, b.field), strings.Compare(a.key, b.key))
-	})
 }
 
 // cell returns the column's cell for an override.
@@ -144,6 +188,9 @@ func (c column) cell(j *override.JSON, guard func(string) string) string {
 
 // escape writes the characters that printable escapes as \u000a, so that a row is one line. unescape undoes that.
 func escape(text string) string {
+	if !strings.Contains(text, `\u`) {
+		return printable(text)
+	}
 	return printable(escapePattern.ReplaceAllStringFunc(text, func(found string) string {
 		if unescape(found) == found {
 			return found
