@@ -72,7 +72,9 @@ func (b *backupRun) writeText(ctx context.Context, note string) error {
 
 func (b *backupRun) writeRecords(ctx context.Context) error {
 	b.FlushNotes(ctx)
-	if err := b.AwaitRecords(ctx); err != nil && !b.records.caughtUp.Load() {
+	bounded, cancel := context.WithTimeout(ctx, holderPatience)
+	defer cancel()
+	if err := b.AwaitRecords(bounded); err != nil && !b.records.caughtUp.Load() {
 		b.lacks("this node has not got the overrides and names of the other members")
 	}
 	set := b.Records()

@@ -29,6 +29,7 @@ type recordStore struct {
 	stats RecordStats
 
 	caughtUp  atomic.Bool          // see AwaitRecords
+	awaiting  atomic.Int32         // calls of AwaitRecords
 	differing atomic.Pointer[peer] // the last peer that asked with other records than this node has
 
 	applying sync.Mutex // held while notes are neither in the queue nor in the set

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/features"
+	"weir/internal/records"
 	"weir/rpc"
 )
 
@@ -17,7 +19,9 @@ const (
 	pullEvery = time.Second
 	// catchUpPatience is how long a joining node goes on asking while no peer answers.
 	catchUpPatience = 3 * time.Second
-	retryPullAfter  = 10 * time.Millisecond
+	// namesPatience is how long a joining node fetches names and history, once it has the overrides.
+	namesPatience  = time.Minute
+	retryPullAfter = 10 * time.Millisecond
 )
 
 // A pull and its answer begin with a byte of these flags, which describe the sender. The pull continues
@@ -40,9 +44,9 @@ func (c *Cluster) recordFlags() string {
 
 // pullFrom fetches the records of a peer that this node lacks. It reports whether the peer itself had
 // caught up when the pull began.
-func (c *Cluster) pullFrom(ctx context.Context, p *peer) (caughtUp bool, err error) {
+func (c *Cluster) pullFrom(ctx context.Context, p *peer, tables ...records.Table) (caughtUp bool, err error) {
 	caughtUp = true
-	news, err := c.records.set.Pull(func(query string) (string, error) {
+	ask := func(query string) (string, error) {
 		answer, err := c.queryPatiently(ctx, p, subjectPull, c.recordFlags()+c.self.Name+"\x00"+query)
 		if err != nil {
 			return "", err
@@ -53,7 +57,8 @@ func (c *Cluster) pullFrom(ctx context.Context, p *peer) (caughtUp bool, err err
 		caughtUp = caughtUp && answer[0]&flagCaughtUp != 0
 		p.keepsRecords.Store(answer[0]&flagKeepsFile != 0)
 		return answer[1:], nil
-	})
+	}
+	news, err := c.records.set.Pull(records.Peer{Ask: ask, KnowsParts: p.has(features.Parts)}, tables...)
 	c.records.stats.Pulled.Add(uint64(news))
 	return caughtUp && err == nil, err
 }
@@ -84,8 +89,11 @@ func (c *Cluster) repairRecords(ctx context.Context) {
 		case <-time.After(c.untilNext(pullEvery)):
 		}
 		c.records.set.Sweep()
+		if c.records.awaiting.Load() > 0 {
+			continue // a second pull would compete with that for the overrides
+		}
 		if p := c.records.differing.Swap(nil); p != nil && p.takesRecords() {
-			_, _ = c.pullFrom(ctx, p) // package rpc counts errors
+			_, _ = c.pullFrom(ctx, p, records.Tables()...) // package rpc counts errors
 		}
 		if c.records.set.Digest() == 0 {
 			continue
@@ -94,7 +102,7 @@ func (c *Cluster) repairRecords(ctx context.Context) {
 			return !p.takesRecords() || c.peers.Silent(c.now(), p.node)
 		})
 		if len(peers) > 0 {
-			_, _ = c.pullFrom(ctx, peers[rand.IntN(len(peers))])
+			_, _ = c.pullFrom(ctx, peers[rand.IntN(len(peers))], records.Tables()...)
 		}
 	}
 }
@@ -102,32 +110,43 @@ func (c *Cluster) repairRecords(ctx context.Context) {
 // AwaitRecords fetches the records of the other members, so that a joining node never decides without an
 // override. It asks all of them, because each may have writes that the others missed. It is content with
 // fewer if one of those had caught up itself, and gives up when the rest stay silent for three seconds.
+//
+// The overrides come first, and may take any time. For names and history it waits at most a minute.
 func (c *Cluster) AwaitRecords(ctx context.Context) error {
-	pulled := make(map[*peer]bool)
-	for progress, enough := c.now(), false; ; {
-		missing := 0
-		for _, p := range c.members.Load().living() {
-			if pulled[p] || p.lacks(features.Records) {
-				continue
-			}
-			if p.takesRecords() {
-				before := c.records.stats.Pulled.Load()
-				caughtUp, err := c.pullFrom(ctx, p)
-				pulled[p], enough = err == nil, enough || caughtUp
-				if c.records.stats.Pulled.Load() != before {
-					progress = c.now()
-				}
-			}
-			if !pulled[p] {
-				missing++
-			}
-		}
-		if missing == 0 || enough {
-			c.records.caughtUp.Store(true)
+	c.records.awaiting.Add(1)
+	defer c.records.awaiting.Add(-1)
+	run := catchUp{Cluster: c, failed: make(map[*peer]bool)}
+	err := run.await(ctx, records.Overrides)
+	ctx, cancel := context.WithTimeout(ctx, namesPatience)
+	defer cancel()
+	if err := cmp.Or(err, run.await(ctx, records.Names)); err != nil {
+		return err
+	}
+	c.records.caughtUp.Store(true)
+	return nil
+}
+
+// catchUp is a call of AwaitRecords.
+type catchUp struct {
+	*Cluster
+	failed   map[*peer]bool // the last pull from it has failed
+	deadline time.Time      // zero unless all members that are still needed are silent
+}
+
+// await pulls a table until enough members have sent it.
+func (c *catchUp) await(ctx context.Context, table records.Table) error {
+	for {
+		missing := c.pullFromAll(ctx, table)
+		switch {
+		case len(missing) == 0:
+			c.deadline = time.Time{}
 			return nil
-		}
-		if time.Duration(c.now()-progress) >= catchUpPatience {
-			return fmt.Errorf("cluster: %d members have not sent their records", missing)
+		case slices.ContainsFunc(missing, c.answers):
+			c.deadline = time.Time{}
+		case c.deadline.IsZero():
+			c.deadline = time.Now().Add(catchUpPatience)
+		case time.Now().After(c.deadline):
+			return fmt.Errorf("cluster: %d members have not sent their records", len(missing))
 		}
 		select {
 		case <-time.After(retryPullAfter):
@@ -136,3 +155,29 @@ func (c *Cluster) AwaitRecords(ctx context.Context) error {
 		}
 	}
 }
+
+// pullFromAll returns the members that have not sent the table, or none if one that had caught up has sent it.
+func (c *catchUp) pullFromAll(ctx context.Context, table records.Table) (missing []*peer) {
+	enough := false
+	for _, p := range c.members.Load().living() {
+		if p.lacks(features.Records) {
+			continue
+		}
+		if hopeless := c.failed[p] && !c.answers(p); hopeless || !p.takesRecords() {
+			missing = append(missing, p)
+			continue
+		}
+		caughtUp, err := c.pullFrom(ctx, p, table)
+		enough = enough || caughtUp
+		if c.failed[p] = err != nil; c.failed[p] {
+			missing = append(missing, p)
+		}
+	}
+	if enough {
+		return nil
+	}
+	return missing
+}
+
+// answers reports whether the peer answers heartbeats.
+func (c *Cluster) answers(p *peer) bool { return !c.peers.Silent(c.now(), p.node) }

@@ -258,7 +258,7 @@ func (c *Cluster) FlushNotes(ctx context.Context) {
 		}
 		calls.Go(func() {
 			if _, err := p.messages.Query(ctx, subjectFlush, ""); err == nil {
-				_, _ = c.pullFrom(ctx, p) // an earlier push may still be on its way
+				_, _ = c.pullFrom(ctx, p, records.Tables()...) // an earlier push may still be on its way
 			}
 		})
 	}

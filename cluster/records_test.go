@@ -242,6 +242,43 @@ func TestJoiningNodeWaitsForRecords(t *testing.T) {
 	})
 }
 
+func TestJoiningNodeWaitsForAMemberThatAnswers(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		busyUntil := time.Now().Add(catchUpPatience + time.Second)
+		w.beforeOpen = func(c *Cluster) {
+			c.subjects[subjectPull] = func(ctx context.Context, text string) (string, error) {
+				if time.Now().Before(busyUntil) {
+					time.Sleep(100 * time.Millisecond)
+					return "", &rpc.Error{Code: rpc.CodeOverloaded}
+				}
+				return c.answerPull(ctx, text)
+			}
+		}
+		f := w.recordFleet("m-")
+		f.write(0, "a=1")
+		same(t, "when it is ready", f.join(1), "a=1")
+	})
+}
+
+func TestJoiningNodeFetchesTheOverridesOfAllMembersFirst(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		f := w.recordFleet("mm-")
+		for i, n := range f.nodes[:2] { // without a push, so that each has records of its own
+			key := fmt.Sprint(i)
+			_, err := n.Records().Write([]records.Record{{Key: key}, {Table: records.Names, Key: key}}, 1)
+			same(t, "writing", err, nil)
+		}
+		var order []records.Table
+		w.beforeOpen = func(c *Cluster) {
+			for _, table := range records.Tables() {
+				c.Records().Watch(table, func([]records.Record) { order = append(order, table) })
+			}
+		}
+		f.join(2)
+		same(t, "the order", fmt.Sprint(order), "[overrides overrides names names]")
+	})
+}
+
 func TestLargeBatchReachesAllNodes(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		f := w.recordFleet("dd-")

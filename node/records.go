@@ -14,8 +14,8 @@ import (
 	"weir/internal/records"
 )
 
-// recordsTimeout is how long a joining node fetches records before it becomes ready anyway.
-const recordsTimeout = time.Minute
+// slowRecords is how long a joining node fetches records before it says so.
+const slowRecords = 30 * time.Second
 
 func (n *Node) recordsPath() string { return n.config.Snapshot + ".records" }
 
@@ -38,10 +38,12 @@ func (n *Node) openRecords() {
 
 // awaitRecords waits for the records of the other members.
 func (n *Node) awaitRecords(ctx context.Context) {
-	bounded, cancel := context.WithTimeout(ctx, recordsTimeout)
-	defer cancel()
-	if err := n.cluster.AwaitRecords(bounded); err != nil && ctx.Err() == nil {
-		n.log.Warn("other nodes have not sent their overrides in time; until they do, this node may decide without some", "error", err)
+	slow := time.AfterFunc(slowRecords, func() {
+		n.log.Warn("this node is still fetching overrides and names, and is not ready before it has the overrides", "waited", slowRecords.String())
+	})
+	defer slow.Stop()
+	if err := n.cluster.AwaitRecords(ctx); err != nil && ctx.Err() == nil {
+		n.log.Warn("other nodes have not sent their overrides in time, or their names; until they do, this node may decide without some", "error", err)
 	}
 }
 

@@ -37,6 +37,8 @@ const (
 	Webhooks
 	// Backups stands for the queries of weir backup and weir restore.
 	Backups
+	// Parts stands for the queries by which a pull of records compares parts of a leaf. Without it, a pull lists whole leaves.
+	Parts
 )
 
 // Feature is a row of the table.
@@ -83,6 +85,7 @@ var table = [...]Feature{
 	},
 	{Bit: Webhooks, Name: "the hand-over of webhooks"},
 	{Bit: Backups, Name: "backup and restore"},
+	{Bit: Parts, Name: "the repair of records in parts"},
 }
 
 // All has the features of this build.

@@ -20,5 +20,5 @@
 //
 // A keyed hash assigns each record to a leaf, and leaves form branches. The digest of a leaf, a branch or the
 // whole set is the sum of the hashes of its records. [Set.Pull] descends to the leaves that differ from those
-// of a peer, and fetches the records that it lacks.
+// of a peer, then to the parts of large leaves, and fetches the records that it lacks.
 package records

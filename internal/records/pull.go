@@ -2,6 +2,7 @@ package records
 
 import (
 	"encoding/binary"
+	"iter"
 	"math/rand/v2"
 	"slices"
 )
@@ -17,29 +18,62 @@ const (
 	// that the asking node has. The answer has the number of leaves that it covers fully in 2 bytes, and a chunk
 	// with their other entries.
 	askEntries = 'e'
+	// askParts is followed by the numbers of leaves, 2 bytes each. The answer has the digests of their parts.
+	askParts = 'p'
+	// askPartEntries is like askEntries, but a [partSet] follows each count. Hashes and answer cover only those parts.
+	askPartEntries = 'f'
 )
 
 const (
 	// Page is the size in bytes at which a message takes no further entry or leaf.
 	Page = 256 << 10
 	// MaxMessage bounds queries and answers.
-	MaxMessage = Page + 4 + 8*maxHashes
+	MaxMessage = Page + 6 + 8*maxHashes
 
-	maxHashes = 1<<16 - 1
+	maxHashes      = 1<<16 - 1
+	leavesPerRound = 256 // whose parts a pull compares at once
 )
 
-// Pull fetches the entries of a peer that the set lacks, and returns their number. ask passes a query to the
-// peer's [Set.Answer]. Equal sets cost one query of 9 bytes.
-func (s *Set) Pull(ask func(query string) (answer string, err error)) (news int, err error) {
-	differing, err := s.differingLeaves(ask)
-	if len(differing) == 0 {
+// Peer is the other side of a pull.
+type Peer struct {
+	Ask        func(query string) (answer string, err error) // passes a query to its [Set.Answer]
+	KnowsParts bool                                          // release 04d4559 does not
+}
+
+// difference is a leaf in which a peer may have entries that the set lacks.
+type difference struct {
+	leaf   int
+	digest uint64 // the peer's
+	parts  partSet
+}
+
+// Pull fetches the entries of a peer that the given tables lack, overrides first, and returns their number. Names and
+// history come together. Equal sets cost one query of 9 bytes.
+func (s *Set) Pull(from Peer, tables ...Table) (news int, err error) {
+	differing, err := s.differingLeaves(from, tables)
+	if err != nil {
 		return 0, err
 	}
-	at := rand.IntN(len(differing)) // so that concurrent pulls do not fetch the same leaves
-	differing = slices.Concat(differing[at:], differing[:at])
+	// Concurrent pulls should not fetch the same leaves.
+	rand.Shuffle(len(differing), func(i, j int) { differing[i], differing[j] = differing[j], differing[i] })
+	slices.SortStableFunc(differing, func(a, b difference) int { return a.leaf/leavesPerTable - b.leaf/leavesPerTable })
+	for round := range slices.Chunk(differing, leavesPerRound) {
+		if round, err = s.narrow(from, round); err != nil {
+			return news, err
+		}
+		n, err := s.fetch(from, round)
+		if news += n; err != nil {
+			return news, err
+		}
+	}
+	return news, nil
+}
+
+// fetch merges the peer's entries in some leaves, and returns how many were news.
+func (s *Set) fetch(from Peer, differing []difference) (news int, _ error) {
 	for n := leavesPerBranch; len(differing) > 0; {
-		query, asked := s.listEntries(differing[:min(n, len(differing))])
-		answer, err := ask(query)
+		query, asked := s.listEntries(differing[:min(n, len(differing))], from.KnowsParts)
+		answer, err := from.Ask(query)
 		if err != nil {
 			return news, err
 		}
@@ -59,9 +93,9 @@ func (s *Set) Pull(ask func(query string) (answer string, err error)) (news int,
 	return news, nil
 }
 
-// differingLeaves returns the leaves in which the peer may have entries that the set lacks.
-func (s *Set) differingLeaves(ask func(string) (string, error)) (differing []int, err error) {
-	answer, err := ask(string(binary.BigEndian.AppendUint64([]byte{askBranches}, s.Digest())))
+// differingLeaves compares the branches of the tables, and then the leaves of those that differ.
+func (s *Set) differingLeaves(from Peer, tables []Table) (differing []difference, err error) {
+	answer, err := from.Ask(string(binary.BigEndian.AppendUint64([]byte{askBranches}, s.Digest())))
 	if err != nil || answer == "" {
 		return nil, err
 	}
@@ -69,33 +103,38 @@ func (s *Set) differingLeaves(ask func(string) (string, error)) (differing []int
 		return nil, errMalformed
 	}
 	query := []byte{askLeaves}
-	for _, b := range differences(s.appendBranches(nil), answer) {
-		query = append(query, byte(b))
+	for b := range differences(s.appendBranches(nil), answer) {
+		if slices.ContainsFunc(tables, func(t Table) bool { return int(t.stored()) == b*leavesPerBranch/leavesPerTable }) {
+			query = append(query, byte(b))
+		}
 	}
 	if len(query) == 1 {
 		return nil, nil
 	}
-	if answer, err = ask(string(query)); err != nil {
+	if answer, err = from.Ask(string(query)); err != nil {
 		return nil, err
 	}
 	own := s.appendLeaves(nil, string(query[1:]))
 	if len(answer) != len(own) {
 		return nil, errMalformed
 	}
-	for _, i := range differences(own, answer) {
-		differing = append(differing, int(query[1+i/leavesPerBranch])*leavesPerBranch+i%leavesPerBranch)
+	for i, digest := range differences(own, answer) {
+		leaf := int(query[1+i/leavesPerBranch])*leavesPerBranch + i%leavesPerBranch
+		differing = append(differing, difference{leaf, digest, allParts})
 	}
 	return differing, nil
 }
 
-// differences returns the positions at which two lists of digests differ, except where the peer has nothing.
-func differences(own []byte, theirs string) (positions []int) {
-	for at := 0; at < len(own); at += 8 {
-		if digest := uint64At(theirs[at:]); digest != 0 && digest != binary.BigEndian.Uint64(own[at:]) {
-			positions = append(positions, at/8)
+// differences yields the positions and digests at which the peer's list differs, except where the peer has nothing.
+func differences(own []byte, theirs string) iter.Seq2[int, uint64] {
+	return func(yield func(int, uint64) bool) {
+		for at := 0; at < len(own); at += 8 {
+			digest := uint64At(theirs[at:])
+			if digest != 0 && digest != binary.BigEndian.Uint64(own[at:]) && !yield(at/8, digest) {
+				return
+			}
 		}
 	}
-	return positions
 }
 
 func (s *Set) appendBranches(b []byte) []byte {
@@ -118,15 +157,22 @@ func (s *Set) appendLeaves(b []byte, ofBranches string) []byte {
 	return b
 }
 
-// listEntries returns an askEntries query for as many of the leaves as fit into a page.
-func (s *Set) listEntries(wanted []int) (query string, asked int) {
+// listEntries returns a query for the entries of as many of the leaves as fit into a page.
+func (s *Set) listEntries(wanted []difference, withParts bool) (query string, asked int) {
 	b := []byte{askEntries}
+	if withParts {
+		b[0] = askPartEntries
+	}
 	var slots []slot
 	for ; asked < len(wanted) && len(b) < Page; asked++ {
-		slots = s.appendSlots(slots[:0], wanted[asked])
+		d := wanted[asked]
+		slots = d.parts.filter(s.appendSlots(slots[:0], d.leaf))
 		slots = slots[:min(len(slots), maxHashes)]
-		b = binary.BigEndian.AppendUint16(b, uint16(wanted[asked]))
+		b = binary.BigEndian.AppendUint16(b, uint16(d.leaf))
 		b = binary.BigEndian.AppendUint16(b, uint16(len(slots)))
+		if withParts {
+			b = binary.BigEndian.AppendUint16(b, uint16(d.parts))
+		}
 		for _, slot := range slots {
 			b = binary.BigEndian.AppendUint64(b, slot.hash)
 		}
@@ -136,7 +182,7 @@ func (s *Set) listEntries(wanted []int) (query string, asked int) {
 
 // Answer answers a query from a peer's [Set.Pull]. The answer is empty only if the sets are equal.
 func (s *Set) Answer(query string) (string, error) {
-	if query == "" {
+	if query == "" || len(query) > MaxMessage {
 		return "", errMalformed
 	}
 	switch kind, rest := query[0], query[1:]; {
@@ -147,29 +193,39 @@ func (s *Set) Answer(query string) (string, error) {
 		return string(s.appendBranches(nil)), nil
 	case kind == askLeaves && len(rest) > 0 && len(rest) <= branches && slices.Max([]byte(rest)) < branches:
 		return string(s.appendLeaves(nil, rest)), nil
-	case kind == askEntries && len(rest) <= MaxMessage:
-		return s.answerEntries(rest)
+	case kind == askParts:
+		return s.answerParts(rest)
+	case kind == askEntries, kind == askPartEntries:
+		return s.answerEntries(rest, kind == askPartEntries)
 	}
 	return "", errMalformed
 }
 
-func (s *Set) answerEntries(query string) (string, error) {
+func (s *Set) answerEntries(query string, withParts bool) (string, error) {
+	head := 4
+	if withParts {
+		head = 6
+	}
 	answer := make([]byte, 2)
 	theirs := make(map[uint64]bool)
 	var slots []slot
 	for done := 1; query != "" && done <= leaves; done++ {
-		if len(query) < 4 {
+		if len(query) < head {
 			return "", errMalformed
 		}
-		leaf, end := uint16At(query), 4+8*uint16At(query[2:])
+		leaf, end := uint16At(query), head+8*uint16At(query[2:])
 		if leaf >= leaves || end > len(query) {
 			return "", errMalformed
 		}
+		parts := allParts
+		if withParts {
+			parts = partSet(uint16At(query[4:]))
+		}
 		clear(theirs)
-		for at := 4; at < end; at += 8 {
+		for at := head; at < end; at += 8 {
 			theirs[uint64At(query[at:])] = true
 		}
-		slots = s.appendSlots(slots[:0], leaf)
+		slots = parts.filter(s.appendSlots(slots[:0], leaf))
 		for _, slot := range slots {
 			if theirs[slot.hash] {
 				continue

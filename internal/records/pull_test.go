@@ -5,20 +5,23 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
 // cost pulls, and returns the news, the number of queries, and their bytes in both directions.
-func cost(t *testing.T, to, from *node) string {
+func cost(t *testing.T, to, from *node, knowsParts bool) string {
 	queries, bytes := 0, 0
-	news, err := to.Pull(func(query string) (string, error) {
+	ask := func(query string) (string, error) {
+		same(t, "the peer knows the query", knowsParts || strings.Contains("ble", query[:1]), true)
 		answer, err := from.Answer(query)
 		queries, bytes = queries+1, bytes+len(query)+len(answer)
 		same(t, "the messages fit", max(len(query), len(answer)) <= MaxMessage, true)
 		return answer, err
-	})
+	}
+	news, err := to.Pull(Peer{ask, knowsParts}, Tables()...)
 	same(t, "error", err, nil)
 	return fmt.Sprintf("%d news, %d queries, %d bytes", news, queries, bytes)
 }
@@ -26,11 +29,69 @@ func cost(t *testing.T, to, from *node) string {
 func TestPullCostsAsMuchAsTheDifference(t *testing.T) {
 	a, b := newNode(t, 1), newNode(t, 2)
 	a.write(many(Overrides, 20_000, 100)...)
-	same(t, "from an empty set", cost(t, a, b), "0 news, 1 queries, 1033 bytes")
+	same(t, "from an empty set", cost(t, a, b, true), "0 news, 1 queries, 1033 bytes")
 	same(t, "into an empty set", b.pull(a), 20_000)
-	same(t, "equal sets", cost(t, b, a), "0 news, 1 queries, 9 bytes")
+	same(t, "equal sets", cost(t, b, a, true), "0 news, 1 queries, 9 bytes")
 	a.write(set("one more", "1"))
-	same(t, "one record", cost(t, b, a), "1 news, 3 queries, 1641 bytes")
+	same(t, "one record", cost(t, b, a, true), "1 news, 3 queries, 1643 bytes")
+}
+
+// inFirstLeaf returns records of one leaf. A table of a million has 244 in each.
+func inFirstLeaf(n *node, table Table, count int) (batch []Record) {
+	for i := 0; len(batch) < count; i++ {
+		if key := strconv.Itoa(i); n.hash(key)%leavesPerTable == 0 {
+			batch = append(batch, Record{Table: table, Key: key, Value: "1"})
+		}
+	}
+	return batch
+}
+
+func TestPullListsOnlyThePartsThatDiffer(t *testing.T) {
+	batch := inFirstLeaf(newNode(t, 1), Names, 244)
+	for knowsParts, want := range map[bool][3]string{
+		true:  {"1 news, 4 queries, 1850 bytes", "1 news, 4 queries, 1882 bytes", "0 news, 4 queries, 1783 bytes"},
+		false: {"1 news, 3 queries, 3533 bytes", "1 news, 3 queries, 3541 bytes", "0 news, 3 queries, 3506 bytes"},
+	} {
+		a, b := newNode(t, 1), newNode(t, 2)
+		b.Merge(a.write(batch[1:]...))
+		a.write(batch[0])
+		same(t, "a new record", cost(t, b, a, knowsParts), want[0])
+		a.write(batch[1])
+		same(t, "a changed record", cost(t, b, a, knowsParts), want[1])
+		joining := newNode(t, 3)
+		joining.Merge(a.write(batch[2]))
+		same(t, "from a node that has only got a push", cost(t, a, joining, knowsParts), want[2])
+	}
+}
+
+func TestPullSkipsWhatAPushHasBroughtMeanwhile(t *testing.T) {
+	a, b := newNode(t, 1), newNode(t, 2)
+	pushed := a.write(many(Names, 300, 1)...)
+	var queries string
+	ask := func(query string) (string, error) {
+		if queries += query[:1]; query[0] == askPartEntries {
+			b.Merge(pushed)
+		}
+		return a.Answer(query)
+	}
+	_, err := b.Pull(Peer{ask, true}, Names)
+	same(t, "error", err, nil)
+	same(t, "queries, which end with the first round", queries, "blfff")
+}
+
+func TestPullFetchesOverridesFirst(t *testing.T) {
+	a, b := newNode(t, 1), newNode(t, 2)
+	a.write(append(many(Overrides, 300, 1), many(Names, 600, 1)...)...)
+	news, _ := newNode(t, 3).Pull(Peer{a.Answer, true}, Overrides)
+	same(t, "only overrides", news, 300)
+	var order []Table
+	b.Journal(func(entries []Entry) {
+		for _, e := range entries {
+			order = append(order, e.table())
+		}
+	})
+	b.pull(a)
+	same(t, "the tables in order", fmt.Sprint(slices.Compact(order)), "[overrides names]")
 }
 
 func TestPullFetchesALeafThatExceedsAPage(t *testing.T) {
@@ -77,12 +138,13 @@ func TestSetsConverge(t *testing.T) {
 				}
 			case 3:
 				from := nodes[r.IntN(len(nodes))]
-				_, _ = n.Pull(func(query string) (string, error) {
+				ask := func(query string) (string, error) {
 					if r.IntN(5) == 0 {
 						return "", errors.New("lost")
 					}
 					return from.Answer(query)
-				})
+				}
+				_, _ = n.Pull(Peer{ask, step%2 == 0}, Tables()...)
 			case 4:
 				d := time.Duration(r.IntN(20)) * time.Hour
 				for _, n := range nodes {
@@ -131,21 +193,25 @@ func FuzzDecode(f *testing.F) {
 
 // FuzzPull passes the input as a query, and as the answer in each step of a pull.
 func FuzzPull(f *testing.F) {
-	for _, text := range []string{"", "b12345678", "l\x00\x7f", "l\x80", "e\x00\x01\x00\x0112345678", "e\x20\x00\x00\x00", "\x00\x01", "\xff\xff"} {
+	for _, text := range []string{"", "b12345678", "l\x00\x7f", "l\x80", "e\x00\x01\x00\x0112345678", "e\x20\x00\x00\x00", "\x00\x01", "\xff\xff", "p\x00\x01", "p\x20\x00", "f\x00\x01\x00\x00\xff\xff"} {
 		f.Add(text)
 	}
 	peer := newNode(f, 1)
-	peer.write(set("a", "1"))
+	crowd := inFirstLeaf(peer, Overrides, smallLeaf+2)
+	entries := peer.write(crowd...)
 	f.Fuzz(func(t *testing.T, text string) {
 		answer, _ := peer.Answer(text)
 		same(t, "the answer fits", len(answer) <= MaxMessage, true)
-		for _, step := range []byte{askBranches, askLeaves, askEntries} {
-			_, _ = newNode(t, 2).Pull(func(query string) (string, error) {
+		for _, step := range []byte{askBranches, askLeaves, askParts, askPartEntries} {
+			ask := func(query string) (string, error) {
 				if query[0] == step {
 					return text, nil
 				}
 				return peer.Answer(query)
-			})
+			}
+			n := newNode(t, 2)
+			n.Merge(entries[1:])
+			_, _ = n.Pull(Peer{ask, true}, Overrides)
 		}
 	})
 }

@@ -1,0 +1,103 @@
+package records
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// A leaf of a large table has hundreds of entries, of which usually one differs. So a pull divides it into parts by the
+// first bits of their hashes, which depend only on the key. The digests of parts are not stored.
+const (
+	partBits     = 4
+	partsPerLeaf = 1 << partBits
+
+	smallLeaf = 2 * partsPerLeaf // up to so many entries, listing all hashes costs no more
+)
+
+// partSet has a bit for each part of a leaf.
+type partSet uint16
+
+const allParts partSet = 1<<partsPerLeaf - 1
+
+func partOf(s slot) int { return int(s.hash >> (64 - partBits)) }
+
+// filter deletes the slots of other parts.
+func (p partSet) filter(slots []slot) []slot {
+	return slices.DeleteFunc(slots, func(s slot) bool { return p&(1<<partOf(s)) == 0 })
+}
+
+// appendParts appends the digests of the parts of a leaf.
+func appendParts(b []byte, slots []slot) []byte {
+	var digests [partsPerLeaf]uint64
+	for _, s := range slots {
+		digests[partOf(s)] += s.hash
+	}
+	for _, digest := range &digests {
+		b = binary.BigEndian.AppendUint64(b, digest)
+	}
+	return b
+}
+
+// narrow returns the leaves that still differ, with the parts that do. Most differences are pushes that were under way,
+// and have arrived by now.
+func (s *Set) narrow(from Peer, differing []difference) (narrowed []difference, _ error) {
+	var large []difference
+	query := []byte{askParts}
+	for _, d := range differing {
+		switch digest, size := s.describeLeaf(d.leaf); {
+		case digest == d.digest:
+		case size <= smallLeaf || !from.KnowsParts:
+			narrowed = append(narrowed, d)
+		default:
+			large = append(large, d)
+			query = binary.BigEndian.AppendUint16(query, uint16(d.leaf))
+		}
+	}
+	if len(large) == 0 {
+		return narrowed, nil
+	}
+	answer, err := from.Ask(string(query))
+	if err != nil {
+		return nil, err
+	}
+	const size = 8 * partsPerLeaf
+	if len(answer) != size*len(large) {
+		return nil, errMalformed
+	}
+	var slots []slot
+	for i, d := range large {
+		slots = s.appendSlots(slots[:0], d.leaf)
+		d.parts = 0
+		for part := range differences(appendParts(make([]byte, 0, size), slots), answer[i*size:]) {
+			d.parts |= 1 << part
+		}
+		if d.parts != 0 {
+			narrowed = append(narrowed, d)
+		}
+	}
+	return narrowed, nil
+}
+
+func (s *Set) describeLeaf(i int) (digest uint64, entries int) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	l := s.leaf(i)
+	return l.digest, len(l.slots)
+}
+
+func (s *Set) answerParts(query string) (string, error) {
+	if query == "" || len(query)%2 != 0 || len(query) > 2*leavesPerRound {
+		return "", errMalformed
+	}
+	var answer []byte
+	var slots []slot
+	for ; query != ""; query = query[2:] {
+		leaf := uint16At(query)
+		if leaf >= leaves {
+			return "", errMalformed
+		}
+		slots = s.appendSlots(slots[:0], leaf)
+		answer = appendParts(answer, slots)
+	}
+	return string(answer), nil
+}
