@@ -1486,8 +1486,8 @@ paths:
       tags: [Usage]
       summary: List the counts of reported buckets
       description: |-
-        The fullest come first. A node keeps a list for two minutes, so the pages that it serves are of one moment. It is also a 400 if a member
-        runs a release without usage.
+        The fullest come first. A node keeps a list for two minutes, so it neither skips nor repeats a customer. The first 1,000 pages are of
+        one moment, and the others of a second one. It is also a 400 if a member runs a release without usage.
       security: [token: [overrides]]
       parameters:
         - {name: bucket, in: query, description: A bucket with `report`. By default all of them., schema: {type: string}}
@@ -1509,6 +1509,7 @@ paths:
                   usage: {type: array, items: {$ref: '#/components/schemas/Usage'}}
                   next: {description: Absent on the last page., type: string}
                   total: {description: The rows of all pages., type: integer, minimum: 0}
+                  parts: {description: The parts that the keys of all pages have. Absent on the last page., type: array, items: {type: string}}
                   incomplete: {$ref: '#/components/schemas/Incomplete'}
               example:
                 usage: [{bucket: monthly, key: {org: acme}, used: 4500, limit: 5000, starts: '2026-01-01T00:00:00Z', ends: '2026-02-01T00:00:00Z'}]

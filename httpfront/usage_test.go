@@ -66,6 +66,7 @@ func TestPagesOfUsageShowOneMoment(t *testing.T) {
 				Usage []limiter.Usage `json:"usage"`
 				Next  string          `json:"next"`
 				Total int             `json:"total"`
+				Parts []string        `json:"parts"`
 				Why   []string        `json:"incomplete"`
 			}](t, call("GET", "/v1/usage?limit=2&after="+after, ""))
 			for _, u := range page.Usage {
@@ -79,4 +80,33 @@ func TestPagesOfUsageShowOneMoment(t *testing.T) {
 		}
 		same(t, "rows", strings.Join(got, " "), "e50 d40 c30 b20 a10")
 	}
+}
+
+func TestPagesBeyondTheFirstThousandSkipAndRepeatNobody(t *testing.T) {
+	charge, call := startWithUsage(t)
+	const customers = 1010
+	for i := 5; i < customers; i++ {
+		charge(fmt.Sprint(i), 1+i%5)
+	}
+	seen := make(map[string]bool)
+	for after, more := "", true; more; more = after != "" {
+		page := parse[struct {
+			Usage []limiter.Usage `json:"usage"`
+			Next  string          `json:"next"`
+			Total int             `json:"total"`
+			Parts []string        `json:"parts"`
+			Why   []string        `json:"incomplete"`
+		}](t, call("GET", "/v1/usage?limit=1&after="+after, ""))
+		org := page.Usage[0].Key["org"]
+		same(t, "total", page.Total, customers)
+		same(t, org+" was listed before", seen[org], false)
+		seen[org] = true
+		if after = page.Next; len(seen) == 1 {
+			same(t, "first row and parts", fmt.Sprint(org, page.Parts), "e[org]")
+			for i := 5; i < customers; i += 5 { // the emptiest become the fullest
+				charge(fmt.Sprint(i), 100)
+			}
+		}
+	}
+	same(t, "customers", len(seen), customers)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/kinds"
@@ -70,14 +69,14 @@ func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standin
 		return nil, err
 	}
 	l.cluster.FlushNotes(ctx)
-	counters := l.withUnnamed(ctx, p, l.reported(p, UsageQuery{Subjects: subjects}, now), subjects)
+	counters := l.withUnnamed(ctx, p, slices.Collect(l.reported(p, UsageQuery{Subjects: subjects}, now)), subjects)
 	var all []Standing
 	var checks []leaky.Check
-	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
-		all = append(all, l.standing(p, &counters[i], check, o, now))
+	l.peekAt(ctx, p, slices.Values(counters), now, func(c *policy.Counter, check *leaky.Check, o *txn.Outcome) {
+		all = append(all, l.standing(p, c, check, o, now))
 		checks = append(checks, *check)
 		if !check.Shadow { // an unlimited plan ignores a block
-			checks[len(checks)-1].Block = counters[i].Block()
+			checks[len(checks)-1].Block = c.Block()
 		}
 	})
 	for i, end := range l.blockEnds(ctx, p, checks) {
@@ -157,31 +156,4 @@ func (l *Limiter) standing(p *inForce, c *policy.Counter, check *leaky.Check, o 
 		s.Source.Extras = append(s.Source.Extras, partOf(extra))
 	}
 	return s
-}
-
-// Customers returns up to limit subjects whose value contains the text, whatever its letter case: those with a name or an
-// override. Values that equal the text come first.
-func (l *Limiter) Customers(text string, limit int) []Subject {
-	text = strings.ToLower(text)
-	rank := func(s Subject) int { return min(len(s.Value)-len(text), 1) }
-	order := func(a, b Subject) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Value, b.Value), cmp.Compare(a.Param, b.Param))
-	}
-	var found []Subject
-	consider := func(s Subject) {
-		if strings.Contains(strings.ToLower(s.Value), text) {
-			if at, known := slices.BinarySearchFunc(found, s, order); !known && at < limit {
-				found = slices.Insert(found, at, s)[:min(len(found)+1, limit)]
-			}
-		}
-	}
-	for known := range l.names.All() {
-		for _, s := range policy.SubjectsOf(known[0].Fields().Key) {
-			consider(s)
-		}
-	}
-	for s := range l.overrides.index.After(Subject{}, l.now().UnixNano()) {
-		consider(s)
-	}
-	return found
 }

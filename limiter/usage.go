@@ -3,14 +3,13 @@ package limiter
 import (
 	"cmp"
 	"context"
-	"maps"
+	"iter"
 	"slices"
 	"time"
 
 	"weir/internal/fair"
 	"weir/internal/features"
 	"weir/internal/names"
-	"weir/internal/override"
 	"weir/internal/records"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -38,63 +37,9 @@ type UsageQuery struct {
 	Subjects []Subject // the key has all of them
 	Previous bool      // the period before the running one
 	Above    float64   // at least so many percent of the limit
-}
 
-// UsageList has counts, the fullest first.
-type UsageList struct {
-	Unread int // counts that no holder has answered for; the list lacks them
-
-	policy    *policy.Policy
-	overrides *override.Index
-	read      time.Time
-	rows      []usageRow
-}
-
-type usageRow struct {
-	name        names.Name
-	used, limit int64
-	unlimited   bool
-}
-
-// UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.
-type UsagePosition struct {
-	Share float64 // of the limit
-	Key   uint64
-}
-
-func (r *usageRow) position() UsagePosition {
-	share := float64(r.used) / float64(r.limit)
-	if r.limit == 0 { // a ban is full
-		share = 1
-	}
-	return UsagePosition{share, r.name.Fingerprint()}
-}
-
-func (p UsagePosition) compare(other UsagePosition) int {
-	return cmp.Or(cmp.Compare(other.Share, p.Share), cmp.Compare(p.Key, other.Key))
-}
-
-// Len returns the number of counts.
-func (u *UsageList) Len() int { return len(u.rows) }
-
-// At returns a count and its position.
-func (u *UsageList) At(i int) (Usage, UsagePosition) {
-	r := &u.rows[i]
-	b := u.policy.BucketOf(r.name)
-	return Usage{
-		Bucket: b.Name, Key: maps.Collect(r.name.Fields().Key.All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
-		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
-		Plan: u.policy.FlagOf(r.name, u.overrides, u.read),
-	}, r.position()
-}
-
-// After returns the index of the first count after a position.
-func (u *UsageList) After(p UsagePosition) int {
-	i, found := slices.BinarySearchFunc(u.rows, p, func(r usageRow, p UsagePosition) int { return r.position().compare(p) })
-	if found {
-		i++
-	}
-	return i
+	Top    int        // if positive, the list keeps only so many counts, which bounds its memory
+	Except *UsageList // leaves out the counters of this list, to read those that it has omitted
 }
 
 // Usage lists the counts of reported buckets. It reads each count from its holder. The error is a
@@ -107,21 +52,60 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	l.cluster.FlushNotes(ctx)
 	counters := l.reported(p, q, now)
 	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
-		counters = slices.DeleteFunc(l.withUnnamed(ctx, p, counters, q.Subjects), func(c policy.Counter) bool {
-			return !c.Bucket.Report || q.Bucket != "" && c.Bucket.Name != q.Bucket
-		})
+		counters = slices.Values(l.withUnnamed(ctx, p, slices.Collect(counters), q.Subjects))
 	}
-	list := &UsageList{policy: p.Policy, overrides: &l.overrides.index, read: now}
-	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
-		r := usageRow{counters[i].Name, used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
+	except := q.Except.fingerprints()
+	counters = only(counters, func(c *policy.Counter) bool {
+		if !q.selects(c.Bucket) {
+			return false
+		}
+		_, listed := slices.BinarySearch(except, c.Name.Fingerprint())
+		return !listed
+	})
+	list := &UsageList{policy: p.Policy, overrides: &l.overrides.index, read: now, rows: make([]usageRow, 0, q.room(l.names.Len()))}
+	l.peekAt(ctx, p, counters, now, func(c *policy.Counter, check *leaky.Check, o *txn.Outcome) {
+		r := usageRow{c.Name, used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
 		if o.Cause != txn.Decided {
 			list.Unread++
 		} else if float64(r.used)*100 >= q.Above*float64(r.limit) {
-			list.rows = append(list.rows, r)
+			list.add(r, q.Top)
 		}
 	})
-	slices.SortFunc(list.rows, func(a, b usageRow) int { return a.position().compare(b.position()) })
+	list.rank(q.Top)
+	if len(list.rows) < cap(list.rows)*3/4 {
+		list.rows = slices.Clone(list.rows)
+	}
 	return list, nil
+}
+
+// selects reports whether the query is about a bucket, which may be nil.
+func (q *UsageQuery) selects(b *policy.Bucket) bool {
+	return b != nil && b.Report && (q.Bucket == "" || q.Bucket == b.Name)
+}
+
+// room returns for how many rows a list should have room, if so many counters have names. A list that grew
+// would leave four times its size as garbage.
+func (q *UsageQuery) room(counters int) int {
+	if len(q.Subjects) > 0 || q.Above > 0 {
+		return 0
+	}
+	counters += counters / 64 // further ones may arrive
+	if q.Top > 0 && q.Top < counters/2 {
+		return 2 * q.Top
+	}
+	return counters
+}
+
+// only yields the counters that are wanted.
+func only(counters iter.Seq[policy.Counter], wanted func(*policy.Counter) bool) iter.Seq[policy.Counter] {
+	return func(yield func(policy.Counter) bool) {
+		var c policy.Counter // one for all, because it escapes
+		for c = range counters {
+			if wanted(&c) && !yield(c) {
+				return
+			}
+		}
+	}
 }
 
 func checkUsage(p *policy.Policy, q UsageQuery) error {
@@ -166,48 +150,68 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 	return nil
 }
 
-// reported returns the named counters that a query selects.
-func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) (counters []policy.Counter) {
-	n := 0
-	for known := range l.names.All() {
-		n++
-		fair.Yield(n)
-		b := p.BucketOf(known[0])
-		if b == nil || !b.Report || q.Bucket != "" && q.Bucket != b.Name {
-			continue
-		}
-		name := p.Covering(b, known, now)
-		if q.Previous {
-			name = p.Previous(b, known, now)
-		}
-		if name == "" {
-			continue
-		}
-		key := name.Fields().Key
-		if key == "" && len(b.Parts()) > 0 { // the name only keeps the calendar of an override
-			continue
-		}
-		if !slices.ContainsFunc(q.Subjects, func(s Subject) bool { return key.Value(policy.PartOf(s.Param)) != s.Value }) {
-			counters = append(counters, policy.Counter{Bucket: b, Key: key, Name: name})
+// reported yields the named counters that a query selects.
+func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) iter.Seq[policy.Counter] {
+	var values []string
+	for _, s := range q.Subjects {
+		values = append(values, s.Value)
+	}
+	return func(yield func(policy.Counter) bool) {
+		n := 0
+		for known := range l.names.Mentioning(values...) {
+			n++
+			fair.Yield(n)
+			if c, ok := q.counterOf(p.Policy, known, now); ok && !yield(c) {
+				return
+			}
 		}
 	}
-	return counters
 }
 
-// peekAt peeks at counters, a few thousand at a time, and calls f with the index of each.
-func (l *Limiter) peekAt(ctx context.Context, p *inForce, counters []policy.Counter, now time.Time, f func(int, *leaky.Check, *txn.Outcome)) {
+// counterOf returns the counter with these names, if the query selects it.
+func (q *UsageQuery) counterOf(p *policy.Policy, known []names.Name, now time.Time) (c policy.Counter, ok bool) {
+	c.Bucket = p.BucketOf(known[0])
+	if !q.selects(c.Bucket) {
+		return c, false
+	}
+	if q.Previous {
+		c.Name = p.Previous(c.Bucket, known, now)
+	} else {
+		c.Name = p.Covering(c.Bucket, known, now)
+	}
+	if c.Name == "" {
+		return c, false
+	}
+	c.Key = c.Name.Key()
+	if c.Key == "" && len(c.Bucket.Parts()) > 0 { // the name only keeps the calendar of an override
+		return c, false
+	}
+	lacks := func(s Subject) bool { return c.Key.Value(policy.PartOf(s.Param)) != s.Value }
+	return c, !slices.ContainsFunc(q.Subjects, lacks)
+}
+
+// peekAt peeks at counters, a few thousand at a time, and calls f with each.
+func (l *Limiter) peekAt(ctx context.Context, p *inForce, counters iter.Seq[policy.Counter], now time.Time, f func(*policy.Counter, *leaky.Check, *txn.Outcome)) {
 	const atOnce = 2048
+	var batch []policy.Counter
 	t := txn.Txn{Action: leaky.Peek, Each: true}
-	for first := 0; first < len(counters); first += atOnce {
-		t.Checks = t.Checks[:0]
-		for i := first; i < min(first+atOnce, len(counters)); i++ {
-			fair.Yield(i)
-			t.Checks = append(t.Checks, p.Peek(&counters[i], &l.overrides.index, now, nil))
-		}
+	read := func() {
 		l.run(ctx, p, txn.Options{}, &t)
-		for i := range t.Checks {
-			f(first+i, &t.Checks[i], &t.Outcomes[i])
+		for i := range batch {
+			f(&batch[i], &t.Checks[i], &t.Outcomes[i])
 		}
+		batch, t.Checks = batch[:0], t.Checks[:0]
+	}
+	for c := range counters {
+		fair.Yield(len(batch))
+		batch = append(batch, c)
+		t.Checks = append(t.Checks, p.Peek(&batch[len(batch)-1], &l.overrides.index, now, nil))
+		if len(batch) == atOnce {
+			read()
+		}
+	}
+	if len(batch) > 0 {
+		read()
 	}
 }
 
@@ -216,14 +220,14 @@ func (l *Limiter) peekAt(ctx context.Context, p *inForce, counters []policy.Coun
 func (l *Limiter) PurgeNames(ctx context.Context) (int, error) {
 	p, now := l.inForce.Load(), l.now()
 	l.cluster.FlushNotes(ctx)
-	counters := slices.DeleteFunc(l.reported(p, UsageQuery{}, now), func(c policy.Counter) bool {
-		known := l.names.Periods(c.Name.Fingerprint())
-		return len(known) > 1 || slices.ContainsFunc(policy.SubjectsOf(c.Key), func(s Subject) bool { return l.overrides.index.Terms(s, now.UnixNano()) != nil })
+	hasOverride := func(s Subject) bool { return l.overrides.index.Terms(s, now.UnixNano()) != nil }
+	counters := only(l.reported(p, UsageQuery{}, now), func(c *policy.Counter) bool {
+		return len(l.names.Periods(c.Name.Fingerprint())) <= 1 && !slices.ContainsFunc(policy.SubjectsOf(c.Key), hasOverride)
 	})
 	var batch []records.Record
-	l.peekAt(ctx, p, counters, now, func(i int, check *leaky.Check, o *txn.Outcome) {
+	l.peekAt(ctx, p, counters, now, func(c *policy.Counter, check *leaky.Check, o *txn.Outcome) {
 		if o.Cause == txn.Decided && used(&check.Rule, o) == 0 {
-			batch = append(batch, records.Record{Table: records.Names, Key: counters[i].Name.RecordKey(), Removed: true})
+			batch = append(batch, records.Record{Table: records.Names, Key: c.Name.RecordKey(), Removed: true})
 		}
 	})
 	if len(batch) == 0 {

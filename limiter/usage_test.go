@@ -281,6 +281,28 @@ func TestUsageListsTheRunningAndThePreviousPeriod(t *testing.T) {
 	})
 }
 
+func TestUsageKeepsOnlyTheFullestAndReadsTheRestLater(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		for i := range 20 {
+			s.ask("monthly", fmt.Sprint("o", i), fmt.Sprint(`"cost":`, 1+i))
+		}
+		read := func(q UsageQuery) (list *UsageList, used []int64) {
+			list, err := s.next().Usage(t.Context(), q)
+			same(t, "error", err, nil)
+			for i := range list.Len() {
+				row, _ := list.At(i)
+				used = append(used, row.Used)
+			}
+			return list, used
+		}
+		top, used := read(UsageQuery{Top: 3})
+		same(t, "the fullest", fmt.Sprint(used, top.Omitted, top.Parts()), "[20 19 18] 17 [org]")
+		s.ask("monthly", "o0", `"cost":50`)
+		rest, used := read(UsageQuery{Except: top, Above: 15})
+		same(t, "the others", fmt.Sprint(used, rest.Omitted), "[51 17 16 15] 0")
+	})
+}
+
 func TestUsageSaysWhatItCouldNotRead(t *testing.T) {
 	withSellers(t, 0, func(t *testing.T, s *sellers) {
 		for i := range 30 {

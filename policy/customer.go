@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"weir/internal/names"
@@ -12,8 +11,7 @@ import (
 	"weir/leaky"
 )
 
-// The parts of a readable key besides params. A param with such a name has the prefix "params.".
-const partAccount, partCredential, partApplication, partRoute = "account", "credential", "application", "route"
+const partAccount, partCredential, partApplication, partRoute = names.Account, names.Credential, names.Application, names.Route
 
 // PartOf returns the name of a subject's part in a readable key. An empty param is the account.
 func PartOf(param string) string {
@@ -21,21 +19,15 @@ func PartOf(param string) string {
 	case "":
 		return partAccount
 	case partAccount, partCredential, partApplication, partRoute:
-		return "params." + param
+		return names.ParamPrefix + param
 	}
 	return param
 }
 
 // SubjectsOf returns the account and the params in a readable key.
 func SubjectsOf(key names.Key) (subjects []override.Subject) {
-	for part, value := range key.All() {
-		switch part {
-		case partCredential, partApplication, partRoute:
-		case partAccount:
-			subjects = append(subjects, override.Subject{Value: value})
-		default:
-			subjects = append(subjects, override.Subject{Param: strings.TrimPrefix(part, "params."), Value: value})
-		}
+	for param, value := range key.Subjects() {
+		subjects = append(subjects, override.Subject{Param: param, Value: value})
 	}
 	return subjects
 }
@@ -158,10 +150,10 @@ func (p *Policy) counterOf(keys Keys, b *Bucket, req *Request, in Arrival) (Coun
 // in force. A period that has ended keeps the limit of its last take. The check is a shadow if the plan is unlimited.
 // source may be nil.
 func (p *Policy) Peek(c *Counter, overrides *override.Index, now time.Time, source *Source) leaky.Check {
-	var ts terms
+	ts := make(terms, 0, 2)
 	if len(overrides.Params()) > 0 {
-		for _, s := range SubjectsOf(c.Key) {
-			ts = ts.append(overrides, s, now.UnixNano())
+		for param, value := range c.Key.Subjects() {
+			ts = ts.append(overrides, override.Subject{Param: param, Value: value}, now.UnixNano())
 		}
 	}
 	if c.Name == "" {

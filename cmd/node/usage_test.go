@@ -97,6 +97,27 @@ b,,"a,b",1,2,2026-01-01T00:00:00Z,2026-01-02T00:00:00Z
 `, "weir: the list is incomplete: a node did not answer\n", "usage", "--csv", "--admin", node)
 }
 
+func TestUsagePrintsEachPageBeforeItAsksForTheNext(t *testing.T) {
+	t.Parallel()
+	const (
+		row   = `{"bucket":"b","used":1,"limit":2,"starts":"2026-01-01T00:00:00Z","ends":"2026-01-02T00:00:00Z","key":`
+		first = `{"usage":[` + row + `{"org":"a"}}],"next":"2","parts":["account","org"],"incomplete":[]}`
+		csv   = "bucket,account,params.org,used,limit,starts,ends\nb,,a,1,2,2026-01-01T00:00:00Z,2026-01-02T00:00:00Z\n"
+	)
+	serve := func(second string) string {
+		pages := make(chan string, 2)
+		pages <- first
+		pages <- `{"usage":[` + row + second + `}],"incomplete":[]}`
+		return fakeNode(t, func(string) (int, string) { return http.StatusOK, <-pages })
+	}
+	expect(t, exitOK, csv+"b,ann,,1,2,2026-01-01T00:00:00Z,2026-01-02T00:00:00Z\n", "", "usage", "--csv", "--admin", serve(`{"account":"ann"}`))
+	expect(t, exitUsage, csv, "weir: a later page has a key that the columns lack; repeat the command\n", "usage", "--csv", "--admin", serve(`{"team":"x"}`))
+	expect(t, exitOK, `BUCKET  CUSTOMER  USED  LIMIT  FULL  FROM                  UNTIL
+b       org=a        1      2   50%  2026-01-01 00:00 UTC  2026-01-02 00:00 UTC
+b       org=b        1      2   50%  2026-01-01 00:00 UTC  2026-01-02 00:00 UTC
+`, "", "usage", "--admin", serve(`{"org":"b"}`))
+}
+
 func TestCommandsWorkWithEarlierReleases(t *testing.T) {
 	t.Parallel()
 	node := fakeNode(t, func(request string) (int, string) {

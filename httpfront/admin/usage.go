@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -19,6 +18,7 @@ import (
 	"weir/cluster"
 	"weir/httpfront/server"
 	"weir/internal/english"
+	"weir/internal/fair"
 	"weir/internal/roster"
 	"weir/limiter"
 	"weir/policy"
@@ -27,45 +27,7 @@ import (
 const (
 	maxUsagePage = 10_000
 	usageTimeout = time.Minute
-
-	// A node keeps a list for its further pages, so that these neither skip nor repeat a customer whose count moves.
-	keptLists = 4
-	listKept  = 2 * time.Minute // after its last page was read
 )
-
-// usageLists has the lists that have further pages, the latest last.
-type usageLists struct {
-	reading chan struct{} // limits the lists that are being read, because each takes memory for all customers
-
-	mu    sync.Mutex
-	lists []*usageList
-}
-
-type usageList struct {
-	*limiter.UsageList
-	id         int64
-	query      string
-	incomplete []string
-	read       time.Time
-}
-
-func (u *usageLists) take(id int64, query string, now time.Time) (found *usageList) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.lists = slices.DeleteFunc(u.lists, func(l *usageList) bool {
-		if l.id == id && l.query == query {
-			found = l
-		}
-		return l == found || now.Sub(l.read) > listKept
-	})
-	return found
-}
-
-func (u *usageLists) keep(l *usageList, now time.Time) {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	l.read, u.lists = now, append(u.lists[max(0, len(u.lists)+1-keptLists):], l)
-}
 
 // listUsage serves GET /v1/usage.
 func (a *Admin) listUsage(r *server.Request) server.Answer {
@@ -80,41 +42,82 @@ func (a *Admin) listUsage(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
-	var id int64
-	var after limiter.UsagePosition
-	var share uint64
-	cursor := r.Query("after")
-	if _, err := fmt.Sscanf(cursor, "%x-%x-%x", &id, &share, &after.Key); err != nil && cursor != "" {
+	cursor, ok := parseCursor(r.Query("after"))
+	if !ok {
 		return badRequest("after", "give the field next of the previous page").Answer()
 	}
-	after.Share = math.Float64frombits(share)
-	list := a.usage.take(id, fmt.Sprint(q), a.Now())
-	if list == nil {
-		var err error
-		if list, err = a.readUsage(r.Context, q); err != nil {
-			return refuseUsage(err)
-		}
+	list, i, err := a.findPage(r.Context, q, cursor, limit)
+	if err != nil {
+		return refuseUsage(err)
 	}
 	page := struct {
 		Usage      []limiter.Usage `json:"usage"`
 		Next       string          `json:"next,omitzero"`
 		Total      int             `json:"total"`
+		Parts      []string        `json:"parts,omitzero"`
 		Incomplete []string        `json:"incomplete"`
-	}{Total: list.Len(), Incomplete: list.incomplete}
-	i := 0
-	if cursor != "" {
-		i = list.After(after)
+	}{Total: list.total, Incomplete: list.incomplete}
+	next := usageCursor{list: list.id}
+	page.Usage = make([]limiter.Usage, min(limit, list.Len()-i))
+	for n := range page.Usage {
+		fair.Yield(n)
+		page.Usage[n], next.after = list.At(i + n)
 	}
-	for ; i < list.Len() && len(page.Usage) < limit; i++ {
-		var row limiter.Usage
-		row, after = list.At(i)
-		page.Usage = append(page.Usage, row)
-	}
-	if i < list.Len() {
-		page.Next = fmt.Sprintf("%x-%x-%x", list.id, math.Float64bits(after.Share), after.Key)
+	if i+limit < list.Len() || list.Omitted > 0 {
+		page.Next, page.Parts = next.String(), list.Parts()
 		a.usage.keep(list, a.Now())
 	}
 	return answer(page, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+}
+
+// usageCursor is the field next of a page.
+type usageCursor struct {
+	list  int64
+	after limiter.UsagePosition
+}
+
+func (c *usageCursor) String() string {
+	return fmt.Sprintf("%x-%x-%x", c.list, math.Float64bits(c.after.Share), c.after.Key)
+}
+
+// parseCursor returns nil for the first page.
+func parseCursor(text string) (_ *usageCursor, ok bool) {
+	if text == "" {
+		return nil, true
+	}
+	var c usageCursor
+	var share uint64
+	_, err := fmt.Sscanf(text, "%x-%x-%x", &c.list, &share, &c.after.Key)
+	c.after.Share = math.Float64frombits(share)
+	return &c, err == nil
+}
+
+// findPage returns the list that has the page after a cursor, and the index of the page's first row.
+func (a *Admin) findPage(ctx context.Context, q limiter.UsageQuery, cursor *usageCursor, limit int) (list *usageList, first int, err error) {
+	if cursor == nil {
+		q.Top = limit * pagesAtOnce
+		list, err = a.readUsage(ctx, q)
+		return list, 0, err
+	}
+	if list = a.usage.take(cursor.list, describeQuery(q), a.Now()); list == nil {
+		if list, err = a.readUsage(ctx, q); err != nil {
+			return nil, 0, err
+		}
+	}
+	first = list.After(cursor.after)
+	if first < list.Len() || list.Omitted == 0 {
+		return list, first, nil
+	}
+	a.usage.keep(list, a.Now()) // the client may repeat this call
+	q.Except = list.UsageList
+	list, err = a.readUsage(ctx, q)
+	return list, 0, err
+}
+
+// describeQuery returns what the pages of one list have in common.
+func describeQuery(q limiter.UsageQuery) string {
+	q.Top, q.Except = 0, nil
+	return fmt.Sprint(q)
 }
 
 func queryUsage(r *server.Request) (q limiter.UsageQuery, _ *server.Problem) {
@@ -155,17 +158,23 @@ func queryLimit(r *server.Request, most int) (int, *server.Problem) {
 func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
-	select {
-	case a.usage.reading <- struct{}{}:
-		defer func() { <-a.usage.reading }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if len(q.Subjects) == 0 {
+		select {
+		case a.usage.reading <- struct{}{}:
+			defer func() { <-a.usage.reading }()
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
 	}
 	counts, err := a.Limiter.Usage(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: fmt.Sprint(q), incomplete: a.losses(ctx)}
+	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: describeQuery(q), incomplete: a.losses(ctx)}
+	list.total = counts.Len() + counts.Omitted
+	if q.Except != nil {
+		list.total += q.Except.Len()
+	}
 	if counts.Unread > 0 {
 		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}

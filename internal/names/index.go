@@ -86,10 +86,17 @@ func (x *Index) WithDraft(fingerprint uint64, now int64) (_ []Name, drafted Name
 }
 
 // All yields [Index.Periods] of each counter. The loop holds no lock.
-func (x *Index) All() iter.Seq[[]Name] {
+func (x *Index) All() iter.Seq[[]Name] { return x.Mentioning() }
+
+// Mentioning is like [Index.All], but skips nearly all counters whose keys lack one of the values.
+func (x *Index) Mentioning(values ...string) iter.Seq[[]Name] {
+	var signature uint32
+	for _, value := range values {
+		signature |= sign(value)
+	}
 	return func(yield func([]Name) bool) {
 		for i := range x.shards {
-			for list := range x.shards[i].periods.all() {
+			for list := range x.shards[i].periods.matching(signature) {
 				if !yield(list) {
 					return
 				}
@@ -109,7 +116,7 @@ func (x *Index) Set(recordKey string, n Name) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.periods.get(fingerprint)
-	list := slices.DeleteFunc(append(make([]Name, 0, len(before)+1), before...), func(old Name) bool { return old.Label() == label })
+	list := slices.DeleteFunc(append(make([]Name, 0, 4), before...), func(old Name) bool { return old.Label() == label })
 	if n.Valid() && n.RecordKey() == recordKey {
 		list = append(list, n)
 		slices.SortFunc(list, func(a, b Name) int { return cmp.Or(cmp.Compare(a.first(), b.first()), cmp.Compare(b.Ends(), a.Ends())) })

@@ -19,7 +19,6 @@ package names
 
 import (
 	"encoding/binary"
-	"iter"
 	"math"
 )
 
@@ -108,6 +107,13 @@ func (n Name) Fields() Fields {
 	return f
 }
 
+// Key returns that field.
+func (n Name) Key() Key {
+	_, rest, _ := cutText(string(n[atTexts:]))
+	_, rest, _ = cutText(rest)
+	return Key(rest)
+}
+
 // Fingerprint returns that field.
 func (n Name) Fingerprint() uint64 { return n.number(atFingerprint, 8) }
 
@@ -136,42 +142,14 @@ func (n Name) number(at, size int) uint64 {
 	return binary.BigEndian.Uint64([]byte(n[at : at+8]))
 }
 
-// Key is the readable key of a counter: parts such as "org" with their values, in the order of the bucket's key.
-type Key string
-
-// With returns the key with a further part.
-func (k Key) With(part, value string) Key {
-	return Key(appendText(appendText([]byte(k), part), value))
-}
-
-// All yields the parts and their values.
-func (k Key) All() iter.Seq2[string, string] {
-	return func(yield func(part, value string) bool) {
-		for rest := string(k); rest != ""; {
-			var part, value string
-			part, rest, _ = cutText(rest)
-			if value, rest, _ = cutText(rest); !yield(part, value) {
-				return
-			}
-		}
-	}
-}
-
-// Value returns the value of a part, or "".
-func (k Key) Value(part string) string {
-	for name, value := range k.All() {
-		if name == part {
-			return value
-		}
-	}
-	return ""
-}
-
 func appendText(b []byte, text string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(text))), text...)
 }
 
 func cutText(s string) (text, rest string, ok bool) {
+	if s != "" && s[0] < 0x80 && int(s[0]) < len(s) { // nearly all are short
+		return s[1 : 1+s[0]], s[1+s[0]:], true
+	}
 	length, n := binary.Uvarint([]byte(s[:min(len(s), 3)]))
 	if n <= 0 || length > uint64(len(s)-n) {
 		return "", "", false

@@ -2,102 +2,169 @@ package names
 
 import (
 	"iter"
-	"math/bits"
 	"sync/atomic"
 )
 
 // table maps fingerprints to lists of names, by linear probing. Readers take no lock, and only one goroutine may write
 // at a time. The zero table is empty.
 //
-// Each request of a reported bucket reads it, so it has few pointers to follow.
+// A node has a list for each customer of the cluster, so a list is no object of its own. It is a range of one array,
+// which only grows at its end. A changed list is appended anew, and when the array is full, the lists move to a new one.
 type table struct {
-	slots atomic.Pointer[[]slot] // a power of two, and at least one is free
-	taken int                    // slots, including those whose list has become empty
-	live  int                    // lists that are not empty
+	current atomic.Pointer[arrays]
+	taken   int // slots, including those whose list has become empty
+	end     int // of the names that have been written
+	lists   int // that are not empty
+	names   int // in these lists
 }
 
-// slot is free while its entry is nil. Once taken, it keeps its fingerprint.
-type slot struct {
-	fingerprint atomic.Uint64
-	entry       atomic.Pointer[entry]
+type arrays struct {
+	slots      []atomic.Uint64 // of type slot; at least one is free
+	signatures []atomic.Uint32 // of each slot's key
+	names      []Name
 }
 
-// entry is immutable.
-type entry struct {
-	list []Name
-	room [2]Name // for list: the running period and the previous one
+// slot has 24 bits of a fingerprint, and the place of its list. It is 0 while it is free. Once taken, it keeps
+// its fingerprint: an empty list still starts at its last name.
+type slot uint64
+
+const (
+	tagBits   = 24
+	startBits = 24
+	sizeBits  = 16
+
+	// maxList is more than a counter can have, even with a period of one second.
+	maxList = 1<<sizeBits - 1
+)
+
+func newSlot(tag uint64, start, size int) slot {
+	return slot(tag<<(startBits+sizeBits) | uint64(start)<<sizeBits | uint64(size))
 }
 
-// find returns the fingerprint's slot with its entry, or else a free slot.
-func find(slots []slot, fingerprint uint64) (*slot, *entry) {
-	for i := fingerprint; ; i++ {
-		s := &slots[i&uint64(len(slots)-1)]
-		if e := s.entry.Load(); e == nil || s.fingerprint.Load() == fingerprint {
-			return s, e
+func tagOf(fingerprint uint64) uint64 { return fingerprint & (1<<tagBits - 1) }
+
+func (s slot) tag() uint64 { return uint64(s >> (startBits + sizeBits)) }
+func (s slot) start() int  { return int(s >> sizeBits & (1<<startBits - 1)) }
+func (s slot) size() int   { return int(s & maxList) }
+
+func (a *arrays) list(s slot) []Name {
+	end := s.start() + s.size()
+	return a.names[s.start():end:end]
+}
+
+// home returns where the search for a tag begins.
+func (a *arrays) home(tag uint64) int { return int(tag * uint64(len(a.slots)) >> tagBits) }
+
+func (a *arrays) next(at int) int {
+	if at+1 == len(a.slots) {
+		return 0
+	}
+	return at + 1
+}
+
+// find returns the fingerprint's slot, or else a free one.
+func (a *arrays) find(fingerprint uint64) (at int, _ slot) {
+	tag := tagOf(fingerprint)
+	for at = a.home(tag); ; at = a.next(at) {
+		s := slot(a.slots[at].Load())
+		if s == 0 || s.tag() == tag && a.names[s.start()].Fingerprint() == fingerprint {
+			return at, s
 		}
 	}
-}
-
-func (t *table) load() []slot {
-	if slots := t.slots.Load(); slots != nil {
-		return *slots
-	}
-	return nil
 }
 
 // get returns the fingerprint's list, which the caller must not change.
 func (t *table) get(fingerprint uint64) []Name {
-	if slots := t.load(); slots != nil {
-		if _, e := find(slots, fingerprint); e != nil {
-			return e.list
-		}
+	a := t.current.Load()
+	if a == nil {
+		return nil
 	}
-	return nil
+	_, s := a.find(fingerprint)
+	return a.list(s)
 }
 
-// set replaces the fingerprint's list with a copy of the given one.
+// set replaces the fingerprint's list with a copy of the given one, whose names must have that fingerprint.
 func (t *table) set(fingerprint uint64, list []Name) {
-	change := min(len(list), 1) - min(len(t.get(fingerprint)), 1)
-	if change == 0 && len(list) == 0 {
+	list = list[:min(len(list), maxList)]
+	before := len(t.get(fingerprint))
+	if before == 0 && len(list) == 0 {
 		return
 	}
-	if size := len(t.load()); t.taken >= size*3/4 || size > minSlots && t.live < size/8 {
-		t.rebuild()
+	if t.needsRebuild(len(list)) {
+		t.rebuild(len(list))
 	}
-	e := new(entry)
-	e.list = append(e.room[:0], list...)
-	s, before := find(t.load(), fingerprint)
-	if before == nil {
-		s.fingerprint.Store(fingerprint)
+	a := t.current.Load()
+	at, old := a.find(fingerprint)
+	if old == 0 {
 		t.taken++
 	}
-	s.entry.Store(e)
-	t.live += change
-}
-
-const minSlots = 8
-
-// rebuild moves the lists that are not empty to new slots, of which they take up to half.
-func (t *table) rebuild() {
-	old, slots := t.load(), make([]slot, max(minSlots, 1<<bits.Len(uint(2*t.live))))
-	for i := range old {
-		if e := old[i].entry.Load(); e != nil && len(e.list) > 0 {
-			fingerprint := old[i].fingerprint.Load()
-			s, _ := find(slots, fingerprint)
-			s.fingerprint.Store(fingerprint)
-			s.entry.Store(e)
-		}
+	start := old.start()
+	if len(list) > 0 {
+		start = t.end
+		t.end += copy(a.names[start:], list)
+		a.signatures[at].Store(signatureOf(list))
 	}
-	t.slots.Store(&slots)
-	t.taken = t.live
+	a.slots[at].Store(uint64(newSlot(tagOf(fingerprint), start, len(list))))
+	t.lists += min(len(list), 1) - min(before, 1)
+	t.names += len(list) - before
 }
 
-// all yields the lists that are not empty. It may miss changes that are made meanwhile.
-func (t *table) all() iter.Seq[[]Name] {
+// spare is the room of a small table, in lists and in names.
+const spare = 8
+
+// needsRebuild reports whether a list of that size might not fit, or most of the table is unused.
+func (t *table) needsRebuild(size int) bool {
+	a := t.current.Load()
+	switch {
+	case a == nil:
+		return true
+	case t.end+size > len(a.names):
+		return true
+	case t.taken >= len(a.slots)*3/4:
+		return true
+	}
+	return t.end > 2*t.names+spare
+}
+
+// rebuild moves the lists that are not empty to new arrays, with room for a quarter more and a list of that size.
+func (t *table) rebuild(size int) {
+	slots := (t.lists + t.lists/4 + spare) * 4 / 3
+	old, a := t.current.Load(), &arrays{
+		slots:      make([]atomic.Uint64, slots),
+		signatures: make([]atomic.Uint32, slots),
+		names:      make([]Name, t.names+t.names/4+size+spare),
+	}
+	t.end = 1 // so that no taken slot is 0
+	for i := 0; old != nil && i < len(old.slots); i++ {
+		s := slot(old.slots[i].Load())
+		if s.size() == 0 {
+			continue
+		}
+		at := a.home(s.tag())
+		for a.slots[at].Load() != 0 {
+			at = a.next(at)
+		}
+		a.slots[at].Store(uint64(newSlot(s.tag(), t.end, s.size())))
+		a.signatures[at].Store(old.signatures[i].Load())
+		t.end += copy(a.names[t.end:], old.list(s))
+	}
+	t.taken = t.lists
+	t.current.Store(a)
+}
+
+// matching yields the lists that are not empty, and whose signatures have all bits of the given one. It may miss changes
+// that are made meanwhile.
+func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 	return func(yield func([]Name) bool) {
-		slots := t.load()
-		for i := range slots {
-			if e := slots[i].entry.Load(); e != nil && len(e.list) > 0 && !yield(e.list) {
+		a := t.current.Load()
+		if a == nil {
+			return
+		}
+		for i := range a.signatures {
+			if a.signatures[i].Load()&signature != signature {
+				continue
+			}
+			if s := slot(a.slots[i].Load()); s.size() > 0 && !yield(a.list(s)) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package names
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -12,11 +13,11 @@ func TestTableEqualsMap(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var got table
 		want := map[uint64][]Name{}
-		shift := rapid.SampledFrom([]int{0, 20}).Draw(t, "shift") // 20: all fingerprints collide
-		for _, longest := range []int{3, 0, 1} {                  // it grows, shrinks and grows
+		shift := rapid.SampledFrom([]int{18, 24}).Draw(t, "shift") // 24: all fingerprints collide
+		for _, longest := range []int{3, 0, 1} {                   // it grows, shrinks and grows
 			for range rapid.IntRange(0, 200).Draw(t, "steps") {
 				fingerprint := rapid.Uint64Range(0, 60).Draw(t, "fingerprint") << shift
-				list := rapid.SliceOfN(rapid.SampledFrom([]Name{"a", "b"}), 0, longest).Draw(t, "list")
+				list := rapid.SliceOfN(rapid.SampledFrom([]Name{named(fingerprint, "a"), named(fingerprint, "b")}), 0, longest).Draw(t, "list")
 				if want[fingerprint] = slices.Clone(list); len(list) == 0 {
 					delete(want, fingerprint)
 				}
@@ -28,7 +29,7 @@ func TestTableEqualsMap(t *testing.T) {
 					t.Fatalf("%d: got %q, want %q", i, list, want[i<<shift])
 				}
 			}
-			if n := len(slices.Collect(got.all())); n != len(want) {
+			if n := len(slices.Collect(got.matching(0))); n != len(want) {
 				t.Fatalf("all yields %d lists of %d", n, len(want))
 			}
 		}
@@ -37,15 +38,67 @@ func TestTableEqualsMap(t *testing.T) {
 
 func TestTableGivesSlotsBack(t *testing.T) {
 	var x table
-	for _, list := range [][]Name{{"a"}, nil} {
+	for _, size := range []int{1, 0} {
 		for i := range uint64(10_000) {
-			x.set(i, list)
+			x.set(spread(i), []Name{named(spread(i), "a")}[:size])
 		}
 	}
-	if n := len(x.load()); n != minSlots {
-		t.Errorf("an empty table has %d slots", n)
+	if a := x.current.Load(); len(a.slots) > 3*spare || len(a.names) > 3*spare {
+		t.Errorf("an empty table has %d slots and room for %d names", len(a.slots), len(a.names))
 	}
 }
+
+func TestACustomerTakesLittleRoom(t *testing.T) {
+	var x table
+	const customers = 4000 // in each shard, with a million in all
+	for periods, most := range []int{1: 41, 2: 61} {
+		for i := range uint64(customers) {
+			x.set(spread(i), slices.Repeat([]Name{named(spread(i), "a")}, periods))
+		}
+		if a := x.current.Load(); periods > 0 && 12*len(a.slots)+16*len(a.names) > most*customers {
+			t.Errorf("%d periods: %d slots and room for %d names", periods, len(a.slots), len(a.names))
+		}
+	}
+}
+
+func TestMentioningFindsAValueInAnyPartAndSkipsMostOthers(t *testing.T) {
+	var x Index
+	for i := range uint64(3000) {
+		f := Fields{Fingerprint: spread(i), Ends: 1, Key: Key("").With("org", fmt.Sprint("o", i/3)).With("model", fmt.Sprint("m", i%3))}
+		x.Set(f.Encode().RecordKey(), f.Encode())
+	}
+	count := func(values ...string) (matches, others int) {
+		for list := range x.Mentioning(values...) {
+			key := KeyOf(list)
+			if !slices.ContainsFunc(values, func(v string) bool { return v != key.Value("org") && v != key.Value("model") }) {
+				matches++
+			} else {
+				others++
+			}
+		}
+		return matches, others
+	}
+	for want, values := range map[int][]string{3000: nil, 1000: {"m2"}, 3: {"o7"}, 1: {"m2", "o7"}, 0: {"x"}} {
+		if got, _ := count(values...); got != want {
+			t.Errorf("%q: got %d counters, want %d", values, got, want)
+		}
+	}
+	read := 0
+	for i := range 100 {
+		_, others := count(fmt.Sprint("o", i))
+		read += others
+	}
+	if read > 100*3000/10 { // the hashes are random, and a share of 0.5 % is usual
+		t.Errorf("100 searches have read %d other counters", read)
+	}
+}
+
+func named(fingerprint uint64, org string) Name {
+	return (&Fields{Fingerprint: fingerprint, Key: Key("").With("org", org)}).Encode()
+}
+
+// spread returns a fingerprint whose bits look random.
+func spread(i uint64) uint64 { return i * 0x9e3779b97f4a7c15 }
 
 func TestConcurrentReadersSeeEachListWhileTheTableGrows(t *testing.T) {
 	var x table
@@ -55,7 +108,7 @@ func TestConcurrentReadersSeeEachListWhileTheTableGrows(t *testing.T) {
 		readers.Go(func() {
 			for last := range written {
 				for i := range last {
-					if list := x.get(i << 8); len(list) != 1 || list[0] != Name(rune(i)) {
+					if list := x.get(i << 8); len(list) != 1 || list[0] != named(i<<8, "a") {
 						t.Errorf("%d: got %q", i, list)
 					}
 				}
@@ -63,7 +116,7 @@ func TestConcurrentReadersSeeEachListWhileTheTableGrows(t *testing.T) {
 		})
 	}
 	for i := range uint64(400) {
-		x.set(i<<8, []Name{Name(rune(i))})
+		x.set(i<<8, []Name{named(i<<8, "a")})
 		written <- i + 1
 	}
 	close(written)

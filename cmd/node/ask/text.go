@@ -46,13 +46,17 @@ func isCommand(c rune) bool {
 type table struct {
 	numbers []bool // by column: numbers are right-aligned
 	rows    [][]string
+	widths  []int // of the columns that were written, which later rows keep
 }
 
 func (t *table) add(cells ...string) { t.rows = append(t.rows, cells) }
 
 // write appends the table, without trailing spaces.
 func (t *table) write(b *strings.Builder) {
-	widths := make([]int, len(t.numbers))
+	if t.widths == nil {
+		t.widths = make([]int, len(t.numbers))
+	}
+	widths := t.widths
 	for _, row := range t.rows {
 		for i, cell := range row {
 			widths[i] = max(widths[i], utf8.RuneCountInString(cell))

@@ -38,7 +38,7 @@ func (t *top) describe() string {
 	flush := func(name, number, hint string) {
 		if len(rows) > 0 {
 			b.WriteString("\n")
-			(&table{[]bool{false, true}, append([][]string{{name, number}}, rows...)}).write(&b)
+			(&table{numbers: []bool{false, true}, rows: append([][]string{{name, number}}, rows...)}).write(&b)
 			b.WriteString(hint)
 		}
 		rows = nil

@@ -1,20 +1,16 @@
 package ask
 
 import (
-	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"weir/internal/english"
 	"weir/limiter"
-	"weir/policy"
 )
 
 const (
@@ -38,7 +34,7 @@ type Usage struct {
 func (*Usage) Help() string {
 	return `Lists the fullest counts first. With --json, each page of the answer is one line. For a list of all customers it waits at least a minute, whatever --timeout says.
 
-Exit status: 0, or 1 if the list is incomplete, or 2 after an error.
+Exit status: 0, or 1 if the list is incomplete, or 2 after an error, which can follow a part of the list.
 
 Examples:
 
@@ -51,7 +47,10 @@ Examples:
 type usagePage struct {
 	Usage      []limiter.Usage `json:"usage"`
 	Next       string          `json:"next"`
+	Parts      []string        `json:"parts"`
 	Incomplete []string        `json:"incomplete"`
+
+	line string // the whole answer
 }
 
 func (p *usagePage) isComplete() bool { return p.Usage != nil }
@@ -65,21 +64,17 @@ func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	if u.Customer == (Customer{}) {
 		u.Timeout = max(u.Timeout, usageTimeout)
 	}
-	all, lines, err := u.readPages(query)
-	switch {
-	case errors.Is(err, errNotFound):
+	causes, err := u.printPages(query, u.printer(stdout))
+	if errors.Is(err, errNotFound) {
 		return false, fmt.Errorf("%s: this node runs an earlier release, which cannot list usage, or this is not its admin port", u.Admin)
-	case err != nil:
-		return false, err
-	case u.CSV:
-		err = writeUsage(stdout, all.Usage, u.Plan, u.Spreadsheet)
-	default:
-		err = u.print(stdout, u.describe(all.Usage), lines)
 	}
-	for _, cause := range all.Incomplete {
+	if err != nil {
+		return false, err
+	}
+	for _, cause := range causes {
 		fmt.Fprintln(stderr, "weir: the list is incomplete:", printable(cause))
 	}
-	return len(all.Incomplete) == 0, err
+	return len(causes) == 0, nil
 }
 
 func (u *Usage) query() (url.Values, error) {
@@ -110,115 +105,23 @@ func (u *Usage) query() (url.Values, error) {
 	return query, nil
 }
 
-// readPages returns the sum of all pages, or with --json their lines instead of the rows.
-func (u *Usage) readPages(query url.Values) (all usagePage, _ string, _ error) {
-	var lines strings.Builder
+// printPages prints each page as it arrives, and returns why the list is incomplete.
+func (u *Usage) printPages(query url.Values, printer usagePrinter) (causes []string, err error) {
 	for more := true; more; {
 		var page usagePage
-		line, err := u.askOverrides("/v1/usage?"+query.Encode(), nil, &page)
-		if err != nil {
-			return all, "", err
+		if page.line, err = u.askOverrides("/v1/usage?"+query.Encode(), nil, &page); err != nil {
+			return nil, err
 		}
-		if u.JSON {
-			lines.WriteString(line)
-		} else {
-			all.Usage = append(all.Usage, page.Usage...)
+		if err := printer.print(&page); err != nil {
+			return nil, err
 		}
 		for _, cause := range page.Incomplete {
-			if !slices.Contains(all.Incomplete, cause) {
-				all.Incomplete = append(all.Incomplete, cause)
+			if !slices.Contains(causes, cause) {
+				causes = append(causes, cause)
 			}
 		}
 		query.Set("after", page.Next)
 		more = page.Next != ""
 	}
-	return all, lines.String(), nil
-}
-
-func (u *Usage) describe(rows []limiter.Usage) string {
-	if len(rows) == 0 {
-		text := "No count is listed for the running period"
-		if u.Previous {
-			text = "No count is listed for the previous period"
-		}
-		if u.Above != "" {
-			text += " at or above " + strings.TrimSuffix(u.Above, "%") + "%"
-		}
-		return text + "\n"
-	}
-	t := &table{numbers: []bool{false, false, true, true, true, false, false}}
-	t.add("BUCKET", "CUSTOMER", "USED", "LIMIT", "FULL", "FROM", "UNTIL")
-	for _, r := range rows {
-		t.add(printable(r.Bucket), orDash(describeParams(r.Key)), english.Number(r.Used), limitOf(r), fullness(r), minute(r.Starts), minute(r.Ends))
-	}
-	if u.Plan {
-		t.numbers, t.rows[0] = append(t.numbers, false), append(t.rows[0], "PLAN")
-		for i, r := range rows {
-			t.rows[1+i] = append(t.rows[1+i], orDash(printable(r.Plan)))
-		}
-	}
-	var text strings.Builder
-	t.write(&text)
-	return text.String()
-}
-
-func limitOf(r limiter.Usage) string {
-	if r.Unlimited {
-		return "unlimited"
-	}
-	return english.Number(r.Limit)
-}
-
-// fullness returns the used share of a limit. It rounds down, so that only a spent limit shows 100%.
-func fullness(r limiter.Usage) string {
-	if r.Unlimited {
-		return "-"
-	}
-	if r.Limit == 0 {
-		return "ban"
-	}
-	return english.Number(r.Used*100/r.Limit) + "%"
-}
-
-// minute returns a date and a time on this machine's clock.
-func minute(t time.Time) string { return t.Local().Format("2006-01-02 15:04 MST") }
-
-// writeUsage writes counts as CSV, with a column for each part that their keys have.
-func writeUsage(w io.Writer, rows []limiter.Usage, withPlan, forSpreadsheet bool) error {
-	guard, err := cellWriter(w, forSpreadsheet)
-	if err != nil {
-		return err
-	}
-	seen := make(map[string]bool)
-	for _, r := range rows {
-		for part := range r.Key {
-			seen[part] = true
-		}
-	}
-	parts := slices.Sorted(maps.Keys(seen))
-	out, cells := csv.NewWriter(w), []string{"bucket"}
-	for _, part := range parts {
-		if policy.PartOf(part) == part && !strings.HasPrefix(part, "params.") { // as in a file of overrides
-			part = "params." + part
-		}
-		cells = append(cells, printable(part))
-	}
-	cells = append(cells, "used", "limit", "starts", "ends")
-	if withPlan {
-		cells = append(cells, "plan")
-	}
-	_ = out.Write(cells) // Error reports it
-	for _, r := range rows {
-		cells = append(cells[:0], guard(printable(r.Bucket)))
-		for _, part := range parts {
-			cells = append(cells, guard(printable(r.Key[part])))
-		}
-		cells = append(cells, strconv.FormatInt(r.Used, 10), strconv.FormatInt(r.Limit, 10), r.Starts.Format(time.RFC3339), r.Ends.Format(time.RFC3339))
-		if withPlan {
-			cells = append(cells, guard(printable(r.Plan)))
-		}
-		_ = out.Write(cells)
-	}
-	out.Flush()
-	return out.Error()
+	return causes, nil
 }
