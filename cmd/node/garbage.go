@@ -21,8 +21,8 @@ func (g *garbageLimit) adjust() {
 }
 
 // garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB, and beyond that 32 MiB
-// or half of itself, whichever is more. It has steps of ten, because each change stops the world.
+// or 15 % of itself, whichever is more. It has steps of five, because each change stops the world.
 func garbagePercent(live uint64) int {
 	const ample = 32 << 20
-	return 10 * int(min(max((10*ample+live-1)/max(live, 1), 5), 10))
+	return 5 * int(min(max((20*ample+live/2)/max(live, 1), 3), 20))
 }
