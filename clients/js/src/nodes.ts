@@ -1,4 +1,5 @@
 import type { Connect, Response, Send } from "./connect.js";
+import { overdueAfter } from "./distance.js";
 import { AwayError, RequestError } from "./errors.js";
 import { Hints } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
@@ -15,6 +16,10 @@ interface Node {
   calls: number;
   /** By `performance.now()`; 0 if the latest call succeeded. */
   skipUntil: number;
+  /** Milliseconds that its quickest call took; missing before the first answer. */
+  quickest?: number;
+  /** Since when it has owed an answer, by `performance.now()`, if calls are under way. */
+  awaited: number;
 }
 
 /** The answer to one request. */
@@ -49,7 +54,7 @@ export class Nodes {
     if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
     this.urls = urls.map(base);
     this.#connect = (url) => connect(url, Object.fromEntries(headers), maxAge);
-    this.#nodes = this.urls.map((url) => ({ url, send: this.#connect(url), calls: 0, skipUntil: 0 }));
+    this.#nodes = this.urls.map((url) => ({ url, send: this.#connect(url), calls: 0, skipUntil: 0, awaited: 0 }));
     this.#hints = new Hints(this.#nodes);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
@@ -58,6 +63,11 @@ export class Nodes {
   /** Whether no node has answered lately. Then one call at a time tests the nodes, and all others fail at once. */
   get lost(): boolean {
     return this.#lost;
+  }
+
+  /** Milliseconds of a round trip to the farthest healthy node. It goes by each node's quickest call, which load does not prolong. */
+  get distance(): number {
+    return this.#nodes.reduce((farthest, node) => (node.skipUntil === 0 ? Math.max(farthest, node.quickest ?? 0) : farthest), 0);
   }
 
   /** Whether the next call tests a failed node. It should contain only one request, because the node may still hang. */
@@ -89,7 +99,7 @@ export class Nodes {
 
   /** Sends a request to one address, without failover, and returns the answer or the error. */
   ask(url: string, path: string, body: string): Promise<Answer | Error> {
-    const node = { url, send: this.#connect(url), calls: 0, skipUntil: 0 };
+    const node = { url, send: this.#connect(url), calls: 0, skipUntil: 0, awaited: 0 };
     return post(node, path, [body], this.#timeout).then(([answers]) => answers[0]!, (error: Error) => error);
   }
 
@@ -107,9 +117,12 @@ export class Nodes {
       if (left <= 0) break;
       const share = alone && once ? left : Math.min(left, Math.max(left / (nodes.length - i), this.#timeout / 4));
       const sent = performance.now();
+      if (node.calls === 0) node.awaited = sent;
       node.calls++;
       try {
         const [answers, response] = await post(node, path, bodies, share);
+        node.awaited = performance.now();
+        node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
         if (keys) this.#hints.learn(node, keys, response);
         this.#succeeded(node);
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
@@ -144,9 +157,14 @@ export class Nodes {
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = once ? undefined : nodes.find((node) => isDue(node, now));
     if (due) due.skipUntil = now + skipTime; // other calls keep skipping it
-    const load = (node: Node) => (node === owner && node.calls < 2 ? -1 : node.calls);
+    const load = (node: Node) => (node === owner && !this.#pilesUp(node, now) ? -1 : node.calls);
     const rank = (node: Node) => (node === due ? -2 : node.skipUntil === 0 ? load(node) : Infinity);
     return nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
+  }
+
+  /** Reports whether a node has several calls under way, and its next answer is overdue. */
+  #pilesUp(node: Node, now: number): boolean {
+    return node.calls >= 2 && now - node.awaited >= overdueAfter * this.distance;
   }
 
   #succeeded(node: Node): void {

@@ -1,10 +1,11 @@
 import { mustNotRepeat } from "./actions.js";
+import { singlesAt } from "./distance.js";
 import { AwayError, RequestError } from "./errors.js";
 import { type Answer, type Nodes, ProxyError, statusOf } from "./nodes.js";
 import { afterReading } from "./timeout.js";
 import type { ApiAction } from "./types.js";
 
-/** How many calls are under way at once while nodes answer fast. */
+/** How many calls are under way at once while nodes are near and answer fast. */
 const maxCalls = 2;
 /** How many milliseconds requests wait for these calls before another one begins. */
 const maxWait = 5;
@@ -49,12 +50,14 @@ interface QueuedRequest {
 
 /**
  * Collects requests and sends them to the nodes. An idle client sends a request at once. While calls are under way, new
- * requests wait and share the next call, because a call costs far more than a request in it.
+ * requests wait and share the next call, because a call costs far more than a request in it. Nodes that are far
+ * away get more calls, see distance.ts.
  */
 export class Queue {
   readonly #nodes: Nodes;
   #waiting: QueuedRequest[] = [];
   #calls = 0; // under way
+  #sent = 0; // requests in them
   #latest = 0; // when the latest call began, by `performance.now()`
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -76,7 +79,7 @@ export class Queue {
 
   /** Starts as many calls as allowed. The remaining requests wait until a call ends or maxWait is over. */
   #start(): void {
-    while (this.#waiting.length > 0 && (this.#calls < maxCalls || this.#nodes.lost)) this.#startCall();
+    while (this.#waiting.length > 0 && (this.#calls < Math.max(maxCalls, this.#singles()) || this.#nodes.lost)) this.#startCall();
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0) return;
     const check = () => {
@@ -92,8 +95,10 @@ export class Queue {
     const batch = this.#next(this.#nodes.isProbing(once) ? 1 : this.#share());
     this.#latest = performance.now();
     this.#calls++;
+    this.#sent += batch.length;
     this.#call(batch).finally(() => {
       this.#calls--;
+      this.#sent -= batch.length;
       this.#start();
     });
   }
@@ -103,8 +108,13 @@ export class Queue {
    * answers to one while the nodes decide the other.
    */
   #share(): number {
+    if (this.#sent + this.#waiting.length <= this.#singles()) return 1;
     const share = Math.ceil(this.#waiting.length / maxCalls);
     return this.#calls === 0 && share >= minShare ? Math.min(share, maxRequests) : maxRequests;
+  }
+
+  #singles(): number {
+    return singlesAt(this.#nodes.distance);
   }
 
   /** Removes the oldest request from the queue, and later ones with the same kind that fit into its call. */

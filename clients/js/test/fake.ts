@@ -11,7 +11,7 @@ export interface Call {
   path: string;
   requests: any[];
   /** Answers the call. By default all requests are allowed. */
-  answer(answers?: unknown, status?: number): Promise<void>;
+  answer(answers?: unknown, status?: number, hints?: Record<string, string>): Promise<void>;
   /** Breaks the connection. */
   lose(): Promise<void>;
 }
@@ -37,8 +37,10 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
         node: origin,
         path: pathname,
         requests,
-        answer: (answers = requests.map(() => allowed), status = 200) =>
-          end(() => resolve(new Response(JSON.stringify(answers), { status, headers: { "Content-Type": "application/problem+json" } }))),
+        answer: (answers = requests.map(() => allowed), status = 200, hints = {}) => {
+          const headers = { "Content-Type": "application/problem+json", ...hints };
+          return end(() => resolve(new Response(JSON.stringify(answers), { status, headers })));
+        },
         lose: () => end(() => reject(new Error("lost"))),
       };
       signal!.addEventListener("abort", () => void end(() => reject(signal!.reason)));

@@ -65,6 +65,43 @@ test("an idle client divides a burst between two calls", async (t) => {
   }
 });
 
+test("if nodes are 5 ms away, up to 50 requests get calls of their own at once", async (t) => {
+  const { weir, calls, pass, settle } = fake(t);
+  const sizes = async (burst: number, roundTrip: number) => {
+    const answers = numbers(0, burst).map((account) => weir.decide(request(account)));
+    await settle();
+    const sent = calls.map(({ requests }) => requests.length);
+    await pass(roundTrip);
+    while (calls[0]) await calls[0].answer();
+    await Promise.all(answers);
+    return sent;
+  };
+  assert.deepEqual(await sizes(10, 5), [10]);
+  assert.deepEqual(await sizes(50, 20), Array(50).fill(1));
+  assert.deepEqual(await sizes(51, 0), [26, 25]);
+  assert.deepEqual(await sizes(10, 0), [10], "one quick call shows that they are near");
+});
+
+test("a far owner gets the calls of its callers until it has been silent for four round trips", async (t) => {
+  const { weir, calls, pass, settle } = fake(t, { nodes: ["http://one", "http://two"] });
+  const ask = async () => {
+    void weir.decide(request(1));
+    await settle();
+    return calls.at(-1)!;
+  };
+  for (let i = 0; i < 3; i++) {
+    const call = await ask();
+    await pass(5);
+    await call.answer([allowed], 200, { "Weir-Hop": `${new URL(call.node).host} two` });
+  }
+  const asked = [];
+  for (let i = 0; i < 5; i++) {
+    asked.push(new URL((await ask()).node).host);
+    await pass(5);
+  }
+  assert.deepEqual(asked, ["two", "two", "two", "two", "one"]);
+});
+
 test("a call has at most 256 requests and 64 KiB, unless a single request is longer", async (t) => {
   const { weir, calls, settle } = fake(t);
   const long = "x".repeat(30 << 10);
