@@ -24,6 +24,7 @@ def test_each_thread_gets_its_own_answer(connect: Connect, node: Node, key: str)
 
 def test_waiting_threads_share_a_call(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("weir_client._queue.MAX_WAIT", PATIENCE)
+    monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: 0)
     proceed, reply = threading.Event(), fake.reply
     fake.reply = lambda requests: reply(requests) if proceed.wait(PATIENCE) else b""
     with Client(fake.url, when_away="raise", timeout=PATIENCE) as weir, ThreadPoolExecutor(10) as threads:
@@ -61,6 +62,24 @@ def decide_together(url: str, requests: list[Any]) -> list[Decision | BaseExcept
 def test_tasks_share_calls_by_action(fake: Fake) -> None:
     decide_together(fake.url, [{"action": "take"}, {"action": "charge"}] * 5 + [{"action": "take"}] * 295)
     assert sorted((call[0]["action"], len(call)) for call in fake.calls) == [("charge", 5), ("take", 44), ("take", 256)]
+
+
+@pytest.mark.parametrize(
+    ("round_trip", "burst", "sizes"), [(0.0009, 10, [10]), (0.005, 50, [1] * 50), (0.005, 51, [51])]
+)
+def test_requests_for_far_nodes_get_calls_of_their_own(
+    fake: Fake, monkeypatch: pytest.MonkeyPatch, round_trip: float, burst: int, sizes: list[int]
+) -> None:
+    monkeypatch.setattr("weir_client._nodes.monotonic", lambda: round_trip * len(fake.calls))
+    monkeypatch.setattr("weir_client._queue.monotonic", lambda: 0)
+
+    async def main() -> None:
+        async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir:
+            await weir.decide({})
+            await asyncio.gather(*(weir.decide({}) for _ in range(burst)))
+
+    asyncio.run(main())
+    assert list(map(len, fake.calls[1:])) == sizes
 
 
 def test_invalid_request_spares_the_others(node: Node, key: str) -> None:

@@ -138,7 +138,11 @@ def test_a_failed_owner_is_skipped_and_a_due_test_goes_before_a_hint(cluster: Cl
     assert cluster.ask_as_strangers(SEARCH) == "cbb"
 
 
-def test_calls_do_not_pile_up_at_an_owner(cluster: Cluster) -> None:
+@pytest.mark.parametrize(("distance", "silence", "third"), [(0, 0, "b"), (0.005, 0.019, "c"), (0.005, 0.021, "b")])
+def test_calls_do_not_pile_up_at_an_owner_that_is_overdue(
+    cluster: Cluster, monkeypatch: pytest.MonkeyPatch, distance: float, silence: float, third: str
+) -> None:
+    monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: distance)
     cluster.first = "c"
     assert cluster.ask(ALICE) == "acc"
     cluster.hanging = "c"
@@ -152,9 +156,10 @@ def test_calls_do_not_pile_up_at_an_owner(cluster: Cluster) -> None:
         try:
             for count in (1, 2, 3):
                 begin_call(count)
+                cluster.now += silence / 2
         finally:
             cluster.resume.set()
-    assert cluster.asked == ["c", "c", "b"]
+    assert cluster.asked == ["c", "c", third]
 
 
 def test_an_unknown_owner_clears_a_hint(cluster: Cluster) -> None:

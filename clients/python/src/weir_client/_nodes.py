@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from time import monotonic
 from typing import Generic, Protocol, TypeVar
 
+from ._distance import OVERDUE_AFTER
 from ._errors import AwayError, NotProcessedError, RequestError
 from ._hints import Hints, keys_of
 from ._http import Response
@@ -16,7 +17,7 @@ from ._types import JSON
 from ._wire import DECIDE, Answer, mark_repeated, read_answers
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
-BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way
+BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
 
 
 class Closable(Protocol):
@@ -38,6 +39,8 @@ class Node(Generic[P]):
     index: int  # in the list of addresses
     calls: int = 0  # under way
     skip_until: float = 0  # 0 if the latest call succeeded
+    quickest: float = math.inf  # seconds that its quickest call took
+    awaited: float = 0  # since when it has owed an answer, if calls are under way
 
 
 class Nodes(Generic[P]):
@@ -56,6 +59,10 @@ class Nodes(Generic[P]):
     def close(self) -> None:
         for node in self._nodes:
             node.pool.close()
+
+    def distance(self) -> float:
+        """Return the round trip to the farthest healthy node, by its quickest call, which load does not prolong."""
+        return max((n.quickest for n in self._nodes if n.quickest < math.inf and not n.skip_until), default=0)
 
     def is_probing(self, once: bool) -> bool:
         """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
@@ -92,6 +99,8 @@ class Nodes(Generic[P]):
         while nodes and left > 0:
             share = left if alone and once else min(left, max(left / len(nodes), self._timeout / 4))
             node, sent = nodes.pop(0), monotonic()
+            if not node.calls:
+                node.awaited = sent
             node.calls += 1
             try:
                 response = yield node.pool, path, body, share
@@ -110,6 +119,8 @@ class Nodes(Generic[P]):
                     raise _away(failures) from error
             else:
                 self._succeeded(node)
+                node.awaited = monotonic()
+                node.quickest = min(node.quickest, node.awaited - sent)
                 if keys:
                     self._hints.learn(node.index, keys, response)
                 if doubtful:
@@ -138,9 +149,12 @@ class Nodes(Generic[P]):
         def rank(node: Node[P]) -> float:
             if node.skip_until:
                 return -2 if node is due else math.inf
-            return -1 if node.index == owner and node.calls < BUSY_CALLS else node.calls
+            return -1 if node.index == owner and not self._piles_up(node) else node.calls
 
         return sorted(self._nodes, key=rank)
+
+    def _piles_up(self, node: Node[P]) -> bool:
+        return node.calls >= BUSY_CALLS and monotonic() - node.awaited >= OVERDUE_AFTER * self.distance()
 
     def _due(self) -> Node[P] | None:
         for node in self._nodes:

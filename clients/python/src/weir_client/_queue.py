@@ -5,12 +5,13 @@ from collections.abc import Sequence
 from time import monotonic
 from typing import Generic
 
+from ._distance import singles_at
 from ._errors import AwayError, ProxyError, RequestError, WeirError
 from ._nodes import Nodes, P, Steps
 from ._types import JSON
 from ._wire import ALLOWANCES, MUST_NOT_REPEAT, NEEDS_NODE, Answer, encode
 
-MAX_CALLS = 2  # under way while nodes answer fast
+MAX_CALLS = 2  # under way while nodes are near and answer fast
 MAX_WAIT = 0.005  # seconds until a further call begins, so that a node that hangs does not delay later requests
 MAX_SIZE = 256  # requests or checks in a shared call
 MAX_BYTES = 64 << 10
@@ -47,19 +48,22 @@ class Queue(Generic[P]):
         self.nodes = nodes
         self.waiting: dict[Job, None] = {}  # an ordered set
         self._calls = 0
+        self._sent = 0  # jobs in them
+        self._singles = 0  # see singles_at
         self._latest = 0.0  # when the latest call began
 
     def delay(self) -> float:
         """Return the seconds until another call may begin, unless one ends earlier."""
-        if self._calls < MAX_CALLS or self.nodes.lost:
+        if self._calls < max(MAX_CALLS, self._singles) or self.nodes.lost:
             return 0
         return max(0, self._latest + MAX_WAIT - monotonic())
 
     def begin(self, first: Job) -> list[Job]:
         """Remove a job and others that fit into its call. The caller must end the batch."""
+        shares = self._sent + len(self.waiting) > self._singles
         del self.waiting[first]
         batch = [first]
-        if self.waiting and not self.nodes.is_probing(first.once):
+        if shares and self.waiting and not self.nodes.is_probing(first.once):
             size, length = first.size, sum(map(len, first.bodies))
             for job in self.waiting:
                 if job.kind == first.kind:
@@ -70,6 +74,7 @@ class Queue(Generic[P]):
             for job in batch[1:]:
                 del self.waiting[job]
         self._calls += 1
+        self._sent += len(batch)
         self._latest = monotonic()
         return batch
 
@@ -92,6 +97,8 @@ class Queue(Generic[P]):
 
     def end(self, batch: Sequence[Job]) -> None:
         self._calls -= 1
+        self._sent -= len(batch)
+        self._singles = singles_at(self.nodes.distance())
         for job in batch:
             if not job.answers:
                 job.fail(AwayError("the call to weir was interrupted"))

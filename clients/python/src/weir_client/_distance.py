@@ -1,0 +1,16 @@
+"""How many calls the distance of the nodes allows.
+
+Requests share calls to save CPU time. That costs them the wait for a call under way, and a hop between nodes, because
+a shared call cannot go to the owner of each. Both are short while the nodes are near, but each is a whole round trip
+on a slow network. So the client measures how far away the nodes are, and shares fewer calls if they are far.
+"""
+
+FAR_AWAY = 0.001  # seconds of a round trip from which on jobs get calls of their own
+CALLS_PER_SECOND = 10_000  # bounds the CPU time for them
+MAX_SINGLES = 64  # bounds their connections
+OVERDUE_AFTER = 4  # round trips without an answer after which a node may hang
+
+
+def singles_at(distance: float) -> int:
+    """Return how many jobs may be under way in calls of their own at a distance in seconds."""
+    return 0 if distance < FAR_AWAY else min(round(distance * CALLS_PER_SECOND), MAX_SINGLES)
