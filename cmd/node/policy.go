@@ -21,7 +21,7 @@ func (*initFlags) Run(stdout io.Writer) error {
 // run prints whether a policy file or the files of domains are valid, and each mistake
 // with its line.
 func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
-	summary, warnings, err := summarize(f.File)
+	p, summary, warnings, err := summarize(f.File)
 	for _, w := range warnings {
 		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
 	}
@@ -30,38 +30,43 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 		return exitUsage, nil
 	}
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
+	if f.RoundTrips && p != nil {
+		return exitOK, writeRoundTrips(stdout, p)
+	}
 	return exitOK, nil
 }
 
-// summarize describes a file or directory. It reads a file only once, because it may be a pipe.
-func summarize(path string) (string, []file.Problem, error) {
+// summarize describes a file or directory. It reads a file only once, because it may be a pipe. The policy is nil
+// for files of domains.
+func summarize(path string) (*policy.Policy, string, []file.Problem, error) {
 	if isDirectory(path) {
 		files, err := file.ReadDomains(path)
 		if err != nil {
-			return "", nil, err
+			return nil, "", nil, err
 		}
 		summary, warnings, err := summarizeDomains(files)
 		if len(files) == 0 {
 			warnings = append(warnings, file.Problem{File: path, Line: 1, Text: "the directory has no files, so nothing is limited; add one with a domain and its descriptors"})
 		}
-		return summary, warnings, err
+		return nil, summary, warnings, err
 	}
 	data, err := file.Read(path)
 	if err != nil {
-		return "", nil, err
+		return nil, "", nil, err
 	}
 	if file.IsDomain(data) {
-		return summarizeDomains(map[string][]byte{path: data})
+		summary, warnings, err := summarizeDomains(map[string][]byte{path: data})
+		return nil, summary, warnings, err
 	}
 	p, warnings, err := file.Parse(path, data)
 	if err != nil {
-		return "", nil, err
+		return nil, "", nil, err
 	}
 	routes := len(p.Routes)
 	if p.Fallback != nil {
 		routes++
 	}
-	return fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), routes, p.Hash()), warnings, nil
+	return p, fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), routes, p.Hash()), warnings, nil
 }
 
 // summarizeDomains names no hash, because that of a node also depends on its policy file.
