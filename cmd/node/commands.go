@@ -61,7 +61,7 @@ type initFlags struct{}
 type checkFlags struct {
 	File string `arg:"" help:"Policy file, or a file or directory for --envoy-config."`
 
-	RoundTrips bool `env:"-" help:"Also list the round trips that each route waits for, and how to save one."`
+	RoundTrips bool `help:"Also list the round trips that each route waits for, and how to save one."`
 }
 
 type showFlags struct {
