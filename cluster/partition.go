@@ -132,7 +132,7 @@ func (c *Cluster) routeGroup(g *group, at int64, out *holder.Out) {
 	case holder.Wait:
 		g.ready = make(chan holder.Route, 1)
 	}
-	if g.options.Action.GivesBack() {
+	if g.copied != nil {
 		p.Flush(now, out)
 	}
 	if g.route.Action != holder.Decide || len(out.Ready) > 0 { // after a decision the next beat does it, see tickSoon

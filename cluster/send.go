@@ -40,6 +40,16 @@ func (m *Memory) pack(groups []*group) []parcel {
 // send sends groups to their next receivers, to all at the same time.
 func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
 	parcels := memory.pack(groups)
+	if i := slices.IndexFunc(parcels, c.isOwn); i >= 0 && len(parcels) > 1 {
+		// This node seldom has to wait for its own groups, so they usually need no goroutine.
+		parcels[0], parcels[i] = parcels[i], parcels[0]
+		if own := &parcels[0]; !c.routeOwn(own) {
+			var waiting sync.WaitGroup
+			defer waiting.Wait()
+			waiting.Go(func() { c.complete(ctx, own.groups) })
+		}
+		parcels = parcels[1:]
+	}
 	if others := parcels[1:]; len(others) > 0 {
 		if c.sendTogether(ctx, parcels, memory) {
 			return
@@ -52,6 +62,8 @@ func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
 	}
 	c.sendTo(ctx, &parcels[0])
 }
+
+func (c *Cluster) isOwn(p parcel) bool { return p.to.node == c.self }
 
 // sendTogether sends the parcels without further goroutines, if each is one call on an open connection. It
 // reports whether it did. It does not send traced calls, because each span must end with its own reply.
@@ -81,18 +93,20 @@ func (c *Cluster) sendTogether(ctx context.Context, parcels []parcel, memory *Me
 
 // sendTo sends groups to one node, which may be this one.
 func (c *Cluster) sendTo(ctx context.Context, p *parcel) {
-	to, groups := p.to, p.groups
-	if to.node != c.self {
-		c.forward(ctx, to, groups, p)
-		return
+	if p.to.node != c.self {
+		c.forward(ctx, p.to, p.groups, p)
+	} else if !c.routeOwn(p) {
+		c.complete(ctx, p.groups)
 	}
-	for _, g := range groups {
-		g.call = holder.Call{Hop: to.hop, Failed: to.failed}
+}
+
+// routeOwn is [Cluster.route] for a parcel to this node.
+func (c *Cluster) routeOwn(p *parcel) (done bool) {
+	for _, g := range p.groups {
+		g.call = holder.Call{Hop: p.to.hop, Failed: p.to.failed}
 		g.noteReason(ReasonNoHolder, nil)
 	}
-	if !c.route(groups, c.clock()) {
-		c.complete(ctx, groups)
-	}
+	return c.route(p.groups, c.clock())
 }
 
 // forward sends groups to another node, with as few calls as possible. The calls follow one

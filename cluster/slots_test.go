@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"math/rand/v2"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -55,6 +56,54 @@ func TestSlotBelongsToItsTicket(t *testing.T) {
 		same(t, "the backup knows of the release", act(t, nodes[0], leaky.Take, slot(t, p, 1, 4)), "+0 degraded")
 		same(t, "wait", nodes[0].Decide(t.Context(), one(slot(t, p, 1, 5)), take)[0].Results[0].RetryAfter, time.Second)
 	})
+}
+
+// No slot returns after its release, whether or not the backup has learnt of it.
+func TestReleaseWaitsOnlyIfItsSlotWasCopied(t *testing.T) {
+	repeat := func(t *testing.T, holder *Cluster, s leaky.Check) {
+		time.Sleep(100 * time.Millisecond)
+		same(t, "repeated take", act(t, holder, leaky.Take, s), "+1")
+	}
+	renew := func(t *testing.T, holder *Cluster, s leaky.Check) {
+		time.Sleep(100 * time.Millisecond)
+		same(t, "renewal", act(t, holder, leaky.Renew, s), "+1")
+	}
+	send := func(t *testing.T, holder *Cluster, s leaky.Check) {
+		out := newOutput()
+		holder.partitions[s.Partition].mu.Lock()
+		holder.partitions[s.Partition].Flush(holder.now(), &out.Out)
+		holder.partitions[s.Partition].mu.Unlock()
+		holder.emit(out)
+	}
+	save := func(t *testing.T, holder *Cluster, _ leaky.Check) {
+		_, err := holder.Save(filepath.Join(t.TempDir(), "snapshot"))
+		same(t, "error", err, nil)
+	}
+	for name, c := range map[string]struct {
+		meanwhile func(*testing.T, *Cluster, leaky.Check)
+		took      time.Duration
+	}{
+		"at once":                    {func(*testing.T, *Cluster, leaky.Check) {}, 0},
+		"after a repeated take":      {repeat, 2 * hop},
+		"after a renewal":            {renew, 2 * hop},
+		"while a batch is under way": {send, 4 * hop},
+		"after a snapshot":           {save, 2 * hop},
+	} {
+		t.Run(name, func(t *testing.T) {
+			virtually(t, func(t *testing.T, w *world) {
+				nodes, p := w.together(both, "n1", "n2"), owned(t, both, "n2")
+				s := slot(t, p, 2, 1)
+				same(t, "take", act(t, nodes[1], leaky.Take, s), "+1")
+				c.meanwhile(t, nodes[1], s)
+				began := time.Now()
+				same(t, "release", act(t, nodes[1], leaky.Release, s), "+2")
+				same(t, "time of it", time.Since(began), c.took)
+				w.net.Crash(hostOf("n2"))
+				synctest.Wait()
+				same(t, "at the backup", act(t, nodes[0], leaky.Peek, slot(t, p, 2, 2)), "+2 degraded")
+			})
+		})
+	}
 }
 
 func TestRefusedRequestKeepsNoSlot(t *testing.T) {

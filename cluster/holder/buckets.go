@@ -40,6 +40,9 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 		p.change(fingerprint, units, p.logged && p.mustSave(action, check, fingerprint, at))
 		p.changing.Unlock()
 	})
+	if changed && check.Ticket != 0 {
+		p.lease.uncopied.note(action, check)
+	}
 	if changed && begins(check, res) {
 		p.changing.Lock()
 		p.noteNewcomer(check, at)
@@ -65,7 +68,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		changed = true
 		p.change(fingerprint, 0, p.logged && p.mustSave(action, check, fingerprint, at))
 	})
-	if changed && needs.Partition(check) {
+	if changed && needs.Partition(check) && !p.lease.uncopied.release(action, check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
 	}
 	return res

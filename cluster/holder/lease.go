@@ -19,7 +19,8 @@ type lease struct {
 	askedAt      int64              // when the last offer or revocation was sent
 	wanted       bool               // the owner has accepted the offer
 	journalsSent int                // for the handover
-	arrivals     []*arrival         // copies that other nodes offer for merging
+	uncopied     uncopied
+	arrivals     []*arrival // copies that other nodes offer for merging
 }
 
 // maintainLease keeps a backup where the view wants it. If this node is not the owner, the

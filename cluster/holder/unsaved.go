@@ -103,6 +103,7 @@ func (p *Partition) Unsaved(at int64) (history.Record, bool) {
 	if !p.hasCopy() || len(u.list) == 0 && !u.revised && !u.replaces {
 		return history.Record{}, false
 	}
+	p.lease.uncopied.copied()
 	r := history.Record{Partition: p.id, Revises: u.revised, History: history.History{Head: p.history.Head}}
 	if u.revised {
 		r.History = p.history.Clone()
@@ -128,6 +129,7 @@ func (p *Partition) Whole(at int64) (history.Record, bool) {
 	if !p.hasCopy() {
 		return history.Record{}, false
 	}
+	p.lease.uncopied.copied()
 	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
 	return history.Record{Partition: p.id, Replaces: true, Revises: true, History: p.history.Clone(), Words: all}, true
 }

@@ -14,6 +14,7 @@ import (
 func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, most int) rpc.Message {
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
 	m.Words = s.collect(p.table, m.Number, p.now, most)
+	p.lease.uncopied.copied()
 	if s == &p.lease.backup {
 		p.markLasting(m.Words)
 	}
