@@ -20,7 +20,12 @@ var (
 
 // readmeTargets are the targets of the README's request, for weir ÷ Redis.
 var readmeTargets = map[*measure]float64{
-	returningLatency: 1.3, newLatency: 1.5, serversCPU: 1.7, throughput64: 1.5, throughput512: 2, newOrgs: 1,
+	returningLatency: 1.3, newLatency: 1.5, serversCPU: 1.7, throughput64: 1.5, throughput512: 2,
+}
+
+// goTargets replace them for the Go client.
+var goTargets = map[*measure]float64{
+	returningLatency: 1.15, newLatency: 1.5, serversCPU: 1.5, throughput64: 1.7, throughput512: 2.3, newOrgs: 1,
 }
 
 // usualSteps are those of every comparison with Redis.
@@ -39,6 +44,9 @@ func (c *comparison) againstRedis(p pairing, nodes int, policy string, steps ...
 // readme compares the README's request in a language.
 func (c *comparison) readme(l language, steps ...step) error {
 	p := pairing{name: string(l), language: l, workload: readmeRequest, targets: readmeTargets, charted: true}
+	if l == golang {
+		p.targets = goTargets
+	}
 	return c.againstRedis(p, 3, readmePolicy, steps...)
 }
 

@@ -16,6 +16,8 @@ const (
 	ordinaryAccounts = 1000
 	ordinaryCallers  = 8
 	ordinaryPause    = 8 // milliseconds, which makes about 900 decisions a second
+
+	idleTarget = 2.5 // percent of a core, for three nodes
 )
 
 // measure is a figure by which a pairing compares its sides.
@@ -165,12 +167,13 @@ func (p *pairing) awaitQuiet() error {
 
 // idle measures the CPU time of servers without requests.
 func (p *pairing) idle() error {
-	if err := p.awaitQuiet(); err != nil {
+	if err := sleep(p.ctx, 2*time.Second); err != nil { // nodes rest after one
 		return err
 	}
 	used, err := p.shares(5 * p.duration)
+	targets := [2]float64{idleTarget, 0}
 	for i, a := range p.clients {
-		p.row(report.Row{What: a.servers.name + ", idle: CPU time", Value: 100 * used[i], Unit: "% of a core"}, 0, 0)
+		p.row(report.Row{What: a.servers.name + ", idle: CPU time", Value: 100 * used[i], Unit: "% of a core"}, 0, targets[i])
 	}
 	return err
 }
