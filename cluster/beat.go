@@ -49,7 +49,7 @@ func (c *Cluster) untilNext(period time.Duration) time.Duration {
 func (c *Cluster) sendHeartbeats() {
 	due := time.NewTimer(shortBeat)
 	defer due.Stop()
-	last := c.now()
+	last, lastAsked := c.now(), c.stats.asked()
 	for {
 		select {
 		case <-c.stop:
@@ -61,7 +61,12 @@ func (c *Cluster) sendHeartbeats() {
 		c.reviewZones()
 		out := newOutput()
 		now := c.now()
-		c.peers.Tick(now, &out.Out)
+		if asked := c.stats.asked(); asked != lastAsked {
+			lastAsked = asked
+			c.peers.Tick(now, &out.Out)
+		} else if c.peers.TickIdle(now, &out.Out) {
+			c.postponeMeasures(now)
+		}
 		c.emit(out)
 		if by := time.Duration(now - last); by >= longPause {
 			c.logPause(by)
@@ -69,6 +74,9 @@ func (c *Cluster) sendHeartbeats() {
 		last = now
 	}
 }
+
+// asked returns a number that grows with every request to this node.
+func (s *Stats) asked() int64 { return s.Local.Load() + s.Forwarded.Load() + s.Cached.Load() }
 
 // tickPartitions ticks the partitions that have something to do.
 func (c *Cluster) tickPartitions() {

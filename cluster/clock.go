@@ -62,7 +62,26 @@ func (c *Cluster) stampPongs(messages []rpc.Message) {
 // readStamp postpones the next comparison of clocks if a pong confirms the last one.
 func (c *Cluster) readStamp(now int64, from rpc.Node, pong *rpc.Message) {
 	p := c.members.Load().peer(from)
-	if p != nil && now-p.measuredAt.Load() < int64(measureAgain-measureEvery) && p.messages.ClockAgrees(int64(pong.Epoch)) {
+	switch {
+	case p == nil:
+	case !p.messages.ClockAgrees(int64(pong.Epoch)):
+		p.measuredAt.Store(0)
+	case p.measuredLately(now):
 		c.postponeMeasure(p)
 	}
+}
+
+// postponeMeasures postpones the comparisons of clocks for a beat in which this node rests. So one is still due within
+// measureEvery of its next decision.
+func (c *Cluster) postponeMeasures(now int64) {
+	for _, p := range c.members.Load().byName {
+		if p.measuredLately(now) {
+			c.postponeMeasure(p)
+		}
+	}
+}
+
+// measuredLately reports whether the next comparison of clocks may be postponed.
+func (p *peer) measuredLately(now int64) bool {
+	return now-p.measuredAt.Load() < int64(measureAgain-measureEvery)
 }

@@ -70,6 +70,7 @@ func TestNodeNoticesItsPause(t *testing.T) {
 		c, _ := w.node("n3", three, others)
 		nodes := []*Cluster{a, b, c}
 		w.settle(nodes...)
+		stayAwake(t, a)
 		time.Sleep(2 * sendTimeout) // the first comparisons of clocks failed, because nodes started one by one
 		var before [3]uint64
 		for i, n := range nodes {
@@ -89,6 +90,7 @@ func TestPongsReplaceMostComparisonsOfClocks(t *testing.T) {
 		a, _ := w.node("n1", both)
 		b, _ := w.node("n2", both, others)
 		w.settle(a, b)
+		stayAwake(t, a)
 		time.Sleep(2 * sendTimeout)
 		p := a.members.Load().byName["n2"]
 		var intervals []time.Duration

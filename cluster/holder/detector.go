@@ -50,6 +50,7 @@ type Detector struct {
 	suspects bool  // the last result of checkItself
 	flags    uint8 // of the pings of this node
 	absence  absence
+	rest     rest
 }
 
 // contact is what the detector knows about one run of a member.
@@ -65,6 +66,7 @@ type contact struct {
 	trip       int64            // how long the last late answer took
 	slow       bool             // the last result of isSlow
 	flags      uint8            // of its last ping
+	activity   activity         // according to its last ping
 }
 
 // reachability divides the active members by whether they have answered a heartbeat in the
@@ -86,6 +88,7 @@ func (d *Detector) setMembers(now int64, members []Member) {
 	defer d.mu.Unlock()
 	d.absence.compare(now, d.members, members)
 	d.members = members
+	d.rest.stirred = true
 	for _, c := range d.contacts {
 		c.alive = false
 	}
@@ -123,11 +126,18 @@ func (d *Detector) contact(n rpc.Node, now int64) *contact {
 
 // Tick sends heartbeats. Call it every [Beat]. An interval above the silence limit counts as a pause
 // of this node.
-func (d *Detector) Tick(now int64, out *Out) {
+func (d *Detector) Tick(now int64, out *Out) { d.tick(now, false, out) }
+
+func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 	d.CountPauses(now)
-	d.lastTick.Store(now)
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.lastTick.Store(now)
+	d.excuseResting(now)
+	d.rest.stirred = d.rest.stirred || !mayRest
+	if d.rest.skips(now, d.nextActivity(now)) {
+		return true
+	}
 	open := make(map[rpc.Node]struct{})
 	var reach reachability
 	missing := d.absence.awaitedAt(now)
@@ -143,7 +153,7 @@ func (d *Detector) Tick(now int64, out *Out) {
 		}
 		if m.State != Failed || !unresponsive || now-c.pingedAt >= int64(failedBeat) {
 			c.pingedAt = now
-			out.send(m.Node, rpc.Message{Kind: ping, Flags: d.flags, Number: uint64(now)})
+			out.send(m.Node, rpc.Message{Kind: ping, Flags: d.flags, Epoch: uint64(d.rest.said), Number: uint64(now)})
 		}
 		if c.unanswered == 0 {
 			c.unanswered = now
@@ -162,6 +172,7 @@ func (d *Detector) Tick(now int64, out *Out) {
 		d.reach.Store(&reach)
 	}
 	d.suspected.Store(d.checkItself(now))
+	return false
 }
 
 // Receive handles a heartbeat or the answer to one.
@@ -171,7 +182,7 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 	defer d.mu.Unlock()
 	switch c := d.contact(from, now); m.Kind {
 	case ping:
-		c.flags = m.Flags
+		c.flags, c.activity = m.Flags, activity(m.Epoch)
 		out.send(from, rpc.Message{Kind: pong, Number: m.Number})
 	case pong:
 		c.answered = max(c.answered, int64(m.Number))
@@ -181,6 +192,7 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 		if trip := now - int64(m.Number); trip >= int64(d.RelayTimeout()) {
 			copy(c.late[:], c.late[1:])
 			c.late[lateBeats-1], c.trip = now, trip
+			d.rest.stirred = true
 		}
 	}
 }
@@ -232,6 +244,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 		c.activeAt, c.unanswered = max(c.activeAt, now), 0
 	}
 	d.doubtMembers(now)
+	d.rest.stirred = true
 	pauses := d.pauses.Add(1)
 	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
 	return pauses

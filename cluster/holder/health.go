@@ -46,7 +46,9 @@ func (d *Detector) ShareFlags(own uint8) uint8 { return d.share(math.MaxUint8, o
 func (d *Detector) share(mask, own uint8) (all uint8) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.flags = d.flags&^mask | own
+	if flags := d.flags&^mask | own; flags != d.flags {
+		d.flags, d.rest.stirred = flags, true
+	}
 	all = own
 	for _, c := range d.contacts {
 		if c.alive {

@@ -6,7 +6,7 @@ import "weir/rpc"
 // The sender repeats a message until it is answered. Epochs and numbers reveal late and
 // duplicate messages.
 const (
-	ping rpc.MessageKind = iota + 1 // Number: the sender's clock
+	ping rpc.MessageKind = iota + 1 // Number: the sender's clock; Epoch: its activity
 	pong                            // Number: copied from the ping; Epoch: the answering node's clock, which package cluster sets
 
 	// From the holder to a copy.

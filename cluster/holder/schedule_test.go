@@ -42,6 +42,7 @@ type schedule struct {
 	members int
 	class   string
 	changes []change
+	rests   bool // see world
 }
 
 func (s schedule) String() string {
@@ -92,6 +93,7 @@ func random(seed uint64) schedule {
 // play runs the schedule and returns the final state.
 func play(s schedule, logging bool) *world {
 	w := newWorld(s.seed)
+	w.rests = s.rests
 	w.logging = logging
 	w.graceful = s.class == "graceful"
 	single := slices.Contains([]string{"crash", "pause", "slow"}, s.class) // see TestNoCallFailsIfOneNodeFails
@@ -227,6 +229,7 @@ func TestRandomSchedules(t *testing.T) {
 					return
 				}
 				s := random(first + uint64(i))
+				s.rests = s.seed%4 == 0
 				w := play(s, false)
 				mu.Lock()
 				if len(w.faults) > 0 {

@@ -71,6 +71,7 @@ type node struct {
 // nothing runs concurrently, so that a seed always gives the same run.
 type world struct {
 	seed    uint64
+	rests   bool // in spite of calls, so that failures meet nodes at rest
 	rand    *rand.Rand
 	now     int64
 	order   int64
@@ -341,7 +342,7 @@ func (n *node) tick() {
 		n.step(func(out *Out) {
 			if beat {
 				n.lastTick = w.now
-				n.peers.Tick(w.now, out)
+				n.peers.tick(w.now, w.rests, out)
 			}
 			for _, p := range n.parts {
 				if beat || p.Busy() {

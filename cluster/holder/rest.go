@@ -1,0 +1,83 @@
+package holder
+
+import "time"
+
+// A cluster without requests rests: its nodes leave out most heartbeats. They still tick with every beat, so each
+// notices its own pauses as always.
+//
+// A backup may replace a silent holder, and the holder must then know that it was paused. So silence must mean that a
+// node has not run for the whole limit. A node therefore announces its rest, and begins it when all others have
+// answered. From then on it is silent only once a heartbeat to it has gone unanswered for that long.
+
+const (
+	restAfter = time.Second            // without a request or any trouble
+	restBeat  = 500 * time.Millisecond // between two heartbeats of a resting node
+)
+
+// activity is what a heartbeat says about its sender.
+type activity uint64
+
+const (
+	working activity = iota // nodes of earlier releases always say this, so no node rests beside them
+	idle                    // it would rest if all others were idle
+	resting                 // it may leave out heartbeats until it says otherwise
+)
+
+// rest is the detector's state of rest. Detector.mu protects it.
+type rest struct {
+	stirredAt int64    // when this node last had a reason not to rest
+	stirred   bool     // it has had one since the last beat
+	said      activity // in its last heartbeats
+	saidAt    int64
+}
+
+// TickIdle is Tick for a node that has had no request since the last beat. It reports whether it has left the
+// heartbeats out.
+func (d *Detector) TickIdle(now int64, out *Out) (rests bool) { return d.tick(now, true, out) }
+
+// excuseResting starts the silence of resting peers anew, unless they owe an answer or are silent already. The caller
+// must hold mu.
+func (d *Detector) excuseResting(now int64) {
+	for _, m := range d.members {
+		c := d.contact(m.Node, now)
+		if c.activity == resting && d.answers(now, c) {
+			c.activeAt = max(c.activeAt, now)
+		}
+	}
+}
+
+// answers reports whether the peer has answered every heartbeat, and is not silent.
+func (d *Detector) answers(now int64, c *contact) bool {
+	return c.unanswered == 0 && now-c.activeAt < d.silenceLimit
+}
+
+// nextActivity returns what this node's heartbeats should say now. The caller must hold mu.
+func (d *Detector) nextActivity(now int64) activity {
+	r, next := &d.rest, resting
+	for _, m := range d.members {
+		c := d.contact(m.Node, now)
+		if m.State != Active || !d.answers(now, c) {
+			r.stirred = true
+		}
+		if c.activity == working {
+			next = idle
+		}
+	}
+	if r.stirred {
+		r.stirredAt, r.stirred = now, false
+	}
+	if now-r.stirredAt < int64(restAfter) {
+		return working
+	}
+	return next
+}
+
+// skips reports whether a beat needs no heartbeats. Otherwise it notes what they say.
+func (r *rest) skips(now int64, next activity) bool {
+	due := now-r.saidAt > int64(restBeat-Beat/2) // timers are not exact
+	if r.said == resting && next == resting && !due {
+		return true
+	}
+	r.said, r.saidAt = next, now
+	return false
+}
