@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -74,6 +75,32 @@ func TestRefundReachesAReservationThatTheBackupLacks(t *testing.T) {
 		time.Sleep(agreeing)
 		f.rest()
 		f.expect("settled", f.counters(), 11)
+	})
+}
+
+// A node's failure must not overload the others: each copy of a journal has all its entries.
+func TestJournalsOfManyBusyPartitionsTakeTurns(t *testing.T) {
+	withFleet(t, 3, func(t *testing.T, f *fleet) {
+		var checks []leaky.Check
+		for n := range uint64(20) {
+			for _, c := range f.orgs(leaky.Period, 10_000) {
+				c.Fingerprint += n << 8
+				checks = append(checks, c)
+			}
+		}
+		var sent atomic.Int64
+		f.net.Sent = func(_, _ string, bytes int) { sent.Add(int64(bytes)) }
+		f.kill("n3")
+		for round := range 20 {
+			if round == 10 {
+				sent.Store(0)
+			}
+			f.ask("n1", leaky.Take, checks, 1)
+			time.Sleep(300 * time.Millisecond)
+		}
+		if perTake := sent.Load() / int64(10*len(checks)); perTake > 150 { // 94 are usual, and 345 without turns
+			t.Errorf("nodes have sent %d bytes for each take", perTake)
+		}
 	})
 }
 

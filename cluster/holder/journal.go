@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"sync"
 	"time"
 
 	"weir/internal/history"
@@ -16,12 +17,33 @@ import (
 const (
 	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
 	minJournalPause = 4 * Beat             // a new backup is complete only in such a pause
+
+	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
+	// just when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns.
+	entryTurn    = 200 * time.Microsecond
+	wordTurn     = entryTurn / 8
+	shortestTurn = 10 * entryTurn
 )
+
+// turns lines up the copies of all journals of a node.
+type turns struct {
+	mu  sync.Mutex
+	end int64 // of the last turn
+}
+
+// take returns the end of a turn of that length, which follows all earlier ones.
+func (t *turns) take(now int64, length time.Duration) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.end = max(t.end, now) + int64(length)
+	return t.end
+}
 
 // journaling is what the holder keeps about the journal.
 type journaling struct {
 	unshared bool  // it has entries that the backup and the disk lack
 	dueAt    int64 // when they may get these
+	turnEnd  int64 // of its last copy that was not urgent
 	missedAt int64 // when a member was last missing
 }
 
@@ -96,7 +118,7 @@ func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 func (p *Partition) shareJournal() {
 	j := &p.journaling
 	p.unsaved.revised = true
-	if max(len(p.lease.backup.annex.data), len(p.lease.next.annex.data)) > rpc.MaxChunk {
+	if p.sendsLongHistory() {
 		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a history of several chunks would never arrive
 		return
 	}
@@ -107,16 +129,24 @@ func (p *Partition) shareJournal() {
 	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 
+func (p *Partition) sendsLongHistory() bool {
+	return max(len(p.lease.backup.annex.data), len(p.lease.next.annex.data)) > rpc.MaxChunk
+}
+
 // maintainJournal opens the journal while members are missing, and shares it when that is due.
 func (p *Partition) maintainJournal() {
-	j := &p.journaling
-	due := j.dueAt == 0 && p.disturbed() // it was urgent
-	if p.peers.missesMembers() {
+	j, missing := &p.journaling, p.peers.missesMembers()
+	if missing {
 		p.openJournal()
-		due = p.now >= j.dueAt
 	}
-	if due && j.unshared {
+	switch {
+	case !j.unshared, p.sendsLongHistory():
+	case j.dueAt == 0 && p.disturbed(): // it was urgent
 		p.shareJournal()
+	case missing && p.now >= max(j.dueAt, j.turnEnd):
+		p.shareJournal()
+		entries, words := time.Duration(p.history.Journal.Entries()), time.Duration(p.history.Words())
+		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)
 	}
 }
 

@@ -71,6 +71,7 @@ type Peers struct {
 	replicas  int
 	placement atomic.Pointer[Placement]
 	copying   pace
+	journals  turns
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1
