@@ -74,6 +74,7 @@ func parts() []part {
 		{"kinds", (*comparison).kinds},
 		{"quota-writes", (*comparison).quotaWrites},
 		{"customers", (*comparison).customers},
+		{"million", (*comparison).million},
 		{"batches", (*comparison).batches},
 		{"nodes", (*comparison).nodes},
 		{"hot", (*comparison).hotKeys},

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -40,11 +41,16 @@ type customerBench struct {
 	with, without *target
 	policy        string // of the first
 	format        load.Format
+	count         uint64 // of customers
+}
+
+func customersFormat() load.Format {
+	return load.Decide(`{"route":"GET /projects","params":{"org":"org-` + load.Placeholder + `"},"caller":{"account":"ann"}}`)
 }
 
 // customers measures what overrides and reported usage cost.
 func (c *comparison) customers() (err error) {
-	b := &customerBench{comparison: c, format: load.Decide(`{"route":"GET /projects","params":{"org":"org-` + load.Placeholder + `"},"caller":{"account":"ann"}}`)}
+	b := &customerBench{comparison: c, count: c.customerCount, format: customersFormat()}
 	if b.without, _, err = b.start(""); err != nil {
 		return err
 	}
@@ -53,7 +59,11 @@ func (c *comparison) customers() (err error) {
 		return err
 	}
 	defer b.with.stop()
-	for _, step := range []func() error{b.importOverrides, b.countAll, b.compareCPU, b.export, b.compareMemoryPeak, b.join} {
+	return inOrder(b.importOverrides, b.countAll, b.compareCPU, b.export, b.compareMemoryPeak, b.join)
+}
+
+func inOrder(steps ...func() error) error {
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return err
 		}
@@ -73,7 +83,7 @@ func (b *customerBench) start(fields string) (*target, string, error) {
 
 // scaled returns a target for the number of customers of this run.
 func (b *customerBench) scaled(target float64) float64 {
-	return target * max(1, float64(b.customerCount)/usualCustomers)
+	return target * max(1, float64(b.count)/usualCustomers)
 }
 
 // timed adds a row with the wall time of a step.
@@ -92,51 +102,77 @@ func (b *customerBench) timed(what string, step func() error) error {
 
 // command runs a command of weir against the first node, and returns its output.
 func (b *customerBench) command(args ...string) ([]byte, error) {
+	var out bytes.Buffer
+	_, err := b.commandTo(&out, args...)
+	return out.Bytes(), err
+}
+
+// commandTo is like command, and returns the command's peak memory in MB. That is the one at its last output,
+// because the figure of a process that has ended includes the memory of its parent.
+func (b *customerBench) commandTo(stdout io.Writer, args ...string) (peak float64, _ error) {
 	ctx, cancel := context.WithTimeout(b.ctx, customersTimeout)
 	defer cancel()
 	command := exec.CommandContext(ctx, b.weir, append(args, "--admin", b.with.addresses[0].Admin, "--timeout", customersTimeout.String())...)
 	var diagnosis bytes.Buffer
 	command.Stderr = &diagnosis
-	out, err := command.Output()
-	if err != nil {
-		return nil, fmt.Errorf("%w: %s", err, diagnosis.Bytes())
+	out, err := command.StdoutPipe()
+	if err == nil {
+		err = command.Start()
 	}
-	return out, nil
+	if err != nil {
+		return 0, err
+	}
+	for err == nil {
+		_, err = io.CopyN(stdout, out, 64<<10)
+		if size, err := process.Memory(command.Process.Pid, "VmHWM"); err == nil {
+			peak = float64(size) / 1e6
+		}
+	}
+	if err := command.Wait(); err != nil {
+		return 0, fmt.Errorf("%w: %s", err, diagnosis.Bytes())
+	}
+	return peak, nil
 }
 
-func (b *customerBench) importOverrides() error {
+// writeOverrides writes a file with an override for each customer, and returns its path.
+func (b *customerBench) writeOverrides() (string, error) {
 	text := []byte("params.org,flags,extra.monthly,billing_day,reason\n")
-	for i := range b.customerCount {
+	for i := range b.count {
 		text = fmt.Appendf(text, "org-%012d,PRO,1000,%d,subscription %[1]d\n", i, 1+i%28)
 	}
 	file := filepath.Join(filepath.Dir(b.policy), "customers.csv")
-	if err := os.WriteFile(file, text, 0o600); err != nil {
+	return file, os.WriteFile(file, text, 0o600)
+}
+
+func (b *customerBench) importOverrides() error {
+	file, err := b.writeOverrides()
+	if err != nil {
 		return err
 	}
-	err := b.timed(fmt.Sprintf("`weir override import` of %s overrides", report.Count(b.customerCount)), func() error {
+	err = b.timed(fmt.Sprintf("`weir override import` of %s overrides", report.Count(b.count)), func() error {
 		_, err := b.command("override", "import", file, "--by", "bench")
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return b.awaitRecords("overrides", b.with.addresses)
+	return b.awaitRecords("overrides", b.count, b.with.addresses)
 }
 
-// awaitRecords waits until the nodes have a record for each customer in a table.
-func (b *customerBench) awaitRecords(table string, nodes []process.Addresses) error {
+// awaitRecords waits until the nodes have so many records in a table.
+func (b *customerBench) awaitRecords(table string, count uint64, nodes []process.Addresses) error {
 	ctx, cancel := context.WithTimeout(b.ctx, time.Duration(b.scaled(1))*patience)
 	defer cancel()
-	want := fmt.Appendf(nil, "\nweir_records{table=%q} %g\n", table, float64(b.customerCount))
+	want := fmt.Appendf(nil, "\nweir_records{table=%q} %g\n", table, float64(count))
 	for len(nodes) > 0 {
 		text, err := fetch(ctx, "http://"+nodes[0].Admin+"/metrics")
 		if err != nil {
-			return fmt.Errorf("waiting for %d %s: %w", b.customerCount, table, err)
+			return fmt.Errorf("waiting for %d %s: %w", count, table, err)
 		}
 		if bytes.Contains(text, want) {
 			nodes = nodes[1:]
 		} else if err := sleep(ctx, 100*time.Millisecond); err != nil {
-			return fmt.Errorf("waiting for %d %s: %w", b.customerCount, table, err)
+			return fmt.Errorf("waiting for %d %s: %w", count, table, err)
 		}
 	}
 	return nil
@@ -144,7 +180,7 @@ func (b *customerBench) awaitRecords(table string, nodes []process.Addresses) er
 
 // loadBoth sends the same requests to both clusters at the same time, so that changes of the machine's speed affect both.
 func (b *customerBench) loadBoth(config load.Config, batch int) (pair [2]*load.Result, _ error) {
-	config.Spread, config.Keys, config.Seed = load.Uniform, b.customerCount, b.newKeys()
+	config.Spread, config.Keys, config.Seed = load.Uniform, b.count, b.newKeys()
 	var running sync.WaitGroup
 	var errs [2]error
 	for i, weir := range []*target{b.with, b.without} {
@@ -169,7 +205,7 @@ func (b *customerBench) countAll() error {
 			if err != nil {
 				return err
 			}
-			cpu[i] += sign * float64(used.Microseconds()) / float64(b.customerCount)
+			cpu[i] += sign * float64(used.Microseconds()) / float64(b.count)
 		}
 		return nil
 	}
@@ -180,7 +216,7 @@ func (b *customerBench) countAll() error {
 	if _, err := b.loadBoth(load.Config{Connections: 6, Fill: true, Rate: 1, Duration: time.Millisecond}, 100); err != nil {
 		return err
 	}
-	if err := errors.Join(b.awaitRecords("names", b.with.addresses), add(1)); err != nil {
+	if err := errors.Join(b.awaitRecords("names", b.count, b.with.addresses), add(1)); err != nil {
 		return err
 	}
 	row := report.Ratio("a customer's first request of a month, batches of 100: nodes' CPU µs per decision", cpu[:1], cpu[1:])
@@ -214,22 +250,31 @@ func (b *customerBench) compareMemoryPeak() error {
 func (b *customerBench) compareMemory(what, field string, atMost float64) error {
 	var largest [2]float64
 	for i, weir := range []*target{b.with, b.without} {
-		for _, p := range weir.processes {
-			size, err := p.Memory(field)
-			if err != nil {
-				return err
-			}
-			largest[i] = max(largest[i], float64(size)/1e6)
+		var err error
+		if largest[i], err = weir.largest(field); err != nil {
+			return err
 		}
 	}
 	b.row(report.Row{What: what, Value: largest[0] - largest[1], Unit: "MB", Note: fmt.Sprintf("%.0f against %.0f", largest[0], largest[1])}, 0, atMost)
 	return nil
 }
 
+// largest returns the highest value of a field of [process.Process.Memory], in MB.
+func (t *target) largest(field string) (most float64, _ error) {
+	for _, p := range t.processes {
+		size, err := p.Memory(field)
+		if err != nil {
+			return 0, err
+		}
+		most = max(most, float64(size)/1e6)
+	}
+	return most, nil
+}
+
 func (b *customerBench) export() error {
 	return errors.Join(b.timed("`GET /v1/usage`, all pages of 1000", b.readPages), b.timed("`weir usage --csv`", func() error {
 		out, err := b.command("usage", "monthly", "--csv")
-		if rows := bytes.Count(out, []byte("\n")) - 1; err == nil && uint64(rows) != b.customerCount {
+		if rows := bytes.Count(out, []byte("\n")) - 1; err == nil && uint64(rows) != b.count {
 			err = fmt.Errorf("%d rows", rows)
 		}
 		return err
@@ -251,7 +296,7 @@ func (b *customerBench) readPages() error {
 		}
 		seen[row.Key.Org] = true
 	}
-	if uint64(len(seen)) != b.customerCount {
+	if uint64(len(seen)) != b.count {
 		return fmt.Errorf("%d customers are listed", len(seen))
 	}
 	return nil
@@ -273,6 +318,6 @@ func (b *customerBench) join() error {
 		if err := node.AwaitReady(customersTimeout); err != nil {
 			return err
 		}
-		return errors.Join(b.awaitRecords("overrides", at), b.awaitRecords("names", at))
+		return errors.Join(b.awaitRecords("overrides", b.count, at), b.awaitRecords("names", b.count, at))
 	})
 }

@@ -31,6 +31,8 @@ type Config struct {
 	Model       Model  // expected bucket of each key; zero: not verified
 	Seed        uint64
 
+	Until <-chan struct{} // ends an open loop before its Duration; nil: never
+
 	CPU      func() (time.Duration, error) // processor time of the target so far; nil: not measured
 	Progress io.Writer                     // gets a line each second; nil: none
 }
@@ -134,6 +136,9 @@ func Run(ctx context.Context, config Config) (*Result, error) {
 	})
 	stop()
 	watchers.Wait()
+	if config.Until != nil {
+		r.Duration = min(r.Duration, time.Since(r.began)-r.from)
+	}
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("load: %w", err)
 	}
@@ -203,6 +208,11 @@ func (w *worker) open(ctx context.Context, offset time.Duration) {
 				return
 			}
 			sent = time.Since(w.began)
+		}
+		select {
+		case <-w.Until:
+			return
+		default:
 		}
 		if sent > w.to+graceAtEnd {
 			w.result.Unsent += int64((w.to-intended-1)/every) + 1

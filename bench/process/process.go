@@ -131,14 +131,22 @@ func (p *Process) Written() (n int64, err error) {
 
 // Memory returns a size from the status of the process in bytes: VmRSS is its resident memory, VmHWM the peak
 // of that. It works on Linux only.
-func (p *Process) Memory(field string) (n int64, err error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.command.Process.Pid))
+func (p *Process) Memory(field string) (int64, error) { return Memory(p.command.Process.Pid, field) }
+
+// Memory is [Process.Memory] for any process.
+func Memory(pid int, field string) (n int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err == nil {
 		_, value, _ := strings.Cut(string(text), "\n"+field+":")
 		_, err = fmt.Sscan(value, &n)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("memory of %s: %w", p.name, err)
+		return 0, fmt.Errorf("memory of process %d: %w", pid, err)
 	}
 	return n << 10, nil
+}
+
+// ResetPeak lets VmHWM begin anew at the present size. It works on Linux only.
+func (p *Process) ResetPeak() error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.command.Process.Pid), []byte("5"), 0)
 }
