@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/effect"
 	"weir/internal/fair"
 	"weir/internal/features"
 	"weir/internal/names"
@@ -152,13 +153,9 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 
 // reported yields the named counters that a query selects.
 func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) iter.Seq[policy.Counter] {
-	var values []string
-	for _, s := range q.Subjects {
-		values = append(values, s.Value)
-	}
 	return func(yield func(policy.Counter) bool) {
 		n := 0
-		for known := range l.names.Mentioning(values...) {
+		for known := range l.candidates(p, &q) {
 			n++
 			fair.Yield(n)
 			if c, ok := q.counterOf(p.Policy, known, now); ok && !yield(c) {
@@ -166,6 +163,30 @@ func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) iter.Seq[pol
 			}
 		}
 	}
+}
+
+// candidates yields the names of all counters that the query may select. Where a subject is the whole key, that is a look-up.
+func (l *Limiter) candidates(p *inForce, q *UsageQuery) iter.Seq[[]names.Name] {
+	needsSearch := func(b *policy.Bucket) bool {
+		return q.selects(b) && slices.Contains(b.Subjects(), q.Subjects[0].Param) && !effect.HasPlainKey(b)
+	}
+	if len(q.Subjects) != 1 || slices.ContainsFunc(p.Buckets, needsSearch) {
+		var values []string
+		for _, s := range q.Subjects {
+			values = append(values, s.Value)
+		}
+		return l.names.Mentioning(values...)
+	}
+	var found [][]names.Name
+	for _, c := range p.CountersOf(l.keys, q.Subjects, l.arrival("", "")) {
+		if !q.selects(c.Bucket) {
+			continue
+		}
+		if known := l.names.Periods(c.Name.Fingerprint()); len(known) > 0 {
+			found = append(found, known)
+		}
+	}
+	return slices.Values(found)
 }
 
 // counterOf returns the counter with these names, if the query selects it.

@@ -111,8 +111,8 @@ func (r *reader) ofSubject(b *policy.Bucket, s override.Subject) (counters []cou
 	return []counter{{Counter: policy.Counter{Bucket: b, Key: key}, subjects: subjects, partial: true}}
 }
 
-// hasPlainKey reports whether a bucket has one counter for each subject, so that finding it needs no scan of the names.
-func hasPlainKey(b *policy.Bucket) bool {
+// HasPlainKey reports whether a bucket has one counter for each subject, so that finding it needs no scan of the names.
+func HasPlainKey(b *policy.Bucket) bool {
 	parts := b.Parts()
 	return len(parts) == 1 && len(b.Subjects()) == 1 && parts[0] != policy.KeyCaller && len(b.Placeholders) == 0
 }
@@ -129,7 +129,7 @@ func (r *reader) ofChanged(d *override.Draft, wanted func(*policy.Bucket, overri
 		scanned := make(map[*policy.Bucket]bool)
 		for s := range d.Changed() {
 			for _, b := range buckets {
-				if b.Report && !hasPlainKey(b) && countsBy(b, s.Param) {
+				if b.Report && !HasPlainKey(b) && countsBy(b, s.Param) {
 					scanned[b] = true
 				}
 			}
