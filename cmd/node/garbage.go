@@ -12,17 +12,19 @@ type garbageLimit struct{ percent int }
 
 // adjust sets the collector's percentage for the present heap, unless the operator has set GOGC.
 func (g *garbageLimit) adjust() {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	if percent := garbagePercent(live[0].Value.Uint64()); percent != g.percent && os.Getenv("GOGC") == "" {
+	heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+	metrics.Read(heap)
+	if percent := garbagePercent(heap[0].Value.Uint64(), heap[1].Value.Uint64()); percent != g.percent && os.Getenv("GOGC") == "" {
 		g.percent = percent
 		debug.SetGCPercent(percent)
 	}
 }
 
-// garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB, and beyond that 32 MiB
-// or 15 % of itself, whichever is more. It has steps of five, because each change stops the world.
-func garbagePercent(live uint64) int {
+// garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB. Beyond that, it is 32 MiB, or
+// as much as the part with pointers, because only that costs the collector time; but 15 to 50 % of the heap. It has steps of five,
+// because each change stops the world.
+func garbagePercent(live, withPointers uint64) int {
 	const ample = 32 << 20
-	return 5 * int(min(max((20*ample+live/2)/max(live, 1), 3), 20))
+	garbage := max(ample, min(withPointers, live/2))
+	return 5 * int(min(max((20*garbage+live/2)/max(live, 1), 3), 20))
 }
