@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/txn"
 	"weir/leaky"
+	"weir/ring"
 )
 
 // txnStore is the cluster as the store of one executor.
@@ -19,6 +20,16 @@ type txnStore struct {
 func (c *Cluster) NewStore() txn.Store { return &txnStore{cluster: c, memory: new(Memory)} }
 
 func (s *txnStore) Scarce() *txn.Scarce { return &s.cluster.scarce }
+
+func (s *txnStore) Lacks(partition uint32, fingerprints []uint64) bool {
+	if partition >= ring.Partitions {
+		return false
+	}
+	p := &s.cluster.partitions[partition]
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	return p.Decides(s.cluster.now()) && txn.Lacks(p.Table(), fingerprints)
+}
 
 func (s *txnStore) Decide(ctx context.Context, groups [][]leaky.Check, round txn.Round) []txn.Reply {
 	opts := Options{

@@ -35,11 +35,11 @@ func (l *Limiter) watchEffects() {
 func (l *Limiter) findCounted(ctx context.Context, proposed []names.Name) {
 	list := make([]proposal, len(proposed))
 	for i, n := range proposed {
-		list[i].Name = []byte(n)
+		list[i].Name = n
 	}
 	l.choose(ctx, l.inForce.Load(), list)
 	for i := range list {
-		proposed[i] = names.Name(list[i].Name)
+		proposed[i] = list[i].Name
 	}
 }
 

@@ -56,6 +56,7 @@ type Limiter struct {
 	notified func(Event)
 
 	executors sync.Pool // of *txn.Executor
+	store     txn.Store // only for Lacks; each executor has its own
 	observer  atomic.Pointer[Observer]
 
 	changed  func([]Notice)
@@ -92,6 +93,7 @@ func New(config Config) (*Limiter, error) {
 	l.notified = config.Notify
 	l.watchNames()
 	l.openHistory()
+	l.store = l.cluster.NewStore()
 	l.executors.New = func() any { return txn.NewExecutor(l.cluster.NewStore()) }
 	l.inForce.Store(newInForce(config.Policy, nil))
 	l.overrides.watch(l.cluster, config.Log)

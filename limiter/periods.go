@@ -27,7 +27,6 @@ import (
 	"context"
 
 	"weir/internal/fair"
-	"weir/internal/names"
 	"weir/policy"
 )
 
@@ -68,11 +67,11 @@ func (i *Item) appendProposed(dst []periodOf) []periodOf {
 func (l *Limiter) agreeOnPeriods(ctx context.Context, p *inForce, periods []periodOf) {
 	list := make([]proposal, len(periods))
 	for i, of := range periods {
-		list[i] = proposal{Name: []byte(of.step.Name), Counts: of.item.counts()}
+		list[i] = proposal{Name: of.step.Name, Counts: of.item.counts()}
 	}
 	l.propose(ctx, p, list)
 	for i, of := range periods {
-		p.Rename(&of.item.plan, of.item.Request, of.step, names.Name(list[i].Name))
+		p.Rename(&of.item.plan, of.item.Request, of.step, list[i].Name)
 	}
 }
 

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/go-json-experiment/json"
-
 	"weir/internal/features"
 	"weir/internal/names"
 	"weir/internal/txn"
@@ -21,21 +19,20 @@ const subjectPropose = "names.propose"
 
 // proposal is a name for a new period.
 type proposal struct {
-	Name   []byte `json:"name"`
-	Counts bool   `json:"counts"` // the request may count; otherwise it binds nobody
+	Name   names.Name
+	Counts bool // the request may count; otherwise it binds nobody
 }
 
 // ServeNames makes the cluster answer other nodes' proposals of periods. Call it before the cluster is opened.
 func (l *Limiter) ServeNames() {
 	l.cluster.Features().QueriesNeed(subjectPropose, features.Records)
 	l.cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
-		var list []proposal
-		if err := json.Unmarshal([]byte(text), &list); err != nil {
-			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: err.Error()}
+		list, ok := decodeProposals(text)
+		if !ok {
+			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
 		}
 		l.choose(ctx, l.inForce.Load(), list)
-		answer, err := json.Marshal(list)
-		return string(answer), err
+		return encodeProposals(list), nil
 	})
 }
 
@@ -49,26 +46,31 @@ func (l *Limiter) propose(ctx context.Context, p *inForce, list []proposal) {
 	view, byOwner := l.cluster.View(), make(map[string][]int)
 	for i := range list {
 		name := ""
-		if owner, ok := view.Owner(names.Name(list[i].Name).Fields().Partition); ok {
+		if owner, ok := view.Owner(list[i].Name.Fields().Partition); ok {
 			name = view.Members()[owner].Name
 		}
 		byOwner[name] = append(byOwner[name], i)
 	}
-	var calls sync.WaitGroup
-	for owner, indexes := range byOwner {
-		calls.Go(func() {
-			own := make([]proposal, len(indexes))
-			for n, i := range indexes {
-				own[n] = list[i]
-			}
-			if !l.askOwner(ctx, owner, own) {
-				l.choose(ctx, p, own)
-			}
-			for n, i := range indexes {
-				list[i] = own[n]
-			}
-		})
+	settle := func(owner string) {
+		indexes := byOwner[owner]
+		own := make([]proposal, len(indexes))
+		for n, i := range indexes {
+			own[n] = list[i]
+		}
+		if !l.askOwner(ctx, owner, own) {
+			l.choose(ctx, p, own)
+		}
+		for n, i := range indexes {
+			list[i] = own[n]
+		}
 	}
+	var calls sync.WaitGroup
+	for owner := range byOwner {
+		if owner != l.cluster.Self() {
+			calls.Go(func() { settle(owner) })
+		}
+	}
+	settle(l.cluster.Self())
 	calls.Wait()
 }
 
@@ -77,15 +79,21 @@ func (l *Limiter) askOwner(ctx context.Context, owner string, list []proposal) b
 	if owner == l.cluster.Self() {
 		return false
 	}
-	text, _ := json.Marshal(list) // it cannot fail
-	answer, err := l.cluster.Query(ctx, owner, subjectPropose, string(text))
-	var chosen []proposal
-	if err != nil || json.Unmarshal([]byte(answer), &chosen) != nil || len(chosen) != len(list) {
+	text := encodeProposals(list)
+	answer, err := l.cluster.Query(ctx, owner, subjectPropose, text)
+	if err != nil {
+		return false
+	}
+	chosen, ok := list, true // as nearly always
+	if answer != text {
+		chosen, ok = decodeProposals(answer)
+	}
+	if !ok || len(chosen) != len(list) {
 		return false
 	}
 	for i, c := range chosen {
-		n := names.Name(c.Name)
-		if !n.Valid() || n.Fingerprint() != names.Name(list[i].Name).Fingerprint() {
+		n := c.Name
+		if !n.Valid() || n.Fingerprint() != list[i].Name.Fingerprint() {
 			continue
 		}
 		list[i].Name = c.Name
@@ -102,30 +110,34 @@ func (l *Limiter) choose(ctx context.Context, p *inForce, list []proposal) {
 	now := l.now().Unix()
 	var searches []*txn.Txn
 	var searched []*proposal // of each search
+	var counters []uint64
 	for i := range list {
 		proposed := &list[i]
-		n := names.Name(proposed.Name)
+		n := proposed.Name
 		if !n.Valid() || p.BucketOf(n) == nil {
 			continue
 		}
-		b := p.BucketOf(n)
-		known, draft := l.names.WithDraft(n.Fingerprint(), now)
+		b, f := p.BucketOf(n), n.Fields()
+		known, draft := l.names.WithDraft(f.Fingerprint, now)
 		if draft != "" {
 			known = append(slices.Clip(known), draft)
 		}
-		switch running := p.Covering(b, known, time.Unix(n.Fields().First, 0)); {
-		case running != "":
-			proposed.Name = []byte(running)
-		case len(known) == 0 || !b.Report:
-			searches = append(searches, &txn.Txn{Action: leaky.Peek, Checks: p.Alternatives(b, n)})
-			searched = append(searched, proposed)
-		default:
-			l.accept(proposed, n, now)
+		if running := p.Covering(b, known, time.Unix(f.First, 0)); running != "" {
+			proposed.Name = running
+			continue
 		}
+		if hadName := len(known) > 0 && b.Report; !hadName {
+			if counters = p.AppendAlternatives(counters[:0], b, &f); !l.store.Lacks(f.Partition, counters) {
+				searches = append(searches, &txn.Txn{Action: leaky.Peek, Checks: p.Alternatives(b, n)})
+				searched = append(searched, proposed)
+				continue
+			}
+		}
+		l.accept(proposed, n, now)
 	}
 	l.run(ctx, p, txn.Options{}, searches...)
 	for i, proposed := range searched {
-		l.accept(proposed, p.Alternative(names.Name(proposed.Name), fullest(searches[i])), now)
+		l.accept(proposed, p.Alternative(proposed.Name, fullest(searches[i])), now)
 	}
 }
 
@@ -134,7 +146,7 @@ func (l *Limiter) accept(proposed *proposal, n names.Name, now int64) {
 	if proposed.Counts {
 		n = l.names.Draft(n, now)
 	}
-	proposed.Name = []byte(n)
+	proposed.Name = n
 }
 
 // fullest returns the index of the check with the highest count.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"weir/internal/kinds"
-	"weir/internal/names"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -118,13 +117,13 @@ func (l *Limiter) withUnnamed(ctx context.Context, p *inForce, counters []policy
 			continue
 		}
 		if c.Name != "" {
-			list, proposed = append(list, proposal{Name: []byte(c.Name)}), append(proposed, len(counters))
+			list, proposed = append(list, proposal{Name: c.Name}), append(proposed, len(counters))
 		}
 		counters = append(counters, c)
 	}
 	l.propose(ctx, p, list)
 	for n, i := range proposed {
-		counters[i].Name = names.Name(list[n].Name)
+		counters[i].Name = list[n].Name
 	}
 	return counters
 }

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/calendar"
 	"weir/internal/names"
+	"weir/internal/tally"
 	"weir/leaky"
 )
 
@@ -210,15 +211,30 @@ func (p *Policy) Alternatives(b *Bucket, proposed names.Name) []leaky.Check {
 	f, checks := proposed.Fields(), make([]leaky.Check, 0, 33)
 	at := time.Unix(f.First, 0)
 	rule, _ := b.WithLimit(1)
-	add := func(label, end time.Time) {
+	p.eachAlternative(b, &f, func(label, end time.Time) {
 		checks = append(checks, leaky.Check{Partition: f.Partition, Fingerprint: f.Fingerprint, Rule: rule})
 		checks[len(checks)-1].InRenamedPeriod(label, end, at)
-	}
-	add(time.Unix(f.Label, 0), time.Unix(f.Ends, 0))
-	for day := 0; day == 0 || day <= 31 && b.Period.IsMonth(); day++ {
-		add(p.periods[b.Index].Period(at, day))
-	}
+	})
 	return checks
+}
+
+// AppendAlternatives appends only the fingerprints of [Policy.Alternatives].
+func (p *Policy) AppendAlternatives(dst []uint64, b *Bucket, proposed *names.Fields) []uint64 {
+	p.eachAlternative(b, proposed, func(label, _ time.Time) {
+		dst = append(dst, tally.Derive(proposed.Fingerprint, uint64(label.Unix())))
+	})
+	return dst
+}
+
+func (p *Policy) eachAlternative(b *Bucket, f *names.Fields, visit func(label, end time.Time)) {
+	visit(time.Unix(f.Label, 0), time.Unix(f.Ends, 0))
+	lastDay := 0
+	if b.Period.IsMonth() {
+		lastDay = 31
+	}
+	for day := range lastDay + 1 {
+		visit(p.periods[b.Index].Period(time.Unix(f.First, 0), day))
+	}
 }
 
 // Alternative returns the name for one of [Policy.Alternatives].

@@ -10,6 +10,7 @@ type Finder struct {
 	own      Period
 	timeline *Timeline                     // nil unless the history departs from own
 	last     [32]atomic.Pointer[periodEnd] // that was computed, by billing day
+	starts   [32]atomic.Pointer[periodEnd] // likewise, the end of the period before
 }
 
 // periodEnd is the end of the period that contains a second of Unix time.
@@ -67,6 +68,19 @@ const LongestShift = 3 * time.Hour
 
 // Start returns the start of the period of [Finder.PeriodIn].
 func (f *Finder) Start(at time.Time, billingDay int, zone string) time.Time {
+	if zone != "" {
+		return f.findStart(at, billingDay, zone)
+	}
+	cached := &f.starts[uint(billingDay)%uint(len(f.starts))]
+	last := cached.Load()
+	if last == nil || last.second != at.Unix() || last.billingDay != billingDay {
+		last = &periodEnd{at.Unix(), billingDay, f.findStart(at, billingDay, "")}
+		cached.Store(last)
+	}
+	return last.end
+}
+
+func (f *Finder) findStart(at time.Time, billingDay int, zone string) time.Time {
 	start := at.Add(-2*f.own.length - min(f.own.length, LongestShift)) // an edit can nearly double a period
 	for {
 		_, end := f.PeriodIn(start, billingDay, zone)

@@ -112,6 +112,17 @@ type TableStore struct {
 // Scarce implements [Store].
 func (s *TableStore) Scarce() *Scarce { return &s.scarce }
 
+// Lacks implements [Store].
+func (s *TableStore) Lacks(_ uint32, fingerprints []uint64) bool { return Lacks(s.Table, fingerprints) }
+
+// Lacks reports whether the table has no word for any of the fingerprints.
+func Lacks(table *shard.Table, fingerprints []uint64) bool {
+	for _, fingerprint := range fingerprints {
+		table.Prefetch(fingerprint)
+	}
+	return !slices.ContainsFunc(fingerprints, func(fingerprint uint64) bool { return table.Get(fingerprint) != 0 })
+}
+
 // Apply implements [Buckets].
 func (s *TableStore) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	return s.Table.Apply(action, check, at, func(uint64) {})

@@ -34,6 +34,10 @@ type Txn struct {
 type Store interface {
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
 	Scarce() *Scarce // shared by the executors of a node
+
+	// Lacks reports whether the store can tell at once that the partition has none of these buckets. That is
+	// far cheaper than peeks. It is safe for concurrent use.
+	Lacks(partition uint32, fingerprints []uint64) bool
 }
 
 // Round says how a store decides groups.
