@@ -65,7 +65,7 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 	})
 	list := &UsageList{policy: p.Policy, overrides: &l.overrides.index, read: now, rows: make([]usageRow, 0, q.room(l.names.Len()))}
 	l.peekAt(ctx, p, counters, now, func(c *policy.Counter, check *leaky.Check, o *txn.Outcome) {
-		r := usageRow{c.Name, used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
+		r := usageRow{c.Name, c.Name.Fingerprint(), used(&check.Rule, o), check.Rule.Limit(), check.Shadow}
 		if o.Cause != txn.Decided {
 			list.Unread++
 		} else if float64(r.used)*100 >= q.Above*float64(r.limit) {
@@ -211,9 +211,9 @@ func (q *UsageQuery) counterOf(p *policy.Policy, known []names.Name, now time.Ti
 	return c, !slices.ContainsFunc(q.Subjects, lacks)
 }
 
-// peekAt peeks at counters, a few thousand at a time, and calls f with each.
+// peekAt peeks at counters, some hundred at a time, and calls f with each.
 func (l *Limiter) peekAt(ctx context.Context, p *inForce, counters iter.Seq[policy.Counter], now time.Time, f func(*policy.Counter, *leaky.Check, *txn.Outcome)) {
-	const atOnce = 2048
+	const atOnce = 512 // package rpc reuses the memory of such calls
 	var batch []policy.Counter
 	t := txn.Txn{Action: leaky.Peek, Each: true}
 	read := func() {

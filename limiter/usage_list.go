@@ -11,7 +11,7 @@ import (
 	"weir/policy"
 )
 
-// UsageList has counts, the fullest first. It takes 40 bytes for each.
+// UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {
 	Unread  int // counts that no holder has answered for; the list lacks them
 	Omitted int // counts after the [UsageQuery].Top fullest
@@ -25,6 +25,7 @@ type UsageList struct {
 
 type usageRow struct {
 	name        names.Name
+	fingerprint uint64 // of the name, which sorting need not load
 	used, limit int64
 	unlimited   bool
 }
@@ -42,7 +43,7 @@ func (r *usageRow) share() float64 {
 	return float64(r.used) / float64(r.limit)
 }
 
-func (r *usageRow) position() UsagePosition { return UsagePosition{r.share(), r.name.Fingerprint()} }
+func (r *usageRow) position() UsagePosition { return UsagePosition{r.share(), r.fingerprint} }
 
 func (p UsagePosition) compare(other UsagePosition) int {
 	return cmp.Or(cmp.Compare(other.Share, p.Share), cmp.Compare(p.Key, other.Key))
@@ -93,12 +94,7 @@ func (u *UsageList) add(r usageRow, top int) {
 
 // rank sorts the rows, and omits those after a positive top.
 func (u *UsageList) rank(top int) {
-	slices.SortFunc(u.rows, func(a, b usageRow) int {
-		if order := cmp.Compare(b.share(), a.share()); order != 0 { // spares two cache misses
-			return order
-		}
-		return cmp.Compare(a.name.Fingerprint(), b.name.Fingerprint())
-	})
+	slices.SortFunc(u.rows, func(a, b usageRow) int { return a.position().compare(b.position()) })
 	if top > 0 && len(u.rows) > top {
 		u.Omitted += len(u.rows) - top
 		u.rows = u.rows[:top]
@@ -112,7 +108,7 @@ func (u *UsageList) fingerprints() []uint64 {
 	}
 	all := make([]uint64, len(u.rows))
 	for i := range u.rows {
-		all[i] = u.rows[i].name.Fingerprint()
+		all[i] = u.rows[i].fingerprint
 	}
 	slices.Sort(all)
 	return all

@@ -45,6 +45,7 @@ type update struct {
 const (
 	draftLasts = 10  // seconds; all nodes have a record long before
 	maxDrafts  = 512 // in a shard
+	maxUpdated = 128 // fingerprints in a shard
 	maxUpdates = 4   // of one fingerprint by one node in a minute
 )
 
@@ -158,7 +159,7 @@ func (x *Index) MayWrite(n Name, now int64) bool {
 	s := x.shard(n.Fingerprint())
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.minute != now/60 || s.updates == nil || len(s.updates) >= maxDrafts {
+	if s.minute != now/60 || s.updates == nil || len(s.updates) >= maxUpdated {
 		s.minute, s.updates = now/60, make(map[uint64]update)
 	}
 	last := s.updates[n.Fingerprint()]

@@ -2,6 +2,7 @@ package names
 
 import (
 	"iter"
+	"runtime"
 	"sync/atomic"
 )
 
@@ -161,6 +162,9 @@ func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 			return
 		}
 		for i := range a.signatures {
+			if signature == 0 && i%prefetched == 0 {
+				a.prefetch(i)
+			}
 			if a.signatures[i].Load()&signature != signature {
 				continue
 			}
@@ -169,4 +173,17 @@ func (t *table) matching(signature uint32) iter.Seq[[]Name] {
 			}
 		}
 	}
+}
+
+const prefetched = 64
+
+// prefetch loads the names of so many slots into the processor's cache, so that their cache misses overlap.
+func (a *arrays) prefetch(first int) {
+	var sum byte
+	for i := first; i < min(first+prefetched, len(a.slots)); i++ {
+		for _, n := range a.list(slot(a.slots[i].Load())) {
+			sum += n[0] + n[len(n)-1]
+		}
+	}
+	runtime.KeepAlive(sum) // otherwise the compiler drops the loads
 }
