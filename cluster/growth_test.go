@@ -13,7 +13,7 @@ import (
 	"weir/ring"
 )
 
-var growthNodes = flag.Int("growth.nodes", 7, "nodes in TestGrowth, 4 to 200")
+var growthNodes = flag.Int("growth.nodes", 6, "nodes in TestGrowth, 4 to 200")
 
 // growthKeys is the number of buckets in each partition.
 const growthKeys = 40

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,10 +20,16 @@ import (
 	"weir/rpc"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(300) // simulated nodes otherwise spend much of their time collecting garbage
+	goleak.VerifyTestMain(m)
+}
 
 // hop is the time that a message takes between two nodes.
 const hop = time.Millisecond
+
+// lastProbe is how long a probe of gossip may outlast its node.
+const lastProbe = 10 * time.Second
 
 // world is a simulated network with a few nodes, in virtual time. All nodes use the same clock.
 type world struct {
@@ -37,6 +44,7 @@ type world struct {
 // virtually runs a test in virtual time.
 func virtually(t *testing.T, test func(*testing.T, *world)) {
 	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(lastProbe) }) // after all nodes have closed
 		n := fabric.New()
 		n.Delay = func(string, string) time.Duration { return hop }
 		test(t, &world{t: t, net: n})
@@ -63,8 +71,14 @@ func member(name string, state ring.State) ring.Member {
 	return ring.Member{Name: name, Boot: 1, State: state, Gossip: hostOf(name) + ":7946", RPC: rpcOf(name)}
 }
 
+// knownViews has the results of view, because a placement takes milliseconds.
+var knownViews sync.Map
+
 // view returns the View that a text like "n1:active n2:leaving" describes.
 func view(text string) *ring.View {
+	if v, ok := knownViews.Load(text); ok {
+		return v.(*ring.View)
+	}
 	states := map[string]ring.State{}
 	for _, s := range []ring.State{ring.Joining, ring.Active, ring.Leaving, ring.Failed} {
 		states[s.String()] = s
@@ -74,7 +88,9 @@ func view(text string) *ring.View {
 		name, state, _ := strings.Cut(field, ":")
 		members = append(members, member(name, states[state]))
 	}
-	return ring.NewView(members)
+	v := ring.NewView(members)
+	knownViews.Store(text, v)
+	return v
 }
 
 // testMembers is a Membership whose View the test sets, so that nodes can disagree.
@@ -361,7 +377,7 @@ func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
 	config := w.config(name, r)
 	config.RPC.Self.Boot = boot
 	n := &gossipNode{Cluster: w.newCluster(config), ring: r}
-	w.t.Cleanup(n.stop)
+	w.t.Cleanup(n.close)
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 	if err := r.Join(ctx); err != nil {
@@ -379,12 +395,17 @@ func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
 	return n
 }
 
-func (n *gossipNode) stop() {
+// close takes no virtual time. So at the end of a test, the remaining nodes take nothing over.
+func (n *gossipNode) close() {
 	n.once.Do(func() {
 		n.Close()
 		n.ring.Close()
-		time.Sleep(10 * time.Second) // the last probe of gossip ends
 	})
+}
+
+func (n *gossipNode) stop() {
+	n.close()
+	time.Sleep(lastProbe)
 }
 
 // drain is the first half of a regular stop: the node hands over its partitions.
@@ -414,10 +435,7 @@ func (w *world) mustSoon(what string, f func(context.Context) error) {
 // crash stops a node without a message to others.
 func (w *world) crash(n *gossipNode) {
 	w.net.Crash(hostOf(n.config.RPC.Self.Name))
-	n.once.Do(func() {
-		n.Close()
-		n.ring.Close()
-	})
+	n.close()
 }
 
 func (w *world) await(what string, n *gossipNode, condition func(*ring.View) bool) {
