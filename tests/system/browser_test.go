@@ -26,7 +26,30 @@ import (
 
 var pictures = flag.String("pictures", "", "folder for pictures of the status page")
 
-// browser is a headless Chromium with one page.
+// closeChromium ends the browser, if a test has started it.
+var closeChromium = func() {}
+
+// chromium starts the headless browser that all tests share, because a start takes seconds of CPU time.
+var chromium = sync.OnceValues(func() (context.Context, error) {
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU,
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
+		// Each window would render its address bar in further processes.
+		chromedp.Flag("disable-features", "Translate,BlinkGenPropertyTrees,SpareRendererForSitePerProcess,"+
+			"InitialWebUI,PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIReloadButton"),
+		chromedp.Flag("ignore-certificate-errors", true)) // it does not know the authority of the tests
+	if os.Getuid() == 0 {
+		options = append(options, chromedp.NoSandbox) // root cannot use it
+	}
+	allocator, release := chromedp.NewExecAllocator(context.Background(), options...)
+	ctx, _ := chromedp.NewContext(allocator)
+	closeChromium = func() {
+		chromedp.Cancel(ctx) // if that fails, release kills it
+		release()
+	}
+	return ctx, chromedp.Do(ctx)
+})
+
+// browser is a window of Chromium with one page, and with its own storage.
 type browser struct {
 	t   *testing.T
 	ctx context.Context
@@ -37,14 +60,11 @@ type browser struct {
 
 func newBrowser(t *testing.T) *browser {
 	t.Helper()
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.DisableGPU, chromedp.UserDataDir(t.TempDir()),
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-component-update", true),
-		chromedp.Flag("ignore-certificate-errors", true)) // it does not know the authority of the tests
-	if os.Getuid() == 0 {
-		options = append(options, chromedp.NoSandbox) // root cannot use it
+	shared, err := chromium()
+	if err != nil {
+		t.Fatal(err)
 	}
-	allocator, release := chromedp.NewExecAllocator(context.Background(), options...)
-	ctx, _ := chromedp.NewContext(allocator)
+	ctx, _ := chromedp.NewContext(shared, chromedp.WithNewBrowserContext())
 	b := &browser{t: t, ctx: ctx}
 	messages := chromedp.Console(ctx)
 	var reading sync.WaitGroup
@@ -62,11 +82,14 @@ func newBrowser(t *testing.T) *browser {
 	})
 	t.Cleanup(func() {
 		if err := chromedp.Cancel(ctx); err != nil {
-			t.Errorf("closing the browser: %v", err)
+			t.Errorf("closing the window: %v", err)
 		}
-		release()
 		reading.Wait()
 	})
+	// The page has the focus, whatever other tests do in their windows.
+	if _, err := chromedp.Call(ctx, emulation.SetFocusEmulationEnabled, emulation.SetFocusEmulationEnabledParams{Enabled: true}); err != nil {
+		t.Fatal(err)
+	}
 	return b
 }
 
@@ -107,16 +130,18 @@ func (b *browser) table(selector string) string {
 }
 
 // soon waits until the page shows the wanted text. It triggers an update of the page, as a tab
-// that comes to the front does.
+// that comes to the front does. Each update costs CPU time, so the pauses between them grow.
 func soon(b *browser, what string, get func(string) string, selector, want string) {
 	b.t.Helper()
 	last := get(selector)
+	pause := 50 * time.Millisecond
 	for deadline := time.Now().Add(90 * time.Second); last != want; last = get(selector) {
 		if time.Now().After(deadline) {
 			b.t.Fatalf("not within 90 s: %s: the page shows\n%s\nwant\n%s", what, last, want)
 		}
 		seen[bool](b, `(document.querySelector("#main")?.hidden ?? true) || document.dispatchEvent(new Event("visibilitychange"))`)
-		time.Sleep(100 * time.Millisecond)
+		time.Sleep(pause)
+		pause = min(2*pause, time.Second)
 	}
 }
 

@@ -12,7 +12,15 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-func TestMain(m *testing.M) { nodetest.Main(m) }
+func TestMain(m *testing.M) { nodetest.Main(suite{m}) }
+
+// suite closes the shared browser after the tests.
+type suite struct{ *testing.M }
+
+func (s suite) Run() int {
+	defer func() { closeChromium() }()
+	return s.M.Run()
+}
 
 // needs skips the test if one of the programs is not installed. scripts/test installs them.
 func needs(t *testing.T, programs ...string) {

@@ -47,7 +47,7 @@ func newShop(t *testing.T, change ...func(*program.Config)) *shop {
 	s.nodes = nodetest.Start(t, 3, nodetest.ParsePolicy(t, customerLimits), testclock.New(), change...)
 	s.browser = newBrowser(t)
 	s.size(1040, 760)
-	params := devtools.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: s.downloads}
+	params := devtools.SetDownloadBehaviorParams{Behavior: "allow", DownloadPath: s.downloads, BrowserContextID: chromedp.FromContext(s.ctx).BrowserContextID}
 	if _, err := chromedp.Call(s.ctx, devtools.SetDownloadBehavior, params); err != nil {
 		t.Fatal(err)
 	}

@@ -20,7 +20,7 @@ import (
 
 // Main runs the tests of a package that uses this one, and fails if a goroutine is left
 // after them.
-func Main(m *testing.M, options ...goleak.Option) {
+func Main(m goleak.TestingM, options ...goleak.Option) {
 	flag.Set("test.parallel", "8") // most tests wait most of the time
 	goleak.VerifyTestMain(m, append(options, goleak.Cleanup(func(status int) {
 		os.RemoveAll(buildDir)
