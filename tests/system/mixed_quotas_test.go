@@ -28,12 +28,9 @@ import (
 // replaceOneAtATime upgrades three nodes under load, goes back, and begins to upgrade again.
 func replaceOneAtATime(t *testing.T, old, current version) {
 	l := newLedger(t, old, old, old)
-	for _, v := range []version{current, old} {
-		for node := 1; node <= 3; node++ {
-			l.replace(node, v)
-		}
+	for i, v := range sample(4, current, current, current, old, old, old, current) {
+		l.replace(1+i%3, v)
 	}
-	l.replace(1, current)
 	l.finish()
 }
 
@@ -42,14 +39,15 @@ func killInMixedCluster(t *testing.T, old, current version) {
 	l := newLedger(t, old, current, current)
 	l.stopCluster()
 	l.startCluster(old, current, current) // now even a node that is killed at once has a snapshot
-	for _, step := range []struct {
+	type event struct {
 		node    int
 		next    version
 		noticed bool // the others count without the node before it returns
-	}{
-		{2, current, true}, {1, old, true}, {2, old, true}, {1, current, true},
-		{3, current, false}, {2, old, false},
-	} {
+	}
+	for _, step := range sample(3, []event{
+		{2, old, true}, {1, current, true}, {3, current, false},
+		{3, current, true}, {2, old, true}, {1, old, false},
+	}...) {
 		l.spend()
 		l.killSettled(step.node)
 		if step.noticed {
@@ -64,15 +62,15 @@ func killInMixedCluster(t *testing.T, old, current version) {
 
 // switchAllAtOnce stops all nodes, and starts the other version on their files.
 func switchAllAtOnce(t *testing.T, old, current version) {
-	thereAndBack := [][]version{{current, current, current}, {old, old, old}, {current, current, current}}
+	there, back := []version{current, current, current}, []version{old, old, old}
 	for _, test := range []struct {
 		name   string
 		early  []int // node 1 always starts first
 		starts [][]version
 	}{
-		{"together", nil, [][]version{{current, current, current}, {old, old, old}, {current, old, current}, {old, current, old}}},
-		{"oldest snapshot first", []int{1, 2}, thereAndBack},
-		{"newest snapshot first", []int{3, 2}, thereAndBack},
+		{"together", nil, sample(2, there, back, []version{current, old, current}, []version{old, current, old})},
+		{"oldest snapshot first", []int{1, 2}, sample(1, there, back, there)},
+		{"newest snapshot first", []int{3, 2}, sample(1, there, back, there)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

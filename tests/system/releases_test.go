@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -23,10 +24,12 @@ type version struct{ name, dir, binary string }
 
 func TestReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
+	current := version{"current", absolute(t, "../.."), nodetest.Program(t)}
+	currentFlags := current.flags(t)
 	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			old, current := buildRelease(t, commit), version{"current", absolute(t, "../.."), nodetest.Program(t)}
+			old := buildRelease(t, commit)
 			run := func(name string, test func(t *testing.T)) {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
@@ -34,7 +37,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				})
 			}
 			// The clusters come first, because they take longest. scripts/soak repeats these with later releases.
-			if soaks := old.hasSpans() && os.Getenv("WEIR_TEST_ALL_MIXES") != ""; soaks || commit == thirdRelease {
+			if soaks := old.hasSpans() && allMixes(); soaks || commit == thirdRelease {
 				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
 				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
 				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
@@ -56,7 +59,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 				run("Python", func(t *testing.T) { runPythonProgram(t, old, current) })
 			}
-			run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), current.flags(t)) })
+			run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
 			run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
 			for _, v := range []version{old, current} {
 				run("commands of "+v.name, func(t *testing.T) { v.runCommandsOf(t, old) })
@@ -65,6 +68,17 @@ func TestReleasesKeepWorking(t *testing.T) {
 			}
 		})
 	}
+}
+
+// allMixes reports whether clusters go through all combinations of versions and events, as in scripts/soak.
+func allMixes() bool { return os.Getenv("WEIR_TEST_ALL_MIXES") != "" }
+
+// sample returns the first n steps, or all of them with allMixes.
+func sample[T any](n int, steps ...T) []T {
+	if allMixes() {
+		return steps
+	}
+	return steps[:n]
 }
 
 // testdata returns the path of a file that was written for the release.
@@ -94,8 +108,25 @@ func buildRelease(t *testing.T, commit string) version {
 	dir := t.TempDir()
 	outputIn(t, "../..", "git", "archive", "-o", dir+"/source.tar", commit)
 	outputIn(t, dir, "tar", "-xf", "source.tar")
-	outputIn(t, dir, "scripts/build", "weir", commit)
-	return version{commit, dir, filepath.Join(dir, "weir")}
+	return version{commit, dir, cachedBinary(t, dir, commit)}
+}
+
+// cachedBinary builds the source of a commit once for each version of Go. Go's own cache would link it each time.
+func cachedBinary(t *testing.T, source, commit string) string {
+	cache, err := os.UserCacheDir()
+	if err != nil {
+		cache = source
+	}
+	binary := filepath.Join(cache, "weir-test", runtime.Version(), commit, "weir")
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+	partial := fmt.Sprint(binary, ".", os.Getpid())
+	outputIn(t, source, "scripts/build", partial, commit)
+	if err := os.Rename(partial, binary); err != nil {
+		t.Fatal(err)
+	}
+	return binary
 }
 
 // upgradeAndGoBack replaces three nodes one at a time, twice, under load. No call may fail, and no

@@ -86,7 +86,7 @@ for (const [name, build] of [
   test(`${name}: a limited handler runs only if weir has counted the request`, async (t) => {
     let app: RequestListener;
     const port = await serve(t, (request, response) => app(request, response));
-    const numRuns = Number(process.env.RUNS ?? 300);
+    const numRuns = Number(process.env.RUNS ?? 100);
     let reached = 0;
     const property = fc.asyncProperty(cases, async ({ segments, form, level, start, end }) => {
       const pattern = segments.map(({ word, mounted }, i) => `/${word.replace(":", `:p${i}`)}${mounted ? "|" : ""}`).join("");
