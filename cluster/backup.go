@@ -53,8 +53,9 @@ func (c *Cluster) WriteBackup(ctx context.Context, to io.Writer, source backup.S
 // backupRun is a backup that is being written.
 type backupRun struct {
 	*Cluster
-	file *backup.Writer
-	end  backup.End
+	file  *backup.Writer
+	end   backup.End
+	pacer fair.Pacer
 }
 
 func (b *backupRun) has(kind string, count int) {
@@ -82,13 +83,11 @@ func (b *backupRun) writeRecords(ctx context.Context) error {
 	for _, t := range records.Tables() {
 		b.has(t.String(), set.Size(t).Records)
 	}
-	chunks := 0
 	for chunk := range records.Chunks(set.Entries(), backupChunk) {
 		if err := b.file.Write(backup.RecordsFrame, chunk); err != nil {
 			return err
 		}
-		chunks++
-		fair.Yield(chunks)
+		b.pacer.Rest()
 	}
 	return nil
 }
@@ -116,6 +115,7 @@ func (b *backupRun) writePartitions(ctx context.Context) error {
 				left = append(left, partition)
 				continue
 			}
+			b.pacer.Rest()
 			live, _ := r.History.Buckets(b.clock())
 			buckets += live
 			if err := b.file.Write(backup.PartitionFrame, frame); err != nil {

@@ -13,6 +13,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/internal/backup"
 	"weir/internal/english"
+	"weir/internal/fair"
 	"weir/internal/features"
 	"weir/internal/history"
 	"weir/internal/records"
@@ -85,7 +86,9 @@ func (r *restoreRun) restoreFrames(ctx context.Context) error {
 	for _, t := range records.Tables() {
 		r.report.Of(t.String())
 	}
+	var pacer fair.Pacer
 	for {
+		pacer.Rest() // it counts the waits for other nodes as work, so it paces those too
 		kind, frame, err := r.file.Next()
 		switch {
 		case err == io.EOF:
@@ -184,11 +187,11 @@ func (r *restoreRun) newBlocks(entries []blocks.Entry, at int64) (news []blocks.
 }
 
 func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
-	entries, err := records.Decode(string(chunk))
+	entries, err := records.Split(string(chunk))
 	if err != nil {
 		return r.file.Damaged()
 	}
-	var news, added []records.Entry
+	news, added := entries[:0], make([]records.Entry, 0, len(entries))
 	for _, e := range entries {
 		table, standing := r.Records().Compare(e)
 		switch outcome := r.report.Of(table.String()); standing {
@@ -210,6 +213,9 @@ func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
 	}
 	if !r.merges || len(news) == 0 {
 		return ctx.Err()
+	}
+	for i, e := range news {
+		news[i] = e.Clone()
 	}
 	r.Records().Merge(news)
 	for _, p := range r.members.Load().living() {

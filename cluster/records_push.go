@@ -16,12 +16,16 @@ import (
 const (
 	// diskTimeout is how long a write waits for a disk, or for a busy peer to take a page.
 	diskTimeout = 5 * time.Second
-	// diskTimePerEntry extends the wait for a disk.
+	// diskTimePerEntry extends the wait for a disk, and that for the remaining peers.
 	diskTimePerEntry = 50 * time.Microsecond
 	// stragglerTimeout is how long a durable write waits for the remaining peers.
 	stragglerTimeout = 250 * time.Millisecond
 	// noteDelay is how long notes gather before they are written.
 	noteDelay = 100 * time.Millisecond
+
+	// pushPage is the size of a push in bytes. The peer merges one in about two milliseconds, and the connection
+	// keeps its buffers for it.
+	pushPage = 32 << 10
 
 	maxNotes     = 1 << 16
 	maxNoteBytes = 16 << 20
@@ -94,7 +98,8 @@ func (c *Cluster) replicate(ctx context.Context, peers []*peer, entries []record
 	outcomes := make(chan outcome, 1+len(peers))
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	patience := diskTimeout + time.Duration(len(entries))*diskTimePerEntry
+	extension := time.Duration(len(entries)) * diskTimePerEntry
+	patience := diskTimeout + extension
 	calls.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
@@ -113,7 +118,7 @@ func (c *Cluster) replicate(ctx context.Context, peers []*peer, entries []record
 		}
 		if o.onDisk {
 			if disks++; disks == 2 {
-				defer time.AfterFunc(stragglerTimeout, cancel).Stop()
+				defer time.AfterFunc(stragglerTimeout+extension, cancel).Stop()
 			}
 		}
 	}
@@ -125,7 +130,7 @@ func (c *Cluster) pushEntries(ctx context.Context, p *peer, entries []records.En
 	if !p.takesRecords() {
 		return false
 	}
-	for chunk := range records.Chunks(slices.Values(entries), records.Page) {
+	for chunk := range records.Chunks(slices.Values(entries), pushPage) {
 		if _, err := c.queryPatiently(ctx, p, subjectPush, pushChunk+string(chunk)); err != nil {
 			return false
 		}

@@ -294,6 +294,24 @@ func TestLargeBatchReachesAllNodes(t *testing.T) {
 	})
 }
 
+func TestLargeWriteWaitsLongerForTheLastMember(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.beforeOpen = func(c *Cluster) {
+			if c.Self() == "n3" {
+				c.subjects[subjectPush] = func(ctx context.Context, text string) (string, error) {
+					time.Sleep(70 * time.Millisecond)
+					return c.answerPush(ctx, text)
+				}
+			}
+		}
+		changes := make([]string, 4000) // five pages
+		for i := range changes {
+			changes[i] = fmt.Sprint(i, "=")
+		}
+		same(t, "the write", w.recordFleet("ddm").write(0, changes...), Written{Durable, 0})
+	})
+}
+
 func TestNotesReachAllNodesAndTheirQueueIsBounded(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		f := w.recordFleet("dm")

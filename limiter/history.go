@@ -82,9 +82,10 @@ func (l *Limiter) describeTerms(o *Override) string {
 func (l *Limiter) historyOfSet(ctx context.Context, by string, list []Override) []records.Record {
 	origin := audit.OriginOf(ctx)
 	origin.Import = origin.Import || len(list) > 1
-	var changes []audit.Change
+	changes := make([]audit.Change, 0, len(list))
+	var pacer fair.Pacer
 	for i := range list {
-		fair.Yield(i)
+		pacer.Rest()
 		o := &list[i]
 		before := l.findOverride(o.Subject, o.Name)
 		if before == nil || !isSame(*o, *before) {

@@ -138,8 +138,9 @@ func (l *Limiter) prepareOverrides(by string, list []Override) (batch []records.
 	subjects, keys := make(map[Subject]subjectState, len(list)), make(map[string]bool, len(list))
 	set.Capacity = max(0, records.MaxRecords-l.cluster.Records().Size(records.Overrides).Records)
 	batch = make([]records.Record, 0, len(list))
+	var pacer fair.Pacer
 	for i, o := range list {
-		fair.Yield(i)
+		pacer.Rest()
 		o.By = cmp.Or(o.By, by)
 		if err := checkOverride(&o, now); err != nil {
 			return nil, set, &OverrideError{i, err}

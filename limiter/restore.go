@@ -85,7 +85,7 @@ type move struct {
 // calendars, this cluster may have counted a customer in another period. The backup's own counts arrive later, so
 // none of them moves.
 func (l *Limiter) joinCounters(ctx context.Context, chunk string) (string, error) {
-	entries, err := records.Decode(chunk)
+	entries, err := records.Split(chunk)
 	if err != nil {
 		return "", err
 	}

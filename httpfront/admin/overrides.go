@@ -15,6 +15,7 @@ import (
 	"weir/httpfront/server"
 	"weir/internal/audit"
 	"weir/internal/effect"
+	"weir/internal/fair"
 	"weir/internal/fastjson"
 	"weir/internal/override"
 	"weir/limiter"
@@ -101,7 +102,9 @@ func readOverrides(body []byte, now time.Time) ([]limiter.Override, error) {
 		elements = list.elements
 	}
 	list := make([]limiter.Override, len(elements))
+	var pacer fair.Pacer
 	for i, element := range elements {
+		pacer.Rest()
 		var j override.JSON
 		err := fastjson.Decode(element, &j)
 		if err == nil {
@@ -125,7 +128,9 @@ type overrideList struct {
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (l *overrideList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	_, err := dec.ReadToken()
+	var pacer fair.Pacer
 	for err == nil && dec.PeekKind() != ']' {
+		pacer.Rest()
 		if l.tooLong = len(l.elements) == override.MaxList; l.tooLong {
 			return fastjson.ErrTooMany
 		}
@@ -186,7 +191,9 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 		add(a.Limiter.Overrides(subject))
 		return answer(page)
 	}
+	var pacer fair.Pacer
 	for s, list := range a.Limiter.OverridesAfter(after) {
+		pacer.Rest()
 		if size > maxPageBytes || size > 0 && len(page.Overrides)+len(list) > limit {
 			page.Next = base64.RawURLEncoding.EncodeToString([]byte(override.Key(after, "")))
 			break

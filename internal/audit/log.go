@@ -123,9 +123,12 @@ func (l *Log) Add(ctx context.Context, changes []Change, more ...records.Record)
 // Records returns the records that add the changes to the history, and those that keep it within its bounds. It is for
 // changes that are records themselves, so that one write has both.
 func (l *Log) Records(changes ...Change) []records.Record {
-	var single, imported []row
-	for i, c := range changes {
-		fair.Yield(i)
+	var single []row
+	imported := make([]row, 0, len(changes))
+	var pacer fair.Pacer
+	var c Change // one for all, because it escapes
+	for _, c = range changes {
+		pacer.Rest()
 		c.Name, c.Before, c.After = shorten(c.Name), shorten(c.Before), shorten(c.After)
 		value, _ := json.Marshal(&c, jsontext.AllowInvalidUTF8(true)) // it cannot fail
 		if c.Action == Import {

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"math"
 	"strings"
+	"sync"
 	"time"
 
 	"weir/internal/lww"
@@ -131,11 +132,18 @@ func appendEntry(b []byte, e Entry) []byte {
 // MaxEntry is the most that one entry adds to a chunk, in bytes.
 const MaxEntry = 2 + headSize + MaxKey + MaxValue
 
+var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
 // Chunks encodes entries for [Decode]. A chunk ends with the entry that takes it to size bytes, and is
-// valid until the next one.
+// valid until the next one, or the end of the loop.
 func Chunks(entries iter.Seq[Entry], size int) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		var chunk []byte
+		buffer := chunkBuffers.Get().(*[]byte)
+		chunk := (*buffer)[:0]
+		defer func() {
+			*buffer = chunk
+			chunkBuffers.Put(buffer)
+		}()
 		for e := range entries {
 			if chunk = appendEntry(chunk, e); len(chunk) >= size {
 				if !yield(chunk) {
@@ -153,19 +161,37 @@ func Chunks(entries iter.Seq[Entry], size int) iter.Seq[[]byte] {
 var errMalformed = errors.New("records: malformed data")
 
 // Decode returns the entries of a chunk. They do not share its memory.
-func Decode(chunk string) (entries []Entry, err error) {
-	for chunk != "" {
-		if len(chunk) < 2 {
+func Decode(chunk string) ([]Entry, error) {
+	entries, err := Split(chunk)
+	for i, e := range entries {
+		entries[i] = e.Clone()
+	}
+	return entries, err
+}
+
+// Split is like Decode, but the entries share the chunk's memory. Clone those that a set may keep.
+func Split(chunk string) ([]Entry, error) {
+	count := 0
+	for rest := chunk; rest != ""; count++ {
+		if len(rest) < 2 {
 			return nil, errMalformed
 		}
+		end := 2 + uint16At(rest)
+		if end > len(rest) || !Entry(rest[2:end]).valid() {
+			return nil, errMalformed
+		}
+		rest = rest[end:]
+	}
+	entries := make([]Entry, count)
+	for i := range entries {
 		end := 2 + uint16At(chunk)
-		if end > len(chunk) || !Entry(chunk[2:end]).valid() {
-			return nil, errMalformed
-		}
-		entries, chunk = append(entries, Entry(strings.Clone(chunk[2:end]))), chunk[end:]
+		entries[i], chunk = Entry(chunk[2:end]), chunk[end:]
 	}
 	return entries, nil
 }
+
+// Clone returns a copy of e in memory of its own.
+func (e Entry) Clone() Entry { return Entry(strings.Clone(string(e))) }
 
 func uint16At(s string) int { return int(s[0])<<8 | int(s[1]) }
 

@@ -16,8 +16,9 @@ type Set struct {
 	writing  sync.Mutex
 	watchers [tables][]func([]Record)
 	journal  func([]Entry)
-	swept    int64 // the instant at which sizes and watchers tell records from markers
-	due      int64 // no leaf needs a sweep before
+	batch    []Record // for watchers; empty between their calls
+	swept    int64    // the instant at which sizes and watchers tell records from markers
+	due      int64    // no leaf needs a sweep before
 
 	mu      sync.RWMutex // held only for one record or leaf, so that an import delays no reader
 	leaves  [branches]*[leavesPerBranch]leaf

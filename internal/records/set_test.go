@@ -179,7 +179,7 @@ func TestWatcherGetsPresentRecordsAndLargeBatches(t *testing.T) {
 	var sizes []int
 	n.Watch(Overrides, func(batch []Record) { sizes = append(sizes, len(batch)) })
 	n.write(append(many(Overrides, watchBatch+2, 1), Record{Table: Names, Key: "d"})...)
-	same(t, "batches", fmt.Sprint(sizes), "[1 16384 2]")
+	same(t, "batches", fmt.Sprint(sizes), "[1 256 2]")
 }
 
 func TestWriteIsRefusedWhole(t *testing.T) {
@@ -240,6 +240,15 @@ func TestOfferSkipsKnownAndExcessRecords(t *testing.T) {
 	entries, refused := n.Offer([]Record{set("a", "1"), set("a", "1"), set("", ""), set("b", "1"), set("c", "1"), set("b", "2")}, 1)
 	same(t, "written and refused", [2]int{len(entries), refused}, [2]int{3, 2})
 	same(t, "records", n.show(), "a=1 b=2")
+}
+
+func TestChunksReuseTheirMemory(t *testing.T) {
+	entries := newNode(t, 1).write(many(Names, 400, 50)...)
+	allocations := testing.AllocsPerRun(100, func() {
+		for range Chunks(slices.Values(entries), 32<<10) {
+		}
+	})
+	same(t, "fewer allocations than a growing buffer takes", allocations < 10, true)
 }
 
 // many returns n records with keys of 20 bytes.

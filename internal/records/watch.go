@@ -1,7 +1,7 @@
 package records
 
 // watchBatch is the most records that a watcher gets in one call.
-const watchBatch = 16 << 10
+const watchBatch = 256
 
 // Watch calls watcher with the records that a table has, and later with each batch of changes: written here,
 // merged or loaded. A record that expires is reported as removed at the next sweep, so a reader that needs the
@@ -37,6 +37,8 @@ type changes struct {
 	visible []Entry // that begin, replace or end a record in force
 }
 
+func newChanges(most int) changes { return changes{make([]Entry, 0, most), make([]Entry, 0, most)} }
+
 func (s *Set) report(c *changes) {
 	if s.journal != nil && len(c.entries) > 0 {
 		s.journal(c.entries)
@@ -50,19 +52,18 @@ func (s *Set) report(c *changes) {
 
 // tell calls a watcher with the entries of its table.
 func (s *Set) tell(watcher func([]Record), t Table, entries []Entry) {
-	var batch []Record
+	batch := s.batch
 	for i, e := range entries {
 		if e.table() == t {
-			if batch == nil {
-				batch = make([]Record, 0, min(len(entries)-i, watchBatch))
-			}
 			r := e.record()
 			r.Removed = !e.inForce(s.swept)
 			batch = append(batch, r)
 		}
 		if len(batch) == watchBatch || len(batch) > 0 && i == len(entries)-1 {
 			watcher(batch)
+			clear(batch)
 			batch = batch[:0]
 		}
 	}
+	s.batch = batch
 }

@@ -19,7 +19,7 @@ func (s *Set) Write(batch []Record, by uint64) ([]Entry, error) {
 	if err := s.check(batch); err != nil {
 		return nil, err
 	}
-	var c changes
+	c := newChanges(len(batch))
 	for _, r := range batch {
 		s.put(s.stamp(r, now, by), &c)
 	}
@@ -138,7 +138,7 @@ func (s *Set) Merge(entries []Entry) int {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.sweep()
-	var c changes
+	c := newChanges(len(entries))
 	for _, e := range entries {
 		s.put(e, &c)
 	}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -20,6 +21,10 @@ import (
 const (
 	maxImportBytes = 256 << 20
 	maxListBytes   = 3 << 20 // after which a list ends, so that it fits the body of a request
+
+	// A busy node works slowly on a long list, so that its decisions go first.
+	longList        = 1000
+	longListTimeout = 30 * time.Second
 )
 
 // OverrideImport sets the overrides of a CSV file.
@@ -134,6 +139,9 @@ func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.
 	if o.DryRun && len(file.bad) == 0 {
 		send = o.changeOverrides
 		o.Timeout = max(o.Timeout, previewTimeout)
+	}
+	if len(list) > longList {
+		o.Timeout = max(o.Timeout, longListTimeout)
 	}
 	for !file.hasEnoughBad() {
 		bodies := make([]jsontext.Value, len(list))

@@ -1,0 +1,51 @@
+package fair
+
+import "time"
+
+const (
+	paceSlice   = 2 * time.Millisecond
+	lateWake    = 2 * time.Millisecond // a nap that ends so much too late shows that the cores are busy
+	longestNap  = 20 * time.Millisecond
+	longestRest = 200 * time.Millisecond
+)
+
+// Pacer makes an operator's long job, such as an import, give way to decisions. The job runs in slices of two milliseconds, and takes
+// two thirds of a core at most, or a fifth while the cores are busy, as they are with the garbage collector. [Yield] is not enough:
+// it leaves the core busy, and Go then reads the network only every 10 ms. The zero Pacer is ready.
+type Pacer struct {
+	awake time.Time
+	sleep func(time.Duration) // nil outside tests
+}
+
+// Rest sleeps if the job has run for a slice. Loops call it for each element.
+func (p *Pacer) Rest() {
+	now := time.Now()
+	if p.awake.IsZero() {
+		p.awake = now
+	}
+	worked := now.Sub(p.awake)
+	if worked < paceSlice {
+		return
+	}
+	least, most := min(worked/2, longestRest), min(4*worked, longestRest)
+	for {
+		late := p.nap(min(least, longestNap))
+		rested := time.Since(now)
+		enough := rested >= least && late < lateWake
+		if enough || rested >= most {
+			break
+		}
+	}
+	p.awake = time.Now()
+}
+
+// nap sleeps, and returns how late it woke up.
+func (p *Pacer) nap(d time.Duration) time.Duration {
+	sleep := time.Sleep
+	if p.sleep != nil {
+		sleep = p.sleep
+	}
+	began := time.Now()
+	sleep(d)
+	return time.Since(began) - d
+}
