@@ -69,7 +69,7 @@ func (n *Network) Forward(address, server string) (string, error) {
 // connect relays a connection until both directions have ended.
 func (n *Network) connect(client *net.TCPConn, address string) {
 	defer client.Close()
-	pause(2 * n.oneWay) // the handshake of TCP
+	time.Sleep(2 * n.oneWay) // the handshake of TCP; pause would block a thread for each of a burst of connections
 	conn, err := new(net.Dialer).DialContext(n.ctx, "tcp", address)
 	if err != nil {
 		return
