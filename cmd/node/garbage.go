@@ -20,11 +20,12 @@ func (g *garbageLimit) adjust() {
 	}
 }
 
-// garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB. Beyond that, it is 32 MiB, or
-// as much as the part with pointers, because only that costs the collector time; but 15 to 50 % of the heap. It has steps of five,
-// because each change stops the world.
+// garbagePercent returns how much garbage a live heap may have: as much as itself up to 32 MiB, and beyond that 32 MiB or
+// 15 %. A collection takes time only for the part with pointers, so if that exceeds 64 MiB, its excess is allowed too, up to half
+// of the heap in all. The result has steps of five, because each change stops the world.
 func garbagePercent(live, withPointers uint64) int {
 	const ample = 32 << 20
-	garbage := max(ample, min(withPointers, live/2))
+	excess := max(withPointers, 2*ample) - 2*ample
+	garbage := max(ample, min(ample+excess, live/2))
 	return 5 * int(min(max((20*garbage+live/2)/max(live, 1), 3), 20))
 }
