@@ -29,15 +29,12 @@ type search struct {
 	text  string // in lower case
 	limit int
 
-	considered int
-	found      []Subject
+	pacer fair.Pacer
+	found []Subject
 }
 
 func (s *search) consider(subject Subject) {
-	s.considered++
-	if s.considered%16 == 0 { // this step is far shorter than a decision
-		fair.Yield(s.considered / 16)
-	}
+	s.pacer.Step()
 	if !strings.Contains(strings.ToLower(subject.Value), s.text) {
 		return
 	}

@@ -154,10 +154,9 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 // reported yields the named counters that a query selects.
 func (l *Limiter) reported(p *inForce, q UsageQuery, now time.Time) iter.Seq[policy.Counter] {
 	return func(yield func(policy.Counter) bool) {
-		n := 0
+		var pacer fair.Pacer
 		for known := range l.candidates(p, &q) {
-			n++
-			fair.Yield(n)
+			pacer.Step()
 			if c, ok := q.counterOf(p.Policy, known, now); ok && !yield(c) {
 				return
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/fair"
 	"weir/internal/names"
 	"weir/internal/override"
 	"weir/policy"
@@ -94,7 +95,11 @@ func (u *UsageList) add(r usageRow, top int) {
 
 // rank sorts the rows, and omits those after a positive top.
 func (u *UsageList) rank(top int) {
-	slices.SortFunc(u.rows, func(a, b usageRow) int { return a.position().compare(b.position()) })
+	var pacer fair.Pacer
+	slices.SortFunc(u.rows, func(a, b usageRow) int {
+		pacer.Step()
+		return a.position().compare(b.position())
+	})
 	if top > 0 && len(u.rows) > top {
 		u.Omitted += len(u.rows) - top
 		u.rows = u.rows[:top]

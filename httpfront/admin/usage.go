@@ -59,8 +59,9 @@ func (a *Admin) listUsage(r *server.Request) server.Answer {
 	}{Total: list.total, Incomplete: list.incomplete}
 	next := usageCursor{list: list.id}
 	page.Usage = make([]limiter.Usage, min(limit, list.Len()-i))
+	var pacer fair.Pacer
 	for n := range page.Usage {
-		fair.Yield(n)
+		pacer.Step()
 		page.Usage[n], next.after = list.At(i + n)
 	}
 	if i+limit < list.Len() || list.Omitted > 0 {

@@ -14,6 +14,7 @@ const (
 // it leaves the core busy, and Go then reads the network only every 10 ms. The zero Pacer is ready.
 type Pacer struct {
 	awake time.Time
+	steps uint8
 	sleep func(time.Duration) // nil outside tests
 }
 
@@ -37,6 +38,13 @@ func (p *Pacer) Rest() {
 		}
 	}
 	p.awake = time.Now()
+}
+
+// Step is Rest for elements that take hardly longer than reading the clock. It reads it for one in 256.
+func (p *Pacer) Step() {
+	if p.steps++; p.steps == 0 {
+		p.Rest()
+	}
 }
 
 // nap sleeps, and returns how late it woke up.
