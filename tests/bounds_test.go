@@ -16,9 +16,12 @@ func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
 	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.MaxBuckets = 100 }).Nodes[0]
 	client := nodetest.NewClient(t, n.Self().HTTP)
 	for i := range 90 {
-		for _, action := range []string{"take", "reset"} { // which leaves a name, and no bucket
-			client.Decide(fmt.Sprintf(`{"buckets":["monthly"],"params":{"org":"%d"},"action":%q}`, i, action))
-		}
+		request := fmt.Sprintf(`{"buckets":["monthly"],"params":{"org":"%d"}`, i)
+		nodetest.Eventually(t, "room for a count", func() bool { // a bucket that was reset takes room until the next sweep
+			buckets := client.DecideMany(1, request+"}")[0].Buckets
+			return len(buckets) == 1 && buckets[0].Used > 0
+		})
+		client.Decide(request + `,"action":"reset"}`) // which leaves the name
 	}
 	want := "near_bound: " + n.Self().Name + " has 90 of at most 100 reported customers. Beyond that, weir usage misses new customers " +
 		"without an override. After a flood of invented keys, run weir purge"
