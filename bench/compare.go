@@ -21,7 +21,7 @@ import (
 
 // compareFlags are the flags of the comparison.
 type compareFlags struct {
-	Quick    bool     `help:"The same table from short runs, within three minutes: a look, not a figure to quote."`
+	Quick    bool     `help:"The same table from short runs, within about four minutes: a look, not a figure to quote."`
 	Programs string   `default:"bin" help:"Directory with the programs weir and table."`
 	Redis    string   `default:"redis-server" help:"Redis's server." placeholder:"PATH"`
 	Out      string   `default:"bin/bench" help:"Directory to write report.json, report.md and chart.svg to."`
