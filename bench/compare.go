@@ -28,7 +28,7 @@ type compareFlags struct {
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
 	Update   bool     `help:"Rewrite the measured blocks of bench/RESULTS.md, and draw bench/results.svg."`
 
-	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576; --quick takes a tenth." placeholder:"N"`
+	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
 
 	Baseline string `help:"Also compare with this other build of weir." placeholder:"PATH"`
 }
@@ -47,6 +47,7 @@ type comparison struct {
 	drain     time.Duration // time for nodes to return memory
 	first     uint64        // key of the latest run
 	report    report.Report
+	progress  io.Writer
 
 	customerCount uint64
 }
@@ -64,6 +65,7 @@ type part struct {
 
 func parts() []part {
 	return []part{
+		{"million", (*comparison).million},
 		{"go", (*comparison).inGo},
 		{"javascript", (*comparison).inJavaScript},
 		{"python", (*comparison).inPython},
@@ -74,7 +76,6 @@ func parts() []part {
 		{"kinds", (*comparison).kinds},
 		{"quota-writes", (*comparison).quotaWrites},
 		{"customers", (*comparison).customers},
-		{"million", (*comparison).million},
 		{"batches", (*comparison).batches},
 		{"nodes", (*comparison).nodes},
 		{"hot", (*comparison).hotKeys},
@@ -142,7 +143,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	}
 	defer os.RemoveAll(directory)
 	c := &comparison{
-		programs: programs{redis: f.Redis, baseline: f.Baseline}, ctx: ctx, directory: directory, customerCount: f.Customers,
+		programs: programs{redis: f.Redis, baseline: f.Baseline}, ctx: ctx, directory: directory, customerCount: f.Customers, progress: stderr,
 		warmup: 200 * time.Millisecond, duration: time.Second, pairs: 5, keys: 20_000, inTable: 10_000_000, drain: time.Minute,
 	}
 	if f.Quick {
@@ -156,19 +157,19 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		return err
 	}
 	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command()}
-	if err := c.runParts(f.Only, stderr); err != nil {
+	if err := c.runParts(f.Only); err != nil {
 		return err
 	}
 	return f.write(&c.report, stdout)
 }
 
 // runParts runs the parts with these names, or all.
-func (c *comparison) runParts(only []string, progress io.Writer) error {
+func (c *comparison) runParts(only []string) error {
 	for _, p := range parts() {
 		if len(only) > 0 && !slices.Contains(only, p.name) {
 			continue
 		}
-		fmt.Fprintf(progress, "%4.0f s  %s\n", time.Since(c.report.Date).Seconds(), p.name)
+		fmt.Fprintf(c.progress, "%4.0f s  %s\n", time.Since(c.report.Date).Seconds(), p.name)
 		first := len(c.report.Rows)
 		if err := p.run(c); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
@@ -240,6 +241,7 @@ func machine() string {
 func (c *comparison) row(r report.Row, atLeast, atMost float64) {
 	r.AtLeast, r.AtMost = atLeast, atMost
 	c.report.Rows = append(c.report.Rows, r)
+	fmt.Fprintf(c.progress, "%4.0f s    %s: %s %s\n", time.Since(c.report.Date).Seconds(), r.What, report.Figure(r.Value), r.Unit)
 }
 
 // table runs the command bench/table, which measures inside a process.
