@@ -19,6 +19,7 @@ type Set struct {
 	batch    []Record // for watchers; empty between their calls
 	swept    int64    // the instant at which sizes and watchers tell records from markers
 	due      int64    // no leaf needs a sweep before
+	blocks   [branches]blocks
 
 	mu      sync.RWMutex // held only for one record or leaf, so that an import delays no reader
 	leaves  [branches]*[leavesPerBranch]leaf

@@ -69,15 +69,16 @@ func (s *Set) find(t Table, key string) place {
 	return p
 }
 
-// replace puts e in a place, or clears the place if e is empty. The caller must hold writing.
-func (s *Set) replace(p place, e Entry) {
+// replace puts e in a place, or clears the place if e is empty. It returns e as the set keeps it. The caller must hold writing.
+func (s *Set) replace(p place, e Entry) Entry {
+	branch := p.leaf / leavesPerBranch
+	e = s.blocks[branch].exchange(p.entry, e)
 	var old, added slot
 	if e != "" {
 		added = slot{p.keyHash&keyBits | s.hash(string(e))&^keyBits, e}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	branch := p.leaf / leavesPerBranch
 	if s.leaves[branch] == nil {
 		s.leaves[branch] = new([leavesPerBranch]leaf)
 	}
@@ -107,6 +108,7 @@ func (s *Set) replace(p place, e Entry) {
 	size := &s.sizes[cmp.Or(e, old.entry).table()]
 	size.add(old.entry.size(s.swept), -1)
 	size.add(e.size(s.swept), 1)
+	return e
 }
 
 // withRoom returns the slots with room for one more. They grow by an eighth, where append would double them.

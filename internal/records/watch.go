@@ -5,7 +5,8 @@ const watchBatch = 256
 
 // Watch calls watcher with the records that a table has, and later with each batch of changes: written here,
 // merged or loaded. A record that expires is reported as removed at the next sweep, so a reader that needs the
-// exact moment compares Expires itself. A large batch takes several calls.
+// exact moment compares Expires itself. A large batch takes several calls. A name can come again unchanged,
+// because it has moved in memory.
 //
 // The calls come one at a time and in order, before the write returns. The watcher may read the set, but must
 // not write to it, call Check, or wait. It may keep the records, but not the slice.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -156,11 +157,12 @@ func (s *Set) put(e Entry, c *changes) {
 	if old == "" && kept == "" || old != "" && !e.beats(old) {
 		return
 	}
-	s.replace(p, kept)
+	kept = s.replace(p, kept)
 	c.entries = append(c.entries, e)
 	if e.inForce(s.swept) || old != "" && old.inForce(s.swept) {
-		c.visible = append(c.visible, e)
+		c.visible = append(c.visible, cmp.Or(kept, e))
 	}
+	s.compact(p.leaf/leavesPerBranch, c)
 }
 
 // Sweep tells watchers of records that have expired, and drops old markers. It costs almost nothing
@@ -191,8 +193,10 @@ func (s *Set) sweep() time.Time {
 			}
 			s.due = min(s.due, l.due)
 		}
+		s.compact(b, &c)
+		s.report(&c) // branch by branch, because a whole month of names can expire at once
+		c.visible = c.visible[:0]
 	}
-	s.report(&c)
 	return now
 }
 
