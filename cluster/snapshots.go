@@ -11,6 +11,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/cluster/holder"
 	"weir/cluster/snapshot"
+	"weir/internal/fair"
 	"weir/internal/history"
 	"weir/ring"
 )
@@ -86,7 +87,13 @@ func (c *Cluster) text(note string, clock snapshot.Clock) string {
 func (c *Cluster) entries(at int64, records *[]history.Record) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
 		*records = nil
+		var pacer fair.Pacer
+		asked := c.stats.asked()
 		for i := range c.partitions {
+			if now := c.stats.asked(); now != asked { // a node that stops has no requests, and little time
+				asked = now
+				pacer.Rest()
+			}
 			p := &c.partitions[i]
 			p.mu.Lock()
 			r, ok := p.Whole(at) // a copy, so that no decision waits for the disk
