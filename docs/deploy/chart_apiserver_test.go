@@ -47,7 +47,7 @@ func (k *kubernetes) checkLifeOfRelease(values string) {
 	}
 
 	out := k.runWithCheck(install + "--set size.customers=1000000")
-	k.expect("statefulset/a-weir", "{..limits.memory} {..requests.storage}", "1780Mi 1Gi")
+	k.expect("statefulset/a-weir", "{..limits.memory} {..requests.storage}", "2354Mi 1Gi")
 	if !strings.Contains(out, "ask for volumes of 2Gi") {
 		k.t.Errorf("the notes do not say how to grow the volumes:\n%s", out)
 	}

@@ -48,7 +48,7 @@ and 128 MiB for the rest.
 */}}
 {{- define "weir.memoryMiB" -}}
 {{- $buckets := div (mul .Values.size.buckets 1024) 7000000 -}}
-{{- $customers := add 128 (div (mul .Values.size.customers 800) 1048576) -}}
+{{- $customers := add 128 (div (mul .Values.size.customers 1100) 1048576) -}}
 {{ int .Values.size.memoryMiB | default (max 1024 $buckets (mul 2 $customers)) }}
 {{- end }}
 
