@@ -65,7 +65,6 @@ type part struct {
 
 func parts() []part {
 	return []part{
-		{"million", (*comparison).million},
 		{"go", (*comparison).inGo},
 		{"javascript", (*comparison).inJavaScript},
 		{"python", (*comparison).inPython},
@@ -76,6 +75,7 @@ func parts() []part {
 		{"kinds", (*comparison).kinds},
 		{"quota-writes", (*comparison).quotaWrites},
 		{"customers", (*comparison).customers},
+		{"million", (*comparison).million},
 		{"batches", (*comparison).batches},
 		{"nodes", (*comparison).nodes},
 		{"hot", (*comparison).hotKeys},

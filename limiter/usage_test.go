@@ -339,15 +339,19 @@ func TestInventedNamesDisplaceNoCustomer(t *testing.T) {
 
 func TestChangingFlagsCauseFewWrites(t *testing.T) {
 	withSellers(t, 0, func(t *testing.T, s *sellers) {
-		writes := 0
-		s.limiters[0].cluster.Records().Watch(records.Names, func(batch []records.Record) { writes += len(batch) })
+		writes := make(map[int64]bool) // by their times, because a name that moves in memory comes again
+		s.limiters[0].cluster.Records().Watch(records.Names, func(batch []records.Record) {
+			for _, r := range batch {
+				writes[r.Change.At] = true
+			}
+		})
 		s.limiters = s.limiters[:1]
 		for i := range 100 {
 			s.ask("monthly", "acme", fmt.Sprintf(`"limits":{"monthly":%d}`, 500+i))
 			time.Sleep(200 * time.Millisecond)
 		}
 		synctest.Wait()
-		same(t, "writes", writes, 4)
+		same(t, "writes", len(writes), 4)
 	})
 }
 
