@@ -146,12 +146,10 @@ func Eventually(t testing.TB, what string, condition func() bool) {
 // Within is Eventually with another bound.
 func Within(t testing.TB, bound time.Duration, what string, condition func() bool) {
 	t.Helper()
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
 	deadline := time.After(bound)
-	for !condition() {
+	for pause := 5 * time.Millisecond; !condition(); pause = min(pause*5/4, 50*time.Millisecond) { // many conditions are costly
 		select {
-		case <-tick.C:
+		case <-time.After(pause):
 		case <-deadline:
 			t.Fatalf("not within %s: %s", bound, what)
 		}
