@@ -12,6 +12,13 @@ from weir_client import AsyncClient, Check, Client, Decision, RequestError
 from weir_client._async_pool import _timeout
 
 
+@pytest.fixture(autouse=True)
+def near_nodes(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a busy machine from making the nodes seem far away, unless the test sets a round trip."""
+    if "round_trip" not in request.fixturenames:
+        monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: 0)
+
+
 def test_each_thread_gets_its_own_answer(connect: Connect, node: Node, key: str) -> None:
     weir = connect(node.url)
 
@@ -24,7 +31,6 @@ def test_each_thread_gets_its_own_answer(connect: Connect, node: Node, key: str)
 
 def test_waiting_threads_share_a_call(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("weir_client._queue.MAX_WAIT", PATIENCE)
-    monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: 0)
     proceed, reply = threading.Event(), fake.reply
     fake.reply = lambda requests: reply(requests) if proceed.wait(PATIENCE) else b""
     with Client(fake.url, when_away="raise", timeout=PATIENCE) as weir, ThreadPoolExecutor(10) as threads:
