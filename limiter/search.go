@@ -18,7 +18,7 @@ func (l *Limiter) Customers(text string, limit int) []Subject {
 			s.consider(Subject{Param: param, Value: value})
 		}
 	}
-	for subject := range l.overrides.index.Subjects(l.now().UnixNano()) {
+	for subject := range l.overrides.index.All(l.now().UnixNano()) {
 		s.consider(subject)
 	}
 	return s.found
