@@ -34,6 +34,7 @@ func mixWithRecords(t *testing.T, old, current version) {
 	l.restart(1, current)
 	l.settle()
 	l.spend()
+	l.expectUsage(2) // which also sends the newest names to the other nodes
 
 	l.killSettled(2)
 	l.restart(2, old)
