@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -43,6 +45,27 @@ type commandLine struct {
 	Version versionFlags `cmd:"" help:"Print the version." group:"Other commands:"`
 
 	PrintVersion kong.VersionFlag `name:"version" help:"Print the version." env:"-"`
+}
+
+// withoutOtherCommands leaves the commands that the arguments do not begin with out of the parser. To read all
+// their tags would take longer than most commands run.
+func withoutOtherCommands(args []string) kong.Option {
+	var others []string
+	named := false
+	for row := range reflect.TypeFor[commandLine]().Fields() {
+		if _, isCommand := row.Tag.Lookup("cmd"); !isCommand {
+			continue
+		}
+		if len(args) > 0 && args[0] == cmp.Or(row.Tag.Get("name"), strings.ToLower(row.Name)) {
+			named = true
+		} else {
+			others = append(others, row.Name)
+		}
+	}
+	if !named {
+		return kong.IgnoreFields()
+	}
+	return kong.IgnoreFields(`^commandLine\.(` + strings.Join(others, "|") + `)$`)
 }
 
 type explainArgs struct {

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/alecthomas/kong"
 
@@ -19,9 +20,10 @@ const prefix = "WEIR_"
 
 // checkEnvironment refuses variables that are one typo away from that of a flag: the setting would
 // silently have no effect.
-func checkEnvironment(environment, known []string) error {
+func checkEnvironment(environment []string) error {
 	var errs []error
-	for _, name := range unknownVariables(environment, known) {
+	for _, name := range unknownVariables(environment) {
+		known := knownVariables()
 		if i := slices.IndexFunc(known, func(k string) bool { return isTypo(name, k) }); i >= 0 {
 			errs = append(errs, fmt.Errorf("unknown variable %s; did you mean %s?", name, known[i]))
 		}
@@ -32,10 +34,9 @@ func checkEnvironment(environment, known []string) error {
 // warnOfEnvironment names the other unknown variables. They are no error, because applications and
 // deploy scripts have their own, such as WEIR_URL.
 func warnOfEnvironment(command any, stderr io.Writer) {
-	known := variables(kong.Must(new(commandLine), kong.DefaultEnvars("WEIR")).Model)
-	for _, name := range unknownVariables(os.Environ(), known) {
+	for _, name := range unknownVariables(os.Environ()) {
 		hint := "weir serve --help shows the variable of each flag"
-		if meant := closestVariable(name, known); meant != "" {
+		if meant := closestVariable(name); meant != "" {
 			hint = "did you mean " + meant + "?"
 		}
 		if serve, ok := command.(*serveFlags); ok {
@@ -48,11 +49,11 @@ func warnOfEnvironment(command any, stderr io.Writer) {
 
 // unknownVariables returns the variables that look like those of flags and set none. The names of
 // variables for tests begin with WEIR_TEST_.
-func unknownVariables(environment, known []string) (names []string) {
+func unknownVariables(environment []string) (names []string) {
 	for _, entry := range slices.Sorted(slices.Values(environment)) {
 		name, _, _ := strings.Cut(entry, "=")
 		if strings.HasPrefix(name, prefix) && !strings.HasPrefix(name, prefix+"TEST_") &&
-			!slices.Contains(known, name) && !serviceLink.MatchString(entry) {
+			!serviceLink.MatchString(entry) && !slices.Contains(knownVariables(), name) {
 			names = append(names, name)
 		}
 	}
@@ -76,9 +77,9 @@ var serviceLink = regexp.MustCompile(`^WEIR_(\w+_)?` +
 	`(SERVICE_HOST=|SERVICE_PORT(_\w+)?=|PORT(_\d+_(TCP|UDP|SCTP))?=(tcp|udp|sctp)://|PORT_\d+_(TCP|UDP|SCTP)_(PROTO|PORT|ADDR)=)`)
 
 // closestVariable returns the known variable that was probably meant, or "".
-func closestVariable(name string, known []string) string {
+func closestVariable(name string) string {
 	var flags []string // without the prefix, which would make all names similar
-	for _, k := range known {
+	for _, k := range knownVariables() {
 		flags = append(flags, strings.TrimPrefix(k, prefix))
 	}
 	if meant := spelling.Closest(strings.TrimPrefix(name, prefix), flags); meant != "" {
@@ -87,15 +88,15 @@ func closestVariable(name string, known []string) string {
 	return ""
 }
 
-// variables returns the environment variables that set the flags of any command.
-func variables(model *kong.Application) (names []string) {
-	for _, command := range model.Leaves(false) {
+// knownVariables returns the environment variables that set the flags of any command.
+var knownVariables = sync.OnceValue(func() (names []string) {
+	for _, command := range kong.Must(new(commandLine), kong.DefaultEnvars("WEIR")).Model.Leaves(false) {
 		for _, flag := range command.Flags {
 			names = append(names, flag.Envs...)
 		}
 	}
 	return names
-}
+})
 
 // A source is where the value of a flag comes from. A later one takes precedence.
 type source int

@@ -4,21 +4,9 @@ import (
 	"io"
 	"strings"
 	"testing"
-
-	"github.com/alecthomas/kong"
 )
 
-func knownVariables(t *testing.T) []string {
-	t.Helper()
-	parser, err := kong.New(new(commandLine), kong.DefaultEnvars("WEIR"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return variables(parser.Model)
-}
-
 func TestOnlyMisspeltVariablesStopTheStart(t *testing.T) {
-	known := knownVariables(t)
 	for entry, want := range map[string]string{
 		"WEIR_REPLICA=0":              "unknown variable WEIR_REPLICA; did you mean WEIR_REPLICAS?",
 		"WEIR_TOKENSFILE=/etc/tokens": "unknown variable WEIR_TOKENSFILE; did you mean WEIR_TOKENS_FILE?",
@@ -53,9 +41,9 @@ func TestOnlyMisspeltVariablesStopTheStart(t *testing.T) {
 		"WEIR_NODES_PORT_7946_UDP_ADDR=10.96.0.8":       "",
 	} {
 		got := ""
-		if err := checkEnvironment([]string{"PATH=/bin", entry}, known); err != nil {
+		if err := checkEnvironment([]string{"PATH=/bin", entry}); err != nil {
 			got = err.Error()
-		} else if unknownVariables([]string{entry}, known) != nil {
+		} else if unknownVariables([]string{entry}) != nil {
 			got = "warning"
 		}
 		same(t, entry, got, want)
@@ -82,7 +70,7 @@ func TestForeignVariablesGetAWarning(t *testing.T) {
 }
 
 func TestNoFlagHasTheVariableOfAKubernetesService(t *testing.T) {
-	for _, name := range knownVariables(t) {
+	for _, name := range knownVariables() {
 		for _, value := range []string{"", "tcp://10.96.0.7:8080"} {
 			if serviceLink.MatchString(name + "=" + value) {
 				t.Errorf("Kubernetes could set %s", name)

@@ -84,6 +84,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 		kong.Exit(func(int) { helped = true }),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 100}),
 		kong.ValueFormatter(describeFlag),
+		withoutOtherCommands(args),
 		readingOf(parseDuration),
 		readingOf(parseLevel),
 		kong.Vars{"version": "weir " + versionText()},
@@ -100,7 +101,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 	case strings.HasPrefix(ctx.Command(), "help"):
 		return parseFlags(append(line.Explain.Command, "--help"), stdout)
 	}
-	if err := checkEnvironment(os.Environ(), variables(parser.Model)); err != nil {
+	if err := checkEnvironment(os.Environ()); err != nil {
 		return nil, nil, err
 	}
 	settleAlternatives(ctx)
