@@ -1,6 +1,9 @@
 package ring
 
 import (
+	"fmt"
+	"sync"
+
 	"github.com/buraksezer/consistent"
 	"github.com/dchest/siphash"
 )
@@ -32,23 +35,79 @@ func (hasher) Sum64(b []byte) uint64 { return siphash.Hash(0x77656972, 1, b) }
 // noOwner marks a partition without an owner or backup.
 const noOwner = -1
 
-// place returns the owner and the successor of every partition, as indexes into the members. Only
-// active members get partitions. The successor is the member that would own the partition if the
-// owner were gone.
+// A placement has the owner and the successor of every partition, as indexes into a list of members. The
+// successor is the member that would own the partition if the owner were gone.
+type placement struct{ owners, successors [Partitions]int16 }
+
+// place returns the placement for the members. Only active members get partitions.
 func place(members []Member) (owners, successors [Partitions]int16) {
-	for p := range owners {
-		owners[p], successors[p] = noOwner, noOwner
-	}
-	index := make(map[string]int16, len(members))
-	var active []consistent.Member
+	var names []string
+	var indexes []int16 // of the names in members
 	for i, m := range members {
 		if m.State == Active {
-			index[m.Name] = int16(i)
-			active = append(active, placed(m.Name))
+			names = append(names, m.Name)
+			indexes = append(indexes, int16(i))
 		}
 	}
+	inMembers := func(i int16) int16 {
+		if i == noOwner {
+			return noOwner
+		}
+		return indexes[i]
+	}
+	found := recentPlacements.of(names)
+	for p := range Partitions {
+		owners[p], successors[p] = inMembers(found.owners[p]), inMembers(found.successors[p])
+	}
+	return owners, successors
+}
+
+// recentPlacements spares most views the work of placing, which takes half a second for a hundred members. Most
+// news of gossip, such as a member's new policy, leaves the active names as they were.
+var recentPlacements = placementCache{byNames: map[string]*placement{}}
+
+type placementCache struct {
+	mu      sync.Mutex
+	byNames map[string]*placement
+}
+
+// maxRecentPlacements bounds the cache. A placement takes 4 KB.
+const maxRecentPlacements = 64
+
+// of returns the placement for the names. The caller must not change it.
+func (c *placementCache) of(names []string) *placement {
+	key := fmt.Sprintf("%q", names)
+	c.mu.Lock()
+	found := c.byNames[key]
+	c.mu.Unlock()
+	if found != nil {
+		return found
+	}
+	found = newPlacement(names)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.byNames) >= maxRecentPlacements {
+		clear(c.byNames)
+	}
+	c.byNames[key] = found
+	return found
+}
+
+// newPlacement places the partitions on members with these names.
+func newPlacement(names []string) *placement {
+	result := new(placement)
+	owners, successors := &result.owners, &result.successors
+	for p := range Partitions {
+		owners[p], successors[p] = noOwner, noOwner
+	}
+	index := make(map[string]int16, len(names))
+	var active []consistent.Member
+	for i, name := range names {
+		index[name] = int16(i)
+		active = append(active, placed(name))
+	}
 	if len(active) == 0 {
-		return owners, successors
+		return result
 	}
 	// The library panics if there is no room for a partition. That is impossible here: all
 	// members together have room for at least load times the number of partitions.
@@ -62,7 +121,7 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 		owners[p] = index[c.GetPartitionOwner(p).String()]
 	}
 	if len(active) == 1 {
-		return owners, successors
+		return result
 	}
 	// To remove a member and add it again leaves the ring as it was, and costs a fraction of
 	// making another one.
@@ -75,5 +134,5 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 		}
 		c.Add(m)
 	}
-	return owners, successors
+	return result
 }

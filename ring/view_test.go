@@ -15,6 +15,7 @@ import (
 	"github.com/dchest/siphash"
 	"pgregory.net/rapid"
 
+	"weir/internal/testkit/effort"
 	"weir/ring"
 )
 
@@ -70,6 +71,7 @@ func TestViewDependsOnTheMembersAlone(t *testing.T) {
 			slices.Sort(members)
 			other := append(active(members...), ring.Member{Name: "x", State: ring.Joining},
 				ring.Member{Name: "y", State: ring.Leaving}, ring.Member{Name: "z", State: ring.Failed}, active(members[0])[0])
+			ring.ForgetPlacements()
 			w := ring.NewView(other)
 			if holders(v) != holders(w) || v.Digest() != w.Digest() {
 				t.Fatalf("%d members: two orders, two views", len(members))
@@ -98,12 +100,13 @@ func checkLoad(t interface{ Fatalf(string, ...any) }, v *ring.View, n int) {
 func TestSpreadsPartitionsEvenly(t *testing.T) {
 	all := names(128)
 	at := map[int][ring.Partitions][2]string{}
-	sizes := []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 21, 32, 43, 64, 85, 107, 127, 128}
+	sizes := effort.Sample(20, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 21, 32, 43, 128, 64, 85, 107, 127)
 	for _, n := range sizes {
 		v := ring.NewView(active(all[:n]...))
 		checkLoad(t, v, n)
 		at[n] = holders(v)
 	}
+	ring.ForgetPlacements()
 	for _, n := range slices.Backward(sizes) {
 		if n > 64 {
 			continue // slow under the race detector, and nothing new
@@ -245,6 +248,7 @@ func BenchmarkNewView(b *testing.B) {
 		b.Run(fmt.Sprintf("members=%d", n), func(b *testing.B) {
 			members := active(names(n)...)
 			for b.Loop() {
+				ring.ForgetPlacements()
 				ring.NewView(members)
 			}
 		})

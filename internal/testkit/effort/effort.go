@@ -1,0 +1,34 @@
+// Package effort says how much time tests may take. A plain go test leaves out the longest tests, scripts/test
+// runs all, and scripts/soak gives them more cases. The scripts say so in $WEIR_TEST_EFFORT: full or soak.
+package effort
+
+import (
+	"flag"
+	"os"
+	"testing"
+)
+
+const variable = "WEIR_TEST_EFFORT"
+
+// Long marks a test that takes seconds. It runs only by a script, or if -run selects it.
+func Long(t testing.TB) {
+	t.Helper()
+	selected := flag.Lookup("test.run").Value.String() != ""
+	if !selected && os.Getenv(variable) == "" {
+		t.Skip("takes long; scripts/test runs it, and so does go test -run .")
+	}
+}
+
+// Soaking reports whether tests should take all their cases.
+func Soaking() bool { return os.Getenv(variable) == "soak" }
+
+// Size returns the usual size of a test, or its size in a soak.
+func Size(usual, soak int) int {
+	if Soaking() {
+		return soak
+	}
+	return usual
+}
+
+// Sample returns the first n cases, or all of them in a soak.
+func Sample[T any](n int, cases ...T) []T { return cases[:Size(n, len(cases))] }
