@@ -222,6 +222,7 @@ func pages(t *testing.T) (pages []string) {
 func TestLinksBetweenPagesWork(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)\s]+))?\)`)
 	checked := 0
+	headings := map[string][]string{} // by file
 	for _, file := range pages(t) {
 		page, _ := nodetest.ReadPage(t, file)
 		for _, m := range link.FindAllStringSubmatch(page, -1) {
@@ -232,7 +233,15 @@ func TestLinksBetweenPagesWork(t *testing.T) {
 			}
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %v", file, err)
-			} else if m[2] != "" && !slices.Contains(anchors(t, target), m[2]) {
+				continue
+			}
+			if m[2] == "" {
+				continue
+			}
+			if headings[target] == nil {
+				headings[target] = anchors(t, target)
+			}
+			if !slices.Contains(headings[target], m[2]) {
 				t.Errorf("%s: %s has no heading for #%s", file, target, m[2])
 			}
 		}

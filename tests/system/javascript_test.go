@@ -36,45 +36,56 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 	nodetest.ReadFile(t, filepath.Join(client, "README.md"))
 	nodetest.ReadFile(t, filepath.Join(client, "../scenarios.json"))
 
-	var env []string
-	npm := func(args ...string) {
-		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // only to end a hang
-		defer cancel()
-		cmd := exec.CommandContext(ctx, "npm", args...)
-		cmd.Dir = client
-		cmd.Env = append(cmd.Environ(), env...)
-		cmd.WaitDelay = 10 * time.Second // for the children of npm
-		out, err := cmd.CombinedOutput()
-		t.Logf("%s", out)
-		if err != nil {
-			t.Fatalf("npm %s: %v", strings.Join(args, " "), err)
-		}
-	}
-	npm("run", "pretest")
+	npm(t, nil, "run", "pretest")
 	t.Run("gateway", testJavaScriptGateway)
-	start := func(size int, policy string) *fleet {
-		f := newFleet(t, size, "--policy", policy)
-		var nodes []int
-		var urls []string
-		for i := 1; i <= size; i++ {
-			nodes, urls = append(nodes, i), append(urls, "http://"+f.net.At(i, 8080))
-		}
-		f.awaitAgreement(size, nodes...)
-		env = []string{"LIMITER_NODES=" + strings.Join(urls, ",")}
-		return f
+	// Each subtest ends its nodes, which would take CPU time even while idle.
+	t.Run("policy", func(t *testing.T) {
+		f, env := startForJavaScript(t, 3, client+"/test/policy.yaml")
+		npm(t, env, "run", "test:policy")
+		testJavaScriptWorkers(t, f, env)
+	})
+	t.Run("middleware", func(t *testing.T) {
+		_, env := startForJavaScript(t, 1, javaScriptScenarioPolicy(t))
+		npm(t, env, "run", "test:middleware")
+	})
+	t.Run("quickstart", func(t *testing.T) {
+		_, env := startForJavaScript(t, 1, "../../examples/limits.yaml")
+		npm(t, env, "run", "test:quickstart")
+	})
+	t.Run("built-in policy", func(t *testing.T) {
+		f, env := startForJavaScript(t, 3, "../../policy/file/default.yaml")
+		env = append(env, "WEIR_KILL="+strconv.Itoa(f.shown[2].Cmd.Process.Pid))
+		npm(t, env, "test", "--ignore-scripts") // pretest has already run
+		npm(t, env, "run", "test:kill")
+	})
+}
+
+// npm runs npm in the client's directory, with these variables added to the environment.
+func npm(t *testing.T, env []string, args ...string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // only to end a hang
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "npm", args...)
+	cmd.Dir = client
+	cmd.Env = append(cmd.Environ(), env...)
+	cmd.WaitDelay = 10 * time.Second // for the children of npm
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Fatalf("npm %s: %v", strings.Join(args, " "), err)
 	}
-	f := start(3, client+"/test/policy.yaml")
-	npm("run", "test:policy")
-	testJavaScriptWorkers(t, f, env)
-	start(1, javaScriptScenarioPolicy(t))
-	npm("run", "test:middleware")
-	start(1, "../../examples/limits.yaml")
-	npm("run", "test:quickstart")
-	f = start(3, "../../policy/file/default.yaml")
-	env = append(env, "WEIR_KILL="+strconv.Itoa(f.shown[2].Cmd.Process.Pid))
-	npm("test", "--ignore-scripts") // pretest has already run
-	npm("run", "test:kill")
+}
+
+// startForJavaScript starts a cluster, and returns the variables by which the client's tests find it.
+func startForJavaScript(t *testing.T, size int, policy string) (f *fleet, env []string) {
+	f = newFleet(t, size, "--policy", policy)
+	var nodes []int
+	var urls []string
+	for i := 1; i <= size; i++ {
+		nodes, urls = append(nodes, i), append(urls, "http://"+f.net.At(i, 8080))
+	}
+	f.awaitAgreement(size, nodes...)
+	return f, []string{"LIMITER_NODES=" + strings.Join(urls, ",")}
 }
 
 // javaScriptScenarioPolicy returns a file with the policy of the scenarios for middleware.

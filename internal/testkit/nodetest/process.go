@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ import (
 // after them.
 func Main(m goleak.TestingM, options ...goleak.Option) {
 	flag.Set("test.parallel", "8") // most tests wait most of the time
+	debug.SetGCPercent(300)        // nodes otherwise spend much of their time collecting garbage
 	goleak.VerifyTestMain(m, append(options, goleak.Cleanup(func(status int) {
 		os.RemoveAll(buildDir)
 		os.Exit(status)
