@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weir/cluster/holder"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/ring"
@@ -57,6 +58,7 @@ var raceDetector bool
 // long is virtually for tests that take many virtual seconds. The race detector makes them fifty
 // times as slow, and finds the same races in short tests.
 func long(t *testing.T, test func(*testing.T, *world)) {
+	effort.Long(t)
 	if raceDetector {
 		t.Skip("takes too long with the race detector")
 	}

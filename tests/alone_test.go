@@ -14,6 +14,7 @@ import (
 
 	"weir/cluster/faults"
 	"weir/internal/testkit/apitest"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/wiring/program"
 	"weir/node"
@@ -47,6 +48,7 @@ func faultsAt(t *testing.T, admin string) string {
 // A node cannot reach the two others because of a mistake in its configuration. It has to say so
 // itself. The others can know only that a seed of theirs has another secret.
 func TestNodeThatReachesNoOtherSaysSo(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	l, dir := nodetest.NewLoopback(), t.TempDir()
 	secret := func(name string) string {
@@ -114,6 +116,7 @@ func TestNodeThatReachesNoOtherSaysSo(t *testing.T) {
 // With --expect 2 a node decides nothing before it has seen another one, and shows what it waits
 // for. Later it stays ready, also alone.
 func TestNodeWaitsUntilItSeesExpectedMembers(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	l := nodetest.NewLoopback()
 	type opened struct {

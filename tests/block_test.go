@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
@@ -63,6 +64,7 @@ func TestBlocksHoldOnEveryNode(t *testing.T) {
 
 // A block survives the death of the node that received it, and a restart of all nodes.
 func TestBlocksOutliveNodes(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot")
 	save := func(c *program.Config) { c.Snapshot = file }

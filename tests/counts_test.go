@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/overview"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
@@ -51,6 +52,7 @@ func overviewOf(t *testing.T, n *node.Node) overview.Cluster {
 }
 
 func TestJunkCountersLiftNoLimit(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const capacity, threeEach = 3200, "map[3:20]"
 	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, plansPolicy), testclock.New(), func(c *program.Config) { c.MaxBuckets = capacity })
@@ -131,6 +133,7 @@ func zoneDatabase(t *testing.T, hours int32) []string {
 }
 
 func TestNewZoneDatabaseRefillsNothing(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	dir, net := t.TempDir(), nodetest.NewLoopback()
 	farAway := (time.Now().Day()+13)%28 + 1

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
@@ -130,6 +131,7 @@ func (c *editedCluster) logged(name, want string) {
 }
 
 func TestEditedZoneOrStartRefillsNobody(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c := startEdited(t)
 	for _, edit := range []struct{ fields, want, notice string }{
@@ -170,6 +172,7 @@ func TestEditedZoneOrStartRefillsNobody(t *testing.T) {
 }
 
 func TestNodesThatStartLearnOfEdits(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c := startEdited(t)
 	c.stop("b", "c")
@@ -184,6 +187,7 @@ func TestNodesThatStartLearnOfEdits(t *testing.T) {
 }
 
 func TestEditsSurviveAStopOfAllNodes(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c := startEdited(t)
 	restart := func(day, fields string) {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/wiring/program"
 	"weir/node"
@@ -64,6 +65,7 @@ func expiryOf(p *nodetest.Credentials) time.Time {
 // The second of three nodes has one fault after the other. All nodes show it, but only that node
 // counts it and logs it.
 func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	p := nodetest.NewCredentials(t)
 	own := &nodetest.Credentials{T: t, Dir: t.TempDir(), CA: p.CA} // of the second node, with the same content

@@ -18,6 +18,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
@@ -190,6 +191,7 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 }
 
 func TestStoppingNodesHandTheirWebhooksOn(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	r := startWebhookReceiver(t)
 	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) { c.Webhook = r.url })

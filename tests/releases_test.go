@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/wiring/program"
 )
@@ -195,6 +196,7 @@ func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
 }
 
 func TestChangedWindowRefillsNothingAcrossRestarts(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const request = `{"buckets":["changed"],"caller":{"account":"1"}}`
 	for _, reloaded := range []string{"1d", "2d"} { // the window at the first stop

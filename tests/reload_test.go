@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
@@ -16,6 +17,7 @@ import (
 
 // The nodes change the limit one after the other.
 func TestReloadKeepsTheUsedShareOfBuckets(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "policy.yaml")
 	write := func(limit string) string {

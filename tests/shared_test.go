@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/limiter"
@@ -41,6 +42,7 @@ routes: {"*": [user, team]}`), testclock.New(), exact)
 }
 
 func TestSlotsAndQuotasStayExactDuringRollingRestart(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const orgs, limit = 10, 5
 	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, `version: 1

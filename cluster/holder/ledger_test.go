@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/kinds"
 	"weir/internal/penalty"
+	"weir/internal/testkit/effort"
 	"weir/leaky"
 )
 
@@ -432,6 +433,7 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 }
 
 func TestCountsEqualTheLedger(t *testing.T) {
+	effort.Long(t)
 	first, exact, all := *seed, 0, 0
 	if first == 0 {
 		first = rand.Uint64() >> 20

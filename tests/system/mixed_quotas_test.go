@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -28,7 +29,7 @@ import (
 // replaceOneAtATime upgrades three nodes under load, goes back, and begins to upgrade again.
 func replaceOneAtATime(t *testing.T, old, current version) {
 	l := newLedger(t, old, old, old)
-	for i, v := range sample(4, current, current, current, old, old, old, current) {
+	for i, v := range effort.Sample(4, current, current, current, old, old, old, current) {
 		l.replace(1+i%3, v)
 	}
 	l.finish()
@@ -44,7 +45,7 @@ func killInMixedCluster(t *testing.T, old, current version) {
 		next    version
 		noticed bool // the others count without the node before it returns
 	}
-	for _, step := range sample(3, []event{
+	for _, step := range effort.Sample(3, []event{
 		{2, old, true}, {1, current, true}, {3, current, false},
 		{3, current, true}, {2, old, true}, {1, old, false},
 	}...) {
@@ -68,9 +69,9 @@ func switchAllAtOnce(t *testing.T, old, current version) {
 		early  []int // node 1 always starts first
 		starts [][]version
 	}{
-		{"together", nil, sample(2, there, back, []version{current, old, current}, []version{old, current, old})},
-		{"oldest snapshot first", []int{1, 2}, sample(1, there, back, there)},
-		{"newest snapshot first", []int{3, 2}, sample(1, there, back, there)},
+		{"together", nil, effort.Sample(2, there, back, []version{current, old, current}, []version{old, current, old})},
+		{"oldest snapshot first", []int{1, 2}, effort.Sample(1, there, back, there)},
+		{"newest snapshot first", []int{3, 2}, effort.Sample(1, there, back, there)},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -37,7 +38,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				})
 			}
 			// The clusters come first, because they take longest. scripts/soak repeats these with later releases.
-			if soaks := old.hasSpans() && allMixes(); soaks || commit == thirdRelease {
+			if soaks := old.hasSpans() && effort.Soaking(); soaks || commit == thirdRelease {
 				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
 				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
 				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
@@ -68,17 +69,6 @@ func TestReleasesKeepWorking(t *testing.T) {
 			}
 		})
 	}
-}
-
-// allMixes reports whether clusters go through all combinations of versions and events, as in scripts/soak.
-func allMixes() bool { return os.Getenv("WEIR_TEST_ALL_MIXES") != "" }
-
-// sample returns the first n steps, or all of them with allMixes.
-func sample[T any](n int, steps ...T) []T {
-	if allMixes() {
-		return steps
-	}
-	return steps[:n]
 }
 
 // testdata returns the path of a file that was written for the release.
@@ -187,7 +177,11 @@ func (v version) runGoExamplesOf(t *testing.T, release version) {
 // current node.
 func (v version) runTypeScriptOf(t *testing.T, release version) {
 	dir := v.buildJavaScript(t)
-	compileTypeScript(t, dir, nodetest.ReadFile(t, release.testdata(".ts")))
+	var options []string
+	if v == release && !effort.Soaking() { // neither the program nor this client changes any more
+		options = []string{"--noCheck"}
+	}
+	compileTypeScript(t, dir, nodetest.ReadFile(t, release.testdata(".ts")), options...)
 	outputIn(t, dir, "node", "main.js", release.startCurrentNode(t))
 }
 
@@ -205,10 +199,11 @@ func (v version) buildJavaScript(t *testing.T) string {
 
 // compileTypeScript checks a program and writes it to main.js, in the directory of a client. There it can
 // import the client by its name.
-func compileTypeScript(t *testing.T, dir, program string) {
+func compileTypeScript(t *testing.T, dir, program string, options ...string) {
 	t.Helper()
 	saveText(t, dir+"/main.ts", program)
-	outputIn(t, dir, dir+"/node_modules/.bin/tsc", "--ignoreConfig", "--pretty", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node", "main.ts")
+	options = append(options, "--ignoreConfig", "--pretty", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node", "main.ts")
+	outputIn(t, dir, dir+"/node_modules/.bin/tsc", options...)
 }
 
 // outputIn runs a command in a directory. The test ends if the command fails.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/policy"
@@ -38,6 +39,7 @@ func traffic(n int, f func(at time.Time, r *policy.Request)) string {
 }
 
 func TestRefusesTheSameRequestsAsANode(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	compareWithNode(t, "in_order", 100_000)
 	compareWithNode(t, "all", 10_000)
@@ -96,7 +98,7 @@ routes:
 func TestSuggestedLimitIsTheLowestThatRefusesNothing(t *testing.T) {
 	t.Parallel()
 	for fields, requests := range map[string]int{
-		"window: 1m": 100_000, "window: 100ms": 3000, "window: 7s, key: []": 3000, "window: 10s, counts: cost": 3000,
+		"window: 1m": effort.Size(10_000, 100_000), "window: 100ms": 3000, "window: 7s, key: []": 3000, "window: 10s, counts: cost": 3000,
 		"period: minute": 3000, "period: minute, counts: costs.prompt, key: [params.org]": 3000,
 	} {
 		log := traffic(requests, func(time.Time, *policy.Request) {})
