@@ -25,6 +25,9 @@ type Check struct {
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
 	Former Former
+	// Elsewhere is set by policies if the request may have another plan than its customer. It has checks of the same
+	// bucket under the windows of other plans. The limiter uses the one that has the spent share instead of this one.
+	Elsewhere *[]Check
 	// Ticket identifies the request that occupies one of [Slots], see [NewTicket]. A ticket gets at
 	// most one slot, so a take is safe to repeat. A slot that is taken without one can only expire.
 	Ticket uint64

@@ -177,3 +177,76 @@ func TestPeriodEndFollowsTheRememberedBillingDayOfAnAccount(t *testing.T) {
 		same(t, "end", s.next().Overrides(ann)[0].Until.UTC().Format(time.DateOnly), "2026-02-20")
 	})
 }
+
+// A plan of 10 a day lives beside an ordinary limit that drains in seconds. A share that moved there would be gone
+// at once.
+func TestLookingWithoutThePlanRefillsNothing(t *testing.T) {
+	const (
+		two   = "limit: 5, window: 2s, flags: {PRO: {limit: 10, window: 1d}}"
+		three = "limit: 5, window: 2s, flags: {TEAM: {limit: 50, window: 1s}, PRO: {limit: 10, window: 1d}}"
+	)
+	ask := func(fields string) func(*sellers) string {
+		return func(s *sellers) string {
+			r := s.decide("posts", "acme", fields).Results[0]
+			return fmt.Sprintf("%d/%d", spent(r), r.Limit)
+		}
+	}
+	for _, c := range []struct {
+		name       string
+		look       func(*sellers) string
+		shows      string
+		spentAfter int64
+	}{
+		{"a peek", ask(`"action":"peek"`), "5/5", 10},
+		{"an operator's peek with another plan", ask(`"action":"peek","known":true,"caller":{"flags":[]}`), "5/5", 10},
+		{"an operator's take", ask(`"known":true`), "5/5", 10},
+		{"a charge", ask(`"action":"charge","cost":1`), "6/5", 12},
+		{"a refund", ask(`"action":"refund","cost":1`), "4/5", 8},
+		{"a reset", ask(`"action":"reset"`), "0/5", 0},
+		{"why", func(s *sellers) string {
+			list, err := s.next().Standings(s.t.Context(), org("acme"))
+			same(s.t, "error", err, nil)
+			return fmt.Sprintf("%d/%d for %s", list[0].Used, list[0].Limit, list[0].Ends.Sub(s.clock.Now()))
+		}, "5/5 for 24h0m0s", 10},
+		{"a preview", func(s *sellers) string {
+			return fmt.Sprint("frees ", s.preview(Override{Subject: org("acme"), Flags: []string{"PRO"}, Extra: amounts{"posts": 90}}).Freed)
+		}, "frees 0", 10},
+	} {
+		for _, fields := range []string{two, three} {
+			withSellers(t, 0, func(t *testing.T, s *sellers) {
+				s.edit(posts(fields))
+				s.ask("posts", "acme", `"cost":10,`+asPro)
+				same(t, c.name+" under "+fields, c.look(s), c.shows)
+				s.clock.Advance(time.Minute)
+				same(t, "spent after "+c.name+" under "+fields, spent(s.decide("posts", "acme", `"cost":0,`+asPro).Results[0]), c.spentAfter)
+			})
+		}
+	}
+}
+
+func TestLookingAfterAnEditRefillsNoPlan(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 5, window: 1d, flags: {PRO: 10}"))
+		s.ask("posts", "acme", `"cost":10,`+asPro)
+		s.edit(posts("limit: 5, window: 2s, flags: {PRO: {limit: 10, window: 12h}}"))
+		same(t, "shown", spent(s.decide("posts", "acme", `"action":"peek"`).Results[0]), 5)
+		s.clock.Advance(time.Minute)
+		same(t, "spent", spent(s.decide("posts", "acme", `"cost":0,`+asPro).Results[0]), 10)
+	})
+}
+
+func TestExplainingAnEarlierRefusalRefillsNothing(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 5, window: 2s, flags: {PRO: {limit: 10, window: 1d}}"))
+		s.ask("posts", "acme", `"cost":5`)
+		s.ask("posts", "acme", `"cost":1`) // is refused
+		s.ask("posts", "acme", `"cost":0,`+asPro)
+		refusals := 0
+		for _, l := range s.limiters {
+			refusals += len(l.Search(t.Context(), Search{Bucket: "posts"}))
+		}
+		same(t, "refusals", refusals, 1)
+		s.clock.Advance(time.Minute)
+		same(t, "spent", spent(s.decide("posts", "acme", `"cost":0,`+asPro).Results[0]), 10)
+	})
+}

@@ -41,6 +41,7 @@ func (l *Limiter) planItem(p *inForce, item *Item) error {
 		plan.Checks = plan.Checks[:0]
 		plan.Buckets = plan.Buckets[:0]
 		plan.Periods = plan.Periods[:0]
+		plan.Carriers = plan.Carriers[:0]
 	}
 	return nil
 }

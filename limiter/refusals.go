@@ -84,6 +84,7 @@ func (l *Limiter) explain(ctx context.Context, records []record) []Refusal {
 				check.Rule = rule
 			}
 			check.Rule, check.Ticket = check.Rule.EndingIn(left), 0
+			check.Former = leaky.Former{} // the customer may have changed plans since
 			checks[i] = check
 			txns[i].Checks = checks[i : i+1]
 		}

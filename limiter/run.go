@@ -15,6 +15,7 @@ func (l *Limiter) run(ctx context.Context, p *inForce, opts txn.Options, txns ..
 	opts.FailClosed = p.OnUnreachable == policy.UnreachableRefuse
 	opts.RefuseFull = p.OnFull == policy.FullRefuse
 	e := l.executors.Get().(*txn.Executor)
+	followShares(ctx, e, txns, opts)
 	e.Run(ctx, txns, opts)
 	l.executors.Put(e)
 }

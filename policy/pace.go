@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/override"
 	"weir/leaky"
 )
 
@@ -98,4 +99,38 @@ func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymou
 			}
 		}
 	}
+}
+
+// guessesPlan reports whether the request may have another plan than its customer: it is an operator's, or a peek or
+// a correction without flags. It must not move the spent share, which could drain early in another window.
+func (p *planner) guessesPlan(ts terms) bool {
+	if plan, _ := ts.latest((*override.Terms).Plan); plan != nil {
+		return false
+	}
+	switch action := p.plan.Action; {
+	case action == leaky.Reset: // it empties all windows
+		return false
+	case action.Takes():
+		return p.req.Known
+	}
+	return p.req.Known || p.req.Caller.Flags == nil
+}
+
+// listOtherPlans lets a check find the spent share in the bucket's other windows, present and former, and leave it
+// there. The key is invalid afterwards.
+func (p *planner) listOtherPlans(check *leaky.Check, b *Bucket, key []byte, anonymous bool, own time.Duration) {
+	var others []leaky.Check
+	for _, window := range slices.Concat([]time.Duration{check.Former.Window}, b.windows, p.policy.formerPlans[b.Name]) {
+		if window == 0 || window == own {
+			continue
+		}
+		rule, err := NewBucketRule(b.CountsCost(), check.Rule.Limit(), window)
+		if err != nil { // the limit is too high for so short a window
+			continue
+		}
+		fingerprint := p.keys.former(key, anonymous, window).Fingerprint
+		others = append(others, leaky.Check{Partition: check.Partition, Fingerprint: fingerprint, Rule: rule})
+	}
+	check.Former = leaky.Former{}
+	check.Elsewhere = &others
 }

@@ -54,7 +54,10 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		}
 		key = appendBucket(key, b, chosen.keyWindow, p.route, plan.Params)
 		check := p.keys.check(subject, key, anonymous, chosen.Rule, p.policy.formers[b.Name])
-		if b.windows != nil || p.policy.formerPlans != nil || chosen.Bans() {
+		switch {
+		case b.windows != nil && !chosen.Bans() && p.guessesPlan(terms):
+			p.listOtherPlans(&check, b, key, anonymous, chosen.keyWindow)
+		case b.windows != nil || p.policy.formerPlans != nil || chosen.Bans():
 			p.carryPlans(&check, b, key, anonymous, chosen.keyWindow)
 		}
 		if b.BlockFor != nil {

@@ -72,6 +72,7 @@ func (a *Admin) inspectRequest(r *server.Request, add addBucket) (decision []byt
 		return nil, "", err
 	}
 	request.Action, request.Hold, request.ReservedAt = "peek", "", ""
+	request.Known = true // an operator's flags must not move a spent share
 	var b limiter.Batch
 	item := b.Add(&request)
 	a.Limiter.DecideBatch(r.Context, &b)

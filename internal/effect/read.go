@@ -197,9 +197,13 @@ func (r *reader) flush() {
 
 // read gives each counter the count that its check finds.
 func (r *reader) read(counters []*counter, checks []leaky.Check) {
+	asked := slices.Clone(checks)
 	outcomes := r.node.Peek(r.ctx, checks)
 	for i, c := range counters {
 		c.setCount(checks[i].Rule, &outcomes[i])
+		if checks[i].Fingerprint != asked[i].Fingerprint { // the share is in the window of another plan
+			c.count.window = checks[i].Rule.Window()
+		}
 	}
 	if !r.withBlocks {
 		return

@@ -39,8 +39,12 @@ func (s *schedule) askList() {
 func (s *schedule) races(b model.Bucket, requests []model.Request) bool {
 	givesBack := func(r model.Request) bool { return r.Action == model.Refund || r.Action == model.Reset }
 	bringsNoPlan := func(r model.Request) bool { return r.Action == model.Charge || r.Known }
+	guesses := func(r model.Request) bool { return r.GuessesPlan() }
+	movesShare := func(r model.Request) bool { return !r.GuessesPlan() }
 	switch {
 	case b.Kind == model.Hold:
+		return true
+	case b.HasSeveralWindows() && slices.ContainsFunc(requests, guesses) && slices.ContainsFunc(requests, movesShare): // the share is sought before the list
 		return true
 	case b.Report && slices.ContainsFunc(requests, bringsNoPlan): // it records the plan from before the list
 		return true

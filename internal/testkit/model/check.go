@@ -28,6 +28,7 @@ type check struct {
 	cost     int64
 	skipped  bool          // only an operator's block applies
 	patience time.Duration // for which the request may wait here
+	guesses  bool          // the request may have another plan than its customer
 
 	counter counter // nil until open
 	before  int64   // the units that were used then
@@ -50,6 +51,7 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		}
 	}
 	c.limit = limitOf(b, claim, c.terms)
+	c.guesses = c.terms.flags == nil && r.GuessesPlan()
 
 	// An unlimited plan skips a bucket, unless its usage is reported, or the request may still hold a slot.
 	mustCount := b.Report || r.Hold != ""
@@ -60,11 +62,19 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 // open brings the count up to date.
 func (c *check) open(hold string) {
 	if c.Kind == Window {
+		if c.leavesShare() {
+			c.limit.drains = c.count.level.drains
+		}
 		c.counter = openWindow(c.Bucket, &c.count.level, c.limit, c.now)
 	} else {
 		c.counter = openBook(c, hold)
 	}
 	c.before = c.counter.used()
+}
+
+// leavesShare reports whether the request counts in the window that has the spent share, instead of moving it to its own.
+func (c *check) leavesShare() bool {
+	return c.guesses && c.HasSeveralWindows() && !c.bans() && !c.count.level.isEmpty(c.now)
 }
 
 func (c *check) bans() bool { return c.limit.units == 0 }

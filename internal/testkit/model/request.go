@@ -79,3 +79,12 @@ func (a Action) asks() bool { return a == Take || a == Peek }
 
 // refuses reports whether a result refuses the request.
 func (r Result) refuses() bool { return !r.Allowed && !r.Shadow }
+
+// GuessesPlan reports whether the request may have another plan than its customer, so that it must leave the spent
+// share of a window where it is.
+func (r *Request) GuessesPlan() bool {
+	if r.Action == Reset {
+		return false
+	}
+	return r.Known || r.Action != Take && r.Caller.Flags == nil
+}

@@ -1,6 +1,9 @@
 package model
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // level is the state of a rate limit. It is a share, so a change of the limit or the window keeps the spent share.
 type level struct {
@@ -110,4 +113,12 @@ func (b *Bucket) hasWindow(drains time.Duration) bool {
 		found = found || limitOf(b, claim{flags: []string{p.Flag}}, terms{}).drains == drains
 	}
 	return found && b.Kind == Window
+}
+
+// HasSeveralWindows reports whether a plan drains in another time than the bucket's own limit.
+func (b *Bucket) HasSeveralWindows() bool {
+	own := limitOf(b, claim{}, terms{}).drains
+	return b.Kind == Window && slices.ContainsFunc(b.Plans, func(p Plan) bool {
+		return !p.Unlimited && limitOf(b, claim{flags: []string{p.Flag}}, terms{}).drains != own
+	})
 }
