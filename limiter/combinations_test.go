@@ -250,3 +250,17 @@ func TestExplainingAnEarlierRefusalRefillsNothing(t *testing.T) {
 		same(t, "spent", spent(s.decide("posts", "acme", `"cost":0,`+asPro).Results[0]), 10)
 	})
 }
+
+// The customer's January has the same label as that of the policy, which the edit has made longer.
+func TestPeriodOfAnOverrideEndsOnTimeAfterAnEditOfTheCalendar(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: month"))
+		s.clock.Advance(20 * 24 * time.Hour)
+		s.set(Override{Zone: "Europe/London"})
+		same(t, "January", s.ask("posts", "acme", `"cost":100`), "100/100 until 02-01 00:00")
+		time.Sleep(time.Second) // the name reaches all nodes
+		s.edit(posts("limit: 100, period: month, zone: America/New_York"))
+		s.clock.Advance(time.Date(2026, time.February, 1, 0, 0, 10, 0, time.UTC).Sub(s.clock.Now()))
+		same(t, "February", s.ask("posts", "acme", `"cost":1`), "1/100 until 03-01 00:00")
+	})
+}

@@ -137,7 +137,7 @@ func (l *Limiter) choose(ctx context.Context, p *inForce, list []proposal) {
 	}
 	l.run(ctx, p, txn.Options{}, searches...)
 	for i, proposed := range searched {
-		l.accept(proposed, p.Alternative(proposed.Name, fullest(searches[i])), now)
+		l.accept(proposed, l.fullest(p, proposed.Name, searches[i]), now)
 	}
 }
 
@@ -149,13 +149,20 @@ func (l *Limiter) accept(proposed *proposal, n names.Name, now int64) {
 	proposed.Name = n
 }
 
-// fullest returns the index of the check with the highest count.
-func fullest(t *txn.Txn) (at int) {
-	count := func(i int) int64 { return used(&t.Checks[i].Rule, &t.Outcomes[i]) }
-	for i := range t.Checks {
-		if t.Outcomes[i].Computed() && count(i) > count(at) {
-			at = i
+// fullest returns the alternative of a proposed name in which the search has found the highest count. It skips counters
+// that have had a name: their periods have ended, although an edited calendar may still use their labels.
+func (l *Limiter) fullest(p *inForce, proposed names.Name, search *txn.Txn) names.Name {
+	ended := l.names.Periods(proposed.Fingerprint())
+	chosen, highest := proposed, used(&search.Checks[0].Rule, &search.Outcomes[0])
+	for i := range search.Checks {
+		count := used(&search.Checks[i].Rule, &search.Outcomes[i])
+		if !search.Outcomes[i].Computed() || count <= highest {
+			continue
+		}
+		other := p.Alternative(proposed, i)
+		if !slices.ContainsFunc(ended, func(n names.Name) bool { return n.Label() == other.Label() }) {
+			chosen, highest = other, count
 		}
 	}
-	return at
+	return chosen
 }
