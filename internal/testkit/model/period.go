@@ -107,9 +107,9 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 	})
 }
 
-// Unsure reports whether weir may have chosen another period than the model, see wasCutShort.
+// Unsure reports whether weir may have chosen another period than the model, see wasCutShort and returnsEdited.
 func (w *Weir) Unsure() bool {
-	return slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
+	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
 
 // periodOf finds a period by its end.

@@ -16,6 +16,7 @@ type Weir struct {
 	counts    []*count            // it never drops one
 	holds     map[string][]*count // in which each hold has a slot
 	notices   []Notice
+	unsure    bool // see [Weir.Unsure]
 }
 
 // New returns a model without counts. The policy must pass [Policy.Check].
@@ -33,6 +34,7 @@ func (w *Weir) Load(p Policy) {
 	p.Buckets = slices.Clone(p.Buckets)
 	for i := range p.Buckets {
 		b := &p.Buckets[i]
+		w.unsure = w.unsure || w.returnsEdited(b)
 		b.Calendar = b.after(w.calendars[b.Name+b.Period], w.now)
 		w.calendars[b.Name+b.Period] = b.Calendar
 		for _, c := range w.counts {
@@ -42,6 +44,19 @@ func (w *Weir) Load(p Policy) {
 		}
 	}
 	w.policy = p
+}
+
+// returnsEdited reports whether the policy in force lacks a quota that comes back with another calendar. weir may have
+// forgotten the earlier one, and then sees no edit.
+func (w *Weir) returnsEdited(b *Bucket) bool {
+	earlier, known := w.calendars[b.Name+b.Period]
+	if !known || b.Kind != Period {
+		return false
+	}
+	if present := w.policy.Bucket(b.Name); present != nil && present.Period == b.Period {
+		return false
+	}
+	return earlier.Zone != b.Zone || earlier.Starts != b.Starts
 }
 
 // count is what weir knows of one value of one bucket's key.
