@@ -272,6 +272,31 @@ func TestHangingCallsDoNotDelayNextRequest(t *testing.T) {
 	})
 }
 
+// A take and a peek cannot share a call, so the peek is left over when the take's call begins.
+func TestRequestThatFitsNoHangingCallGetsItsOwn(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		calls := new(atomic.Int64)
+		w.serve("a", func(rw http.ResponseWriter, r *http.Request) {
+			if calls.Add(1) <= maxCalls+1 {
+				hang(rw, r)
+			}
+			allowAll(rw, r)
+		})
+		c := w.client(Config{}, "a")
+		var callers sync.WaitGroup
+		for range maxCalls + 1 {
+			callers.Go(func() { c.Decide(t.Context(), request) })
+			synctest.Wait()
+		}
+		peek := request
+		peek.Action = Peek
+		if waited := elapsed(func() { c.Decide(t.Context(), peek) }); waited > 4*maxWait {
+			t.Errorf("the peek waits %s", waited)
+		}
+		callers.Wait()
+	})
+}
+
 // Of 2000 concurrent callers, only those whose calls hang have to wait.
 func TestHangingCallsDoNotDelayConcurrentRequests(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {

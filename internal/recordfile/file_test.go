@@ -214,6 +214,25 @@ func TestUnusableFileStaysUntilItIsMoved(t *testing.T) {
 	}
 }
 
+// Unlike a failed fsync, this leaves the file intact, so the retry only appends.
+func TestEntriesWaitWhileTheFileIsUnreachable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, nil)
+		must(t, s.save("a=1"))
+		synctest.Wait()
+		dir := filepath.Dir(s.path)
+		must(t, os.Rename(dir, dir+".away"))
+		must(t, os.WriteFile(dir, nil, 0o600))
+		same(t, "a write fails", s.save("b=2") != nil, true)
+		synctest.Wait()
+		must(t, os.Remove(dir))
+		must(t, os.Rename(dir+".away", dir))
+		time.Sleep(retryAfter)
+		synctest.Wait()
+		same(t, "the disk", parse(*s.synced.Load()), "a=1 b=2")
+	})
+}
+
 func TestFailedWriteIsRepeated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, full := start(t, nil), errors.New("the disk is full")
