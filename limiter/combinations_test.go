@@ -264,3 +264,16 @@ func TestPeriodOfAnOverrideEndsOnTimeAfterAnEditOfTheCalendar(t *testing.T) {
 		same(t, "February", s.ask("posts", "acme", `"cost":1`), "1/100 until 03-01 00:00")
 	})
 }
+
+func TestPeriodThatBeginsWithAChargeIsListedWithTheRememberedLimit(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: month, report: true, flags: {PRO: 500}"))
+		s.ask("posts", "acme", asPro)
+		time.Sleep(time.Second) // the name reaches all nodes
+		s.clock.Advance(31 * 24 * time.Hour)
+		same(t, "February", s.ask("posts", "acme", `"action":"charge","cost":300`), "300/500 until 03-01 00:00")
+		time.Sleep(time.Second)
+		s.clock.Advance(28 * 24 * time.Hour)
+		same(t, "listed in March", s.usage(UsageQuery{Previous: true}), "[org:acme] 300/500 02-01 to 03-01")
+	})
+}

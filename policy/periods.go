@@ -118,6 +118,9 @@ func (p *Policy) newName(plan *Plan, req *Request, s *PeriodStep, known []names.
 	f := names.Fields{Fingerprint: s.Key, Bucket: b.shape, Partition: plan.Checks[s.At].Partition, AskedDay: req.billingDay(), OwnLimit: names.NoLimit}
 	p.propose(b, &f, known, s.terms, plan.countedAt, plan.Now)
 	plan.remember(req, s, &f)
+	if b.Report && req.usesRemembered(b, plan.Action) { // the check has its limit only after Rename
+		f.Limit = b.ruleFor(ClaimOf(f.Encode()).brought(), s.terms, nil).Limit()
+	}
 	hasChoice := b.Period.IsMonth() || f.Zone != ""
 	if hasChoice && f.Ends > plan.Now.Unix() {
 		s.Proposed = true
