@@ -37,6 +37,7 @@ func (w *Weir) take(checks []*check, r *Request) (d Decision) {
 		d = takeAll(checks, hold)
 	} else {
 		d = takeInOrder(checks, hold)
+		w.unsure = w.unsure || slices.ContainsFunc(checks[len(d.Results):], (*check).mayMoveShare)
 		checks = checks[:len(d.Results)]
 	}
 	if d.Reason == "" {

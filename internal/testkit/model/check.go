@@ -77,6 +77,13 @@ func (c *check) leavesShare() bool {
 	return c.guesses && c.HasSeveralWindows() && !c.bans() && !c.count.level.isEmpty(c.now)
 }
 
+// mayMoveShare reports whether the request would move a share to another window. It may do so even if an earlier
+// bucket refuses it.
+func (c *check) mayMoveShare() bool {
+	v := &c.count.level
+	return c.Kind == Window && !c.leavesShare() && !v.isEmpty(c.now) && v.drains != c.limit.drains
+}
+
 func (c *check) bans() bool { return c.limit.units == 0 }
 
 // countsAllServed reports whether the bucket also counts what it would have refused. In shadow mode, lists and

@@ -107,7 +107,8 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 	})
 }
 
-// Unsure reports whether weir may have chosen another period than the model, see wasCutShort and returnsEdited.
+// Unsure reports whether weir may have chosen another period than the model, see wasCutShort and returnsEdited, or have moved a
+// share earlier, see mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
@@ -126,7 +127,9 @@ func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *
 	}
 	found.starts = starts
 	found.billingDay = billingDay
-	found.zone = zone
+	if b.HasZone() {
+		found.zone = zone
+	}
 	return found
 }
 
