@@ -130,6 +130,7 @@ func (c *Cluster) AwaitRecords(ctx context.Context) error {
 type catchUp struct {
 	*Cluster
 	failed   map[*peer]bool // the last pull from it has failed
+	missing  []*peer        // after the last round of pulls
 	deadline time.Time      // zero unless all members that are still needed are silent
 }
 
@@ -137,6 +138,7 @@ type catchUp struct {
 func (c *catchUp) await(ctx context.Context, table records.Table) error {
 	for {
 		missing := c.pullFromAll(ctx, table)
+		c.missing = missing
 		switch {
 		case len(missing) == 0:
 			c.deadline = time.Time{}
@@ -159,7 +161,9 @@ func (c *catchUp) await(ctx context.Context, table records.Table) error {
 // pullFromAll returns the members that have not sent the table, or none if one that had caught up has sent it.
 func (c *catchUp) pullFromAll(ctx context.Context, table records.Table) (missing []*peer) {
 	enough := false
-	for _, p := range c.members.Load().living() {
+	m := c.members.Load()
+	missing = c.diedMeanwhile(m)
+	for _, p := range m.living() {
 		if p.lacks(features.Records) {
 			continue
 		}
@@ -177,6 +181,20 @@ func (c *catchUp) pullFromAll(ctx context.Context, table records.Table) (missing
 		return nil
 	}
 	return missing
+}
+
+// diedMeanwhile returns the members that were missing, and have failed since. Their records are still missing.
+func (c *catchUp) diedMeanwhile(m *members) (dead []*peer) {
+	for _, was := range c.missing {
+		p := m.byName[was.node.Name]
+		if p == nil || p.node != was.node {
+			continue
+		}
+		if p.failed.Load() && !c.answers(p) {
+			dead = append(dead, p)
+		}
+	}
+	return dead
 }
 
 // answers reports whether the peer answers heartbeats.

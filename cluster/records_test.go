@@ -242,6 +242,20 @@ func TestJoiningNodeWaitsForRecords(t *testing.T) {
 	})
 }
 
+func TestJoiningNodeReportsAMemberThatDiesBeforeItHasSentItsRecords(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		f := w.recordFleet("d-")
+		f.write(0, "a=1")
+		w.net.Crash(hostOf("n1"))
+		joining := f.start(1)
+		result := make(chan error)
+		go func() { result <- joining.AwaitRecords(t.Context()) }()
+		time.Sleep(2 * time.Second)
+		f.kill(0) // gossip now reports it as failed
+		same(t, "result", fmt.Sprint(<-result), "cluster: 1 members have not sent their records")
+	})
+}
+
 func TestJoiningNodeWaitsForAMemberThatAnswers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		busyUntil := time.Now().Add(catchUpPatience + time.Second)

@@ -264,7 +264,7 @@ func (n *Node) arrive(ctx context.Context) {
 	partitions, cancel := context.WithTimeout(ctx, partitionsTimeout)
 	defer cancel()
 	if err := n.cluster.AwaitOwn(partitions); err != nil && ctx.Err() == nil {
-		n.log.Info("other nodes have not handed over all partitions in time, and go on deciding them; this node is ready", "waited", partitionsTimeout.String())
+		n.log.Info("other nodes have not handed over all partitions in time, and go on deciding them; this node no longer waits for them", "waited", partitionsTimeout.String())
 	}
 	blocks, cancel := context.WithTimeout(ctx, blocksTimeout)
 	defer cancel()
