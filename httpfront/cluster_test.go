@@ -92,7 +92,7 @@ func TestClusterOfOne(t *testing.T) {
   ],
   "rollback": {
     "release": "1cf5206",
-    "text": "Can go back to release 1cf5206, with the flags and policy fields that it knows"
+    "text": "Can go back to release 0.2, with the flags and policy fields that it knows"
   }
 }
 `

@@ -103,11 +103,11 @@ func TestStatusSaysHowFarBackTheClusterCanGo(t *testing.T) {
 			nodetest.Eventually(t, what, func() bool { return *overviewOf(t, n).Rollback == overview.Rollback{Release: release, Text: text} })
 		}
 	}
-	const all = "Can go back to release 1cf5206, with the flags and policy fields that it knows"
+	const all = "Can go back to release 0.2, with the flags and policy fields that it knows"
 	expect("at first", "1cf5206", all)
 	const trial = `"checks":[{"key":"trial","limit":9,"period":"month"}]`
 	c.Check("{" + trial + "}")
-	expect("after one trial", "5671c91", "Can go back to release 5671c91, but 1cf5206 would refill all limits, because periods or slots are in use until 2026-02-01 00:01:00 UTC or later")
+	expect("after one trial", "5671c91", "Can go back to release 0.3, but 0.2 would refill all limits, because periods or slots are in use until 2026-02-01 00:01:00 UTC or later")
 	c.Check("{" + trial + `,"action":"reset"}`)
 	expect("after its reset", "1cf5206", all)
 
@@ -115,7 +115,7 @@ func TestStatusSaysHowFarBackTheClusterCanGo(t *testing.T) {
 		c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 3, period: month"+fields+"}}\n"))
 	}
 	same(t, "after an edit", *overviewOf(t, c.Nodes[0]).Rollback,
-		overview.Rollback{Release: "04d4559", Text: `Can go back to release 04d4559, but 5671c91 would refill a period whose calendar was edited ("monthly", until 2026-01-15 00:00:00 UTC)`})
+		overview.Rollback{Release: "04d4559", Text: `Can go back to release 0.4, but 0.3 would refill a period whose calendar was edited ("monthly", until 2026-01-15 00:00:00 UTC)`})
 }
 
 // zoneDatabase returns the environment of a process for which America/Vancouver is that many hours from UTC.

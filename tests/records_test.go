@@ -29,7 +29,7 @@ func TestStatusKnowsOfOverridesInMemory(t *testing.T) {
 	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New())
 	n := c.Nodes[0]
 	same(t, "storage", writeRecord(t, n, records.Record{Key: "acme"}), cluster.InMemory)
-	same(t, "rollback", *overviewOf(t, n).Rollback, overview.Rollback{Release: "04d4559", Text: "Can go back to release 04d4559, but 5671c91 would ignore the overrides that exist"})
+	same(t, "rollback", *overviewOf(t, n).Rollback, overview.Rollback{Release: "04d4559", Text: "Can go back to release 0.4, but 0.3 would ignore the overrides that exist"})
 	nodetest.Eventually(t, "the fault", func() bool { return strings.HasPrefix(faultsAt(t, n.Self().Admin), "in_memory: ") })
 	writeRecord(t, n, records.Record{Key: "acme", Removed: true})
 	same(t, "rollback afterwards", overviewOf(t, n).Rollback.Release, "1cf5206")

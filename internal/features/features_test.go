@@ -57,18 +57,18 @@ func TestReleasesAreThoseOfTheManual(t *testing.T) {
 }
 
 func TestGoBackNamesTheNewestObstacle(t *testing.T) {
-	const periods = "Can go back to release 5671c91, but 1cf5206 would refill all limits, because periods or slots are in use"
+	const periods = "Can go back to release 0.3, but 0.2 would refill all limits, because periods or slots are in use"
 	for _, c := range []struct {
 		uses          []Use
 		zoned         bool
 		release, text string
 	}{
-		{[]Use{{Feature: Histories}}, false, "1cf5206", "Can go back to release 1cf5206, with the flags and policy fields that it knows"},
+		{[]Use{{Feature: Histories}}, false, "1cf5206", "Can go back to release 0.2, with the flags and policy fields that it knows"},
 		{[]Use{{Periods, " until noon"}}, false, "5671c91", periods + " until noon"},
 		{[]Use{{Feature: Periods}}, true, "5671c91", periods + ". Remove --availability-zone first"},
 		{
 			[]Use{{Feature: Periods}, {Feature: Spans}, {Feature: Records}}, true,
-			"04d4559", "Can go back to release 04d4559, but 5671c91 would refuse fixed, rolling and wait, which are in use",
+			"04d4559", "Can go back to release 0.4, but 0.3 would refuse fixed, rolling and wait, which are in use",
 		},
 	} {
 		if release, text := GoBack(c.uses, c.zoned); release != c.release || text != c.text {
@@ -82,7 +82,7 @@ func TestUnreleasedFeatureLeavesNoWayBack(t *testing.T) {
 	defer func(since string) { row.Since = since }(row.Since)
 	row.Since = ""
 	release, text := GoBack([]Use{{Feature: Records}, {Feature: Spans}}, false)
-	want := "Cannot go back to any release: " + Releases[len(Releases)-1] + " would refuse fixed, rolling and wait, which are in use"
+	want := "Cannot go back to any release: " + numbers[len(Releases)-1] + " would refuse fixed, rolling and wait, which are in use"
 	if release != "" || text != want {
 		t.Errorf("%q, %q; want %q", release, text, want)
 	}

@@ -15,6 +15,9 @@ const (
 // Releases are those that can take a node's place in a running cluster, the oldest first.
 var Releases = []string{release02, release03, release04}
 
+// numbers are the names by which operators know the Releases.
+var numbers = []string{"0.2", "0.3", "0.4"}
+
 // Use says that a cluster has state that needs a feature.
 type Use struct {
 	Feature Set    // one bit
@@ -33,11 +36,11 @@ func GoBack(uses []Use, zoned bool) (release, text string) {
 	}
 	switch oldest {
 	case len(Releases):
-		return "", fmt.Sprintf("Cannot go back to any release: %s would %s", Releases[oldest-1], loss)
+		return "", fmt.Sprintf("Cannot go back to any release: %s would %s", numbers[oldest-1], loss)
 	case 0:
-		text = fmt.Sprintf("Can go back to release %s, with the flags and policy fields that it knows", Releases[0])
+		text = fmt.Sprintf("Can go back to release %s, with the flags and policy fields that it knows", numbers[0])
 	default:
-		text = fmt.Sprintf("Can go back to release %s, but %s would %s", Releases[oldest], Releases[oldest-1], loss)
+		text = fmt.Sprintf("Can go back to release %s, but %s would %s", numbers[oldest], numbers[oldest-1], loss)
 	}
 	if zoned && oldest < slices.Index(Releases, release04) {
 		text += ". Remove --availability-zone first"
