@@ -7,4 +7,7 @@
 // The seed is fixed. To try others:
 //
 //	go test ./tests/properties -rapid.seed 0 -rapid.checks 10000
+//
+// About one schedule in a thousand then still differs, mostly after several edits of a calendar in a row. So before
+// you look for the cause in your change, run the printed seed without it.
 package properties

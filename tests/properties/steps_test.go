@@ -53,7 +53,7 @@ func (s *schedule) races(b model.Bucket, requests []model.Request) bool {
 	case b.HasZone() && slices.ContainsFunc(requests, givesBack): // the fullest period is chosen before the list
 		return true
 	}
-	dependsOnOrder := b.Notify != nil || b.BlockFor != nil
+	dependsOnOrder := b.Notify != nil || b.BlockFor != nil || b.Shadow
 	return dependsOnOrder && s.overlap(requests)
 }
 

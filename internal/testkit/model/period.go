@@ -83,7 +83,7 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	}
 
 	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
-	c.unsure = c.unsure || c.wasCutShort(at, b)
+	c.unsure = c.unsure || c.wasCutShort(at, b) || chosen.hasTwoCalendars(b)
 	byDay := func(p, q *period) int { return cmp.Compare(p.billingDay, q.billingDay) }
 	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
@@ -107,8 +107,14 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 	})
 }
 
-// Unsure reports whether weir may have chosen another period than the model, see wasCutShort and returnsEdited, or have moved a
-// share earlier, see mayMoveShare.
+// hasTwoCalendars reports whether a period with a count ends at the same time by an override's zone and by an edited
+// calendar. Which of them it goes on with shows only at the next edit.
+func (p *period) hasTwoCalendars(b *Bucket) bool {
+	return p.zone != "" && b.former != nil && p.takes.sum() > 0
+}
+
+// Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
+// wasCutShort, hasTwoCalendars, returnsEdited and mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
@@ -168,7 +174,8 @@ func (c *count) followCalendar(b *Bucket, now time.Time) {
 // agree where a billing day or a zone gives them a choice.
 func (c *check) draft(r *Request) {
 	p := c.period
-	hasChoice := c.Period == "month" || p.zone != ""
+	hasZone := c.terms.zone != "" && c.HasZone()
+	hasChoice := c.Period == "month" || hasZone
 	isNew := !p.named && !c.now.Before(p.drafted)
 	if hasChoice && isNew && c.count.keepsNames(c.Bucket, c.terms) {
 		p.drafted = c.now.Add(10 * time.Second)
