@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/internal/audit"
 	"weir/policy"
 )
 
@@ -275,5 +276,69 @@ func TestPeriodThatBeginsWithAChargeIsListedWithTheRememberedLimit(t *testing.T)
 		time.Sleep(time.Second)
 		s.clock.Advance(28 * 24 * time.Hour)
 		same(t, "listed in March", s.usage(UsageQuery{Previous: true}), "[org:acme] 300/500 02-01 to 03-01")
+	})
+}
+
+func TestOperatorsLookRefillsNothingUnderAnOverridesPlan(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 10, window: 1d, flags: {PRO: {limit: 100, window: 2s}}"))
+		s.ask("posts", "acme", `"cost":10`)
+		s.set(Override{Flags: []string{"PRO"}, Until: s.clock.Now().Add(30 * time.Second)})
+		_, err := s.next().Standings(t.Context(), acme)
+		same(t, "error", err, nil)
+		s.preview(Override{Subject: acme, Name: "more", Extra: amounts{"posts": 1}})
+		s.ask("posts", "acme", `"action":"peek","known":true`)
+		s.clock.Advance(time.Minute)
+		same(t, "spent", spent(s.decide("posts", "acme", `"cost":0`).Results[0]), 10)
+	})
+}
+
+func TestBlockedParamIsRefusedInAnExemptNetwork(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 10, window: 1d") + "\nclient_ip: {exempt: [10.0.0.0/8]}")
+		s.set(Override{Name: BlockName, Blocked: true, Until: s.clock.Now().Add(time.Hour)})
+		const inside = `"caller":{"ip":"10.0.0.1"}`
+		same(t, "acme", s.ask("posts", "acme", inside), "blocked")
+		same(t, "another", s.ask("posts", "globex", inside), "")
+		same(t, "without the param", s.ask("posts", "", inside), "")
+	})
+}
+
+// An unlimited plan and a plan of 0 both have a rule with the limit 0, like the ban.
+func TestRefusalOfALiftedBanHasNoWait(t *testing.T) {
+	for _, fields := range []string{"window: 1h, flags: {ALL: unlimited}", "period: month, flags: {NONE: 0}"} {
+		withSellers(t, 0, func(t *testing.T, s *sellers) {
+			s.edit(posts("limit: 10, " + fields))
+			s.set(Override{Limits: amounts{"posts": 0}, Until: s.clock.Now().Add(time.Minute)})
+			s.ask("posts", "acme", "")
+			s.clock.Advance(2 * time.Minute)
+			var waits []float64
+			for _, l := range s.limiters {
+				for _, r := range l.Search(t.Context(), Search{Bucket: "posts"}) {
+					waits = append(waits, r.RetryAfter)
+				}
+			}
+			same(t, fields, fmt.Sprint(waits), "[0]")
+		})
+	}
+}
+
+func TestResetThatOnlyEndsABlockIsAChange(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 1, window: 1s, block_for: 1h"))
+		s.ask("posts", "acme", "")
+		s.ask("posts", "acme", "")
+		s.clock.Advance(time.Minute)
+		reset := func() string {
+			var b Batch
+			b.Add(&policy.Request{Action: "reset", Buckets: []string{"posts"}, Params: policy.Params{"org": "acme"}})
+			var texts []string
+			for _, c := range s.next().Correct(t.Context(), &b, audit.Origin{})[0] {
+				texts = append(texts, c.Before+" to "+c.After)
+			}
+			return fmt.Sprint(texts)
+		}
+		same(t, "reset", reset(), "[0 of 1 and a block to 0 of 1]")
+		same(t, "again", reset(), "[]")
 	})
 }

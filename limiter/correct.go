@@ -46,9 +46,15 @@ func (l *Limiter) Correct(ctx context.Context, b *Batch, origin audit.Origin) []
 	return changed
 }
 
+// countBefore is the state of a bucket before a correction.
+type countBefore struct {
+	units   int64
+	blocked bool // by block_for
+}
+
 // countsBefore returns the counts that the items are about to correct, by fingerprint. It sets the error of items that
 // the origin may not ask for.
-func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.Origin) map[uint64]int64 {
+func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.Origin) map[uint64]countBefore {
 	p := l.inForce.Load()
 	peek := txn.Txn{Action: leaky.Peek, Each: true}
 	for i := range items {
@@ -70,18 +76,19 @@ func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.O
 		}
 	}
 	l.run(ctx, p, txn.Options{}, &peek)
-	counts := make(map[uint64]int64)
+	blockEnds := l.blockEnds(ctx, p, peek.Checks)
+	counts := make(map[uint64]countBefore)
 	for i := range peek.Checks {
 		if o := &peek.Outcomes[i]; o.Cause == txn.Decided {
-			counts[peek.Checks[i].Fingerprint] = used(&peek.Checks[i].Rule, o)
+			counts[peek.Checks[i].Fingerprint] = countBefore{used(&peek.Checks[i].Rule, o), !blockEnds[i].IsZero()}
 		}
 	}
 	return counts
 }
 
 // correctionOf describes what a decided item has done to one of its buckets, and updates its count. It reports false if
-// the bucket was and is empty.
-func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]int64) (audit.Change, bool) {
+// the bucket was and is empty, and no block has ended.
+func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]countBefore) (audit.Change, bool) {
 	check, o := &item.txn.Checks[at], &item.txn.Outcomes[at]
 	bucket, scope := item.plan.Buckets[at], " of "+english.Number(check.Rule.Limit())
 	if check.Rule.Limit() == bucket.MaxLimit() { // an unlimited plan
@@ -100,17 +107,21 @@ func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]int
 	}
 	before, knewBefore := counts[check.Fingerprint]
 	after, knowsAfter := used(&check.Rule, o), o.Cause == txn.Decided
-	counts[check.Fingerprint] = after
+	endsBlock := before.blocked && item.Request.Action == audit.Reset
+	counts[check.Fingerprint] = countBefore{after, before.blocked && !endsBlock}
 	if !knowsAfter {
 		delete(counts, check.Fingerprint)
 	}
 	c := origin.Change(0, item.Request.Action, bucket.Name)
-	c.Before, c.After = describe(before, knewBefore), describe(after, knowsAfter)
+	c.Before, c.After = describe(before.units, knewBefore), describe(after, knowsAfter)
+	if endsBlock {
+		c.Before += " and a block"
+	}
 	if c.Action != audit.Reset {
 		c.Units = check.Cost
 	}
-	staysEmpty := knewBefore && knowsAfter && before == 0 && after == 0
-	return c, !staysEmpty
+	staysEmpty := knewBefore && knowsAfter && before.units == 0 && after == 0
+	return c, endsBlock || !staysEmpty
 }
 
 // customersOf returns the account and the params in the key of one of a plan's buckets.

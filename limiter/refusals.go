@@ -169,9 +169,6 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 	if b.BlockFor == nil {
 		check.Block = nil
 	}
-	flagged := slices.ContainsFunc(b.Flags, func(l policy.FlagLimit) bool { return l.Rule.Limit() == check.Rule.Limit() })
-	if !flagged && !r.ownLimit {
-		check.Rule = b.Rule
-	}
+	check.Rule = b.RuleFor(r.chosen.claim, nil, nil, r.Last) // an override may have been in force
 	return check, true
 }

@@ -94,7 +94,7 @@ func (p *Policy) CountersOf(keys Keys, subjects []override.Subject, in Arrival) 
 }
 
 func (p *Policy) countersAmong(buckets []*Bucket, keys Keys, subjects []override.Subject, in Arrival) (counters []Counter) {
-	req := Request{Params: Params{}}
+	req := Request{Params: Params{}, Known: true}
 	for _, s := range subjects {
 		if s.Param == "" {
 			req.Caller.Account = s.Value

@@ -101,19 +101,19 @@ func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymou
 	}
 }
 
-// guessesPlan reports whether the request may have another plan than its customer: it is an operator's, or a peek or
-// a correction without flags. It must not move the spent share, which could drain early in another window.
+// guessesPlan reports whether the request may have another plan than the customer's own requests: it is an operator's, or
+// a peek or a correction without any plan. It must not move the spent share, which could drain early in another window.
 func (p *planner) guessesPlan(ts terms) bool {
-	if plan, _ := ts.latest((*override.Terms).Plan); plan != nil {
-		return false
-	}
 	switch action := p.plan.Action; {
 	case action == leaky.Reset: // it empties all windows
 		return false
+	case p.req.Known:
+		return true
 	case action.Takes():
-		return p.req.Known
+		return false
 	}
-	return p.req.Known || p.req.Caller.Flags == nil
+	plan, _ := ts.latest((*override.Terms).Plan)
+	return plan == nil && p.req.Caller.Flags == nil
 }
 
 // listOtherPlans lets a check find the spent share in the bucket's other windows, present and former, and leave it

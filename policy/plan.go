@@ -155,12 +155,15 @@ func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) er
 		caller = req.Caller.appendCaller(caller, addr, p.ClientIP.IPv6Prefix)
 		plan.Caller = keys.hashSubject(caller)
 	}
+	planner := planner{p, plan, keys, req, route, addr}
 	if contains(p.ExemptNetworks, addr) {
+		for _, b := range buckets {
+			planner.termsOf(b) // an operator's block still applies
+		}
 		return nil
 	}
 	plan.RevokeSession = hasAccount && !isBot && !p.KeepSessions && req.Caller.credential() == CredentialSession
 	plan.SuccessHeaders = isBot || !hasAccount && hasSecret(route, plan.Params)
-	planner := planner{p, plan, keys, req, route, addr}
 	if err = planner.addChecks(buckets, caller); err != nil {
 		plan.Reset()
 	}

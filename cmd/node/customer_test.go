@@ -4,11 +4,27 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
+
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
 )
 
 const assumedNote = "assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n"
 
 const repeatFields = "The API server's billing day or limit may select another answer; repeat them with --billing-day, --flag and --limit\n"
+
+func TestResetSaysThatItHasEndedABlock(t *testing.T) {
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {tries: {limit: 1, period: minute, key: [params.org], block_for: 1h, scope: shared}}")
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, rules, testclock.New())}
+	const decide = "decide --bucket tries --param org=acme"
+	c.run(decide)
+	c.run(decide)
+	c.Clock.Advance(5 * time.Minute)
+	same(t, "reset", c.firstLine(decide+" --action reset"), "0 org=acme: reset done, which ended a block")
+	same(t, "afterwards", c.firstLine(decide), "0 allowed")
+}
 
 func TestDecideKnowsLimitAndBillingDay(t *testing.T) {
 	t.Parallel()

@@ -15,6 +15,12 @@ func (b *bucket) used() int64 {
 	return b.Limit - b.Remaining + b.Debt
 }
 
+// isBlockedWhileEmpty reports whether only a block of block_for can be why the bucket refuses.
+func isBlockedWhileEmpty(b bucket) bool {
+	hasRoom := b.Limit > 0 && b.used() == 0
+	return hasRoom && !b.Allowed && !b.Never
+}
+
 // peekBefore returns the buckets that a reset or a refund is about to change, or nil if they are unknown. The
 // answer to the change itself has only their new state.
 func (d *Decide) peekBefore() []bucket {

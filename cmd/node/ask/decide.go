@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"weir/policy"
@@ -138,6 +139,8 @@ func (d *Decide) describe(found *decision, before []bucket) (text string, good b
 		assumed := describeAssumed(found.Buckets)
 		switch erased, known := describeErased(before, found.Buckets); {
 		case !good || !known:
+		case erased == "" && d.Action == "reset" && slices.ContainsFunc(before, isBlockedWhileEmpty):
+			text = d.caller() + ": reset done, which ended a block"
 		case erased == "": // the count may be under another billing day
 			text, good = "nothing changed: "+d.caller()+" has no count in these buckets", assumed == ""
 		case d.Action == "reset":

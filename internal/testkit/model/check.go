@@ -51,7 +51,7 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		}
 	}
 	c.limit = limitOf(b, claim, c.terms)
-	c.guesses = c.terms.flags == nil && r.GuessesPlan()
+	c.guesses = r.GuessesPlan() && (r.Known || c.terms.flags == nil)
 
 	// An unlimited plan skips a bucket, unless its usage is reported, or the request may still hold a slot.
 	mustCount := b.Report || r.Hold != ""
