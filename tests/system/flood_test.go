@@ -15,12 +15,16 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-// resident returns the resident memory of a process in kilobytes.
-func resident(d *nodetest.Process) int {
+// resident returns the resident memory of a process in kilobytes, without the pages of its binary: the kernel drops
+// and loads those as it likes.
+func resident(d *nodetest.Process) int { return kilobytes(d, "RssAnon") }
+
+// kilobytes returns a field of the status of a process.
+func kilobytes(d *nodetest.Process, field string) int {
 	d.T.Helper()
 	text := nodetest.ReadFile(d.T, fmt.Sprintf("/proc/%d/status", d.Cmd.Process.Pid))
 	var kb int
-	if _, err := fmt.Sscanf(text[strings.Index(text, "VmRSS:"):], "VmRSS: %d", &kb); err != nil {
+	if _, err := fmt.Sscanf(text[strings.Index(text, field+":"):], field+": %d", &kb); err != nil {
 		d.T.Fatal(err)
 	}
 	return kb
@@ -108,10 +112,13 @@ func TestFloodHarmsNoCaller(t *testing.T) {
 	f.expect("after the flood", quiet, quiet+500, fleetLimit-3)
 	f.awaitAgreement(2, 1, 2)
 	if soak {
-		bound := before + before/5
+		// The runtime keeps a record for each goroutine and socket that it has had at once, so some memory stays.
+		peak := kilobytes(node, "VmHWM")
+		bound := before + (peak-before)/4
 		// An idle process collects garbage every two minutes, pools keep buffers for two collections,
 		// and the runtime returns free memory gradually.
-		nodetest.Within(t, 8*time.Minute, fmt.Sprintf("the process takes at most %d kB, 1.2 times as much as before", bound), func() bool { return resident(node) <= bound })
+		nodetest.Within(t, 8*time.Minute, fmt.Sprintf("the process is back from %d kB to %d", peak, bound), func() bool { return resident(node) <= bound })
+		t.Logf("%d kB before, %d at the peak, and %d now", before, peak, resident(node))
 	}
 
 	warnings := map[string]int{}
