@@ -123,7 +123,8 @@ func (p *Partition) endSurveyAsBackup(s *survey, f *findings) {
 		if holderFound {
 			p.learnHolder(claim{max(p.epoch, f.holder.epoch), f.holder.node})
 		} else {
-			p.role, p.suggested, p.suggestedAt = roleCopy, f.backup.node, p.now
+			p.demote() // so a holder that returns learns that it has no backup
+			p.suggested, p.suggestedAt = f.backup.node, p.now
 			p.suggest(f, s)
 		}
 		p.reroute = true

@@ -206,6 +206,20 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// Each of these schedules has shown a fault that only one in thousands does.
+func TestRareSchedules(t *testing.T) {
+	for name, seed := range map[string]uint64{
+		"a backup whose holder is unreachable is not idle":           4012219846028,
+		"a holder learns that its backup has yielded to another one": 4012219850569,
+	} {
+		s := random(seed)
+		s.rests = s.seed%4 == 0
+		if w := play(s, false); len(w.faults) > 0 {
+			t.Errorf("%s: %s\n  %s", name, s, strings.Join(w.faults, "\n  "))
+		}
+	}
+}
+
 func TestRandomSchedules(t *testing.T) {
 	first := *seed
 	if first == 0 {

@@ -88,6 +88,9 @@ func (p *Partition) IdleUntil() int64 {
 	case roleNone:
 		return math.MaxInt64
 	case roleBackup:
+		if p.peers.unreachable(p.holder) { // each tick withdraws the holder's confirmation
+			return 0
+		}
 		if p.confirmedAtPause == p.peers.pauses.Load() && p.peers.inView(p.holder) {
 			return p.copy.checkedAt + int64(checkBackup)
 		}
