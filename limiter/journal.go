@@ -61,7 +61,7 @@ type record struct {
 	blockedBy uint64       // hash of the blocked param, if that has refused
 	check     leaky.Check  // of the latest refusal; zero without a bucket
 	chosen    periodChoice // what has chosen the period and the limit of that check
-	ownLimit  bool         // the request brought the limit of the check along
+	ownLimit  bool         // the check has no bucket in the policy, and its request has brought the limit
 }
 
 // Refusal describes requests that were refused for the same reason.

@@ -100,7 +100,6 @@ func (l *Limiter) describeRefusal(r *refused, item *Item, at int) {
 	b := plan.Buckets[at]
 	r.bucket = b.Name
 	r.check = &plan.Checks[at]
-	_, r.ownLimit = req.OwnLimit(b)
 	r.setKey(b.Key, b.KeyParams, plan.Params)
 	r.chosen = periodChoice{at: plan.Now.Unix(), claim: req.Claim(b)}
 	if req.BillingDay != nil {

@@ -169,6 +169,6 @@ func (f *inForce) current(r *record) (check leaky.Check, ok bool) {
 	if b.BlockFor == nil {
 		check.Block = nil
 	}
-	check.Rule = b.RuleFor(r.chosen.claim, nil, nil, r.Last) // an override may have been in force
+	check.Rule = b.RuleFor(r.chosen.claim, nil, nil, r.Last) // without the overrides of that time
 	return check, true
 }
