@@ -84,7 +84,7 @@ func from(l nodetest.Loopback, host int) *net.Dialer {
 const usualFlood = 100
 
 // Hostile clients send garbage to each port, or one byte a second. Meanwhile callers get answers, no
-// bucket changes, and the log stays short. Afterwards the node returns the memory.
+// bucket changes, and the log stays short. Afterwards the node returns most of the memory.
 func TestFloodHarmsNoCaller(t *testing.T) {
 	t.Parallel()
 	each := sizeOf(t, "WEIR_TEST_FLOOD", usualFlood) // connections, and packets, for each port
