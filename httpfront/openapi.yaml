@@ -1955,7 +1955,7 @@ components:
           additionalProperties: {type: integer, format: int64, minimum: 0}
         billing_day: {description: The day on which this customer's monthly periods start., type: integer, minimum: 1, maximum: 31}
         can_wait: {description: 'Whether you obey a `delay`. Otherwise the request does not line up in buckets with `wait`.', type: boolean}
-        known: {description: 'For operators: in reported buckets, a take without flags and limits has those that were last used.', type: boolean}
+        known: {description: 'For operators: in reported buckets, a take without flags and limits has those that were last used. A window keeps its spent share where it is.', type: boolean}
         reserved_at: {$ref: '#/components/schemas/ReservedAt'}
         hold: {$ref: '#/components/schemas/Hold'}
         limits:
@@ -2173,7 +2173,7 @@ components:
         limit: {description: The number of units that it admits at once; 0 is a ban., type: integer, minimum: 0}
         remaining: {description: The number that it would still admit., type: integer, minimum: 0}
         retry_after:
-          description: Seconds until it admits another request; 0 means now. A client that waits exactly this long is admitted.
+          description: Seconds until it admits another request; 0 means now. A client that waits exactly this long is admitted, unless others take the units first. For slots it is only the time to try again.
           type: number
           minimum: 0
         reset_after: {description: 'Seconds until the bucket is empty, so that it admits the whole limit again.', type: number, minimum: 0}
