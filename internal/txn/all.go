@@ -73,6 +73,9 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 			t.state, t.parts = peeking, append(t.parts, make([]part, len(t.Checks))...)
 		}
 	} else {
+		for _, t := range txns {
+			t.setAttempt(true)
+		}
 		e.addAll(txns)
 		e.send(ctx, take)
 	}
@@ -86,6 +89,7 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 		e.open = slices.DeleteFunc(e.open, func(t *Txn) bool { return t.state == finished })
 	}
 	for _, t := range txns {
+		t.setAttempt(false)
 		if len(t.parts) > 0 {
 			e.store.Scarce().note(t)
 		}
@@ -99,7 +103,9 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 
 // peek peeks at the groups that the open transactions have not taken.
 func (e *Executor) peek(ctx context.Context, opts Options, first bool) {
+	e.allowAttempts()
 	for _, t := range e.open {
+		t.refused = false // it may have waited to start a block
 		for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
 			if !t.parts[from].taken {
 				e.add(t, from, t.groupEnd(from))
@@ -111,30 +117,6 @@ func (e *Executor) peek(ctx context.Context, opts Options, first bool) {
 		e.sendGuarded(ctx, round)
 	} else {
 		e.send(ctx, round)
-	}
-}
-
-// choose advances the transactions that the peek has refused, and those that fit even if all earlier ones
-// are taken. The others wait for the next round. The first one never waits, so takeAll ends.
-func (e *Executor) choose() {
-	clear(e.claims)
-	for n, t := range e.open {
-		if t.refused {
-			t.state = undoing
-			continue
-		}
-		fits := true
-		for i := range t.Checks {
-			if c, o := &t.Checks[i], &t.Outcomes[i]; !t.parts[i].taken && e.isClaimed(*c) && c.Cost > 0 && !c.Shadow && o.Computed() {
-				fits = fits && e.claims[c.Fingerprint]+c.Cost <= o.Remaining
-			}
-		}
-		if n < len(e.open)-1 {
-			e.claim(t.Checks)
-		}
-		if fits {
-			t.state, t.next = takingScarcest, t.scarcest()
-		}
 	}
 }
 

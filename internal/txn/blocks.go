@@ -36,11 +36,9 @@ func (o *Outcome) Recount(units int64) {
 	}
 }
 
-// setAttempt says whether the peeks at the transactions' checks stand for their takes.
-func setAttempt(txns []*Txn, attempt bool) {
-	for _, t := range txns {
-		for i := range t.Checks {
-			t.Checks[i].Attempt = attempt && t.Checks[i].Block != nil
-		}
+// setAttempt says whether the peeks at the transaction's checks stand for their takes.
+func (t *Txn) setAttempt(attempt bool) {
+	for i := range t.Checks {
+		t.Checks[i].Attempt = attempt && t.Checks[i].Block != nil
 	}
 }

@@ -61,9 +61,6 @@ func guard(c leaky.Check) leaky.Check {
 // suffice for all of them, so that none loses a unit to a later one.
 func (e *Executor) expectsPlenty() bool {
 	clear(e.claims)
-	for _, t := range e.open {
-		e.claim(t.Checks)
-	}
 	scarce := e.store.Scarce()
 	for _, t := range e.open {
 		if len(t.Checks) > maxGuarded {
@@ -74,9 +71,14 @@ func (e *Executor) expectsPlenty() bool {
 			if c.PeekOnly && c.Shadow { // it neither takes nor refuses
 				continue
 			}
-			if !guardable(c) || scarce.has(c) || e.claims[c.Fingerprint] > c.Rule.Limit()/2 {
+			if !guardable(c) || scarce.has(c) {
 				return false
 			}
+			all := e.claims[c.Fingerprint].with(c, c.Rule.Limit()/2)
+			if !all.fits() {
+				return false
+			}
+			e.claims[c.Fingerprint] = all
 		}
 	}
 	return true

@@ -12,7 +12,10 @@ type Executor struct {
 	store  Store
 	groups []group          // of the next round
 	checks [][]leaky.Check  // of these groups
-	claims map[uint64]int64 // by fingerprint, the units that earlier transactions are about to take
+
+	// What the earlier transactions of a round may still do, by fingerprint. See order.go.
+	claims map[uint64]claim
+	blocks map[uint64]blockUse
 
 	open    []*Txn        // that takeAll has not finished
 	guarded []leaky.Check // see sendGuarded
@@ -26,7 +29,7 @@ type group struct {
 
 // NewExecutor returns an executor for the store.
 func NewExecutor(store Store) *Executor {
-	return &Executor{store: store, claims: make(map[uint64]int64)}
+	return &Executor{store: store, claims: make(map[uint64]claim), blocks: make(map[uint64]blockUse)}
 }
 
 // Run gives each check of the transactions its outcome. It admits the same transactions as if they had
@@ -42,9 +45,7 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 		}
 		switch {
 		case first.Action == leaky.TakeAll:
-			setAttempt(txns[:n], true)
 			e.takeAll(ctx, txns[:n], opts)
-			setAttempt(txns[:n], false)
 		case first.Action == leaky.Take && !first.Each:
 			e.takeInOrder(ctx, txns[:n], opts)
 		default:
@@ -68,13 +69,13 @@ func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
 			if t.refused || t.next == len(t.Checks) {
 				continue
 			}
-			if to := t.groupEnd(t.next); !more || !slices.ContainsFunc(t.Checks[t.next:to], e.isClaimed) {
+			if to := t.groupEnd(t.next); !more || !slices.ContainsFunc(t.Checks[t.next:to], e.isReserved) {
 				e.add(t, t.next, to)
 				t.next = to
 			}
 			if t.next < len(t.Checks) {
 				if more = true; i < len(txns)-1 {
-					e.claim(t.Checks[t.next:])
+					e.reserve(t.Checks[t.next:])
 				}
 			}
 		}
@@ -90,17 +91,6 @@ func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
 		}
 	}
 	e.send(ctx, Round{Options: opts, Action: leaky.Peek})
-}
-
-func (e *Executor) claim(checks []leaky.Check) {
-	for i := range checks {
-		e.claims[checks[i].Fingerprint] += checks[i].Cost
-	}
-}
-
-func (e *Executor) isClaimed(c leaky.Check) bool {
-	_, ok := e.claims[c.Fingerprint]
-	return ok
 }
 
 // add adds a group to the next round.
