@@ -342,3 +342,149 @@ func TestResetThatOnlyEndsABlockIsAChange(t *testing.T) {
 		same(t, "again", reset(), "[]")
 	})
 }
+
+func TestCountUnderAnotherBillingDaySurvivesAPauseOfReport(t *testing.T) {
+	const quota = "limit: 100, period: month"
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts(quota + ", report: true"))
+		s.ask("posts", "acme", "")
+		s.edit(posts(quota))
+		s.on("02-02")
+		same(t, "without report", s.ask("posts", "acme", `"cost":100,"billing_day":20`), "100/100 until 02-20 00:00")
+		s.edit(posts(quota + ", report: true"))
+		same(t, "with report", s.ask("posts", "acme", ""), "bucket 100/100 until 02-20 00:00")
+	})
+}
+
+func TestPreviousPeriodHasItsCountWheneverReportWasAdded(t *testing.T) {
+	const quota = "limit: 100, period: month"
+	for name, january := range map[string]func(*sellers){
+		"after the last unit": func(s *sellers) {
+			s.edit(posts(quota))
+			s.ask("posts", "acme", `"cost":100`)
+			s.edit(posts(quota + ", report: true"))
+			s.ask("posts", "acme", "") // is refused
+		},
+		"before a pause": func(s *sellers) {
+			s.edit(posts(quota + ", report: true"))
+			s.ask("posts", "acme", "")
+			s.on("01-02")
+			s.edit(posts(quota))
+			s.ask("posts", "acme", `"action":"reset"`)
+			s.ask("posts", "acme", `"cost":100`)
+			s.edit(posts(quota + ", report: true"))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSellers(t, 0, func(t *testing.T, s *sellers) {
+				january(s)
+				s.on("01-03")
+				s.on("02-20")
+				same(t, "previous", s.usage(UsageQuery{Previous: true}), "[org:acme] 100/100 01-01 to 02-01")
+			})
+		})
+	}
+}
+
+func TestRememberedLimitBeatsAnUnlimitedPlan(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: month, report: true, flags: {ALL: unlimited}"))
+		s.set(Override{Flags: []string{"ALL"}})
+		s.ask("posts", "acme", `"cost":5,"limits":{"posts":5}`)
+		s.on("01-02")
+		same(t, "peek", s.ask("posts", "acme", `"action":"peek"`), "bucket 5/5 until 02-01 00:00")
+	})
+}
+
+func TestDebtIsShownBesideAQuotaWithNotices(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(`
+version: 1
+buckets:
+  posts: {limit: 4, window: 2h, counts: cost, key: [params.org], flags: {PRO: {limit: 4, window: 1h}}}
+  quota: {limit: 100, period: day, counts: cost, key: [params.org], notify: [80%]}`)
+		s.ask("posts", "acme", `"cost":4,`+asPro)
+		_, decisions := s.list(`"buckets":["posts","quota"],"action":"charge","cost":3`)
+		same(t, "debt", decisions[0].Results[0].Debt, 3)
+	})
+}
+
+func TestBlockedPeekShowsNoWaitInABucketThatAdmitsIt(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(`
+version: 1
+buckets:
+  line:  {limit: 1, window: 1s, wait: 1m, key: [account]}
+  posts: {limit: 100, period: day, key: [params.org], exempt: [10.0.0.0/8]}`)
+		const request = `"buckets":["line","posts"],"caller":{"account":"ann","ip":"10.0.0.1"},"can_wait":true`
+		s.list(request)
+		s.set(Override{Name: BlockName, Blocked: true, Until: s.clock.Now().Add(time.Hour)})
+		_, decisions := s.list(request + `,"action":"peek"`)
+		d := decisions[0]
+		same(t, "peek", fmt.Sprint(d.Reason, " ", d.Delay, d.Results[0].Allowed, d.Results[0].RetryAfter), "blocked 0s true 0s")
+	})
+}
+
+func TestRefundOfNothingShowsTheDebtOfAFormerPolicy(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 1, window: 1h"))
+		s.ask("posts", "acme", `"action":"charge","cost":5`)
+		s.edit("version: 1\nbuckets: {posts: {limit: 1, window: 1h, key: [params.org]}}\nroutes: {GET /: [{posts: 0}]}")
+		_, decisions := s.list(`"route":"GET /","action":"refund"`)
+		same(t, "wait", decisions[0].Results[0].RetryAfter, 5*time.Hour)
+	})
+}
+
+// Two zone databases can end one day an hour apart, so a holder looks for a missing count under such an end.
+func TestDayThatEndsAnHourAfterAnotherHasItsOwnCount(t *testing.T) {
+	const quota = "limit: 100, period: day, report: true, zone: "
+	t.Run("by an override", func(t *testing.T) {
+		withSellers(t, 0, func(t *testing.T, s *sellers) {
+			s.edit(posts(quota + "Europe/Berlin"))
+			s.ask("posts", "acme", `"cost":100`)
+			time.Sleep(time.Second) // the name reaches all nodes
+			s.set(Override{Zone: "Europe/London"})
+			s.clock.Advance(23*time.Hour + 10*time.Minute)
+			same(t, "the short day", s.ask("posts", "acme", ""), "1/100 until 01-02 00:00")
+		})
+	})
+	t.Run("by an edit", func(t *testing.T) {
+		withSellers(t, 0, func(t *testing.T, s *sellers) {
+			s.edit(posts(quota + "Europe/Berlin"))
+			s.clock.Advance(23*time.Hour + 10*time.Minute)
+			same(t, "in Berlin", s.ask("posts", "acme", `"cost":100`), "100/100 until 01-02 23:00")
+			time.Sleep(time.Second)
+			s.edit(posts(quota + "Europe/London"))
+			s.clock.Advance(time.Hour)
+			same(t, "the next day", s.ask("posts", "acme", ""), "1/100 until 01-03 00:00")
+		})
+	})
+}
+
+func TestZoneOfAnOverrideWaitsForTheEndOfAnEditedPeriod(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: hour, zone: Asia/Kolkata"))
+		s.clock.Advance(31 * time.Minute)
+		s.edit(posts("limit: 100, period: hour"))
+		same(t, "before", s.ask("posts", "acme", ""), "1/100 until 01-01 01:00")
+		s.set(Override{Zone: "Asia/Kolkata"})
+		same(t, "after", s.ask("posts", "acme", ""), "2/100 until 01-01 01:00")
+	})
+}
+
+func TestNameOutlastsAPeriodThatAnEditHasLengthened(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: month, report: true"))
+		s.on("01-20")
+		s.ask("posts", "acme", "")
+		s.edit(posts("limit: 100, period: month, report: true, starts: 15"))
+		s.on("01-21")
+		s.ask("posts", "acme", "")
+		s.on("01-22")
+		s.on("03-10")
+		for _, l := range s.limiters {
+			l.cluster.Records().Sweep()
+		}
+		same(t, "previous", s.usage(UsageQuery{Previous: true}), "[org:acme] 2/100 01-01 to 02-15")
+	})
+}

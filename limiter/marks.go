@@ -112,8 +112,10 @@ func (i *Item) removeMarks() {
 				w.above.value = mark(t.Outcomes[at+1].Excess)
 				w.read = t.Outcomes[at].Computed() // they are in one group
 				t.Outcomes = slices.Delete(t.Outcomes, at, at+2)
+				t.Checks = slices.Delete(t.Checks, at, at+2)
 			}
 		}
 	}
+	copy(i.plan.Checks, t.Checks) // see followShares
 	t.Checks = i.plan.Checks
 }

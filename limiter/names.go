@@ -30,7 +30,8 @@ func (l *Limiter) recordNames(item *Item) {
 		if s.Name == "" || !o.Computed() {
 			continue
 		}
-		if s.Recorded || used(&item.plan.Checks[s.At].Rule, o) > 0 {
+		hasName := s.Recorded || l.names.Written(s.Name, item.plan.Now.Unix()) != ""
+		if hasName || used(&item.plan.Checks[s.At].Rule, o) > 0 {
 			l.recordName(item, s)
 		}
 	}

@@ -25,19 +25,26 @@ package limiter
 
 import (
 	"context"
+	"slices"
 
 	"weir/internal/fair"
 	"weir/policy"
 )
 
-// resolvePeriods directs each check that has a period to the counter of the period in which it counts.
-func (l *Limiter) resolvePeriods(ctx context.Context, p *inForce, items []*Item) {
+// resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the
+// items that it has resolved: all, or those before one whose period depends on what they do.
+func (l *Limiter) resolvePeriods(ctx context.Context, p *inForce, items []*Item) []*Item {
 	for _, item := range items {
 		item.plan.Prefetch()
 	}
 	var undecided []periodOf
 	for i, item := range items {
 		fair.Yield(i)
+		// A customer without a name is in its fullest period, which may be another one after a refund.
+		if item.plan.Action.GivesBack() && slices.ContainsFunc(undecided, item.sharesCount) {
+			items = items[:i]
+			break
+		}
 		p.BindPeriods(&item.plan, item.Request)
 		if item.plan.Proposes {
 			undecided = item.appendProposed(undecided)
@@ -46,12 +53,22 @@ func (l *Limiter) resolvePeriods(ctx context.Context, p *inForce, items []*Item)
 	if len(undecided) > 0 {
 		l.agreeOnPeriods(ctx, p, undecided)
 	}
+	return items
 }
 
 // periodOf is one period of a request.
 type periodOf struct {
 	item *Item
 	step *policy.PeriodStep
+}
+
+func (i *Item) sharesCount(other periodOf) bool {
+	for n := range i.plan.Periods {
+		if i.plan.Periods[n].Key == other.step.Key {
+			return true
+		}
+	}
+	return false
 }
 
 func (i *Item) appendProposed(dst []periodOf) []periodOf {

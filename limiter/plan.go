@@ -63,12 +63,12 @@ func (l *Limiter) blockedFor(plan *policy.Plan) time.Duration {
 }
 
 // runPlans runs one transaction for each request, which gives each check its outcome.
-func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
+func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch, items []*Item) {
 	b.txns = b.txns[:0]
 	b.watched = b.watched[:0]
 	b.carriers.Action = leaky.Peek
 	b.carriers.Checks = b.carriers.Checks[:0]
-	for _, item := range b.planned {
+	for _, item := range items {
 		item.txn.Action = item.plan.Action
 		item.txn.Checks = item.plan.Checks
 		if item.isWatched() {
@@ -90,7 +90,7 @@ func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch) {
 		}
 		l.settleOverage(ctx, p, b.watched)
 	}
-	for _, item := range b.planned {
+	for _, item := range items {
 		item.endPeriods()
 	}
 }
@@ -108,8 +108,11 @@ func (i *Item) isWatched() bool {
 // verdict returns the index of the check that refuses the request, or -1. It also sets the delay of a request that
 // waits for its turn.
 func (i *Item) verdict() (refusal int) {
-	if i.plan.Waits && i.blocked == 0 {
+	if i.plan.Waits {
 		i.Decision.Delay = i.txn.Delay()
+	}
+	if i.blocked > 0 {
+		i.Decision.Delay = 0
 	}
 	return refusalOf(&i.txn, i.plan.InOrder)
 }

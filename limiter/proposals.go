@@ -104,8 +104,8 @@ func (l *Limiter) askOwner(ctx context.Context, owner string, list []proposal) b
 	return true
 }
 
-// choose replaces each name by that of a running period. If there is none, requests may have counted before weir
-// kept a name, under any billing day. Then the fullest of these counters goes on.
+// choose replaces each name by that of a running period. If there is none, requests may have counted while weir
+// kept no name, under any billing day. Then the fullest of these counters goes on.
 func (l *Limiter) choose(ctx context.Context, p *inForce, list []proposal) {
 	now := l.now().Unix()
 	var searches []*txn.Txn
@@ -126,14 +126,13 @@ func (l *Limiter) choose(ctx context.Context, p *inForce, list []proposal) {
 			proposed.Name = running
 			continue
 		}
-		if hadName := len(known) > 0 && b.Report; !hadName {
-			if counters = p.AppendAlternatives(counters[:0], b, &f); !l.store.Lacks(f.Partition, counters) {
-				searches = append(searches, &txn.Txn{Action: leaky.Peek, Checks: p.Alternatives(b, n)})
-				searched = append(searched, proposed)
-				continue
-			}
+		counters = p.AppendAlternatives(counters[:0], b, &f)
+		if l.store.Lacks(f.Partition, counters) {
+			l.accept(proposed, n, now)
+			continue
 		}
-		l.accept(proposed, n, now)
+		searches = append(searches, &txn.Txn{Action: leaky.Peek, Checks: p.Alternatives(b, n)})
+		searched = append(searched, proposed)
 	}
 	l.run(ctx, p, txn.Options{}, searches...)
 	for i, proposed := range searched {
@@ -154,7 +153,10 @@ func (l *Limiter) accept(proposed *proposal, n names.Name, now int64) {
 func (l *Limiter) fullest(p *inForce, proposed names.Name, search *txn.Txn) names.Name {
 	ended := l.names.Periods(proposed.Fingerprint())
 	chosen, highest := proposed, used(&search.Checks[0].Rule, &search.Outcomes[0])
-	for i := range search.Checks {
+	if proposed.Fields().Zone != "" && highest > 0 {
+		highest-- // if the bucket's calendar has this counter, too, the customer has counted by that
+	}
+	for i := 1; i < len(search.Checks); i++ {
 		count := used(&search.Checks[i].Rule, &search.Outcomes[i])
 		if !search.Outcomes[i].Computed() || count <= highest {
 			continue

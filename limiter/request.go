@@ -15,7 +15,8 @@ import (
 type Batch struct {
 	items     []Item
 	planned   []*Item // the valid items
-	watched   []*Item // those of them with thresholds or overage
+	watched   []*Item // those of a stage with thresholds or overage
+	windows   windowsInUse
 	txns      []*txn.Txn
 	carriers  txn.Txn // see policy.Plan
 	refused   refused
@@ -43,6 +44,7 @@ type Item struct {
 	// Only if the batch lists the item as watched.
 	overages []overage
 	watches  []watch
+	used     []int64       // after the request, by the index in the plan's periods
 	marked   []leaky.Check // the checks of the plan, and those of the marks
 }
 
@@ -95,13 +97,16 @@ func (l *Limiter) Decide(ctx context.Context, request *policy.Request) (Decision
 func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 	p := l.inForce.Load()
 	l.plan(p, b)
-	l.resolvePeriods(ctx, p, b.planned)
-	l.runPlans(ctx, p, b)
-	l.notify(ctx, p, b.watched)
-	for i, item := range b.planned {
-		fair.Yield(i)
-		refusal := item.verdict()
-		l.render(&p.render, &b.formatter, item, refusal)
-		l.recordItem(p, b, item, refusal)
+	for rest := b.planned; len(rest) > 0; {
+		stage := l.resolvePeriods(ctx, p, b.nextStage(rest)) // see stages.go
+		l.runPlans(ctx, p, b, stage)
+		l.notify(ctx, p, b.watched)
+		for i, item := range stage {
+			fair.Yield(i)
+			refusal := item.verdict()
+			l.render(&p.render, &b.formatter, item, refusal)
+			l.recordItem(p, b, item, refusal)
+		}
+		rest = rest[len(stage):]
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +27,7 @@ type Event struct {
 
 // notify sends the notices that are due after the requests of a batch, see marks.go.
 func (l *Limiter) notify(ctx context.Context, p *inForce, items []*Item) {
+	readCounts(items)
 	var changes markChanges
 	for _, item := range items {
 		for i := range item.watches {
@@ -45,6 +47,55 @@ func (l *Limiter) notify(ctx context.Context, p *inForce, items []*Item) {
 			l.send(n)
 		}
 	}
+}
+
+// readCounts sets the count of each period after its request.
+func readCounts(items []*Item) {
+	for _, item := range items {
+		item.used = item.used[:0]
+		for n := range item.plan.Periods {
+			c, o := item.period(n)
+			item.used = append(item.used, used(&c.Rule, o))
+		}
+	}
+	if len(items) > 1 && items[0].txn.Action == leaky.TakeAll {
+		putCountsInOrder(items)
+	}
+}
+
+// putCountsInOrder works out the counts that takes in mode all would have found one after another. The executor runs
+// them in any order, so a late request can show an early count, which would look like a fall and arm a mark again.
+func putCountsInOrder(items []*Item) {
+	counts := make(map[uint64]int64) // by fingerprint: first after all takes, and then back to before them
+	for _, item := range items {
+		for n, count := range item.used {
+			if c, o := item.period(n); o.Computed() {
+				counts[c.Fingerprint] = max(counts[c.Fingerprint], count)
+			}
+		}
+	}
+	for _, item := range slices.Backward(items) {
+		for n := range item.used {
+			if c, o := item.period(n); o.Computed() {
+				item.used[n] = counts[c.Fingerprint]
+				counts[c.Fingerprint] = max(item.used[n]-item.spent(c, o), 0)
+			}
+		}
+	}
+}
+
+// period returns the check of the plan's nth period, and its outcome.
+func (i *Item) period(n int) (*leaky.Check, *txn.Outcome) {
+	at := i.plan.Periods[n].At
+	return &i.plan.Checks[at], &i.txn.Outcomes[at]
+}
+
+// spent returns the units that a take or a charge has added to a count.
+func (i *Item) spent(c *leaky.Check, o *txn.Outcome) int64 {
+	if i.txn.Refused() && !i.hasTaken(o) {
+		return 0
+	}
+	return c.Cost
 }
 
 // markChanges collects what the requests of a batch do to marks.
@@ -73,8 +124,7 @@ func (m *markChanges) add(changed *marker, take leaky.Check) {
 
 // review applies the rule of notices to one threshold of a request.
 func (m *markChanges) review(item *Item, w *watch) {
-	at := item.plan.Periods[w.step].At
-	c, o := &item.plan.Checks[at], &item.txn.Outcomes[at]
+	c, o := item.period(w.step)
 	if !w.read || !o.Computed() {
 		return
 	}
@@ -84,13 +134,11 @@ func (m *markChanges) review(item *Item, w *watch) {
 
 	limit := c.Rule.Limit()
 	level := threshold(limit, w.percent)
-	after := used(&c.Rule, o)
-	before := after
-	if !item.txn.Refused() || item.hasTaken(o) {
-		before -= c.Cost
-	}
+	after := item.used[w.step]
+	before := after - item.spent(c, o)
 	low := before <= level-max(level/5, 2)
-	exhausted := w.percent == 100 && !o.Allowed && c.Cost <= limit && before+c.Cost > limit
+	canRefuse := item.Takes() && item.txn.Refused() && !c.Shadow
+	exhausted := w.percent == 100 && canRefuse && c.Cost <= limit && before+c.Cost > limit
 
 	if low && sent.value.isSet() {
 		m.add(sent, sent.arm())

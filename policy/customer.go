@@ -169,6 +169,7 @@ func (p *Policy) Peek(c *Counter, overrides *override.Index, now time.Time, sour
 		check.Rule, _ = c.Bucket.WithLimit(f.Limit)
 		check.Shadow = f.Limit == c.Bucket.MaxLimit() // a name has no other trace of an unlimited plan
 	}
-	setPeriod(&check, c.Bucket.Period, time.Unix(f.Label, 0), end, now)
+	label := time.Unix(f.Label, 0)
+	setPeriod(&check, p.hasAliases(c.Bucket, label), label, end, now)
 	return check
 }

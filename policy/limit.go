@@ -82,7 +82,7 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	}
 	if l.Period != "" {
 		end := period.End(at)
-		setPeriod(&check, period, end, end, now)
+		setPeriod(&check, period.Zoned(), end, end, now)
 	}
 	return check, nil
 }

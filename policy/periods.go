@@ -43,6 +43,19 @@ func (s *PeriodStep) onlyCount(c *leaky.Check) {
 	c.Block = nil
 }
 
+// setLimit gives the step's check another limit than the one that it was planned with.
+func (s *PeriodStep) setLimit(c *leaky.Check, b *Bucket, chosen choice) {
+	c.Rule = chosen.Rule
+	switch {
+	case chosen.unlimited:
+		s.onlyCount(c)
+	case s.Unlimited:
+		s.Unlimited = false
+		c.Shadow = b.Shadow
+		c.Block = b.block(s.Key)
+	}
+}
+
 // Prefetch starts to load what [Policy.BindPeriods] will look up into the processor's cache.
 func (p *Plan) Prefetch() {
 	for i := range p.Periods {
@@ -81,7 +94,7 @@ func (p *Policy) bindPeriod(plan *Plan, req *Request, s *PeriodStep) {
 	default:
 		label, end := p.periods[b.Index].Period(plan.countedAt, req.billingDay())
 		s.End = end
-		setPeriod(&plan.Checks[s.At], b.Period, label, end, plan.Now)
+		setPeriod(&plan.Checks[s.At], p.hasAliases(b, label), label, end, plan.Now)
 		plan.waitWithin(s)
 	}
 }
@@ -198,7 +211,18 @@ func (p *Policy) propose(b *Bucket, f *names.Fields, known []names.Name, ts term
 	p.place(b, f, cmp.Or(day, f.AskedDay), zone, at)
 	if last != "" {
 		f.Starts = max(f.Starts, p.Ends(b, last))
+		if b.couldConfuse(f.Label, last.Label()) {
+			f.Label++
+		}
 	}
+}
+
+// couldConfuse reports whether a holder could take two labels for those of one period. After a day in Berlin, for example,
+// the first day in London ends an hour later, just as the day in Berlin does by another zone database.
+func (b *Bucket) couldConfuse(label, other int64) bool {
+	apart := (time.Duration(label-other) * time.Second).Abs()
+	isAlias := apart == leaky.ZoneError || apart == leaky.ZoneError/2
+	return apart == 0 || isAlias && b.Period.Zoned()
 }
 
 // place gives the fields the period of a calendar that contains the instant.
@@ -256,16 +280,17 @@ func (p *Policy) Alternative(proposed names.Name, i int) names.Name {
 func (p *Policy) Rename(plan *Plan, req *Request, s *PeriodStep, n names.Name) {
 	b, c := plan.Buckets[s.At], &plan.Checks[s.At]
 	if b.Report && req.usesRemembered(b, plan.Action) {
-		chosen := b.ruleFor(ClaimOf(n).brought(), s.terms, nil)
-		c.Rule = chosen.Rule
-		if chosen.unlimited {
-			s.onlyCount(c)
-		}
+		latest := cmp.Or(plan.arrival.Names.Written(n, plan.Now.Unix()), n)
+		s.setLimit(c, b, b.ruleFor(ClaimOf(latest).brought(), s.terms, nil))
 	}
 	s.Name = n
 	s.End = time.Unix(p.Ends(b, n), 0)
 	c.Fingerprint = s.Key
-	setPeriod(c, b.Period, time.Unix(n.Label(), 0), s.End.Add(b.kept()), plan.Now)
+	label := time.Unix(n.Label(), 0)
+	setPeriod(c, p.hasAliases(b, label), label, s.End.Add(b.kept(n)), plan.Now)
+	if b.Report && !(s.Recorded && b.isListed(n)) {
+		keepCounter(c, label) // it may be from before the bucket was reported
+	}
 	if c.Block != nil {
 		c.Block.PeriodLeft = min(max(s.End.Sub(plan.Now), 1), leaky.MaxWindow)
 	}
@@ -281,9 +306,12 @@ func (r *Request) usesRemembered(b *Bucket, action leaky.Action) bool {
 	return !hasOwn && r.Caller.Flags == nil
 }
 
-// kept returns how long the bucket's counts stay after their period.
-func (b *Bucket) kept() time.Duration {
-	if !b.Report {
+// isListed reports whether the bucket was reported when the name was written.
+func (b *Bucket) isListed(n names.Name) bool { return n.Key() != "" || len(b.Parts()) == 0 }
+
+// kept returns how long the count of a name stays after its period.
+func (b *Bucket) kept(n names.Name) time.Duration {
+	if !b.Report && !b.isListed(n) {
 		return 0
 	}
 	return b.Period.Length() + calendar.LongestShift
@@ -299,8 +327,10 @@ func (p *Plan) Conclude(s *PeriodStep) time.Duration {
 // Record returns the name to record after the step's check has counted, and when that expires. It is empty if the
 // record is current.
 func (p *Plan) Record(req *Request, s *PeriodStep) (_ names.Name, expires time.Time) {
-	b, was := p.Buckets[s.At], s.Name.Fields()
+	b := p.Buckets[s.At]
+	was := cmp.Or(p.arrival.Names.Written(s.Name, p.Now.Unix()), s.Name).Fields()
 	f := was
+	f.Ends = max(f.Ends, s.End.Unix()) // the name must outlast a period that an edit has lengthened
 	p.remember(req, s, &f)
 	isCurrent := s.Recorded && f == was
 	if isCurrent || !s.End.After(p.Now) {
@@ -329,10 +359,20 @@ func (p *Plan) remember(req *Request, s *PeriodStep, f *names.Fields) {
 	}
 }
 
+// hasAliases reports whether another zone database may give a period of the bucket another label. The labels around an
+// edit have none, because they can be those of two periods.
+func (p *Policy) hasAliases(b *Bucket, label time.Time) bool {
+	return b.Period.Zoned() && !p.periods[b.Index].NearEdit(label, leaky.ZoneError)
+}
+
+// keepCounter makes the holder keep the check's counter as long as its rule says, even if the request spends nothing.
+// Holders of every release do so for a check in a zone. Without a fingerprint, its aliases find nothing.
+func keepCounter(c *leaky.Check, label time.Time) { c.Zoned.End = label.Unix() }
+
 // setPeriod directs a check to the counter of a period, see [calendar.Timeline].
-func setPeriod(c *leaky.Check, of calendar.Period, label, end, now time.Time) {
+func setPeriod(c *leaky.Check, hasAliases bool, label, end, now time.Time) {
 	dropsEarlier := c.Rule.Brief() && end.Equal(label) // a reported counter has a later end
-	if of.Zoned() || dropsEarlier {
+	if hasAliases || dropsEarlier {
 		c.InZone(label)
 	}
 	c.InRenamedPeriod(label, end, now)

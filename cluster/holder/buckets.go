@@ -71,6 +71,9 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 	if changed && needs.Partition(check) && !p.lease.uncopied.release(action, check) {
 		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
 	}
+	if full(check, res) && !check.Queues() {
+		return p.withExcess(action, check, res)
+	}
 	return res
 }
 

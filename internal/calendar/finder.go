@@ -1,6 +1,7 @@
 package calendar
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -48,6 +49,16 @@ func (f *Finder) Period(at time.Time, billingDay int) (name, end time.Time) {
 
 // Edited reports whether the bucket counts by another calendar than its own, or has done so.
 func (f *Finder) Edited() bool { return f.timeline != nil }
+
+// NearEdit reports whether a name is within a distance of that of a period which was running during an edit.
+func (f *Finder) NearEdit(name time.Time, within time.Duration) bool {
+	if f.timeline == nil {
+		return false
+	}
+	edited := f.timeline.edited
+	i, _ := slices.BinarySearchFunc(edited, name.Add(-within), time.Time.Compare)
+	return i < len(edited) && !edited[i].After(name.Add(within))
+}
 
 // PeriodIn is [Finder.Period] for a customer with a zone of its own, which edits of the bucket do not concern.
 // An empty or unknown zone is none.

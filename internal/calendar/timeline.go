@@ -9,7 +9,8 @@ import (
 // which is usually its end. An edit gives the running period the end that the new calendar has for the
 // instant of the edit, and leaves its name alone. So no count ever moves.
 type Timeline struct {
-	byDay [32][]era // by billing day; 0 stands for none
+	byDay  [32][]era   // by billing day; 0 stands for none
+	edited []time.Time // the names of the periods that were running during edits, in order
 }
 
 // era is the time from one change of a [History] to the next.
@@ -29,11 +30,13 @@ func (h History) Timeline() *Timeline {
 			if len(eras) > 0 {
 				e.name, _ = locate(eras, e.since)
 				e.end = e.period.End(e.since)
+				t.edited = append(t.edited, e.name)
 			}
 			eras = append(eras, e)
 		}
 		t.byDay[day] = eras
 	}
+	slices.SortFunc(t.edited, time.Time.Compare)
 	return t
 }
 

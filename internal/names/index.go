@@ -14,7 +14,8 @@ import (
 // concurrent use.
 //
 // Besides the names of records it holds drafts: periods that were chosen a moment ago. A draft becomes a record
-// only when it has counted, so requests that other buckets refuse leave no names behind.
+// only when it has counted, so requests that other buckets refuse leave no names behind. A name that this node has
+// written is a draft, too, until its record is there.
 type Index struct {
 	shards [256]shard
 	keys   atomic.Int64 // fingerprints with a record
@@ -22,7 +23,8 @@ type Index struct {
 }
 
 type shard struct {
-	periods table // the lists are ordered by precedence
+	periods table        // the lists are ordered by precedence
+	written atomic.Int32 // the number of written drafts
 
 	mu      sync.RWMutex // guards the fields below, and changes of periods
 	drafts  map[uint64]draft
@@ -31,8 +33,9 @@ type shard struct {
 }
 
 type draft struct {
-	name  Name
-	until int64
+	name    Name
+	until   int64
+	written bool // its record is on its way, and will replace that of the same period
 }
 
 // update is the last record that this node has written for a counter.
@@ -124,8 +127,10 @@ func (x *Index) Set(recordKey string, n Name) {
 	}
 	s.periods.set(fingerprint, list)
 	x.keys.Add(int64(min(len(list), 1) - min(len(before), 1)))
-	if d, ok := s.drafts[fingerprint]; ok && d.name.Label() == label {
-		delete(s.drafts, fingerprint)
+	d, ok := s.drafts[fingerprint]
+	isNewer := d.written && d.name != n
+	if ok && d.name.Label() == label && !isNewer {
+		s.dropDraft(fingerprint)
 	}
 }
 
@@ -139,23 +144,58 @@ func (x *Index) Draft(n Name, now int64) Name {
 	if d, ok := s.drafts[n.Fingerprint()]; ok && now < d.until && d.name.Starts() <= n.first() && n.first() < d.name.Ends() {
 		return d.name
 	}
+	s.putDraft(draft{name: n, until: now + draftLasts}, now)
+	return n
+}
+
+func (s *shard) putDraft(d draft, now int64) {
+	s.dropDraft(d.name.Fingerprint())
 	if len(s.drafts) >= maxDrafts {
-		for fingerprint, d := range s.drafts {
-			if now >= d.until || len(s.drafts) > maxDrafts*3/4 {
-				delete(s.drafts, fingerprint)
+		for fingerprint, old := range s.drafts {
+			if now >= old.until || len(s.drafts) > maxDrafts*3/4 {
+				s.dropDraft(fingerprint)
 			}
 		}
 	}
 	if s.drafts == nil {
 		s.drafts = make(map[uint64]draft)
 	}
-	s.drafts[n.Fingerprint()] = draft{n, now + draftLasts}
-	return n
+	s.drafts[d.name.Fingerprint()] = d
+	if d.written {
+		s.written.Add(1)
+	}
+}
+
+func (s *shard) dropDraft(fingerprint uint64) {
+	if s.drafts[fingerprint].written {
+		s.written.Add(-1)
+	}
+	delete(s.drafts, fingerprint)
+}
+
+// Written returns the name that this node has just written for the period of n, or "". So a charge right after a
+// take finds the plan of that take, although its record takes a moment to reach the index.
+func (x *Index) Written(n Name, now int64) Name {
+	if x == nil {
+		return ""
+	}
+	s := x.shard(n.Fingerprint())
+	if s.written.Load() == 0 {
+		return ""
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if d := s.drafts[n.Fingerprint()]; d.written && now < d.until && d.name.Label() == n.Label() {
+		return d.name
+	}
+	return ""
 }
 
 // MayWrite reports whether this node may write a record with the name now. It must not repeat one that is on its way.
-// And requests of one customer can differ in their flags all the time, but must not cause a write each.
+// And requests of one customer can differ in their flags all the time, but must not cause a write each. If it may, the
+// name is [Index.Written] from now on.
 func (x *Index) MayWrite(n Name, now int64) bool {
+	x.used.Store(true)
 	s := x.shard(n.Fingerprint())
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -170,5 +210,9 @@ func (x *Index) MayWrite(n Name, now int64) bool {
 		return false
 	}
 	s.updates[n.Fingerprint()] = update{n, now, last.count + 1}
+	hasArrived := slices.Contains(s.periods.get(n.Fingerprint()), n) && !s.drafts[n.Fingerprint()].written
+	if !hasArrived {
+		s.putDraft(draft{name: n, until: now + draftLasts, written: true}, now)
+	}
 	return true
 }
