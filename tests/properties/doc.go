@@ -8,6 +8,5 @@
 //
 //	go test ./tests/properties -rapid.seed 0 -rapid.checks 10000
 //
-// About one schedule in a thousand then still differs, mostly after several edits of a calendar in a row. So before
-// you look for the cause in your change, run the printed seed without it.
+// A schedule ends early only where the manual allows several answers, see model.Weir.Unsure.
 package properties

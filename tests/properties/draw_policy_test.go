@@ -33,8 +33,8 @@ var (
 
 	spans      = []time.Duration{time.Hour, 2 * time.Second, 100 * time.Second, 24 * time.Hour}
 	periods    = []string{"month", "day", "month", "hour", "week", "15m", "minute"}
-	zones      = []string{"Europe/Berlin", "America/New_York", "Asia/Kolkata"}
-	days       = []int{31, 10, 21} // of customers. After an edit, their counts could not be told from those of the same starts
+	zones      = []string{"Europe/Berlin", "America/New_York", "Asia/Kolkata", "Europe/London"}
+	days       = []int{31, 10, 21} // of customers. The manual lets a day that equals starts share the ordinary count
 	thresholds = [][]int{{50, 100}, {80}, {30, 60, 120}}
 	blocks     = [][]time.Duration{{90 * time.Second}, {time.Second, 30 * time.Second, 10 * time.Minute}, {5 * time.Minute, time.Minute}}
 	flags      = []string{"PRO", "TEAM"}

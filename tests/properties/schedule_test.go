@@ -164,8 +164,8 @@ func (s *schedule) decide(requests ...model.Request) {
 		}
 	}
 	s.compareNotices()
-	// A share moves to another window with the next request. The manual leaves open whether that includes the
-	// buckets behind a refusal, so a peek settles it.
+	// A share moves to another window with the next request. Behind a refusal the manual lets it move or
+	// stay, so a peek settles it.
 	for _, r := range refused {
 		s.decide(r)
 	}
@@ -178,7 +178,7 @@ func (s *schedule) overlap(requests []model.Request) bool {
 	return len(requests) > 1 && len(s.policy.Buckets) > 1 && slices.ContainsFunc(requests, takesAll)
 }
 
-// specified clears the waits that the manual leaves open: those of a reservation's period, which may have ended, and
+// specified clears the waits that the manual says to ignore: those of a reservation's period, which may have ended, and
 // those of a ban, except that of its refusal.
 func specified(request model.Request, d model.Decision) model.Decision {
 	d.Results = slices.Clone(d.Results)

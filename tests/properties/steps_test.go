@@ -16,45 +16,43 @@ func (s *schedule) ask() {
 	}
 }
 
-// askList sends a list, which is answered as if its requests had come one after another.
+// askList sends a list, which is answered as if its requests had come one after another. Some lists are of two
+// customers, or of one with two plans.
 func (s *schedule) askList() {
-	customer := s.customer
-	if customer.Caller.Flags == nil && s.has(isReported) { // weir remembers a plan only after the list
-		customer.Caller.Flags = []string{}
+	customers := []model.Request{s.customer}
+	if s.oneIn(3) {
+		s.letNamesSettle()
+		defer s.letNamesSettle()
+		customers = append(customers, s.dice.customer(s.policy))
 	}
 	var requests []model.Request
-	for range 2 + s.below(4) {
+	for range 2 + s.below(3) {
 		if len(requests) > 0 && s.oneIn(2) {
-			requests = append(requests, requests[len(requests)-1])
+			requests = append(requests, pick(s.dice, requests...))
 		} else {
-			requests = append(requests, s.request(s.policy, customer))
+			requests = append(requests, s.request(s.policy, pick(s.dice, customers...)))
 		}
 	}
-	if !s.has(func(b model.Bucket) bool { return s.races(b, requests) }) {
+	if !slices.ContainsFunc(requests, s.mayHoldSlotInVain) && !s.has(countsAfterList) {
 		s.decide(requests...)
 	}
 }
 
-// races reports whether the answers of a bucket to a list may differ from those to single requests.
-func (s *schedule) races(b model.Bucket, requests []model.Request) bool {
-	givesBack := func(r model.Request) bool { return r.Action == model.Refund || r.Action == model.Reset }
-	bringsNoPlan := func(r model.Request) bool { return r.Action == model.Charge || r.Known }
-	guesses := func(r model.Request) bool { return r.GuessesPlan() }
-	movesShare := func(r model.Request) bool { return !r.GuessesPlan() }
-	switch {
-	case b.Kind == model.Hold:
-		return true
-	case b.HasSeveralWindows() && slices.ContainsFunc(requests, guesses) && slices.ContainsFunc(requests, movesShare): // the share is sought before the list
-		return true
-	case b.Report && slices.ContainsFunc(requests, bringsNoPlan): // it records the plan from before the list
-		return true
-	case b.Kind == model.Period && b.Shadow && b.BlockFor != nil: // what a block would refuse counts after the list
-		return true
-	case b.HasZone() && slices.ContainsFunc(requests, givesBack): // the fullest period is chosen before the list
-		return true
+// countsAfterList reports whether the manual lets a bucket count some units only after the list.
+func countsAfterList(b model.Bucket) bool {
+	countsAllServed := b.Shadow && (b.Report || b.Notify != nil)
+	return countsAllServed && b.BlockFor != nil
+}
+
+// mayHoldSlotInVain reports whether a bucket can refuse a request that has taken a slot before. The manual lets the other
+// requests of a list find that slot occupied.
+func (s *schedule) mayHoldSlotInVain(r model.Request) bool {
+	if r.Action != model.Take || r.Mode == "all" || s.policy.ModeAll {
+		return false
 	}
-	dependsOnOrder := b.Notify != nil || b.BlockFor != nil || b.Shadow
-	return dependsOnOrder && s.overlap(requests)
+	buckets := s.policy.BucketsOf(r)
+	slots := slices.IndexFunc(buckets, func(b *model.Bucket) bool { return b.Kind == model.Hold })
+	return slots >= 0 && slots < len(buckets)-1
 }
 
 func isReported(b model.Bucket) bool { return b.Report }

@@ -39,15 +39,8 @@ func (w *Weir) Decide(r Request) Decision {
 
 // plan returns a check for each bucket that the action concerns, or else the field that the request lacks.
 func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
-	route := Route{Buckets: r.Buckets}
-	if i := slices.IndexFunc(w.policy.Routes, func(route Route) bool { return route.Name == r.Route }); i >= 0 {
-		route = w.policy.Routes[i]
-	}
-	buckets := w.policy.bucketsOf(route.Buckets)
-	if r.CanWait { // those with wait count last
-		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(min(a.Wait, 1), min(b.Wait, 1)) })
-	}
-	for _, b := range buckets {
+	route := w.policy.routeOf(*r)
+	for _, b := range w.policy.BucketsOf(*r) {
 		cost, concerned := costIn(b, r, route)
 		skipsAccount := b.keyHas("anonymous") && r.Caller.Account != ""
 		if !concerned || skipsAccount {
@@ -63,6 +56,22 @@ func (w *Weir) plan(r *Request) (checks []*check, invalid string) {
 		}
 	}
 	return checks, ""
+}
+
+func (p *Policy) routeOf(r Request) Route {
+	if i := slices.IndexFunc(p.Routes, func(route Route) bool { return route.Name == r.Route }); i >= 0 {
+		return p.Routes[i]
+	}
+	return Route{Buckets: r.Buckets}
+}
+
+// BucketsOf returns the buckets of a request, in the order in which it counts.
+func (p *Policy) BucketsOf(r Request) []*Bucket {
+	buckets := p.bucketsOf(p.routeOf(r).Buckets)
+	if r.CanWait { // those with wait count last
+		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(min(a.Wait, 1), min(b.Wait, 1)) })
+	}
+	return buckets
 }
 
 // costIn returns the units of a request in a bucket, and whether its action concerns that bucket.
@@ -124,7 +133,7 @@ func (w *Weir) lineUp(checks []*check) bool {
 		if c.hasLine() {
 			waits = append(waits, c.Wait)
 		}
-		if c.Kind == Period && !c.Shadow {
+		if c.Kind == Period && !c.Shadow && !c.limit.unlimited {
 			waits = append(waits, max(c.period.ends.Sub(w.now)-time.Millisecond, 1))
 		}
 	}

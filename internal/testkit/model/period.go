@@ -9,8 +9,9 @@ import (
 // period is one period of one customer's quota.
 type period struct {
 	starts, ends time.Time
-	billingDay   int    // that has chosen it, or 0
-	zone         string // of the override that has chosen it
+	firstEnd     time.Time // before any edit
+	billingDay   int       // that has chosen it, or 0
+	zone         string    // of the override that has chosen it
 	takes        ledger
 	thresholds   map[int]*threshold // by percentage
 
@@ -42,6 +43,7 @@ func (c *count) keepsNames(b *Bucket, t terms) bool {
 
 // periodAt returns the period in which a request with that billing day counts at an instant.
 func (c *count) periodAt(at, now time.Time, b *Bucket, billingDay int, t terms) *period {
+	c.checkNames(b, now)
 	if p := c.keptAt(at, now); p != nil {
 		return p
 	}
@@ -77,22 +79,45 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	if before != nil && before.ends.After(chosen.starts) {
 		chosen.starts = before.ends
 	}
-	if before != nil && b.Report { // weir knows the customer
-		chosen.last = remembered
-		return chosen
-	}
-
 	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
-	c.unsure = c.unsure || c.wasCutShort(at, b) || chosen.hasTwoCalendars(b)
+	c.unsure = c.unsure || c.wasCutShort(at, b)
+	proposed := chosen
 	byDay := func(p, q *period) int { return cmp.Compare(p.billingDay, q.billingDay) }
 	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
 			chosen = p
-			remembered.billingDay = cmp.Or(remembered.billingDay, p.billingDay)
 		}
+	}
+	if inferred := chosen != proposed || t.zone != ""; inferred && chosen.takes.sum() > 0 {
+		chosen.billingDay = earliestDay(b, chosen, at)
+		remembered.billingDay = cmp.Or(remembered.billingDay, chosen.billingDay)
 	}
 	chosen.last = remembered
 	return chosen
+}
+
+// earliestDay returns the first billing day whose month ends with a period, or 0 if the bucket's own does.
+func earliestDay(b *Bucket, p *period, at time.Time) int {
+	for day := range 32 {
+		if _, ends := b.with(day, "").around(at); ends.Equal(p.ends) {
+			return day
+		}
+	}
+	return p.billingDay
+}
+
+// checkNames notes if the manual leaves open whether weir still has the name of the running or the previous period.
+func (c *count) checkNames(b *Bucket, now time.Time) {
+	for _, p := range []*period{c.namedAt(now), c.namedBefore(now, b)} {
+		if p != nil && p.outlastsName(b, now) {
+			c.unsure = true
+		}
+	}
+}
+
+// outlastsName reports whether an edit has lengthened a named period so much that weir may have dropped its name.
+func (p *period) outlastsName(b *Bucket, now time.Time) bool {
+	return p.ends.After(p.firstEnd) && !now.Before(p.firstEnd.Add(b.namesLast()))
 }
 
 // wasCutShort reports whether the customer has a count in a month that an edit of starts may have ended early. Until
@@ -107,14 +132,8 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 	})
 }
 
-// hasTwoCalendars reports whether a period with a count ends at the same time by an override's zone and by an edited
-// calendar. Which of them it goes on with shows only at the next edit.
-func (p *period) hasTwoCalendars(b *Bucket) bool {
-	return p.zone != "" && b.former != nil && p.takes.sum() > 0
-}
-
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// wasCutShort, hasTwoCalendars, returnsEdited and mayMoveShare.
+// wasCutShort, outlastsName, returnsEdited and mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
@@ -122,7 +141,7 @@ func (w *Weir) Unsure() bool {
 // periodOf finds a period by its end.
 func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *period {
 	starts, ends := b.with(billingDay, zone).around(at)
-	found := &period{ends: ends}
+	found := &period{ends: ends, firstEnd: ends}
 	for _, p := range c.periods {
 		if p.ends.Equal(ends) {
 			found = p
@@ -130,6 +149,9 @@ func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *
 	}
 	if found.starts.IsZero() {
 		c.periods = append(c.periods, found)
+	}
+	if zone != "" && found.takes.sum() > 0 { // it has counted by the bucket's calendar, and goes on by that
+		return found
 	}
 	found.starts = starts
 	found.billingDay = billingDay

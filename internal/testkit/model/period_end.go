@@ -49,10 +49,11 @@ func (p *Policy) periodsInQuestion(o Override) []*Bucket {
 }
 
 // periodEnds returns the ends of a subject's running periods in a bucket, or else that of the period which its next
-// request would begin. If the key has further parts, weir finds only named periods.
+// request would begin. If the key has further parts, weir finds only reported periods.
 func (w *Weir) periodEnds(b *Bucket, s Subject) (ends []time.Time) {
 	for _, c := range w.counts {
-		if p := c.namedAt(w.now); p != nil && p.listed && c.belongsTo(b) && c.key.contains(s) {
+		c.checkNames(b, w.now)
+		if p := c.namedAt(w.now); p != nil && p.listed && b.Report && c.belongsTo(b) && c.key.contains(s) {
 			ends = append(ends, p.ends)
 		}
 	}

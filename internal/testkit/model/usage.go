@@ -29,11 +29,11 @@ func (w *Weir) PreviousUsage() []Usage {
 		if p == nil {
 			return nil, limit{}
 		}
-		_, nextEnds := b.with(p.billingDay, p.zone).around(p.ends)
+		runningSince, _ := b.with(p.billingDay, p.zone).around(w.now)
 		if running := c.namedAt(w.now); running != nil && running.starts.Equal(p.ends) {
-			nextEnds = running.ends
+			runningSince = p.ends
 		}
-		if !nextEnds.After(w.now) {
+		if runningSince.After(p.ends) { // a period without requests lies between them
 			return nil, limit{}
 		}
 		return p, p.last.limit
@@ -46,6 +46,7 @@ func (w *Weir) list(choose func(*Bucket, *count) (*period, limit)) (rows []Usage
 		if b == nil || !c.belongsTo(b) || !c.isReported(b) {
 			continue
 		}
+		c.checkNames(b, w.now)
 		if p, limit := choose(b, c); p != nil && p.listed {
 			rows = append(rows, Usage{b.Name, c.key.readable(b), p.takes.sum(), limit.units, limit.unlimited, p.starts, p.ends})
 		}

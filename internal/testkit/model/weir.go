@@ -38,7 +38,7 @@ func (w *Weir) Load(p Policy) {
 		b.Calendar = b.after(w.calendars[b.Name+b.Period], w.now)
 		w.calendars[b.Name+b.Period] = b.Calendar
 		for _, c := range w.counts {
-			if c.belongsTo(b) {
+			if c.bucket == b.Name && c.period == b.Period { // also those under a former key
 				c.followCalendar(b, w.now)
 			}
 		}
@@ -63,6 +63,7 @@ func (w *Weir) returnsEdited(b *Bucket) bool {
 type count struct {
 	bucket   string
 	identity string
+	period   string
 	key      key
 
 	level   level     // of a window
@@ -94,7 +95,7 @@ func (w *Weir) countOf(b *Bucket, k key) *count {
 			return c
 		}
 	}
-	c := &count{bucket: b.Name, identity: identity(b), key: k}
+	c := &count{bucket: b.Name, identity: identity(b), period: b.Period, key: k}
 	w.counts = append(w.counts, c)
 	return c
 }
