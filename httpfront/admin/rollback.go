@@ -42,7 +42,7 @@ func lastPeriodEnd(reported map[string]cluster.MemberStatus) (until time.Time) {
 func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.MemberStatus) *overview.Rollback {
 	zoned := slices.ContainsFunc(members, func(m overview.Member) bool { return m.Zone != "" })
 	release, text := features.GoBack(a.uses(reported), zoned)
-	if release != "" && a.Tokens != nil && a.Tokens.HasNamesOrSupport() {
+	if features.RefusesTokenNames(release) && a.Tokens != nil && a.Tokens.HasNamesOrSupport() {
 		text += ". First remove the names and the role support from the --tokens-file"
 	}
 	return &overview.Rollback{Release: release, Text: text}

@@ -79,13 +79,13 @@ var table = [...]Feature{
 		Rollback: "refuse fixed, rolling and wait, which are in use",
 	},
 	{
-		Bit: Blocks, Name: "block_for", Flag: 4,
+		Bit: Blocks, Name: "block_for", Since: release05, Flag: 4,
 		Checks:   "limits with block_for",
 		Rollback: "refuse block_for, which is in use",
 	},
-	{Bit: Webhooks, Name: "the hand-over of webhooks"},
-	{Bit: Backups, Name: "backup and restore"},
-	{Bit: Parts, Name: "the repair of records in parts"},
+	{Bit: Webhooks, Name: "the hand-over of webhooks", Since: release05},
+	{Bit: Backups, Name: "backup and restore", Since: release05},
+	{Bit: Parts, Name: "the repair of records in parts", Since: release05},
 }
 
 // All has the features of this build.

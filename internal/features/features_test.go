@@ -70,9 +70,18 @@ func TestGoBackNamesTheNewestObstacle(t *testing.T) {
 			[]Use{{Feature: Periods}, {Feature: Spans}, {Feature: Records}}, true,
 			"04d4559", "Can go back to release 0.4, but 0.3 would refuse fixed, rolling and wait, which are in use",
 		},
+		{[]Use{{Feature: Spans}, {Feature: Blocks}}, false, "d90716a", "Can go back to release 0.5, but 0.4 would refuse block_for, which is in use"},
 	} {
 		if release, text := GoBack(c.uses, c.zoned); release != c.release || text != c.text {
 			t.Errorf("%v: %q, %q; want %q, %q", c.uses, release, text, c.release, c.text)
+		}
+	}
+}
+
+func TestReleasesBeforeTheFifthRefuseTokenNames(t *testing.T) {
+	for release, want := range map[string]bool{"1cf5206": true, "04d4559": true, "d90716a": false, "": false} {
+		if got := RefusesTokenNames(release); got != want {
+			t.Errorf("%q: %v, want %v", release, got, want)
 		}
 	}
 }
@@ -82,7 +91,7 @@ func TestUnreleasedFeatureLeavesNoWayBack(t *testing.T) {
 	defer func(since string) { row.Since = since }(row.Since)
 	row.Since = ""
 	release, text := GoBack([]Use{{Feature: Records}, {Feature: Spans}}, false)
-	want := "Cannot go back to any release: 0.4 would refuse fixed, rolling and wait, which are in use"
+	want := "Cannot go back to any release: 0.5 would refuse fixed, rolling and wait, which are in use"
 	if release != "" || text != want {
 		t.Errorf("%q, %q; want %q", release, text, want)
 	}

@@ -10,13 +10,14 @@ const (
 	release02 = "1cf5206"
 	release03 = "5671c91"
 	release04 = "04d4559"
+	release05 = "d90716a"
 )
 
 // Releases are those that can take a node's place in a running cluster, the oldest first.
-var Releases = []string{release02, release03, release04}
+var Releases = []string{release02, release03, release04, release05}
 
 // numbers are the names by which operators know the Releases.
-var numbers = []string{"0.2", "0.3", "0.4"}
+var numbers = []string{"0.2", "0.3", "0.4", "0.5"}
 
 // Use says that a cluster has state that needs a feature.
 type Use struct {
@@ -46,6 +47,11 @@ func GoBack(uses []Use, zoned bool) (release, text string) {
 		text += ". Remove --availability-zone first"
 	}
 	return Releases[oldest], text
+}
+
+// RefusesTokenNames reports whether one of the Releases refuses a tokens file with names or the role support.
+func RefusesTokenNames(release string) bool {
+	return slices.Contains(Releases[:slices.Index(Releases, release05)], release)
 }
 
 // firstRelease returns the index of Since in Releases, or their number if no release has the feature.
