@@ -90,12 +90,11 @@ func (s stored) recordChanges(t *testing.T, node *nodetest.Process, api, admin s
 	return receipts
 }
 
-// storedLists are the answers that come from the records.
-var storedLists = []string{"overrides", "usage"}
+var fourthLists = []string{"overrides", "usage"}
 
-// lists returns the answer to each of storedLists, one on each line.
-func lists(t *testing.T, admin string) (text string) {
-	for _, path := range storedLists {
+// fetchLists returns the answer to each of the lists, one on each line.
+func (s stored) fetchLists(t *testing.T, admin string) (text string) {
+	for _, path := range s.lists {
 		text += strings.TrimSpace(fetch(t, http.MethodGet, admin, path)) + "\n"
 	}
 	return text
@@ -115,11 +114,11 @@ func fetch(t *testing.T, method, address, path string) string {
 	return answer
 }
 
-// expectLists compares two results of lists. Today's answers may have further fields.
-func expectLists(t *testing.T, got, want string) {
+// expectLists compares two results of fetchLists. Today's answers may have further fields.
+func (s stored) expectLists(t *testing.T, got, want string) {
 	t.Helper()
 	gotLines, wantLines := strings.Split(got, "\n"), strings.Split(want, "\n")
-	for i, path := range storedLists {
+	for i, path := range s.lists {
 		var now, then any
 		if json.Unmarshal([]byte(gotLines[i]), &now) != nil || json.Unmarshal([]byte(wantLines[i]), &then) != nil {
 			t.Fatalf("%s: cannot read %s or %s", path, gotLines[i], wantLines[i])

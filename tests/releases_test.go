@@ -23,6 +23,7 @@ import (
 	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/wiring/program"
+	"weir/node"
 )
 
 // For each release, testdata/releases has the files that its binary wrote, and the answers that it
@@ -43,6 +44,10 @@ type stored struct {
 
 	overrides []string // set before the samples
 	changes   []sample // spent after the snapshot; a release with these also has FILE.changes and FILE.records
+	lists     []string // paths of the answers that come from the records
+
+	operations []operation // made after the samples
+	restored   string      // the contents of its backup; a release without backups has none
 }
 
 // sample is a request. The release got it with the further fields in spend.
@@ -148,7 +153,11 @@ var storedBy = map[string]stored{
 	"5671c91": {format: 3, buckets: thirdBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: thirdSamples, tallies: true},
 	"04d4559": {
 		format: 3, buckets: fourthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fourthSamples, tallies: true,
-		overrides: fourthOverrides, changes: fourthChanges,
+		overrides: fourthOverrides, changes: fourthChanges, lists: fourthLists,
+	},
+	"d90716a": {
+		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
+		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: fifthRestored,
 	},
 }
 
@@ -171,27 +180,36 @@ func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
 				t.Fatalf("the snapshot has format %d, want %d", format, s.format)
 			}
 			saved := time.Unix(0, int64(binary.BigEndian.Uint64([]byte(snapshot[wallClockAt:]))))
-			n := nodetest.Start(t, 1, nodetest.ParsePolicy(t, s.policy("2d")), nil, func(c *program.Config) {
-				c.Snapshot, c.Credentials.Secret, c.Now = dir+"/snapshot", dir+"/secret", func() time.Time { return saved }
-				if s.domain != "" {
-					c.Envoy, c.EnvoyConfig = "127.0.0.1:0", dir+"/envoy"
-				}
-			}).Nodes[0]
-			want := strings.Split(nodetest.ReadFile(t, data+".txt"), "\n")
-			samples := slices.Concat(s.samples, s.changes)
-			for i, got := range s.inspect(t, n.Self().Admin, n.EnvoyAddress()) {
-				same(t, samples[i].fields, got, want[i])
-			}
-			if s.changes != nil {
-				expectLists(t, lists(t, n.Self().Admin), nodetest.ReadFile(t, data+".lists"))
-			}
-			if s.tallies {
-				receipts := strings.Split(strings.TrimSpace(nodetest.ReadFile(t, data+".receipts")), "\n")
-				for i, got := range s.settle(t, n.Self().HTTP, receipts) {
-					same(t, receipts[i], got, want[len(samples)+i])
-				}
-			}
+			s.expectState(t, s.start(t, dir, saved), data)
 		})
+	}
+}
+
+// start runs a current node on the files in a directory, with a clock that stands still.
+func (s stored) start(t *testing.T, dir string, now time.Time) *node.Node {
+	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, s.policy("2d")), nil, func(c *program.Config) {
+		c.Snapshot, c.Credentials.Secret, c.Now = dir+"/snapshot", dir+"/secret", func() time.Time { return now }
+		if s.domain != "" {
+			c.Envoy, c.EnvoyConfig = "127.0.0.1:0", dir+"/envoy"
+		}
+	}).Nodes[0]
+}
+
+// expectState compares the answers of a node with those that the release gave.
+func (s stored) expectState(t *testing.T, n *node.Node, data string) {
+	want := strings.Split(nodetest.ReadFile(t, data+".txt"), "\n")
+	samples := slices.Concat(s.samples, s.changes)
+	for i, got := range s.inspect(t, n.Self().Admin, n.EnvoyAddress()) {
+		same(t, samples[i].fields, got, want[i])
+	}
+	if s.lists != nil {
+		s.expectLists(t, s.fetchLists(t, n.Self().Admin), nodetest.ReadFile(t, data+".lists"))
+	}
+	if s.tallies {
+		receipts := strings.Split(strings.TrimSpace(nodetest.ReadFile(t, data+".receipts")), "\n")
+		for i, got := range s.settle(t, n.Self().HTTP, receipts) {
+			same(t, receipts[i], got, want[len(samples)+i])
+		}
 	}
 }
 
@@ -312,6 +330,9 @@ func (s stored) record(t *testing.T, data string) {
 		postFields(t, admin, "overrides?by=ann", override)
 	}
 	receipts := spendSamples(t, api, envoy, s.samples)
+	for _, o := range s.operations {
+		postBody(t, admin, o.path, "application/json", o.body)
+	}
 	postFields(t, admin, "block", `"caller":{"account":"blocked"},"for":"9h","reason":"spam"`)
 	putFile(t, dir+"/policy.yaml", s.policy("2d"))
 	postFields(t, admin, "policy/reload", "")
@@ -327,8 +348,11 @@ func (s stored) record(t *testing.T, data string) {
 		putFile(t, data+".snapshot"+suffix, nodetest.ReadFile(t, dir+"/snapshot"+suffix))
 	}
 	nodetest.Run(t, nil, flags...).AwaitReady()
-	if s.changes != nil {
-		putFile(t, data+".lists", lists(t, admin))
+	if s.lists != nil {
+		putFile(t, data+".lists", s.fetchLists(t, admin))
+	}
+	if s.restored != "" {
+		putFile(t, data+".backup", fetch(t, http.MethodGet, admin, "backup"))
 	}
 	putFile(t, data+".txt", strings.Join(append(s.inspect(t, admin, envoy), s.settle(t, api, receipts)...), "\n")+"\n")
 	if s.tallies {
@@ -350,10 +374,15 @@ func spendSamples(t *testing.T, api, envoy string, samples []sample) (receipts [
 
 func postFields(t *testing.T, address, path, fields string) string {
 	t.Helper()
+	return postBody(t, address, path, "application/json", "{"+fields+"}")
+}
+
+func postBody(t *testing.T, address, path, contentType, body string) string {
+	t.Helper()
 	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
-	status, answer := nodetest.ReadAnswer(client.Post("http://"+address+"/v1/"+path, "application/json", strings.NewReader("{"+fields+"}")))
+	status, answer := nodetest.ReadAnswer(client.Post("http://"+address+"/v1/"+path, contentType, strings.NewReader(body)))
 	if status != http.StatusOK {
-		t.Fatalf("%s %s: HTTP %d: %s", path, fields, status, answer)
+		t.Fatalf("%s %.500q: HTTP %d: %s", path, body, status, answer)
 	}
 	return answer
 }
