@@ -19,7 +19,7 @@ const spanRules = `  reported: {limit: 1_000_000_000, period: month, starts: %[1
 `
 
 // hasSpans reports whether v has fixed and rolling limits, overrides and usage.
-func (v version) hasSpans() bool { return v.name == fourthRelease || v.name == "current" }
+func (v version) hasSpans() bool { return v.hasPeriods() && v.name != thirdRelease }
 
 // mixWithRecords has each version start on the files of the other one, after a stop and after a kill. Each
 // must apply the other's overrides, and list the usage that both have counted.

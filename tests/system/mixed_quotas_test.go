@@ -26,6 +26,15 @@ import (
 // of the answers. A node keeps its files when its binary changes, so each version finds those that the
 // other one has left, and its own outdated ones.
 
+// countInMixedCluster is the short test for earlier releases. A node of each version counts, and then the
+// current one takes over.
+func countInMixedCluster(t *testing.T, old, current version) {
+	l := newLedger(t, old, current)
+	l.note("node 1 of %s leaves", old.name)
+	l.leave(1)
+	l.finish()
+}
+
 // replaceOneAtATime upgrades three nodes under load, goes back, and begins to upgrade again.
 func replaceOneAtATime(t *testing.T, old, current version) {
 	l := newLedger(t, old, old, old)

@@ -25,13 +25,17 @@ func runGoProgram(t *testing.T, old, current version) {
 	}
 }
 
-// runPythonProgram does the same for Python, and compares the names of both clients.
+// runPythonProgram does the same for Python.
 func runPythonProgram(t *testing.T, old, current version) {
 	python := findPython(t)
 	for _, v := range []version{old, current} {
 		t.Run("client of "+v.name, func(t *testing.T) { v.runPython(t, python, old.testdata(".py"), old.startCurrentNode(t)) })
 	}
-	t.Run("names", func(t *testing.T) { expectSubset(t, old.pythonNames(t, python), current.pythonNames(t, python)) })
+}
+
+func comparePythonNames(t *testing.T, old, current version) {
+	python := findPython(t)
+	expectSubset(t, old.pythonNames(t, python), current.pythonNames(t, python))
 }
 
 // pythonNames returns the public names of the Python client of v, with their members and parameters.

@@ -17,8 +17,16 @@ import (
 )
 
 // Releases are commits. Nodes of the first one have another protocol. Periods, slots and the Python client
-// came with the third; spans, records and the change log with the fourth.
-const firstRelease, secondRelease, thirdRelease, fourthRelease = "5868e96", "1cf5206", "5671c91", "04d4559"
+// came with the third; spans, records and the change log with the fourth; backups and the history with the fifth.
+const (
+	firstRelease  = "5868e96"
+	secondRelease = "1cf5206"
+	thirdRelease  = "5671c91"
+	fourthRelease = "04d4559"
+	fifthRelease  = "d90716a"
+
+	latestRelease = fifthRelease
+)
 
 // version is a source tree with its binary.
 type version struct{ name, dir, binary string }
@@ -27,7 +35,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
 	current := version{"current", absolute(t, "../.."), nodetest.Program(t)}
 	currentFlags := current.flags(t)
-	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease} {
+	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old := buildRelease(t, commit)
@@ -37,35 +45,56 @@ func TestReleasesKeepWorking(t *testing.T) {
 					test(t)
 				})
 			}
-			// The clusters come first, because they take longest. scripts/soak repeats these with later releases.
-			if soaks := old.hasSpans() && effort.Soaking(); soaks || commit == thirdRelease {
+			// A test that the latest release covers runs against earlier ones only in scripts/soak.
+			thorough := commit == latestRelease || effort.Soaking()
+
+			// The clusters come first, because they take longest.
+			if old.hasPeriods() && thorough {
 				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
 				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
 				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
 				run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
 			}
+			if old.hasPeriods() && !thorough {
+				run("quotas in a mixed cluster", func(t *testing.T) { countInMixedCluster(t, old, current) })
+			}
+			if old.hasSpans() && thorough {
+				run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
+				run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
+			}
 			switch commit {
 			case secondRelease:
-				run("upgrade and back", func(t *testing.T) { upgradeAndGoBack(t, old, current) })
+				if thorough {
+					run("upgrade and back", func(t *testing.T) { upgradeAndGoBack(t, old, current) })
+				}
 				run("new policies", func(t *testing.T) { mixWith(t, old) })
 			case thirdRelease:
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
-				run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
-				run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
+			case fifthRelease:
+				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
+				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
 			if old.hasPrograms() {
 				run("Go program", func(t *testing.T) { runGoProgram(t, old, current) })
-				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 				run("Python", func(t *testing.T) { runPythonProgram(t, old, current) })
+			}
+			if old.hasPrograms() && thorough {
+				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
+				run("Python names", func(t *testing.T) { comparePythonNames(t, old, current) })
 			}
 			run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
 			run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
 			for _, v := range []version{old, current} {
 				run("commands of "+v.name, func(t *testing.T) { v.runCommandsOf(t, old) })
-				run("Go client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
-				run("JavaScript client of "+v.name, func(t *testing.T) { v.runTypeScriptOf(t, old) })
+				if thorough || !old.hasPrograms() { // else "Go program" uses both clients
+					run("Go client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
+				}
+			}
+			run("JavaScript client of "+old.name, func(t *testing.T) { old.runTypeScriptOf(t, old) })
+			if thorough || old.hasPrograms() { // else clients/js/test/releases.test.ts covers it
+				run("JavaScript client of current", func(t *testing.T) { current.runTypeScriptOf(t, old) })
 			}
 		})
 	}
@@ -74,8 +103,11 @@ func TestReleasesKeepWorking(t *testing.T) {
 // testdata returns the path of a file that was written for the release.
 func (v version) testdata(extension string) string { return "testdata/releases/" + v.name + extension }
 
+// hasPeriods reports whether v has periods and slots.
+func (v version) hasPeriods() bool { return v.name != firstRelease && v.name != secondRelease }
+
 // hasPrograms reports whether the release has a policy in testdata, and a program for each client.
-func (v version) hasPrograms() bool { return v.name != firstRelease && v.name != secondRelease }
+func (v version) hasPrograms() bool { return v.hasPeriods() }
 
 // startCurrentNode returns the URL of a current node with a stopped clock, for the programs of the release.
 func (v version) startCurrentNode(t *testing.T) string {
