@@ -17,25 +17,22 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-// runGoProgram runs the program for a release with both clients, against current nodes.
-func runGoProgram(t *testing.T, old, current version) {
-	file := tempFile(t, "main.go", nodetest.ReadFile(t, old.testdata(".go")))
-	for _, v := range []version{old, current} {
-		t.Run("client of "+v.name, func(t *testing.T) { outputIn(t, v.dir, "go", "run", "-trimpath", file, old.startCurrentNode(t)) })
-	}
+// runGoProgramOf runs the program for a release with the client of v, against a current node.
+func (v version) runGoProgramOf(t *testing.T, release version) {
+	file := tempFile(t, "main.go", nodetest.ReadFile(t, release.testdata(".go")))
+	outputIn(t, v.dir, "go", "run", "-trimpath", file, release.startCurrentNode(t))
 }
 
-// runPythonProgram does the same for Python.
-func runPythonProgram(t *testing.T, old, current version) {
+// checkPython does the same for Python, and compares the names of both clients. These share a test, because
+// findPython may have to install packages.
+func checkPython(t *testing.T, old, current version, thorough bool) {
 	python := findPython(t)
-	for _, v := range []version{old, current} {
+	for _, v := range clientsFor(old, current, thorough) {
 		t.Run("client of "+v.name, func(t *testing.T) { v.runPython(t, python, old.testdata(".py"), old.startCurrentNode(t)) })
 	}
-}
-
-func comparePythonNames(t *testing.T, old, current version) {
-	python := findPython(t)
-	expectSubset(t, old.pythonNames(t, python), current.pythonNames(t, python))
+	if thorough {
+		t.Run("names", func(t *testing.T) { expectSubset(t, old.pythonNames(t, python), current.pythonNames(t, python)) })
+	}
 }
 
 // pythonNames returns the public names of the Python client of v, with their members and parameters.

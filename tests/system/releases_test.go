@@ -76,27 +76,41 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
-			if old.hasPrograms() {
-				run("Go program", func(t *testing.T) { runGoProgram(t, old, current) })
-				run("Python", func(t *testing.T) { runPythonProgram(t, old, current) })
+			if thorough {
+				run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
 			}
 			if old.hasPrograms() && thorough {
 				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
-				run("Python names", func(t *testing.T) { comparePythonNames(t, old, current) })
 			}
-			run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
+			if old.hasPrograms() {
+				run("Python", func(t *testing.T) { checkPython(t, old, current, thorough) })
+			}
 			run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
 			for _, v := range []version{old, current} {
 				run("commands of "+v.name, func(t *testing.T) { v.runCommandsOf(t, old) })
-				if thorough || !old.hasPrograms() { // else "Go program" uses both clients
-					run("Go client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
+			}
+			for _, v := range clientsFor(old, current, thorough) {
+				run("JavaScript client of "+v.name, func(t *testing.T) { v.runTypeScriptOf(t, old) })
+				if thorough || !old.hasPrograms() {
+					run("Go examples with the client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
+				}
+				if old.hasPrograms() {
+					run("Go client of "+v.name, func(t *testing.T) { v.runGoProgramOf(t, old) })
 				}
 			}
-			run("JavaScript client of "+old.name, func(t *testing.T) { old.runTypeScriptOf(t, old) })
-			if thorough || old.hasPrograms() { // else clients/js/test/releases.test.ts covers it
-				run("JavaScript client of current", func(t *testing.T) { current.runTypeScriptOf(t, old) })
-			}
 		})
+	}
+}
+
+// clientsFor returns the versions whose clients run the programs of a release.
+func clientsFor(old, current version, thorough bool) []version {
+	switch {
+	case thorough:
+		return []version{old, current}
+	case old.hasPrograms():
+		return []version{current} // its own clients resemble those of the latest release
+	default:
+		return []version{old} // its clients differ most from today's
 	}
 }
 
