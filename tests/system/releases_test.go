@@ -68,6 +68,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 					run("upgrade and back", func(t *testing.T) { upgradeAndGoBack(t, old, current) })
 				}
 				run("new policies", func(t *testing.T) { mixWith(t, old) })
+				run("start with a new policy", func(t *testing.T) { startWithSlotsBeside(t, old) })
 			case thirdRelease:
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
