@@ -488,3 +488,38 @@ func TestNameOutlastsAPeriodThatAnEditHasLengthened(t *testing.T) {
 		same(t, "previous", s.usage(UsageQuery{Previous: true}), "[org:acme] 2/100 01-01 to 02-15")
 	})
 }
+
+func TestZoneOfAnOverrideDoesNotContinueADayThatHasEnded(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 100, period: day, zone: Europe/Berlin"))
+		s.ask("posts", "acme", `"cost":100`)
+		s.clock.Advance(23*time.Hour + 10*time.Minute)
+		s.set(Override{Zone: "Europe/London"})
+		same(t, "the short day", s.ask("posts", "acme", ""), "1/100 until 01-02 00:00")
+	})
+}
+
+func TestResetUnderAnUnlimitedPlanEndsTheBlock(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(posts("limit: 1, period: month, report: true, block_for: 1h, flags: {PRO: unlimited}"))
+		s.ask("posts", "acme", "")
+		s.ask("posts", "acme", "")
+		s.ask("posts", "acme", `"action":"reset",`+asPro)
+		same(t, "take", s.ask("posts", "acme", ""), "1/1 until 02-01 00:00")
+	})
+}
+
+func TestShadowWithAWaitMayLieBetweenTwoLines(t *testing.T) {
+	withSellers(t, 0, func(t *testing.T, s *sellers) {
+		s.edit(`
+version: 1
+buckets:
+  first:  {limit: 1, window: 1s, wait: 1m, key: [params.org]}
+  trial:  {limit: 1, window: 1s, wait: 1m, key: [], enforce: false}
+  second: {limit: 1, window: 2s, wait: 1m, key: [params.org]}
+routes: {GET /: [first, trial, second]}`)
+		const request = `"route":"GET /","can_wait":true`
+		_, decisions := s.list(request, request)
+		same(t, "delay", decisions[1].Delay, 2*time.Second)
+	})
+}

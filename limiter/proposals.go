@@ -153,9 +153,6 @@ func (l *Limiter) accept(proposed *proposal, n names.Name, now int64) {
 func (l *Limiter) fullest(p *inForce, proposed names.Name, search *txn.Txn) names.Name {
 	ended := l.names.Periods(proposed.Fingerprint())
 	chosen, highest := proposed, used(&search.Checks[0].Rule, &search.Outcomes[0])
-	if proposed.Fields().Zone != "" && highest > 0 {
-		highest-- // if the bucket's calendar has this counter, too, the customer has counted by that
-	}
 	for i := 1; i < len(search.Checks); i++ {
 		count := used(&search.Checks[i].Rule, &search.Outcomes[i])
 		if !search.Outcomes[i].Computed() || count <= highest {
@@ -166,5 +163,16 @@ func (l *Limiter) fullest(p *inForce, proposed names.Name, search *txn.Txn) name
 			chosen, highest = other, count
 		}
 	}
-	return chosen
+	return beginningAfter(ended, p, chosen)
+}
+
+// beginningAfter returns the name with a start that lies in none of the earlier periods.
+func beginningAfter(earlier []names.Name, p *inForce, n names.Name) names.Name {
+	f := n.Fields()
+	for _, other := range earlier {
+		if ends := p.Ends(p.BucketOf(n), other); ends <= f.First {
+			f.Starts = max(f.Starts, ends)
+		}
+	}
+	return f.Encode()
 }

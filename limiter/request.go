@@ -108,5 +108,8 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 			l.recordItem(p, b, item, refusal)
 		}
 		rest = rest[len(stage):]
+		if len(rest) > 0 && stage[0].plan.Action == leaky.Charge {
+			l.cluster.ForgetRefusals() // their waits are too short now
+		}
 	}
 }

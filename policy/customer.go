@@ -169,7 +169,6 @@ func (p *Policy) Peek(c *Counter, overrides *override.Index, now time.Time, sour
 		check.Rule, _ = c.Bucket.WithLimit(f.Limit)
 		check.Shadow = f.Limit == c.Bucket.MaxLimit() // a name has no other trace of an unlimited plan
 	}
-	label := time.Unix(f.Label, 0)
-	setPeriod(&check, p.hasAliases(c.Bucket, label), label, end, now)
+	setPeriod(&check, p.nameHasAliases(c.Bucket, c.Name), time.Unix(f.Label, 0), end, now)
 	return check
 }

@@ -57,7 +57,7 @@ func (p *Policy) translate(routes []*Route) {
 			k.shape = binary.BigEndian.Uint64(sum[:])
 			p.bucketShaped[k.shape] = b
 		}
-		if b.Wait > 0 {
+		if b.Wait > 0 && !b.Shadow {
 			k.rank, p.waits = 2, true
 		}
 		k.windows = b.keyWindows()

@@ -37,18 +37,20 @@ type PeriodStep struct {
 func (s *PeriodStep) HasOverride() bool { return len(s.terms) > 0 }
 
 // onlyCount makes the step's check that of an unlimited plan, which refuses nothing even after a failure.
-func (s *PeriodStep) onlyCount(c *leaky.Check) {
+func (s *PeriodStep) onlyCount(c *leaky.Check, action leaky.Action) {
 	s.Unlimited = true
 	c.Shadow = true
-	c.Block = nil
+	if action != leaky.Reset { // that ends a block from an earlier plan
+		c.Block = nil
+	}
 }
 
 // setLimit gives the step's check another limit than the one that it was planned with.
-func (s *PeriodStep) setLimit(c *leaky.Check, b *Bucket, chosen choice) {
+func (s *PeriodStep) setLimit(c *leaky.Check, b *Bucket, chosen choice, action leaky.Action) {
 	c.Rule = chosen.Rule
 	switch {
 	case chosen.unlimited:
-		s.onlyCount(c)
+		s.onlyCount(c, action)
 	case s.Unlimited:
 		s.Unlimited = false
 		c.Shadow = b.Shadow
@@ -211,18 +213,7 @@ func (p *Policy) propose(b *Bucket, f *names.Fields, known []names.Name, ts term
 	p.place(b, f, cmp.Or(day, f.AskedDay), zone, at)
 	if last != "" {
 		f.Starts = max(f.Starts, p.Ends(b, last))
-		if b.couldConfuse(f.Label, last.Label()) {
-			f.Label++
-		}
 	}
-}
-
-// couldConfuse reports whether a holder could take two labels for those of one period. After a day in Berlin, for example,
-// the first day in London ends an hour later, just as the day in Berlin does by another zone database.
-func (b *Bucket) couldConfuse(label, other int64) bool {
-	apart := (time.Duration(label-other) * time.Second).Abs()
-	isAlias := apart == leaky.ZoneError || apart == leaky.ZoneError/2
-	return apart == 0 || isAlias && b.Period.Zoned()
 }
 
 // place gives the fields the period of a calendar that contains the instant.
@@ -230,6 +221,11 @@ func (p *Policy) place(b *Bucket, f *names.Fields, day int, zone string, at time
 	finder := p.periods[b.Index]
 	label, end := finder.PeriodIn(at, day, zone)
 	f.Day, f.Zone, f.Label, f.Starts, f.Ends = day, zone, label.Unix(), finder.Start(at, day, zone).Unix(), end.Unix()
+	if zone != "" {
+		// The bucket's own periods must not find this counter. A day in London ends an hour after a day in Berlin, just as
+		// that day might by another zone database.
+		f.Label--
+	}
 }
 
 // Alternatives returns peeks at the counter of a proposed name, and at those that requests may have counted in
@@ -281,13 +277,13 @@ func (p *Policy) Rename(plan *Plan, req *Request, s *PeriodStep, n names.Name) {
 	b, c := plan.Buckets[s.At], &plan.Checks[s.At]
 	if b.Report && req.usesRemembered(b, plan.Action) {
 		latest := cmp.Or(plan.arrival.Names.Written(n, plan.Now.Unix()), n)
-		s.setLimit(c, b, b.ruleFor(ClaimOf(latest).brought(), s.terms, nil))
+		s.setLimit(c, b, b.ruleFor(ClaimOf(latest).brought(), s.terms, nil), plan.Action)
 	}
 	s.Name = n
 	s.End = time.Unix(p.Ends(b, n), 0)
 	c.Fingerprint = s.Key
 	label := time.Unix(n.Label(), 0)
-	setPeriod(c, p.hasAliases(b, label), label, s.End.Add(b.kept(n)), plan.Now)
+	setPeriod(c, p.nameHasAliases(b, n), label, s.End.Add(b.kept(n)), plan.Now)
 	if b.Report && !(s.Recorded && b.isListed(n)) {
 		keepCounter(c, label) // it may be from before the bucket was reported
 	}
@@ -363,6 +359,11 @@ func (p *Plan) remember(req *Request, s *PeriodStep, f *names.Fields) {
 // edit have none, because they can be those of two periods.
 func (p *Policy) hasAliases(b *Bucket, label time.Time) bool {
 	return b.Period.Zoned() && !p.periods[b.Index].NearEdit(label, leaky.ZoneError)
+}
+
+// nameHasAliases is hasAliases for a name. Nodes have agreed on the label of one whose zone is that of an override.
+func (p *Policy) nameHasAliases(b *Bucket, n names.Name) bool {
+	return p.hasAliases(b, time.Unix(n.Label(), 0)) && n.Fields().Zone == ""
 }
 
 // keepCounter makes the holder keep the check's counter as long as its rule says, even if the request spends nothing.

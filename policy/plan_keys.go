@@ -74,7 +74,7 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 		if !b.Period.IsZero() {
 			plan.Periods = append(plan.Periods, PeriodStep{Key: check.Fingerprint, terms: terms, params: plan.Params, route: p.route, named: plan.Route})
 			if chosen.unlimited {
-				plan.Periods[len(plan.Periods)-1].onlyCount(&check)
+				plan.Periods[len(plan.Periods)-1].onlyCount(&check, plan.Action)
 			}
 		}
 		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)

@@ -69,9 +69,16 @@ func (p *Policy) routeOf(r Request) Route {
 func (p *Policy) BucketsOf(r Request) []*Bucket {
 	buckets := p.bucketsOf(p.routeOf(r).Buckets)
 	if r.CanWait { // those with wait count last
-		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(min(a.Wait, 1), min(b.Wait, 1)) })
+		slices.SortStableFunc(buckets, func(a, b *Bucket) int { return cmp.Compare(rank(a), rank(b)) })
 	}
 	return buckets
+}
+
+func rank(b *Bucket) int {
+	if b.hasLine() {
+		return 1
+	}
+	return 0
 }
 
 // costIn returns the units of a request in a bucket, and whether its action concerns that bucket.

@@ -75,22 +75,24 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 		remembered = before.last
 	}
 	remembered.billingDay = cmp.Or(billingDay, remembered.billingDay)
-	chosen := c.periodOf(b, at, cmp.Or(t.billingDay, remembered.billingDay), t.zone)
-	if before != nil && before.ends.After(chosen.starts) {
-		chosen.starts = before.ends
-	}
+	proposed := c.periodOf(b, at, cmp.Or(t.billingDay, remembered.billingDay), t.zone)
+
 	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
 	c.unsure = c.unsure || c.wasCutShort(at, b)
-	proposed := chosen
-	byDay := func(p, q *period) int { return cmp.Compare(p.billingDay, q.billingDay) }
+	chosen := proposed
+	byDay := func(p, q *period) int { return cmp.Compare(earliestDay(b, p, at), earliestDay(b, q, at)) }
 	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
 			chosen = p
 		}
 	}
-	if inferred := chosen != proposed || t.zone != ""; inferred && chosen.takes.sum() > 0 {
+	if chosen != proposed {
 		chosen.billingDay = earliestDay(b, chosen, at)
+		chosen.starts, _ = b.with(chosen.billingDay, "").around(at)
 		remembered.billingDay = cmp.Or(remembered.billingDay, chosen.billingDay)
+	}
+	if before != nil && before.ends.After(chosen.starts) {
+		chosen.starts = before.ends
 	}
 	chosen.last = remembered
 	return chosen
@@ -138,26 +140,23 @@ func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
 
-// periodOf finds a period by its end.
+// periodOf finds a period by its end. That of an override's zone never has the count of the bucket's own calendar.
 func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *period {
+	if !b.HasZone() {
+		zone = ""
+	}
 	starts, ends := b.with(billingDay, zone).around(at)
-	found := &period{ends: ends, firstEnd: ends}
+	found := &period{ends: ends, firstEnd: ends, zone: zone}
 	for _, p := range c.periods {
-		if p.ends.Equal(ends) {
+		if p.ends.Equal(ends) && p.zone == zone {
 			found = p
 		}
 	}
 	if found.starts.IsZero() {
 		c.periods = append(c.periods, found)
 	}
-	if zone != "" && found.takes.sum() > 0 { // it has counted by the bucket's calendar, and goes on by that
-		return found
-	}
 	found.starts = starts
 	found.billingDay = billingDay
-	if b.HasZone() {
-		found.zone = zone
-	}
 	return found
 }
 
@@ -212,7 +211,9 @@ func (c *check) remember(r *Request) {
 	hasCounted := p.takes.sum() > 0 && p.ends.After(c.now)
 	if keepsName && hasCounted && !p.named {
 		p.named = true
-		p.last.limit = c.limit
+		if c.Report {
+			p.last.limit = c.limit
+		}
 	}
 	if p.named {
 		p.listed = p.listed || c.count.isReported(c.Bucket)
