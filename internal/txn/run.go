@@ -10,8 +10,8 @@ import (
 // Executor runs transactions on a store. Its memory serves one call after another.
 type Executor struct {
 	store  Store
-	groups []group          // of the next round
-	checks [][]leaky.Check  // of these groups
+	groups []group         // of the next round
+	checks [][]leaky.Check // of these groups
 
 	// What the earlier transactions of a round may still do, by fingerprint. See order.go.
 	claims map[uint64]claim
