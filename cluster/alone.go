@@ -2,9 +2,12 @@ package cluster
 
 import (
 	"context"
+	"slices"
 
+	"weir/cluster/holder"
 	"weir/leaky"
 	"weir/ring"
+	"weir/rpc"
 )
 
 // Expected returns how many living members this node sees, itself included, and how many it waits
@@ -18,12 +21,48 @@ func (c *Cluster) Expected() (seen, expected int) {
 	return seen, max(c.config.Expect, 1)
 }
 
-// AwaitExpected waits until this node sees as many living members as it expects.
+// AwaitExpected waits until this node sees as many living members as it expects, and can call one of the others if there
+// are any. A node that could call none would open all partitions anew, while the others go on deciding them.
 func (c *Cluster) AwaitExpected(ctx context.Context) error {
 	return c.Await(ctx, func(*ring.View) bool {
 		seen, expected := c.Expected()
-		return seen >= expected
+		others := c.members.Load().living()
+		isCutOff := len(others) > 0 && !slices.ContainsFunc(others, (*peer).hasAnswered)
+		return seen >= expected && !isCutOff
 	})
+}
+
+// hasAnswered reports whether a handshake with the peer has succeeded.
+func (p *peer) hasAnswered() bool {
+	_, known := p.features()
+	return known
+}
+
+// unreachable returns the living members to which this node cannot connect, each with the error.
+func (c *Cluster) unreachable() (errs map[string]string) {
+	for _, p := range c.members.Load().living() {
+		err := p.failure.Load()
+		if err == nil || c.peers.Health(c.now(), p.node).Unanswered < holder.SilenceLimit {
+			continue
+		}
+		if mayBeSlow := p.hasAnswered() && rpc.CodeOf(*err) != rpc.CodeUnavailable; mayBeSlow {
+			continue
+		}
+		if errs == nil {
+			errs = make(map[string]string)
+		}
+		errs[p.node.Name] = (*err).Error()
+	}
+	return errs
+}
+
+// Alone reports whether this node sees no living member, although others may be deciding: it misses a seed or a failed
+// member, or it has seeds and awaits members from before its start.
+func (c *Cluster) Alone() bool {
+	if c.config.Members.Alone() {
+		return true
+	}
+	return c.config.HasSeeds && c.roll.Awaits() && len(c.members.Load().living()) == 0
 }
 
 // degradeAll marks all decided groups as degraded, because this node is alone.
@@ -41,12 +80,12 @@ func (c *Cluster) JoinErrors() []*ring.JoinError { return c.config.Members.JoinE
 
 const subjectForget = "forget"
 
-// Forget removes a failed member from the lists of all members, and reports whether any of them had
+// Forget removes a failed or awaited member from the lists of all members, and reports whether any of them had
 // it. unreached is the number of living members that did not answer.
 func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreached int) {
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	found = c.config.Members.Forget(name)
+	found = c.forget(name)
 	others := len(c.members.Load().living())
 	answers := c.QueryAll(ctx, subjectForget, name)
 	for _, answer := range answers {
@@ -60,11 +99,17 @@ func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreache
 	return found, max(0, others-len(answers))
 }
 
+func (c *Cluster) forget(name string) (found bool) {
+	failed := c.config.Members.Forget(name)
+	awaited := c.roll.Forget(name)
+	return failed || awaited
+}
+
 // forgotten is the answer of a node that has forgotten a member.
 const forgotten = "forgotten"
 
 func (c *Cluster) answerForget(_ context.Context, name string) (string, error) {
-	if !c.config.Members.Forget(name) {
+	if !c.forget(name) {
 		return "", nil
 	}
 	c.config.Log.Info("a failed node is forgotten, as an operator asked another node", "node", name)

@@ -27,6 +27,7 @@ func (c *Cluster) follow() {
 func (c *Cluster) adoptView() {
 	old := c.members.Load()
 	current := c.newMembers(old)
+	c.seeMembers(current.view)
 	c.members.Store(current)
 	now := c.now()
 	c.peers.SetPlacement(now, placement(current.view, c.self, current.sidelined))

@@ -18,6 +18,7 @@ const SaveChangesEvery = 500 * time.Millisecond
 const (
 	recordsFrame changelog.Kind = 1 // then records of partitions
 	textFrame    changelog.Kind = 2 // then what a snapshot has as its text
+	rollFrame    changelog.Kind = 3 // then a roster.Saved in JSON; earlier releases skip it
 
 	frameSize = 256 << 10 // bytes after which the next frame begins
 )
@@ -30,6 +31,7 @@ type disk struct {
 	path     string     // of the snapshot
 	writer   *changelog.Writer
 	snapshot time.Time // when this node wrote the last one
+	roll     string    // as the change log has it since the last snapshot began
 
 	loaded struct { // by Restore
 		path     string
@@ -57,6 +59,7 @@ func (c *Cluster) KeepChangeLog(path string) {
 // beginChangeLog must be called with disk.mu held. whole says that the disk lacks the present state.
 func (c *Cluster) beginChangeLog(path string, w *changelog.Writer, whole bool) {
 	c.disk.path, c.disk.writer = path, w
+	c.disk.roll = ""
 	for i := range c.partitions {
 		p := &c.partitions[i]
 		p.mu.Lock()
@@ -103,6 +106,9 @@ func (c *Cluster) saveChanges() error {
 	clock, changed := c.savingClock(), false
 	frame := c.beginFrame(clock)
 	empty := len(frame)
+	if err := c.saveRoll(frame); err != nil {
+		return err
+	}
 	for i := range c.partitions {
 		p := &c.partitions[i]
 		p.mu.Lock()
@@ -172,6 +178,7 @@ func (d *disk) beginSnapshot(path string) *snapshotRun {
 	if s.logged {
 		position, err := d.writer.Mark(s.id)
 		s.position, s.marked = position, err == nil
+		d.roll = ""
 	}
 	return s
 }

@@ -13,6 +13,7 @@ import (
 	"weir/cluster/faults"
 	"weir/cluster/holder"
 	"weir/internal/features"
+	"weir/internal/roster"
 	"weir/internal/txn"
 	"weir/ring"
 	"weir/rpc"
@@ -35,6 +36,7 @@ type Config struct {
 	RPC            rpc.Config // Self names this node; Clock is the deciding clock
 	Members        Membership
 	Expect         int           // living members, this node included, that it waits for; default 1
+	HasSeeds       bool          // the node is meant to join others, see [Cluster.Alone]
 	ForwardTimeout time.Duration // for one call to another node; default 100 ms
 	Replicas       int           // backups of each partition, 0 or 1
 	Room           *shard.Room   // for the buckets of this node; default: no limit
@@ -60,6 +62,7 @@ type Cluster struct {
 	subjects      map[string]QueryHandler
 	gate          gate
 	peers         *holder.Peers
+	roll          *roster.Roll
 	partitions    [ring.Partitions]partition
 	idleUntil     [ring.Partitions]atomic.Int64 // of each partition; one array, because every beat reads them all
 	members       atomic.Pointer[members]
@@ -121,6 +124,7 @@ func New(config Config) *Cluster {
 	c.initArchive()
 	c.peers = holder.NewPeers(c.self, config.Replicas, config.ForwardTimeout, c.now())
 	c.peers.SetCountsLast(config.CountsLast)
+	c.roll = roster.NewRoll(c.self.Name)
 	c.config.RPC.Behind = c.fellBehind
 	for i := range c.partitions {
 		c.partitions[i].idleUntil = &c.idleUntil[i]

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/roster"
 	"weir/leaky"
 )
 
@@ -104,14 +103,6 @@ func TestJournalsOfManyBusyPartitionsTakeTurns(t *testing.T) {
 	})
 }
 
-func (f *fleet) absent(name string) int {
-	var all []roster.Attendance
-	for _, s := range f.nodes[name].StatusOfAll(f.t.Context()) {
-		all = append(all, s.Attendance)
-	}
-	return roster.Absent(all)
-}
-
 func TestCorrectionsReachTheLastNodeThatReturns(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, f *fleet) {
 		refunded, reset := f.counters(), f.counters()
@@ -126,11 +117,11 @@ func TestCorrectionsReachTheLastNodeThatReturns(t *testing.T) {
 		f.saveChanges()
 		f.kill("n1")
 		f.up("n2", "n3")
-		same(t, "absent nodes", f.absent("n2"), 1)
+		same(t, "absent nodes", f.awaited("n2"), `["n1"]`)
 		f.ask("n2", leaky.Refund, refunded, 500)
 		f.ask("n2", leaky.Reset, reset, 0)
 		f.up("n1")
-		same(t, "absent nodes afterwards", f.absent("n2"), 0)
+		same(t, "absent nodes afterwards", f.awaited("n2"), "[]")
 		f.expect("refunded", refunded, 400)
 		f.expect("reset", reset, 0)
 	})

@@ -109,7 +109,7 @@ func (c *Cluster) DecideInto(ctx context.Context, memory *Memory, groups [][]lea
 	if opts.Action.GivesBack() && opts.Action != leaky.Release { // refusals of slots are not cached
 		c.ForgetRefusals()
 	}
-	if c.config.Members.Alone() {
+	if c.Alone() {
 		c.degradeAll(groups, results)
 	}
 	return results

@@ -66,7 +66,7 @@ func (c *Cluster) Dismiss(ctx context.Context) (partitions, unreached int) {
 }
 
 func (c *Cluster) answerDismiss(context.Context, string) (string, error) {
-	c.peers.DismissAwaited(c.now())
+	c.roll.Dismiss()
 	return strconv.Itoa(c.dismissLosses()), nil
 }
 

@@ -103,6 +103,9 @@ type MemberStatus struct {
 	Clock       time.Time      `json:"clock"`          // its wall clock
 	Slow        []string       `json:"slow,omitempty"` // active members that it finds silent or slow
 
+	// Unreachable has the living members to which it cannot connect, each with the error.
+	Unreachable map[string]string `json:"unreachable,omitempty"`
+
 	Loss          Loss      `json:"loss,omitzero"`
 	ExtendedUntil time.Time `json:"extended_until,omitzero"` // when its last word of a period or slots expires
 
@@ -112,7 +115,8 @@ type MemberStatus struct {
 // Status returns the status of this node.
 func (c *Cluster) Status() MemberStatus {
 	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.faults.List(), Clock: c.config.Wall(), Loss: c.Loss()}
-	s.Attendance = c.peers.Attendance(c.now())
+	s.Attendance = c.roll.Attendance()
+	s.Unreachable = c.unreachable()
 	if room := c.config.Room; room.HoldsExtended(c.clock()) {
 		s.ExtendedUntil = c.wallTime(room.ExtendedUntil())
 	}
@@ -124,23 +128,31 @@ func (c *Cluster) Status() MemberStatus {
 	return s
 }
 
-// clockOnly is the text of a status query that needs nothing else. Older nodes ignore it.
-const clockOnly = "clock"
+// The texts of status queries that need only a part. A node that does not know one answers with its whole status.
+const (
+	clockOnly      = "clock"
+	attendanceOnly = "attendance"
+)
 
 func (c *Cluster) answerStatus(_ context.Context, query string) (string, error) {
 	status := MemberStatus{Clock: c.config.Wall()}
-	if query != clockOnly { // counting the buckets locks every partition
-		status = c.Status()
+	switch query {
+	case clockOnly:
+	case attendanceOnly:
+		status.Attendance = c.roll.Attendance()
+	default:
+		status = c.Status() // counting the buckets locks every partition
 	}
 	text, err := json.Marshal(status)
 	return string(text), err
 }
 
 // StatusOfAll returns the status of each member that answers, by name. It waits for at least a second,
-// because the faults of a busy member matter most.
+// because the faults of a busy member matter most. This node also learns which members the others have met.
 func (c *Cluster) StatusOfAll(ctx context.Context) map[string]MemberStatus {
 	own := c.Status()
 	all := c.statusOfOthers(ctx, "")
+	c.learnAttendance(all)
 	all[c.self.Name] = own
 	return all
 }

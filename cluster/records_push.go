@@ -74,7 +74,7 @@ func (c *Cluster) WriteRecords(ctx context.Context, batch []records.Record) (Wri
 	m := c.members.Load()
 	disks, reached := c.replicate(ctx, m.living(), entries)
 	written := Written{Unreached: len(m.byName) - reached} // failed members count: they may only be cut off
-	single := len(m.byName) == 0 && c.config.Expect <= 1 && !c.config.Members.Alone()
+	single := len(m.byName) == 0 && c.config.Expect <= 1 && !c.Alone()
 	switch stats := &c.records.stats; {
 	case disks >= 2 || disks == 1 && single:
 		written.Storage = Durable

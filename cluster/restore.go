@@ -24,6 +24,7 @@ type stored struct {
 	records []history.Record // to be applied after the entries, in order
 	gaps    []int            // indexes of the records that follow damage
 	roster  []uint32         // nil in the files of older releases
+	roll    []byte           // of the last rollFrame, or nil
 	begun   snapshot.Clock   // of the snapshot
 	saved   snapshot.Clock   // of the last write
 	text    string
@@ -130,6 +131,8 @@ func (s *stored) add(kind changelog.Kind, clock snapshot.Clock, b []byte) (err e
 	switch s.saved = clock; kind {
 	case textFrame:
 		s.text, s.textAt = string(b), clock
+	case rollFrame:
+		s.roll = b
 	case recordsFrame:
 		_, shift := s.now.Since(clock)
 		records, err := history.DecodeRecords(b, shift)
@@ -195,6 +198,7 @@ func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int)
 	}
 	if len(s.records) > 0 {
 		c.peers.Resume(c.now(), s.roster, passed)
+		c.roll.Resume(s.savedRoll())
 	}
 	return words
 }

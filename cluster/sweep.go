@@ -41,6 +41,7 @@ func (c *Cluster) sweep() {
 		}
 		c.warnIfCrowded()
 		c.dismissUnknowable()
+		c.reviewRoll()
 		c.distrustClock()
 	}
 }

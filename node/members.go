@@ -2,27 +2,44 @@ package node
 
 import (
 	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 
 	"weir/cluster/faults"
 	"weir/ring"
 )
 
-// checkMembers reports a fault while this node sees no other member, or fewer than it expects.
-func (n *Node) checkMembers() {
-	self, text := n.ring.Self(), ""
+// checkMembers reports a fault while this node sees no other member, fewer than it expects, or none that it can call.
+func (n *Node) checkMembers() { n.setVaryingFault(faults.Alone, n.describeMembers()) }
+
+func (n *Node) describeMembers() string {
+	const alone = "sees no other member and counts alone, so limits may be too high"
+	self, errs := n.ring.Self(), n.ring.JoinErrors()
 	seen, expected := n.cluster.Expected()
 	switch {
 	case self.State == ring.Joining && seen < expected:
-		text = fmt.Sprintf("sees %d of %d expected members, so it does not decide yet", seen, expected)
+		return describeSearch(fmt.Sprintf("sees %d of %d expected members, so it does not decide yet", seen, expected), self.Gossip, errs)
+	case self.State == ring.Joining && seen > 1:
+		return describeUnreachable(n.cluster.Status().Unreachable, seen-1)
 	case n.ring.Alone():
-		text = "sees no other member and counts alone, so limits may be too high"
+		return describeSearch(alone, self.Gossip, errs)
+	case n.cluster.Alone():
+		return alone + ". Its snapshot names other members, but --join leads to none. Check --join and its DNS names. " +
+			"If the others are gone for good, run weir dismiss"
 	}
-	if text != "" {
-		text = describeSearch(text, self.Gossip, n.ring.JoinErrors())
+	return ""
+}
+
+// describeUnreachable returns the fault of a starting node that can call none of the other members, or else "".
+func describeUnreachable(errs map[string]string, others int) string {
+	if len(errs) < others {
+		return ""
 	}
-	n.setVaryingFault(faults.Alone, text)
+	first := slices.Min(slices.Collect(maps.Keys(errs)))
+	return fmt.Sprintf("finds other members but can call none, so it does not decide yet: %s. "+
+		"Open the --rpc port of all nodes, and use TLS on all of them or on none", errs[first])
 }
 
 // maxJoinErrors limits the length of a fault.

@@ -235,6 +235,7 @@ func (n *Node) newCluster(keys policy.Keys) {
 		},
 		Members:        n.ring,
 		Expect:         c.Expect,
+		HasSeeds:       len(c.Join) > 0,
 		ForwardTimeout: c.ForwardTimeout,
 		Replicas:       c.Replicas,
 		Room:           shard.NewRoom(c.MaxBuckets),
@@ -272,6 +273,8 @@ func (n *Node) arrive(ctx context.Context) {
 		n.log.Warn("no other node sent its blocked callers in time; until one does, this node admits them", "waited", blocksTimeout.String())
 	}
 	n.awaitRecords(ctx)
+	n.cluster.StatusOfAll(ctx) // the node that knows of a replaced member may be the next to restart
+	n.checkMembers()
 	if ctx.Err() == nil {
 		n.front.SetReady()
 	}

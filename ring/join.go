@@ -42,6 +42,7 @@ func (r *Ring) Join(ctx context.Context) error {
 			return refusal
 		case complete || r.roster.anyAlive() || waited >= r.config.JoinTimeout:
 			// An answer is not enough: the seed may be this node itself.
+			r.publish() // the caller must not take itself for the only member
 			r.workers.Go(r.rejoin)
 			return nil
 		}

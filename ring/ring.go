@@ -61,8 +61,9 @@ type Ring struct {
 	self     Member
 	metadata atomic.Pointer[[]byte] // self, as gossip carries it
 
-	view    atomic.Pointer[View]
-	changed chan struct{}
+	view       atomic.Pointer[View]
+	publishing sync.Mutex // so that no View replaces a later one
+	changed    chan struct{}
 
 	refusal atomic.Pointer[error] // the latest reason not to join others
 	doubts  chan string           // capacity 1: the gossip address of a member in doubt
@@ -297,10 +298,17 @@ func (r *Ring) build() {
 		if !pause(r.ctx, settle) {
 			return
 		}
-		r.view.Store(NewView(append(r.roster.all(), r.Self())))
-		select {
-		case r.changed <- struct{}{}:
-		default:
-		}
+		r.publish()
+	}
+}
+
+// publish makes a View of the roster.
+func (r *Ring) publish() {
+	r.publishing.Lock()
+	defer r.publishing.Unlock()
+	r.view.Store(NewView(append(r.roster.all(), r.Self())))
+	select {
+	case r.changed <- struct{}{}:
+	default:
 	}
 }

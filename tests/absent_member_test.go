@@ -36,8 +36,12 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, "the cluster has restarted without 1 node that may have later counts") {
 		t.Errorf("after the restart: %s", body)
 	}
+	const fault = "absent: two has not returned since the cluster stopped, and may have later counts, so lists of usage and backups are incomplete. " +
+		"Start it with its snapshot. If it is gone for good, run weir dismiss"
+	same(t, "faults", faultsAt(t, strings.TrimPrefix(admin, "http://")), fault)
 	nodetest.ReadAnswer(http.Post(admin+"/v1/dismiss", "application/json", strings.NewReader("{}")))
 	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, `"incomplete":[]`) {
 		t.Errorf("after a dismissal: %s", body)
 	}
+	same(t, "faults after a dismissal", faultsAt(t, strings.TrimPrefix(admin, "http://")), "")
 }

@@ -16,13 +16,11 @@ type absence struct {
 	broken   bool  // some member has
 	brokenAt int64 // the last time
 
-	awaited     []uint32 // members from before this node's start that it has not seen since
-	awaitUntil  int64
-	reportUntil int64    // when their counts will have expired; 0 until that is needed
-	renamed     bool     // this node's disk has a roster without it
-	met         []uint32 // members that it has seen since its start
-	doubtUntil  int64    // see missesMembers
-	returnedAt  int64    // when a member last became active
+	awaited    []uint32 // members from before this node's start that it has not seen since
+	awaitUntil int64
+	dismissed  bool  // see DismissAwaited
+	doubtUntil int64 // see missesMembers
+	returnedAt int64 // when a member last became active
 
 	lasting  func() time.Duration // see SetCountsLast
 	countEnd int64                // when the counts of other nodes will have expired
@@ -54,7 +52,6 @@ func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
 	defer d.mu.Unlock()
 	d.absence.noteBreak(now - int64(ago))
 	d.absence.awaited = slices.DeleteFunc(slices.Clone(roster), func(m uint32) bool { return m == nameHash(d.self) })
-	d.absence.renamed = len(roster) > 0 && len(d.absence.awaited) == len(roster)
 	d.absence.awaitUntil = now + int64(forgetAfter)
 	d.setMissing(now, d.absence.awaitedAt(now))
 }
@@ -113,8 +110,6 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
-const maxMet = 1024
-
 // compare notes which members have died or arrived between two views.
 func (a *absence) compare(now int64, before, after []Member) {
 	for _, m := range after {
@@ -123,9 +118,6 @@ func (a *absence) compare(now int64, before, after []Member) {
 		}
 		if slices.ContainsFunc(before, died) {
 			a.noteBreak(now)
-		}
-		if m.State != Failed && len(a.met) < maxMet && !slices.Contains(a.met, nameHash(m.Node)) {
-			a.met = append(a.met, nameHash(m.Node))
 		}
 		inactive := func(old Member) bool { return old.Name == m.Name && old.State != Active }
 		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, nameHash(m.Node))) {
@@ -163,28 +155,6 @@ func (d *Detector) AwaitsMembers(now int64) bool {
 	return len(d.absence.awaited) > 0 && now < d.absence.awaitUntil
 }
 
-// Attendance returns which members from before this node's start are missing, until their counts have expired.
-func (d *Detector) Attendance(now int64) roster.Attendance {
-	last := d.countsLast(now)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	a := &d.absence
-	if a.reportUntil == 0 {
-		a.reportUntil = max(a.awaitUntil, now+int64(last))
-	}
-	if now >= a.reportUntil {
-		return roster.Attendance{Met: slices.Clone(a.met)}
-	}
-	return roster.Attendance{Awaited: slices.Clone(a.awaited), Met: slices.Clone(a.met), Renamed: a.renamed}
-}
-
-// DismissAwaited makes Attendance report no missing member. Their counts still add up if they return.
-func (d *Detector) DismissAwaited(now int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.absence.reportUntil = now
-}
-
 // Roster returns the sorted hashes of the names of all members, including failed and awaited ones.
 func (d *Detector) Roster(now int64) []uint32 {
 	d.mu.Lock()
@@ -209,11 +179,7 @@ func (d *Detector) reachesAll(roster []uint32) bool {
 	return !slices.ContainsFunc(roster, func(m uint32) bool { return !slices.Contains(reached, m) })
 }
 
-func nameHash(n rpc.Node) uint32 {
-	h := fnv.New32a()
-	h.Write([]byte(n.Name))
-	return h.Sum32()
-}
+func nameHash(n rpc.Node) uint32 { return roster.ID(n.Name) }
 
 // hash stands in for a random number, so that simulations can be repeated.
 func hash(values ...any) uint32 {

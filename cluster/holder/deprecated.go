@@ -2,6 +2,7 @@ package holder
 
 import (
 	"weir/internal/features"
+	"weir/internal/roster"
 	"weir/leaky"
 )
 
@@ -70,4 +71,28 @@ func (d *Detector) shareOne(flag uint8, uses bool) bool {
 		return d.share(flag, flag) != 0
 	}
 	return d.share(flag, 0) != 0
+}
+
+// Attendance returns which members from before this node's start are missing, for an hour after that start.
+//
+// Deprecated: Use the Attendance of cluster.Cluster.Status, which knows what other nodes have seen.
+func (d *Detector) Attendance(now int64) (a roster.Attendance) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.absence.dismissed {
+		a.Awaited = d.absence.awaitedAt(now)
+	}
+	for _, m := range d.members {
+		a.Met = append(a.Met, nameHash(m.Node))
+	}
+	return a
+}
+
+// DismissAwaited makes Attendance report no missing member.
+//
+// Deprecated: Use cluster.Cluster.Dismiss.
+func (d *Detector) DismissAwaited(now int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.absence.dismissed = true
 }

@@ -2,6 +2,7 @@ package holder
 
 import (
 	"weir/internal/history"
+	"weir/internal/roster"
 )
 
 // saveEvery is how often a simulated node writes its changes.
@@ -11,6 +12,7 @@ const saveEvery = 500 * ms
 type disk struct {
 	records []byte
 	roster  []uint32
+	roll    roster.Saved
 	saved   int64
 }
 
@@ -22,6 +24,7 @@ func (d *disk) write(n *node, save func(*Partition, int64) (history.Record, bool
 		}
 	}
 	d.roster, d.saved = n.peers.Roster(n.w.now), n.w.now
+	d.roll = n.roll.Saved()
 }
 
 func (d *disk) writeSnapshot(n *node) {

@@ -126,6 +126,9 @@ func (n *node) updateView() {
 		pl.Owners, pl.Backups = append(pl.Owners, owner), append(pl.Backups, backup)
 	}
 	n.peers.SetPlacement(n.w.now, pl)
+	if n.roll != nil {
+		n.showRoll(pl.Others)
+	}
 	for _, p := range n.parts {
 		n.step(func(out *Out) { p.Tick(n.w.now, out) })
 	}

@@ -82,6 +82,10 @@ type ledger struct {
 	old          map[string]disk // an earlier state of each
 	stale        map[string]bool // the node gets that state when it starts again
 	quiet        bool
+
+	wasApart           bool     // nodes have missed messages of others
+	gone               []string // members that were replaced or renamed
+	stoppedWithoutGone bool     // since then, all nodes that knew of one may have stopped
 }
 
 func kindOf(k key) leaky.Kind {
@@ -238,6 +242,7 @@ func (l *ledger) apply(c change) {
 	w := l.w
 	l.disturbances = append(l.disturbances, w.now, w.now+c.long*ms)
 	able := w.stable()
+	l.wasApart = l.wasApart || slices.Contains([]string{"pause", "split", "pair"}, c.what)
 	switch c.what {
 	case "crash":
 		l.kill(able, c.who, 1)
@@ -250,13 +255,17 @@ func (l *ledger) apply(c change) {
 			w.apply(c)
 		}
 	case "return": // in any order
-		down := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n.up || w.current(n.id.Name) != n })
+		down := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return !l.isMissing(n) })
 		if len(able) == 0 { // as with a join
 			down = slices.DeleteFunc(down, func(n *node) bool { return l.disks[n.id.Name].saved == 0 })
 		}
 		if len(down) > 0 {
 			w.start(down[c.who%len(down)].id.Name)
 		}
+	case "replace", "rename":
+		l.replace(c)
+	case "restart all":
+		l.restartAll()
 	case "rest": // long enough for folding
 		l.quiet = true
 		w.after(c.long*ms, func() { l.quiet = false })
@@ -279,6 +288,9 @@ func (l *ledger) kill(able []*node, first, count int) {
 		n.crash()
 		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1})
 	}
+	if len(l.gone) > 0 && count >= len(able) {
+		l.stoppedWithoutGone = true
+	}
 }
 
 // boot gives a node that starts its disk.
@@ -292,6 +304,7 @@ func (l *ledger) boot(n *node) {
 	}
 	delete(l.stale, name)
 	n.peers.SetCountsLast(func() time.Duration { return window })
+	l.startRoll(n, l.disks[name])
 	l.disks[name].load(n)
 }
 
@@ -377,7 +390,7 @@ func randomDisturbances(seed uint64) schedule {
 	s := schedule{seed: seed, members: 3 + r.IntN(4), class: []string{"reliable", "reliable", "reliable", "lossy"}[r.IntN(4)]}
 	what := []string{
 		"join", "leave", "restart", "stale restart", "crash", "crash two", "crash all", "return", "return", "return",
-		"pause", "split", "split", "pair", "rest",
+		"pause", "split", "split", "pair", "rest", "replace", "rename", "restart all",
 	}
 	at := int64(300)
 	for range 2 + r.IntN(7) {
@@ -387,6 +400,13 @@ func randomDisturbances(seed uint64) schedule {
 			c.long = 500 + r.Int64N(5000)
 		case "rest":
 			c.long = foldAfter.Milliseconds() + 5000
+			at += c.long
+		case "replace", "rename":
+			c.at += calmTime
+			c.long = calmTime
+			at = c.at + c.long
+		case "restart all":
+			c.long = 8 * restartTime
 			at += c.long
 		}
 		s.changes = append(s.changes, c)
@@ -404,10 +424,11 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 	w.run(w.now + 3000*ms) // the disks forget the copies of the first moves
 	l.fill()
 	for name, d := range l.disks {
-		l.old[name] = disk{slices.Clip(d.records), d.roster, d.saved}
+		l.old[name] = disk{slices.Clip(d.records), d.roster, d.roll, d.saved}
 	}
 	if s.class == "lossy" {
 		w.loss, w.hold = 0.03, 0.01
+		l.wasApart = true
 		for at := range int64(400) { // no crash is alone
 			l.disturbances = append(l.disturbances, w.now+at*1000*ms)
 		}
@@ -421,13 +442,17 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 	w.run(w.now + (last+2000)*ms)
 	w.loss, w.hold = 0, 0
 	for again := true; again; w.run(w.now + w.rand.Int64N(1000*ms)) {
+		if s.seed%2 == 0 && slices.ContainsFunc(w.nodes, l.isMissing) {
+			l.checkCompleteList()
+		}
 		l.apply(change{what: "return", who: w.rand.IntN(8)})
-		again = len(w.faults) == 0 && slices.ContainsFunc(w.nodes, func(n *node) bool { return (!n.up || n.leaving) && w.current(n.id.Name) == n })
+		again = len(w.faults) == 0 && slices.ContainsFunc(w.nodes, func(n *node) bool { return l.isMissing(n) || n.up && n.leaving })
 	}
 	l.quiet = true
 	w.settle()
 	if len(w.faults) == 0 {
 		exact, all = l.compare()
+		l.checkHealed()
 	}
 	return w, exact, all
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/roster"
 	"weir/rpc"
 	"weir/shard"
 )
@@ -44,6 +45,8 @@ func (q *queue) Pop() any {
 
 // node is a node of the simulation.
 type node struct {
+	roll *roster.Roll // only with a ledger
+
 	w     *world
 	id    rpc.Node
 	peers *Peers

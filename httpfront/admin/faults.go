@@ -26,6 +26,7 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 	list := a.absent()
 	lost := losses(reported)
 	list = append(list, lost...)
+	list = append(list, a.notReturned(reported)...)
 	view := a.Cluster.View()
 	others := view.WithOtherPolicy(a.Cluster.Self())
 	uses := a.uses(reported)
@@ -34,11 +35,14 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 			list = append(list, overview.Fault{Member: m.Name, Fault: faults.Fault{Kind: kind, Text: text}})
 		}
 		status, answered := reported[m.Name]
+		caller, err := failedCall(m.Name, reported)
 		switch {
 		case m.State == ring.Failed && len(lost) > 0:
 			add(faults.Failed, "does not answer, and may have counts that no other node has. Restart it with its snapshot")
 		case m.State == ring.Failed:
 			add(faults.Failed, "does not answer, so its backups decide. Restart it or replace it")
+		case caller != "":
+			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none")
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):
 			add(faults.Slow, "answers too slowly, so its backups decide. Look at its load, its processor limit and its network")
 		case m.State == ring.Active && !answered:
@@ -72,6 +76,16 @@ func losses(reported map[string]cluster.MemberStatus) []overview.Fault {
 		return nil
 	}
 	return []overview.Fault{{Member: first, Fault: faults.Fault{Kind: faults.Lost, Text: total.Describe(), Since: total.At}}}
+}
+
+// failedCall returns the first member that cannot connect to the named one, and its error.
+func failedCall(name string, reported map[string]cluster.MemberStatus) (caller, err string) {
+	for _, caller := range slices.Sorted(maps.Keys(reported)) {
+		if err, failed := reported[caller].Unreachable[name]; failed {
+			return caller, err
+		}
+	}
+	return "", ""
 }
 
 // isSlow reports whether a member answers this node too slowly. Of this node itself, most of the others

@@ -19,7 +19,6 @@ import (
 	"weir/httpfront/server"
 	"weir/internal/english"
 	"weir/internal/fair"
-	"weir/internal/roster"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -183,25 +182,6 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		list.incomplete = append(list.incomplete, namesAreFull)
 	}
 	return list, nil
-}
-
-// losses says why counts may be too low.
-func (a *Admin) losses(ctx context.Context) (reasons []string) {
-	var loss cluster.Loss
-	var attendance []roster.Attendance
-	all := a.Cluster.StatusOfAll(ctx)
-	for _, s := range all {
-		attendance = append(attendance, s.Attendance)
-		loss = loss.Add(s.Loss)
-	}
-	if loss.Partitions > 0 {
-		reasons = append(reasons, "the cluster "+loss.Describe())
-	}
-	if absent := roster.Absent(attendance); absent > 0 {
-		reasons = append(reasons, "the cluster has restarted without "+english.Plural(int64(absent), "node")+
-			" that may have later counts; start all nodes with their snapshots, or run weir dismiss")
-	}
-	return append(reasons, describeDamage(all)...)
 }
 
 func refuseUsage(err error) server.Answer {

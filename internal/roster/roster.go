@@ -1,29 +1,51 @@
-// Package roster finds the members that a cluster had before a restart, and that have not returned. Their disks may have
+// Package roster finds the members that a cluster had before it stopped, and that have not returned. Their disks may have
 // later counts than all others.
+//
+// Each node saves the members that it knows, and awaits them when it starts again. It stops awaiting one that it meets, or
+// that another node has met: the cluster has then run on without that member, and has its counts or has reported them as
+// lost. A starting node learns whom the others have met, so that knowledge outlives any rolling restart. Only a stop of all
+// nodes ends it.
 package roster
 
-import "slices"
+import (
+	"hash/fnv"
+	"maps"
+	"slices"
+)
 
-// Attendance is what one node knows. Members are hashes of their names.
-type Attendance struct {
-	Awaited []uint32 `json:"awaited,omitempty"` // in the roster of its disk, but not seen since its start
-	Met     []uint32 `json:"met,omitempty"`     // seen since its start
-	Renamed bool     `json:"renamed,omitzero"`  // its disk is that of an awaited member
+// ID returns the hash by which snapshots and other nodes know a member.
+func ID(name string) uint32 {
+	h := fnv.New32a()
+	h.Write([]byte(name))
+	return h.Sum32()
 }
 
-// Absent returns the number of awaited members that no node has seen. A member that a running node has seen has left
-// its counts with the others.
-func Absent(nodes []Attendance) int {
-	absent, renamed := make(map[uint32]bool), 0
+// Attendance is what one node tells the others.
+type Attendance struct {
+	Awaited []uint32          `json:"awaited,omitempty"`
+	Met     []uint32          `json:"met,omitempty"`
+	Renamed bool              `json:"renamed,omitzero"` // its disk is that of an awaited member, but does not say of which
+	Names   map[uint32]string `json:"names,omitempty"`  // of the awaited; the disks of release 0.5 and earlier have none
+}
+
+// Absent returns the sorted names of the awaited members that no node has met. A name is empty if it is unknown.
+func Absent(nodes []Attendance) []string {
+	absent := make(map[uint32]string)
 	for _, n := range nodes {
-		for _, member := range n.Awaited {
-			if !slices.ContainsFunc(nodes, func(other Attendance) bool { return slices.Contains(other.Met, member) }) {
-				absent[member] = true
-			}
-		}
-		if n.Renamed {
-			renamed++
+		for _, id := range n.Awaited {
+			absent[id] = max(absent[id], n.Names[id])
 		}
 	}
-	return max(len(absent)-renamed, 0)
+	for _, n := range nodes {
+		for _, id := range n.Met {
+			delete(absent, id)
+		}
+	}
+	names := slices.Sorted(maps.Values(absent))
+	for _, n := range nodes {
+		if n.Renamed && slices.Contains(names, "") {
+			names = names[1:]
+		}
+	}
+	return names
 }

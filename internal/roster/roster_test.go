@@ -13,7 +13,7 @@ func TestAbsentAreThoseThatNoNodeHasSeen(t *testing.T) {
 		{"it left while a node was down", []Attendance{{Awaited: []uint32{3}, Met: []uint32{2}}, {Met: []uint32{1, 3}}}, 0},
 		{"all have new names", []Attendance{{Awaited: []uint32{1, 2}, Renamed: true}, {Awaited: []uint32{1, 2}, Renamed: true}}, 0},
 	} {
-		if got := Absent(c.nodes); got != c.want {
+		if got := len(Absent(c.nodes)); got != c.want {
 			t.Errorf("%s: got %d, want %d", c.name, got, c.want)
 		}
 	}

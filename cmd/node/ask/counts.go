@@ -55,7 +55,7 @@ type Dismiss struct {
 
 // Help implements kong.HelpProvider.
 func (*Dismiss) Help() string {
-	return `Without this command, weir status reports lost counts until the nodes that have them return, or their periods end. It changes no count.
+	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. It changes no count.
 
 Example:
 

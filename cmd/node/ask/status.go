@@ -70,6 +70,9 @@ func (c *cluster) describe() string {
 		case m.Policy != rules:
 			hash += " *"
 		}
+		if m.Circuit == "open" && m.LiveBuckets == nil {
+			answers = "no"
+		}
 		t.add(printable(m.Name), printable(m.State), strconv.Itoa(m.Owned), strconv.Itoa(m.Backed), live,
 			printable(shortVersion(m.Version)), hash, answers)
 	}
