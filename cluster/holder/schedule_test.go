@@ -206,14 +206,29 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Each of these schedules has shown a fault that only one in thousands does.
+// Each of these schedules has shown a fault that only one in thousands does. Their seeds determine only delays and calls.
 func TestRareSchedules(t *testing.T) {
-	for name, seed := range map[string]uint64{
-		"a backup whose holder is unreachable is not idle":           4012219846028,
-		"a holder learns that its backup has yielded to another one": 4012219850569,
+	for name, s := range map[string]schedule{
+		"a backup whose holder is unreachable is not idle": {
+			seed: 4012219846028, members: 3, class: "pairs", rests: true,
+			changes: []change{
+				{at: 300, what: "join"},
+				{at: 347, what: "pair", who: 0, long: 3543},
+				{at: 1661, what: "pair", who: 1, long: 2568},
+				{at: 2819, what: "pause", who: 0, long: 3831},
+				{at: 3864, what: "pair", who: 4, long: 3003},
+			},
+		},
+		"a holder learns that its backup has yielded to another one": {
+			seed: 4012219850569, members: 6, class: "pauses",
+			changes: []change{
+				{at: 300, what: "leave", who: 7},
+				{at: 1164, what: "pause", who: 3, long: 3608},
+				{at: 1223, what: "leave", who: 3},
+				{at: 1223, what: "pause", who: 4, long: 2338},
+			},
+		},
 	} {
-		s := random(seed)
-		s.rests = s.seed%4 == 0
 		if w := play(s, false); len(w.faults) > 0 {
 			t.Errorf("%s: %s\n  %s", name, s, strings.Join(w.faults, "\n  "))
 		}
