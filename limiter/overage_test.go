@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 )
@@ -80,6 +81,7 @@ func TestUnlimitedPlanIsCountedButNeverRefused(t *testing.T) {
 	withQuota(t, head, quota, func(t *testing.T, s *sellers) {
 		s.decide("monthly", "acme", `"cost":10`)
 		same(t, "starts a block", s.decide("monthly", "acme", "").Reason, ReasonBucket)
+		time.Sleep(time.Second) // the name reaches all nodes, so the next take is the last one
 		for _, d := range s.batch("GET /open", []string{"ENT"}, 10, 20) {
 			same(t, "take", string(d.AppendJSON(nil)), `{"allowed":true,"headers":{},"effects":[],"degraded":false,"reserved_at":"2026-01-01T00:00:00Z","buckets":[]}`)
 		}
