@@ -102,6 +102,7 @@ func New(config Config) *Cluster {
 		config.Wall = time.Now
 	}
 	config.RPC.Stats = cmp.Or(config.RPC.Stats, new(rpc.Stats))
+	config.RPC.QueryTimeout = max(rpc.DefaultTimeout, config.ForwardTimeout)
 	config.RPC.Capabilities = rpc.Capabilities(features.All)
 	c := &Cluster{
 		config:   config,

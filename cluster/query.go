@@ -76,9 +76,12 @@ func (c *Cluster) Query(ctx context.Context, member, subject, text string) (stri
 	return p.messages.Query(ctx, subject, text)
 }
 
+// QueryTimeout returns the longest time that a query may take: a second, or the forward timeout if that is longer.
+func (c *Cluster) QueryTimeout() time.Duration { return c.config.RPC.QueryTimeout }
+
 // sumOfAll has all living members, this node included, answer a query with a number, and returns the sum.
 func (c *Cluster) sumOfAll(ctx context.Context, subject, text string) (sum, unreached int) {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	ctx, cancel := context.WithTimeout(ctx, c.QueryTimeout())
 	defer cancel()
 	var own string
 	var answering sync.WaitGroup
@@ -166,7 +169,7 @@ func (c *Cluster) Clocks(ctx context.Context) (clocks []time.Time) {
 }
 
 func (c *Cluster) statusOfOthers(ctx context.Context, query string) map[string]MemberStatus {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Second, c.config.ForwardTimeout))
+	ctx, cancel := context.WithTimeout(ctx, c.QueryTimeout())
 	defer cancel()
 	all := make(map[string]MemberStatus)
 	for name, answer := range c.QueryAll(ctx, subjectStatus, query) {

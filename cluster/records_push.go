@@ -251,9 +251,9 @@ func (c *Cluster) pushNotes(ctx context.Context) {
 	calls.Wait()
 }
 
-// FlushNotes brings the notes of all members into this node's set. It waits up to a second for them.
+// FlushNotes brings the notes of all members into this node's set. It waits up to [Cluster.QueryTimeout] for them.
 func (c *Cluster) FlushNotes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	ctx, cancel := context.WithTimeout(ctx, c.QueryTimeout())
 	defer cancel()
 	var calls sync.WaitGroup
 	calls.Go(func() { c.pushNotes(ctx) })

@@ -73,7 +73,7 @@ func (c *Client) DecideInto(ctx context.Context, within time.Duration, req *Deci
 }
 
 // Query asks the peer about anything but decisions, with a subject of at most MaxName
-// bytes and a text of at most MaxQuery. It returns when ctx ends, or after DefaultTimeout.
+// bytes and a text of at most MaxQuery. It returns when ctx ends, or after Config.QueryTimeout.
 // Errors are of type *Error.
 func (c *Client) Query(ctx context.Context, subject, text string) (string, error) {
 	if len(subject) > MaxName || len(text) > MaxQuery {
@@ -81,7 +81,7 @@ func (c *Client) Query(ctx context.Context, subject, text string) (string, error
 	}
 	call := c.begin(ctx, exchange{subject: subject, text: text})
 	defer c.recycle(call)
-	call.timeout.start(DefaultTimeout, call.sent)
+	call.timeout.start(c.cfg.QueryTimeout, call.sent)
 	if err := c.await(ctx, call, &call.timeout); err != nil {
 		return "", err
 	}

@@ -48,6 +48,9 @@ type Config struct {
 	// with CodeOverloaded. The default is 4096.
 	MaxInFlight int
 
+	// QueryTimeout limits each query. The default is DefaultTimeout.
+	QueryTimeout time.Duration
+
 	// Log receives what goes wrong at the server: a fixed few messages, with the
 	// address of the peer as "peer", and its name as "node" if it is known. Strangers can
 	// cause any number of them, so the handler should drop repetitions. The default
@@ -95,6 +98,7 @@ func (c Config) complete() Config {
 	if c.MaxInFlight <= 0 {
 		c.MaxInFlight = 4096
 	}
+	c.QueryTimeout = cmp.Or(c.QueryTimeout, DefaultTimeout)
 	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	c.Stats = cmp.Or(c.Stats, new(Stats))
 	return c

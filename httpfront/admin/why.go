@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/go-json-experiment/json"
 
@@ -25,8 +24,6 @@ const (
 	searchSubject = "refusals by key"
 	// maxParams is the number of params in a search.
 	maxParams = 64
-	// refusalsTimeout is longer than other queries may take, because each node looks at buckets of others.
-	refusalsTimeout = time.Second
 )
 
 func (a *Admin) answerRefusals(ctx context.Context, text string) (string, error) {
@@ -223,7 +220,7 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64) []callerBlock {
 // collectRefusals returns the refusals of all members, the latest first, and the members that did not
 // answer.
 func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own []limiter.Refusal) (all []limiter.Refusal, missing []string) {
-	limited, cancel := context.WithTimeout(ctx, refusalsTimeout)
+	limited, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout()) // each node looks at buckets of others
 	defer cancel()
 	replies := a.Cluster.QueryAll(limited, subject, query)
 	found := own
