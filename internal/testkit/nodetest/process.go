@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -180,8 +182,22 @@ func (d *Process) AwaitReady() {
 // own there, and uses the default ports.
 type Loopback struct{ a, b int }
 
-// NewLoopback chooses a part that is probably free.
-func NewLoopback() Loopback { return Loopback{10 + rand.IntN(200), 1 + rand.IntN(250)} }
+// claims has a socket for each part that this process has chosen. They stay open until it ends.
+var claims sync.Map
+
+// NewLoopback chooses a part that no other test has, in this process or in another.
+func NewLoopback() Loopback {
+	for range 100 {
+		l := Loopback{10 + rand.IntN(200), 1 + rand.IntN(250)}
+		claim, err := net.ListenPacket("udp", l.At(255, 7945))
+		if errors.Is(err, syscall.EADDRINUSE) {
+			continue
+		}
+		claims.Store(l, claim) // after another error, the test's own listeners fail and report it
+		return l
+	}
+	panic("nodetest: UDP port 7945 is in use on all of 127.0.0.0/8")
+}
 
 // Host returns the address of a node, which has a number from 1 to 254.
 func (l Loopback) Host(node int) string { return fmt.Sprintf("127.%d.%d.%d", l.a, l.b, node) }
