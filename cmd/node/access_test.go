@@ -20,11 +20,7 @@ func TestCommandsReportUnusableAnswersInOneLine(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer silent.Close()
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
+	gone := refusingAddress()
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {
 		case "/page/v1/cluster", "/page/v1/decide":
@@ -52,7 +48,7 @@ func TestCommandsReportUnusableAnswersInOneLine(t *testing.T) {
 	} {
 		for _, tt := range []struct{ address, says string }{
 			{"http://" + silent.Addr().String(), "http://" + silent.Addr().String() + ": no answer within 300ms"},
-			{gone.Addr().String(), "http://" + gone.Addr().String() + ": connection refused, so no node listens there"},
+			{gone, "http://" + gone + ": connection refused, so no node listens there"},
 			{"https" + strings.TrimPrefix(web.URL, "http"), "https" + strings.TrimPrefix(web.URL, "http") + ": the node does not use TLS; ask " + web.URL},
 			{web.URL + "/page", web.URL + "/page: this is not " + command.not},
 			{web.URL + "/else", web.URL + "/else: this is not " + command.not},

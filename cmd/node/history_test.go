@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -85,15 +84,9 @@ func TestHistoryListsWhoChangedWhat(t *testing.T) {
 	}
 }
 
-// refusingAddress returns an address of loopback on which nothing listens.
-func refusingAddress(t *testing.T) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
+// refusingAddress returns an address of loopback on which nothing listens. A free port of 127.0.0.1 could go to
+// another test at any moment.
+func refusingAddress() string { return nodetest.NewLoopback().At(1, 7945) }
 
 func TestCommandsUseTheFirstOfSeveralNodesThatIsReady(t *testing.T) {
 	t.Parallel()
@@ -113,7 +106,7 @@ func TestCommandsUseTheFirstOfSeveralNodesThatIsReady(t *testing.T) {
 		t.Cleanup(s.Close)
 		return s.URL
 	}
-	dead, joining, ready, dying := refusingAddress(t), node(503, "joining"), node(200, "ready"), node(200, "")
+	dead, joining, ready, dying := refusingAddress(), node(503, "joining"), node(200, "ready"), node(200, "")
 	const reloaded = "The node uses its policy file now: policy "
 	expect(t, exitOK, reloaded+"ready\n", "", "reload", "--admin", dead+","+joining+", "+ready+","+dying)
 	expect(t, exitOK, reloaded+"joining\n", "", "reload", "--admin", dead+","+joining)

@@ -4,7 +4,6 @@ package system
 
 import (
 	"encoding/json"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -12,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/testkit/nodetest"
 )
 
 // The program on the page about embedding compiles, and admits what it says.
@@ -49,12 +50,7 @@ func TestEmbeddedNodeLimitsItsServer(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	l.Close()
+	address := nodetest.NewLoopback().At(1, 3000)
 	api := exec.Command(binary)
 	api.Env = append(os.Environ(), "ADDRESS="+address)
 	if err := api.Start(); err != nil {
