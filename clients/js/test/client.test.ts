@@ -28,14 +28,14 @@ async function listen(t: TestContext, server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Returns an address where no server listens. */
+/** Returns an address where no server listens. On 127.0.0.1, another test could get the port. */
 async function unusedAddress(): Promise<string> {
-  const server = createServer().listen(0, "127.0.0.1");
+  const server = createServer().listen(0, "127.0.0.3");
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   server.close();
   await once(server, "close");
-  return `http://127.0.0.1:${port}`;
+  return `http://127.0.0.3:${port}`;
 }
 
 test("the 61st concurrent request is refused, whichever node decides", async () => {

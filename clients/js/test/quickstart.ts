@@ -15,8 +15,11 @@ function between(text: string, before: string, after: string): string {
   return parts[1]!.split(after)[0]!;
 }
 
+// On 127.0.0.1, another test could get a free port before the example listens on it.
+const host = "127.0.0.4";
+
 async function freePort(): Promise<number> {
-  const server = createServer().listen(0);
+  const server = createServer().listen(0, host);
   await once(server, "listening");
   const { port } = server.address() as AddressInfo;
   server.close();
@@ -27,7 +30,7 @@ async function freePort(): Promise<number> {
 /** Waits until a server listens. */
 async function listening(port: number): Promise<void> {
   for (let tries = 0; ; tries++) {
-    const socket = connect(port, "127.0.0.1");
+    const socket = connect(port, host);
     try {
       await once(socket, "connect");
       return;
@@ -45,7 +48,7 @@ test("the README's first example prints what the README shows", async (t) => {
   const port = await freePort();
   const program = new URL("examples/server.here.js", import.meta.url);
   const text = readFileSync(new URL("examples/server.js", import.meta.url), "utf8");
-  writeFileSync(program, text.replace("http://127.0.0.1:8080", nodes[0]!).replace("port: 3000", `port: ${port}`));
+  writeFileSync(program, text.replace("http://127.0.0.1:8080", nodes[0]!).replace("port: 3000", `hostname: "${host}", port: ${port}`));
   const server = spawn(process.execPath, [program.pathname], { stdio: "inherit" });
   t.after(() => server.kill());
   await listening(port);
@@ -53,7 +56,7 @@ test("the README's first example prints what the README shows", async (t) => {
   const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
   const command = between(readme, "The policy admits one of these in 30 seconds:\n\n```sh\n", "```");
   const printed = between(readme, `${command}\`\`\`\n\`\`\`text\n`, "```");
-  const here = command.replace("curl", `curl --interface ${freshAddress()}`).replace(":3000/", `:${port}/`);
+  const here = command.replace("curl", `curl --interface ${freshAddress()}`).replace("127.0.0.1:3000/", `${host}:${port}/`);
   assert.equal(execFileSync("bash", ["-c", here], { encoding: "utf8" }).trim(), printed.trim());
 });
 

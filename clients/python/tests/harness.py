@@ -20,6 +20,7 @@ from weir_client import AsyncReservation
 
 HERE = Path(__file__).parent
 PATIENCE = 60  # seconds; only a failing test waits that long
+RESTART_IP = "127.0.0.5"  # on 127.0.0.1, another test could get the ports of a stopped node
 ALLOWED = {"allowed": True, "degraded": False, "headers": {}, "effects": [], "buckets": []}
 
 Connect = Callable[..., Any]
@@ -28,9 +29,9 @@ Connect = Callable[..., Any]
 class Node:
     """A process of weir with policy.yaml."""
 
-    def __init__(self, binary: str, *flags: str, policy: Path = HERE / "policy.yaml") -> None:
+    def __init__(self, binary: str, *flags: str, policy: Path = HERE / "policy.yaml", ip: str = "127.0.0.1") -> None:
         self._command = [binary, "serve", f"--policy={policy}", "--log-level=error", *flags]
-        self.addresses = dict.fromkeys(("http", "admin", "gossip", "rpc"), "127.0.0.1:0")
+        self.addresses = dict.fromkeys(("http", "admin", "gossip", "rpc"), f"{ip}:0")
 
     def __enter__(self) -> "Node":
         self.start()

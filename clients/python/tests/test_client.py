@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 import trustme
-from harness import ALLOWED, PATIENCE, Connect, Fake, Node, host_of, response
+from harness import ALLOWED, PATIENCE, RESTART_IP, Connect, Fake, Node, host_of, response
 
 from weir_client import AwayError, Check, Client, RequestError
 from weir_client.limits import WeirStorage
@@ -126,10 +126,10 @@ def test_token_tls_and_restart(connect: Connect, binary: str, tmp_path: Path, ke
     ca, tls, pem, tokens = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT), tmp_path / "pem", tmp_path / "tokens"
     ca.configure_trust(tls)
     ca.cert_pem.write_to_path(tmp_path / "ca")
-    ca.issue_cert("127.0.0.1").private_key_and_cert_chain_pem.write_to_path(pem)
+    ca.issue_cert(RESTART_IP).private_key_and_cert_chain_pem.write_to_path(pem)
     token, checks = f"{key}/{key}+=", [{"key": "k", "limit": 9, "window": "300d"}]
     tokens.write_text(f"decide {token}\n")
-    with Node(binary, f"--tls-cert={pem}", f"--tls-key={pem}", f"--tokens-file={tokens}") as node:
+    with Node(binary, f"--tls-cert={pem}", f"--tls-key={pem}", f"--tokens-file={tokens}", ip=RESTART_IP) as node:
         url = f"https://{node.host}"
         with pytest.raises(RequestError) as caught:
             connect(url, tls=tls, token="wrong", when_away="open").check(checks)

@@ -9,7 +9,7 @@ from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 
 import pytest
-from harness import HERE, PATIENCE, Node, host_of
+from harness import HERE, PATIENCE, RESTART_IP, Node, host_of
 
 SERVERS = {
     "gunicorn": "--preload --threads 2 --keep-alive 600 --no-control-socket --bind fd://{} workers:for_gunicorn()",
@@ -41,7 +41,7 @@ def test_four_workers_admit_exactly_the_limit_while_nodes_restart(binary: str, s
     with ExitStack() as stack:
         seed = stack.enter_context(Node(binary, "--forward-timeout=10s"))
         flags = "--forward-timeout=10s", f"--join={seed.addresses['gossip']}"
-        others = [stack.enter_context(Node(binary, *flags)) for _ in range(2)]
+        others = [stack.enter_context(Node(binary, *flags, ip=RESTART_IP)) for _ in range(2)]
         listener = stack.enter_context(socket.create_server(("127.0.0.1", 0)))
         listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         process = subprocess.Popen(
