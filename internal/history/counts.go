@@ -19,6 +19,16 @@ func signed(units, expiry int64) leaky.Word {
 	return leaky.Word(tally.New(min(units, tally.Max), expiry))
 }
 
+// shareOf returns the word of what a tally has beyond its inherited count. If that is only a later expiry, the share is
+// a tally of 0. Otherwise a merge would drop a prolonged count at its former end.
+func shareOf(w leaky.Word, inherited count) leaky.Word {
+	own := count{tally.Count(w) - inherited.units, tally.Expiry(w)}
+	if prolonged := inherited.units > 0 && own.expiry > inherited.expiry; prolonged && own.units == 0 {
+		return leaky.Word(tally.New(0, own.expiry))
+	}
+	return signed(own.units, own.expiry)
+}
+
 func isCount(w leaky.Word) bool { return w < 0 || tally.Is(w) }
 
 func countOf(w leaky.Word) count {

@@ -130,7 +130,7 @@ func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
 	}
 	t.Range(now, func(fingerprint uint64, w leaky.Word) bool {
 		if tally.Is(w) {
-			w = signed(tally.Count(w)-inherited[fingerprint].units, tally.Expiry(w))
+			w = shareOf(w, inherited[fingerprint])
 			delete(inherited, fingerprint)
 		}
 		if w != 0 {

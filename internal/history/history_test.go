@@ -99,6 +99,18 @@ func TestSeparateHistoriesAddUpOnce(t *testing.T) {
 	same(t, "a partition that opened empty", open(a.now).add(300).merge(b).count(), 500)
 }
 
+// An edit of a calendar prolongs the word in the table, but not the shares in the parts.
+func TestMergeKeepsTheExpiryOfAProlongedCount(t *testing.T) {
+	const later = month + 24*hour
+	a := open(new(t0)).add(600).fork().set(1, tally.New(600, later))
+	b := open(a.now).merge(a)
+	same(t, "expiry", tally.Expiry(b.table.Get(1)), later)
+
+	*a.now = month + hour
+	same(t, "count after the former end", open(a.now).merge(a).count(), 600)
+	same(t, "after another fork", open(a.now).merge(a.fork()).count(), 600)
+}
+
 func TestCountsWithoutHistoryNeverCountTwice(t *testing.T) {
 	a := open(new(t0)).add(600)
 	viaOlderRelease := a.clone()
