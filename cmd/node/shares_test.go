@@ -48,6 +48,7 @@ func TestCommandsShowAnUnlimitedPlan(t *testing.T) {
 	c := startPlans(t)
 	c.DecideMany(10, `{"buckets":["monthly"],"params":{"org":"acme"}}`)
 	c.DecideMany(30, `{"buckets":["monthly"],"params":{"org":"acme"},"caller":{"flags":["ENT"]}}`)
+	c.Nodes[0].Cluster().FlushNotes(t.Context()) // lists wait for the new plan, but a peek does not
 	for command, want := range map[string]string{
 		"usage":                "monthly  org=acme    40  unlimited     -  2026-01-01",
 		"usage --csv":          "monthly,acme,40,50000000000,2026-01-01",
