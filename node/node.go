@@ -56,7 +56,7 @@ type Config struct {
 	Front     func(*Node) Front // creates the front; nil: the node does not listen at HTTP, Admin and Envoy
 	Collector *traces.Collector // receives traces; nil: the node sends none
 	Version   string
-	Log       *slog.Logger // default: none; repeated warnings are left out for a minute
+	Log       *slog.Logger // default: none; its handler must not block; repeated warnings are left out for a minute
 
 	Now func() time.Time // default: time.Now; tests stop or move it
 }

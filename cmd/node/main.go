@@ -24,9 +24,15 @@ func main() {
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// run executes one command and returns its exit status. Each error takes exactly one line.
+// run executes one command and returns its exit status.
 func run(args []string, stdout, stderr io.Writer) int {
 	status, err := execute(args, stdout, stderr)
+	printError(stderr, err)
+	return status
+}
+
+// printError prints exactly one line for each error, and nothing for nil.
+func printError(stderr io.Writer, err error) {
 	if list, ok := err.(interface{ Lines() []string }); ok {
 		for _, line := range list.Lines() {
 			fmt.Fprintln(stderr, "weir:", line)
@@ -34,7 +40,6 @@ func run(args []string, stdout, stderr io.Writer) int {
 	} else if err != nil {
 		fmt.Fprintln(stderr, "weir:", strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	return status
 }
 
 func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
@@ -45,7 +50,9 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 	if command == nil { // parseFlags has printed the help
 		return exitOK, nil
 	}
-	warnOfEnvironment(command, stderr)
+	if _, isNode := command.(*serveFlags); !isNode { // a node warns through its queue
+		warnOfEnvironment(command, stderr)
+	}
 	return runCommand(command, stdout, stderr)
 }
 

@@ -21,19 +21,33 @@ import (
 	"weir/ring"
 )
 
-// run runs a node until a signal stops it.
-func (f *serveFlags) run(stdout, stderr io.Writer) (status int, err error) {
+// run runs a node. It prints the node's error itself, after the lines that are still queued.
+func (f *serveFlags) run(stdout, stderr io.Writer) (int, error) {
+	brokenPipes := make(chan os.Signal, 1) // from now on, the process outlives the reader of its output
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipes)
+	out := f.newOutput(stdout, stderr)
+	defer out.flush(context.Background())
+	warnOfEnvironment(f, out.stderr)
+	status, err := f.serve(out)
+	printError(out.stderr, err)
+	return status, nil
+}
+
+// serve runs a node until a signal stops it.
+func (f *serveFlags) serve(out output) (status int, err error) {
 	defer runtime.KeepAlive(newBallast(memory.Limit()))
-	config, err := f.config(stderr)
+	config, err := f.config(out.stderr)
 	if err != nil {
 		return exitUsage, err
 	}
+	config.DroppedLogLines = out.stderr.Dropped
 	log := config.Log
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("traces", "error", err) }))
 	hangups := make(chan os.Signal, 1) // from now on, a terminal that closes does not end the process
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
-	running, release := untilSignal(stderr)
+	running, release := untilSignal(out)
 	defer release()
 
 	notifySystemd(log, "STATUS=joining the cluster")
@@ -46,7 +60,8 @@ func (f *serveFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	}
 	if running.Err() == nil {
 		f.logAdvice(log)
-		printReady(stdout, f.LogFormat, n.Self(), n.EnvoyAddress())
+		out.flush(running) // so that the ready line follows the log of the start
+		printReady(out.stdout, f.LogFormat, n.Self(), n.EnvoyAddress())
 		notifySystemd(log, "READY=1\nSTATUS=ready for traffic")
 	}
 	garbage, seconds := garbageLimit{100}, time.NewTicker(time.Second)

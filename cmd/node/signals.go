@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -12,13 +11,14 @@ import (
 
 // untilSignal returns a context that ends with the first SIGINT or SIGTERM. A later one ends the
 // process at once. After release, signals have their usual effect again.
-func untilSignal(stderr io.Writer) (running context.Context, release func()) {
+func untilSignal(out output) (running context.Context, release func()) {
 	running, stop := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go obey(signals, stop, func() {
-		fmt.Fprintln(stderr, "weir: a second signal ended the node before it had handed over its buckets; "+
+		fmt.Fprintln(out.stderr, "weir: a second signal ended the node before it had handed over its buckets; "+
 			"their backups take over, without the units admitted in the last moment")
+		out.flush(context.Background())
 		os.Exit(exitFailed)
 	})
 	return running, func() {

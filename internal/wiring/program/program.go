@@ -6,6 +6,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weir/envoyfront"
 	"weir/httpfront"
 	"weir/internal/tokens"
@@ -24,6 +26,8 @@ type Config struct {
 
 	EnvoyHeaders bool // send weir's headers in Envoy's protocol
 	EnvoyNoToken bool // calls of that protocol need no token
+
+	DroppedLogLines func() uint64 // for the metric; default: none are dropped
 }
 
 // Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
@@ -50,6 +54,7 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			CertificateExpiry: n.CertificateExpiry,
 			WebhookStats:      n.WebhookStats,
 		})
+		web.AddMetrics(c.logMetric())
 		if c.Envoy != "" {
 			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log()}
 			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().RecordCall(took) }
@@ -68,6 +73,17 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 		return all
 	}
 	return node.Open(ctx, c.Config)
+}
+
+// logMetric returns the counter of dropped log lines.
+func (c Config) logMetric() prometheus.Collector {
+	options := prometheus.CounterOpts{Name: "weir_log_lines_dropped_total", Help: "Log lines that standard error did not accept in time, or refused."}
+	return prometheus.NewCounterFunc(options, func() float64 {
+		if c.DroppedLogLines == nil {
+			return 0
+		}
+		return float64(c.DroppedLogLines())
+	})
 }
 
 // front is the life cycle of one protocol's server.
