@@ -44,7 +44,7 @@ func TestCommandsReportUnusableAnswersInOneLine(t *testing.T) {
 		not  string
 	}{
 		{[]string{"status"}, "--admin", "the admin listener of a node"},
-		{[]string{"decide", "--route", "GET /users/@me", "--ip", "192.0.2.1"}, "--http", "the API listener of a node"},
+		{[]string{"decide", "--action", "peek", "--route", "GET /users/@me", "--ip", "192.0.2.1"}, "--http", "the API listener of a node"},
 	} {
 		for _, tt := range []struct{ address, says string }{
 			{"http://" + silent.Addr().String(), "http://" + silent.Addr().String() + ": no answer within 300ms"},

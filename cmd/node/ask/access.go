@@ -14,9 +14,11 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -79,14 +81,24 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 		}
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	answer, err := a.receive(client.Do(req))
-	if _, isProblem := err.(*problem); isProblem || err == errNotFound {
-		return nil, fmt.Errorf("%s: %w", node.Redacted(), err)
+	var connected atomic.Bool // until then, nothing is sent
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
+	answer, err := a.receive(client.Do(req.WithContext(httptrace.WithClientTrace(req.Context(), trace))))
+	if err == nil {
+		return answer, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s", node.Redacted(), printable(a.explain(err, node).Error()))
+	p, isProblem := err.(*problem)
+	switch {
+	case isProblem && p.hidesOutcome:
+		err = unansweredError{err}
+	case isProblem, err == errNotFound:
+	default:
+		err = errors.New(printable(a.explain(err, node).Error()))
+		if connected.Load() {
+			err = unansweredError{err}
+		}
 	}
-	return answer, nil
+	return nil, fmt.Errorf("%s: %w", node.Redacted(), err)
 }
 
 // locate returns the URL of a node. The address may also be host:port, as in the node's own
@@ -151,7 +163,10 @@ func (a *Access) receive(resp *http.Response, err error) ([]byte, error) {
 		return nil, errNotFound
 	}
 	var problem problem
-	if json.Unmarshal(body, &problem) != nil || problem.Detail == "" { // not from a node: perhaps a proxy answered
+	fromNode := json.Unmarshal(body, &problem) == nil && problem.Detail != ""
+	declined := fromNode && resp.StatusCode == http.StatusServiceUnavailable
+	problem.hidesOutcome = resp.StatusCode >= http.StatusInternalServerError && !declined
+	if !fromNode { // perhaps a proxy answered
 		problem.Detail, _, _ = strings.Cut(strings.TrimSpace(string(body[:min(len(body), 200)])), "\n")
 	}
 	text := fmt.Sprintf("HTTP %d", resp.StatusCode)
@@ -175,6 +190,8 @@ type problem struct {
 	Detail string `json:"detail"`
 	Field  string `json:"field"`
 	text   string
+
+	hidesOutcome bool // the node or a proxy has failed, perhaps after the request was carried out
 }
 
 // isUnknownField reports whether a node of an earlier version has refused a field of the request, and done nothing.

@@ -32,9 +32,12 @@ type report interface {
 	describe() string
 }
 
-// show asks the admin port, and prints the answer.
+// show asks the admin port, and prints the answer. A request that is not nil must be a change that weir status shows.
 func (p *AdminPort) show(stdout io.Writer, path string, request any, found report) error {
 	line, err := p.ask(path, request, found)
+	if request != nil {
+		err = p.withCheck(err, "weir status")
+	}
 	if err != nil {
 		return err
 	}

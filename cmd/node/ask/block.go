@@ -43,10 +43,10 @@ func (b *Block) Run(stdout io.Writer) error {
 	}
 	var found blocked
 	var lines string
-	for _, caller := range callers {
+	for done, caller := range callers {
 		line, err := b.ask("/v1/block", blockRequest{caller, b.For, b.Reason, cmp.Or(b.By, loginName())}, &found)
 		if err != nil {
-			return err
+			return b.withCheck(withProgress(err, done, len(callers)), whyCommand(&b.Caller, b.Param))
 		}
 		lines += line
 	}
@@ -62,11 +62,24 @@ func (b *Block) blockParam(stdout io.Writer) error {
 	var found blocked
 	line, err := b.ask("/v1/block", blockRequest{ref, b.For, b.Reason, cmp.Or(b.By, loginName())}, &found)
 	if err != nil {
-		return err
+		return b.withCheck(err, whyCommand(&b.Caller, b.Param))
 	}
 	text := fmt.Sprintf("%s is blocked until %s\nThis covers only requests that count in a bucket with params.%s in its key\n",
 		printable(b.Param.subject().String()), found.end(), printable(b.Param.name))
 	return b.print(stdout, text+found.warnings(), line)
+}
+
+// withProgress adds to an error how many credentials of an account the command has changed before it.
+func withProgress(err error, done, all int) error {
+	if done == 0 {
+		return err
+	}
+	return fmt.Errorf("%w; it is done for %d of %d credentials, and repeating the command is harmless", err, done, all)
+}
+
+// whyCommand returns the command that shows the blocks of a caller or a param.
+func whyCommand(c *Caller, param Param) commandText {
+	return commandText("weir why").with("account", c.Account).with("ip", c.IP).with("caller", c.Hash).with("param", param.text())
 }
 
 type blockRequest struct {
@@ -116,10 +129,10 @@ func (u *Unblock) Run(stdout io.Writer) error {
 	var found unblocked
 	var lines string
 	was := false
-	for _, caller := range callers {
+	for done, caller := range callers {
 		line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), caller, &found)
 		if err != nil {
-			return err
+			return u.withCheck(withProgress(err, done, len(callers)), whyCommand(&u.Caller, u.Param))
 		}
 		lines += line
 		was = was || found.Was
@@ -139,7 +152,7 @@ func (u *Unblock) unblockParam(stdout io.Writer) error {
 	var found unblocked
 	line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), ref, &found)
 	if err != nil {
-		return err
+		return u.withCheck(err, whyCommand(&u.Caller, u.Param))
 	}
 	text := " was not blocked\n"
 	if found.Was {

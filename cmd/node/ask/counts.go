@@ -25,10 +25,18 @@ Examples:
 
 // Run drops the counters on all nodes.
 func (p *Purge) Run(stdout io.Writer) error {
-	return p.show(stdout, p.sign("/v1/purge", nil), struct {
+	var found purged
+	line, err := p.ask(p.sign("/v1/purge", nil), struct {
 		UpTo   int64 `json:"up_to"`
 		DryRun bool  `json:"dry_run"`
-	}{p.UpTo, p.DryRun}, new(purged))
+	}{p.UpTo, p.DryRun}, &found)
+	if !p.DryRun {
+		err = p.withCheck(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
+	}
+	if err != nil {
+		return err
+	}
+	return p.print(stdout, found.describe(), line)
 }
 
 // purged is the answer of POST /v1/purge.

@@ -41,6 +41,14 @@ func (p *Param) UnmarshalText(text []byte) error {
 
 func (p Param) subject() override.Subject { return override.Subject{Param: p.name, Value: p.value} }
 
+// text returns the value of the flag, or "" if it is not given.
+func (p Param) text() string {
+	if p.name == "" {
+		return ""
+	}
+	return p.name + "=" + p.value
+}
+
 // Customer holds the flags that name the subject of an override.
 type Customer struct {
 	Account string `help:"Account, with all its credentials." env:"-" placeholder:"ID" group:"Customer:"`
@@ -56,6 +64,11 @@ func (c *Customer) subject(optional bool) (override.Subject, error) {
 		return c.Param.subject(), nil
 	}
 	return override.Subject{Value: c.Account}, nil
+}
+
+// listCommand returns the command that lists the customer's overrides.
+func (c *Customer) listCommand() commandText {
+	return commandText("weir override list").with("account", c.Account).with("param", c.Param.text())
 }
 
 // queryOf returns the query that selects a subject, or none if it is zero.

@@ -105,11 +105,40 @@ func (d *Decide) Run(stdout io.Writer) (good bool, err error) {
 	}
 	before := d.peekBefore()
 	found, line, err := d.decide(path, d.request())
+	if d.Action != "peek" {
+		err = d.withCheck(err, d.peekCommand())
+	}
+	if isUnanswered(err) && d.ReservedAt != "" {
+		err = fmt.Errorf("%w; for an earlier period, see weir history", err)
+	}
 	if err != nil {
 		return false, err
 	}
 	text, good := d.describe(found, before)
 	return good, d.print(stdout, text, line)
+}
+
+// peekCommand returns the command that shows the buckets of the request.
+func (d *Decide) peekCommand() commandText {
+	c := commandText("weir decide --action peek")
+	c = c.with("route", d.Route).with("path", d.Path).with("method", d.Method).with("bucket", d.Bucket...)
+	c = c.with("param", pairTexts(d.Param)...).with("when", d.When...).with("email", d.Email)
+	c = c.with("account", d.Account).with("credential", optionalText(d.Credential)).with("application", d.Application)
+	switch optionalText(d.Bot) {
+	case "true":
+		c += " --bot"
+	case "false":
+		c += " --no-bot"
+	}
+	c = c.with("flag", d.Flag...).with("limit", pairTexts(d.Limit)...).with("billing-day", optionalText(d.BillingDay)).with("ip", d.IP)
+	if d.TestEnforce {
+		c += " --test-enforce"
+	}
+	c = c.with("test-global-limit", optionalText(d.TestGlobalLimit))
+	if d.Admin != "" {
+		return c.with("admin", withoutPasswords(d.Admin))
+	}
+	return c.with("http", withoutPasswords(d.HTTP))
 }
 
 // decide sends a request, for which the node uses what it knows about the customer.

@@ -75,7 +75,7 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	var found overridesSet
 	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
-		return err
+		return o.withCheck(err, o.listCommand())
 	}
 	outcome := "is set"
 	for _, j := range before.Overrides {
@@ -333,7 +333,7 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	var found overrideRemoved
 	line, err := o.changeOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)
 	if err != nil {
-		return false, err
+		return false, o.withCheck(err, o.listCommand())
 	}
 	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings() + describeCustomerEffect(found.Effect, subject)
 	if !found.Was {

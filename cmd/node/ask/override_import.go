@@ -70,7 +70,8 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 		verb = "Overrides added"
 		sum, err = o.sendLists(file, lists, nil)
 		if err := cmp.Or(err, file.err(o.File)); err != nil {
-			return fmt.Errorf("%v; at least %d of %d overrides are set, and repeating the import is harmless", err, sum.Added+sum.Changed+sum.Unchanged, len(file.rows))
+			err = fmt.Errorf("%w; at least %d of %d overrides are set, and repeating the import is harmless", err, sum.Added+sum.Changed+sum.Unchanged, len(file.rows))
+			return o.withCheck(err, "weir override list")
 		}
 	}
 	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, sum.warnings()) + file.notes()
