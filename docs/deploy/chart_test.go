@@ -132,6 +132,7 @@ func TestChartRefusesValuesWithoutEffect(t *testing.T) {
 func TestChartSizesNodes(t *testing.T) {
 	for values, want := range map[string]string{
 		"size.customers=0":                  "1Gi 900MiB 1Gi",
+		"size.customers=900000":             "2144Mi 1884MiB 2Gi",
 		"size.customers=1000000":            "2354Mi 2068MiB 2Gi",
 		"size.buckets=14000000":             "2Gi 1800MiB 2Gi",
 		"size.memoryMiB=512,size.diskGiB=5": "512Mi 450MiB 5Gi",
