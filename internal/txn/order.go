@@ -70,12 +70,12 @@ func (e *Executor) allowAttempts() {
 	clear(e.blocks)
 	for _, t := range e.open {
 		for i := range t.Checks {
-			c := &t.Checks[i]
-			if c.Block == nil {
-				continue
+			if c := &t.Checks[i]; c.Block != nil {
+				c.Attempt = !e.blocks[c.Block.Fingerprint].passes
 			}
-			c.Attempt = !e.blocks[c.Block.Fingerprint].passes
-			if t.mayPass(i) {
+		}
+		for i := range t.Checks {
+			if c := &t.Checks[i]; c.Block != nil && t.mayPass(i) {
 				e.blocks[c.Block.Fingerprint] = blockUse{passes: true}
 			}
 		}
@@ -88,50 +88,57 @@ func (e *Executor) choose() {
 	clear(e.claims)
 	clear(e.blocks)
 	for _, t := range e.open {
-		switch waits := e.waitsForBlocks(t); {
-		case waits:
-			e.claimUnits(t)
-		case t.refused:
+		waits := e.waitsForBlocks(t)
+		e.noteBlocks(t)
+		if t.refused && !waits {
 			t.state = undoing
-		case e.claimUnits(t):
+			continue
+		}
+		if !waits && e.fits(t) {
 			t.setAttempt(true)
 			t.state = takingScarcest
 			t.next = t.scarcest()
 		}
+		e.claimUnits(t)
 	}
 }
 
-// claimUnits adds the peeked checks of a transaction to the claims. It reports whether the order of their takes cannot
-// matter, because each bucket has enough for all who claim it.
-func (e *Executor) claimUnits(t *Txn) (fits bool) {
-	fits = true
+// claimWith returns the claim on a bucket after a peeked check. It reports false if the check will spend nothing.
+func (e *Executor) claimWith(t *Txn, i int) (_ claim, spends bool) {
+	c, o := &t.Checks[i], &t.Outcomes[i]
+	if c.Cost == 0 || o.ShadowRefused || t.parts[i].taken || !o.Computed() {
+		return claim{}, false
+	}
+	remaining, _ := o.Counted()
+	return e.claims[c.Fingerprint].with(c, remaining), true
+}
+
+// fits reports whether the order of takes cannot matter, because each bucket has enough for the transaction and for all
+// earlier ones.
+func (e *Executor) fits(t *Txn) bool {
+	for i := range t.Checks {
+		isClaimed := e.claims[t.Checks[i].Fingerprint].taken > 0
+		if all, spends := e.claimWith(t, i); spends && isClaimed && !all.fits() {
+			return false
+		}
+	}
+	return true
+}
+
+// claimUnits adds the peeked checks of a transaction to the claims.
+func (e *Executor) claimUnits(t *Txn) {
 	linesUp := false
 	for i := range t.Checks {
-		c, o := &t.Checks[i], &t.Outcomes[i]
-		spends := c.Cost > 0 && !o.ShadowRefused
-		if !spends || t.parts[i].taken || !o.Computed() {
-			continue
-		}
-		earlier := e.claims[c.Fingerprint]
-		remaining, _ := o.Counted()
-		all := earlier.with(c, remaining)
-		e.claims[c.Fingerprint] = all
-		if earlier.taken > 0 && !all.fits() {
-			fits = false
-		}
-		if c.Wait > 0 && !all.fits() {
-			linesUp = true
+		if all, spends := e.claimWith(t, i); spends {
+			e.claims[t.Checks[i].Fingerprint] = all
+			isDelayed := t.Checks[i].Wait > 0 && !all.fits()
+			linesUp = linesUp || isDelayed
 		}
 	}
-	if linesUp {
-		e.claimLines(t)
+	if !linesUp {
+		return
 	}
-	return fits
-}
-
-// claimLines claims all that is left of the buckets in which a transaction waits. Each of them gives it a turn after the
-// longest delay, however much it has left now.
-func (e *Executor) claimLines(t *Txn) {
+	// Each line gives the transaction its turn after the longest delay, however much it has left now.
 	for i := range t.Checks {
 		if c := &t.Checks[i]; c.Wait > 0 && c.Cost > 0 {
 			e.claims[c.Fingerprint] = claim{taken: 1}
@@ -139,31 +146,44 @@ func (e *Executor) claimLines(t *Txn) {
 	}
 }
 
-// waitsForBlocks notes what a peeked transaction may do with blocks, and reports whether it must wait for that.
-func (e *Executor) waitsForBlocks(t *Txn) (waits bool) {
+// waitsForBlocks reports whether a peeked transaction must wait, so that a block starts between the right ones.
+func (e *Executor) waitsForBlocks(t *Txn) bool {
 	for i := range t.Checks {
-		c, o := &t.Checks[i], &t.Outcomes[i]
-		if c.Block == nil || !o.Computed() {
+		c := &t.Checks[i]
+		if c.Block == nil {
 			continue
 		}
-		use := e.blocks[c.Block.Fingerprint]
-		if t.mayPass(i) && use.starts {
-			waits = true
+		earlier := e.blocks[c.Block.Fingerprint]
+		switch {
+		case earlier.starts && t.mayPass(i):
+			return true
+		case !e.mayStartBlock(t, i):
+		case earlier.passes:
+			return true
+		case t.refused: // it takes nothing, so only another peek can start the block
+			return true
 		}
-		if !c.Attempt && e.mayRunOut(c, o) {
-			// A refused transaction takes nothing, so only another peek can start the block.
-			waits = waits || use.passes || t.refused
-			use.starts = true
-		}
-		use.passes = use.passes || t.mayPass(i)
-		e.blocks[c.Block.Fingerprint] = use
 	}
-	return waits
+	return false
 }
 
-// mayRunOut reports whether a peeked check may find too few units after the earlier transactions.
-func (e *Executor) mayRunOut(c *leaky.Check, o *Outcome) bool {
-	if c.Cost == 0 || c.Cost > c.Rule.Limit() {
+// noteBlocks notes what a peeked transaction may still do with blocks.
+func (e *Executor) noteBlocks(t *Txn) {
+	for i := range t.Checks {
+		if b := t.Checks[i].Block; b != nil {
+			use := e.blocks[b.Fingerprint]
+			use.starts = use.starts || e.mayStartBlock(t, i)
+			use.passes = use.passes || t.mayPass(i)
+			e.blocks[b.Fingerprint] = use
+		}
+	}
+}
+
+// mayStartBlock reports whether a check whose peek could start no block may find too few units after the earlier transactions.
+func (e *Executor) mayStartBlock(t *Txn, i int) bool {
+	c, o := &t.Checks[i], &t.Outcomes[i]
+	canRunOut := 0 < c.Cost && c.Cost <= c.Rule.Limit()
+	if c.Attempt || !canRunOut || !o.Computed() {
 		return false
 	}
 	remaining, _ := o.Counted()

@@ -76,3 +76,11 @@ func TestCallerInALoopAddsFewRounds(t *testing.T) {
 		}
 	}
 }
+
+func TestTransactionDoesNotWaitForItself(t *testing.T) {
+	twice := vary(over(leaky.TakeAll, 4, 6, 200, 6), false)
+	NewExecutor(newStore()).Run(t.Context(), []*Txn{twice}, Options{})
+	if !twice.Refused() {
+		t.Errorf("it has taken 8 units of 6: %v", twice.Outcomes)
+	}
+}
