@@ -80,11 +80,14 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	// A customer who has counted without a name goes on in its fullest period, so that nobody is refilled.
 	c.unsure = c.unsure || c.wasCutShort(at, b)
 	chosen := proposed
-	byDay := func(p, q *period) int { return cmp.Compare(earliestDay(b, p, at), earliestDay(b, q, at)) }
-	for _, p := range slices.SortedStableFunc(slices.Values(c.periods), byDay) {
+	for _, p := range c.periods {
 		if p.contains(at) && p.takes.sum() > chosen.takes.sum() {
 			chosen = p
 		}
+	}
+	isAsFull := func(p *period) bool { return p != chosen && p.contains(at) && p.takes.sum() == chosen.takes.sum() }
+	if chosen.takes.sum() > 0 && slices.ContainsFunc(c.periods, isAsFull) {
+		c.unsure = true
 	}
 	if chosen != proposed {
 		chosen.billingDay = earliestDay(b, chosen, at)
@@ -108,18 +111,16 @@ func earliestDay(b *Bucket, p *period, at time.Time) int {
 	return p.billingDay
 }
 
-// checkNames notes if the manual leaves open whether weir still has the name of the running or the previous period.
+// checkNames notes if the manual leaves open whether weir still has a name. After an edit, that lasts for one period from
+// the former end or from the new one.
 func (c *count) checkNames(b *Bucket, now time.Time) {
-	for _, p := range []*period{c.namedAt(now), c.namedBefore(now, b)} {
-		if p != nil && p.outlastsName(b, now) {
+	for _, p := range c.periods {
+		outlastsFormer := !now.Before(p.firstEnd.Add(b.namesLast()))
+		outlastsNew := !now.Before(p.ends.Add(b.namesLast()))
+		if p.named && outlastsFormer != outlastsNew {
 			c.unsure = true
 		}
 	}
-}
-
-// outlastsName reports whether an edit has lengthened a named period so much that weir may have dropped its name.
-func (p *period) outlastsName(b *Bucket, now time.Time) bool {
-	return p.ends.After(p.firstEnd) && !now.Before(p.firstEnd.Add(b.namesLast()))
 }
 
 // wasCutShort reports whether the customer has a count in a month that an edit of starts may have ended early. Until
@@ -135,7 +136,7 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 }
 
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// wasCutShort, outlastsName, returnsEdited and mayMoveShare.
+// choose, wasCutShort, checkNames, returnsEdited and mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }

@@ -52,7 +52,9 @@ func (p *Policy) periodsInQuestion(o Override) []*Bucket {
 // request would begin. If the key has further parts, weir finds only reported periods.
 func (w *Weir) periodEnds(b *Bucket, s Subject) (ends []time.Time) {
 	for _, c := range w.counts {
-		c.checkNames(b, w.now)
+		if c.belongsTo(b) {
+			c.checkNames(b, w.now)
+		}
 		if p := c.namedAt(w.now); p != nil && p.listed && b.Report && c.belongsTo(b) && c.key.contains(s) {
 			ends = append(ends, p.ends)
 		}
