@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"weir/cluster/faults"
 	"weir/cluster/holder"
 	"weir/leaky"
 	"weir/ring"
@@ -63,6 +64,17 @@ func (c *Cluster) Alone() bool {
 		return true
 	}
 	return c.config.HasSeeds && c.roll.Awaits() && len(c.members.Load().living()) == 0
+}
+
+// currentFaults returns the faults on the board, without that of an active node which has just stopped being alone.
+// The board follows only seconds later, so a status right after a restart would show it.
+func (c *Cluster) currentFaults() []faults.Fault {
+	list := c.faults.List()
+	m := c.members.Load()
+	if self, _ := m.view.Member(c.self.Name); self.State != ring.Active || len(m.living()) == 0 {
+		return list
+	}
+	return slices.DeleteFunc(list, func(f faults.Fault) bool { return f.Kind == faults.Alone })
 }
 
 // degradeAll marks all decided groups as degraded, because this node is alone.

@@ -43,6 +43,7 @@ func TestCachedRefusalOfLoneNodeIsDegraded(t *testing.T) {
 func TestNodeWaitsForExpectedMembers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n1, members := w.node("n1", "n1:joining n2:failed", func(c *Config) { c.Expect = 3 })
+		w.node("n2", "n1:joining n2:active")
 		waited := make(chan error, 1)
 		go func() { waited <- n1.AwaitExpected(t.Context()) }()
 		for _, sees := range []string{"n1:joining n2:failed", "n1:joining n2:active n3:failed"} {

@@ -117,7 +117,7 @@ type MemberStatus struct {
 
 // Status returns the status of this node.
 func (c *Cluster) Status() MemberStatus {
-	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.faults.List(), Clock: c.config.Wall(), Loss: c.Loss()}
+	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.currentFaults(), Clock: c.config.Wall(), Loss: c.Loss()}
 	s.Attendance = c.roll.Attendance()
 	s.Unreachable = c.unreachable()
 	if room := c.config.Room; room.HoldsExtended(c.clock()) {

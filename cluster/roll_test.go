@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"weir/cluster/faults"
 	"weir/internal/penalty"
 	"weir/internal/roster"
 	"weir/leaky"
@@ -145,5 +147,16 @@ func TestResetDoesNotEndABlockThatBeganOnTheOtherSide(t *testing.T) {
 		same(t, "blocked after the split", blocked(), len(checks))
 		f.ask("n1", leaky.Reset, checks, 0)
 		same(t, "blocked after another reset", blocked(), 0)
+	})
+}
+
+func TestStatusDoesNotCallANodeAloneThatSeesAnother(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, sees := w.node("n1", "n1:active n2:failed")
+		n1.Faults().Report(faults.Alone, "counts alone", time.Now())
+		same(t, "faults while it is alone", len(n1.Status().Faults), 1)
+		sees.set(view("n1:active n2:active"))
+		synctest.Wait()
+		same(t, "faults afterwards", len(n1.Status().Faults), 0)
 	})
 }

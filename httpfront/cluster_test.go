@@ -156,7 +156,7 @@ func TestClusterOfMany(t *testing.T) {
 		for _, f := range got.Faults {
 			worst = append(worst, f.Member+" "+f.Kind)
 		}
-		same(t, "faults, the worst first", strings.Join(worst, ", "), "n5 failed, n2 other_policy")
+		same(t, "faults, the worst first", strings.Join(worst, ", "), "n5 failed, n3 slow, n2 other_policy") // n3 cannot be called
 	})
 }
 
