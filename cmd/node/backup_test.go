@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -158,4 +159,35 @@ func TestRestoreSendsNoDamagedFile(t *testing.T) {
 	})
 	file := writeTemp(t, strings.Replace(emptyBackup(t), "ID", "IE", 1))
 	expect(t, exitUsage, "", "weir: "+file+": the backup is damaged near byte 14; nothing has changed\n", "restore", file, "--admin", node)
+}
+
+func TestBackupAndRestoreTakeSeveralAddresses(t *testing.T) {
+	t.Parallel()
+	whole, file := emptyBackup(t), filepath.Join(t.TempDir(), "b")
+	node := fakeNode(t, func(request string) (int, string) {
+		if request == "" {
+			return http.StatusOK, whole
+		}
+		return http.StatusOK, `{"id":"ID"}`
+	})
+	for _, name := range []string{"backup", "restore"} {
+		status, _, stderr := command(name, file, "--admin", refusingAddress(t)+","+node)
+		same(t, name, fmt.Sprint(status, varying.ReplaceAllString(stderr, "")), "0")
+	}
+}
+
+func TestErrorsNameTheChosenOfSeveralAddresses(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/readyz" {
+			http.NotFound(w, r)
+		}
+	}))
+	defer node.Close()
+	file := writeTemp(t, emptyBackup(t))
+	for _, args := range [][]string{{"backup", "-"}, {"restore", file}, {"usage"}, {"policy", "preview", writeTemp(t, "version: 1")}} {
+		_, _, stderr := command(append(args, "--admin", refusingAddress(t)+","+node.URL)...)
+		named, _, _ := strings.Cut(varying.ReplaceAllString(stderr, ""), ": this node runs an earlier release")
+		same(t, args[0], named, "weir: "+node.URL)
+	}
 }

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -47,7 +48,7 @@ func (p *Preview) Run(stdout io.Writer) (harmless bool, err error) {
 	var found previewed
 	line, err := p.ask("/v1/policy/preview", request, &found)
 	if errors.Is(err, errNotFound) {
-		return false, fmt.Errorf("%s: this node runs an earlier release, which has no preview, or this is not its admin port", p.Admin)
+		return false, fmt.Errorf("%s: this node runs an earlier release, which has no preview, or this is not its admin port", cmp.Or(p.chosen, p.Admin))
 	}
 	if err != nil {
 		return false, err

@@ -18,7 +18,11 @@ const streamTimeout = time.Minute
 // stream sends a request to the admin port, with GET if body is nil, and passes the body of the answer to read.
 // The call may take any time, as long as bytes keep flowing.
 func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) error) error {
-	node, err := p.locate(p.Admin)
+	address, err := p.choose(p.Admin)
+	if err != nil {
+		return err
+	}
+	node, err := p.locate(address)
 	if err != nil {
 		return err
 	}

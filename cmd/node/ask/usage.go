@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -66,7 +67,7 @@ func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	}
 	causes, err := u.printPages(query, u.printer(stdout))
 	if errors.Is(err, errNotFound) {
-		return false, fmt.Errorf("%s: this node runs an earlier release, which cannot list usage, or this is not its admin port", u.Admin)
+		return false, fmt.Errorf("%s: this node runs an earlier release, which cannot list usage, or this is not its admin port", cmp.Or(u.chosen, u.Admin))
 	}
 	if err != nil {
 		return false, err
