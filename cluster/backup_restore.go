@@ -34,7 +34,7 @@ func (c *Cluster) RestoreBackup(ctx context.Context, from io.Reader, target back
 	if err := r.checkHead(ctx, target); err != nil {
 		return backup.Report{}, err
 	}
-	if err := r.restoreFrames(ctx); err != nil {
+	if err := r.restoreFrames(ctx, target.Progress); err != nil {
 		return backup.Report{}, err
 	}
 	for _, cause := range file.End.Incomplete {
@@ -80,7 +80,7 @@ func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error 
 	return nil
 }
 
-func (r *restoreRun) restoreFrames(ctx context.Context) error {
+func (r *restoreRun) restoreFrames(ctx context.Context, progress func()) error {
 	r.report.Of(contentBuckets)
 	r.report.Of(contentBlocks)
 	for _, t := range records.Tables() {
@@ -103,6 +103,9 @@ func (r *restoreRun) restoreFrames(ctx context.Context) error {
 		}
 		if err != nil {
 			return err
+		}
+		if progress != nil {
+			progress()
 		}
 	}
 }

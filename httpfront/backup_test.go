@@ -1,8 +1,14 @@
 package httpfront
 
 import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weir/internal/testkit/apitest"
 )
@@ -26,4 +32,73 @@ func TestRestoreOnlyChecksUntilItIsConfirmed(t *testing.T) {
 	same(t, "bytes elsewhere", n.sendAs("POST", n.admin+"/v1/dismiss", "{}", "Content-Type", "application/octet-stream").Status, 415)
 	n.front.ready.Store(false)
 	same(t, "a node that joins", n.send("GET", n.admin+"/v1/backup", "").Status, 503)
+}
+
+// slowPair starts two nodes. Messages between them take a while once slow is set, as on a starved machine.
+func (w *world) slowPair() (n *node, slow *atomic.Bool) {
+	slow = new(atomic.Bool)
+	usual := w.net.Delay
+	w.net.Delay = func(from, to string) time.Duration {
+		if slow.Load() {
+			return 10 * usual(from, to)
+		}
+		return usual(from, to)
+	}
+	n, _ = w.pair(oneBucket)
+	return n, slow
+}
+
+// callAdmin writes a request to the admin port, and returns the connection for reading.
+func (n *node) callAdmin(line, headers, body string) *bufio.Reader {
+	conn, err := n.network.Dialer(caller)(n.t.Context(), n.admin)
+	same(n.t, "dialing", err, nil)
+	n.t.Cleanup(func() { conn.Close() })
+	_, err = fmt.Fprintf(conn, "%s\r\nHost: localhost\r\n%sContent-Length: %d\r\n\r\n%s", line, headers, len(body), body)
+	same(n.t, "writing", err, nil)
+	return bufio.NewReader(conn)
+}
+
+func TestBackupSendsEachPartitionAtOnce(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n, slow := w.slowPair()
+		slow.Store(true)
+		last := time.Now()
+		resp, err := http.ReadResponse(n.callAdmin("GET /v1/backup HTTP/1.1", "", ""), nil)
+		same(t, "error", err, nil)
+		var longest time.Duration
+		for err == nil {
+			_, err = resp.Body.Read(make([]byte, 4096))
+			longest = max(longest, time.Since(last))
+			last = time.Now()
+		}
+		same(t, "end", err, io.EOF)
+		if longest > 200*time.Millisecond {
+			t.Errorf("the node was silent for %s, although a partition takes 20 ms", longest)
+		}
+	})
+}
+
+func TestRestoreReportsProgressOnRequest(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n, slow := w.slowPair()
+		file := n.send("GET", n.admin+"/v1/backup", "").Body
+		slow.Store(true)
+		const binary, prefer = "Content-Type: application/octet-stream\r\n", "Prefer: processing\r\n"
+		asked := n.callAdmin("POST /v1/restore HTTP/1.1", binary+prefer, file)
+		unasked := n.callAdmin("POST /v1/restore HTTP/1.1", binary, file)
+		early := n.callAdmin("POST /v1/restore HTTP/1.0", binary+prefer, file)
+		statuses := func(from *bufio.Reader) (all string) {
+			for !strings.HasSuffix(all, "200") {
+				resp, err := http.ReadResponse(from, nil)
+				if err != nil {
+					return all + " " + err.Error()
+				}
+				all += fmt.Sprint(" ", resp.StatusCode)
+			}
+			return all
+		}
+		same(t, "on request", statuses(asked), " 102 102 200")
+		same(t, "by default", statuses(unasked), " 200")
+		same(t, "with HTTP/1.0", statuses(early), " 200")
+	})
 }

@@ -990,6 +990,8 @@ paths:
       description: |-
         Send the file twice. Without `confirm`, the cluster checks all of it and changes nothing. With `confirm`, it merges the file
         as it arrives: it adds what it lacks, and undoes no later change. So the call can be repeated after an error.
+
+        With the header `Prefer: processing`, the node sends the interim status 102 every five seconds, as long as it advances.
       parameters:
         - {name: confirm, in: query, description: The `id` in the answer to the check., schema: {type: string}}
         - {name: by, in: query, description: The author. By default the address of the client., schema: {type: string, maxLength: 64}}

@@ -176,6 +176,18 @@ func TestBackupAndRestoreTakeSeveralAddresses(t *testing.T) {
 	}
 }
 
+func TestRestoreAsksForReportsOfProgress(t *testing.T) {
+	t.Parallel()
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		same(t, "Prefer", r.Header.Get("Prefer"), "processing")
+		w.WriteHeader(http.StatusProcessing)
+		fmt.Fprint(w, `{"id":"ID"}`)
+	}))
+	defer node.Close()
+	status, _, stderr := command("restore", writeTemp(t, emptyBackup(t)), "--admin", node.URL)
+	same(t, "result", fmt.Sprint(status, varying.ReplaceAllString(stderr, "")), "0")
+}
+
 func TestErrorsNameTheChosenOfSeveralAddresses(t *testing.T) {
 	t.Parallel()
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -14,6 +14,9 @@ import (
 // streamTimeout is how long a client may pause while it reads or sends a backup. The whole may take any time.
 const streamTimeout = time.Minute
 
+// progressEvery is the least time between two reports of a restore's progress.
+const progressEvery = 5 * time.Second
+
 // writeBackup serves GET /v1/backup.
 func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 	call := server.RequestOf(r)
@@ -49,6 +52,9 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	}
 	stream := stream{w, http.NewResponseController(w), r.Body}
 	target := backup.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
+	if wantsProgress(r) {
+		target.Progress = stream.progressReporter()
+	}
 	report, err := a.Cluster.RestoreBackup(r.Context(), stream, target)
 	result := answer(report)
 	if err != nil {
@@ -64,6 +70,11 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	}
 	_ = stream.control.SetWriteDeadline(time.Now().Add(streamTimeout))
 	writeAnswer(w, result)
+}
+
+// wantsProgress reports whether the client has asked for interim answers. Some clients would take one for the final answer.
+func wantsProgress(r *http.Request) bool {
+	return r.ProtoAtLeast(1, 1) && r.Header.Get("Prefer") == backup.PreferProgress
 }
 
 // streamProblem returns why the node refuses a backup or a restore before it begins, or nil.
@@ -88,7 +99,7 @@ func refuseRestore(err error) *server.Problem {
 // stream gives each read and write of a call a deadline of its own, in place of the server's for the whole call.
 // If a deadline cannot be set, the read or write fails too.
 type stream struct {
-	answer  io.Writer
+	answer  http.ResponseWriter
 	control *http.ResponseController
 	body    io.Reader
 }
@@ -102,9 +113,28 @@ func (s stream) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// Write sends b at once. A slow node can take minutes to fill the server's buffer, and the client would give up.
 func (s stream) Write(b []byte) (int, error) {
 	_ = s.control.SetWriteDeadline(time.Now().Add(streamTimeout))
-	return s.answer.Write(b)
+	n, err := s.answer.Write(b)
+	if err != nil {
+		return n, err
+	}
+	return n, s.control.Flush()
+}
+
+// progressReporter returns a function that sends the status 102, at most once in progressEvery. The client cannot tell
+// the progress from its upload, because the network buffers megabytes of that.
+func (s stream) progressReporter() func() {
+	last := time.Now()
+	return func() {
+		if time.Since(last) < progressEvery {
+			return
+		}
+		last = time.Now()
+		_ = s.control.SetWriteDeadline(last.Add(streamTimeout))
+		s.answer.WriteHeader(http.StatusProcessing)
+	}
 }
 
 // writeAnswer writes the answer of a raw handler.

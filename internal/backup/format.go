@@ -40,6 +40,9 @@ const (
 
 	// MediaType is the Content-Type of a backup.
 	MediaType = "application/octet-stream"
+
+	// PreferProgress is the Prefer header of a client that wants the status 102 while its restore advances.
+	PreferProgress = "processing"
 )
 
 // The kinds of frame.

@@ -57,6 +57,8 @@ type Target struct {
 	// changes nothing.
 	Confirm string
 	Policy  string // its hash
+
+	Progress func() // called after each frame; may be nil
 }
 
 // The subjects of the queries by which a restore reaches the limiter of a member.

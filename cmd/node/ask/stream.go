@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
 	"strings"
 	"time"
 
@@ -16,7 +18,7 @@ import (
 const streamTimeout = time.Minute
 
 // stream sends a request to the admin port, with GET if body is nil, and passes the body of the answer to read.
-// The call may take any time, as long as bytes keep flowing.
+// The call may take any time, as long as the node makes progress.
 func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) error) error {
 	address, err := p.choose(p.Admin)
 	if err != nil {
@@ -31,26 +33,21 @@ func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) err
 		return err
 	}
 	client.Timeout = 0
-	patience := max(p.Timeout, streamTimeout)
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	idle := time.AfterFunc(patience, cancel)
-	defer idle.Stop()
-	flowing := func(int) { idle.Reset(patience) }
 
 	method := http.MethodGet
 	if body != nil {
-		method, body = http.MethodPost, watchedReader{body, flowing}
+		method = http.MethodPost
 	}
 	path, query, _ := strings.Cut(path, "?")
 	target := node.JoinPath(path)
 	target.RawQuery = query
-	req, err := http.NewRequestWithContext(ctx, method, target.String(), body)
+	req, err := http.NewRequest(method, target.String(), body)
 	if err != nil {
 		return err
 	}
 	if body != nil {
 		req.Header.Set("Content-Type", backup.MediaType)
+		req.Header.Set("Prefer", backup.PreferProgress)
 		req.Header.Set("Expect", "100-continue") // otherwise a refusal could get lost in the upload
 		client.Transport.(*http.Transport).ExpectContinueTimeout = time.Second
 	}
@@ -62,22 +59,59 @@ func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) err
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
 
-	resp, err := client.Do(req)
-	if err == nil && resp.StatusCode == http.StatusOK {
-		defer resp.Body.Close()
-		if err = read(watchedReader{resp.Body, flowing}); err == nil {
-			return nil
-		}
-	} else if _, err = p.receive(resp, err); resp == nil {
-		err = p.explain(err, node)
+	err = p.follow(client, req, read)
+	if err == nil {
+		return nil
 	}
-	switch {
-	case ctx.Err() != nil:
-		err = fmt.Errorf("no progress within %s", patience)
-	case err == errNotFound:
+	if err == errNotFound {
 		err = errors.New("this node runs an earlier release, which has no backup and restore, or this is not its admin port")
 	}
 	return fmt.Errorf("%s: %s", node.Redacted(), printable(err.Error()))
+}
+
+// follow sends a request, and passes the body of the answer to read. It gives up if the node makes no progress:
+// it neither takes bytes nor sends any, not even an interim answer.
+func (p *AdminPort) follow(client *http.Client, req *http.Request, read func(io.Reader) error) error {
+	patience := max(p.Timeout, streamTimeout)
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	idle := time.AfterFunc(patience, cancel)
+	defer idle.Stop()
+	flowing := func(int) { idle.Reset(patience) }
+
+	req = req.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		Got1xxResponse: func(int, textproto.MIMEHeader) error {
+			idle.Reset(patience)
+			return nil
+		},
+	}))
+	if req.Body != nil {
+		req.Body = io.NopCloser(watchedReader{req.Body, flowing})
+	}
+	resp, err := client.Do(req)
+	if err == nil && resp.StatusCode == http.StatusOK {
+		defer resp.Body.Close()
+		err = read(timedReader{resp.Body, idle, patience})
+	} else if _, err = p.receive(resp, err); resp == nil {
+		err = p.explain(err, req.URL)
+	}
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("no progress within %s; --timeout can allow more", patience)
+	}
+	return err
+}
+
+// timedReader runs a timer during each read. The time between reads, as for a slow pipe, is not the node's fault.
+type timedReader struct {
+	from  io.Reader
+	timer *time.Timer
+	limit time.Duration
+}
+
+func (r timedReader) Read(b []byte) (int, error) {
+	r.timer.Reset(r.limit)
+	defer r.timer.Stop()
+	return r.from.Read(b)
 }
 
 // watchedReader reports the size of each read.
