@@ -1,8 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -43,12 +46,21 @@ func (c *Cluster) initArchive() {
 	c.subjects[subjectSave] = (&saver{cluster: c}).answer
 }
 
-// askHolder sends a query about an archive to the members until one has an answer. It returns nil if none has.
-func (c *Cluster) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) []byte {
+// askHolder sends a query about an archive to the members until one has an answer. If none has, it returns nil, and
+// an error if one has rejected the query. Asking again would not help then.
+func (c *Cluster) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
 	query := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
-	if answer, _ := c.answerArchive(ctx, query); len(answer) > 0 {
-		return answer
+	answer, err := c.answerArchive(ctx, query)
+	if len(answer) > 0 {
+		return answer, nil
 	}
+	var rejection error
+	note := func(member string, err error) {
+		if reason, ok := rejected(err); ok {
+			rejection = fmt.Errorf("node %q rejects the request: %s", member, reason)
+		}
+	}
+	note(c.self.Name, err)
 	m := c.members.Load()
 	peers := m.living()
 	if i, ok := m.view.Owner(partition); ok {
@@ -61,11 +73,22 @@ func (c *Cluster) askHolder(ctx context.Context, op byte, partition uint32, fram
 			continue
 		}
 		ask := func(piece string) (string, error) { return p.messages.Query(ctx, subjectArchive, piece) }
-		if answer, _ := pieces.Ask(ask, query); len(answer) > 0 { // package rpc counts errors
-			return answer
+		answer, err := pieces.Ask(ask, query) // package rpc counts errors
+		if len(answer) > 0 {
+			return answer, nil
 		}
+		note(p.node.Name, err)
 	}
-	return nil
+	return nil, rejection
+}
+
+// rejected returns a member's reason if err says that it has rejected a query.
+func rejected(err error) (reason string, ok bool) {
+	failure, ok := errors.AsType[*rpc.Error](err)
+	if !ok || failure.Code != rpc.CodeInvalid {
+		return "", false
+	}
+	return failure.Text, true
 }
 
 func (c *Cluster) answerArchive(ctx context.Context, query []byte) ([]byte, error) {
@@ -79,8 +102,11 @@ func (c *Cluster) answerArchive(ctx context.Context, query []byte) ([]byte, erro
 		if !c.partitions[partition].status(c.now()).Holds { // which saves decoding
 			return nil, nil
 		}
-		r, ok := decodeArchive(query[archiveHead:], c.loadingClock())
-		if !ok || r.Partition != partition {
+		r, err := decodeArchive(query[archiveHead:], c.loadingClock())
+		if err != nil {
+			return nil, &rpc.Error{Code: rpc.CodeInvalid, Text: "cannot decode the partition: " + err.Error()}
+		}
+		if r.Partition != partition {
 			break
 		}
 		if overlap := c.unarchive(ctx, &r, op == archiveMerge); overlap != 0 {
@@ -148,15 +174,18 @@ func cutClock(frame []byte) (clock snapshot.Clock, rest []byte, ok bool) {
 }
 
 // decodeArchive converts the frame of a partition to this node's clock.
-func decodeArchive(frame []byte, now snapshot.Clock) (history.Record, bool) {
+func decodeArchive(frame []byte, now snapshot.Clock) (history.Record, error) {
 	saved, rest, ok := cutClock(frame)
 	_, shift := now.Since(saved)
 	records, err := history.DecodeRecords(rest, shift)
 	if !ok || err != nil || len(records) != 1 {
-		return history.Record{}, false
+		return history.Record{}, cmp.Or(err, history.ErrInvalid)
 	}
 	r := records[0]
-	return r, r.Partition < ring.Partitions && len(r.History.Parts) > 0
+	if r.Partition >= ring.Partitions || len(r.History.Parts) == 0 {
+		return history.Record{}, history.ErrInvalid
+	}
+	return r, nil
 }
 
 // pause waits before partitions without a holder are tried again.

@@ -101,6 +101,7 @@ func (b *backupRun) writePartitions(ctx context.Context) error {
 	}
 	older := b.Features().Check(ctx, features.Backups)
 	buckets := 0
+	unreadable := make(map[string]int) // the number of partitions for each reason
 	var deadline time.Time
 	for op := byte(archiveRead); ; {
 		last := !deadline.IsZero() && time.Now().After(deadline)
@@ -109,14 +110,16 @@ func (b *backupRun) writePartitions(ctx context.Context) error {
 		}
 		var left []uint32
 		for _, partition := range missing {
-			frame := b.askHolder(ctx, op, partition, nil)
-			r, ok := decodeArchive(frame, b.loadingClock())
-			if !ok {
+			frame, live, err := b.readPartition(ctx, op, partition)
+			if err != nil {
+				unreadable[err.Error()]++
+				continue
+			}
+			if frame == nil {
 				left = append(left, partition)
 				continue
 			}
 			b.pacer.Rest()
-			live, _ := r.History.Buckets(b.clock())
 			buckets += live
 			if err := b.file.Write(backup.PartitionFrame, frame); err != nil {
 				return err
@@ -137,10 +140,31 @@ func (b *backupRun) writePartitions(ctx context.Context) error {
 		}
 	}
 	b.has(contentBuckets, buckets)
+	for _, reason := range slices.Sorted(maps.Keys(unreadable)) {
+		b.lacks(fmt.Sprintf("%d of %d partitions could not be read, because %s", unreadable[reason], ring.Partitions, reason))
+	}
 	if len(missing) > 0 {
 		b.lacks(describeMissing(len(missing), older))
 	}
 	return nil
+}
+
+// readPartition returns the frame of a partition and its number of buckets, or nil if no holder answers. If the holder
+// rejects the query, it is content with the backup's copy. After an error, asking again would not help.
+func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32) (frame []byte, buckets int, err error) {
+	frame, err = b.askHolder(ctx, op, partition, nil)
+	if err != nil {
+		frame, _ = b.askHolder(ctx, archiveReadCopy, partition, nil)
+	}
+	if frame == nil {
+		return nil, 0, err
+	}
+	r, err := decodeArchive(frame, b.loadingClock())
+	if err != nil {
+		return nil, 0, fmt.Errorf("the holder's answer cannot be decoded: %w", err)
+	}
+	buckets, _ = r.History.Buckets(b.clock())
+	return frame, buckets, nil
 }
 
 func describeMissing(partitions int, older error) string {

@@ -238,28 +238,22 @@ const errEntangled = backup.Conflict("the cluster has an earlier state of the ba
 
 func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	now := r.loadingClock()
-	record, ok := decodeArchive(frame, now)
-	if !ok {
+	record, err := decodeArchive(frame, now)
+	if err != nil {
 		return r.file.Damaged()
 	}
 	op := byte(archiveCompare)
 	if r.merges {
 		op = archiveMerge
 	}
-	deadline := time.Now().Add(holderPatience)
-	answer := r.askHolder(ctx, op, record.Partition, frame)
-	for ; answer == nil; answer = r.askHolder(ctx, op, record.Partition, frame) {
-		if time.Now().After(deadline) {
-			return fmt.Errorf("no node that holds partition %d of %d has answered for %s; see weir status", record.Partition, ring.Partitions, holderPatience)
-		}
-		if err := r.pause(ctx); err != nil {
-			return err
-		}
+	overlap, err := r.sendPartition(ctx, op, record.Partition, frame)
+	if err != nil {
+		return err
 	}
 	live, expired := record.History.Buckets(now.Deciding)
 	outcome := r.report.Of(contentBuckets)
 	outcome.Expired += expired
-	switch history.Overlap(answer[0]) {
+	switch overlap {
 	case history.Adds:
 		outcome.Merged += live
 	case history.Covered:
@@ -268,4 +262,23 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 		return errEntangled
 	}
 	return nil
+}
+
+// sendPartition sends a frame to the holder of its partition, and waits a while if there is none.
+func (r *restoreRun) sendPartition(ctx context.Context, op byte, partition uint32, frame []byte) (history.Overlap, error) {
+	deadline := time.Now().Add(holderPatience)
+	for {
+		answer, err := r.askHolder(ctx, op, partition, frame)
+		switch {
+		case err != nil:
+			return 0, backup.Conflict(fmt.Sprintf("partition %d of %d cannot be restored, because %v", partition, ring.Partitions, err))
+		case answer != nil:
+			return history.Overlap(answer[0]), nil
+		case time.Now().After(deadline):
+			return 0, fmt.Errorf("no node that holds partition %d of %d has answered for %s; see weir status", partition, ring.Partitions, holderPatience)
+		}
+		if err := r.pause(ctx); err != nil {
+			return 0, err
+		}
+	}
 }

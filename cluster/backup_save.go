@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -37,7 +38,9 @@ func (r *restoreRun) save(ctx context.Context) {
 		for err == nil && answer == saveBusy && ctx.Err() == nil {
 			answer, err = ask()
 		}
-		if err != nil || answer == saveBusy {
+		if reason, ok := rejected(err); ok {
+			answer = cmp.Or(reason, "it rejects the request")
+		} else if err != nil || answer == saveBusy {
 			answer = "it does not answer in time"
 		}
 		if answer != "" {

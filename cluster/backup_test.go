@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"bytes"
+	"context"
+	"encoding/binary"
 	"fmt"
 	"path/filepath"
 	"testing"
@@ -10,6 +12,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/internal/backup"
 	"weir/internal/features"
+	"weir/internal/pieces"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -174,5 +177,83 @@ func TestRestoredBlocksDisplaceNone(t *testing.T) {
 		same(t, "restore", restore(t, c, file),
 			"[{buckets 0 0 0 0} {blocks 1 0 0 1}] [no capacity for 1 block, because at most 4,096 callers can be blocked]")
 		same(t, "the oldest", c.Blocked(10) > 0, true)
+	})
+}
+
+// answeringArchives makes n2 answer queries about archives with a function. That also gets the usual answer.
+func (w *world) answeringArchives(answer func(query, usual []byte) ([]byte, error)) {
+	w.beforeOpen = func(c *Cluster) {
+		if c.Self() != "n2" {
+			return
+		}
+		server := &pieces.Server{MaxText: backup.MaxFrame, Handle: func(ctx context.Context, query []byte) ([]byte, error) {
+			usual, _ := c.answerArchive(ctx, query)
+			return answer(query, usual)
+		}}
+		c.subjects[subjectArchive] = server.Answer
+	}
+}
+
+func TestRestoreGivesTheReasonOfAHolderAtOnce(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		var n2 *Cluster
+		partition := owned(t, both, "n2")
+		w.answeringArchives(func(query, usual []byte) ([]byte, error) {
+			if query[0] == archiveCompare && binary.BigEndian.Uint32(query[1:]) == partition {
+				return n2.answerArchive(t.Context(), query[:len(query)-1])
+			}
+			return usual, nil
+		})
+		nodes := w.together(both, "n1", "n2")
+		n2 = nodes[1]
+		file, _ := backUp(t, nodes[0])
+		began := time.Now()
+		same(t, "restore", restore(t, nodes[0], file),
+			fmt.Sprintf(`partition %d of 1021 cannot be restored, because node "n2" rejects the request: cannot decode the partition: invalid history`, partition))
+		same(t, "at once", time.Since(began) < holderPatience, true)
+	})
+}
+
+func TestBackupGivesTheReasonOfAHolderAtOnce(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		replicas int
+		answer   []byte
+		err      error
+		want     string
+	}{
+		{"a rejection", 0, nil, errArchiveQuery, `[1 of 1021 partitions could not be read, because node "n2" rejects the request: malformed query about a backup]`},
+		{"a rejection, and a copy", 1, nil, errArchiveQuery, "[]"},
+		{"a damaged frame", 0, []byte("x"), nil, `[1 of 1021 partitions could not be read, because the holder's answer cannot be decoded: invalid history]`},
+	} {
+		virtually(t, func(t *testing.T, w *world) {
+			partition := owned(t, both, "n2")
+			w.configure = func(config *Config) { config.Replicas = c.replicas }
+			w.answeringArchives(func(query, usual []byte) ([]byte, error) {
+				if binary.BigEndian.Uint32(query[1:]) == partition {
+					return c.answer, c.err
+				}
+				return usual, nil
+			})
+			nodes := w.together(both, "n1", "n2")
+			began := time.Now()
+			_, end := backUp(t, nodes[0])
+			same(t, c.name, fmt.Sprint(end.Incomplete), c.want)
+			same(t, c.name+" at once", time.Since(began) < holderPatience, true)
+		})
+	}
+}
+
+func TestRestoreGivesTheReasonOfAMemberThatRejectsTheSave(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.beforeOpen = func(c *Cluster) {
+			if c.Self() == "n2" {
+				delete(c.subjects, subjectSave)
+			}
+		}
+		nodes := w.together(both, "n1", "n2")
+		file, _ := backUp(t, nodes[0])
+		same(t, "restore", restore(t, nodes[0], file), `[{buckets 0 0 0 0} {blocks 0 0 0 0}] `+
+			`[node "n2" has not saved the restore (unknown subject "restore.save"), so a stop of all nodes could lose some of it; see weir status]`)
 	})
 }

@@ -1037,7 +1037,7 @@ paths:
         '409':
           description: |-
             The file is intact, but the cluster refuses it: it has another hash key, a member runs an earlier release, the counts
-            would not add up, or `confirm` names another backup.
+            would not add up, a holder rejects a partition, or `confirm` names another backup.
           content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
         '415':
           description: The body is not `application/octet-stream`.
