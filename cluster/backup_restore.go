@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/go-json-experiment/json"
 
 	"weir/cluster/blocks"
 	"weir/internal/backup"
@@ -37,6 +37,9 @@ func (c *Cluster) RestoreBackup(ctx context.Context, from io.Reader, target back
 	if err := r.restoreFrames(ctx, target.Progress); err != nil {
 		return backup.Report{}, err
 	}
+	if more := r.unfinished - maxUnfinished; more > 0 {
+		r.report.Incomplete = append(r.report.Incomplete, fmt.Sprintf("the same goes for %s", english.Plural(int64(more), "further move")))
+	}
 	for _, cause := range file.End.Incomplete {
 		r.report.Incomplete = append(r.report.Incomplete, "when the backup was written, "+cause)
 	}
@@ -56,9 +59,14 @@ type restoreRun struct {
 	file   *backup.Reader
 	merges bool // false: it changes nothing
 	note   string
-	apart  int // counters whose units do not add up, see backup.SubjectNewRecords
 	report backup.Report
+
+	apart      int // see backup.Joined
+	unfinished int
 }
+
+// maxUnfinished is the number of unfinished moves that a report names. A command reads only so much.
+const maxUnfinished = 1000
 
 func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error {
 	head, origin := r.file.Head, r.origin()
@@ -194,14 +202,11 @@ func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
 	if err != nil {
 		return r.file.Damaged()
 	}
-	news, added := entries[:0], make([]records.Entry, 0, len(entries))
+	news := entries[:0]
 	for _, e := range entries {
 		table, standing := r.Records().Compare(e)
 		switch outcome := r.report.Of(table.String()); standing {
-		case records.Adds:
-			added = append(added, e)
-			outcome.Merged++
-		case records.Changes:
+		case records.Adds, records.Changes:
 			outcome.Merged++
 		case records.Present:
 			outcome.Present++
@@ -214,8 +219,16 @@ func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
 			news = append(news, e)
 		}
 	}
-	if !r.merges || len(news) == 0 {
-		return ctx.Err()
+	if r.merges {
+		r.mergeRecords(ctx, news)
+		r.joinCounters(ctx, chunk)
+	}
+	return ctx.Err()
+}
+
+func (r *restoreRun) mergeRecords(ctx context.Context, news []records.Entry) {
+	if len(news) == 0 {
+		return
 	}
 	for i, e := range news {
 		news[i] = e.Clone()
@@ -226,11 +239,20 @@ func (r *restoreRun) restoreRecords(ctx context.Context, chunk []byte) error {
 			r.pushEntries(ctx, p, news) // a member that misses them pulls them
 		}
 	}
-	for chunk := range records.Chunks(slices.Values(added), backupChunk) {
-		apart, _ := strconv.Atoi(r.askLimiter(ctx, backup.SubjectNewRecords, string(chunk)))
-		r.apart += apart
+}
+
+// joinCounters has the limiter move counts to the periods of restored names. It passes on all records, not only the
+// new ones, because an earlier restore may have ended before its moves.
+func (r *restoreRun) joinCounters(ctx context.Context, chunk []byte) {
+	var joined backup.Joined
+	_ = json.Unmarshal([]byte(r.askLimiter(ctx, backup.SubjectNewRecords, string(chunk))), &joined) // empty without a limiter
+	r.apart += joined.Apart
+	for _, cause := range joined.Unfinished {
+		r.unfinished++
+		if r.unfinished <= maxUnfinished {
+			r.report.Incomplete = append(r.report.Incomplete, cause)
+		}
 	}
-	return ctx.Err()
 }
 
 const errEntangled = backup.Conflict("the cluster has an earlier state of the backup's counts, and can no longer tell it from what it has " +

@@ -8,12 +8,17 @@ import (
 	"weir/policy"
 )
 
-// run executes transactions under the policy's on_unreachable and on_full. It is the limiter's only way to
-// the buckets.
+// run executes transactions under the policy's on_unreachable and on_full. Only a restore reaches
+// the buckets without it.
 func (l *Limiter) run(ctx context.Context, p *inForce, opts txn.Options, txns ...*txn.Txn) {
 	opts.DecideAlone = p.OnUnreachable == policy.UnreachableDecideAlone
 	opts.FailClosed = p.OnUnreachable == policy.UnreachableRefuse
 	opts.RefuseFull = p.OnFull == policy.FullRefuse
+	l.execute(ctx, opts, txns)
+}
+
+// execute is run with the caller's options in place of the policy's.
+func (l *Limiter) execute(ctx context.Context, opts txn.Options, txns []*txn.Txn) {
 	e := l.executors.Get().(*txn.Executor)
 	followShares(ctx, e, txns, opts)
 	e.Run(ctx, txns, opts)
