@@ -40,7 +40,7 @@ func (c *Cluster) WriteBackup(ctx context.Context, to io.Writer, source backup.S
 	if err := b.writeRecords(ctx); err != nil {
 		return backup.End{}, err
 	}
-	if err := b.writePartitions(ctx); err != nil {
+	if err := b.writePartitions(ctx, source.Progress); err != nil {
 		return backup.End{}, err
 	}
 	if len(b.end.Incomplete) == 0 {
@@ -94,7 +94,7 @@ func (b *backupRun) writeRecords(ctx context.Context) error {
 
 // writePartitions asks for each partition, and again for those that had no holder. In the end it is content with the
 // copies of backups. It wants these at once if a holder may run a release that cannot answer.
-func (b *backupRun) writePartitions(ctx context.Context) error {
+func (b *backupRun) writePartitions(ctx context.Context, progress func()) error {
 	missing := make([]uint32, ring.Partitions)
 	for i := range missing {
 		missing[i] = uint32(i)
@@ -111,6 +111,9 @@ func (b *backupRun) writePartitions(ctx context.Context) error {
 		var left []uint32
 		for _, partition := range missing {
 			frame, live, err := b.readPartition(ctx, op, partition)
+			if progress != nil {
+				progress()
+			}
 			if err != nil {
 				unreadable[err.Error()]++
 				continue

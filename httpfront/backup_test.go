@@ -2,14 +2,15 @@ package httpfront
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"weir/internal/backup"
 	"weir/internal/testkit/apitest"
 )
 
@@ -58,22 +59,41 @@ func (n *node) callAdmin(line, headers, body string) *bufio.Reader {
 	return bufio.NewReader(conn)
 }
 
+// watchBackup reads a backup, and returns the longest time for which the node was silent.
+func (n *node) watchBackup() (longest time.Duration) {
+	last := time.Now()
+	resp, err := http.ReadResponse(n.callAdmin("GET /v1/backup HTTP/1.1", "", ""), nil)
+	same(n.t, "error", err, nil)
+	var file bytes.Buffer
+	for piece := make([]byte, 4096); err == nil; {
+		var size int
+		size, err = resp.Body.Read(piece)
+		file.Write(piece[:size])
+		longest = max(longest, time.Since(last))
+		last = time.Now()
+	}
+	_, _, err = backup.Verify(&file, nil)
+	same(n.t, "the file", err, nil)
+	return longest
+}
+
 func TestBackupSendsEachPartitionAtOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n, slow := w.slowPair()
 		slow.Store(true)
-		last := time.Now()
-		resp, err := http.ReadResponse(n.callAdmin("GET /v1/backup HTTP/1.1", "", ""), nil)
-		same(t, "error", err, nil)
-		var longest time.Duration
-		for err == nil {
-			_, err = resp.Body.Read(make([]byte, 4096))
-			longest = max(longest, time.Since(last))
-			last = time.Now()
+		if silence := n.watchBackup(); silence > 200*time.Millisecond {
+			t.Errorf("the node was silent for %s, although a partition takes 20 ms", silence)
 		}
-		same(t, "end", err, io.EOF)
-		if longest > 200*time.Millisecond {
-			t.Errorf("the node was silent for %s, although a partition takes 20 ms", longest)
+	})
+}
+
+func TestBackupShowsProgressWhileItWaitsForHolders(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n, _ := w.pair(oneBucket)
+		w.net.Cut("n1", "n2")
+		time.Sleep(time.Second)
+		if silence := n.watchBackup(); silence > 8*time.Second {
+			t.Errorf("the node was silent for %s, although it went on asking", silence)
 		}
 	})
 }

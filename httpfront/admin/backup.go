@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,7 +15,7 @@ import (
 // streamTimeout is how long a client may pause while it reads or sends a backup. The whole may take any time.
 const streamTimeout = time.Minute
 
-// progressEvery is the least time between two reports of a restore's progress.
+// progressEvery is the least time between two signs of progress that carry no content.
 const progressEvery = 5 * time.Second
 
 // writeBackup serves GET /v1/backup.
@@ -31,11 +32,16 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 	stream := stream{w, http.NewResponseController(w), r.Body}
 	_ = stream.control.SetReadDeadline(time.Time{}) // otherwise it would end the request's context
 	p := a.Limiter.Policy()
-	end, err := a.Cluster.WriteBackup(r.Context(), stream, backup.Source{
+	file := &reserve{to: stream}
+	end, err := a.Cluster.WriteBackup(r.Context(), file, backup.Source{
 		Policy:     p.Hash(),
 		Note:       p.EncodeWindows(0),
 		Incomplete: func() []string { return a.losses(r.Context()) },
+		Progress:   throttled(file.drip),
 	})
+	if err == nil {
+		err = file.send(len(file.held))
+	}
 	if err != nil {
 		a.Log.Info("a backup has ended early", "by", call.Author(), "error", err)
 		panic(http.ErrAbortHandler) // so that no client takes the stream for whole
@@ -53,7 +59,7 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	stream := stream{w, http.NewResponseController(w), r.Body}
 	target := backup.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
 	if wantsProgress(r) {
-		target.Progress = stream.progressReporter()
+		target.Progress = throttled(stream.sendProcessing)
 	}
 	report, err := a.Cluster.RestoreBackup(r.Context(), stream, target)
 	result := answer(report)
@@ -123,18 +129,51 @@ func (s stream) Write(b []byte) (int, error) {
 	return n, s.control.Flush()
 }
 
-// progressReporter returns a function that sends the status 102, at most once in progressEvery. The client cannot tell
-// the progress from its upload, because the network buffers megabytes of that.
-func (s stream) progressReporter() func() {
+// sendProcessing sends the interim status 102. The client cannot tell the progress of a restore from its upload,
+// because the network buffers megabytes of that.
+func (s stream) sendProcessing() {
+	_ = s.control.SetWriteDeadline(time.Now().Add(streamTimeout))
+	s.answer.WriteHeader(http.StatusProcessing)
+}
+
+// throttled returns a function that calls f at most once in progressEvery.
+func throttled(f func()) func() {
 	last := time.Now()
 	return func() {
-		if time.Since(last) < progressEvery {
-			return
+		if time.Since(last) >= progressEvery {
+			last = time.Now()
+			f()
 		}
-		last = time.Now()
-		_ = s.control.SetWriteDeadline(last.Add(streamTimeout))
-		s.answer.WriteHeader(http.StatusProcessing)
 	}
+}
+
+// reserveSize is enough bytes for a sign of progress during twenty minutes.
+const reserveSize = 256
+
+// reserve holds back the last bytes of a backup, to send them one by one as signs of progress. On a starved cluster, a
+// node can go through all partitions before a holder is sure of any, and the file has no frame for saying so.
+type reserve struct {
+	to   io.Writer
+	held []byte
+}
+
+func (r *reserve) Write(b []byte) (int, error) {
+	r.held = append(r.held, b...)
+	return len(b), r.send(len(r.held) - reserveSize)
+}
+
+func (r *reserve) drip() {
+	_ = r.send(min(1, len(r.held))) // the next write fails too
+}
+
+// send sends the first n bytes.
+func (r *reserve) send(n int) error {
+	if n <= 0 {
+		return nil
+	}
+	_, err := r.to.Write(r.held[:n])
+	r.held = slices.Delete(r.held, 0, n)
+	return err
 }
 
 // writeAnswer writes the answer of a raw handler.
