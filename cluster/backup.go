@@ -94,7 +94,7 @@ func (b *backupRun) writeRecords(ctx context.Context) error {
 
 // writePartitions asks for each partition, and again for those that had no holder. In the end it is content with the
 // copies of backups. It wants these at once if a holder may run a release that cannot answer.
-func (b *backupRun) writePartitions(ctx context.Context, progress func()) error {
+func (b *backupRun) writePartitions(ctx context.Context, progress backup.Progress) error {
 	missing := make([]uint32, ring.Partitions)
 	for i := range missing {
 		missing[i] = uint32(i)
@@ -112,7 +112,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress func()) error 
 		for _, partition := range missing {
 			frame, live, err := b.readPartition(ctx, op, partition)
 			if progress != nil {
-				progress()
+				progress.Advance()
 			}
 			if err != nil {
 				unreadable[err.Error()]++

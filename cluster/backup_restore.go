@@ -88,7 +88,7 @@ func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error 
 	return nil
 }
 
-func (r *restoreRun) restoreFrames(ctx context.Context, progress func()) error {
+func (r *restoreRun) restoreFrames(ctx context.Context, progress backup.Progress) error {
 	r.report.Of(contentBuckets)
 	r.report.Of(contentBlocks)
 	for _, t := range records.Tables() {
@@ -113,7 +113,7 @@ func (r *restoreRun) restoreFrames(ctx context.Context, progress func()) error {
 			return err
 		}
 		if progress != nil {
-			progress()
+			progress.Advance()
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 		Policy:     p.Hash(),
 		Note:       p.EncodeWindows(0),
 		Incomplete: func() []string { return a.losses(r.Context()) },
-		Progress:   throttled(file.drip),
+		Progress:   &progress{sign: file.drip, last: time.Now()},
 	})
 	if err == nil {
 		err = file.send(len(file.held))
@@ -59,7 +59,7 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	stream := stream{w, http.NewResponseController(w), r.Body}
 	target := backup.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
 	if wantsProgress(r) {
-		target.Progress = throttled(stream.sendProcessing)
+		target.Progress = &progress{sign: stream.sendProcessing, last: time.Now()}
 	}
 	report, err := a.Cluster.RestoreBackup(r.Context(), stream, target)
 	result := answer(report)
@@ -136,14 +136,17 @@ func (s stream) sendProcessing() {
 	s.answer.WriteHeader(http.StatusProcessing)
 }
 
-// throttled returns a function that calls f at most once in progressEvery.
-func throttled(f func()) func() {
-	last := time.Now()
-	return func() {
-		if time.Since(last) >= progressEvery {
-			last = time.Now()
-			f()
-		}
+// progress gives the client a sign, at most once in progressEvery.
+type progress struct {
+	sign func()
+	last time.Time
+}
+
+// Advance implements backup.Progress.
+func (p *progress) Advance() {
+	if time.Since(p.last) >= progressEvery {
+		p.last = time.Now()
+		p.sign()
 	}
 }
 

@@ -42,6 +42,9 @@ type Conflict string
 
 func (c Conflict) Error() string { return string(c) }
 
+// Progress is told that a backup or a restore goes on. It is no function, so that a [Target] stays comparable.
+type Progress interface{ Advance() }
+
 // Source is what the layers above the cluster add to a backup.
 type Source struct {
 	Policy string // its hash
@@ -50,7 +53,7 @@ type Source struct {
 	// Incomplete returns why counts may be too low. It is called before and after the partitions are read.
 	Incomplete func() []string
 
-	Progress func() // called after each attempt to read a partition; may be nil
+	Progress Progress // advances after each attempt to read a partition; may be nil
 }
 
 // Target is what the layers above the cluster add to a restore.
@@ -60,7 +63,7 @@ type Target struct {
 	Confirm string
 	Policy  string // its hash
 
-	Progress func() // called after each frame; may be nil
+	Progress Progress // advances after each frame; may be nil
 }
 
 // The subjects of the queries by which a restore reaches the limiter of a member.
