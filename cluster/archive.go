@@ -13,7 +13,7 @@ import (
 	"weir/cluster/snapshot"
 	"weir/internal/backup"
 	"weir/internal/features"
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/internal/pieces"
 	"weir/ring"
 	"weir/rpc"
@@ -28,7 +28,7 @@ const subjectArchive = "archive"
 const (
 	archiveRead     = 'r' // the answer is the partition's frame in a backup file
 	archiveReadCopy = 'c' // the same, and the backup may answer
-	archiveCompare  = '?' // the frame follows, and the answer is a history.Overlap
+	archiveCompare  = '?' // the frame follows, and the answer is a merge.Overlap
 	archiveMerge    = 'm' // the same, and the holder merges the frame
 )
 
@@ -121,7 +121,7 @@ var errArchiveQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query a
 
 // archive returns the frame of a partition, or nil.
 func (c *Cluster) archive(partition uint32, orCopy bool) []byte {
-	r := history.Record{Partition: partition, Revises: true}
+	r := merge.Record{Partition: partition, Revises: true}
 	out, ok := newOutput(), false
 	c.step(partition, &out.Out, func(p *holder.Partition) { r.History, ok = p.Archive(c.now(), orCopy, &out.Out) })
 	c.emit(out)
@@ -133,12 +133,12 @@ func (c *Cluster) archive(partition uint32, orCopy bool) []byte {
 
 // unarchive compares or merges a partition. After a merge it waits a moment for the partition's backup, so that a
 // restore goes no faster than replication.
-func (c *Cluster) unarchive(ctx context.Context, r *history.Record, merge bool) (overlap history.Overlap) {
+func (c *Cluster) unarchive(ctx context.Context, r *merge.Record, apply bool) (overlap merge.Overlap) {
 	p, out := &c.partitions[r.Partition], newOutput()
 	var copied chan struct{}
 	c.step(r.Partition, &out.Out, func(*holder.Partition) {
-		overlap = p.Unarchive(c.now(), &r.History, merge, &out.Out)
-		if merge && overlap == history.Adds {
+		overlap = p.Unarchive(c.now(), &r.History, apply, &out.Out)
+		if apply && overlap == merge.Adds {
 			copied = make(chan struct{})
 			p.refunds = append(p.refunds, pendingRefund{p.BatchNumber(), copied})
 		}
@@ -174,16 +174,16 @@ func cutClock(frame []byte) (clock snapshot.Clock, rest []byte, ok bool) {
 }
 
 // decodeArchive converts the frame of a partition to this node's clock.
-func decodeArchive(frame []byte, now snapshot.Clock) (history.Record, error) {
+func decodeArchive(frame []byte, now snapshot.Clock) (merge.Record, error) {
 	saved, rest, ok := cutClock(frame)
 	_, shift := now.Since(saved)
-	records, err := history.DecodeRecords(rest, shift)
+	records, err := merge.DecodeRecords(rest, shift)
 	if !ok || err != nil || len(records) != 1 {
-		return history.Record{}, cmp.Or(err, history.ErrInvalid)
+		return merge.Record{}, cmp.Or(err, merge.ErrInvalid)
 	}
 	r := records[0]
 	if r.Partition >= ring.Partitions || len(r.History.Parts) == 0 {
-		return history.Record{}, history.ErrInvalid
+		return merge.Record{}, merge.ErrInvalid
 	}
 	return r, nil
 }

@@ -15,7 +15,7 @@ import (
 	"weir/internal/english"
 	"weir/internal/fair"
 	"weir/internal/features"
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/internal/records"
 	"weir/ring"
 )
@@ -276,9 +276,9 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	outcome := r.report.Of(contentBuckets)
 	outcome.Expired += expired
 	switch overlap {
-	case history.Adds:
+	case merge.Adds:
 		outcome.Merged += live
-	case history.Covered:
+	case merge.Covered:
 		outcome.Present += live
 	default:
 		return errEntangled
@@ -287,7 +287,7 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 }
 
 // sendPartition sends a frame to the holder of its partition, and waits a while if there is none.
-func (r *restoreRun) sendPartition(ctx context.Context, op byte, partition uint32, frame []byte) (history.Overlap, error) {
+func (r *restoreRun) sendPartition(ctx context.Context, op byte, partition uint32, frame []byte) (merge.Overlap, error) {
 	deadline := time.Now().Add(holderPatience)
 	for {
 		answer, err := r.askHolder(ctx, op, partition, frame)
@@ -295,7 +295,7 @@ func (r *restoreRun) sendPartition(ctx context.Context, op byte, partition uint3
 		case err != nil:
 			return 0, backup.Conflict(fmt.Sprintf("partition %d of %d cannot be restored, because %v", partition, ring.Partitions, err))
 		case answer != nil:
-			return history.Overlap(answer[0]), nil
+			return merge.Overlap(answer[0]), nil
 		case time.Now().After(deadline):
 			return 0, fmt.Errorf("no node that holds partition %d of %d has answered for %s; see weir status", partition, ring.Partitions, holderPatience)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"weir/cluster/snapshot"
 	"weir/internal/changelog"
-	"weir/internal/history"
+	"weir/internal/merge"
 )
 
 // SaveChangesEvery is how often to call [Cluster.SaveChanges], so that a crash loses less than a second.
@@ -133,7 +133,7 @@ func (c *Cluster) saveChanges() error {
 
 func (c *Cluster) beginFrame(clock snapshot.Clock) []byte {
 	b := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(clock.Deciding)), uint64(clock.Wall))
-	return history.AppendMembers(b, c.peers.Roster(c.now()))
+	return merge.AppendMembers(b, c.peers.Roster(c.now()))
 }
 
 // SaveNote is SaveChanges, and also adds the blocks and a note for [Cluster.Restore].

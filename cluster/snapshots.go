@@ -12,7 +12,7 @@ import (
 	"weir/cluster/holder"
 	"weir/cluster/snapshot"
 	"weir/internal/fair"
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/ring"
 )
 
@@ -45,11 +45,11 @@ func (c *Cluster) save(path, note string, finishing func()) (int, error) {
 
 func (c *Cluster) writeSnapshot(path, note string, finishing func()) (int, error) {
 	clock, run := c.savingClock(), c.disk.beginSnapshot(path)
-	var records []history.Record
+	var records []merge.Record
 	annex := func(yield func([]byte) bool) {
 		finishing()
 		c.completeChangeLog(run)
-		more := yield(history.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), c.peers.Roster(c.now())))
+		more := yield(merge.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), c.peers.Roster(c.now())))
 		for i := range records {
 			more = more && yield(records[i].Append(nil))
 		}
@@ -84,7 +84,7 @@ func (c *Cluster) text(note string, clock snapshot.Clock) string {
 }
 
 // entries returns the words of all partitions, and collects the records that go with them.
-func (c *Cluster) entries(at int64, records *[]history.Record) iter.Seq[snapshot.Entry] {
+func (c *Cluster) entries(at int64, records *[]merge.Record) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
 		*records = nil
 		var pacer fair.Pacer
@@ -100,7 +100,7 @@ func (c *Cluster) entries(at int64, records *[]history.Record) iter.Seq[snapshot
 			alone, decidedAlone := p.Alone()
 			p.mu.Unlock()
 			if ok && r.History.Known() {
-				*records = append(*records, history.Record{Partition: r.Partition, Revises: true, History: r.History})
+				*records = append(*records, merge.Record{Partition: r.Partition, Revises: true, History: r.History})
 			}
 			if decidedAlone {
 				*records = append(*records, alone)

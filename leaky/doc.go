@@ -48,5 +48,5 @@
 // count of a quota or a lockout, and the instant above it never falls. So of two
 // copies of a bucket the greater one is the newer one, and [Merge] may see copies in
 // any order and more than once. Only [Rule.Refund] lowers a word. Its callers must
-// make sure that no older copy arrives later, as package history does.
+// make sure that no older copy arrives later, as package merge does.
 package leaky

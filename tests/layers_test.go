@@ -24,7 +24,7 @@ var layers = []string{
 	"internal/fastjson",
 	"policy",
 	"cluster",
-	"internal/history",
+	"internal/merge",
 	"internal/txn",
 	"internal/slots",
 	"rpc",

@@ -1,7 +1,7 @@
 package holder
 
 import (
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -13,7 +13,7 @@ type annex struct {
 	offset int    // of the first byte that the receiver lacks
 }
 
-func newAnnex(h *history.History, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
+func newAnnex(h *merge.History, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
 
 // chunk returns the next chunk, which is empty once the receiver has all.
 func (a *annex) chunk() []byte { return a.data[a.offset:min(a.offset+rpc.MaxChunk, len(a.data))] }
@@ -37,6 +37,6 @@ func (a *assembly) add(s *rpc.Stamp) bool {
 }
 
 // decode returns the history, given the stamp of the last chunk.
-func (a assembly) decode(s *rpc.Stamp) (history.History, error) {
-	return history.Decode(a, int64(s.Clock))
+func (a assembly) decode(s *rpc.Stamp) (merge.History, error) {
+	return merge.Decode(a, int64(s.Clock))
 }

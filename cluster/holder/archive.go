@@ -1,29 +1,29 @@
 package holder
 
-import "weir/internal/history"
+import "weir/internal/merge"
 
 // Archive returns the partition for a backup file, or false if this node cannot be sure to have its present
 // state. orCopy also accepts the copy of the backup, which may lack the last changes.
-func (p *Partition) Archive(now int64, orCopy bool, out *Out) (history.History, bool) {
+func (p *Partition) Archive(now int64, orCopy bool, out *Out) (merge.History, bool) {
 	p.beginStep(now, out)
 	defer p.endStep(out)
 	usable := p.settled() || orCopy && p.role == roleBackup
 	if !usable || !p.history.Known() {
-		return history.History{}, false
+		return merge.History{}, false
 	}
 	return p.history.Archive(p.table, p.clock()), true
 }
 
-// Unarchive compares a result of [Partition.Archive] with the partition. If merge is true and the overlap is
-// [history.Adds], it merges it. It returns 0 if this node does not hold the partition, or not yet.
-func (p *Partition) Unarchive(now int64, sealed *history.History, merge bool, out *Out) history.Overlap {
+// Unarchive compares a result of [Partition.Archive] with the partition. If apply is true and the overlap is
+// [merge.Adds], it merges it. It returns 0 if this node does not hold the partition, or not yet.
+func (p *Partition) Unarchive(now int64, sealed *merge.History, apply bool, out *Out) merge.Overlap {
 	p.beginStep(now, out)
 	defer p.endStep(out)
 	if !p.settled() {
 		return 0
 	}
 	overlap := p.history.Overlap(p.table, sealed, p.clock())
-	if merge && overlap == history.Adds {
+	if apply && overlap == merge.Adds {
 		p.merge(sealed)
 		p.flush()
 	}

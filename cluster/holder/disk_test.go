@@ -1,7 +1,7 @@
 package holder
 
 import (
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/internal/roster"
 )
 
@@ -17,7 +17,7 @@ type disk struct {
 }
 
 // write adds what save returns for each partition.
-func (d *disk) write(n *node, save func(*Partition, int64) (history.Record, bool)) {
+func (d *disk) write(n *node, save func(*Partition, int64) (merge.Record, bool)) {
 	for _, p := range n.parts {
 		if r, ok := save(p, n.w.now); ok {
 			d.records = r.Append(d.records)
@@ -35,7 +35,7 @@ func (d *disk) writeSnapshot(n *node) {
 // load restores a node that starts, which saves its changes and tidies its partitions from then on.
 func (d *disk) load(n *node) {
 	w := n.w
-	records, err := history.DecodeRecords(d.records, 0)
+	records, err := merge.DecodeRecords(d.records, 0)
 	if err != nil {
 		panic(err)
 	}

@@ -22,7 +22,7 @@
 // If the holder fails, only its backup may take the lease. It does so when the holder is silent and
 // gossip reports it as failed, or when a call to the holder has failed and the backup cannot reach it
 // either. The backup increases the epoch of the lease, so the old holder notices when it returns: it
-// steps down and offers its copy, which the new holder merges, see package history. After a network split there may be two
+// steps down and offers its copy, which the new holder merges, see package merge. After a network split there may be two
 // holders: the lower epoch steps down in the same way.
 //
 // A node that was paused cannot know whether another one has taken over. Before it decides

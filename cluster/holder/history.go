@@ -3,7 +3,7 @@ package holder
 import (
 	"time"
 
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/leaky"
 )
 
@@ -18,7 +18,7 @@ func (p *Partition) fork() {
 	p.history.Fork(p.newHistoryID(at), p.table, p.peers.Roster(p.now), at)
 	since, broken := p.brokenSince(at)
 	if broken && !p.hasCopy() {
-		p.history.Loss = history.Loss{At: at, Since: since, Until: p.countsEnd(at)}
+		p.history.Loss = merge.Loss{At: at, Since: since, Until: p.countsEnd(at)}
 	}
 	if broken || p.hasCopy() || p.peers.missesMembers() {
 		p.openJournal()
@@ -30,7 +30,7 @@ func (p *Partition) fork() {
 
 func (p *Partition) newHistoryID(at int64) uint64 {
 	p.histories++
-	return history.NewID(at, hash(p.peers.self, p.id, p.histories, at))
+	return merge.NewID(at, hash(p.peers.self, p.id, p.histories, at))
 }
 
 // revised has the copies and the disk get the history after a change.

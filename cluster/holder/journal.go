@@ -4,14 +4,14 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/history"
 	"weir/internal/kinds"
+	"weir/internal/merge"
 	"weir/leaky"
 	"weir/rpc"
 )
 
 // Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
-// keeps the [history.Journal] open then. It goes to the backup and the disk with the whole history: at once after a
+// keeps the [merge.Journal] open then. It goes to the backup and the disk with the whole history: at once after a
 // correction that found too few units, and otherwise at a bounded rate.
 
 const (
@@ -53,7 +53,7 @@ func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) 
 	case p.disturbed(), action == leaky.Reset:
 		return changesCount(action, check)
 	case action == leaky.Refund:
-		return changesCount(action, check) && !history.FindsUnits(p.table, check, at)
+		return changesCount(action, check) && !merge.FindsUnits(p.table, check, at)
 	}
 	return false
 }
@@ -72,7 +72,7 @@ func (p *Partition) disturbed() bool { return p.history.Journal.IsOpen() || p.pe
 func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	p.noting.Lock()
 	defer p.noting.Unlock()
-	before := history.Before(p.table, check, at)
+	before := merge.Before(p.table, check, at)
 	res := p.apply(action, check, at, true)
 	overdraws, disturbed := before.Overdraws(action, check.Cost), p.disturbed()
 	if !overdraws && !disturbed {
@@ -80,7 +80,7 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	}
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	next := history.Version{ID: p.history.Head.ID, Number: p.history.Head.Number + 1}
+	next := merge.Version{ID: p.history.Head.ID, Number: p.history.Head.Number + 1}
 	if !p.history.Journal.Note(next, p.table, &before, action, check.Cost, at) {
 		return res
 	}

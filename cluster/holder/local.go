@@ -1,7 +1,7 @@
 package holder
 
 import (
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/internal/tally"
 	"weir/leaky"
 	"weir/rpc"
@@ -14,7 +14,7 @@ import (
 func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	if p.local == nil {
 		p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
-		p.localHistory = history.History{Head: history.Version{ID: p.newHistoryID(at)}}
+		p.localHistory = merge.History{Head: merge.Version{ID: p.newHistoryID(at)}}
 		p.localHistory.Journal.Since = at
 		p.localHistory.Journal.Open(nil, at+int64(foldAfter))
 	}
@@ -44,7 +44,7 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 	if !changesCount(action, check) {
 		return p.local.Apply(action, check, at, func(uint64) {})
 	}
-	before, journal := history.Before(p.local, check, at), &p.localHistory.Journal
+	before, journal := merge.Before(p.local, check, at), &p.localHistory.Journal
 	res := p.local.Apply(action, check, at, func(uint64) {})
 	journal.Ignore(&before) // the copy may have changed
 	journal.Note(p.localHistory.Head, p.local, &before, action, check.Cost, at)
@@ -56,21 +56,21 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 // merge after the take counts it once, but a merge before it twice.
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 
-func (p *Partition) sealLocal() history.History {
-	return history.Alone(&p.localHistory, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
+func (p *Partition) sealLocal() merge.History {
+	return merge.Alone(&p.localHistory, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
 }
 
 // Alone returns the local decisions that no holder has yet, and false if there are none.
-func (p *Partition) Alone() (history.Record, bool) {
+func (p *Partition) Alone() (merge.Record, bool) {
 	if p.local == nil {
-		return history.Record{}, false
+		return merge.Record{}, false
 	}
-	return history.Record{Partition: p.id, Revises: true, Alone: true, History: p.sealLocal()}, true
+	return merge.Record{Partition: p.id, Revises: true, Alone: true, History: p.sealLocal()}, true
 }
 
-func (p *Partition) restoreLocal(sealed *history.History, at int64) {
+func (p *Partition) restoreLocal(sealed *merge.History, at int64) {
 	p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
-	p.localHistory = history.History{Head: sealed.Head, Journal: sealed.Journal}
+	p.localHistory = merge.History{Head: sealed.Head, Journal: sealed.Journal}
 	for _, part := range sealed.Parts {
 		for _, w := range part.Words {
 			if w.Word < 0 { // units of the copy that were refunded
@@ -97,7 +97,7 @@ func (p *Partition) mergeLocal() {
 func (p *Partition) dropLocal() {
 	p.local.Clear() // returns its memory to the room
 	p.local, p.localBase, p.localStream = nil, nil, offer{}
-	p.localHistory = history.History{}
+	p.localHistory = merge.History{}
 }
 
 // sendLocal offers the local table to the holder.

@@ -3,7 +3,7 @@ package holder
 import (
 	"time"
 
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/internal/tally"
 	"weir/leaky"
 	"weir/rpc"
@@ -12,19 +12,19 @@ import (
 
 // A node may have changes that the holder lacks: as the holder before it, as the backup of another holder, from
 // its disk, or because it could reach no holder. It offers the version of its copy. Unless the holder has that
-// already, the node sends the copy as a sealed history, which the holder merges, see package history.
+// already, the node sends the copy as a sealed history, which the holder merges, see package merge.
 //
 // If either of them knows no history, the node sends plain words, and the holder keeps the higher of each.
 
 // offer is a stream to a holder that merges.
 type offer struct {
 	stream
-	head     history.Version // of the copy; zero if plain words are sent
-	accepted bool            // the holder wants the copy
+	head     merge.Version // of the copy; zero if plain words are sent
+	accepted bool          // the holder wants the copy
 }
 
 // next returns the next message of the offer. seal returns the copy in the table.
-func (o *offer) next(from *shard.Table, seal func() history.History, number uint64, now, at int64) rpc.Message {
+func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64, now, at int64) rpc.Message {
 	m := rpc.Message{Kind: mergeBuckets, Number: number}
 	if o.head.ID == 0 {
 		m.Words = o.collect(from, number, now, batchWords)
@@ -48,7 +48,7 @@ func (o *offer) answered(m *rpc.Message) (done bool) {
 	case o.head.ID == 0:
 		return o.carriesAll
 	case m.Stamp.History == 0: // the holder runs an older release
-		o.head = history.Version{}
+		o.head = merge.Version{}
 		return false
 	}
 	o.accepted, o.annex.offset = true, min(int(m.Stamp.Offset), len(o.annex.data))
@@ -89,7 +89,7 @@ func (p *Partition) sendMerge() {
 		return
 	}
 	at := p.clock()
-	m := o.next(p.table, func() history.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }, p.nextNumber(), p.now, at)
+	m := o.next(p.table, func() merge.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }, p.nextNumber(), p.now, at)
 	switch m.Epoch = p.epoch; {
 	case o.head.ID != 0:
 		m.Flags = flagCopy
@@ -242,7 +242,7 @@ func (p *Partition) answerMerged() {
 }
 
 // merge merges a sealed history into the partition.
-func (p *Partition) merge(sealed *history.History) {
+func (p *Partition) merge(sealed *merge.History) {
 	lost := p.history.Lost()
 	p.history.Merge(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) })
 	if lost && !p.history.Lost() {

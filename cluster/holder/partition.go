@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/leaky"
 	"weir/rpc"
 	"weir/shard"
@@ -59,7 +59,7 @@ type Partition struct {
 	lostAt           int64      // when this node opened the partition without its buckets, see Lost; 0 if it has them
 	peers            *Peers
 	table            *shard.Table
-	history          history.History // of the table
+	history          merge.History // of the table
 
 	id    uint32
 	clock func() int64 // returns at
@@ -96,7 +96,7 @@ type Partition struct {
 
 	local        *shard.Table          // decisions made while no holder could be reached; nil if there are none
 	localBase    map[uint64]leaky.Word // the words that it has got from table
-	localHistory history.History       // its head and its journal
+	localHistory merge.History         // its head and its journal
 	localStream  offer                 // of these, to the holder
 	localAfter   int64                 // see DelayLocal
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/history"
 	"weir/internal/kinds"
+	"weir/internal/merge"
 	"weir/internal/tally"
 	"weir/leaky"
 	"weir/rpc"
@@ -29,7 +29,7 @@ type unsaved struct {
 const KeepCleared = time.Second
 
 // lasts reports whether a rise to this word must reach the disk.
-func lasts(w leaky.Word, at int64) bool { return tally.Is(w) || int64(w)-at >= int64(history.Lasting) }
+func lasts(w leaky.Word, at int64) bool { return tally.Is(w) || int64(w)-at >= int64(merge.Lasting) }
 
 // mustSave reports whether an action that has changed a word of the check's bucket must mark it for the disk.
 func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
@@ -37,7 +37,7 @@ func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprin
 	case check.Block != nil && check.Block.Has(fingerprint):
 		return true
 	case kind.Tickets: // even a release raises the words of a seat
-		return check.Rule.Window() >= history.Lasting
+		return check.Rule.Window() >= merge.Lasting
 	case action.GivesBack():
 		return true
 	case kind.Cells > 0: // its counts mean nothing without its instants, however soon those expire
@@ -93,18 +93,18 @@ func (p *Partition) KeepChangeLog(whole bool) { p.logged, p.unsaved = true, unsa
 
 // Unsaved returns what has changed since its last call, and false if nothing has. It says nothing about an
 // incomplete copy, because the old one on the disk is of more use.
-func (p *Partition) Unsaved(at int64) (history.Record, bool) {
+func (p *Partition) Unsaved(at int64) (merge.Record, bool) {
 	u := &p.unsaved
 	if p.role == roleNone && u.clearedAt != 0 && at-u.clearedAt >= int64(KeepCleared) {
 		*u = unsaved{}
-		return history.Record{Partition: p.id, Replaces: true, Revises: true}, true
+		return merge.Record{Partition: p.id, Replaces: true, Revises: true}, true
 	}
 	p.markUnsent()
 	if !p.hasCopy() || len(u.list) == 0 && !u.revised && !u.replaces {
-		return history.Record{}, false
+		return merge.Record{}, false
 	}
 	p.lease.uncopied.copied()
-	r := history.Record{Partition: p.id, Revises: u.revised, History: history.History{Head: p.history.Head}}
+	r := merge.Record{Partition: p.id, Revises: u.revised, History: merge.History{Head: p.history.Head}}
 	if u.revised {
 		r.History = p.history.Clone()
 	}
@@ -112,12 +112,12 @@ func (p *Partition) Unsaved(at int64) (history.Record, bool) {
 		r, _ = p.Whole(at)
 	} else {
 		fingerprints := u.distinct()
-		r.Words = make([]history.Word, len(fingerprints))
+		r.Words = make([]merge.Word, len(fingerprints))
 		for _, fingerprint := range fingerprints {
 			p.table.Prefetch(fingerprint)
 		}
 		for i, fingerprint := range fingerprints {
-			r.Words[i] = history.Word{Fingerprint: fingerprint, Word: p.table.Get(fingerprint)}
+			r.Words[i] = merge.Word{Fingerprint: fingerprint, Word: p.table.Get(fingerprint)}
 		}
 	}
 	*u = unsaved{marks: u.emptied()}
@@ -125,22 +125,22 @@ func (p *Partition) Unsaved(at int64) (history.Record, bool) {
 }
 
 // Whole returns the table with its history, and false if this node has no complete copy.
-func (p *Partition) Whole(at int64) (history.Record, bool) {
+func (p *Partition) Whole(at int64) (merge.Record, bool) {
 	if !p.hasCopy() {
-		return history.Record{}, false
+		return merge.Record{}, false
 	}
 	p.lease.uncopied.copied()
 	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
-	return history.Record{Partition: p.id, Replaces: true, Revises: true, History: p.history.Clone(), Words: all}, true
+	return merge.Record{Partition: p.id, Replaces: true, Revises: true, History: p.history.Clone(), Words: all}, true
 }
 
 func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }
 
 // words returns the live words that are wanted.
-func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) (found []history.Word) {
+func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) (found []merge.Word) {
 	t.Range(at, func(fingerprint uint64, w leaky.Word) bool {
 		if wanted(fingerprint, w) {
-			found = append(found, history.Word{Fingerprint: fingerprint, Word: w})
+			found = append(found, merge.Word{Fingerprint: fingerprint, Word: w})
 		}
 		return true
 	})
@@ -155,7 +155,7 @@ func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 }
 
 // Replay applies a record from the disk, after all calls of Restore.
-func (p *Partition) Replay(r *history.Record, at int64) {
+func (p *Partition) Replay(r *merge.Record, at int64) {
 	if r.Alone {
 		p.restoreLocal(&r.History, at)
 		return

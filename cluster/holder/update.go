@@ -1,7 +1,7 @@
 package holder
 
 import (
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -49,7 +49,7 @@ func (p *Partition) clear() {
 		p.out.Cleared++
 	}
 	p.table.Clear()
-	p.history, p.unsaved = history.History{}, unsaved{replaces: true, clearedAt: p.clock()}
+	p.history, p.unsaved = merge.History{}, unsaved{replaces: true, clearedAt: p.clock()}
 }
 
 // store stores a batch of the holder. It returns false if the batch does not fit the copy.
@@ -58,7 +58,7 @@ func (p *Partition) store(m *rpc.Message) bool {
 	switch {
 	case stamp.History == 0: // the holder runs an older release
 		if p.history.Known() {
-			p.history, p.unsaved.revised = history.History{}, true
+			p.history, p.unsaved.revised = merge.History{}, true
 		}
 		p.storeWords(m.Words)
 	case stamp.History == p.history.Head.ID && stamp.Revised == p.history.Revised:

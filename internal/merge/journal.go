@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"maps"
@@ -130,18 +130,25 @@ func (c *Change) Units() (units int64) {
 
 // Overdraws reports whether the action may concern more units than the counter had.
 func (c *Change) Overdraws(action leaky.Action, cost int64) bool {
-	return action == leaky.Reset || action == leaky.Refund && cost > c.Units()
+	if action == leaky.Refund {
+		return cost > c.Units()
+	}
+	return action == leaky.Reset
 }
 
 // Note enters an action in the journal as that version, and reports whether it did.
 func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action, cost, now int64) bool {
 	gained := c.count(t, c.present, now) - c.units[0]
-	corrects := action == leaky.Reset || action == leaky.Refund && cost > 0
+	refunds := action == leaky.Refund && cost > 0
+	corrects := refunds || action == leaky.Reset
 	if !corrects && gained <= 0 {
 		return false
 	}
 	a := j.accountFor(c, corrects)
-	if a == nil || len(a.entries) >= maxEntries && action != leaky.Reset {
+	if a == nil {
+		return false
+	}
+	if full := len(a.entries) >= maxEntries; full && action != leaky.Reset {
 		return false
 	}
 	a.layout = c.layout

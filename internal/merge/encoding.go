@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"encoding/binary"

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"cmp"
@@ -25,7 +25,10 @@ type side struct {
 func sideOf(h, other *History) side {
 	s := newSide(h.Parts)
 	head := h.Parts[len(h.Parts)-1:]
-	s.history, s.counts, s.instants, s.resets = h, sum(h.Parts), instants(head[0]), h.resetsOf(other)
+	s.history = h
+	s.counts = sum(h.Parts)
+	s.instants = instants(head[0])
+	s.resets = h.resetsOf(other)
 	if unmixed := len(head[0].Versions) == 1 && head[0].Horizon == 0; unmixed && h.Journal.Since != 0 {
 		s.sinceFork = sum(head)
 	}
@@ -62,7 +65,10 @@ func (s side) coversAll(parts []Part) bool {
 
 // mayInclude reports whether own, a part of this side, may have changes of the other part.
 func (s side) mayInclude(own, other Part) bool {
-	return own.Horizon != 0 && other.Horizon != 0 || slices.ContainsFunc(other.Versions, func(v Version) bool {
+	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts of an older release
+		return true
+	}
+	return slices.ContainsFunc(other.Versions, func(v Version) bool {
 		if _, known := s.numbers[v.ID]; !known {
 			return v.begun() <= own.Horizon
 		}

@@ -1,4 +1,4 @@
-package history
+package merge
 
 // Record is what a disk lacks of one partition.
 type Record struct {

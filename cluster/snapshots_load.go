@@ -12,7 +12,7 @@ import (
 	"weir/cluster/blocks"
 	"weir/cluster/snapshot"
 	"weir/internal/changelog"
-	"weir/internal/history"
+	"weir/internal/merge"
 	"weir/ring"
 )
 
@@ -21,12 +21,12 @@ type stored struct {
 	now     snapshot.Clock
 	id      uint64 // of the snapshot
 	entries []snapshot.Entry
-	records []history.Record // to be applied after the entries, in order
-	gaps    []int            // indexes of the records that follow damage
-	roster  []uint32         // nil in the files of older releases
-	roll    []byte           // of the last rollFrame, or nil
-	begun   snapshot.Clock   // of the snapshot
-	saved   snapshot.Clock   // of the last write
+	records []merge.Record // to be applied after the entries, in order
+	gaps    []int          // indexes of the records that follow damage
+	roster  []uint32       // nil in the files of older releases
+	roll    []byte         // of the last rollFrame, or nil
+	begun   snapshot.Clock // of the snapshot
+	saved   snapshot.Clock // of the last write
 	text    string
 	textAt  snapshot.Clock
 }
@@ -37,7 +37,7 @@ type stored struct {
 // After an error nothing is loaded. Unless the error is that there is no file, partitions of which no other node
 // has a copy then count as lost, see [Cluster.Loss].
 func (c *Cluster) Restore(path string) (snapshot.Info, error) {
-	info, err := c.restore(path)
+	info, err := c.loadFiles(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.peers.Resume(c.now(), nil, c.unusedFor(path))
 	}
@@ -58,7 +58,7 @@ func (c *Cluster) unusedFor(path string) time.Duration {
 	return max(slices.Min(ages), 0)
 }
 
-func (c *Cluster) restore(path string) (snapshot.Info, error) {
+func (c *Cluster) loadFiles(path string) (snapshot.Info, error) {
 	s := stored{now: snapshot.Clock{Wall: c.config.Wall().UnixNano()}, id: c.noSnapshot()}
 	s.now.Deciding = c.clock() // after the wall clock, for the same reason as in savingClock
 	missing := s.loadSnapshot(path, c.origin())
@@ -78,11 +78,13 @@ func (c *Cluster) restore(path string) (snapshot.Info, error) {
 	}
 	passed, _ := s.now.Since(s.saved)
 	info := snapshot.Info{Text: s.text, Saved: time.Unix(0, s.saved.Wall), Passed: passed}
-	if info.Note, err = c.restoreBlocks(&s); err != nil {
+	if info.Note, err = c.loadBlocks(&s); err != nil {
 		return snapshot.Info{}, fmt.Errorf("cluster: %s: %w", path, err)
 	}
-	info.Words = c.restorePartitions(&s, passed)
-	c.disk.loaded.path, c.disk.loaded.snapshot, c.disk.loaded.size = path, s.id, size
+	info.Words = c.loadPartitions(&s, passed)
+	c.disk.loaded.path = path
+	c.disk.loaded.snapshot = s.id
+	c.disk.loaded.size = size
 	c.disk.loaded.damaged = damaged
 	c.noteSaved(s.saved)
 	c.olderSnapshot.Store(s.roster == nil)
@@ -94,7 +96,9 @@ func (s *stored) loadSnapshot(path string, origin snapshot.Origin) error {
 	if err != nil {
 		return err
 	}
-	s.text, s.textAt, s.saved = info.Text, annex.Saved, annex.Saved
+	s.text = info.Text
+	s.textAt = annex.Saved
+	s.saved = annex.Saved
 	s.begun = annex.Saved
 	if len(annex.Data) < 8 { // of an older release
 		s.id = uint64(s.saved.Deciding)<<32 ^ uint64(s.saved.Wall)
@@ -117,7 +121,7 @@ func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	if len(s.gaps) > 0 && clock.Wall <= s.begun.Wall { // the gap may hide the mark of an earlier snapshot
+	if len(s.gaps) > 0 && clock.Wall <= s.begun.Wall { // the frame may belong to an earlier snapshot, whose end lies in the gap
 		return nil
 	}
 	return s.add(kind, clock, frame[n:])
@@ -125,27 +129,28 @@ func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 
 // add adds a roster, and the records or the text after it.
 func (s *stored) add(kind changelog.Kind, clock snapshot.Clock, b []byte) (err error) {
-	if s.roster, b, err = history.DecodeMembers(b); err != nil {
+	if s.roster, b, err = merge.DecodeMembers(b); err != nil {
 		return err
 	}
-	switch s.saved = clock; kind {
+	s.saved = clock
+	switch kind {
 	case textFrame:
 		s.text, s.textAt = string(b), clock
 	case rollFrame:
 		s.roll = b
 	case recordsFrame:
 		_, shift := s.now.Since(clock)
-		records, err := history.DecodeRecords(b, shift)
-		if err != nil || slices.ContainsFunc(records, func(r history.Record) bool { return r.Partition >= ring.Partitions }) {
-			return history.ErrInvalid
+		records, err := merge.DecodeRecords(b, shift)
+		if err != nil || slices.ContainsFunc(records, func(r merge.Record) bool { return r.Partition >= ring.Partitions }) {
+			return merge.ErrInvalid
 		}
 		s.records = append(s.records, records...)
 	}
 	return nil
 }
 
-// restoreBlocks restores the blocks of the text, and returns the note after them.
-func (c *Cluster) restoreBlocks(s *stored) (note string, err error) {
+// loadBlocks loads the blocks of the text, and returns the note after them.
+func (c *Cluster) loadBlocks(s *stored) (note string, err error) {
 	if s.textAt == (snapshot.Clock{}) { // there is only a change log
 		return "", nil
 	}
@@ -162,8 +167,8 @@ func (c *Cluster) restoreBlocks(s *stored) (note string, err error) {
 	return s.text[read:][size:], nil
 }
 
-// restorePartitions returns the number of words that the partitions then have.
-func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int) {
+// loadPartitions returns the number of words that the partitions then have.
+func (c *Cluster) loadPartitions(s *stored, passed time.Duration) (words int) {
 	at := s.now.Deciding
 	with := func(number uint32, f func(*partition)) {
 		p := &c.partitions[number]
@@ -174,7 +179,7 @@ func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int)
 	for _, e := range s.entries {
 		with(e.Partition, func(p *partition) { p.Restore(e.Fingerprint, e.Word, at) })
 	}
-	atGap := make(map[uint32]history.History) // of the partitions that may lack records
+	atGap := make(map[uint32]merge.History) // of the partitions that may lack records
 	for i := range s.records {
 		if slices.Contains(s.gaps, i) {
 			atGap = c.histories(at)
@@ -204,8 +209,8 @@ func (c *Cluster) restorePartitions(s *stored, passed time.Duration) (words int)
 }
 
 // histories returns the history of every partition. It is unknown for those without a copy.
-func (c *Cluster) histories(at int64) map[uint32]history.History {
-	all := make(map[uint32]history.History, len(c.partitions))
+func (c *Cluster) histories(at int64) map[uint32]merge.History {
+	all := make(map[uint32]merge.History, len(c.partitions))
 	for i := range c.partitions {
 		p := &c.partitions[i]
 		p.mu.Lock()

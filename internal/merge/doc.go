@@ -1,4 +1,4 @@
-// Package history merges two copies of a partition by three rules:
+// Package merge merges two copies of a partition by three rules:
 //
 //  1. An older copy never overrules a newer one of the same history, so refunds and resets last.
 //  2. Counts of separate histories add up, once.
@@ -49,4 +49,4 @@
 // Counts that come from an older release have no history, and may include those of any history that
 // had begun by then. A part with such counts has a horizon. Where shares cannot be told apart, for that or
 // any other reason, the higher count wins. So no unit ever counts twice.
-package history
+package merge

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"cmp"
@@ -100,7 +100,8 @@ func (h *History) Fork(id uint64, t *shard.Table, members []uint32, now int64) {
 	} else if *h = (History{Begun: now}); HasCounts(t, now) {
 		h.Adopt(now)
 	}
-	h.Head.ID, h.Saved = id, 0
+	h.Head.ID = id
+	h.Saved = 0
 	h.Revise()
 }
 
@@ -144,7 +145,8 @@ func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
 		}
 	}
 	sealed := h.Clone()
-	sealed.Folded, sealed.Parts = Origin{}, append(slices.Clip(h.Parts), own)
+	sealed.Folded = Origin{}
+	sealed.Parts = append(slices.Clip(h.Parts), own)
 	for _, a := range sealed.Journal.accounts {
 		count := func(cell int) (int64, bool) { return a.count(t, cell, now), true }
 		a.catchUp(h.Head, a.hasLapsed(t, now), cmp.Or(h.Saved, now), count)
@@ -191,7 +193,8 @@ func (h *History) Fold(heard func(members []uint32) bool) (folded bool) {
 			kept = append(kept, p)
 			continue
 		}
-		p.Members, folded = nil, true
+		folded = true
+		p.Members = nil
 		h.Folded = h.Folded.join(p.Origin)
 	}
 	if folded {
@@ -228,7 +231,8 @@ func (h *History) Words() (n int) {
 
 // limitParts joins the oldest parts until the rest is within the bounds.
 func (h *History) limitParts(t *shard.Table) {
-	for len(h.Parts) > maxParts || len(h.Parts) > 1 && h.Words() > partWords*t.Len()+spareWords {
+	tooLarge := func() bool { return len(h.Parts) > 1 && h.Words() > partWords*t.Len()+spareWords }
+	for len(h.Parts) > maxParts || tooLarge() {
 		both := Part{h.Parts[0].join(h.Parts[1].Origin), sum(h.Parts[:2]).words()}
 		h.Parts = append([]Part{both}, h.Parts[2:]...)
 	}

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"slices"
@@ -17,7 +17,8 @@ const archivist = 0
 // Archive returns the sealed history for a backup.
 func (h *History) Archive(t *shard.Table, now int64) History {
 	sealed := h.Seal(t, nil, now)
-	sealed.Saved, sealed.Parts = now, slices.Clone(sealed.Parts)
+	sealed.Saved = now
+	sealed.Parts = slices.Clone(sealed.Parts)
 	sealed.Journal.Until, sealed.Journal.Members = 0, nil // another cluster would await these members in vain
 	for i := range sealed.Parts {
 		sealed.Parts[i].Members = []uint32{archivist}

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"slices"
@@ -36,7 +36,10 @@ func (h *History) Merge(t *shard.Table, other *History, now int64, changed func(
 	if other.Begun != 0 {
 		h.Begun = min(h.Begun, other.Begun)
 	}
-	h.Parts, h.Folded, h.Loss, h.Journal = parts, own.Origin, loss, journal
+	h.Parts = parts
+	h.Loss = loss
+	h.Journal = journal
+	h.Folded = own.Origin
 	h.Folded.Versions = slices.DeleteFunc(slices.Clone(own.Versions), func(v Version) bool { return v.ID == h.Head.ID })
 	h.limitParts(t)
 	h.Head = m.version
@@ -123,8 +126,10 @@ func ancestor(ours, theirs side, now int64) (words map[uint64]leaky.Word, isOurs
 				last, number, isOurs = p, p.latest().Number, i == 0
 			}
 			for _, w := range p.Words {
-				lasts := !isCount(w.Word) && int64(w.Word)-now >= int64(Lasting)
-				if lasts && (ours.keeps(w) || theirs.keeps(w)) {
+				if isCount(w.Word) || int64(w.Word)-now < int64(Lasting) {
+					continue
+				}
+				if ours.keeps(w) || theirs.keeps(w) {
 					kept[w.Fingerprint] = w.Word
 				}
 			}

@@ -1,4 +1,4 @@
-package history
+package merge
 
 // FollowGap makes a record safe to apply although earlier ones are missing. h is the history of the partition before
 // the gap, and saved is when the disk was last written.
@@ -9,5 +9,6 @@ func (r *Record) FollowGap(h History, saved int64) {
 	if h.Known() {
 		h.Adopt(saved)
 	}
-	r.Revises, r.History = true, h
+	r.Revises = true
+	r.History = h
 }

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"maps"
@@ -86,7 +86,8 @@ func (h *History) lossAfter(other *History) Loss {
 // mergeLoss returns the loss of the merged history.
 func mergeLoss(a, b *History) Loss {
 	first, second := a.lossAfter(b), b.lossAfter(a)
-	if first.At == 0 || second.At != 0 && second.At < first.At {
+	secondIsEarlier := second.At != 0 && second.At < first.At
+	if first.At == 0 || secondIsEarlier {
 		first, second = second, first
 	}
 	if first.At == 0 {

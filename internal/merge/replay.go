@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"cmp"
@@ -144,7 +144,8 @@ func (m *merger) joinAccounts(c counter, total counts) *account {
 // What such a correction has settled must then stay.
 func (a *account) usableWith(h *History) func(entry) bool {
 	knowsCorrection := slices.ContainsFunc(a.entries, func(e entry) bool {
-		overdrew := e.kind == reset || e.kind == refunded && e.units > -e.applied
+		foundTooFew := e.kind == refunded && e.units > -e.applied
+		overdrew := foundTooFew || e.kind == reset
 		return overdrew && h.Covers(e.Version)
 	})
 	if !knowsCorrection {

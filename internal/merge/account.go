@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"slices"
@@ -131,7 +131,8 @@ func (a *account) shorten(head uint64, accounts int) {
 		if next < 0 {
 			continue
 		}
-		if next += i + 1; first < 0 || a.entries[next].at-e.at < a.entries[second].at-a.entries[first].at {
+		next += i + 1
+		if first < 0 || a.entries[next].at-e.at < a.entries[second].at-a.entries[first].at {
 			first, second = i, next
 		}
 	}

@@ -1,4 +1,4 @@
-package history
+package merge
 
 import (
 	"slices"
@@ -157,10 +157,12 @@ const exposed = 1
 // whether that has changed the history, which its writer must then revise.
 func (h *History) Expose() bool {
 	hidden := func(p Part) bool { return p.Horizon == 0 }
-	if !h.Known() || h.Folded.Horizon != 0 && !slices.ContainsFunc(h.Parts, hidden) {
+	allExposed := h.Folded.Horizon != 0 && !slices.ContainsFunc(h.Parts, hidden)
+	if !h.Known() || allExposed {
 		return false
 	}
-	h.Folded.Horizon, h.Parts = max(h.Folded.Horizon, exposed), slices.Clone(h.Parts)
+	h.Folded.Horizon = max(h.Folded.Horizon, exposed)
+	h.Parts = slices.Clone(h.Parts)
 	for i := range h.Parts {
 		h.Parts[i].Horizon = max(h.Parts[i].Horizon, exposed)
 	}
