@@ -121,7 +121,7 @@ func (s *stored) addFrame(kind changelog.Kind, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	if len(s.gaps) > 0 && clock.Wall <= s.begun.Wall { // the frame may belong to an earlier snapshot, whose end lies in the gap
+	if len(s.gaps) > 0 && clock.Wall <= s.begun.Wall { // the frames of an earlier snapshot may begin in the gap
 		return nil
 	}
 	return s.add(kind, clock, frame[n:])

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"weir/httpfront/server"
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"
@@ -38,7 +38,7 @@ func supportMay(items []limiter.Item) bool {
 		return false
 	}
 	action := items[0].Request.Action
-	return items[0].Err != nil || action == "peek" || action == audit.Refund || action == audit.Reset
+	return items[0].Err != nil || action == "peek" || action == history.Refund || action == history.Reset
 }
 
 // correct decides the requests of an operator, and records what they change.
@@ -52,8 +52,8 @@ func (f *Front) correct(r *server.Request, b *limiter.Batch) *server.Problem {
 		return &server.Problem{Status: http.StatusForbidden, Detail: "the role support may only peek, refund and reset, one request at a time"}
 	}
 	counts := f.limiter.Correct(r.Context, b, origin)
-	if origin.Support && errors.Is(items[0].Err, audit.ErrNoCustomer) {
-		return &server.Problem{Status: http.StatusForbidden, Detail: audit.ErrNoCustomer.Error()}
+	if origin.Support && errors.Is(items[0].Err, history.ErrNoCustomer) {
+		return &server.Problem{Status: http.StatusForbidden, Detail: history.ErrNoCustomer.Error()}
 	}
 	traceDecisions(r, items)
 	f.logDecisions(r, items, counts)
@@ -62,7 +62,7 @@ func (f *Front) correct(r *server.Request, b *limiter.Batch) *server.Problem {
 
 // logDecisions logs the requests of a batch by which an operator has reset, refunded or charged buckets,
 // or released or renewed slots. counts has the changed counts of each.
-func (f *Front) logDecisions(r *server.Request, items []limiter.Item, counts [][]audit.Change) {
+func (f *Front) logDecisions(r *server.Request, items []limiter.Item, counts [][]history.Change) {
 	for i := range items {
 		item := &items[i]
 		if !changesCounts(item) {
@@ -88,7 +88,7 @@ func (f *Front) logDecisions(r *server.Request, items []limiter.Item, counts [][
 }
 
 // describeCounts returns a text for each count, as in "monthly: from 4,500 of 5,000 to 0 of 5,000".
-func describeCounts(counts []audit.Change) (texts []string) {
+func describeCounts(counts []history.Change) (texts []string) {
 	for _, c := range counts {
 		texts = append(texts, fmt.Sprintf("%s: from %s to %s", c.Name, c.Before, c.After))
 	}
@@ -105,10 +105,10 @@ func (f *Front) recordOperationReset(r *server.Request, request *policy.Operatio
 		}
 	}
 	origin, _ := r.Origin() // the reset is done, so it is recorded even without its reason
-	var changes []audit.Change
+	var changes []history.Change
 	for _, s := range customers {
 		if s.Value != "" {
-			changes = append(changes, origin.Change(f.limiter.SubjectHash(s), audit.Reset, "operation "+r.Param))
+			changes = append(changes, origin.Change(f.limiter.SubjectHash(s), history.Reset, "operation "+r.Param))
 		}
 	}
 	f.limiter.History().Add(r.Context, changes)

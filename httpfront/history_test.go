@@ -10,7 +10,7 @@ import (
 	"weir/cluster"
 	"weir/httpfront/activity"
 	"weir/httpfront/server"
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/internal/records"
 	"weir/internal/testkit/testclock"
 )
@@ -74,7 +74,7 @@ func (n team) do(who, request, body string) string {
 func (n team) hasHistory(query string, want ...string) {
 	n.t.Helper()
 	var got []string
-	for _, c := range slices.Backward(parse[struct{ Changes []audit.Change }](n.t, n.do("sam", "GET /v1/history?"+query, "")).Changes) {
+	for _, c := range slices.Backward(parse[struct{ Changes []history.Change }](n.t, n.do("sam", "GET /v1/history?"+query, "")).Changes) {
 		if c.Verified {
 			c.By += "*"
 		}
@@ -237,9 +237,9 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 		{"POST /v1/decide", monthly + `,"action":"charge","cost":1}`, actions},
 		{"POST /v1/decide", `{"buckets":["running"],` + acme + `,"action":"renew","hold":"x"}`, actions},
 		{"POST /v1/decide", "[" + monthly + `,"action":"reset"},` + monthly + `,"action":"reset"}]`, actions},
-		{"POST /v1/decide", all + `,"action":"reset"}`, audit.ErrNoCustomer.Error()},
-		{"POST /v1/decide", `{"buckets":["user"],"caller":{"ip":"192.0.2.1"},"action":"refund"}`, audit.ErrNoCustomer.Error()},
-		{"POST /v1/decide", `{"route":"GET /both/:org",` + acme + `,"caller":{"account":"7"},"action":"reset"}`, audit.ErrNoCustomer.Error()},
+		{"POST /v1/decide", all + `,"action":"reset"}`, history.ErrNoCustomer.Error()},
+		{"POST /v1/decide", `{"buckets":["user"],"caller":{"ip":"192.0.2.1"},"action":"refund"}`, history.ErrNoCustomer.Error()},
+		{"POST /v1/decide", `{"route":"GET /both/:org",` + acme + `,"caller":{"account":"7"},"action":"reset"}`, history.ErrNoCustomer.Error()},
 		{"POST /v1/overrides", `[{` + acme + `,"flags":[]}]`, one + "send one override, not a list"},
 		{"GET /v1/overrides", "", one + "name an account or a param"},
 		{"POST /v1/block", `{"caller":{"ip":"192.0.2.1"},"for":"1h"}`, one + "name an account or a param"},

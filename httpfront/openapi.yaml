@@ -2537,7 +2537,8 @@ components:
         blocks: {description: The blocks in force., type: array, items: {$ref: '#/components/schemas/CallerBlock'}}
         refusals: {description: 'Equal refusals are counted together, the latest first.', type: array, items: {$ref: '#/components/schemas/PastRefusal'}}
         missing: {description: 'The members that did not answer. Their refusals are missing.', type: array, items: {type: string}}
-        limits: {description: 'Of an account or params, the fullest first.', type: array, items: {$ref: '#/components/schemas/Standing'}}
+        limits: {description: 'Of an account or params, the fullest first; at most 200.', type: array, items: {$ref: '#/components/schemas/Standing'}}
+        omitted: {description: 'How many limits follow the first 200. Absent if none do.', type: integer, format: int64}
         overrides: {$ref: '#/components/schemas/Overrides'}
         incomplete: {$ref: '#/components/schemas/Incomplete'}
     Incomplete: {description: 'Why counts may be missing or too low, in sentences.', type: array, items: {type: string}}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/customers"
 	"weir/internal/fastjson"
 	"weir/internal/features"
 	"weir/internal/features/needs"
@@ -37,7 +38,7 @@ type Checks struct {
 	order    []int         // of the limits, by bucket
 	txn      txn.Txn
 	outcomes []txn.Outcome // one for each limit
-	refused  refused
+	refused  customers.Refused
 }
 
 // Check applies the action to the limits. A take spends from all limits or from none, unless c.Each
@@ -46,9 +47,9 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	var now time.Time
 	extended := slices.IndexFunc(c.Limits, func(l policy.Limit) bool { return l.Period != "" || l.Hold != "" })
 	if extended >= 0 || c.Settles.ReservedAt != "" {
-		now = l.now()
+		now = l.engine.Now()
 	}
-	if err := c.plan(l.keys, now, l.cluster.Features().InUse()); err != nil {
+	if err := c.plan(l.engine.Keys, now, l.engine.Cluster.Features().InUse()); err != nil {
 		return err
 	}
 	if err := l.checkFeatures(c); err != nil {
@@ -60,7 +61,7 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if extended >= 0 && !l.longPeriods.Load() && slices.ContainsFunc(c.checks, isLongPeriod) {
 		l.longPeriods.Store(true)
 	}
-	if err := l.keys.Holds().SetTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
+	if err := l.engine.Keys.Holds().SetTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return &policy.FieldError{Field: "hold", Detail: err.Error()}
 	}
 	t := &c.txn
@@ -73,7 +74,7 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	case c.Action.Takes():
 		t.Action = leaky.Peek
 	}
-	l.run(ctx, l.inForce.Load(), txn.Options{}, t)
+	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, t)
 	refusal := refusalOf(t, false)
 	c.Delay = t.Delay()
 	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t, refusal)
@@ -103,8 +104,8 @@ func isLongPeriod(c leaky.Check) bool {
 func (c *Checks) record(l *Limiter, from, to, at int) {
 	t := take{outcomes: c.outcomes[from:to], degraded: c.Degraded}
 	if !c.outcomes[at].Allowed {
-		key := append(c.refused.values[:0], policy.Entry{Value: c.Limits[at].Key})
-		c.refused = refused{reason: reasonOf(&c.txn, c.at[at]), check: &c.checks[c.at[at]], ownLimit: true, from: &noCaller, values: key}
+		key := append(c.refused.Values[:0], policy.Entry{Value: c.Limits[at].Key})
+		c.refused = customers.Refused{Reason: reasonOf(&c.txn, c.at[at]), Check: &c.checks[c.at[at]], OwnLimit: true, From: &noCaller, Values: key}
 		t.refused = &c.refused
 	}
 	l.record(&t, func(i int) *Outcomes {
@@ -179,7 +180,7 @@ func (l *Limiter) checkFeatures(c *Checks) error {
 		if needed == 0 {
 			continue
 		}
-		if member, missing := l.cluster.Features().Lacking(needed); member != "" {
+		if member, missing := l.engine.Cluster.Features().Lacking(needed); member != "" {
 			// The clients' stores recognize the end of this text.
 			detail := fmt.Sprintf("the node %q cannot count %s; upgrade it first", member, missing.Checks)
 			return &policy.FieldError{Field: fmt.Sprintf("checks[%d]", i), Detail: detail}
@@ -261,7 +262,7 @@ func (c *Checks) Result(i int) leaky.Result { return c.outcomes[i].Stated() }
 func (c *Checks) AppendJSON(dst []byte) []byte {
 	dst = strconv.AppendBool(append(dst, `{"allowed":`...), c.Allowed())
 	if c.Reason != "" {
-		dst = c.Reason.appendMember(dst)
+		dst = appendReason(dst, c.Reason)
 	}
 	dst = strconv.AppendBool(append(dst, `,"degraded":`...), c.Degraded)
 	if c.Taken {

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/audit"
+	"weir/internal/customers/history"
+	"weir/internal/engine"
 	"weir/internal/english"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -19,14 +20,14 @@ const unknownCount = "unknown"
 // in the bucket's key. For each item it returns the changed counts, also those that belong to no customer.
 //
 // It reads the counts just before it changes them, so before and after also differ by requests that came in between.
-func (l *Limiter) Correct(ctx context.Context, b *Batch, origin audit.Origin) [][]audit.Change {
+func (l *Limiter) Correct(ctx context.Context, b *Batch, origin history.Origin) [][]history.Change {
 	counts := l.countsBefore(ctx, b.items, origin)
 	l.DecideBatch(ctx, b)
-	changed := make([][]audit.Change, len(b.items))
-	var history []audit.Change
+	changed := make([][]history.Change, len(b.items))
+	var entries []history.Change
 	for i := range b.items {
 		item := &b.items[i]
-		if item.Err != nil || !audit.Corrects(item.Request.Action) {
+		if item.Err != nil || !history.Corrects(item.Request.Action) {
 			continue
 		}
 		for at, bucket := range item.plan.Buckets {
@@ -35,14 +36,14 @@ func (l *Limiter) Correct(ctx context.Context, b *Batch, origin audit.Origin) []
 				continue
 			}
 			changed[i] = append(changed[i], c)
-			customers := l.customersOf(&item.plan, item.Request, bucket)
-			for _, s := range customers {
-				c.Customer, c.Name = l.SubjectHash(s), nameFor(s, bucket, customers)
-				history = append(history, c)
+			subjects := l.customersOf(&item.plan, item.Request, bucket)
+			for _, s := range subjects {
+				c.Customer, c.Name = l.customers.SubjectHash(s), nameFor(s, bucket, subjects)
+				entries = append(entries, c)
 			}
 		}
 	}
-	l.history.Add(ctx, history)
+	l.customers.History().Add(ctx, entries)
 	return changed
 }
 
@@ -54,18 +55,18 @@ type countBefore struct {
 
 // countsBefore returns the counts that the items are about to correct, by fingerprint. It sets the error of items that
 // the origin may not ask for.
-func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.Origin) map[uint64]countBefore {
-	p := l.inForce.Load()
+func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin history.Origin) map[uint64]countBefore {
+	p := l.engine.InForce()
 	peek := txn.Txn{Action: leaky.Peek, Each: true}
 	for i := range items {
 		item := &items[i]
-		if item.Err != nil || !audit.Corrects(item.Request.Action) {
+		if item.Err != nil || !history.Corrects(item.Request.Action) {
 			continue
 		}
 		var plan policy.Plan
-		item.Err = p.PlanSteps(&plan, l.keys, item.Request, l.arrival(item.Method, item.Target))
+		item.Err = p.PlanSteps(&plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target))
 		if item.Err == nil && origin.Support && !l.hasOneCustomer(&plan, item.Request) {
-			item.Err = audit.ErrNoCustomer
+			item.Err = history.ErrNoCustomer
 		}
 		if item.Err != nil {
 			continue
@@ -75,12 +76,12 @@ func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.O
 			peek.Checks = append(peek.Checks, check)
 		}
 	}
-	l.run(ctx, p, txn.Options{}, &peek)
-	blockEnds := l.blockEnds(ctx, p, peek.Checks)
+	l.engine.Run(ctx, p, txn.Options{}, &peek)
+	penaltyEnds := l.engine.PenaltyEnds(ctx, p, peek.Checks)
 	counts := make(map[uint64]countBefore)
 	for i := range peek.Checks {
 		if o := &peek.Outcomes[i]; o.Cause == txn.Decided {
-			counts[peek.Checks[i].Fingerprint] = countBefore{used(&peek.Checks[i].Rule, o), !blockEnds[i].IsZero()}
+			counts[peek.Checks[i].Fingerprint] = countBefore{engine.Used(&peek.Checks[i].Rule, o), !penaltyEnds[i].IsZero()}
 		}
 	}
 	return counts
@@ -88,7 +89,7 @@ func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin audit.O
 
 // correctionOf describes what a decided item has done to one of its buckets, and updates its count. It reports false if
 // the bucket was and is empty, and no block has ended.
-func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]countBefore) (audit.Change, bool) {
+func correctionOf(item *Item, at int, origin history.Origin, counts map[uint64]countBefore) (history.Change, bool) {
 	check, o := &item.txn.Checks[at], &item.txn.Outcomes[at]
 	bucket, scope := item.plan.Buckets[at], " of "+english.Number(check.Rule.Limit())
 	if check.Rule.Limit() == bucket.MaxLimit() { // an unlimited plan
@@ -96,7 +97,7 @@ func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]cou
 	}
 	for _, s := range item.plan.Periods {
 		if s.At == at && !s.End.After(item.plan.Now) { // the rule has today's limit, not that of the period
-			scope = " in the period " + audit.Until(s.End)
+			scope = " in the period " + history.Until(s.End)
 		}
 	}
 	describe := func(count int64, known bool) string {
@@ -106,8 +107,8 @@ func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]cou
 		return english.Number(count) + scope
 	}
 	before, knewBefore := counts[check.Fingerprint]
-	after, knowsAfter := used(&check.Rule, o), o.Cause == txn.Decided
-	endsBlock := before.blocked && item.Request.Action == audit.Reset
+	after, knowsAfter := engine.Used(&check.Rule, o), o.Cause == txn.Decided
+	endsBlock := before.blocked && item.Request.Action == history.Reset
 	counts[check.Fingerprint] = countBefore{after, before.blocked && !endsBlock}
 	if !knowsAfter {
 		delete(counts, check.Fingerprint)
@@ -117,7 +118,7 @@ func correctionOf(item *Item, at int, origin audit.Origin, counts map[uint64]cou
 	if endsBlock {
 		c.Before += " and a block"
 	}
-	if c.Action != audit.Reset {
+	if c.Action != history.Reset {
 		c.Units = check.Cost
 	}
 	staysEmpty := knewBefore && knowsAfter && before.units == 0 && after == 0

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/fastjson"
 	"weir/internal/kinds"
 	"weir/internal/txn"
@@ -30,19 +31,6 @@ type Decision struct {
 
 	slowMode *slowMode
 }
-
-// Reason says why a request is refused.
-type Reason string
-
-const (
-	ReasonBucket      Reason = "bucket"      // a bucket is exhausted
-	ReasonGlobal      Reason = "global"      // the global bucket is exhausted
-	ReasonBlocked     Reason = "blocked"     // an operator has blocked the caller
-	ReasonNoIdentity  Reason = "no_identity" // the caller has no account, or no usable address
-	ReasonFull        Reason = "full"        // a node has no room for the bucket
-	ReasonUnreachable Reason = "unreachable" // no node could decide a bucket
-	ReasonConcurrency Reason = "concurrency" // all slots of a bucket are held, or a renewal comes too late
-)
 
 // Allowed reports whether the request may go ahead.
 func (d *Decision) Allowed() bool { return d.Status == 0 }
@@ -96,25 +84,11 @@ func (d *Decision) add(bucket string, check *leaky.Check, o *txn.Outcome) {
 func (r *Result) describe(rule *leaky.Rule, o *txn.Outcome) {
 	r.Allowed = o.Allowed && !o.ShadowRefused // show what the bucket would decide
 	if r.Limit = rule.Limit(); o.Remaining == 0 {
-		r.Debt = debt(rule, o)
+		r.Debt = engine.Debt(rule, o)
 	}
 	if r.hasUsed = kinds.Of(rule.Kind()).Absolute(); r.hasUsed && o.Answered() {
-		r.Used = used(rule, o)
+		r.Used = engine.Used(rule, o)
 	}
-}
-
-func used(rule *leaky.Rule, o *txn.Outcome) int64 {
-	remaining, _ := o.Counted()
-	return rule.Limit() - remaining + debt(rule, o)
-}
-
-// debt returns the units that a bucket holds beyond its limit, rounded up.
-func debt(rule *leaky.Rule, o *txn.Outcome) int64 {
-	remaining, resetAfter := o.Counted()
-	if remaining > 0 || resetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
-		return o.Excess
-	}
-	return max(0, int64((resetAfter-1)/rule.Interval())+1-rule.Limit())
 }
 
 // refuse writes the status, the first headers and the body of a default refusal.
@@ -162,13 +136,13 @@ func (l *Limiter) stateHeaders(dst []Header, limit int64, r leaky.Result) []Head
 // resetSecond returns the Unix second in which the bucket will be empty. It is always later
 // than the current second.
 func (l *Limiter) resetSecond(resetAfter millis) int64 {
-	now := l.now()
+	now := l.engine.Now()
 	return max(now.Add(resetAfter.duration()).Unix(), now.Unix()+1)
 }
 
 // Instant returns the instant that lies so far ahead, as answers write it.
 func (l *Limiter) Instant(wait time.Duration) string {
-	return formatInstant(l.now().Add(ceilMillis(wait).duration()))
+	return formatInstant(l.engine.Now().Add(ceilMillis(wait).duration()))
 }
 
 // formatInstant writes up to three decimals. Package time formats this layout much faster than one with .999.
@@ -180,7 +154,7 @@ func formatInstant(t time.Time) string {
 func (d *Decision) AppendJSON(dst []byte) []byte {
 	dst = strconv.AppendBool(append(dst, `{"allowed":`...), d.Allowed())
 	if !d.Allowed() {
-		dst = d.Reason.appendMember(dst)
+		dst = appendReason(dst, d.Reason)
 		dst = strconv.AppendInt(append(dst, `,"status":`...), int64(d.Status), 10)
 	}
 	dst = append(dst, `,"headers":{`...)
@@ -238,8 +212,8 @@ func appendDelay(dst []byte, delay time.Duration) []byte {
 	return ceilMillis(delay).appendSeconds(append(dst, `,"delay":`...))
 }
 
-// appendMember appends the member of a refusal.
-func (r Reason) appendMember(dst []byte) []byte {
+// appendReason appends the field of a refusal.
+func appendReason(dst []byte, r Reason) []byte {
 	return append(append(append(dst, `,"reason":"`...), r...), '"')
 }
 

@@ -3,6 +3,8 @@ package limiter
 import (
 	"testing"
 	"time"
+
+	"weir/internal/engine"
 )
 
 func same[T comparable](t testing.TB, what string, got, want T) {
@@ -67,7 +69,7 @@ func TestDelaysAreRoundedUp(t *testing.T) {
 func TestResetIsAlwaysALaterSecond(t *testing.T) {
 	const beginning = 1_767_225_600
 	var now time.Time
-	l := &Limiter{now: func() time.Time { return now }}
+	l := &Limiter{engine: &engine.Engine{Config: engine.Config{Now: func() time.Time { return now }}}}
 	for _, c := range []struct {
 		since time.Duration // since the beginning, a whole second
 		delay millis

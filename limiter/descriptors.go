@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/customers"
+	"weir/internal/engine"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -38,10 +40,10 @@ func (r *DescriptorResult) Over() bool { return !r.Allowed && !r.IsShadow() }
 // Refunds and charges come first, and apply whatever the decision is. A charge refuses the request
 // if it leaves a debt. Then the takes spend their hits, unless the request is refused.
 func (l *Limiter) DecideDescriptors(ctx context.Context, domain string, descriptors []policy.Descriptor) DescriptorDecision {
-	c := descriptorCall{limiter: l, policy: l.inForce.Load(), descriptors: descriptors, outcomes: make([]txn.Outcome, len(descriptors))}
+	c := descriptorCall{limiter: l, policy: l.engine.InForce(), descriptors: descriptors, outcomes: make([]txn.Outcome, len(descriptors))}
 	c.Results = make([]DescriptorResult, len(descriptors))
 	hasQuota := false
-	for i, plan := range c.policy.PlanDescriptors(l.keys, domain, descriptors) {
+	for i, plan := range c.policy.PlanDescriptors(l.engine.Keys, domain, descriptors) {
 		r := &c.Results[i]
 		r.DescriptorPlan, r.Allowed, c.outcomes[i].Cause = plan, true, txn.Decided
 		hasQuota = hasQuota || r.IsQuota() && descriptors[i].Action == leaky.Take
@@ -63,7 +65,7 @@ func (l *Limiter) DecideDescriptors(ctx context.Context, domain string, descript
 type descriptorCall struct {
 	DescriptorDecision
 	limiter     *Limiter
-	policy      *inForce
+	policy      *engine.InForce
 	descriptors []policy.Descriptor
 	outcomes    []txn.Outcome // of these
 }
@@ -83,7 +85,7 @@ func (c *descriptorCall) apply(ctx context.Context, action, asked leaky.Action) 
 	}
 	t := &txn.Txn{Action: action, Checks: checks}
 	more := !action.Takes() && slices.ContainsFunc(c.descriptors, func(d policy.Descriptor) bool { return d.Action != action })
-	c.limiter.run(ctx, c.policy, txn.Options{ChargesRefuse: true, MoreFollows: more}, t)
+	c.limiter.engine.Run(ctx, c.policy, txn.Options{ChargesRefuse: true, MoreFollows: more}, t)
 	c.Degraded = c.Degraded || t.Degraded
 	for n, i := range indexes {
 		c.outcomes[i], c.Results[i].Result = t.Outcomes[n], t.Outcomes[n].Stated()
@@ -106,7 +108,7 @@ func (r *DescriptorResult) conclude(action leaky.Action) {
 		}
 	}
 	if !r.Allowed {
-		r.Remaining, r.RetryAfter = 0, retryAfter(rule, r.Result)
+		r.Remaining, r.RetryAfter = 0, engine.RetryAfter(rule, r.Result)
 	}
 	r.ShadowRefused = !r.Allowed && r.IsShadow()
 }
@@ -117,9 +119,9 @@ func (c *descriptorCall) record() {
 		r := &c.Results[i]
 		if c.outcomes[i].Result = r.Result; r == refusal {
 			alone := txn.Txn{Checks: []leaky.Check{r.Check}, Outcomes: c.outcomes[i:]}
-			t.refused = &refused{reason: reasonOf(&alone, 0), check: &r.Check, ownLimit: r.Rule == nil, from: &noCaller, values: c.descriptors[i].Entries}
+			t.refused = &customers.Refused{Reason: reasonOf(&alone, 0), Check: &r.Check, OwnLimit: r.Rule == nil, From: &noCaller, Values: c.descriptors[i].Entries}
 			if r.Rule != nil {
-				t.refused.bucket = r.Rule.Bucket
+				t.refused.Bucket = r.Rule.Bucket
 			}
 		}
 	}
@@ -127,7 +129,7 @@ func (c *descriptorCall) record() {
 		if c.Results[i].Rule == nil || c.descriptors[i].Action == leaky.Refund {
 			return nil
 		}
-		return c.policy.descriptors[c.Results[i].Rule.Bucket]
+		return c.policy.DescriptorOutcomes(c.Results[i].Rule.Bucket)
 	})
 }
 

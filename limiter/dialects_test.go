@@ -1,4 +1,4 @@
-package limiter
+package limiter_test
 
 import (
 	"cmp"
@@ -8,6 +8,10 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"weir/internal/testkit/limitertest"
+	"weir/leaky"
+	"weir/limiter"
 
 	"weir/policy"
 )
@@ -69,7 +73,7 @@ func TestAnswersAndFingerprintsOfEachDialect(t *testing.T) {
 	} {
 		fmt.Fprintf(&got, "\n# %s\n", dialect.name)
 		synctest.Test(t, func(t *testing.T) {
-			l, _, _ := start(t, plainPolicy+dialect.rules, "n1")
+			l, _, _ := limitertest.Start(t, plainPolicy+dialect.rules, "n1")
 			for _, request := range requests {
 				lines := decideTwice(t, l, request)
 				if plain[request] == nil {
@@ -95,12 +99,12 @@ func TestAnswersAndFingerprintsOfEachDialect(t *testing.T) {
 	}
 }
 
-func decideTwice(t *testing.T, l *Limiter, text string) []string {
+func decideTwice(t *testing.T, l *limiter.Limiter, text string) []string {
 	var request policy.Request
 	same(t, "error", json.Unmarshal([]byte(text), &request), nil)
 	lines := []string{"  keys:"}
 	for i := range 2 {
-		var b Batch
+		var b limiter.Batch
 		item := b.Add(&request)
 		l.DecideBatch(t.Context(), &b)
 		if item.Err != nil {
@@ -116,8 +120,8 @@ func decideTwice(t *testing.T, l *Limiter, text string) []string {
 			line += fmt.Sprintf(" %s:%d/%d", r.Bucket, r.Remaining, r.Limit)
 		}
 		lines = append(lines, strings.TrimRight(line+" "+string(d.Body), " ")+"\n")
-		for n := 0; i == 0 && n < len(item.txn.Checks); n++ {
-			lines[0] += fmt.Sprintf(" %d/%016x", item.txn.Checks[n].Partition, item.txn.Checks[n].Fingerprint)
+		if i == 0 {
+			item.EachCheck(func(_ string, c *leaky.Check) { lines[0] += fmt.Sprintf(" %d/%016x", c.Partition, c.Fingerprint) })
 		}
 	}
 	lines[0] += "\n"

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/fastjson"
 	"weir/internal/kinds"
 	"weir/internal/txn"
@@ -76,7 +77,7 @@ func isDescribable(b *policy.Bucket, c *leaky.Check, o *txn.Outcome) bool {
 // if it is empty. In a refusal it agrees with Retry-After.
 func moreAfter(rule leaky.Rule, res leaky.Result) string {
 	if !res.Allowed {
-		return ceilMillis(retryAfter(rule, res)).wholeSeconds()
+		return ceilMillis(engine.RetryAfter(rule, res)).wholeSeconds()
 	}
 	if after := rule.MoreAfter(res); after > 0 {
 		return ceilMillis(after).wholeSeconds()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/engine"
 	"weir/internal/response"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -82,7 +83,7 @@ func (f *formatter) main() int {
 func (f *formatter) collect() {
 	item, main := f.item, f.main()
 	if f.Now, f.Status = item.plan.Now, item.Decision.Status; f.Now.IsZero() {
-		f.Now = f.limiter.now()
+		f.Now = f.limiter.engine.Now()
 	}
 	f.Params = item.plan.Params
 	f.Buckets, f.Main = slices.Grow(f.Buckets[:0], len(item.plan.Buckets)), nil
@@ -102,8 +103,8 @@ func (f *formatter) collect() {
 func factsOf(name string, thresholds []int, check *leaky.Check, o *txn.Outcome) response.Bucket {
 	rule := &check.Rule
 	return response.Bucket{
-		Name: name, Limit: rule.Limit(), Used: used(rule, o), Remaining: o.Remaining,
-		RetryAfter: retryAfter(*rule, o.Result), ResetAfter: o.ResetAfter, Thresholds: thresholds,
+		Name: name, Limit: rule.Limit(), Used: engine.Used(rule, o), Remaining: o.Remaining,
+		RetryAfter: engine.RetryAfter(*rule, o.Result), ResetAfter: o.ResetAfter, Thresholds: thresholds,
 		Window: rule.Window(), Cost: check.Cost,
 	}
 }

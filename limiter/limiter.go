@@ -7,24 +7,21 @@
 // handler, such as a login. [Limiter.Check] is about limits that the caller brings along.
 // [Limiter.DecideDescriptors] is about a request that a gateway such as Envoy describes.
 //
-// Each of them plans a transaction, runs it (run.go), renders its answer and records it (record.go).
+// Each of them plans a transaction, has the engine run it, renders its answer and records it (record.go).
 // [Limiter.DecideBatch] shows these steps, and periods.go explains how a request finds its period.
+//
+// The methods for operators, such as [Limiter.SetOverrides] and [Limiter.Usage], only forward (forward.go).
 package limiter
 
 import (
 	"cmp"
-	"context"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/cluster"
-	"weir/internal/audit"
-	"weir/internal/effect"
-	"weir/internal/names"
-	"weir/internal/txn"
-	"weir/leaky"
+	"weir/internal/customers"
+	"weir/internal/engine"
 	"weir/policy"
 )
 
@@ -47,36 +44,16 @@ type Config struct {
 
 // Limiter decides requests. It is safe for concurrent use.
 type Limiter struct {
-	keys     policy.Keys
-	cluster  *cluster.Cluster
-	now      func() time.Time
-	texts    catalogue
-	log      *slog.Logger
-	names    names.Index
-	notified func(Event)
-
-	executors sync.Pool // of *txn.Executor
-	store     txn.Store // only for Lacks; each executor has its own
+	engine    *engine.Engine
+	customers *customers.Service
+	texts     catalogue
+	notified  func(Event) // may be nil
 	observer  atomic.Pointer[Observer]
 
-	changed  func([]Notice)
-	changing sync.Mutex // guards stores to inForce, and the next two fields
-	notices  []Notice   // see Notices
-	compared time.Time  // when the calendars were last learned or compared; zero before
-
-	inForce atomic.Pointer[inForce]
-	reloads Reloads
-	checks  Outcomes
-	blocked atomic.Uint64
-	journal *journal
-
-	overrides overrides
-	effects   *effect.Node
-	history   *audit.Log
-
+	checks      Outcomes
+	blocked     atomic.Uint64
 	longPeriods atomic.Bool
-
-	reservedAt lastInstant
+	reservedAt  lastInstant
 }
 
 // New returns a limiter that decides by the policy.
@@ -85,130 +62,23 @@ func New(config Config) (*Limiter, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Limiter{keys: config.Keys, cluster: config.Cluster, now: config.Now, changed: config.Changed, texts: texts, journal: newJournal()}
-	if l.now == nil {
-		l.now = time.Now
+	if config.Now == nil {
+		config.Now = time.Now
 	}
-	l.log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
-	l.notified = config.Notify
-	l.watchNames()
-	l.openHistory()
-	l.store = l.cluster.NewStore()
-	l.executors.New = func() any { return txn.NewExecutor(l.cluster.NewStore()) }
-	l.inForce.Store(newInForce(config.Policy, nil))
-	l.overrides.watch(l.cluster, config.Log)
-	l.watchEffects()
-	l.cluster.Room().SetRefuse(config.Policy.OnFull == policy.FullRefuse)
-	return l, nil
+	e := engine.New(config.Policy, engine.Config{
+		Keys:     config.Keys,
+		Cluster:  config.Cluster,
+		NewStore: config.Cluster.NewStore,
+		Now:      config.Now,
+		Log:      cmp.Or(config.Log, slog.New(slog.DiscardHandler)),
+		Edited:   config.Changed,
+	})
+	return &Limiter{engine: e, customers: customers.New(e), texts: texts, notified: config.Notify}, nil
 }
-
-// Policy returns the policy in force.
-func (l *Limiter) Policy() *policy.Policy { return l.inForce.Load().Policy }
 
 // Caller returns the hash by which operators see a caller.
-func (l *Limiter) Caller(c *policy.Caller) (uint64, error) { return l.Policy().Caller(l.keys, c) }
-
-// Reloads counts the attempts to change the policy.
-type Reloads struct {
-	Applied atomic.Uint64
-	Refused atomic.Uint64 // the new policy was invalid, and the last one stayed in force
-}
-
-// Reloads returns the counters of attempts to change the policy.
-func (l *Limiter) Reloads() *Reloads { return &l.reloads }
-
-// SetPolicy decides every later request by the policy. Units that are spent stay spent, see
-// [policy.Policy.After]. Only one goroutine may call it at a time.
-//
-// If the policy has periods, SetPolicy first asks the other nodes for their calendars, and afterwards
-// tells them of an edit. It waits up to a second for each.
-func (l *Limiter) SetPolicy(p *policy.Policy) {
-	ctx := context.Background()
-	var peers peerCalendars
-	if len(p.Periods()) > 0 {
-		peers = l.exchangeCalendars(ctx)
-	}
-	l.adopt(ctx, peers, true, p.After)
-	l.cluster.Room().SetRefuse(p.OnFull == policy.FullRefuse)
-	l.cluster.ForgetRefusals()
-	l.reloads.Applied.Add(1)
-}
-
-// inForce is a policy with the counters of its buckets. Each request uses one of them from
-// its beginning to its end, whatever is loaded meanwhile.
-type inForce struct {
-	*policy.Policy
-	counters    []counter            // by bucket index, then the global bucket, then the rules of operations and domains
-	descriptors map[string]*Outcomes // those of domains, by name
-	warned      []atomic.Int64       // by bucket index, the Unix hour of the latest warning
-	render      renderer
-	book        string // the calendars, encoded
-}
-
-type counter struct {
-	name     string // of the bucket, or operation/rule
-	isShadow bool   // the policy does not enforce this limit
-	*Outcomes
-}
-
-// Outcomes counts the results of one bucket.
-type Outcomes struct {
-	Allowed       atomic.Uint64
-	Refused       atomic.Uint64
-	ShadowRefused atomic.Uint64 // requests that a limit would have refused if it were enforced
-}
-
-func (o *Outcomes) add(r leaky.Result) {
-	switch {
-	case r.ShadowRefused:
-		o.ShadowRefused.Add(1)
-	case r.Allowed:
-		o.Allowed.Add(1)
-	default:
-		o.Refused.Add(1)
-	}
-}
-
-// newInForce keeps the counters of buckets that the previous policy had as well, so that none
-// goes backwards.
-func newInForce(p *policy.Policy, previous *inForce) *inForce {
-	known := make(map[string]*Outcomes)
-	if previous != nil {
-		for _, c := range previous.counters {
-			known[c.name] = c.Outcomes
-		}
-	}
-	f := &inForce{Policy: p, descriptors: make(map[string]*Outcomes), book: p.Calendars().Encode()}
-	f.warned, f.render = make([]atomic.Int64, len(p.Buckets)+1), newRenderer(p)
-	add := func(name string, isShadow bool) *Outcomes {
-		o := cmp.Or(known[name], new(Outcomes))
-		f.counters = append(f.counters, counter{name, isShadow, o})
-		return o
-	}
-	for _, b := range p.Buckets {
-		add(b.Name, b.Shadow)
-	}
-	add(policy.GlobalBucket, p.Global != nil && p.Global.Shadow)
-	for _, r := range p.OperationRules {
-		add(r.Label, false)
-	}
-	for _, r := range p.DescriptorRules() {
-		if f.descriptors[r.Bucket] == nil { // two paths can have the same label
-			f.descriptors[r.Bucket] = add(r.Bucket, r.Shadow)
-		}
-	}
-	return f
-}
-
-// EachOutcome calls f with the counters of each bucket and each rule of an operation or domain.
-// isShadow is true for a limit that the policy does not enforce.
-func (l *Limiter) EachOutcome(f func(name string, isShadow bool, o *Outcomes)) {
-	p := l.inForce.Load()
-	for i, c := range p.counters {
-		if i != len(p.Buckets) || p.Global != nil {
-			f(c.name, c.isShadow, c.Outcomes)
-		}
-	}
+func (l *Limiter) Caller(c *policy.Caller) (uint64, error) {
+	return l.Policy().Caller(l.engine.Keys, c)
 }
 
 // CheckOutcomes returns the counters of limits that callers bring along.

@@ -116,6 +116,6 @@ func (i *Item) removeMarks() {
 			}
 		}
 	}
-	copy(i.plan.Checks, t.Checks) // see followShares
+	copy(i.plan.Checks, t.Checks) // the engine may have pointed one at the window of another plan
 	t.Checks = i.plan.Checks
 }

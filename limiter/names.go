@@ -1,25 +1,10 @@
 package limiter
 
 import (
-	"weir/internal/names"
+	"weir/internal/engine"
 	"weir/internal/records"
 	"weir/policy"
 )
-
-// MaxNames is the number of counters beyond which a cluster keeps names only for customers that have an override, or
-// had a name in the previous period.
-const MaxNames = 1 << 20
-
-func (l *Limiter) watchNames() {
-	l.cluster.Records().Watch(records.Names, func(batch []records.Record) {
-		for _, r := range batch {
-			if r.Removed {
-				r.Value = ""
-			}
-			l.names.Set(r.Key, names.Name(r.Value))
-		}
-	})
-}
 
 // recordNames records the names of the periods that a request has counted in. A name without a count stays a
 // draft, so that requests which other buckets refuse leave no names behind.
@@ -30,8 +15,8 @@ func (l *Limiter) recordNames(item *Item) {
 		if s.Name == "" || !o.Computed() {
 			continue
 		}
-		hasName := s.Recorded || l.names.Written(s.Name, item.plan.Now.Unix()) != ""
-		if hasName || used(&item.plan.Checks[s.At].Rule, o) > 0 {
+		hasName := s.Recorded || l.engine.Names.Written(s.Name, item.plan.Now.Unix()) != ""
+		if hasName || engine.Used(&item.plan.Checks[s.At].Rule, o) > 0 {
 			l.recordName(item, s)
 		}
 	}
@@ -42,11 +27,11 @@ func (l *Limiter) recordName(item *Item, s *policy.PeriodStep) {
 	if n == "" {
 		return
 	}
-	isNew := len(l.names.Periods(s.Key)) == 0 && !s.HasOverride()
-	if isNew && l.NamesAreFull() {
+	isNew := len(l.engine.Names.Periods(s.Key)) == 0 && !s.HasOverride()
+	if isNew && l.engine.NamesAreFull() {
 		return
 	}
-	if l.names.MayWrite(n, item.plan.Now.Unix()) {
-		l.cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
+	if l.engine.Names.MayWrite(n, item.plan.Now.Unix()) {
+		l.engine.Cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
 	}
 }

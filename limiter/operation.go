@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"time"
 
+	"weir/internal/customers"
+	"weir/internal/engine"
 	"weir/internal/fastjson"
 	"weir/internal/response"
 	"weir/internal/txn"
@@ -36,12 +38,12 @@ func (l *Limiter) PeekOperation(ctx context.Context, operation string, request *
 }
 
 func (l *Limiter) operate(ctx context.Context, name string, request *policy.OperationRequest) (Decision, *policy.OperationPlan, error) {
-	p := l.inForce.Load()
+	p := l.engine.InForce()
 	operation, ok := p.Operation(name)
 	if !ok {
 		return Decision{}, nil, &policy.FieldError{Field: "operation", Detail: fmt.Sprintf("the policy has no operation %q", name)}
 	}
-	plan, err := p.PlanOperation(l.keys, operation, request)
+	plan, err := p.PlanOperation(l.engine.Keys, operation, request)
 	if err != nil {
 		return Decision{}, nil, err
 	}
@@ -57,10 +59,10 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 		if refusal >= 0 {
 			from := &policy.Caller{Account: request.Subject.Account, IP: request.Subject.IP}
 			rule := plan.Checks[refusal].Rule
-			t.refused = &refused{reason: d.Reason, bucket: rule.Label, check: &c.Checks[refusal], from: from}
-			t.refused.setKey(rule.Key, rule.KeyParams, c.params)
+			t.refused = &customers.Refused{Reason: d.Reason, Bucket: rule.Label, Check: &c.Checks[refusal], From: from}
+			t.refused.SetKey(rule.Key, rule.KeyParams, c.params)
 		}
-		l.record(&t, func(i int) *Outcomes { return p.counters[len(p.Buckets)+1+plan.Checks[i].Rule.Index].Outcomes })
+		l.record(&t, func(i int) *Outcomes { return p.OperationOutcomes(plan.Checks[i].Rule) })
 	}
 	return d, &plan, nil
 }
@@ -76,7 +78,7 @@ type operationCall struct {
 
 // execute runs the checks of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
 // that start one, and starts it once the operation is accepted.
-func (c *operationCall) execute(ctx context.Context, p *inForce) {
+func (c *operationCall) execute(ctx context.Context, p *engine.InForce) {
 	switch c.plan.Action {
 	case policy.Take:
 		c.Action = leaky.TakeAll
@@ -95,9 +97,9 @@ func (c *operationCall) execute(ctx context.Context, p *inForce) {
 		}
 		c.Checks = append(c.Checks, planned.Check)
 	}
-	c.run(ctx, p, txn.Options{}, &c.Txn)
+	c.engine.Run(ctx, p, txn.Options{}, &c.Txn)
 	if len(at) > 0 && !c.Refused() {
-		c.run(ctx, p, txn.Options{}, &starts)
+		c.engine.Run(ctx, p, txn.Options{}, &starts)
 		for i, o := range starts.Outcomes {
 			c.Outcomes[at[i]], c.Degraded = o, c.Degraded || starts.Degraded
 		}
@@ -177,7 +179,7 @@ func (c *operationCall) refuseFromTemplates(d *Decision, at int) {
 	d.Status = cmp.Or(rule.Response.Status, d.Status)
 	f := formatter{format: rule.Response}
 	f.Facts = response.Facts{
-		Now: c.now(), Main: new(factsOf(rule.Label, nil, &c.Checks[at], &c.Outcomes[at])), Params: c.params,
+		Now: c.engine.Now(), Main: new(factsOf(rule.Label, nil, &c.Checks[at], &c.Outcomes[at])), Params: c.params,
 		Status: d.Status, RetryAfter: wait.duration(), Message: c.texts.of(rule.Code, rateLimited(wait), policy.WaitSeconds, wait),
 	}
 	f.replaceRefusal(d)

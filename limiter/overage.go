@@ -7,6 +7,7 @@ package limiter
 import (
 	"context"
 
+	"weir/internal/engine"
 	"weir/internal/kinds"
 	"weir/internal/tally"
 	"weir/internal/txn"
@@ -48,7 +49,7 @@ func (i *Item) liftLimits() {
 
 // settleOverage gives the checks their true limits and outcomes again. It then corrects the counts that a take has
 // got wrong: by overage of a request that another bucket has refused, or by lack of it under a block.
-func (l *Limiter) settleOverage(ctx context.Context, p *inForce, items []*Item) {
+func (l *Limiter) settleOverage(ctx context.Context, p *engine.InForce, items []*Item) {
 	var due corrections
 	for _, item := range items {
 		for _, over := range item.overages {
@@ -68,7 +69,7 @@ func (l *Limiter) settleOverage(ctx context.Context, p *inForce, items []*Item) 
 			refunds.Checks = append(refunds.Checks, c)
 		}
 	}
-	l.run(ctx, p, txn.Options{}, charges, refunds)
+	l.engine.Run(ctx, p, txn.Options{}, charges, refunds)
 }
 
 // corrections has the units that counters lack as the cost of a check, by fingerprint. A negative cost is an excess.
@@ -104,7 +105,7 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 		return
 	}
 
-	count := max(used(&lifted, o)+(*due)[c.Fingerprint].Cost, 0)
+	count := max(engine.Used(&lifted, o)+(*due)[c.Fingerprint].Cost, 0)
 	var taken int64
 	if i.hasTaken(o) {
 		taken = min(c.Cost, count)
@@ -132,7 +133,7 @@ func (i *Item) uncounted(c *leaky.Check, o *txn.Outcome, pending int64) int64 {
 	case action == leaky.Charge && c.Rule.Bans():
 		return c.Cost
 	case action == leaky.Refund && c.Rule.Bans():
-		return -min(c.Cost, used(&c.Rule, o)+pending)
+		return -min(c.Cost, engine.Used(&c.Rule, o)+pending)
 	}
 	return 0
 }

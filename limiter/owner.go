@@ -23,7 +23,7 @@ func (l *Limiter) ownerAt(i *Item, at int) string {
 	if i.Err != nil || at < 0 || at >= len(i.txn.Checks) {
 		return ""
 	}
-	view := l.cluster.View()
+	view := l.engine.Cluster.View()
 	owner, ok := view.Owner(i.txn.Checks[at].Partition)
 	if !ok {
 		return ""

@@ -12,7 +12,7 @@ package limiter
 //
 //  3. Edited calendars. A new zone or start in the policy would move the end, and so refill everybody. Instead the
 //     running period keeps its former end as its label in the fingerprint, and only ends at another time. Nodes exchange
-//     the history of these edits off the path of requests, see calendars.go and package calendar.
+//     the history of these edits off the path of requests, see the packages engine and calendar.
 //
 //  4. Names with proposals. A billing day, or the zone of an override, belongs to one customer and can change at any time.
 //     So the first request of a period fixes its label and end in a name, a record that every node has, see package
@@ -27,13 +27,14 @@ import (
 	"context"
 	"slices"
 
+	"weir/internal/engine"
 	"weir/internal/fair"
 	"weir/policy"
 )
 
 // resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the
 // items that it has resolved: all, or those before one whose period depends on what they do.
-func (l *Limiter) resolvePeriods(ctx context.Context, p *inForce, items []*Item) []*Item {
+func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items []*Item) []*Item {
 	for _, item := range items {
 		item.plan.Prefetch()
 	}
@@ -81,12 +82,12 @@ func (i *Item) appendProposed(dst []periodOf) []periodOf {
 }
 
 // agreeOnPeriods replaces proposed periods by the choice of their owners.
-func (l *Limiter) agreeOnPeriods(ctx context.Context, p *inForce, periods []periodOf) {
-	list := make([]proposal, len(periods))
+func (l *Limiter) agreeOnPeriods(ctx context.Context, p *engine.InForce, periods []periodOf) {
+	list := make([]engine.Proposal, len(periods))
 	for i, of := range periods {
-		list[i] = proposal{Name: of.step.Name, Counts: of.item.counts()}
+		list[i] = engine.Proposal{Name: of.step.Name, Counts: of.item.counts()}
 	}
-	l.propose(ctx, p, list)
+	l.engine.Propose(ctx, p, list)
 	for i, of := range periods {
 		p.Rename(&of.item.plan, of.item.Request, of.step, list[i].Name)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/fair"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -12,7 +13,7 @@ import (
 
 // plan finds the checks of each request, with their limits and costs, and lists the valid requests in b.planned.
 // It asks no other node.
-func (l *Limiter) plan(p *inForce, b *Batch) {
+func (l *Limiter) plan(p *engine.InForce, b *Batch) {
 	b.planned = b.planned[:0]
 	for i := range b.items {
 		fair.Yield(i)
@@ -26,9 +27,9 @@ func (l *Limiter) plan(p *inForce, b *Batch) {
 	}
 }
 
-func (l *Limiter) planItem(p *inForce, item *Item) error {
+func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
-	if err := p.BeginSteps(plan, l.keys, item.Request, l.arrival(item.Method, item.Target)); err != nil {
+	if err := p.BeginSteps(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
 		return err
 	}
 	if item.Target != "" && plan.Extended {
@@ -46,16 +47,12 @@ func (l *Limiter) planItem(p *inForce, item *Item) error {
 	return nil
 }
 
-func (l *Limiter) arrival(method, target string) policy.Arrival {
-	return policy.Arrival{Method: method, Target: target, Now: l.now, Overrides: &l.overrides.index, Names: &l.names}
-}
-
 // blockedFor returns for how long a block of the caller or of a param refuses the request.
 func (l *Limiter) blockedFor(plan *policy.Plan) time.Duration {
 	if plan.Action.Adjusts() { // a block does not forgive what the caller has used before
 		return 0
 	}
-	blocked := l.cluster.Blocked(plan.Caller)
+	blocked := l.engine.Cluster.Blocked(plan.Caller)
 	if plan.BlockedUntil != 0 {
 		blocked = max(blocked, time.Unix(0, plan.BlockedUntil).Sub(plan.Now))
 	}
@@ -63,7 +60,7 @@ func (l *Limiter) blockedFor(plan *policy.Plan) time.Duration {
 }
 
 // runPlans runs one transaction for each request, which gives each check its outcome.
-func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch, items []*Item) {
+func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, items []*Item) {
 	b.txns = b.txns[:0]
 	b.watched = b.watched[:0]
 	b.carriers.Action = leaky.Peek
@@ -81,9 +78,9 @@ func (l *Limiter) runPlans(ctx context.Context, p *inForce, b *Batch, items []*I
 		b.carriers.Checks = append(b.carriers.Checks, item.plan.Carriers...)
 	}
 	if len(b.carriers.Checks) > 0 {
-		l.run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
+		l.engine.Run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
 	}
-	l.run(ctx, p, txn.Options{}, b.txns...)
+	l.engine.Run(ctx, p, txn.Options{}, b.txns...)
 	if len(b.watched) > 0 {
 		for _, item := range b.watched {
 			item.removeMarks()

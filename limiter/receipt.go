@@ -19,7 +19,7 @@ type Receipt struct {
 // receipt returns the receipt of a take that was planned at that instant.
 func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 	if !t.Refused() {
-		r.Hold, r.HoldFor = l.keys.Holds().Hold(t.Checks)
+		r.Hold, r.HoldFor = l.engine.Keys.Holds().Hold(t.Checks)
 	}
 	for i := 0; i < len(t.Checks) && (t.Each || !t.Refused()); i++ {
 		if t.Outcomes[i].Allowed && kinds.Of(t.Checks[i].Rule.Kind()).Calendar {

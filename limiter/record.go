@@ -3,7 +3,10 @@ package limiter
 import (
 	"time"
 
+	"weir/internal/customers"
+	"weir/internal/engine"
 	"weir/internal/txn"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -25,21 +28,24 @@ func (l *Limiter) RecordCall(took time.Duration) {
 	}
 }
 
+// noCaller is the caller of checks and descriptors.
+var noCaller policy.Caller
+
 // take is a decided take of any way in.
 type take struct {
 	outcomes []txn.Outcome
 	caller   uint64 // its hash, if operators can block it
 	degraded bool
-	unlisted []byte   // the shape of its route, if that falls to "*"
-	refused  *refused // nil if it is allowed
+	unlisted []byte             // the shape of its route, if that falls to "*"
+	refused  *customers.Refused // nil if it is allowed
 }
 
-// record writes a take to the counters, the activity and the journal of refusals. counter returns the
+// record writes a take to the counters, the activity and the refusal log. counter returns the
 // counters of the outcome at an index, or nil if it has none.
 func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	for i := range t.outcomes {
 		if o, c := &t.outcomes[i], counter(i); c != nil && o.Answered() {
-			c.add(o.Result)
+			count(c, o.Result)
 		}
 	}
 	observer := l.observer.Load()
@@ -52,71 +58,74 @@ func (l *Limiter) record(t *take, counter func(i int) *Outcomes) {
 	if t.refused == nil {
 		return
 	}
-	if t.refused.reason == ReasonBlocked {
+	if t.refused.Reason == ReasonBlocked {
 		l.blocked.Add(1)
 	}
-	t.refused.unlisted = t.unlisted
-	if params := l.journal.add(t.refused, l.now(), l.Policy(), l.keys); params != "" && observer != nil {
+	t.refused.Unlisted = t.unlisted
+	if params := l.customers.NoteRefusal(t.refused); params != "" && observer != nil {
 		(*observer).RecordParams(params)
 	}
 }
 
+func count(o *Outcomes, r leaky.Result) {
+	switch {
+	case r.ShadowRefused:
+		o.ShadowRefused.Add(1)
+	case r.Allowed:
+		o.Allowed.Add(1)
+	default:
+		o.Refused.Add(1)
+	}
+}
+
 // recordItem records a decided request: the names of its periods, its warning, and the take.
-func (l *Limiter) recordItem(p *inForce, b *Batch, item *Item, refusal int) {
+func (l *Limiter) recordItem(p *engine.InForce, b *Batch, item *Item, refusal int) {
 	if item.counts() {
 		l.recordNames(item)
 	}
-	if w := item.plan.Warning; w.Bucket != nil {
-		l.logWarning(p, w)
+	if w := item.plan.Warning; w.Bucket != nil && p.MayWarn(w.Bucket, l.engine.Now()) {
+		l.engine.Log.Warn("a bucket does not count the cost of a request", "bucket", w.Bucket.Name, "detail", w.Detail)
 	}
 	if !item.Takes() {
 		return
 	}
 	t := take{outcomes: upTo(&item.txn, refusal), caller: item.Caller(), degraded: item.txn.Degraded}
 	if !item.Decision.Allowed() {
-		l.describeRefusal(&b.refused, item, refusal)
+		item.describeRefusal(&b.refused, refusal)
 		t.refused = &b.refused
 	}
 	if item.plan.Unlisted {
 		b.shape = item.appendShape(b.shape[:0])
 		t.unlisted = b.shape
 	}
-	l.record(&t, func(i int) *Outcomes { return p.counters[item.plan.Buckets[i].Index].Outcomes })
+	l.record(&t, func(i int) *Outcomes { return p.BucketOutcomes(item.plan.Buckets[i]) })
 }
 
 // describeRefusal fills in r for a request that the bucket at that index refuses, or none if it is -1.
-func (l *Limiter) describeRefusal(r *refused, item *Item, at int) {
-	plan, req := &item.plan, item.Request
-	*r = refused{
-		reason: item.Decision.Reason, route: plan.Route, credential: req.Caller.Kind(), from: &req.Caller, caller: plan.Caller,
-		values: r.values[:0],
+func (i *Item) describeRefusal(r *customers.Refused, at int) {
+	plan, req := &i.plan, i.Request
+	*r = customers.Refused{
+		Reason: i.Decision.Reason, Route: plan.Route, Credential: req.Caller.Kind(), From: &req.Caller, Caller: plan.Caller,
+		Values: r.Values[:0],
 	}
 	if plan.BlockedUntil != 0 {
-		r.blockedBy = l.blockingParam(plan.Params)
+		r.BlockedAmong = plan.Params
 	}
 	if at < 0 {
 		return
 	}
 	b := plan.Buckets[at]
-	r.bucket = b.Name
-	r.check = &plan.Checks[at]
-	r.setKey(b.Key, b.KeyParams, plan.Params)
-	r.chosen = periodChoice{at: plan.Now.Unix(), claim: req.Claim(b)}
+	r.Bucket = b.Name
+	r.Check = &plan.Checks[at]
+	r.SetKey(b.Key, b.KeyParams, plan.Params)
+	r.Chosen = customers.PeriodChoice{At: plan.Now.Unix(), Claim: req.Claim(b)}
 	if req.BillingDay != nil {
-		r.chosen.billingDay = int(*req.BillingDay)
+		r.Chosen.BillingDay = int(*req.BillingDay)
 	}
-	for i := range plan.Periods {
-		if s := &plan.Periods[i]; s.At == at && s.Name != "" {
-			r.chosen.key = s.Key
-			r.chosen.ends = s.End.Unix()
+	for n := range plan.Periods {
+		if s := &plan.Periods[n]; s.At == at && s.Name != "" {
+			r.Chosen.Key = s.Key
+			r.Chosen.Ends = s.End.Unix()
 		}
-	}
-}
-
-// logWarning logs at most one warning for each bucket and hour.
-func (l *Limiter) logWarning(p *inForce, w policy.Warning) {
-	hour := l.now().Unix() / 3600
-	if last := &p.warned[w.Bucket.Index]; last.Load() != hour && last.Swap(hour) != hour {
-		l.log.Warn("a bucket does not count the cost of a request", "bucket", w.Bucket.Name, "detail", w.Detail)
 	}
 }

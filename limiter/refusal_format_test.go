@@ -1,10 +1,14 @@
-package limiter
+package limiter_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
+	"weir/policy"
 )
 
 func TestRefusalOfABucketBeatsThatOfThePolicyFieldByField(t *testing.T) {
@@ -19,7 +23,7 @@ response:
   headers: {}
   refusal: {status: 403, headers: {Shared: x, Content-Type: text/plain}, body: "\"{bucket}\"\n"}`
 	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := start(t, rules, "n1")
+		l, _, _ := limitertest.Start(t, rules, "n1")
 		for bucket, want := range map[string]string{
 			"plain":   `403,"headers":{"Retry-After":"60","Shared":"x","Content-Type":"text/plain"},"body":"\"plain\"\n"`,
 			"status":  `402,"headers":{"Retry-After":"60","Shared":"x","Content-Type":"text/plain"},"body":"\"status\"\n"`,
@@ -38,11 +42,42 @@ response:
 func TestTightestChoosesTheDescribedBucket(t *testing.T) {
 	for tightest, want := range map[string]string{"share": "large 100 900 3600", "fewest": "small 9 1 2"} {
 		synctest.Test(t, func(t *testing.T) {
-			l, _, _ := start(t, `version: 1
+			l, _, _ := limitertest.Start(t, `version: 1
 buckets: {large: {limit: 1000, period: hour}, small: {limit: 10, window: 1500ms}}
 routes: {GET /: [{large: 900}, small]}
 response: {headers: {Main: "{bucket} {remaining} {cost} {window}"}, tightest: `+tightest+"}", "n1")
 			same(t, tightest, fmt.Sprint(decideText(t, l, `"route":"GET /"`).Headers), "[{Main "+want+"}]")
 		})
 	}
+}
+
+func TestRuleHasARefusalOfItsOwn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, `version: 1
+response: {refusal: {status: 402}}
+allowances:
+  invite:
+    team:
+      kind: quota
+      key: params.team
+      limit: 1
+      window: 1h
+      refusal:
+        status: 423
+        headers: {X-Team: "{params.team}", X-RateLimit-Scope: team}
+        body: {rule: "{bucket}", of: "{params.team}", used: "{used}", limit: "{limit}", wait: "{retry_after}", status: "{status}"}
+  resend:
+    text: {kind: cooldown, key: params.team, window: 30s, shape: 400_root, code: TOO_SOON, refusal: {body: "Wait {retry_after} s"}}`, "a")
+		refuse := func(operation string) string {
+			var d limiter.Decision
+			for range 2 {
+				d, _ = l.Operate(t.Context(), operation, &policy.OperationRequest{Params: &policy.Params{"team": "a\nb"}})
+			}
+			return fmt.Sprint(d.Status, d.Headers, string(d.Body), d.TextBody)
+		}
+		same(t, "JSON", refuse("invite"), fmt.Sprintf("423 [{Retry-After 3600} {X-RateLimit-Limit 1} {X-RateLimit-Remaining 0} {X-RateLimit-Reset %d} ", limitertest.Noon.Unix()+3600)+
+			`{X-RateLimit-Reset-After 3600} {X-Team a%0Ab} {X-RateLimit-Scope team}]`+
+			`{"rule":"invite/team","of":"a\nb","used":1,"limit":1,"wait":3600,"status":423}false`)
+		same(t, "text", refuse("resend"), "400 [{Content-Type text/plain; charset=utf-8}]Wait 30 strue")
+	})
 }

@@ -5,30 +5,17 @@ import (
 	"net/http"
 	"slices"
 
+	"weir/internal/engine"
 	"weir/internal/response"
 	"weir/leaky"
 	"weir/policy"
 )
 
-// renderer is the look of a policy's answers.
-type renderer struct {
-	response.Format
-	fields  policy.RateLimitFields
-	headers func(*formatter) // adds those that describe buckets, to any answer
-}
-
-func newRenderer(p *policy.Policy) renderer {
-	r := renderer{Format: *cmp.Or(p.Response, new(response.Format)), fields: p.Fields, headers: (*formatter).headersForPrograms}
-	if r.Headers != nil {
-		r.headers = (*formatter).headersFromTemplates
-	} else if r.Always {
-		r.headers = (*formatter).headersForAll
-	}
-	return r
-}
+// plainFormat is that of a policy without the field response.
+var plainFormat response.Format
 
 // render writes the decision about a request. refusal is the index of the bucket that refuses, or -1.
-func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
+func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int) {
 	d, plan, outcomes := &item.Decision, &item.plan, upTo(&item.txn, refusal)
 	text := func(key string) string {
 		return l.texts.in(item.Request.Locale, item.Request.AcceptLanguage).plain[key]
@@ -55,22 +42,30 @@ func (l *Limiter) render(r *renderer, f *formatter, item *Item, refusal int) {
 	if item.blocked > 0 {
 		refusal = -1 // whatever the buckets of a peek say
 	}
-	f.limiter, f.format, f.item, f.refusal = l, &r.Format, item, refusal
+	format := cmp.Or(p.Response, &plainFormat)
+	f.limiter, f.format, f.item, f.refusal = l, format, item, refusal
 	if item.blocked > 0 || refusal >= 0 {
 		wait := waitOf(item, refusal)
 		f.Message, f.RetryAfter = text(rateLimited(wait)), wait.duration()
 		l.refuse(item, refusal, f.Message, wait)
-		if d.Status = cmp.Or(r.Status, d.Status); refusal >= 0 {
+		if d.Status = cmp.Or(format.Status, d.Status); refusal >= 0 {
 			d.Status = cmp.Or(plan.Buckets[refusal].Status, d.Status)
 			f.format = cmp.Or(plan.Buckets[refusal].Response, f.format)
 		}
 	}
-	r.headers(f)
+	switch {
+	case format.Headers != nil:
+		f.headersFromTemplates()
+	case format.Always:
+		f.headersForAll()
+	default:
+		f.headersForPrograms()
+	}
 	if !d.Allowed() && (f.format.RefusalHeaders != nil || f.format.Body != nil) {
 		f.refusalFromTemplates()
 	}
-	if r.fields != policy.FieldsNone && (d.Allowed() || refusal >= 0 && outcomes[refusal].Computed()) {
-		d.appendFields(r.fields, plan, outcomes, refusal)
+	if p.Fields != policy.FieldsNone && (d.Allowed() || refusal >= 0 && outcomes[refusal].Computed()) {
+		d.appendFields(p.Fields, plan, outcomes, refusal)
 	}
 }
 
@@ -98,7 +93,7 @@ func waitOf(item *Item, at int) millis {
 	if reason := reasonOf(&item.txn, at); reason == ReasonFull || reason == ReasonUnreachable {
 		return uncomputedWait
 	}
-	return ceilMillis(retryAfter(item.plan.Checks[at].Rule, item.txn.Outcomes[at].Result))
+	return ceilMillis(engine.RetryAfter(item.plan.Checks[at].Rule, item.txn.Outcomes[at].Result))
 }
 
 // refuse writes the default refusal of the bucket at that index, or of a block.

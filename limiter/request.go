@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"weir/internal/customers"
 	"weir/internal/fair"
 	"weir/internal/txn"
 	"weir/leaky"
@@ -19,7 +20,7 @@ type Batch struct {
 	windows   windowsInUse
 	txns      []*txn.Txn
 	carriers  txn.Txn // see policy.Plan
-	refused   refused
+	refused   customers.Refused
 	formatter formatter
 	shape     []byte
 }
@@ -95,7 +96,7 @@ func (l *Limiter) Decide(ctx context.Context, request *policy.Request) (Decision
 
 // DecideBatch decides the requests of a batch as if they had come one after another.
 func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
-	p := l.inForce.Load()
+	p := l.engine.InForce()
 	l.plan(p, b)
 	for rest := b.planned; len(rest) > 0; {
 		stage := l.resolvePeriods(ctx, p, b.nextStage(rest)) // see stages.go
@@ -104,12 +105,12 @@ func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
 		for i, item := range stage {
 			fair.Yield(i)
 			refusal := item.verdict()
-			l.render(&p.render, &b.formatter, item, refusal)
+			l.render(p.Policy, &b.formatter, item, refusal)
 			l.recordItem(p, b, item, refusal)
 		}
 		rest = rest[len(stage):]
 		if len(rest) > 0 && stage[0].plan.Action == leaky.Charge {
-			l.cluster.ForgetRefusals() // their waits are too short now
+			l.engine.Cluster.ForgetRefusals() // their waits are too short now
 		}
 	}
 }

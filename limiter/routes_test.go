@@ -1,9 +1,12 @@
-package limiter
+package limiter_test
 
 import (
 	"fmt"
 	"testing"
 	"testing/synctest"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
 
 	"weir/policy"
 )
@@ -22,7 +25,7 @@ routes:
   GET /files/:name/zip: {calls: 10}
 `
 
-func remaining(d *Decision) (text string) {
+func remaining(d *limiter.Decision) (text string) {
 	for _, r := range d.Results {
 		text += fmt.Sprint(r.Bucket, "=", r.Remaining, " ")
 	}
@@ -31,7 +34,7 @@ func remaining(d *Decision) (text string) {
 
 func TestRequestSpendsTheCostOfItsRoute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := start(t, priced, "n1")
+		l, _, _ := limitertest.Start(t, priced, "n1")
 		for _, step := range [][2]string{
 			{`"route":"GET /depth"`, "global=997 calls=98 weight=75 true"},
 			{`"route":"GET /depth","action":"refund"`, "global=1000 calls=100 weight=100 true"},
@@ -53,8 +56,8 @@ func TestRequestSpendsTheCostOfItsRoute(t *testing.T) {
 
 func TestProxyIsWarnedOnlyOfRoutesWithoutACost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := start(t, priced, "n1")
-		var b Batch
+		l, _, _ := limitertest.Start(t, priced, "n1")
+		var b limiter.Batch
 		for _, step := range [][2]string{
 			{"/depth", "global=997 calls=98 weight=75 true, warned: false"},
 			{"/plain", "global=996 calls=97 weight=74 true, warned: true"},

@@ -1,4 +1,4 @@
-package limiter
+package limiter_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
 
 	"pgregory.net/rapid"
 
@@ -30,13 +33,13 @@ buckets:
 `
 
 // withPaces gives f a function that asks three nodes in turn, and sums up their answer.
-func withPaces(t *testing.T, f func(t *testing.T, s *sellers, ask func(buckets, fields string) string)) {
+func withPaces(t *testing.T, f func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string)) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &sellers{editors: startLimiters(t, "", parse(t, paces), func() *shard.Room { return shard.NewRoom(0) })}
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, paces), Room: func() *shard.Room { return shard.NewRoom(0) }})
 		f(t, s, func(buckets, fields string) string {
 			request := policy.Request{Buckets: strings.Fields(buckets), Caller: policy.Caller{Account: "1"}}
 			same(t, "error", json.Unmarshal([]byte("{"+fields+"}"), &request), nil)
-			d, err := s.next().Decide(t.Context(), &request)
+			d, err := s.Next().Decide(t.Context(), &request)
 			if err != nil {
 				return err.Error()
 			}
@@ -55,12 +58,12 @@ func withPaces(t *testing.T, f func(t *testing.T, s *sellers, ask func(buckets, 
 }
 
 func TestBurstAndPlansWithTheirOwnWindow(t *testing.T) {
-	withPaces(t, func(t *testing.T, s *sellers, ask func(buckets, fields string) string) {
+	withPaces(t, func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string) {
 		as := func(flags string) string {
 			return `"cost":0,"caller":{"account":"1","flags":["` + strings.ReplaceAll(flags, " ", `","`) + `"]}`
 		}
 		same(t, "burst", ask("api", `"cost":500`)+", "+ask("api", ""), "0/500, bucket 0/500 retry 10ms")
-		s.clock.Advance(time.Second)
+		s.Clock.Advance(time.Second)
 		same(t, "rate", ask("api", `"cost":0`), "100/500")
 		same(t, "another limit", ask("api", as("PRO"))+", "+ask("api", `"cost":0,"limits":{"api":10}`), "149/750, 10/50")
 
@@ -68,27 +71,27 @@ func TestBurstAndPlansWithTheirOwnWindow(t *testing.T) {
 		for _, c := range [][2]string{{"PRO", "50/100"}, {"MAX", "20/40"}, {"BASIC", "50/100"}, {"BASIC PRO MAX", "20/40"}, {"MAX ALL", ""}, {"NONE", "8/16"}, {"PRO", "50/100"}} {
 			same(t, c[0], ask("posts", as(c[0])), c[1])
 		}
-		s.clock.Advance(90 * time.Second)
+		s.Clock.Advance(90 * time.Second)
 		same(t, "at the plan's rate", ask("posts", as("PRO")), "60/100")
 	})
 }
 
 func TestFixedAndRollingBuckets(t *testing.T) {
-	withPaces(t, func(t *testing.T, s *sellers, ask func(buckets, fields string) string) {
-		s.clock.Advance(14 * time.Minute)
+	withPaces(t, func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string) {
+		s.Clock.Advance(14 * time.Minute)
 		same(t, "first", ask("codes batch", `"cost":6`), "1/2 4/10")
-		s.clock.Advance(10 * time.Minute)
+		s.Clock.Advance(10 * time.Minute)
 		same(t, "all or nothing", ask("codes batch", `"cost":6,"mode":"all"`), "bucket 1/2 4/10 retry 10m0s")
 		same(t, "second", ask("codes batch", `"cost":4`)+", "+ask("codes", ""), "0/2 0/10, bucket 0/2 retry 5m0s")
 		same(t, "a plan keeps the count", ask("codes", `"caller":{"account":"1","flags":["PRO"]}`), "0/3")
 		time.Sleep(time.Second)
-		s.clock.Advance(11 * time.Minute)
+		s.Clock.Advance(11 * time.Minute)
 		same(t, "later", ask("codes batch", ""), "1/2 5/10")
 	})
 }
 
 func TestRequestsLineUp(t *testing.T) {
-	withPaces(t, func(t *testing.T, s *sellers, ask func(buckets, fields string) string) {
+	withPaces(t, func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string) {
 		const wait = `"can_wait":true`
 		var got []string
 		for range 5 {
@@ -96,7 +99,7 @@ func TestRequestsLineUp(t *testing.T) {
 		}
 		same(t, "turns", strings.Join(got, ", "), "0/1, in 1s 0/1, in 2s 0/1, in 3s 0/1, bucket 0/1 retry 1s")
 		same(t, "a caller that cannot wait", ask("calls", ""), "bucket 0/1 retry 4s")
-		s.clock.Advance(2 * time.Second)
+		s.Clock.Advance(2 * time.Second)
 		same(t, "both at the later turn", ask("tokens minutes calls", wait+`,"cost":10`), "in 2s 99/100 0/10 0/1")
 		same(t, "behind it", ask("tokens", wait+`,"cost":5`), "in 2.5s 0/10")
 		same(t, "a refund", ask("tokens", `"action":"refund","cost":3`)+", "+ask("tokens", wait+`,"cost":5`), "0/10, in 2.7s 0/10")
@@ -107,11 +110,11 @@ func TestRequestsLineUp(t *testing.T) {
 }
 
 func TestChecksWithSpans(t *testing.T) {
-	withPaces(t, func(t *testing.T, s *sellers, _ func(buckets, fields string) string) {
+	withPaces(t, func(t *testing.T, s *limitertest.Nodes, _ func(buckets, fields string) string) {
 		check := func(action leaky.Action, limits string) string {
-			c := Checks{Action: action}
+			c := limiter.Checks{Action: action}
 			same(t, "error", json.Unmarshal([]byte("["+limits+"]"), &c.Limits), nil)
-			if err := s.next().Check(t.Context(), &c); err != nil {
+			if err := s.Next().Check(t.Context(), &c); err != nil {
 				return err.Error()
 			}
 			return strings.NewReplacer(`"degraded":false,`, "", `,"never":false`, "", `"`, "").Replace(string(c.AppendJSON(nil)))
@@ -142,15 +145,15 @@ func TestChecksWithSpans(t *testing.T) {
 }
 
 func TestBriefPeriodKeepsThreeCounters(t *testing.T) {
-	withPaces(t, func(t *testing.T, s *sellers, ask func(buckets, fields string) string) {
+	withPaces(t, func(t *testing.T, s *limitertest.Nodes, ask func(buckets, fields string) string) {
 		for range 100 {
-			s.clock.Advance(time.Second)
+			s.Clock.Advance(time.Second)
 			ask("seconds", "")
 		}
 		time.Sleep(11 * time.Second) // tables are swept
 		live := 0
-		for _, l := range s.limiters {
-			live += l.cluster.LiveBuckets()
+		for _, c := range s.Clusters {
+			live += c.LiveBuckets()
 		}
 		same(t, "counters", live, 3)
 	})
@@ -159,7 +162,7 @@ func TestBriefPeriodKeepsThreeCounters(t *testing.T) {
 // Requests wait in one or both of two buckets.
 func TestNoRateIsExceededWhenRequestsGoAhead(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		store := &txn.TableStore{Table: shard.NewTable(shard.NewRoom(0)), Now: noon.UnixNano()}
+		store := &txn.TableStore{Table: shard.NewTable(shard.NewRoom(0)), Now: limitertest.Noon.UnixNano()}
 		type passage struct{ at, cost int64 }
 		var rules [2]leaky.Rule
 		var passed [2][]passage

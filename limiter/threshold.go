@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -26,7 +27,7 @@ type Event struct {
 }
 
 // notify sends the notices that are due after the requests of a batch, see marks.go.
-func (l *Limiter) notify(ctx context.Context, p *inForce, items []*Item) {
+func (l *Limiter) notify(ctx context.Context, p *engine.InForce, items []*Item) {
 	readCounts(items)
 	var changes markChanges
 	for _, item := range items {
@@ -38,7 +39,7 @@ func (l *Limiter) notify(ctx context.Context, p *inForce, items []*Item) {
 		return
 	}
 	t := &txn.Txn{Action: leaky.Take, Each: true, Checks: changes.takes}
-	l.run(ctx, p, txn.Options{}, t)
+	l.engine.Run(ctx, p, txn.Options{}, t)
 	for _, n := range changes.notices {
 		o := &t.Outcomes[n.take]
 		won := o.Computed() && o.Allowed
@@ -55,7 +56,7 @@ func readCounts(items []*Item) {
 		item.used = item.used[:0]
 		for n := range item.plan.Periods {
 			c, o := item.period(n)
-			item.used = append(item.used, used(&c.Rule, o))
+			item.used = append(item.used, engine.Used(&c.Rule, o))
 		}
 	}
 	if len(items) > 1 && items[0].txn.Action == leaky.TakeAll {
@@ -179,7 +180,7 @@ func (l *Limiter) send(n dueNotice) {
 	if b.Report { // otherwise a param may be a secret
 		attributes = append(attributes, "key", e.Key)
 	}
-	l.log.Info("a count has reached a threshold", attributes...)
+	l.engine.Log.Info("a count has reached a threshold", attributes...)
 	if l.notified != nil {
 		l.notified(e)
 	}
@@ -192,7 +193,7 @@ func (l *Limiter) eventID(c *leaky.Check, w *watch) string {
 	if m := w.sent.value; m.generation() > 0 || !m.isSet() {
 		text += fmt.Sprint(" ", m.generation(), m.isSet())
 	}
-	return fmt.Sprintf("evt_%016x", l.keys.Values(policy.Entry{Key: "notice", Value: text}))
+	return fmt.Sprintf("evt_%016x", l.engine.Keys.Values(policy.Entry{Key: "notice", Value: text}))
 }
 
 // threshold returns the lowest count that is at least a percentage of the limit.

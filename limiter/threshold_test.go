@@ -1,11 +1,15 @@
-package limiter
+package limiter_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
 
 	"weir/policy"
 )
@@ -13,22 +17,20 @@ import (
 const budget = "limit: 1000, report: true, notify: [80%, 100%]"
 
 // listen returns a function that lists the events so far as threshold@used, with a letter for each ID.
-func (s *sellers) listen() func() string {
+func listen(s *limitertest.Nodes) func() string {
 	var ids, events []string
-	for _, l := range s.limiters {
-		l.notified = func(e Event) {
-			if !slices.Contains(ids, e.ID) {
-				ids = append(ids, e.ID)
-			}
-			events = append(events, fmt.Sprintf("%d@%d%c", e.Threshold, e.Used, 'a'+slices.Index(ids, e.ID)))
+	s.Notify = func(e limiter.Event) {
+		if !slices.Contains(ids, e.ID) {
+			ids = append(ids, e.ID)
 		}
+		events = append(events, fmt.Sprintf("%d@%d%c", e.Threshold, e.Used, 'a'+slices.Index(ids, e.ID)))
 	}
 	return func() string { return strings.Join(events, " ") }
 }
 
 // play makes a request of acme for each word of a script: a cost to take, +cost to charge, -cost to refund, ?cost to peek,
 // or reset. After =limit, requests bring that limit.
-func (s *sellers) play(script string) {
+func play(s *limitertest.Nodes, script string) {
 	limit := "1000"
 	for word := range strings.FieldsSeq(script) {
 		action, cost := map[byte]string{'+': "charge", '-': "refund", '?': "peek"}[word[0]], strings.TrimLeft(word, "+-?")
@@ -39,7 +41,7 @@ func (s *sellers) play(script string) {
 		case word == "reset":
 			action, cost = word, "0"
 		}
-		s.decide("monthly", "acme", fmt.Sprintf(`"action":%q,"cost":%s,"limits":{"monthly":%s}`, action, cost, limit))
+		s.Decide("monthly", "acme", fmt.Sprintf(`"action":%q,"cost":%s,"limits":{"monthly":%s}`, action, cost, limit))
 	}
 }
 
@@ -59,9 +61,9 @@ func TestRuleOfNotices(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			for _, mode := range []string{"", "mode: all"} {
-				withQuota(t, mode, budget, func(t *testing.T, s *sellers) {
-					events := s.listen()
-					s.play(c.script)
+				withQuota(t, mode, budget, func(t *testing.T, s *limitertest.Nodes) {
+					events := listen(s)
+					play(s, c.script)
 					same(t, "events "+mode, events(), c.want)
 				})
 			}
@@ -70,43 +72,43 @@ func TestRuleOfNotices(t *testing.T) {
 }
 
 func TestBatchNotifiesAsItsRequestsWould(t *testing.T) {
-	withQuota(t, "", budget, func(t *testing.T, s *sellers) {
-		events := s.listen()
-		var b Batch
+	withQuota(t, "", budget, func(t *testing.T, s *limitertest.Nodes) {
+		events := listen(s)
+		var b limiter.Batch
 		for _, step := range []struct {
 			action string
 			cost   int64
 		}{{"take", 800}, {"take", 1}, {"refund", 700}, {"take", 1}, {"take", 800}, {"take", 100}, {"take", 100}} {
 			b.Add(&policy.Request{Route: "GET /open", Params: policy.Params{"org": "acme"}, Action: step.action, Cost: &step.cost})
 		}
-		s.next().DecideBatch(t.Context(), &b)
+		s.Next().DecideBatch(t.Context(), &b)
 		var effects [][]string
 		for _, item := range b.Items() {
 			effects = append(effects, item.Decision.Effects)
 		}
 		same(t, "effects", fmt.Sprint(effects), "[[notify:monthly:80] [] [] [] [notify:monthly:80] [notify:monthly:100] []]")
-		s.play("100 1")
+		play(s, "100 1")
 		same(t, "events", events(), "80@800a 80@902b 100@902c")
 	})
 }
 
 func TestThresholdsCostNoFurtherRoundTrip(t *testing.T) {
 	groups := func(mode, quota string) (sent []int64) {
-		withQuota(t, mode, quota, func(t *testing.T, s *sellers) {
-			s.edit("version: 1\n" + mode + "\nbuckets: {monthly: {period: month, counts: cost, key: [params.org], " + quota + "}, " +
+		withQuota(t, mode, quota, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit("version: 1\n" + mode + "\nbuckets: {monthly: {period: month, counts: cost, key: [params.org], " + quota + "}, " +
 				"all: {limit: 1000, window: 1h, key: []}}\nroutes: {GET /open: [all, monthly]}")
 			total := func() (n int64) {
-				for _, l := range s.limiters {
-					n += l.cluster.Stats().Local.Load() + l.cluster.Stats().Forwarded.Load()
+				for _, c := range s.Clusters {
+					n += c.Stats().Local.Load() + c.Stats().Forwarded.Load()
 				}
 				return n
 			}
 			for _, cost := range []int64{1, 850, 140} { // far below, above 80%, and then at the limit
-				s.batch("GET /open", nil, cost, 5)
+				batch(s, "GET /open", nil, cost, 5)
 				time.Sleep(time.Second)
 				before := total()
-				for range s.limiters {
-					s.batch("GET /open", nil, 1)
+				for range s.Limiters {
+					batch(s, "GET /open", nil, 1)
 				}
 				sent = append(sent, total()-before)
 			}
@@ -118,4 +120,26 @@ func TestThresholdsCostNoFurtherRoundTrip(t *testing.T) {
 			same(t, mode+" "+quota, fmt.Sprint(groups(mode, quota+", notify: [80%, 100%]")), fmt.Sprint(groups(mode, quota)))
 		}
 	}
+}
+
+func TestOneRequestReachesEachThreshold(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		var events []limiter.Event
+		s.Notify = func(e limiter.Event) { events = append(events, e) }
+		effects := func(fields string) string { return fmt.Sprint(s.Decide("monthly", "acme", fields).Effects) }
+		same(t, "below", effects(`"cost":79`), "[]")
+		same(t, "peek and refusal", effects(`"action":"peek"`)+effects(`"cost":101`), "[][]")
+		same(t, "reached", effects("")+effects(""), "[notify:monthly:80][]")
+		same(t, "refund", effects(`"action":"refund","cost":20`), "[]")
+		same(t, "both", effects(`"action":"charge","cost":50`), "[notify:monthly:80 notify:monthly:100]")
+		s.Set(limiter.Override{Extra: amounts{"monthly": 100}})
+		same(t, "of a new limit", effects(`"cost":49`), "[notify:monthly:80]")
+		text, _ := json.Marshal(events[2])
+		same(t, "event", string(text), `{"bucket":"monthly","key":{"org":"acme"},"threshold":100,"used":111,"limit":100,"ends":"2026-02-01T00:00:00Z"}`)
+		var firsts []int
+		for _, e := range events {
+			firsts = append(firsts, slices.IndexFunc(events, func(other limiter.Event) bool { return other.ID == e.ID }))
+		}
+		same(t, "IDs", fmt.Sprint(firsts), "[0 1 2 3]")
+	})
 }

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/kinds"
 	"weir/internal/txn"
-	"weir/leaky"
 )
 
 // verdict returns which of n checks an answer reports as its refusal, or -1. It is the one with the longest wait,
@@ -34,20 +34,31 @@ func refusalOf(t *txn.Txn, inOrder bool) int {
 	}
 	return verdict(n, func(i int) (time.Duration, bool) {
 		if o := &t.Outcomes[i]; o.Exhausted() {
-			return retryAfter(t.Checks[i].Rule, o.Result), true
+			return engine.RetryAfter(t.Checks[i].Rule, o.Result), true
 		}
 		return -time.Second, !t.Outcomes[i].Allowed
 	})
 }
 
-// retryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
-// Such a client gets one window, like a banned one, so that it does not retry in a loop.
-func retryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
-	if r.Never && kinds.Of(rule.Kind()).Calendar {
-		return r.ResetAfter
+// reasonOf returns why the outcome at that index refuses. It is empty for the index -1.
+func reasonOf(t *txn.Txn, at int) Reason {
+	switch {
+	case at < 0:
+		return ""
+	case t.Outcomes[at].Cause == txn.Full:
+		return ReasonFull
+	case t.Outcomes[at].Cause == txn.Unreachable:
+		return ReasonUnreachable
+	case kinds.Of(t.Checks[at].Rule.Kind()).Tickets && !t.Checks[at].Rule.Bans():
+		return ReasonConcurrency
 	}
-	if r.Never {
-		return rule.Window()
+	return ReasonBucket
+}
+
+// upTo returns the outcomes that an answer lists: those of a take end with the refusal at that index.
+func upTo(t *txn.Txn, refusal int) []txn.Outcome {
+	if refusal >= 0 && t.Action.Takes() && !t.Each {
+		return t.Outcomes[:refusal+1]
 	}
-	return r.RetryAfter
+	return t.Outcomes
 }

@@ -1,4 +1,4 @@
-package limiter
+package limiter_test
 
 import (
 	"encoding/json"
@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
 
 	"weir/policy"
 )
@@ -21,7 +24,7 @@ buckets:
 routes: {POST /chat: [prompt], POST /files: [bytes], POST /both: [prompt, bytes], GET /search: [monthly]}
 `
 
-func decideText(t *testing.T, l *Limiter, fields string) Decision {
+func decideText(t *testing.T, l *limiter.Limiter, fields string) limiter.Decision {
 	t.Helper()
 	var request policy.Request
 	same(t, "error", json.Unmarshal([]byte(`{"caller":{"account":"1"},`+fields+"}"), &request), nil)
@@ -32,9 +35,8 @@ func decideText(t *testing.T, l *Limiter, fields string) Decision {
 
 func TestIgnoredCostIsWarnedOf(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := start(t, costly, "n1")
 		var log strings.Builder
-		l.log = slog.New(slog.NewTextHandler(&log, nil))
+		l, _, _ := limitertest.StartWith(t, limiter.Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, costly, "n1")
 		const named = "the bucket prompt has ignored the request's cost; send it in costs, under the name that the bucket counts"
 		for fields, want := range map[string]string{
 			`"route":"POST /chat","cost":5000`:                   named,
@@ -55,7 +57,7 @@ func TestIgnoredCostIsWarnedOf(t *testing.T) {
 		}
 		same(t, "log lines, one for each bucket", strings.Count(log.String(), "a bucket does not count the cost of a request"), 3)
 
-		var b Batch
+		var b limiter.Batch
 		item := b.Add(&policy.Request{Caller: policy.Caller{IP: "10.0.0.1"}})
 		item.Method, item.Target = "POST", "/files"
 		l.DecideBatch(t.Context(), &b)
@@ -65,7 +67,7 @@ func TestIgnoredCostIsWarnedOf(t *testing.T) {
 
 func TestRefundUndoesTheChargeOfANamedPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l, _, _ := start(t, costly, "n1")
+		l, _, _ := limitertest.Start(t, costly, "n1")
 		var used []int64
 		for _, fields := range []string{
 			`"buckets":["monthly"],"action":"charge","cost":500`,

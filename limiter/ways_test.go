@@ -1,4 +1,4 @@
-package limiter
+package limiter_test
 
 import (
 	"cmp"
@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"text/tabwriter"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
 
 	"weir/cluster"
 	"weir/leaky"
@@ -31,53 +34,53 @@ allowances:
 
 // A way prepares a take from the buckets of an address and an e-mail address. It returns their checks, and
 // a function that takes.
-type way func(t *testing.T, l *Limiter, ip, email string) ([]leaky.Check, func() (Reason, bool))
+type way func(t *testing.T, l *limiter.Limiter, ip, email string) ([]leaky.Check, func() (limiter.Reason, bool))
 
 func byRoute(mode string) way {
-	return func(t *testing.T, l *Limiter, ip, email string) ([]leaky.Check, func() (Reason, bool)) {
+	return func(t *testing.T, l *limiter.Limiter, ip, email string) ([]leaky.Check, func() (limiter.Reason, bool)) {
 		request := &policy.Request{Route: "GET /", Mode: mode, Caller: policy.Caller{IP: ip}, Email: email}
 		var plan policy.Plan
-		same(t, "error", l.Policy().Plan(&plan, testKeys, request), nil)
-		return plan.Checks, func() (Reason, bool) {
+		same(t, "error", l.Policy().Plan(&plan, limitertest.Keys, request), nil)
+		return plan.Checks, func() (limiter.Reason, bool) {
 			d, _ := l.Decide(t.Context(), request)
 			return d.Reason, d.Degraded
 		}
 	}
 }
 
-func byChecks(t *testing.T, l *Limiter, ip, email string) (checks []leaky.Check, _ func() (Reason, bool)) {
-	var c Checks
+func byChecks(t *testing.T, l *limiter.Limiter, ip, email string) (checks []leaky.Check, _ func() (limiter.Reason, bool)) {
+	var c limiter.Checks
 	for _, key := range []string{ip, email} {
 		limit := policy.Limit{Key: key, Limit: 2, Window: "1h", Cost: 1}
-		check, _ := testKeys.Check(&limit)
+		check, _ := limitertest.Keys.Check(&limit)
 		c.Limits, checks = append(c.Limits, limit), append(checks, check)
 	}
-	return checks, func() (Reason, bool) {
+	return checks, func() (limiter.Reason, bool) {
 		same(t, "error", l.Check(t.Context(), &c), nil)
 		return c.Reason, c.Degraded
 	}
 }
 
-func byOperation(t *testing.T, l *Limiter, ip, email string) ([]leaky.Check, func() (Reason, bool)) {
+func byOperation(t *testing.T, l *limiter.Limiter, ip, email string) ([]leaky.Check, func() (limiter.Reason, bool)) {
 	request := &policy.OperationRequest{Subject: policy.Subject{IP: ip, Email: email}}
-	plan, err := l.Policy().PlanOperation(testKeys, l.Policy().Operations[0], request)
+	plan, err := l.Policy().PlanOperation(limitertest.Keys, l.Policy().Operations[0], request)
 	same(t, "error", err, nil)
-	return []leaky.Check{plan.Checks[0].Check, plan.Checks[1].Check}, func() (Reason, bool) {
+	return []leaky.Check{plan.Checks[0].Check, plan.Checks[1].Check}, func() (limiter.Reason, bool) {
 		d, _ := l.Operate(t.Context(), "op", request)
 		return d.Reason, d.Degraded
 	}
 }
 
 // byDescriptors returns Retry-After as the reason, because Envoy's protocol has none.
-func byDescriptors(t *testing.T, l *Limiter, ip, email string) ([]leaky.Check, func() (Reason, bool)) {
+func byDescriptors(t *testing.T, l *limiter.Limiter, ip, email string) ([]leaky.Check, func() (limiter.Reason, bool)) {
 	all := []policy.Descriptor{{Entries: []policy.Entry{{Key: "k", Value: ip}}, Hits: 1}, {Entries: []policy.Entry{{Key: "k", Value: email}}, Hits: 1}}
-	plans := l.Policy().PlanDescriptors(testKeys, "shop", all)
-	return []leaky.Check{plans[0].Check, plans[1].Check}, func() (Reason, bool) {
+	plans := l.Policy().PlanDescriptors(limitertest.Keys, "shop", all)
+	return []leaky.Check{plans[0].Check, plans[1].Check}, func() (limiter.Reason, bool) {
 		d := l.DecideDescriptors(t.Context(), "shop", all)
 		if d.Allowed {
 			return "", d.Degraded
 		}
-		return Reason(l.DescriptorHeaders(&d)[0].Value + "s"), d.Degraded
+		return limiter.Reason(l.DescriptorHeaders(&d)[0].Value + "s"), d.Degraded
 	}
 }
 
@@ -110,7 +113,7 @@ A cell has the reason, * if the answer is degraded, and the units left in each f
 
 // askAllWays returns a row for each pair of states.
 func askAllWays(t *testing.T, rules string) (rows []string) {
-	l, c, network := start(t, rules, "n1", "n2")
+	l, c, network := limitertest.Start(t, rules, "n1", "n2")
 	network.Crash("n2")
 	apply := func(action leaky.Action, check leaky.Check) leaky.Result {
 		return c.Decide(t.Context(), [][]leaky.Check{{check}}, cluster.Options{Action: action, Unreachable: cluster.DecideAlone})[0].Results[0]
@@ -127,7 +130,7 @@ func askAllWays(t *testing.T, rules string) (rows []string) {
 		states := strings.Fields(pair)
 		for _, way := range []way{byRoute(""), byRoute("all"), byChecks, byOperation, byDescriptors} {
 			var checks []leaky.Check
-			var take func() (Reason, bool)
+			var take func() (limiter.Reason, bool)
 			for ; checks == nil || !placed(checks[0], states[0]) || !placed(checks[1], states[1]); serial++ {
 				checks, take = way(t, l, fmt.Sprintf("10.0.%d.%d", serial/256, serial%256), fmt.Sprint(serial, "@example.com"))
 			}

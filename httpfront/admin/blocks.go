@@ -11,7 +11,7 @@ import (
 	"weir/cluster"
 	"weir/cluster/blocks"
 	"weir/httpfront/server"
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/internal/fastjson"
 	"weir/limiter"
 	"weir/policy"
@@ -38,7 +38,7 @@ type blockInfo struct {
 // namedBlock describes a block, with the account of its caller if weir knows that.
 type namedBlock struct {
 	blockInfo
-	audit.Blocked
+	history.Blocked
 }
 
 func (a *Admin) describeBlock(b cluster.Block) blockInfo {

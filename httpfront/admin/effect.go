@@ -11,7 +11,7 @@ import (
 
 	"weir/httpfront/activity"
 	"weir/httpfront/server"
-	"weir/internal/effect"
+	"weir/internal/customers/preview"
 	"weir/internal/fastjson"
 	"weir/internal/override"
 	"weir/internal/overview"
@@ -54,13 +54,13 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 		e.Incomplete = append(e.Incomplete, namesAreFull)
 	}
 	return answer(struct {
-		InForce string         `json:"in_force"` // the hash of the policy that it is compared with
-		Effect  *effect.Effect `json:"effect"`
+		InForce string          `json:"in_force"` // the hash of the policy that it is compared with
+		Effect  *preview.Effect `json:"effect"`
 	}{a.Limiter.Policy().Hash(), a.withLosses(ctx, e)}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // withLosses adds to an effect why its counts may be too low.
-func (a *Admin) withLosses(ctx context.Context, e *effect.Effect) *effect.Effect {
+func (a *Admin) withLosses(ctx context.Context, e *preview.Effect) *preview.Effect {
 	if len(e.Buckets) > 0 {
 		e.Incomplete = append(e.Incomplete, a.losses(ctx)...)
 	}
@@ -68,7 +68,7 @@ func (a *Admin) withLosses(ctx context.Context, e *effect.Effect) *effect.Effect
 }
 
 // effectOfSetting returns what a list of overrides is about to do.
-func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*effect.Effect, error) {
+func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*preview.Effect, error) {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	e, err := a.Limiter.PreviewOverrides(ctx, list...)
@@ -79,7 +79,7 @@ func (a *Admin) effectOfSetting(ctx context.Context, list []limiter.Override) (*
 }
 
 // effectOfRemoving returns what the removal of an override is about to do.
-func (a *Admin) effectOfRemoving(ctx context.Context, s limiter.Subject, name string) *effect.Effect {
+func (a *Admin) effectOfRemoving(ctx context.Context, s limiter.Subject, name string) *preview.Effect {
 	ctx, cancel := context.WithTimeout(ctx, usageTimeout)
 	defer cancel()
 	return a.withLosses(ctx, a.Limiter.Effects().OfRemoval(ctx, s, name))
@@ -98,10 +98,10 @@ func queryBool(r *server.Request, name string) (bool, *server.Problem) {
 type describer struct {
 	limiter *limiter.Limiter
 	misfits func(*limiter.Override) []*policy.FieldError
-	marks   *effect.Marks
+	marks   *preview.Precedence
 }
 
-// newDescriber returns a describer. acrossSubjects is as in [effect.Node.Marks].
+// newDescriber returns a describer. acrossSubjects is as in [preview.Previewer.Marks].
 func (a *Admin) newDescriber(acrossSubjects bool) describer {
 	return describer{a.Limiter, a.Limiter.InertParts(), a.Limiter.Effects().Marks(acrossSubjects)}
 }
@@ -115,7 +115,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 			j.Inert = append(j.Inert, part.Error())
 		}
 		j.Overruled = d.marks.Overruled(&o)
-		j.EachPeriod = effect.EachPeriod(d.limiter.Policy(), &o)
+		j.EachPeriod = preview.EachPeriod(d.limiter.Policy(), &o)
 		described[i] = j
 	}
 	return described

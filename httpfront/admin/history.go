@@ -8,7 +8,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/httpfront/server"
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -26,7 +26,7 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 		return badRequest("", "name the customer in the query, as in ?param=org=acme or ?account=1001").Answer()
 	}
 	return answer(struct {
-		Changes []audit.Change `json:"changes"`
+		Changes []history.Change `json:"changes"`
 	}{a.Limiter.History().Of(a.Limiter.SubjectHash(subject))}, jsontext.AllowInvalidUTF8(true))
 }
 
@@ -52,7 +52,7 @@ func notForSupport(instead string) *server.Problem {
 }
 
 // nameOf returns the account behind the caller of a block. It is zero for an address, and for an unknown hash.
-func (a *Admin) nameOf(ref *callerRef, hash uint64) audit.Blocked {
+func (a *Admin) nameOf(ref *callerRef, hash uint64) history.Blocked {
 	c := ref.Caller
 	if c == nil {
 		if name := a.Limiter.History().Blocked(hash); name.Account != "" {
@@ -61,7 +61,7 @@ func (a *Admin) nameOf(ref *callerRef, hash uint64) audit.Blocked {
 		known, _ := a.Limiter.CallerOf(hash)
 		c = &known
 	}
-	name := audit.Blocked{Account: c.Account, Credential: c.Kind()}
+	name := history.Blocked{Account: c.Account, Credential: c.Kind()}
 	if name.Credential == policy.CredentialBearer {
 		name.Application = c.Application
 	}
@@ -69,7 +69,7 @@ func (a *Admin) nameOf(ref *callerRef, hash uint64) audit.Blocked {
 }
 
 // recordBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
-func (a *Admin) recordBlock(ctx context.Context, origin audit.Origin, name audit.Blocked, caller uint64, before, after time.Duration) {
+func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name history.Blocked, caller uint64, before, after time.Duration) {
 	if name.Account == "" || before+after == 0 {
 		return
 	}
@@ -78,16 +78,16 @@ func (a *Admin) recordBlock(ctx context.Context, origin audit.Origin, name audit
 		if rest == 0 {
 			return ""
 		}
-		return "blocked, " + audit.Until(now.Add(rest))
+		return "blocked, " + history.Until(now.Add(rest))
 	}
-	action, record := audit.Block, name.Record(caller, now.Add(after))
+	action, record := history.Block, name.Record(caller, now.Add(after))
 	if after == 0 {
-		action, record = audit.Unblock, audit.Unblocked(caller)
+		action, record = history.Unblock, history.Unblocked(caller)
 	}
 	c := origin.Change(a.Limiter.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
 	if name.Application != "" {
 		c.Name += " " + name.Application
 	}
 	c.Before, c.After = describe(before), describe(after)
-	a.Limiter.History().Add(ctx, []audit.Change{c}, record)
+	a.Limiter.History().Add(ctx, []history.Change{c}, record)
 }

@@ -13,8 +13,8 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/server"
-	"weir/internal/audit"
-	"weir/internal/effect"
+	"weir/internal/customers/history"
+	"weir/internal/customers/preview"
 	"weir/internal/fair"
 	"weir/internal/fastjson"
 	"weir/internal/override"
@@ -55,7 +55,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	for i := 0; origin.Verified && i < len(list); i++ {
 		list[i].By = origin.By
 	}
-	var foreseen *effect.Effect
+	var foreseen *preview.Effect
 	if err == nil && showsEffect {
 		foreseen, err = a.effectOfSetting(r.Context, list)
 	}
@@ -63,7 +63,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	if err == nil && dryRun {
 		set, err = a.Limiter.CheckOverrides(r.Context, list...)
 	} else if err == nil {
-		set, err = a.Limiter.SetOverrides(audit.WithOrigin(r.Context, origin), origin.By, list...)
+		set, err = a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, list...)
 	}
 	isList := fastjson.IsArray(r.Body)
 	if err != nil {
@@ -81,7 +81,7 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 		DryRun    bool `json:"dry_run"`
 		written
 		Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
-		Effect    *effect.Effect  `json:"effect,omitzero"`
+		Effect    *preview.Effect `json:"effect,omitzero"`
 	}{set.Added, set.Changed, set.Unchanged, set.Capacity, dryRun, written(set.Written), nil, foreseen}
 	if !isList {
 		result.Overrides = a.newDescriber(showsEffect).describe(a.Limiter.Overrides(list[0].Subject))
@@ -241,11 +241,11 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
-	var foreseen *effect.Effect
+	var foreseen *preview.Effect
 	if showsEffect {
 		foreseen = a.effectOfRemoving(r.Context, subject, r.Query("name"))
 	}
-	was, w, err := a.Limiter.RemoveOverride(audit.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
+	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -253,6 +253,6 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 		Was bool `json:"was_set"`
 		written
 		Overrides []override.JSON `json:"overrides"` // that the subject still has
-		Effect    *effect.Effect  `json:"effect,omitzero"`
+		Effect    *preview.Effect `json:"effect,omitzero"`
 	}{was, written(w), a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject)), foreseen}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }

@@ -7,7 +7,7 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/server"
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/internal/override"
 	"weir/limiter"
 )
@@ -43,9 +43,9 @@ func (a *Admin) blockedSubject(ref *callerRef) (limiter.Subject, error) {
 	return subject, nil
 }
 
-func (a *Admin) blockParam(r *server.Request, origin audit.Origin, s limiter.Subject, duration time.Duration) server.Answer {
+func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {
 	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
-	set, err := a.Limiter.SetOverrides(audit.WithOrigin(r.Context, origin), origin.By, o)
+	set, err := a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -55,8 +55,8 @@ func (a *Admin) blockParam(r *server.Request, origin audit.Origin, s limiter.Sub
 	}{a.describeParamBlock(&o), written(set.Written)})
 }
 
-func (a *Admin) unblockParam(r *server.Request, origin audit.Origin, s limiter.Subject) server.Answer {
-	was, w, err := a.Limiter.RemoveOverride(audit.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
+func (a *Admin) unblockParam(r *server.Request, origin history.Origin, s limiter.Subject) server.Answer {
+	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}

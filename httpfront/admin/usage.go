@@ -189,7 +189,7 @@ func refuseUsage(err error) server.Answer {
 	if _, older := errors.AsType[*cluster.OlderMemberError](err); invalid || older {
 		return server.BadRequest(err).Answer()
 	}
-	return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the node is busy with other lists of usage; try again"}).Answer()
+	return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the node ran out of time, and may be busy with other lists of usage; try again"}).Answer()
 }
 
 // findCustomers serves GET /v1/customers.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 
 	"github.com/go-json-experiment/json"
@@ -52,8 +53,17 @@ type explanation struct {
 
 	// Of an account or of params.
 	Limits     []limiter.Standing `json:"limits,omitzero"`
+	Omitted    int                `json:"omitted,omitzero"` // limits that follow those in the list
 	Overrides  []override.JSON    `json:"overrides,omitzero"`
 	Incomplete []string           `json:"incomplete,omitzero"` // why counts may be too low
+}
+
+// answer returns the explanation, unless the end of the request may have cut it short.
+func (e *explanation) answer(ctx context.Context) server.Answer {
+	if ctx.Err() != nil {
+		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the request ended before the node had read all counts"}).Answer()
+	}
+	return answer(e, json.Deterministic(true))
 }
 
 // describeCustomer adds the limits and the overrides of the subjects that a bucket has in its key. Unless the request
@@ -68,8 +78,7 @@ func (a *Admin) describeCustomer(ctx context.Context, e *explanation, s *selecto
 	if len(subjects) == 0 || !asked && e.Overrides == nil {
 		return
 	}
-	e.Limits, _ = a.Limiter.Standings(ctx, subjects...) // a value that no request can have has no limits
-	e.Limits = slices.DeleteFunc(e.Limits, func(s limiter.Standing) bool { return bucket != "" && s.Bucket != bucket })
+	e.Limits, e.Omitted, _ = a.Limiter.StandingsIn(ctx, bucket, subjects...) // a value that no request can have has no limits
 	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
 		e.Incomplete = a.losses(ctx)
 	}
@@ -109,7 +118,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	if who.Account != "" {
 		a.describeCustomer(r.Context, &e, &req.selector, []limiter.Subject{{Value: who.Account}})
 	}
-	return answer(e, json.Deterministic(true))
+	return e.answer(r.Context)
 }
 
 // selector selects refusals by their bucket, whoever the caller is.
@@ -149,7 +158,7 @@ func (a *Admin) search(ctx context.Context, s *selector) server.Answer {
 	var e explanation
 	e.Refusals, e.Missing = a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
 	a.describeCustomer(ctx, &e, s, subjects)
-	return answer(e, json.Deterministic(true))
+	return e.answer(ctx)
 }
 
 // person names an account with all its credentials, an address, or one caller by its hash.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/internal/tokens"
 )
 
@@ -29,10 +29,10 @@ func (r *Request) Author() string {
 }
 
 // Origin returns who makes the request, and why, for the history. The reason is the query parameter of that name.
-func (r *Request) Origin() (audit.Origin, *Problem) {
-	o := audit.Origin{By: r.Author(), Verified: r.holder.Name != "", Support: r.IsFromSupport()}
+func (r *Request) Origin() (history.Origin, *Problem) {
+	o := history.Origin{By: r.Author(), Verified: r.holder.Name != "", Support: r.IsFromSupport()}
 	reason := r.Query("reason")
-	if err := audit.CheckReason(reason); err != nil {
+	if err := history.CheckReason(reason); err != nil {
 		return o, &Problem{Status: http.StatusBadRequest, Field: "reason", Detail: err.Error()}
 	}
 	o.Reason = reason

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/effect"
+	"weir/internal/customers/preview"
 	"weir/internal/english"
 	"weir/internal/override"
 	"weir/internal/overview"
@@ -31,7 +31,7 @@ func (p *AdminPort) changeOverrides(target string, request any, found answer) (l
 }
 
 // describeEffect describes what a policy or a list of overrides would do.
-func describeEffect(e *effect.Effect) string {
+func describeEffect(e *preview.Effect) string {
 	var b strings.Builder
 	b.WriteString(headline(e) + "\n")
 	if len(e.Buckets) > 0 {
@@ -43,7 +43,7 @@ func describeEffect(e *effect.Effect) string {
 		b.WriteString("\n")
 		t.write(&b)
 	}
-	turned := slices.DeleteFunc(slices.Clone(e.Changes), func(c effect.Change) bool { return c.Before.Refuses == c.After.Refuses })
+	turned := slices.DeleteFunc(slices.Clone(e.Changes), func(c preview.Change) bool { return c.Before.Refuses == c.After.Refuses })
 	if len(turned) > 0 {
 		b.WriteString("\n" + describeChanges(turned, nil))
 	}
@@ -59,7 +59,7 @@ func describeEffect(e *effect.Effect) string {
 
 func number(n int) string { return english.Number(int64(n)) }
 
-func headline(e *effect.Effect) string {
+func headline(e *preview.Effect) string {
 	lockedOut := english.Plural(int64(e.LockedOut), "customer")
 	switch isPartial := len(e.Unchecked)+len(e.Incomplete) > 0; {
 	case e.LockedOut == 0 && isPartial:
@@ -77,7 +77,7 @@ func headline(e *effect.Effect) string {
 
 // describeChanges returns a table of limits. The key parts that the operator has given stay out of it; if there are
 // none, it has a column of customers.
-func describeChanges(changes []effect.Change, given map[string]string) string {
+func describeChanges(changes []preview.Change, given map[string]string) string {
 	t := &table{numbers: []bool{false, false, true, true, true, false}}
 	t.add("CUSTOMER", "BUCKET", "USED", "BEFORE", "AFTER", "EFFECT")
 	isAssumed := false
@@ -112,7 +112,7 @@ func describeChanges(changes []effect.Change, given map[string]string) string {
 }
 
 // nameOf returns the bucket of a change with the parts of its key that the operator has not given.
-func nameOf(c *effect.Change, given map[string]string) string {
+func nameOf(c *preview.Change, given map[string]string) string {
 	rest := maps.Clone(c.Key)
 	maps.DeleteFunc(rest, func(part, _ string) bool { return given[part] != "" })
 	if len(rest) == 0 {
@@ -121,7 +121,7 @@ func nameOf(c *effect.Change, given map[string]string) string {
 	return printable(c.Bucket) + " (" + describeParams(rest) + ")"
 }
 
-func outcomeOf(c *effect.Change) string {
+func outcomeOf(c *preview.Change) string {
 	switch {
 	case c.Before.Refuses && c.After.Refuses:
 		return "still refused"
@@ -137,7 +137,7 @@ func outcomeOf(c *effect.Change) string {
 	return "admitted"
 }
 
-func describeFinding(f *effect.Finding, verb string) string {
+func describeFinding(f *preview.Finding, verb string) string {
 	if f == nil {
 		return ""
 	}
@@ -152,7 +152,7 @@ func describeFinding(f *effect.Finding, verb string) string {
 	return b.String()
 }
 
-func describeCaveats(e *effect.Effect) string {
+func describeCaveats(e *preview.Effect) string {
 	var b strings.Builder
 	add := func(prefix string, texts []string) {
 		for _, text := range texts {
@@ -167,14 +167,14 @@ func describeCaveats(e *effect.Effect) string {
 
 // describeCustomerEffect describes what a change has done to one customer, in a paragraph after an empty line. It
 // returns "" for the answer of an earlier release.
-func describeCustomerEffect(e *effect.Effect, s override.Subject) string {
+func describeCustomerEffect(e *preview.Effect, s override.Subject) string {
 	if e == nil || e.Customer == nil {
 		return ""
 	}
 	var b strings.Builder
 	customer, given := printable(s.String()), map[string]string{policy.PartOf(s.Param): s.Value}
 	b.WriteString("\n")
-	changed := slices.DeleteFunc(slices.Clone(e.Changes), func(c effect.Change) bool { return c.Before == c.After })
+	changed := slices.DeleteFunc(slices.Clone(e.Changes), func(c preview.Change) bool { return c.Before == c.After })
 	if len(changed) > 0 {
 		b.WriteString(describeChanges(changed, given))
 	} else {
@@ -206,7 +206,7 @@ func describeCustomerEffect(e *effect.Effect, s override.Subject) string {
 }
 
 // describeRefusing returns the end of a sentence that begins with "refused".
-func describeRefusing(c *effect.Change, given map[string]string) string {
+func describeRefusing(c *preview.Change, given map[string]string) string {
 	text := "by bucket " + nameOf(c, given)
 	switch {
 	case c.After.Limit == 0:
@@ -221,7 +221,7 @@ func describeRefusing(c *effect.Change, given map[string]string) string {
 	return text
 }
 
-func describeCalendar(c *effect.Change, given map[string]string) string {
+func describeCalendar(c *preview.Change, given map[string]string) string {
 	var parts []string
 	if day := c.Calendar.BillingDay; day != 0 {
 		parts = append(parts, fmt.Sprintf("billing day %d", day))
@@ -262,14 +262,14 @@ func describeRefusals(r *overview.Refusals) string {
 }
 
 // describeRows returns a table of the rows that an import would add or change, the changed ones first.
-func describeRows(rows []effect.Row, all int) string {
+func describeRows(rows []preview.Row, all int) string {
 	const most = 100
 	if len(rows) == 0 {
 		return ""
 	}
 	rows = slices.Clone(rows)
-	isNew := func(r effect.Row) int { return 1 - min(len(r.Before), 1) }
-	slices.SortFunc(rows, func(a, b effect.Row) int { return cmp.Or(isNew(a)-isNew(b), a.Line-b.Line) })
+	isNew := func(r preview.Row) int { return 1 - min(len(r.Before), 1) }
+	slices.SortFunc(rows, func(a, b preview.Row) int { return cmp.Or(isNew(a)-isNew(b), a.Line-b.Line) })
 	rows = rows[:min(len(rows), most)]
 	t := &table{numbers: []bool{true, false, false, false}}
 	t.add("LINE", "OVERRIDE", "BEFORE", "AFTER")

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/internal/audit"
+	"weir/internal/customers/history"
 	"weir/internal/english"
 )
 
@@ -29,7 +29,7 @@ Example:
 
 // historyList is the answer of GET /v1/history.
 type historyList struct {
-	Changes []audit.Change `json:"changes"`
+	Changes []history.Change `json:"changes"`
 }
 
 func (h *historyList) isComplete() bool { return h.Changes != nil }
@@ -58,7 +58,7 @@ func (h *History) Run(stdout io.Writer) error {
 }
 
 // describeHistory returns the lines of one change. A table would be too wide for a terminal.
-func describeHistory(c audit.Change) string {
+func describeHistory(c history.Change) string {
 	what, by := c.Action, cmp.Or(c.By, "unknown")
 	if c.Units > 0 {
 		what += " " + english.Number(c.Units) + " in"

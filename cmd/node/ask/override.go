@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/effect"
+	"weir/internal/customers/preview"
 	"weir/internal/override"
 	"weir/internal/sheet"
 )
@@ -168,7 +168,7 @@ type overridesSet struct {
 	DryRun    bool `json:"dry_run"`
 	written
 	Overrides []override.JSON `json:"overrides,omitzero"`
-	Effect    *effect.Effect  `json:"effect,omitzero"`
+	Effect    *preview.Effect `json:"effect,omitzero"`
 
 	// Of an import.
 	Ended    int      `json:"ended,omitzero"`
@@ -353,7 +353,7 @@ type overrideRemoved struct {
 	Was bool `json:"was_set"`
 	written
 	Overrides []override.JSON `json:"overrides"`
-	Effect    *effect.Effect  `json:"effect"`
+	Effect    *preview.Effect `json:"effect"`
 }
 
 func (r *overrideRemoved) isComplete() bool { return r.Storage != "" }

@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"weir/internal/effect"
+	"weir/internal/customers/preview"
 	"weir/internal/override"
 )
 
@@ -180,12 +180,12 @@ func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query 
 }
 
 // addEffect adds the effect of one list, whose rows it gives their lines.
-func (s *overridesSet) addEffect(e *effect.Effect, list []importRow) {
+func (s *overridesSet) addEffect(e *preview.Effect, list []importRow) {
 	for i := range e.Rows {
 		if row := &e.Rows[i]; row.Index >= 0 && row.Index < len(list) {
 			row.Line = list[row.Index].line
 		}
 	}
-	s.Effect = cmp.Or(s.Effect, new(effect.Effect))
+	s.Effect = cmp.Or(s.Effect, new(preview.Effect))
 	s.Effect.Add(e)
 }

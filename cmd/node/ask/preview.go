@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"weir/internal/effect"
+	"weir/internal/customers/preview"
 	"weir/policy/file"
 )
 
@@ -29,7 +29,7 @@ Example:
 
 // previewed is the answer of POST /v1/policy/preview.
 type previewed struct {
-	Effect *effect.Effect `json:"effect"`
+	Effect *preview.Effect `json:"effect"`
 }
 
 func (p *previewed) isComplete() bool { return p.Effect != nil }

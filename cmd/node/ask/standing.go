@@ -152,9 +152,12 @@ const assumedNote = "assumed: requests may bring flags or their own limit, so th
 // isUnread reports whether the count of an enforced limit is unknown.
 func isUnread(s standing) bool { return s.Unread && s.Enforced }
 
-// describeDoubts returns a line for each reason why the table of limits may be wrong.
+// describeDoubts returns a line for each reason why the table of limits may be incomplete or wrong.
 func (r *reasons) describeDoubts() string {
 	var b strings.Builder
+	if r.Omitted > 0 {
+		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + ", none of them fuller; weir usage lists all that are reported\n")
+	}
 	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer; see weir status\n")
 	}

@@ -88,7 +88,8 @@ type reasons struct {
 	Refusals []refusal `json:"refusals"` // the latest first
 	Missing  []string  `json:"missing"`  // members that did not answer
 
-	Limits     []standing      `json:"limits"` // the fullest first
+	Limits     []standing      `json:"limits"`  // the fullest first
+	Omitted    int64           `json:"omitted"` // limits that follow those
 	Overrides  []override.JSON `json:"overrides"`
 	Incomplete []string        `json:"incomplete"` // why counts may be too low
 

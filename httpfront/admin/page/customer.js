@@ -6,7 +6,7 @@ import { readPast, showPast } from "./history.js";
 import { showOverrides } from "./overrides.js";
 import { setPrevious } from "./refund.js";
 import { showRefusals } from "./refusals.js";
-import { $, children, clock, create, exact, isSupport, list, mark, read, write } from "./shared.js";
+import { $, children, clock, create, exact, isSupport, list, mark, read, whole, write } from "./shared.js";
 import { isCustomer, labelOf, subjectAt } from "./subjects.js";
 
 const interval = 30000; // milliseconds between two updates; each asks every node
@@ -21,12 +21,13 @@ function complete({ limits = [], overrides = [], incomplete = [], blocks, ...ans
   return { ...answer, limits, incomplete, blocks: [...blocks, ...ofParams], overrides: overrides.filter((o) => !o.blocked) };
 }
 
-function notesOf({ limits, overrides, blocks, refusals, missing, incomplete }) {
+function notesOf({ limits, omitted, overrides, blocks, refusals, missing, incomplete }) {
   const isUnknown =
     isCustomer(subject) && !overrides.length && !blocks.length && !refusals.length && limits.every((l) => !l.used && !l.unread);
   return [
     missing.length && `${list(missing)} ${missing.length > 1 ? "do" : "does"} not answer, so refusals may be missing.`,
     ...incomplete.map((why) => `Counts may be too low: ${why}.`),
+    omitted && `These are the ${limits.length} fullest of ${whole.format(limits.length + omitted)} limits.`,
     isUnknown && "This view has no count and no override. Check the spelling: Acme is not acme.",
   ].filter(Boolean);
 }

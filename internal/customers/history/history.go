@@ -1,0 +1,102 @@
+// Package history keeps the history of customers: who has changed an override, a block or a count, when, and why.
+//
+// Changes are records of the replicated set, so every node has all of them, and no two writes conflict. A record
+// names its customer by a keyed hash, because the value of a param may be a secret.
+//
+// # Format
+//
+// A key begins with [records.HistoryPrefix] and a byte for its kind. Numbers have 8 bytes, and are big-endian.
+//
+// A change has the kind 'c'. The customer's hash, the time in Unix nanoseconds and
+// a random number follow. The value is the change in JSON, as in GET /v1/history, without "at".
+//
+// The rows of an import share records of the kind 'r', whose key has their number in place of the hash. In the value, each
+// row has the customer's hash, the length of its change in 2 bytes, and the change.
+//
+// A blocked caller has the kind 'b', which its hash follows. The value is a [Blocked] in JSON.
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// The actions of a [Change].
+const (
+	Set     = "set"
+	Import  = "import"
+	Remove  = "remove"
+	Block   = "block"
+	Unblock = "unblock"
+	Refund  = "refund"
+	Reset   = "reset"
+	Charge  = "charge"
+)
+
+// Corrects reports whether a request with this action changes a count by hand.
+func Corrects(action string) bool { return action == Refund || action == Reset || action == Charge }
+
+// Change is one line of a customer's history. Its JSON is both the value of its record and part of the API.
+type Change struct {
+	At       time.Time `json:"at,omitzero"` // set by the log
+	Action   string    `json:"action"`
+	Name     string    `json:"name,omitzero"`  // of the override, bucket or operation, or the blocked credentials
+	Units    int64     `json:"units,omitzero"` // of a refund or a charge
+	Before   string    `json:"before,omitzero"`
+	After    string    `json:"after,omitzero"`
+	By       string    `json:"by,omitzero"`
+	Verified bool      `json:"verified,omitzero"` // By is the name of a token
+	Reason   string    `json:"reason,omitzero"`
+
+	Customer uint64 `json:"-"` // the hash of the account or the param
+}
+
+// Origin says who asks for a change, and why.
+type Origin struct {
+	By       string
+	Verified bool // By is the name of a token
+	Support  bool // the token has the role support
+	Import   bool // the overrides have come as a list
+	Reason   string
+}
+
+// Change returns a change with this author and reason.
+func (o Origin) Change(customer uint64, action, name string) Change {
+	return Change{Customer: customer, Action: action, Name: name, By: o.By, Verified: o.Verified, Reason: o.Reason}
+}
+
+type originKey struct{}
+
+// WithOrigin returns a context for the changes that an operator asks for.
+func WithOrigin(ctx context.Context, o Origin) context.Context {
+	return context.WithValue(ctx, originKey{}, o)
+}
+
+// OriginOf returns the origin of a context. It is zero if a program has called its embedded node.
+func OriginOf(ctx context.Context) Origin {
+	o, _ := ctx.Value(originKey{}).(Origin)
+	return o
+}
+
+// ErrNoCustomer refuses a change by the role support that is not about exactly one customer.
+var ErrNoCustomer = errors.New("the role support changes one customer at a time; name one account or param, and only buckets that have it in their key")
+
+const maxReason = 256 // bytes
+
+// CheckReason returns an error if a text cannot be the reason of a change.
+func CheckReason(reason string) error {
+	switch {
+	case len(reason) > maxReason:
+		return fmt.Errorf("%d bytes, at most %d", len(reason), maxReason)
+	case !utf8.ValidString(reason) || strings.ContainsRune(reason, 0):
+		return errors.New("it is not UTF-8, or contains the character 0")
+	}
+	return nil
+}
+
+// Until returns the words for an end, as in "until 2027-01-04 09:00 UTC".
+func Until(end time.Time) string { return "until " + end.UTC().Format("2006-01-02 15:04 UTC") }

@@ -1,0 +1,113 @@
+package history
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+
+	"weir/internal/records"
+)
+
+// imports has the records of imports. Each has many rows, because a record for each would cost more than the
+// override that it describes. There is no index by customer either: reading [MaxChanges] rows takes about a millisecond.
+type imports struct {
+	records []stored // the oldest first
+	rows    int
+	most    int
+}
+
+// stored is a record, or the key of one with the JSON of a row.
+type stored struct{ key, value string }
+
+// row is a change in JSON with its customer.
+type row struct {
+	customer uint64
+	change   string
+}
+
+const rowHead = 10 // bytes of the customer and the length
+
+func rowsOf(key string) int { return int(customerOf(key)) }
+
+// pack yields the values of as few records as possible, each with its rows.
+func pack(rows []row) iter.Seq2[[]row, string] {
+	return func(yield func([]row, string) bool) {
+		var value []byte
+		first := 0
+		for i, r := range rows {
+			value = binary.BigEndian.AppendUint64(value, r.customer)
+			value = binary.BigEndian.AppendUint16(value, uint16(len(r.change)))
+			value = append(value, r.change...)
+			if i+1 < len(rows) && len(value)+rowHead+len(rows[i+1].change) <= records.MaxValue {
+				continue
+			}
+			if !yield(rows[first:i+1], string(value)) {
+				return
+			}
+			value = value[:0]
+			first = i + 1
+		}
+	}
+}
+
+// unpack yields the rows of a value, as far as they are whole.
+func unpack(value string) iter.Seq[row] {
+	return func(yield func(row) bool) {
+		for len(value) >= rowHead {
+			head := []byte(value[:rowHead])
+			end := rowHead + int(binary.BigEndian.Uint16(head[8:]))
+			if end > len(value) || !yield(row{binary.BigEndian.Uint64(head), value[rowHead:end]}) {
+				return
+			}
+			value = value[end:]
+		}
+	}
+}
+
+func (m *imports) apply(r records.Record) {
+	at, known := slices.BinarySearchFunc(m.records, r.Key, func(s stored, key string) int { return byTime(s.key, key) })
+	switch {
+	case r.Removed && known:
+		m.rows -= rowsOf(m.records[at].key)
+		m.records = slices.Delete(m.records, at, at+1)
+	case !r.Removed && !known:
+		m.rows += rowsOf(r.Key)
+		m.records = slices.Insert(m.records, at, stored{r.Key, r.Value})
+	}
+}
+
+// after returns the time of the last row of each customer that has one after an instant.
+func (m *imports) after(instant int64) map[uint64]int64 {
+	latest := make(map[uint64]int64)
+	for _, s := range slices.Backward(m.records) {
+		if timeOf(s.key) <= instant {
+			break
+		}
+		for r := range unpack(s.value) {
+			latest[r.customer] = max(latest[r.customer], timeOf(s.key))
+		}
+	}
+	return latest
+}
+
+// displaced returns the keys that must go when rows are added.
+func (m *imports) displaced(added int) (dropped []string) {
+	excess := m.rows + added - m.most
+	for i := 0; added > 0 && excess > 0 && i < len(m.records); i++ {
+		dropped = append(dropped, m.records[i].key)
+		excess -= rowsOf(m.records[i].key)
+	}
+	return dropped
+}
+
+// of returns the last [MaxPerCustomer] rows of a customer, the oldest first.
+func (m *imports) of(customer uint64) (found []stored) {
+	for _, s := range m.records {
+		for r := range unpack(s.value) {
+			if r.customer == customer {
+				found = append(found, stored{s.key, r.change})
+			}
+		}
+	}
+	return found[max(0, len(found)-MaxPerCustomer):]
+}

@@ -1,0 +1,126 @@
+package customers
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/customers/preview"
+	"weir/internal/spelling"
+	"weir/policy"
+)
+
+// OverrideChecker returns a function that checks an override without a node, and accepts an end in the past.
+func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
+	scopes := newScopes(p)
+	return func(o *Override) ([]*policy.FieldError, error) {
+		if err := checkOverride(o, time.Unix(0, 0)); err != nil {
+			return nil, err
+		}
+		return scopes.misfits(o), nil
+	}
+}
+
+// scope is what the overrides of one param, or of accounts, can change in a policy.
+type scope struct {
+	buckets, flags    []string
+	hasMonth, hasZone bool // a bucket has a period that a billing day moves, or a zone
+}
+
+// scopes compares overrides with a policy.
+type scopes struct {
+	policy  *policy.Policy
+	byParam map[string]*scope // "" for accounts
+}
+
+func newScopes(p *policy.Policy) scopes {
+	all := scopes{p, make(map[string]*scope)}
+	for _, b := range preview.BucketsOf(p) {
+		for _, param := range b.Subjects() {
+			s := cmp.Or(all.byParam[param], new(scope))
+			all.byParam[param] = s
+			s.buckets = append(s.buckets, b.Name)
+			for _, f := range b.Flags {
+				if !slices.Contains(s.flags, f.Flag) {
+					s.flags = append(s.flags, f.Flag)
+				}
+			}
+			s.hasMonth = s.hasMonth || b.Period.IsMonth()
+			s.hasZone = s.hasZone || b.Period.HasZone()
+		}
+	}
+	return all
+}
+
+// misfits returns an error for each part of the override that the policy cannot apply.
+func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
+	part, s := subjectField(o.Subject), all.byParam[o.Subject.Param]
+	if s == nil {
+		var known []string
+		for _, param := range slices.Sorted(maps.Keys(all.byParam)) {
+			known = append(known, subjectField(Subject{Param: param}))
+		}
+		return append(errs, fieldError(part, "no bucket has it in its key%s", suggest(part, known)))
+	}
+	for _, flag := range o.Flags {
+		switch {
+		case slices.Contains(s.flags, flag):
+		case flag != "" && flag == all.policy.BypassFlag:
+			errs = append(errs, fieldError("flags", "%q is the bypass flag, which only a request can bring; set high limits instead", flag))
+		default:
+			errs = append(errs, fieldError("flags", "no bucket with %s in its key has the flag %.64q%s", part, flag, suggest(flag, s.flags)))
+		}
+	}
+	checkAmounts := func(field string, amounts map[string]int64) {
+		first := len(errs)
+		for name, amount := range amounts {
+			if detail := all.amountMisfit(s, part, name, amount); detail != "" {
+				errs = append(errs, &policy.FieldError{Field: fmt.Sprintf("%s.%.256s", field, name), Detail: detail})
+			}
+		}
+		slices.SortFunc(errs[first:], func(a, b *policy.FieldError) int { return strings.Compare(a.Field, b.Field) })
+	}
+	checkAmounts("limits", o.Limits)
+	checkAmounts("extra", o.Extra)
+	if o.BillingDay != 0 && !s.hasMonth {
+		errs = append(errs, fieldError("billing_day", "no bucket with %s in its key has the period month", part))
+	}
+	if o.Zone != "" && !s.hasZone {
+		errs = append(errs, fieldError("zone", "no bucket with %s in its key has a period with a zone", part))
+	}
+	return errs
+}
+
+// amountMisfit says why a bucket cannot have a limit or an extra for the key part, or returns "".
+func (all scopes) amountMisfit(s *scope, part, bucket string, amount int64) string {
+	b, ok := all.policy.BucketOrGlobal(bucket)
+	if !ok {
+		return fmt.Sprintf("unknown bucket %.120q%s", bucket, suggest(bucket, s.buckets))
+	}
+	highest := b.MaxLimit()
+	switch {
+	case !slices.Contains(s.buckets, bucket):
+		return fmt.Sprintf("the key of the bucket %q lacks %s%s", bucket, part, suggest("", s.buckets))
+	case amount < 0 || amount > highest:
+		return fmt.Sprintf("%d is not between 0 and %d", amount, highest)
+	}
+	return ""
+}
+
+// suggest returns the end of a message: the known name that was probably meant, or else all if they are few.
+func suggest(name string, known []string) string {
+	meant := spelling.Closest(name, known)
+	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
+		meant = known[i]
+	}
+	switch {
+	case meant != "":
+		return fmt.Sprintf("; did you mean %q?", meant)
+	case len(known) > 0 && len(known) <= 8:
+		return "; use " + strings.Join(known, " or ")
+	}
+	return ""
+}

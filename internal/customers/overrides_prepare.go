@@ -1,0 +1,135 @@
+package customers
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/override"
+	"weir/internal/records"
+	"weir/policy"
+)
+
+// prepareOverrides checks a list, and returns its records.
+func (sv *Service) prepareOverrides(by string, list []Override) ([]records.Record, OverridesSet, error) {
+	p := preparation{
+		index:    &sv.engine.Overrides,
+		now:      sv.engine.Now(),
+		scopes:   newScopes(sv.engine.Policy()),
+		subjects: make(map[Subject]subjectState, len(list)),
+		keys:     make(map[string]bool, len(list)),
+	}
+	p.set.Capacity = max(0, records.MaxRecords-sv.engine.Cluster.Records().Size(records.Overrides).Records)
+	batch := make([]records.Record, 0, len(list))
+	var pacer fair.Pacer
+	for i, o := range list {
+		pacer.Rest()
+		o.By = cmp.Or(o.By, by)
+		r, err := p.add(o)
+		if err != nil {
+			return nil, OverridesSet{}, &OverrideError{i, err}
+		}
+		batch = append(batch, r)
+	}
+	return batch, p.set, nil
+}
+
+// preparation turns the overrides of one list into records.
+type preparation struct {
+	index  *override.Index
+	now    time.Time
+	scopes scopes
+
+	// Of the overrides so far.
+	set      OverridesSet
+	subjects map[Subject]subjectState
+	keys     map[string]bool // of their records
+}
+
+// subjectState describes the overrides that a subject has after the write.
+type subjectState struct {
+	count  int       // without a block
+	latest time.Time // of their times
+}
+
+func stateOf(stored []Override) (s subjectState) {
+	for i := range stored {
+		s.latest = stored[i].At
+		if !stored[i].Blocked {
+			s.count++
+		}
+	}
+	return s
+}
+
+// next returns the time for a further override. It is later than all others, although the nodes that set those may have
+// clocks that are ahead.
+func (s *subjectState) next(now time.Time) time.Time {
+	if now.After(s.latest) {
+		s.latest = now
+	} else {
+		s.latest = s.latest.Add(1)
+	}
+	return s.latest
+}
+
+// add checks the next override of the list, and returns its record.
+func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
+	if err := checkOverride(&o, p.now); err != nil {
+		return r, err
+	}
+	stored := p.index.Terms(o.Subject, p.now.UnixNano()).Overrides()
+	state, known := p.subjects[o.Subject]
+	if !known {
+		state = stateOf(stored)
+	}
+	at := slices.IndexFunc(stored, func(s Override) bool { return s.Name == o.Name })
+	if at >= 0 && isSame(o, stored[at]) { // even if it is inert, so that an export can be imported
+		o = stored[at]
+		p.set.Unchanged++
+	} else {
+		if misfits := p.scopes.misfits(&o); len(misfits) > 0 {
+			return r, misfits[0]
+		}
+		o.At = state.next(p.now)
+		if at >= 0 {
+			p.set.Changed++
+		} else {
+			p.set.Added++
+		}
+	}
+	isFurther := at < 0 && !o.Blocked
+	if isFurther {
+		state.count++
+	}
+	r = recordOf(&o)
+	switch {
+	case p.keys[r.Key]:
+		return r, fieldError("name", "the list has this subject and name twice; give one of them another name")
+	case isFurther && state.count > maxPerSubject:
+		return r, fieldError("name", "a subject has at most %d overrides; remove or replace one", maxPerSubject)
+	case len(r.Value) > records.MaxValue:
+		return r, fieldError("limits", "the override has %d bytes, at most %d; split it", len(r.Value), records.MaxValue)
+	}
+	p.subjects[o.Subject] = state
+	p.keys[r.Key] = true
+	return r, nil
+}
+
+func recordOf(o *Override) records.Record {
+	r := records.Record{Table: records.Overrides, Urgent: o.Blocked}
+	r.Key, r.Value = o.Encode()
+	if !o.Until.IsZero() {
+		r.Expires = o.Until.Add(time.Microsecond - 1).Truncate(time.Microsecond)
+	}
+	return r
+}
+
+// isSame reports whether two overrides of one key differ at most in author and time.
+func isSame(a, b Override) bool {
+	a.By, a.At = b.By, b.At
+	_, first := a.Encode()
+	_, second := b.Encode()
+	return first == second
+}

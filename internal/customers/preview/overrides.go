@@ -1,0 +1,110 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/override"
+	"weir/policy"
+)
+
+// OfOverrides returns what setting overrides would do now, and changes nothing. They must be valid, and have the times
+// that they would be stored with. One override gets a description of its customer.
+func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *Effect {
+	c := v.newComparison(ctx)
+	c.next = world{c.world.policy, v.Overrides.Draft(c.Now.UnixNano())}
+	c.single = len(list) == 1
+	var changed []*override.Override
+	rowBytes := 0
+	for i := range list {
+		o := &list[i]
+		stored := c.world.find(o.Subject, o.Name)
+		isChanged := stored == nil || !stored.At.Equal(o.At)
+		if isChanged || c.single {
+			c.next.overrides.Set(o)
+			changed = append(changed, o)
+		}
+		const maxRowBytes = 2 << 20 // so that large overrides fit an answer
+		if isChanged && len(c.effect.Rows) < MaxRows && rowBytes < maxRowBytes {
+			row := Row{Index: i, Override: Describe(o.Subject, o.Name), Before: summarize(c.world.policy, stored), After: summarize(c.world.policy, o)}
+			rowBytes += len(row.Override) + len(row.Before) + len(row.After)
+			c.effect.Rows = append(c.effect.Rows, row)
+		}
+	}
+	precedence := newPrecedence(c.next, true)
+	for _, o := range changed {
+		precedence.warn(o, func(text string) { c.effect.Warnings = appendNew(c.effect.Warnings, text) })
+	}
+	c.compareOverrides(precedence)
+	e := c.finish()
+	if c.single {
+		e.Warnings = append(e.Warnings, warnOfReturns(&list[0], e.Changes)...)
+	}
+	return e
+}
+
+// OfRemoval returns what removing an override would do to its customer now, and changes nothing.
+func (v *Previewer) OfRemoval(ctx context.Context, s override.Subject, name string) *Effect {
+	c := v.newComparison(ctx)
+	c.next = world{c.world.policy, v.Overrides.Draft(c.Now.UnixNano())}
+	c.single = true
+	c.next.overrides.Delete(s, name)
+	c.compareOverrides(newPrecedence(c.next, true))
+	return c.finish()
+}
+
+// find returns an override of the world, or nil.
+func (w world) find(s override.Subject, name string) *override.Override {
+	for _, o := range w.overrides.Terms(s).Overrides() {
+		if o.Name == name {
+			return &o
+		}
+	}
+	return nil
+}
+
+// compareOverrides compares the counters and the overruled parts of the subjects whose overrides change.
+func (c *comparison) compareOverrides(precedence *Precedence) {
+	c.thorough = c.single
+	differs := func(b *policy.Bucket, s override.Subject) bool {
+		return c.single || c.mayDiffer(b, []override.Subject{s})
+	}
+	c.compare(c.ofChanged(c.next.overrides, differs))
+	var overruled Finding
+	earlier := newPrecedence(c.world, true)
+	for s := range c.next.overrides.Changed() {
+		for _, o := range c.next.overrides.Terms(s).Overrides() {
+			causes := precedence.Overruled(&o)
+			if stored := c.world.find(s, o.Name); stored != nil && len(causes) > 0 {
+				known := earlier.Overruled(stored)
+				causes = slices.DeleteFunc(causes, func(cause string) bool { return slices.Contains(known, cause) })
+			}
+			if len(causes) > 0 {
+				overruled.Add(1, Flaw{Describe(s, o.Name), causes[0]})
+			}
+		}
+	}
+	if overruled.Count > 0 {
+		c.effect.Overruled = &overruled
+	}
+}
+
+// warnOfReturns returns a warning for each extra that outlasts the running period.
+func warnOfReturns(o *override.Override, changes []Change) (warnings []string) {
+	for _, bucket := range slices.Sorted(maps.Keys(o.Extra)) {
+		i := slices.IndexFunc(changes, func(c Change) bool { return c.Bucket == bucket && !c.Ends.IsZero() })
+		if i < 0 {
+			continue
+		}
+		if ends := changes[i].Ends; o.Until.IsZero() || o.Until.After(ends) {
+			warnings = append(warnings, fmt.Sprintf("the extra in %s is granted again in each period, next at %s; for a single top-up, end it at %s",
+				bucket, utc(ends), override.PeriodEnd))
+		}
+	}
+	return warnings
+}
+
+func utc(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }

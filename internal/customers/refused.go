@@ -1,0 +1,99 @@
+package customers
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/clientip"
+	"weir/internal/engine"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// Refused is a request that has just been refused. Its texts may change after [Service.NoteRefusal].
+type Refused struct {
+	Reason     engine.Reason
+	Route      string
+	Unlisted   []byte // the shape of a route that falls to "*"; it replaces Route unless it is empty
+	Credential string
+	From       *policy.Caller
+	Caller     uint64 // its hash, which covers account, credential and application; the log computes it if it is 0
+
+	// Only if a bucket has refused.
+	Bucket   string
+	Check    *leaky.Check
+	Chosen   PeriodChoice
+	OwnLimit bool           // the bucket is not in the policy, and the request has brought its limit
+	Values   []policy.Entry // of its key, besides the caller
+
+	// BlockedAmong has the params of the request if an operator has blocked one of them.
+	BlockedAmong policy.Params
+
+	blockedBy uint64           // the hash of that param
+	parts     []policy.KeyPart // of the key; nil for checks and descriptors
+}
+
+// PeriodChoice is what has chosen the period and the limit of a request.
+type PeriodChoice struct {
+	At         int64 // Unix seconds
+	BillingDay int
+	Claim      policy.Claim
+
+	// Only if the period has a name.
+	Key  uint64 // the fingerprint of its counter
+	Ends int64  // Unix seconds
+}
+
+// SetKey notes the key of a bucket or an operation's rule, and the params that it names.
+func (r *Refused) SetKey(parts []policy.KeyPart, names []string, params policy.Params) {
+	r.parts = parts
+	for _, name := range names {
+		r.Values = append(r.Values, policy.Entry{Key: name, Value: params[name]})
+	}
+}
+
+// NoteRefusal adds a request to the refusal log, and returns the Params of its [Refusal].
+func (sv *Service) NoteRefusal(r *Refused) string {
+	if r.BlockedAmong != nil {
+		r.blockedBy = sv.blockingParam(r.BlockedAmong)
+	}
+	return sv.refusals.add(r, sv.engine.Now(), sv.engine.Policy(), sv.engine.Keys)
+}
+
+// params returns the values that may be kept as text, see [Refusal].
+func (r *Refused) params() string {
+	var pairs []string
+	for _, v := range r.Values {
+		if r.parts == nil || strings.Contains(v.Value, "@") {
+			return ""
+		}
+		pairs = append(pairs, url.QueryEscape(v.Key)+"="+url.QueryEscape(v.Value))
+	}
+	if text := strings.ReplaceAll(strings.Join(pairs, "&"), "+", "%20"); len(text) <= maxParams {
+		return text
+	}
+	return ""
+}
+
+// record returns the record that begins with this request.
+func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
+	ip := clientip.Trim(r.From.IP)
+	if len(ip) > maxAddress {
+		ip = ""
+	}
+	var values []uint64
+	for _, v := range r.Values[:min(len(r.Values), maxValues)] {
+		values = append(values, keys.Values(v))
+	}
+	var address uint64
+	if slices.ContainsFunc(r.parts, func(p policy.KeyPart) bool { return p == policy.KeyIP || p == policy.KeyIP64 || p == policy.KeySubnet }) {
+		address = rules.Owner(keys, &policy.Caller{IP: ip})
+	}
+	return record{caller: r.Caller, address: address, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
+		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
+		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(),
+	}}
+}

@@ -1,0 +1,161 @@
+package customers
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"weir/internal/engine"
+	"weir/internal/features"
+	"weir/internal/records"
+	"weir/policy"
+)
+
+// Usage is the count of one customer in one bucket.
+type Usage struct {
+	Bucket string            `json:"bucket"`
+	Key    map[string]string `json:"key"`
+	Used   int64             `json:"used"`
+	Limit  int64             `json:"limit"`
+	Starts time.Time         `json:"starts,omitzero"` // of its period
+	Ends   time.Time         `json:"ends,omitzero"`   // when the whole limit is back
+
+	// Unlimited means that the customer's plan is unlimited. Limit is then the highest that the bucket can have.
+	Unlimited bool `json:"unlimited,omitzero"`
+	// Plan is the customer's flag in this bucket, see [policy.Policy.FlagOf]. Only a [UsageList] sets it.
+	Plan string `json:"plan,omitzero"`
+}
+
+// UsageQuery selects counts of reported buckets. The zero query selects all running periods.
+type UsageQuery struct {
+	Bucket   string
+	Subjects []Subject // the key has all of them
+	Previous bool      // the period before the running one
+	Above    float64   // at least so many percent of the limit
+
+	Top    int        // if positive, the list keeps only so many counts, which bounds its memory
+	Except *UsageList // leaves out the counters of this list, to read those that it has omitted
+}
+
+// Usage lists the counts of reported buckets. It reads each count from its holder.
+func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
+	if err := cmp.Or(checkUsage(sv.engine.Policy(), q), sv.engine.Cluster.Features().Check(ctx, features.Records)); err != nil {
+		return nil, err
+	}
+	r := sv.newReader(ctx)
+	counts := named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
+	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
+		counts = sv.withUnnamed(r, counts, q.Subjects)
+	}
+	except := q.Except.fingerprints()
+	counts = only(counts, func(c *engine.Count) bool {
+		if !q.selects(c.Bucket) {
+			return false
+		}
+		_, listed := slices.BinarySearch(except, c.Name.Fingerprint())
+		return !listed
+	})
+	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
+	list.rows = make([]usageRow, 0, q.room(sv.engine.Names.Len()))
+	for c := range r.Read(counts) {
+		row := usageRow{c.Name, c.Name.Fingerprint(), c.Used(), c.Check.Rule.Limit(), c.Check.Shadow}
+		if c.Unread() {
+			list.Unread++
+		} else if float64(row.used)*100 >= q.Above*float64(row.limit) {
+			list.add(row, q.Top)
+		}
+	}
+	if err := r.Err(); err != nil {
+		return nil, err
+	}
+	list.rank(q.Top)
+	if len(list.rows) < cap(list.rows)*3/4 {
+		list.rows = slices.Clone(list.rows)
+	}
+	return list, nil
+}
+
+// selects reports whether the query is about a bucket.
+func (q *UsageQuery) selects(b *policy.Bucket) bool {
+	isNamed := q.Bucket == "" || q.Bucket == b.Name
+	return isNamed && b.Report
+}
+
+// room returns for how many rows a list should have room, if so many counters have names. A list that grew
+// would leave four times its size as garbage.
+func (q *UsageQuery) room(counters int) int {
+	if len(q.Subjects) > 0 || q.Above > 0 {
+		return 0
+	}
+	counters += counters / 64 // further ones may arrive
+	if q.Top > 0 && q.Top < counters/2 {
+		return 2 * q.Top
+	}
+	return counters
+}
+
+func checkUsage(p *policy.Policy, q UsageQuery) error {
+	var reported []string
+	var buckets []*policy.Bucket
+	for _, b := range p.Buckets {
+		if b.Report {
+			reported = append(reported, b.Name)
+		}
+		if q.selects(b) {
+			buckets = append(buckets, b)
+		}
+	}
+	switch _, known := p.BucketOrGlobal(q.Bucket); {
+	case q.Bucket != "" && !known:
+		return fieldError("bucket", "unknown bucket %.120q%s", q.Bucket, suggest(q.Bucket, reported))
+	case q.Bucket != "" && len(buckets) == 0:
+		return fieldError("bucket", "the bucket %q is not reported; that needs a period and report: true", q.Bucket)
+	case len(buckets) == 0:
+		return fieldError("bucket", "the policy reports no bucket; add report: true to one with a period")
+	}
+	return checkSubjects(buckets, q.Subjects, "reported bucket")
+}
+
+// checkSubjects returns an error if one of the subjects is in the key of no bucket.
+func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) error {
+	var known []string
+	for _, b := range buckets {
+		for _, param := range b.Subjects() {
+			if field := subjectField(Subject{Param: param}); !slices.Contains(known, field) {
+				known = append(known, field)
+			}
+		}
+	}
+	for _, s := range subjects {
+		if err := checkKey(s, ""); err != nil {
+			return err
+		}
+		if field := subjectField(s); !slices.Contains(known, field) {
+			return fieldError(field, "no %s has it in its key%s", noun, suggest(field, known))
+		}
+	}
+	return nil
+}
+
+// PurgeNames removes the names of counters that are empty, and whose customers have neither an override nor an earlier
+// period. It returns their number.
+func (sv *Service) PurgeNames(ctx context.Context) (int, error) {
+	r := sv.newReader(ctx)
+	hasOverride := func(s Subject) bool { return sv.engine.Overrides.Terms(s, r.Now.UnixNano()) != nil }
+	isNew := func(c *engine.Count) bool {
+		hasEarlierPeriod := len(sv.engine.Names.Periods(c.Name.Fingerprint())) > 1
+		return !hasEarlierPeriod && !slices.ContainsFunc(policy.SubjectsOf(c.Key), hasOverride)
+	}
+	var batch []records.Record
+	for c := range r.Read(only(named(r, engine.Selection{}), isNew)) {
+		if !c.Unread() && c.Used() == 0 {
+			batch = append(batch, records.Record{Table: records.Names, Key: c.Name.RecordKey(), Removed: true})
+		}
+	}
+	if len(batch) == 0 {
+		return 0, r.Err()
+	}
+	_, err := sv.engine.Cluster.WriteRecords(ctx, batch)
+	return len(batch), cmp.Or(err, r.Err())
+}

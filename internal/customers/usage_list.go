@@ -1,0 +1,120 @@
+package customers
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/names"
+	"weir/internal/override"
+	"weir/policy"
+)
+
+// UsageList has counts, the fullest first. It takes 48 bytes for each.
+type UsageList struct {
+	Unread  int // counts that no holder has answered for; the list lacks them
+	Omitted int // counts after the [UsageQuery].Top fullest
+
+	policy    *policy.Policy
+	overrides *override.Index
+	read      time.Time
+	rows      []usageRow
+	parts     []string // sorted
+}
+
+type usageRow struct {
+	name        names.Name
+	fingerprint uint64 // of the name, which sorting need not load
+	used, limit int64
+	unlimited   bool
+}
+
+// UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.
+type UsagePosition struct {
+	Share float64 // of the limit
+	Key   uint64
+}
+
+func (r *usageRow) share() float64 {
+	if r.limit == 0 { // a ban is full
+		return 1
+	}
+	return float64(r.used) / float64(r.limit)
+}
+
+func (r *usageRow) position() UsagePosition { return UsagePosition{r.share(), r.fingerprint} }
+
+func (p UsagePosition) compare(other UsagePosition) int {
+	return cmp.Or(cmp.Compare(other.Share, p.Share), cmp.Compare(p.Key, other.Key))
+}
+
+// Len returns the number of counts.
+func (u *UsageList) Len() int { return len(u.rows) }
+
+// At returns a count and its position.
+func (u *UsageList) At(i int) (Usage, UsagePosition) {
+	r := &u.rows[i]
+	b := u.policy.BucketOf(r.name)
+	return Usage{
+		Bucket: b.Name, Key: maps.Collect(r.name.Key().All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
+		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
+		Plan: u.policy.FlagOf(r.name, u.overrides, u.read),
+	}, r.position()
+}
+
+// After returns the index of the first count after a position.
+func (u *UsageList) After(p UsagePosition) int {
+	i, found := slices.BinarySearchFunc(u.rows, p, func(r usageRow, p UsagePosition) int { return r.position().compare(p) })
+	if found {
+		i++
+	}
+	return i
+}
+
+// Parts returns the sorted names of the parts that the keys have, omitted ones included. The caller must not change them.
+func (u *UsageList) Parts() []string { return u.parts }
+
+// add adds a row. A positive top bounds the list's memory: it then holds at most twice as many rows.
+func (u *UsageList) add(r usageRow, top int) {
+	for part := range r.name.Key().All() {
+		if at, known := slices.BinarySearch(u.parts, part); !known {
+			u.parts = slices.Insert(u.parts, at, part)
+		}
+	}
+	if u.Omitted > 0 && r.position().compare(u.rows[top-1].position()) > 0 {
+		u.Omitted++
+		return
+	}
+	u.rows = append(u.rows, r)
+	if len(u.rows) == 2*top {
+		u.rank(top)
+	}
+}
+
+// rank sorts the rows, and omits those after a positive top.
+func (u *UsageList) rank(top int) {
+	var pacer fair.Pacer
+	slices.SortFunc(u.rows, func(a, b usageRow) int {
+		pacer.Step()
+		return a.position().compare(b.position())
+	})
+	if top > 0 && len(u.rows) > top {
+		u.Omitted += len(u.rows) - top
+		u.rows = u.rows[:top]
+	}
+}
+
+// fingerprints returns those of the list's counters, sorted. A nil list has none.
+func (u *UsageList) fingerprints() []uint64 {
+	if u == nil {
+		return nil
+	}
+	all := make([]uint64, len(u.rows))
+	for i := range u.rows {
+		all[i] = u.rows[i].fingerprint
+	}
+	slices.Sort(all)
+	return all
+}

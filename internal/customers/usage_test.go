@@ -1,0 +1,107 @@
+package customers_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
+)
+
+func TestUsageListsTheRunningAndThePreviousPeriod(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("monthly", "acme", `"cost":600,"limits":{"monthly":2000}`)
+		same(t, "settled at once", s.Ask("monthly", "acme", `"action":"charge","cost":0`), "600/2000 until 02-01 00:00")
+		s.Ask("monthly", "beta", `"cost":800,"caller":{"flags":["PRO"]}`)
+		at := s.Decide("monthly", "gamma", `"cost":79`).ReservedAt
+		s.Ask("monthly", "refused", `"cost":101`)
+		s.Ask("monthly", "peeked", `"action":"peek"`)
+		const january = "[org:beta] 800/1000 01-01 to 02-01; [org:gamma] 79/100 01-01 to 02-01; [org:acme] 600/2000 01-01 to 02-01"
+		same(t, "all", s.Usage(ofMonthly), january)
+		same(t, "above", s.Usage(limiter.UsageQuery{Above: 80}), "[org:beta] 800/1000 01-01 to 02-01")
+		same(t, "without a count", s.Usage(limiter.UsageQuery{Subjects: []limiter.Subject{{Param: "org", Value: "new"}}}), "[org:new] 0/100 01-01 to 02-01")
+
+		same(t, "a peek", s.Ask("monthly", "acme", `"action":"peek"`), "600/2000 until 02-01 00:00")
+		same(t, "a peek with no flags", s.Ask("monthly", "beta", `"action":"peek","caller":{"flags":[]}`), "bucket 800/100 until 02-01 00:00")
+		same(t, "an operator's take", s.Ask("monthly", "acme", `"known":true,"cost":0`), "600/2000 until 02-01 00:00")
+		same(t, "afterwards", s.Usage(ofMonthly), january)
+
+		s.On("02-01")
+		s.Set(limiter.Override{Extra: amounts{"monthly": 5}})
+		s.Ask("monthly", "gamma", `"action":"charge","cost":2,"reserved_at":"`+at+`"`)
+		s.Ask("monthly", "acme", "")
+		same(t, "February", s.Usage(ofMonthly), "[org:acme] 1/105 02-01 to 03-01")
+		s.On("02-28")
+		same(t, "January", s.Usage(ofLastMonth), "[org:gamma] 81/100 01-01 to 02-01; [org:beta] 800/1000 01-01 to 02-01; [org:acme] 600/2000 01-01 to 02-01")
+		s.On("03-01")
+		same(t, "February, later", s.Usage(ofLastMonth), "[org:acme] 1/105 02-01 to 03-01")
+		s.On("04-05")
+		same(t, "names", s.Clusters[0].Records().Size(records.Names).Records, 0)
+
+		for want, q := range map[string]limiter.UsageQuery{
+			`bucket: unknown bucket "montly"; did you mean "monthly"?`:                         {Bucket: "montly"},
+			`bucket: the bucket "plain" is not reported; that needs a period and report: true`: {Bucket: "plain"},
+			`params.orgs: no reported bucket has it in its key; did you mean "params.org"?`:    {Subjects: []limiter.Subject{{Param: "orgs", Value: "a"}}},
+		} {
+			same(t, "error", s.Usage(q), want)
+		}
+	})
+}
+
+func TestUsageKeepsOnlyTheFullestAndReadsTheRestLater(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		for i := range 20 {
+			s.Ask("monthly", fmt.Sprint("o", i), fmt.Sprint(`"cost":`, 1+i))
+		}
+		read := func(q limiter.UsageQuery) (list *limiter.UsageList, used []int64) {
+			list, err := s.Next().Usage(t.Context(), q)
+			same(t, "error", err, nil)
+			for i := range list.Len() {
+				row, _ := list.At(i)
+				used = append(used, row.Used)
+			}
+			return list, used
+		}
+		top, used := read(limiter.UsageQuery{Top: 3})
+		same(t, "the fullest", fmt.Sprint(used, top.Omitted, top.Parts()), "[20 19 18] 17 [org]")
+		s.Ask("monthly", "o0", `"cost":50`)
+		rest, used := read(limiter.UsageQuery{Except: top, Above: 15})
+		same(t, "the others", fmt.Sprint(used, rest.Omitted), "[51 17 16 15] 0")
+	})
+}
+
+func TestUsageSaysWhatItCouldNotRead(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		for i := range 30 {
+			s.Ask("monthly", fmt.Sprint(i), "")
+		}
+		time.Sleep(time.Second)
+		s.Network.Crash("b")
+		s.Network.Crash("c")
+		list, err := s.Limiters[0].Usage(t.Context(), ofMonthly)
+		same(t, "error", err, nil)
+		same(t, fmt.Sprint(list.Len(), " rows and ", list.Unread, " unread"), list.Unread > 0 && list.Len()+list.Unread == 30, true)
+	})
+}
+
+func TestInventedNamesDisplaceNoCustomer(t *testing.T) {
+	limitertest.WithPlans(t, 400, func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("monthly", "old", "")
+		for i := range 399 {
+			s.Ask("monthly", fmt.Sprint(i), "")
+			s.Ask("monthly", fmt.Sprint(i), `"action":"reset"`)
+		}
+		s.Set(limiter.Override{Flags: []string{"PRO"}})
+		time.Sleep(time.Second)
+		for _, org := range []string{"acme", "new"} {
+			s.Ask("monthly", org, "")
+		}
+		const listed = "[org:old] 1/100 01-01 to 02-01; [org:acme] 1/1000 01-01 to 02-01"
+		same(t, "full", s.Usage(limiter.UsageQuery{Above: 0.01})+fmt.Sprint(s.Next().NamesAreFull()), listed+"true")
+		same(t, "without a name", s.Ask("monthly", "new", `"billing_day":9`), "2/100 until 02-01 00:00")
+		purged, err := s.Next().PurgeNames(t.Context())
+		same(t, "purged", fmt.Sprint(purged, err, s.Next().NamesAreFull()), "399 <nil> false")
+	})
+}

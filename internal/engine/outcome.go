@@ -1,0 +1,50 @@
+package engine
+
+import (
+	"time"
+
+	"weir/internal/kinds"
+	"weir/internal/txn"
+	"weir/leaky"
+)
+
+// Reason says why a request is refused.
+type Reason string
+
+// Package limiter explains each of these.
+const (
+	ReasonBucket      Reason = "bucket"
+	ReasonGlobal      Reason = "global"
+	ReasonBlocked     Reason = "blocked"
+	ReasonNoIdentity  Reason = "no_identity"
+	ReasonFull        Reason = "full"
+	ReasonUnreachable Reason = "unreachable"
+	ReasonConcurrency Reason = "concurrency"
+)
+
+// Used returns the units that a bucket holds after an outcome, with its debt.
+func Used(rule *leaky.Rule, o *txn.Outcome) int64 {
+	remaining, _ := o.Counted()
+	return rule.Limit() - remaining + Debt(rule, o)
+}
+
+// Debt returns the units that a bucket holds beyond its limit, rounded up.
+func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
+	remaining, resetAfter := o.Counted()
+	if remaining > 0 || resetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
+		return o.Excess
+	}
+	return max(0, int64((resetAfter-1)/rule.Interval())+1-rule.Limit())
+}
+
+// RetryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
+// Such a client gets one window, like a banned one, so that it does not retry in a loop.
+func RetryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
+	if r.Never && kinds.Of(rule.Kind()).Calendar {
+		return r.ResetAfter
+	}
+	if r.Never {
+		return rule.Window()
+	}
+	return r.RetryAfter
+}

@@ -1,0 +1,121 @@
+package limiter_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
+	"weir/policy"
+)
+
+func TestReportedCustomerHasOneCountWhateverBillingDay(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.On("01-20")
+		var calls sync.WaitGroup
+		for day := range 32 {
+			request := &policy.Request{Buckets: []string{"monthly"}, Params: policy.Params{"org": "racing"}, Cost: new(int64(10))}
+			if day > 0 {
+				request.BillingDay = new(int64(day))
+			}
+			l := s.Next()
+			calls.Go(func() { l.Decide(t.Context(), request) })
+		}
+		calls.Wait()
+		racing := s.Usage(ofMonthly)
+		same(t, racing, strings.HasPrefix(racing, "[org:racing] 100/100 ") && !strings.Contains(racing, ";"), true)
+
+		same(t, "a peek binds nobody", s.Ask("monthly", "acme", `"action":"peek","billing_day":3`), "0/100 until 02-03 00:00")
+		same(t, "the first take", s.Ask("monthly", "acme", `"billing_day":15`), "1/100 until 02-15 00:00")
+		same(t, "without a day", s.Ask("monthly", "acme", ""), "2/100 until 02-15 00:00")
+		s.On("02-16")
+		same(t, "the day stays", s.Ask("monthly", "acme", ""), "1/100 until 03-15 00:00")
+		time.Sleep(time.Second)
+		same(t, "a new day", s.Ask("monthly", "acme", `"billing_day":1`), "2/100 until 03-15 00:00")
+		s.On("03-15")
+		same(t, "applies next", s.Ask("monthly", "acme", ""), "1/100 until 04-01 00:00")
+		q := limiter.UsageQuery{Bucket: "monthly", Subjects: []limiter.Subject{acme}}
+		same(t, "running", s.Usage(q), "[org:acme] 1/100 03-15 to 04-01")
+		q.Previous = true
+		same(t, "previous", s.Usage(q), "[org:acme] 2/100 02-15 to 03-15")
+	})
+}
+
+func TestCalendarOfAnOverrideAppliesWhenThePeriodEnds(t *testing.T) {
+	for _, bucket := range []string{"monthly", "plain"} {
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.On("01-20")
+			same(t, "before", s.Ask(bucket, "acme", `"cost":50`), "50/100 until 02-01 00:00")
+			s.Set(limiter.Override{BillingDay: 15})
+			s.Set(limiter.Override{Subject: limiter.Subject{Param: "org", Value: "new"}, BillingDay: 15})
+			same(t, "running", s.Ask(bucket, "acme", ""), "51/100 until 02-01 00:00")
+			same(t, "without a count", s.Ask(bucket, "new", `"billing_day":3`), "1/100 until 02-15 00:00")
+			s.On("02-01")
+			same(t, "next", s.Ask(bucket, "acme", ""), "1/100 until 02-15 00:00")
+			s.On("02-20")
+			same(t, "after that", s.Ask(bucket, "acme", ""), "1/100 until 03-15 00:00")
+			s.Set(limiter.Override{BillingDay: 25, Zone: "Asia/Tokyo"})
+			same(t, "changed", s.Ask(bucket, "acme", ""), "2/100 until 03-15 00:00")
+			s.On("03-15")
+			same(t, "in the zone", s.Ask(bucket, "acme", ""), "1/100 until 03-24 15:00")
+			s.Next().RemoveOverride(t.Context(), "anna", acme, "")
+			s.On("03-16")
+			same(t, "removed", s.Ask(bucket, "acme", ""), "2/100 until 03-24 15:00")
+			s.On("03-25")
+			same(t, "ordinary again", s.Ask(bucket, "acme", ""), "1/100 until 04-01 00:00")
+		})
+	}
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("daily", "acme", "")
+		s.Set(limiter.Override{Zone: "America/New_York"})
+		same(t, "a running day", s.Ask("daily", "acme", ""), "2/100 until 01-02 00:00")
+		s.On("01-02")
+		same(t, "the next", s.Ask("daily", "acme", ""), "1/100 until 01-02 05:00")
+	})
+}
+
+func TestReportingAndEditsKeepRunningCounts(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		reload := func(old, new string) {
+			for _, l := range s.Limiters {
+				l.SetPolicy(limitertest.Parse(t, strings.Replace(limitertest.Plans, old, new, 1)))
+			}
+		}
+		s.On("01-20")
+		s.Ask("plain", "acme", `"cost":45,"billing_day":15`)
+		s.Ask("plain", "beta", `"cost":30`)
+		reload("plain: {", "plain: {report: true, ")
+		same(t, "without its day", s.Ask("plain", "acme", ""), "46/100 until 02-15 00:00")
+		s.Ask("plain", "beta", "")
+		reload("plain: {", "plain: {report: true, starts: 25, ")
+		same(t, "edited", s.Usage(limiter.UsageQuery{Bucket: "plain"}), "[org:acme] 46/100 01-15 to 02-15; [org:beta] 31/100 01-01 to 01-25")
+		s.On("01-25")
+		same(t, "next", s.Ask("plain", "beta", ""), "1/100 until 02-25 00:00")
+		same(t, "previous", s.Usage(limiter.UsageQuery{Bucket: "plain", Previous: true}), "[org:beta] 31/100 01-01 to 01-25")
+		reload("cost, key: [params.org]}\n  daily", "cost, key: [params.team], report: true}\n  daily")
+		same(t, "with another key", s.Usage(limiter.UsageQuery{Bucket: "plain"}), "")
+	})
+}
+
+func TestChangingFlagsCauseFewWrites(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		writes := make(map[int64]bool) // by their times, because a name that moves in memory comes again
+		s.Clusters[0].Records().Watch(records.Names, func(batch []records.Record) {
+			for _, r := range batch {
+				writes[r.Change.At] = true
+			}
+		})
+		s.Limiters = s.Limiters[:1]
+		for i := range 100 {
+			s.Ask("monthly", "acme", fmt.Sprintf(`"limits":{"monthly":%d}`, 500+i))
+			time.Sleep(200 * time.Millisecond)
+		}
+		synctest.Wait()
+		same(t, "writes", len(writes), 4)
+	})
+}
