@@ -43,7 +43,7 @@ func (l *Limiter) Correct(ctx context.Context, b *Batch, origin history.Origin) 
 			}
 		}
 	}
-	l.customers.History().Add(ctx, entries)
+	l.customers.History.Add(ctx, entries)
 	return changed
 }
 

@@ -165,13 +165,15 @@ func (l *Limiter) BlockedParams() []Override { return l.customers.BlockedParams(
 
 // InertParts returns a function that says which parts of an override have no effect under the policy in
 // force now, and why. The function is not safe for concurrent use.
-func (l *Limiter) InertParts() func(*Override) []*policy.FieldError { return l.customers.InertParts() }
+func (l *Limiter) InertParts() func(*Override) []*policy.FieldError {
+	return customers.Misfits(l.Policy())
+}
 
 // Effects returns what weir's own fronts ask about the effects of changes on customers.
-func (l *Limiter) Effects() *preview.Previewer { return l.customers.Previewer() }
+func (l *Limiter) Effects() *preview.Previewer { return l.customers.Previewer }
 
 // History returns the changes that operators have made to customers, who are named by [Limiter.SubjectHash].
-func (l *Limiter) History() *history.Log { return l.customers.History() }
+func (l *Limiter) History() *history.Log { return l.customers.History }
 
 // Counts.
 

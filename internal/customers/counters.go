@@ -18,15 +18,8 @@ func (sv *Service) newReader(ctx context.Context) *engine.Reader {
 
 // named yields the selected counters whose customers are known.
 func named(r *engine.Reader, s engine.Selection) iter.Seq[engine.Count] {
-	return func(yield func(engine.Count) bool) {
-		for c := range r.Reported(s) {
-			// The name is from before the bucket was reported, and only keeps the calendar of an override.
-			lacksKey := c.Key == "" && len(c.Bucket.Parts()) > 0
-			if !lacksKey && !yield(engine.Count{Counter: c}) {
-				return
-			}
-		}
-	}
+	// A name without a key is from before the bucket was reported, and only keeps the calendar of an override.
+	return engine.Only(r.Reported(s), func(c *engine.Count) bool { return c.Key != "" || len(c.Bucket.Parts()) == 0 })
 }
 
 // withUnnamed yields the counts, and then those that they lack of the counters whose keys consist of the subjects.
@@ -41,18 +34,6 @@ func (sv *Service) withUnnamed(r *engine.Reader, counts iter.Seq[engine.Count], 
 		}
 		for _, c := range lacking {
 			if !yield(engine.Count{Counter: c, Proposed: c.Name != ""}) {
-				return
-			}
-		}
-	}
-}
-
-// only yields the counts that are wanted.
-func only(counts iter.Seq[engine.Count], wanted func(*engine.Count) bool) iter.Seq[engine.Count] {
-	return func(yield func(engine.Count) bool) {
-		var c engine.Count // one for all, because it escapes
-		for c = range counts {
-			if wanted(&c) && !yield(c) {
 				return
 			}
 		}

@@ -8,19 +8,21 @@ package customers
 import (
 	"sync"
 
+	"weir/cluster/blocks"
+	"weir/internal/bounds"
 	"weir/internal/customers/history"
 	"weir/internal/customers/preview"
 	"weir/internal/engine"
 	"weir/internal/records"
-	"weir/policy"
 )
 
 // Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to most of its
 // methods, and documents them for programs.
 type Service struct {
+	History   *history.Log // names customers by [Service.SubjectHash]
+	Previewer *preview.Previewer
+
 	engine        *engine.Engine
-	history       *history.Log
-	previewer     *preview.Previewer
 	refusals      *refusalLog
 	blockedParams sync.Map // the subjects that have an override with BlockName
 }
@@ -28,14 +30,28 @@ type Service struct {
 // New returns the service of an engine.
 func New(e *engine.Engine) *Service {
 	sv := &Service{engine: e, refusals: newRefusalLog()}
-	sv.history = history.New(e.Cluster.Records(), e.Now, sv.writeHistory)
-	sv.previewer = preview.New(e, func(p *policy.Policy) func(*Override) []*policy.FieldError { return newScopes(p).misfits })
+	sv.History = history.New(e.Cluster.Records(), e.Now, sv.writeHistory)
+	sv.Previewer = preview.New(e, Misfits)
 	e.Cluster.Records().Watch(records.Overrides, sv.noteParamBlocks)
 	return sv
 }
 
-// History returns the changes that operators have made to customers, who are named by [Service.SubjectHash].
-func (sv *Service) History() *history.Log { return sv.history }
-
-// Previewer returns what says how a change would affect customers.
-func (sv *Service) Previewer() *preview.Previewer { return sv.previewer }
+// Bounds returns how full the sets are that all nodes share.
+func (sv *Service) Bounds() []bounds.Use {
+	set := sv.engine.Cluster.Records()
+	count := func(b bounds.Bound, t records.Table) bounds.Use {
+		return bounds.Use{Bound: b, Held: set.Size(t).Records, Most: set.Bound(t).Records}
+	}
+	bytes := func(b bounds.Bound, t records.Table) bounds.Use {
+		return bounds.Use{Bound: b, Held: set.Size(t).Bytes, Most: set.Bound(t).Bytes}
+	}
+	return []bounds.Use{
+		count(bounds.Overrides, records.Overrides),
+		bytes(bounds.OverrideBytes, records.Overrides),
+		{Bound: bounds.Customers, Held: sv.engine.Names.Len(), Most: sv.engine.MostCustomers()},
+		count(bounds.Names, records.Names),
+		bytes(bounds.NameBytes, records.Names),
+		bytes(bounds.HistoryBytes, records.History),
+		{Bound: bounds.Blocks, Held: len(sv.engine.Cluster.Blocks()), Most: blocks.MaxEntries},
+	}
+}

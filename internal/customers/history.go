@@ -31,7 +31,7 @@ func (sv *Service) warnOfHistory(err error) {
 // historyRecords returns the records of changes to overrides, or none if they do not fit. A full history must not
 // prevent the change.
 func (sv *Service) historyRecords(changes ...history.Change) []records.Record {
-	batch := sv.history.Records(changes...)
+	batch := sv.History.Records(changes...)
 	if err := sv.engine.Cluster.Records().Check(batch); err != nil {
 		sv.warnOfHistory(err)
 		return nil

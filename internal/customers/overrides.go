@@ -135,12 +135,6 @@ func (sv *Service) OverridesAfter(s Subject) iter.Seq2[Subject, []Override] {
 	}
 }
 
-// InertParts returns a function that says which parts of an override have no effect under the policy in
-// force now, and why. The function is not safe for concurrent use.
-func (sv *Service) InertParts() func(*Override) []*policy.FieldError {
-	return newScopes(sv.engine.Policy()).misfits
-}
-
 // findOverride returns an override in force, or nil.
 func (sv *Service) findOverride(s Subject, name string) *Override {
 	list := sv.Overrides(s)

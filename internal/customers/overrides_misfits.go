@@ -15,12 +15,12 @@ import (
 
 // OverrideChecker returns a function that checks an override without a node, and accepts an end in the past.
 func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
-	scopes := newScopes(p)
+	misfits := Misfits(p)
 	return func(o *Override) ([]*policy.FieldError, error) {
 		if err := checkOverride(o, time.Unix(0, 0)); err != nil {
 			return nil, err
 		}
-		return scopes.misfits(o), nil
+		return misfits(o), nil
 	}
 }
 
@@ -36,7 +36,8 @@ type scopes struct {
 	byParam map[string]*scope // "" for accounts
 }
 
-func newScopes(p *policy.Policy) scopes {
+// Misfits returns a function that says which parts of an override have no effect under a policy, and why.
+func Misfits(p *policy.Policy) func(*Override) []*policy.FieldError {
 	all := scopes{p, make(map[string]*scope)}
 	for _, b := range preview.BucketsOf(p) {
 		for _, param := range b.Subjects() {
@@ -52,7 +53,7 @@ func newScopes(p *policy.Policy) scopes {
 			s.hasZone = s.hasZone || b.Period.HasZone()
 		}
 	}
-	return all
+	return all.misfits
 }
 
 // misfits returns an error for each part of the override that the policy cannot apply.

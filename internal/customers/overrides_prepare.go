@@ -16,7 +16,7 @@ func (sv *Service) prepareOverrides(by string, list []Override) ([]records.Recor
 	p := preparation{
 		index:    &sv.engine.Overrides,
 		now:      sv.engine.Now(),
-		scopes:   newScopes(sv.engine.Policy()),
+		misfits:  Misfits(sv.engine.Policy()),
 		subjects: make(map[Subject]subjectState, len(list)),
 		keys:     make(map[string]bool, len(list)),
 	}
@@ -37,9 +37,9 @@ func (sv *Service) prepareOverrides(by string, list []Override) ([]records.Recor
 
 // preparation turns the overrides of one list into records.
 type preparation struct {
-	index  *override.Index
-	now    time.Time
-	scopes scopes
+	index   *override.Index
+	now     time.Time
+	misfits func(*Override) []*policy.FieldError
 
 	// Of the overrides so far.
 	set      OverridesSet
@@ -89,7 +89,7 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 		o = stored[at]
 		p.set.Unchanged++
 	} else {
-		if misfits := p.scopes.misfits(&o); len(misfits) > 0 {
+		if misfits := p.misfits(&o); len(misfits) > 0 {
 			return r, misfits[0]
 		}
 		o.At = state.next(p.now)

@@ -19,7 +19,7 @@ func (sv *Service) PreviewOverrides(ctx context.Context, list ...Override) (*pre
 	if err != nil {
 		return nil, err
 	}
-	return sv.previewer.OfOverrides(ctx, list), nil
+	return sv.Previewer.OfOverrides(ctx, list), nil
 }
 
 // asStored checks a list, and returns it with the times that it would be stored with.
@@ -55,7 +55,7 @@ func (sv *Service) resolveEnds(ctx context.Context, list []Override) ([]Override
 	if err != nil {
 		return nil, err
 	}
-	if i, err := sv.previewer.EndWithPeriods(ctx, stored, open); err != nil {
+	if i, err := sv.Previewer.EndWithPeriods(ctx, stored, open); err != nil {
 		return nil, &OverrideError{i, fieldError("until", "%v", err)}
 	}
 	for _, i := range open {

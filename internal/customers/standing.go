@@ -1,8 +1,10 @@
 package customers
 
 import (
+	"cmp"
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"weir/internal/customers/preview"
@@ -63,7 +65,7 @@ func (sv *Service) Standings(ctx context.Context, bucket string, subjects []Subj
 	r.WithPenalties = true
 	isAsked := func(b *policy.Bucket) bool { return bucket == "" || b.Name == bucket }
 	counts := sv.withUnnamed(r, named(r, engine.Selection{Buckets: isAsked, Subjects: subjects}), subjects)
-	counts = only(counts, func(c *engine.Count) bool { return isAsked(c.Bucket) })
+	counts = engine.Only(counts, func(c *engine.Count) bool { return isAsked(c.Bucket) })
 
 	// A bucket without any use shows one of its counters. A policy with many buckets would list hundreds of these.
 	const fewBuckets = 20
@@ -74,15 +76,24 @@ func (sv *Service) Standings(ctx context.Context, bucket string, subjects []Subj
 		source := sv.sourceOf(r, c)
 		return source.Override != nil || source.Extras != nil
 	}
-	var list fullest
+	var kept []ranked
+	keep := func(c ranked) {
+		kept = append(kept, c)
+		if len(kept) == 2*maxStandings {
+			kept = fullest(kept)
+			omitted += maxStandings
+		}
+	}
 	inUse := make(map[*policy.Bucket]bool)
 	unused := make(map[*policy.Bucket]ranked)
+	number := 0
 	for c := range r.Read(counts) {
-		next := list.rank(c, r.Now)
+		number++
+		next := ranked{*c, float64(c.Used())/float64(max(c.Check.Rule.Limit(), 1)) + waitOf(c, r.Now), number}
 		_, shown := unused[c.Bucket]
 		if isInUse(c) {
 			inUse[c.Bucket] = true
-			list.add(&next)
+			keep(next)
 		} else if !shown && isNotable(c) {
 			unused[c.Bucket] = next
 		}
@@ -92,14 +103,29 @@ func (sv *Service) Standings(ctx context.Context, bucket string, subjects []Subj
 	}
 	for b, first := range unused {
 		if !inUse[b] {
-			list.add(&first)
+			keep(first)
 		}
 	}
 	var standings []Standing
-	for _, kept := range list.kept {
-		standings = append(standings, sv.standing(r, &kept.Count))
+	for _, c := range fullest(kept) {
+		standings = append(standings, sv.standing(r, &c.Count))
 	}
-	return standings, list.added - len(standings), nil
+	return standings, omitted + len(kept) - len(standings), nil
+}
+
+// maxStandings bounds the limits of one customer, who may have one for each value of another param.
+const maxStandings = 200
+
+type ranked struct {
+	engine.Count
+	weight float64 // the spent share, plus the seconds for which the counter refuses
+	number int     // in the stream
+}
+
+// fullest returns the first [maxStandings] counts by weight.
+func fullest(list []ranked) []ranked {
+	slices.SortFunc(list, func(a, b ranked) int { return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.number, b.number)) })
+	return list[:min(len(list), maxStandings)]
 }
 
 func isInUse(c *engine.Count) bool { return c.Used() > 0 || isUnread(c) || !c.PenaltyEnd.IsZero() }

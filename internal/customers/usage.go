@@ -49,7 +49,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 		counts = sv.withUnnamed(r, counts, q.Subjects)
 	}
 	except := q.Except.fingerprints()
-	counts = only(counts, func(c *engine.Count) bool {
+	counts = engine.Only(counts, func(c *engine.Count) bool {
 		if !q.selects(c.Bucket) {
 			return false
 		}
@@ -148,7 +148,7 @@ func (sv *Service) PurgeNames(ctx context.Context) (int, error) {
 		return !hasEarlierPeriod && !slices.ContainsFunc(policy.SubjectsOf(c.Key), hasOverride)
 	}
 	var batch []records.Record
-	for c := range r.Read(only(named(r, engine.Selection{}), isNew)) {
+	for c := range r.Read(engine.Only(named(r, engine.Selection{}), isNew)) {
 		if !c.Unread() && c.Used() == 0 {
 			batch = append(batch, records.Record{Table: records.Names, Key: c.Name.RecordKey(), Removed: true})
 		}

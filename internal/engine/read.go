@@ -89,6 +89,18 @@ func Read[T any](r *Reader, elements iter.Seq[T], countOf func(*T) *Count, adjus
 	}
 }
 
+// Only yields the elements that are wanted. wanted may change them.
+func Only[T any](elements iter.Seq[T], wanted func(*T) bool) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		var element T // one for all, because it escapes
+		for element = range elements {
+			if wanted(&element) && !yield(element) {
+				return
+			}
+		}
+	}
+}
+
 // batches yields the elements in batches that share their memory, until the context ends.
 func batches[T any](ctx context.Context, elements iter.Seq[T]) iter.Seq[[]T] {
 	return func(yield func([]T) bool) {

@@ -25,8 +25,8 @@ func (s *Selection) selects(b *policy.Bucket) bool {
 }
 
 // Reported yields the selected counters that have a name.
-func (r *Reader) Reported(s Selection) iter.Seq[policy.Counter] {
-	return func(yield func(policy.Counter) bool) {
+func (r *Reader) Reported(s Selection) iter.Seq[Count] {
+	return func(yield func(Count) bool) {
 		var pacer fair.Pacer
 		n := 0
 		for known := range r.candidates(&s) {
@@ -39,7 +39,7 @@ func (r *Reader) Reported(s Selection) iter.Seq[policy.Counter] {
 			if n%batchSize == 0 && r.Err() != nil {
 				return
 			}
-			if c, ok := r.counterOf(&s, known); ok && !yield(c) {
+			if c, ok := r.counterOf(&s, known); ok && !yield(Count{Counter: c}) {
 				return
 			}
 		}

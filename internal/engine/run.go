@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"weir/internal/txn"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -25,4 +26,44 @@ func (e *Engine) execute(ctx context.Context, opts txn.Options, txns []*txn.Txn)
 	followShares(ctx, executor, txns, opts)
 	executor.Run(ctx, txns, opts)
 	e.executors.Put(executor)
+}
+
+// followShares points each check with [leaky.Check].Elsewhere at the bucket that has its spent share, so that the share
+// stays in the window of the customer's plan. That takes a round trip, and only such checks pay for it.
+func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts txn.Options) {
+	var unsure []*leaky.Check
+	for _, t := range txns {
+		for i := range t.Checks {
+			if t.Checks[i].Elsewhere != nil {
+				unsure = append(unsure, &t.Checks[i])
+			}
+		}
+	}
+	if len(unsure) == 0 {
+		return
+	}
+	searches := make([]*txn.Txn, len(unsure))
+	for i, c := range unsure {
+		own := leaky.Check{Partition: c.Partition, Fingerprint: c.Fingerprint, Rule: c.Rule}
+		searches[i] = &txn.Txn{Action: leaky.Peek, Checks: append([]leaky.Check{own}, *c.Elsewhere...)}
+	}
+	opts.MoreFollows = true
+	e.Run(ctx, searches, opts)
+	for i, c := range unsure {
+		if found := firstInUse(searches[i]); found != nil {
+			c.Fingerprint = found.Fingerprint
+			c.Rule = found.Rule
+		}
+		c.Elsewhere = nil
+	}
+}
+
+// firstInUse returns the first check of a peek whose bucket is not empty, or nil.
+func firstInUse(t *txn.Txn) *leaky.Check {
+	for i := range t.Outcomes {
+		if o := &t.Outcomes[i]; o.Computed() && o.ResetAfter > 0 {
+			return &t.Checks[i]
+		}
+	}
+	return nil
 }

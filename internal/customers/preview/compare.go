@@ -3,10 +3,12 @@ package preview
 import (
 	"cmp"
 	"context"
+	"hash/maphash"
 	"iter"
 	"maps"
 	"slices"
 
+	"weir/internal/engine"
 	"weir/internal/english"
 	"weir/internal/override"
 	"weir/policy"
@@ -71,19 +73,14 @@ func (c *comparison) keepsCounts(b *policy.Bucket) bool {
 	return keeps
 }
 
-// compare finds both limits of each counter, and reads and adds up those for which that matters.
+// compare reads and adds up the counters that the change concerns.
 func (c *comparison) compare(counters iter.Seq[counter]) {
-	c.read(func(yield func(counter) bool) {
-		for k := range counters {
-			k.before, k.after = c.limitsOf(k.Bucket, k.claim(), k.subjects)
-			if c.matters(&k) && !yield(k) {
-				return
-			}
-		}
-	}, c.tally)
+	c.read(engine.Only(counters, c.matters), c.tally)
 }
 
+// matters sets both limits of a counter, and reports whether its count is of interest.
 func (c *comparison) matters(k *counter) bool {
+	k.before, k.after = c.limitsOf(k.Bucket, k.claim(), k.subjects)
 	if c.single || k.before != k.after || !c.keepsCounts(k.Bucket) {
 		return true
 	}
@@ -248,4 +245,27 @@ func (c *comparison) describe(e *example) Change {
 		}
 	}
 	return change
+}
+
+// customers counts the customers of counters, at eight bytes each.
+type customers struct{ hashes []uint64 }
+
+var seed = maphash.MakeSeed()
+
+// add adds the customer of a counter: the subjects in its key, whatever their order.
+func (c *customers) add(k *counter) {
+	var sum uint64
+	for _, s := range k.subjects {
+		sum += maphash.Comparable(seed, s)
+	}
+	if len(k.subjects) == 0 {
+		sum = maphash.String(seed, string(k.Key))
+	}
+	c.hashes = append(c.hashes, sum)
+}
+
+func (c *customers) count() int {
+	slices.Sort(c.hashes)
+	c.hashes = slices.Compact(c.hashes)
+	return len(c.hashes)
 }

@@ -22,7 +22,7 @@ type place struct {
 func (r *reader) named(wanted func(*policy.Bucket) bool) iter.Seq[counter] {
 	return func(yield func(counter) bool) {
 		for c := range r.Reported(engine.Selection{Buckets: wanted}) {
-			if !yield(counter{Count: engine.Count{Counter: c}, subjects: policy.SubjectsOf(c.Key), recorded: true}) {
+			if !yield(counter{Count: c, subjects: policy.SubjectsOf(c.Key), recorded: true}) {
 				return
 			}
 		}

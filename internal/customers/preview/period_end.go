@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/override"
 	"weir/policy"
 )
@@ -57,18 +58,11 @@ func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override
 	}
 	isWanted := func(b *policy.Bucket, s override.Subject) bool { return found[place{b, s}] != nil }
 	r.thorough = true
-	wanted := func(yield func(counter) bool) {
-		for c := range r.ofChanged(next.overrides, isWanted) {
-			if !slices.ContainsFunc(c.subjects, func(s override.Subject) bool { return isWanted(c.Bucket, s) }) {
-				continue
-			}
-			c.before = r.world.limitOf(c.Bucket, c.claim(), c.subjects)
-			c.after = next.limitOf(c.Bucket, c.claim(), c.subjects)
-			if !yield(c) {
-				return
-			}
-		}
-	}
+	wanted := engine.Only(r.ofChanged(next.overrides, isWanted), func(c *counter) bool {
+		c.before = r.world.limitOf(c.Bucket, c.claim(), c.subjects)
+		c.after = next.limitOf(c.Bucket, c.claim(), c.subjects)
+		return slices.ContainsFunc(c.subjects, func(s override.Subject) bool { return isWanted(c.Bucket, s) })
+	})
 	r.read(wanted, func(c *counter) {
 		for _, s := range c.subjects {
 			if ends := found[place{c.Bucket, s}]; ends != nil {

@@ -62,15 +62,12 @@ func (v *Previewer) newReader(ctx context.Context) *reader {
 
 // read calls visit with each counter and its count. Its limit before the change must be set. visit must not keep it.
 func (r *reader) read(counters iter.Seq[counter], visit func(*counter)) {
-	whole := func(yield func(counter) bool) {
-		for c := range counters {
-			if c.partial {
-				visit(new(c))
-			} else if !yield(c) {
-				return
-			}
+	whole := engine.Only(counters, func(c *counter) bool {
+		if c.partial { // it has no count to read
+			visit(c)
 		}
-	}
+		return !c.partial
+	})
 	for c := range engine.Read(r.Reader, whole, func(c *counter) *engine.Count { return &c.Count }, (*counter).uncover) {
 		c.setCount()
 		visit(c)
