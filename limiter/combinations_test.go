@@ -519,3 +519,15 @@ routes: {GET /: [first, trial, second]}`)
 		same(t, "delay", decisions[1].Delay, 2*time.Second)
 	})
 }
+
+// Snapshots hold both blocks under one fingerprint.
+func TestBlockOutlastsAnEditBetweenPeriodAndRollingOfOneLength(t *testing.T) {
+	for span, want := range map[string]bool{"rolling: 1h": false, "rolling: 2h": true, "fixed: 1h": true, "window: 1h": true} {
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit(posts("limit: 1, period: hour, block_for: 5m"))
+			same(t, "allowed before", s.Take(2, "posts", "acme", ""), 1)
+			s.Edit(posts("limit: 1, block_for: 5m, " + span))
+			same(t, "allowed with "+span, s.Take(1, "posts", "acme", "") == 1, want)
+		})
+	}
+}

@@ -12,6 +12,26 @@ type block struct {
 	forgotten time.Time // until then
 }
 
+type blockKey struct {
+	bucket, identity string
+	key              key
+}
+
+// blockOf finds the block of a count. It lasts as long as the count does, and also through an edit between a period
+// and a rolling span of the same length.
+func (w *Weir) blockOf(b *Bucket, k key) *block {
+	alike := *b
+	if b.Kind == Period {
+		alike.Kind = Rolling
+		alike.Span = b.usualLength()
+	}
+	id := blockKey{b.Name, identity(&alike), k}
+	if w.blocks[id] == nil {
+		w.blocks[id] = new(block)
+	}
+	return w.blocks[id]
+}
+
 // blockedFor returns the rest of the key's block. It applies only while the bucket has block_for, and to no unlimited plan.
 func (c *check) blockedFor() time.Duration {
 	if c.BlockFor == nil || c.limit.unlimited {
@@ -25,7 +45,7 @@ func (c *check) startBlock() {
 	if c.BlockFor == nil || c.blockedFor() > 0 {
 		return
 	}
-	b := &c.count.block
+	b := c.count.block
 	if !b.forgotten.After(c.now) {
 		b.repeats = 0
 	}
@@ -40,7 +60,7 @@ func (c *check) startBlock() {
 // liftBlock ends the key's block, and forgets its repeats.
 func (c *check) liftBlock() {
 	if c.BlockFor != nil {
-		c.count.block = block{}
+		*c.count.block = block{}
 	}
 }
 

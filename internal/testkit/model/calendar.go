@@ -107,12 +107,14 @@ func (c Calendar) length() time.Duration {
 	return must(time.ParseDuration(c.Period))
 }
 
-// namesLast returns how long weir keeps a name after its period: longer than any period, even if clocks change in it.
-func (c Calendar) namesLast() time.Duration {
+// usualLength returns the length of a period without a change of clocks, and for a month that of the longest.
+func (c Calendar) usualLength() time.Duration {
 	const day = 24 * time.Hour
-	longest := map[string]time.Duration{"day": day, "week": 7 * day, "month": 31 * day}[c.Period]
-	return longest + c.length() + 3*time.Hour
+	return map[string]time.Duration{"day": day, "week": 7 * day, "month": 31 * day}[c.Period] + c.length()
 }
+
+// namesLast returns how long weir keeps a name after its period: longer than any period, even if clocks change in it.
+func (c Calendar) namesLast() time.Duration { return c.usualLength() + 3*time.Hour }
 
 var locations sync.Map // by name, because loading one reads a file
 

@@ -14,6 +14,7 @@ type Weir struct {
 	calendars map[string]Calendar // the latest of each bucket and length of a period
 	overrides []Override          // the latest last
 	counts    []*count            // it never drops one
+	blocks    map[blockKey]*block
 	holds     map[string][]*count // in which each hold has a slot
 	notices   []Notice
 	unsure    bool // see [Weir.Unsure]
@@ -21,7 +22,7 @@ type Weir struct {
 
 // New returns a model without counts. The policy must pass [Policy.Check].
 func New(p Policy, now time.Time) *Weir {
-	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count)}
+	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), blocks: make(map[blockKey]*block)}
 	w.Load(p)
 	return w
 }
@@ -69,7 +70,7 @@ type count struct {
 	level   level     // of a window
 	ledger  ledger    // of fixed, rolling and hold
 	periods []*period // of a quota, in the order of their first use
-	block   block
+	block   *block
 	unsure  bool // see [Weir.Unsure]
 }
 
@@ -95,7 +96,7 @@ func (w *Weir) countOf(b *Bucket, k key) *count {
 			return c
 		}
 	}
-	c := &count{bucket: b.Name, identity: identity(b), period: b.Period, key: k}
+	c := &count{bucket: b.Name, identity: identity(b), period: b.Period, key: k, block: w.blockOf(b, k)}
 	w.counts = append(w.counts, c)
 	return c
 }
