@@ -156,7 +156,7 @@ func isUnread(s standing) bool { return s.Unread && s.Enforced }
 func (r *reasons) describeDoubts() string {
 	var b strings.Builder
 	if r.Omitted > 0 {
-		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + ", none of them fuller; weir usage lists all that are reported\n")
+		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + "; weir usage lists all that are reported\n")
 	}
 	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer; see weir status\n")
