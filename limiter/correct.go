@@ -49,8 +49,8 @@ func (l *Limiter) Correct(ctx context.Context, b *Batch, origin history.Origin) 
 
 // countBefore is the state of a bucket before a correction.
 type countBefore struct {
-	units   int64
-	blocked bool // by block_for
+	units     int64
+	penalized bool // by block_for
 }
 
 // countsBefore returns the counts that the items are about to correct, by fingerprint. It sets the error of items that
@@ -88,7 +88,7 @@ func (l *Limiter) countsBefore(ctx context.Context, items []Item, origin history
 }
 
 // correctionOf describes what a decided item has done to one of its buckets, and updates its count. It reports false if
-// the bucket was and is empty, and no block has ended.
+// the bucket was and is empty, and no penalty has ended.
 func correctionOf(item *Item, at int, origin history.Origin, counts map[uint64]countBefore) (history.Change, bool) {
 	check, o := &item.txn.Checks[at], &item.txn.Outcomes[at]
 	bucket, scope := item.plan.Buckets[at], " of "+english.Number(check.Rule.Limit())
@@ -108,21 +108,21 @@ func correctionOf(item *Item, at int, origin history.Origin, counts map[uint64]c
 	}
 	before, knewBefore := counts[check.Fingerprint]
 	after, knowsAfter := engine.Used(&check.Rule, o), o.Cause == txn.Decided
-	endsBlock := before.blocked && item.Request.Action == history.Reset
-	counts[check.Fingerprint] = countBefore{after, before.blocked && !endsBlock}
+	endsPenalty := before.penalized && item.Request.Action == history.Reset
+	counts[check.Fingerprint] = countBefore{after, before.penalized && !endsPenalty}
 	if !knowsAfter {
 		delete(counts, check.Fingerprint)
 	}
 	c := origin.Change(0, item.Request.Action, bucket.Name)
 	c.Before, c.After = describe(before.units, knewBefore), describe(after, knowsAfter)
-	if endsBlock {
+	if endsPenalty {
 		c.Before += " and a block"
 	}
 	if c.Action != history.Reset {
 		c.Units = check.Cost
 	}
 	staysEmpty := knewBefore && knowsAfter && before.units == 0 && after == 0
-	return c, endsBlock || !staysEmpty
+	return c, endsPenalty || !staysEmpty
 }
 
 // customersOf returns the account and the params in the key of one of a plan's buckets.

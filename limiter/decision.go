@@ -32,6 +32,16 @@ type Decision struct {
 	slowMode *slowMode
 }
 
+const (
+	ReasonBucket      Reason = "bucket"             // a bucket is exhausted
+	ReasonGlobal      Reason = "global"             // the global bucket is exhausted
+	ReasonBlocked     Reason = engine.ReasonBlocked // an operator has blocked the caller
+	ReasonNoIdentity  Reason = "no_identity"        // the caller has no account, or no usable address
+	ReasonFull        Reason = "full"               // a node has no room for the bucket
+	ReasonUnreachable Reason = "unreachable"        // no node could decide a bucket
+	ReasonConcurrency Reason = "concurrency"        // all slots of a bucket are held, or a renewal comes too late
+)
+
 // Allowed reports whether the request may go ahead.
 func (d *Decision) Allowed() bool { return d.Status == 0 }
 

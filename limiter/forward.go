@@ -38,16 +38,6 @@ const (
 	Overruled = engine.Overruled // the bucket counts by the calendar of other nodes
 )
 
-const (
-	ReasonBucket      = engine.ReasonBucket      // a bucket is exhausted
-	ReasonGlobal      = engine.ReasonGlobal      // the global bucket is exhausted
-	ReasonBlocked     = engine.ReasonBlocked     // an operator has blocked the caller
-	ReasonNoIdentity  = engine.ReasonNoIdentity  // the caller has no account, or no usable address
-	ReasonFull        = engine.ReasonFull        // a node has no room for the bucket
-	ReasonUnreachable = engine.ReasonUnreachable // no node could decide a bucket
-	ReasonConcurrency = engine.ReasonConcurrency // all slots of a bucket are held, or a renewal comes too late
-)
-
 // Policy returns the policy in force.
 func (l *Limiter) Policy() *policy.Policy { return l.engine.Policy() }
 

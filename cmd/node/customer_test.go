@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -128,4 +129,16 @@ BUCKET  USED  LIMIT  ALL BACK BY  LIMIT FROM
 b          ?      5  -            policy
 ?: the node with this count did not answer; see weir status
 `, "", "why", "--param", "org=a", "--admin", node)
+}
+
+func TestWhySaysHowManyLimitsItLeavesOut(t *testing.T) {
+	t.Parallel()
+	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {tokens: {limit: 5, period: month, key: [params.org, params.model], report: true}}")
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, rules, testclock.New())}
+	for org := range 203 {
+		c.Decide(fmt.Sprintf(`{"buckets":["tokens"],"params":{"org":"%d","model":"m"}}`, org))
+	}
+	lines := strings.Split(strings.TrimSpace(c.run("why --param model=m")), "\n")
+	same(t, "rows", fmt.Sprint(len(lines)-4), "200")
+	same(t, "the last", lines[len(lines)-1], "Left out: 3 more limits; weir usage lists all that are reported")
 }

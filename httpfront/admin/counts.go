@@ -19,7 +19,7 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	}
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
 	if !req.DryRun {
-		names, _ := a.Limiter.PurgeNames(r.Context) // it fails only with an older member, and then there are none
+		names, _ := a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
 		a.Log.Info("junk counters are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, "by", r.Author(), "unreached", unreached)
 	}
 	return answer(struct {

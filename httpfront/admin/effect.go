@@ -96,9 +96,9 @@ func queryBool(r *server.Request, name string) (bool, *server.Problem) {
 
 // describer describes overrides for the answer to one request.
 type describer struct {
-	limiter *limiter.Limiter
-	misfits func(*limiter.Override) []*policy.FieldError
-	marks   *preview.Precedence
+	limiter    *limiter.Limiter
+	misfits    func(*limiter.Override) []*policy.FieldError
+	precedence *preview.Precedence
 }
 
 // newDescriber returns a describer. acrossSubjects is as in [preview.Previewer.Marks].
@@ -114,7 +114,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 		for _, part := range d.misfits(&o) {
 			j.Inert = append(j.Inert, part.Error())
 		}
-		j.Overruled = d.marks.Overruled(&o)
+		j.Overruled = d.precedence.Overruled(&o)
 		j.EachPeriod = preview.EachPeriod(d.limiter.Policy(), &o)
 		described[i] = j
 	}

@@ -78,7 +78,11 @@ func (a *Admin) describeCustomer(ctx context.Context, e *explanation, s *selecto
 	if len(subjects) == 0 || !asked && e.Overrides == nil {
 		return
 	}
-	e.Limits, e.Omitted, _ = a.Limiter.StandingsIn(ctx, bucket, subjects...) // a value that no request can have has no limits
+	// A value that no request can have has no limits, and [explanation.answer] sees to an ended context.
+	e.Limits, e.Omitted, _ = a.Limiter.StandingsIn(ctx, bucket, subjects...)
+	if e.Limits == nil && bucket != "" {
+		e.Limits = []limiter.Standing{}
+	}
 	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
 		e.Incomplete = a.losses(ctx)
 	}

@@ -13,6 +13,7 @@ import (
 func (sv *Service) newReader(ctx context.Context) *engine.Reader {
 	r := sv.engine.NewReader(ctx)
 	r.Paced = true
+	r.AsksOwners = true
 	return r
 }
 

@@ -16,10 +16,9 @@ import (
 	"weir/policy"
 )
 
-// Package limiter explains these types.
 type (
-	Override = override.Override
-	Subject  = override.Subject
+	Override = override.Override // what an operator has decided about one customer
+	Subject  = override.Subject  // that customer
 )
 
 // ErrTooManyOverrides means that the cluster has no capacity for further overrides. Blocks still fit.

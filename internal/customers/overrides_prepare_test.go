@@ -1,10 +1,23 @@
 package customers
 
-import "testing"
+import (
+	"testing"
+	"time"
+
+	"weir/internal/override"
+	"weir/policy"
+)
 
 // Package records tests what Urgent does to a full table.
 func TestOnlyBlocksMayExceedTheBoundOfOverrides(t *testing.T) {
+	p := preparation{
+		index: new(override.Index), now: noon, misfits: func(*Override) []*policy.FieldError { return nil },
+		subjects: map[Subject]subjectState{}, keys: map[string]bool{},
+	}
 	acme := Subject{Param: "org", Value: "acme"}
-	same(t, "a block", recordOf(&Override{Subject: acme, Name: BlockName, Blocked: true, Until: noon}).Urgent, true)
-	same(t, "a plan", recordOf(&Override{Subject: acme, Flags: []string{"PRO"}}).Urgent, false)
+	for _, o := range []Override{{Subject: acme, Name: BlockName, Blocked: true, Until: noon.Add(time.Hour)}, {Subject: acme, Flags: []string{"PRO"}}} {
+		r, err := p.add(o)
+		same(t, "error", err, nil)
+		same(t, "urgent", r.Urgent, o.Blocked)
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/engine"
 	"weir/policy"
 )
 
@@ -19,7 +18,7 @@ func (l *refusalLog) refuse(t testing.TB, from policy.Caller, route string, at t
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.add(&Refused{Reason: engine.ReasonBucket, Bucket: "b", Route: route, From: &from, Caller: hash}, at, new(policy.Policy), keys)
+	l.add(&Refused{Reason: "bucket", Bucket: "b", Route: route, From: &from, Caller: hash}, at, new(policy.Policy), keys)
 }
 
 // routes returns the routes of an account's refusals, with their number.
@@ -85,7 +84,7 @@ func TestRefusalLogForgetsAfterTenMinutes(t *testing.T) {
 func TestRepeatedRefusalAllocatesNothing(t *testing.T) {
 	l := newRefusalLog()
 	keys := policy.NewKeys([16]byte{}, 1021)
-	r := &Refused{Reason: engine.ReasonBucket, Bucket: "b", Route: "GET /a", From: &policy.Caller{Account: "1001", IP: "10.0.3.17"}, Caller: 7}
+	r := &Refused{Reason: "bucket", Bucket: "b", Route: "GET /a", From: &policy.Caller{Account: "1001", IP: "10.0.3.17"}, Caller: 7}
 	l.add(r, noon, new(policy.Policy), keys)
 	same(t, "allocations", testing.AllocsPerRun(100, func() { l.add(r, noon, new(policy.Policy), keys) }), 0)
 }

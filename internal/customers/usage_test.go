@@ -2,10 +2,11 @@ package customers_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
-	"weir/internal/records"
+	"weir/internal/bounds"
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 )
@@ -38,7 +39,8 @@ func TestUsageListsTheRunningAndThePreviousPeriod(t *testing.T) {
 		s.On("03-01")
 		same(t, "February, later", s.Usage(ofLastMonth), "[org:acme] 1/105 02-01 to 03-01")
 		s.On("04-05")
-		same(t, "names", s.Clusters[0].Records().Size(records.Names).Records, 0)
+		uses := s.Limiters[0].Bounds()
+		same(t, "names", uses[slices.IndexFunc(uses, func(u bounds.Use) bool { return u.Bound == bounds.Customers })].Held, 0)
 
 		for want, q := range map[string]limiter.UsageQuery{
 			`bucket: unknown bucket "montly"; did you mean "monthly"?`:                         {Bucket: "montly"},

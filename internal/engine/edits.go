@@ -20,11 +20,10 @@ type PolicyEdit struct {
 // EditKind says what happens to the counts.
 type EditKind uint8
 
-// Package limiter explains each of these.
 const (
-	Refilled EditKind = iota
-	Kept
-	Overruled
+	Refilled  EditKind = iota // the bucket begins anew
+	Kept                      // the running period keeps its counts under a new calendar
+	Overruled                 // the bucket counts by the calendar of other nodes
 )
 
 const (
@@ -80,8 +79,7 @@ func editsBetween(before, after *InForce, loaded bool, now time.Time) (edits []P
 	return edits
 }
 
-// calendarIsNews reports whether operators should hear of a bucket's edited calendar. A node that joins in May need not
-// announce an edit of January.
+// calendarIsNews reports whether operators should hear of a bucket's edited calendar.
 func calendarIsNews(before, after *InForce, b *policy.Bucket, now time.Time) bool {
 	was, _ := before.Calendar(b)
 	is, _ := after.Calendar(b)
@@ -91,6 +89,7 @@ func calendarIsNews(before, after *InForce, b *policy.Bucket, now time.Time) boo
 	if was.Overruled() && !is.Overruled() {
 		return true
 	}
+	// Another node has made the edit. One that joins in May need not announce an edit of January.
 	last := is.History.Last()
 	editedInThisPeriod := after.PeriodEnd(b, 0, now).Equal(after.PeriodEnd(b, 0, time.Unix(0, last.Since)))
 	return editedInThisPeriod && last.Period != was.History.Last().Period

@@ -11,16 +11,8 @@ import (
 // Reason says why a request is refused.
 type Reason string
 
-// Package limiter explains each of these.
-const (
-	ReasonBucket      Reason = "bucket"
-	ReasonGlobal      Reason = "global"
-	ReasonBlocked     Reason = "blocked"
-	ReasonNoIdentity  Reason = "no_identity"
-	ReasonFull        Reason = "full"
-	ReasonUnreachable Reason = "unreachable"
-	ReasonConcurrency Reason = "concurrency"
-)
+// ReasonBlocked is the block of an operator. All other reasons come from decisions, and package limiter has them.
+const ReasonBlocked Reason = "blocked"
 
 // Used returns the units that a bucket holds after an outcome, with its debt.
 func Used(rule *leaky.Rule, o *txn.Outcome) int64 {

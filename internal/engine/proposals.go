@@ -31,7 +31,7 @@ func (e *Engine) ServeNames() {
 		if !ok {
 			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
 		}
-		e.choose(ctx, e.InForce(), list)
+		e.Choose(ctx, e.InForce(), list)
 		return encodeProposals(list), nil
 	})
 }
@@ -59,7 +59,7 @@ func (e *Engine) Propose(ctx context.Context, p *InForce, list []Proposal) {
 			own[n] = list[i]
 		}
 		if !e.askOwner(ctx, owner, own) {
-			e.choose(ctx, p, own)
+			e.Choose(ctx, p, own)
 		}
 		for n, i := range indexes {
 			list[i] = own[n]
@@ -105,9 +105,9 @@ func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bo
 	return true
 }
 
-// choose replaces each name by that of a running period. If there is none, requests may have counted while weir
+// Choose replaces each name by that of a running period. If there is none, requests may have counted while weir
 // kept no name, under any billing day: before the bucket was reported, for example. Then the fullest of these counters goes on.
-func (e *Engine) choose(ctx context.Context, p *InForce, list []Proposal) {
+func (e *Engine) Choose(ctx context.Context, p *InForce, list []Proposal) {
 	now := e.Now().Unix()
 	var searches []*txn.Txn
 	var searched []*Proposal // of each search

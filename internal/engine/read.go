@@ -19,6 +19,8 @@ type Reader struct {
 
 	// Paced makes a search of the names rest between slices of work. It then takes longer, and delays decisions less.
 	Paced bool
+	// AsksOwners finds the period of a proposed name as a decision would, at its owner. Otherwise this node finds it.
+	AsksOwners bool
 	// WithPenalties makes [Read] set the PenaltyEnd of each count.
 	WithPenalties bool
 
@@ -135,7 +137,11 @@ func (r *Reader) findPeriods(counts []*Count) {
 	if len(list) == 0 {
 		return
 	}
-	r.engine.Propose(r.ctx, r.Policy, list)
+	if r.AsksOwners {
+		r.engine.Propose(r.ctx, r.Policy, list)
+	} else {
+		r.engine.Choose(r.ctx, r.Policy, list)
+	}
 	for i, c := range proposed {
 		c.Name = list[i].Name
 	}

@@ -50,7 +50,7 @@ func (v *Previewer) Exhausted(ctx context.Context) *overview.Exhausted {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*censusTime)
 	defer cancel()
-	var read, exhausted customers
+	var read, exhausted headcount
 	e := &overview.Exhausted{Complete: true}
 	r := v.newReader(ctx)
 	began := time.Now()
@@ -74,7 +74,7 @@ func (v *Previewer) Exhausted(ctx context.Context) *overview.Exhausted {
 			return
 		}
 		read.add(c)
-		if c.before.refuses(c.count) {
+		if c.before.refuses(c.content) {
 			exhausted.add(c)
 		}
 	})

@@ -23,7 +23,7 @@ type comparison struct {
 
 	effect           Effect
 	buckets          map[string]*totals
-	lockedOut, freed customers
+	lockedOut, freed headcount
 	examples         [ranks][]example
 	continues        map[*policy.Bucket]bool // whether the next world keeps a bucket's counts
 	unread           int
@@ -34,7 +34,7 @@ type comparison struct {
 }
 
 // totals has the customers of one bucket whose limit changes.
-type totals struct{ lower, higher, lockedOut, freed customers }
+type totals struct{ lower, higher, lockedOut, freed headcount }
 
 // The ranks of examples.
 const (
@@ -103,12 +103,12 @@ func (c *comparison) mayDiffer(b *policy.Bucket, subjects []override.Subject) bo
 // guessFlag reconsiders a counter that is not reported. A count above its limit suggests that the requests bring a flag.
 // If the change locks out such requests, the counter gets their limits.
 func (c *comparison) guessFlag(k *counter) {
-	if k.Bucket.Report || k.count.units <= k.before.Limit || !c.keepsCounts(k.Bucket) {
+	if k.Bucket.Report || k.content.units <= k.before.Limit || !c.keepsCounts(k.Bucket) {
 		return
 	}
 	for _, f := range k.Bucket.Flags {
 		before, after := c.limitsOf(k.Bucket, claimOf(k.Bucket, f.Flag), k.subjects)
-		if !before.refuses(k.count) && after.refuses(k.count) {
+		if !before.refuses(k.content) && after.refuses(k.content) {
 			k.before, k.after = before, after
 			return
 		}
@@ -118,11 +118,11 @@ func (c *comparison) guessFlag(k *counter) {
 // tally adds a counter that has been read.
 func (c *comparison) tally(k *counter) {
 	c.guessFlag(k)
-	left := k.count
+	left := k.content
 	if !c.keepsCounts(k.Bucket) {
-		left = count{}
+		left = content{}
 	}
-	e := example{*k, k.before.state(k.count), k.after.state(left)}
+	e := example{*k, k.before.state(k.content), k.after.state(left)}
 	if k.isUnread() {
 		c.unread++
 	}
@@ -184,13 +184,13 @@ func (c *comparison) keep(rank int, e *example) {
 	}
 	// An account has a counter for each kind of credential. One of the empty ones stands for all.
 	isTwin := func(other example) bool {
-		return other.Bucket == e.Bucket && other.count.isEmpty() && slices.Equal(other.subjects, e.subjects)
+		return other.Bucket == e.Bucket && other.content.isEmpty() && slices.Equal(other.subjects, e.subjects)
 	}
-	if e.count.isEmpty() && slices.ContainsFunc(c.examples[rank], isTwin) {
+	if e.content.isEmpty() && slices.ContainsFunc(c.examples[rank], isTwin) {
 		return
 	}
 	c.examples[rank] = insert(c.examples[rank], *e, most, func(a, b example) int {
-		return cmp.Or(cmp.Compare(b.count.units, a.count.units), cmp.Compare(a.Bucket.Index, b.Bucket.Index), cmp.Compare(a.Key, b.Key))
+		return cmp.Or(cmp.Compare(b.content.units, a.content.units), cmp.Compare(a.Bucket.Index, b.Bucket.Index), cmp.Compare(a.Key, b.Key))
 	})
 }
 
@@ -230,10 +230,10 @@ func (c *comparison) describe(e *example) Change {
 		Unknown: e.isUnknown(),
 	}
 	if !change.Unknown && !e.before.drains() {
-		change.Used = new(e.count.units)
+		change.Used = new(e.content.units)
 	}
-	if e.is.Refuses && e.after.isPenalized(e.count) {
-		change.BlockedUntil = e.count.penaltyEnd
+	if e.is.Refuses && e.after.isPenalized(e.content) {
+		change.BlockedUntil = e.content.penaltyEnd
 	}
 	if !e.Bucket.Period.IsZero() {
 		change.Ends = c.periodEnd(&e.counter)
@@ -247,13 +247,13 @@ func (c *comparison) describe(e *example) Change {
 	return change
 }
 
-// customers counts the customers of counters, at eight bytes each.
-type customers struct{ hashes []uint64 }
+// headcount counts the customers of counters, at eight bytes each.
+type headcount struct{ hashes []uint64 }
 
 var seed = maphash.MakeSeed()
 
 // add adds the customer of a counter: the subjects in its key, whatever their order.
-func (c *customers) add(k *counter) {
+func (c *headcount) add(k *counter) {
 	var sum uint64
 	for _, s := range k.subjects {
 		sum += maphash.Comparable(seed, s)
@@ -264,7 +264,7 @@ func (c *customers) add(k *counter) {
 	c.hashes = append(c.hashes, sum)
 }
 
-func (c *customers) count() int {
+func (c *headcount) count() int {
 	slices.Sort(c.hashes)
 	c.hashes = slices.Compact(c.hashes)
 	return len(c.hashes)

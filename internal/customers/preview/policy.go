@@ -91,7 +91,7 @@ func describeTightening(flag string, before, after *limit) string {
 	if flag != "" {
 		whose += " of " + flag
 	}
-	was, is := before.state(count{}), after.state(count{})
+	was, is := before.state(content{}), after.state(content{})
 	if was == is {
 		return fmt.Sprintf("the burst of %s falls from %d to %d", whose, before.Rule.Limit(), after.Rule.Limit())
 	}

@@ -63,7 +63,7 @@ func New(e *engine.Engine, misfits func(*policy.Policy) func(*override.Override)
 		for i, n := range proposed {
 			list[i].Name = n
 		}
-		e.Propose(ctx, e.InForce(), list)
+		e.Choose(ctx, e.InForce(), list)
 		for i := range list {
 			proposed[i] = list[i].Name
 		}

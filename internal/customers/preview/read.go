@@ -20,7 +20,7 @@ type counter struct {
 	partial bool
 
 	before, after limit
-	count         count
+	content       content
 }
 
 // isUnread reports whether no holder has answered.
@@ -43,7 +43,7 @@ func (c *counter) isUnknown() bool {
 }
 
 // hasBegun reports whether the customer's period is running, so that a new calendar must wait for its end.
-func (c *counter) hasBegun() bool { return c.recorded || !c.count.isEmpty() }
+func (c *counter) hasBegun() bool { return c.recorded || !c.content.isEmpty() }
 
 // reader finds and reads the counters of the world in force.
 type reader struct {
@@ -69,7 +69,7 @@ func (r *reader) read(counters iter.Seq[counter], visit func(*counter)) {
 		return !c.partial
 	})
 	for c := range engine.Read(r.Reader, whole, func(c *counter) *engine.Count { return &c.Count }, (*counter).uncover) {
-		c.setCount()
+		c.setContent()
 		visit(c)
 	}
 }
@@ -91,19 +91,19 @@ func (c *counter) uncover() {
 	}
 }
 
-func (c *counter) setCount() {
+func (c *counter) setContent() {
 	o := &c.Outcome
 	switch {
 	case c.Unread():
 	case c.before.drains():
-		c.count = count{drains: o.ResetAfter, window: c.before.KeyWindow}
+		c.content = content{drains: o.ResetAfter, window: c.before.KeyWindow}
 	default:
-		c.count = count{units: c.Check.Rule.Limit() - o.Remaining + o.Excess}
+		c.content = content{units: c.Check.Rule.Limit() - o.Remaining + o.Excess}
 	}
 	if c.Moved {
-		c.count.window = c.Check.Rule.Window()
+		c.content.window = c.Check.Rule.Window()
 	}
-	c.count.penaltyEnd = c.PenaltyEnd
+	c.content.penaltyEnd = c.PenaltyEnd
 }
 
 // periodEnd returns the end of the period in which a counter that has been read counts after the change.

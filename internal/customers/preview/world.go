@@ -91,8 +91,8 @@ func (l *limit) isStricter(other *limit) bool {
 	return !other.canRefuse() || l.isLower(other)
 }
 
-// count is the content of a counter. The zero count is empty.
-type count struct {
+// content is what a counter holds. The zero content is empty.
+type content struct {
 	units  int64         // unless the bucket drains
 	drains time.Duration // until it is empty, if it does
 	window time.Duration // to which drains refers
@@ -100,15 +100,15 @@ type count struct {
 	penaltyEnd time.Time // of block_for; zero if no penalty lasts
 }
 
-func (c count) isEmpty() bool { return c.units == 0 && c.drains == 0 }
+func (c content) isEmpty() bool { return c.units == 0 && c.drains == 0 }
 
 // isPenalized reports whether a penalty refuses, whatever the limit is.
-func (l *limit) isPenalized(c count) bool {
+func (l *limit) isPenalized(c content) bool {
 	return l.canRefuse() && l.hasPenalty && !c.penaltyEnd.IsZero()
 }
 
 // refuses reports whether the limit refuses a request of one unit at that count.
-func (l *limit) refuses(c count) bool {
+func (l *limit) refuses(c content) bool {
 	if !l.canRefuse() {
 		return false
 	}
@@ -125,7 +125,7 @@ func (l *limit) refuses(c count) bool {
 	return !l.Rule.Peek(word, 0, 1).Allowed
 }
 
-func (l *limit) state(c count) State {
+func (l *limit) state(c content) State {
 	s := State{Limit: l.Limit, Unlimited: l.Unlimited, Enforced: l.enforced, Refuses: l.refuses(c)}
 	if !l.Unlimited && !l.kind().Calendar && !l.kind().Tickets {
 		s.Window = l.Window.Seconds()
