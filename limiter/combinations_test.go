@@ -531,3 +531,15 @@ func TestBlockOutlastsAnEditBetweenPeriodAndRollingOfOneLength(t *testing.T) {
 		})
 	}
 }
+
+// A block bans the bucket for takes, but not for charges.
+func TestEndedPeriodKeepsTheBanOfItsLastTakeAfterACharge(t *testing.T) {
+	withQuota(t, "", "limit: 10, report: true, enforce: false", func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		s.Decide("monthly", "acme", "")
+		time.Sleep(time.Second)
+		s.Decide("monthly", "acme", `"action":"charge","cost":2`)
+		s.On("02-01")
+		same(t, "January", s.Usage(ofLastMonth), "[org:acme] 3/0 01-01 to 02-01")
+	})
+}

@@ -324,10 +324,15 @@ func (p *Plan) Conclude(s *PeriodStep) time.Duration {
 // record is current.
 func (p *Plan) Record(req *Request, s *PeriodStep) (_ names.Name, expires time.Time) {
 	b := p.Buckets[s.At]
-	was := cmp.Or(p.arrival.Names.Written(s.Name, p.Now.Unix()), s.Name).Fields()
+	written := p.arrival.Names.Written(s.Name, p.Now.Unix())
+	latest := cmp.Or(written, s.Name)
+	was := latest.Fields()
 	f := was
 	f.Ends = max(f.Ends, s.End.Unix()) // the name must outlast a period that an edit has lengthened
 	p.remember(req, s, &f)
+	if hasRecord := s.Recorded || written != ""; hasRecord && !p.Action.Takes() && b.isListed(latest) {
+		f.Limit = was.Limit // that of the last take, even if it was a ban
+	}
 	isCurrent := s.Recorded && f == was
 	if isCurrent || !s.End.After(p.Now) {
 		return "", time.Time{}

@@ -217,8 +217,8 @@ func (c *check) remember(r *Request) {
 		}
 	}
 	if p.named {
-		p.listed = p.listed || c.count.isReported(c.Bucket)
 		c.rememberTake(r)
+		p.listed = p.listed || c.count.isReported(c.Bucket)
 	}
 }
 
@@ -227,7 +227,7 @@ func (c *check) rememberTake(r *Request) {
 		return
 	}
 	last := &c.period.last
-	if r.Action == Take || last.limit.units == 0 { // after a ban, a charge knows better
+	if r.Action == Take || !c.period.listed { // a charge can be the first request since the bucket is reported
 		last.limit = c.limit
 	}
 	if r.Action == Take && !r.Known {
