@@ -140,3 +140,29 @@ func TestSecondRefundOfAListFindsTheFullestPeriod(t *testing.T) {
 		same(t, "used", decisions[1].Results[0].Used, 15)
 	})
 }
+
+// The last request waits an hour in slow, so it takes a turn in fast that lies behind those of the earlier requests.
+func TestRequestThatLinesUpOvertakesNoEarlierOneOfTheList(t *testing.T) {
+	limitertest.WithBuckets(t, `
+  fast: {limit: 10, window: 10m, wait: 2h, key: [params.org]}
+  slow: {limit: 1, window: 1h, wait: 2h, key: [params.org]}
+  quota: {limit: 2, period: month, key: [account]}`, func(t *testing.T, s *limitertest.Nodes) {
+		const early = `"buckets":["quota","fast"],"caller":{"account":"ann"},"can_wait":true`
+		list(s, `"buckets":["slow"]`)
+		verdicts, decisions := list(s, early, early, `"buckets":["slow","fast"],"can_wait":true`)
+		same(t, "verdicts", verdicts, "+++")
+		same(t, "delays", fmt.Sprint(decisions[0].Delay, decisions[1].Delay, decisions[2].Delay), "0s 0s 1h0m0s")
+	})
+}
+
+func TestAnonymousAndCallerShareALine(t *testing.T) {
+	limitertest.WithBuckets(t, `
+  a: {limit: 1, window: 1m, wait: 1h, key: [anonymous]}
+  b: {limit: 1, window: 2m, wait: 1h, key: [caller]}`, func(t *testing.T, s *limitertest.Nodes) {
+		for i := range 20 { // not only by chance
+			request := fmt.Sprintf(`"buckets":["a","b"],"caller":{"ip":"192.0.2.%d"},"can_wait":true`, i)
+			_, decisions := list(s, request, request)
+			same(t, "delay", decisions[1].Delay, 2*time.Minute)
+		}
+	})
+}

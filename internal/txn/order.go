@@ -116,13 +116,22 @@ func (e *Executor) claimWith(t *Txn, i int) (_ claim, spends bool) {
 // fits reports whether the order of takes cannot matter, because each bucket has enough for the transaction and for all
 // earlier ones.
 func (e *Executor) fits(t *Txn) bool {
+	var sharesLine, isDelayed bool
 	for i := range t.Checks {
 		isClaimed := e.claims[t.Checks[i].Fingerprint].taken > 0
-		if all, spends := e.claimWith(t, i); spends && isClaimed && !all.fits() {
+		all, spends := e.claimWith(t, i)
+		if !spends {
+			continue
+		}
+		if isClaimed && !all.fits() {
 			return false
 		}
+		if t.Checks[i].Wait > 0 {
+			sharesLine = sharesLine || isClaimed
+			isDelayed = isDelayed || !all.fits()
+		}
 	}
-	return true
+	return !sharesLine || !isDelayed // a delay in one line takes a late turn in all, which would hold up earlier transactions
 }
 
 // claimUnits adds the peeked checks of a transaction to the claims.

@@ -135,7 +135,7 @@ func (w *Weir) lineUp(checks []*check) bool {
 	var waits []time.Duration
 	for _, c := range checks {
 		if c.cost > 0 || c.hasLine() {
-			spending = append(spending, c.Bucket)
+			spending = append(spending, c.asCaller())
 		}
 		if c.hasLine() {
 			waits = append(waits, c.Wait)
@@ -150,4 +150,15 @@ func (w *Weir) lineUp(checks []*check) bool {
 		}
 	}
 	return misfitInLine(spending) == nil
+}
+
+// asCaller returns the bucket with caller in place of a first part anonymous. In a request that both apply to, they
+// have the same value.
+func (b *Bucket) asCaller() *Bucket {
+	if b.firstPart() != "anonymous" {
+		return b
+	}
+	alike := *b
+	alike.Key = []string{"caller"}
+	return &alike
 }
