@@ -13,7 +13,7 @@ import (
 	"weir/internal/english"
 )
 
-const maxListed = 60 // fields in an error
+const maxListed = 60 // names in a message
 
 // missingFields is the error for named fields that match no schema.
 type missingFields struct {
@@ -73,12 +73,18 @@ func (m *missingFields) advise() advice {
 		names, values, list = flatten(m.object)
 	}
 	found, flags := map[string]string{}, ""
+	var otherPath candidate
 	for _, g := range guesses {
-		name := "FIELD"
-		if i := g.best(names, values); i >= 0 {
-			name, found[g.flag] = names[i], values[i]
+		var best candidate
+		if candidates := g.candidates(names, values); g.flag == "path" {
+			best, otherPath = choosePath(candidates)
+		} else if len(candidates) > 0 {
+			best = candidates[0]
 		}
-		flags += fmt.Sprintf(" --%s-field %s", g.flag, shellWord(name))
+		if best.name != "" {
+			found[g.flag] = best.value
+		}
+		flags += fmt.Sprintf(" --%s-field %s", g.flag, shellWord(cmp.Or(best.name, "FIELD")))
 	}
 	if list != "" && found["path"] == "" {
 		filter := fmt.Sprintf(".[%q][]", list)
@@ -87,6 +93,18 @@ func (m *missingFields) advise() advice {
 	if slices.Contains(names, "request_time") { // nginx
 		flags += " --duration-field request_time"
 	}
+	a := advice{worth: 1 + len(found)}
+	a.text = fmt.Sprintf("%v\nIts fields are: %s\nTry:%s%s", m, listNames(names), flags, sampleRequest(found))
+	if otherPath.name != "" {
+		a.worth++ // in other lines, a rewritten path may equal the client's
+		path := printable(fmt.Sprintf("%.200s", pathOf(otherPath.value)))
+		a.text += fmt.Sprintf("\nThe field %s has another path, %s; choose the one that weir will be asked about", otherPath.name, path)
+	}
+	return a
+}
+
+// listNames joins the first names with commas.
+func listNames(names []string) string {
 	var listed []string
 	for _, name := range names[:min(len(names), maxListed)] {
 		listed = append(listed, printable(name))
@@ -94,26 +112,18 @@ func (m *missingFields) advise() advice {
 	if len(names) > maxListed {
 		listed = append(listed, "…")
 	}
-	text := fmt.Sprintf("%v\nIts fields are: %s\nTry:%s%s", m, strings.Join(listed, ", "), flags, sampleRequest(found))
-	return advice{worth: 1 + len(found), text: text}
+	return strings.Join(listed, ", ")
 }
 
 // sampleRequest shows the request that the proposed fields make, by which a reader can see a wrong one. It is empty if
-// one is missing. It leaves out the query, which may hold a secret.
+// one is missing.
 func sampleRequest(found map[string]string) string {
-	r := record{entry: entry{method: found["method"], target: found["path"]}}
+	method, _, _ := strings.Cut(found["method"], " ")
 	at, ok := parseTime(found["time"])
-	if !ok || r.method == "" || r.target == "" {
+	if !ok || method == "" || found["path"] == "" {
 		return ""
 	}
-	if r.method == r.target {
-		r.setRequest(r.method)
-	}
-	if !strings.HasPrefix(r.target, "/") {
-		r.splitURL()
-	}
-	path, _, _ := strings.Cut(r.target, "?")
-	text := fmt.Sprintf("%.20s %.200s", r.method, path)
+	text := fmt.Sprintf("%s %.200s", method, pathOf(found["path"]))
 	if address := found["address"]; address != "" {
 		text += " from " + lastOf(address)
 	}

@@ -101,8 +101,9 @@ func (p *parser) readFields(r *record) error {
 	}
 	r.stamp, r.method, r.target = first(s.time), first(s.method), first(s.path)
 	r.host, r.address, r.forwarded, r.account = first(s.host), first(s.address), first(s.forwarded), first(s.account)
-	if r.method == r.target {
-		r.setRequest(r.method)
+	r.method, _, _ = strings.Cut(r.method, " ") // either field may be a request line
+	if word, _, _ := strings.Cut(r.target, " "); word == r.method {
+		r.setRequest(r.target)
 	}
 	if date := first(s.date); date != "" && strings.IndexByte(r.stamp, ':') == 2 {
 		r.stamp = date + "T" + r.stamp

@@ -32,7 +32,7 @@ var schemas = []schema[names]{
 	},
 	{ // Istio and Envoy Gateway
 		time: names{"start_time"}, arrival: true,
-		method: names{"method"}, path: names{"path", "x-envoy-origin-path"}, host: names{"authority", ":authority"},
+		method: names{"method"}, path: names{"x-envoy-origin-path", "path"}, host: names{"authority", ":authority"},
 		address: names{"x_forwarded_for", "x-forwarded-for", "downstream_remote_address"},
 	},
 	{ // Cloudflare

@@ -1,6 +1,7 @@
 package replay
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -32,7 +33,7 @@ var guesses = []guess{
 	{
 		"path", regexp.MustCompile(`^(` + methods + ` )?(/|https?://)`).MatchString,
 		strings.Fields("uri path url request req target"),
-		slices.Concat(behindProxy, strings.Fields("referer referrer origin file filename script log redirect location response")),
+		strings.Fields("referer referrer origin file filename script log redirect location response"),
 	},
 	{
 		"address", isAddressList,
@@ -48,20 +49,85 @@ func isRecentTime(value string) bool {
 	return ok && t.Year() >= 2001 && t.Year() <= 2095
 }
 
-// best returns the index of the field that fits best, or -1.
-func (g *guess) best(names, values []string) int {
-	best, bestRank := -1, len(g.words)
+// candidates returns the fields that fit, the best name first.
+func (g *guess) candidates(names, values []string) (found []candidate) {
 	for i, name := range names {
 		words := wordsOf(name)
 		has := func(word string) bool { return slices.Contains(words, word) }
 		if printable(name) != name || slices.ContainsFunc(g.foreign, has) || !g.fits(values[i]) {
 			continue
 		}
-		if rank := slices.IndexFunc(g.words, has); rank >= 0 && rank < bestRank {
-			best, bestRank = i, rank
+		if rank := slices.IndexFunc(g.words, has); rank >= 0 {
+			found = append(found, candidate{name, values[i], rank})
 		}
 	}
-	return best
+	slices.SortStableFunc(found, func(a, b candidate) int { return cmp.Compare(a.rank, b.rank) })
+	return found
+}
+
+type candidate struct {
+	name, value string
+	rank        int // of its best word
+}
+
+// An origin says who has made a path, as far as its field shows. A lower one is closer to the client.
+type origin int
+
+const (
+	fromClient  origin = iota // originalUrl, url.original
+	fromRequest               // request_uri or a request line, which an earlier proxy may have rewritten
+	fromAnyone                // uri, which nginx rewrites
+	fromServer                // upstream_uri, or a template such as /users/{id}
+)
+
+var (
+	serverWords  = slices.Concat(behindProxy, strings.Fields("rewritten rewrite template pattern"))
+	templatePath = regexp.MustCompile(`/[:{<\[*]`)
+	clientName   = regexp.MustCompile(`\b(original|orig|raw|unparsed)\b`)
+	requestName  = regexp.MustCompile(`\b(request|req) (uri|path|url|target)\b`)
+	requestLine  = regexp.MustCompile(`^` + methods + ` `)
+)
+
+func (c candidate) origin() origin {
+	words := wordsOf(c.name)
+	name := strings.Join(words, " ")
+	isServers := slices.ContainsFunc(words, func(word string) bool { return slices.Contains(serverWords, word) })
+	switch {
+	case isServers, templatePath.MatchString(pathOf(c.value)):
+		return fromServer
+	case clientName.MatchString(name):
+		return fromClient
+	case requestName.MatchString(name), requestLine.MatchString(c.value):
+		return fromRequest
+	}
+	return fromAnyone
+}
+
+// choosePath returns the candidate that is closest to the client, and the next one with another path.
+// Either may be zero.
+func choosePath(found []candidate) (best, other candidate) {
+	slices.SortStableFunc(found, func(a, b candidate) int { return cmp.Compare(a.origin(), b.origin()) })
+	if len(found) == 0 || found[0].origin() == fromServer {
+		return best, other
+	}
+	best = found[0]
+	if i := slices.IndexFunc(found, func(c candidate) bool { return pathOf(c.value) != pathOf(best.value) }); i >= 0 {
+		other = found[i]
+	}
+	return best, other
+}
+
+// pathOf returns the path in a URL or a request line. It leaves out the query, which may hold a secret.
+func pathOf(value string) string {
+	r := record{entry: entry{target: value}}
+	if requestLine.MatchString(value) {
+		r.setRequest(value)
+	}
+	if !strings.HasPrefix(r.target, "/") {
+		r.splitURL()
+	}
+	path, _, _ := strings.Cut(r.target, "?")
+	return path
 }
 
 var (

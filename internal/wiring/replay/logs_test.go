@@ -248,7 +248,8 @@ Try: --time-field ts --method-field FIELD --path-field FIELD --address-field FIE
 			`1: no time in the known fields
 Its fields are: service.path, service.created_at, upstream_uri, request.method, request.url, request.uri, client_ip, started_at
 Try: --time-field started_at --method-field request.method --path-field request.uri --address-field client_ip
-With these, the line is: POST /a from 192.0.2.7 at 2026-01-01 00:00:00 UTC`,
+With these, the line is: POST /a from 192.0.2.7 at 2026-01-01 00:00:00 UTC
+The field upstream_uri has another path, /backend/a; choose the one that weir will be asked about`,
 		`lb[7]: {"qs":"1700000000","meth":"POST","date":1767225600.1,"path":"/a","serverIP":"10.0.0.5","s-ip":"10.0.0.5","via":"10.0.0.6"}`: start +
 			`1: no time or method in the known fields
 Its fields are: qs, meth, date, path, serverIP, s-ip, via
