@@ -38,11 +38,12 @@ type extractor struct {
 }
 
 type field struct {
-	name    string
-	value   string   // in the latest line
-	seen    bool     // in any line
-	whole   bool     // if it is an object, its value is its JSON
-	members []member // the fields below it, at any depth
+	name     string
+	value    string   // in the latest line
+	seen     bool     // in any line
+	whole    bool     // if it is an object, its value is its JSON
+	isObject bool     // value is such JSON
+	members  []member // the fields below it, at any depth
 }
 
 type member struct {
@@ -93,7 +94,8 @@ func (x *extractor) extract(line []byte) bool {
 
 // read reads the field's value. It ignores null and booleans.
 func (f *field) read(d *jsontext.Decoder) error {
-	if f.whole && len(f.members) == 0 && d.PeekKind() == '{' {
+	f.isObject = f.whole && len(f.members) == 0 && d.PeekKind() == '{'
+	if f.isObject {
 		object, err := d.ReadValue()
 		f.value = string(object)
 		return err

@@ -106,7 +106,7 @@ func (p *parser) readPart(r *record, part []byte, last bool, wrappers int) error
 }
 
 // envelopes are the JSON fields that may hold a line, as a string or an object.
-var envelopes = []string{
+var envelopes = [...]string{
 	"log",                        // Docker's json-file, Fluent Bit
 	"textPayload", "jsonPayload", // Google Cloud
 	"MESSAGE",             // journalctl -o json
@@ -127,22 +127,46 @@ func (p *parser) bindEnvelopes() {
 	p.json.field("stream")
 }
 
-// readEnvelope reads the line inside the extracted object.
+// readEnvelope reads the line inside the extracted object. The same fields also hold other things, such as
+// a message for people or the offset in a file, so it takes the first with a request.
 func (p *parser) readEnvelope(r *record, wrappers int) error {
-	for _, name := range envelopes {
-		inner := p.json.named[name].value
-		if inner == "" {
+	log := p.json.named["log"]
+	if isText := log.value != "" && !log.isObject; isText && p.json.named["stream"].value != "" { // Docker
+		last := len(log.value) < dockerPart || strings.HasSuffix(log.value, "\n")
+		return p.readPart(r, []byte(log.value), last, wrappers)
+	}
+	var lines [len(envelopes)]string // reading one overwrites the fields
+	for i, name := range envelopes {
+		lines[i] = p.json.named[name].value
+	}
+	for _, line := range lines {
+		if line == "" {
 			continue
 		}
-		if name == "log" && p.json.named["stream"].value != "" {
-			return p.readPart(r, []byte(inner), len(inner) < dockerPart || strings.HasSuffix(inner, "\n"), wrappers)
-		}
-		if err := p.read(r, []byte(inner), wrappers); err != errFormat { // or it is an ordinary message
+		before, inner := *r, []byte(line)
+		if err := p.read(r, inner, wrappers); belongsToLog(inner, err) {
 			return err
 		}
-		break
+		*r = before
 	}
 	return errNoEnvelope
+}
+
+var anyMethod = regexp.MustCompile(`\b` + methods + `\b`)
+
+// belongsToLog reports whether a text is a line of an access log, given the result of reading it.
+// An unreadable one must have an HTTP method.
+func belongsToLog(text []byte, err error) bool {
+	switch err {
+	case nil, errNoRequest, errRepeated:
+		return true
+	case errFormat:
+		return false
+	}
+	if missing, ok := err.(*missingFields); ok && missing.object != nil {
+		text = missing.object
+	}
+	return anyMethod.Match(text)
 }
 
 var objectStart = regexp.MustCompile(`\{\s*"`)
