@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/english"
 	"weir/internal/override"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -85,6 +86,16 @@ type bucketCounts struct {
 	requests                   int64
 	refused                    tally
 	noKey, noCost, noCondition int64 // requests for which the log lacks it
+	free                       int64 // requests whose route costs 0
+	hasRealCost                bool  // a request has asked for units, and their number was not assumed
+}
+
+// isExamined reports whether the log has put the bucket's limit to a test. c may be nil.
+func (c *bucketCounts) isExamined() bool {
+	if c == nil {
+		return false
+	}
+	return c.hasRealCost || c.refused.requests > 0
 }
 
 func newRun(opts Options) (r *run, err error) {
@@ -114,7 +125,7 @@ func (r *run) add(e, old *planned) {
 	} else if e.isBlocked() {
 		r.blocked++
 	} else {
-		r.countChecks(e)
+		r.countChecks(e, refused)
 		r.countRoute(e)
 	}
 	if refused {
@@ -153,9 +164,9 @@ func (r *run) countUndecided(e *planned) {
 	}
 }
 
-func (r *run) countChecks(e *planned) {
+func (r *run) countChecks(e *planned, refused bool) {
 	plan := &e.plan
-	if len(plan.Checks) > 0 {
+	if refused || slices.ContainsFunc(plan.Checks, func(c leaky.Check) bool { return c.Cost > 0 }) {
 		r.report.Counted++
 	}
 	if plan.HasOverride() {
@@ -174,8 +185,14 @@ func (r *run) countChecks(e *planned) {
 		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
 			r.count(&counts.refused, e)
 		}
-		if _, logged := e.costs[b.Cost]; b.CountsCost() && !logged && !plan.HasRouteCost(b) {
+		_, logged := e.costs[b.Cost]
+		switch {
+		case b.CountsCost() && !logged && !plan.HasRouteCost(b):
 			counts.noCost++
+		case plan.Checks[i].Cost > 0:
+			counts.hasRealCost = true
+		case plan.HasRouteCost(b):
+			counts.free++
 		}
 	}
 }
@@ -194,15 +211,27 @@ func (r *run) countRoute(e *planned) {
 	for _, b := range route.Buckets {
 		if b.Condition != "" {
 			r.bucket(b.Bucket).noCondition++
-		} else if !slices.Contains(plan.Buckets, b.Bucket) {
+		} else if !slices.Contains(plan.Buckets, b.Bucket) && !e.skips(b.Bucket) {
 			r.bucket(b.Bucket).noKey++
 		}
 	}
 }
 
+// skips reports whether the bucket is not meant for this caller.
+func (p *planned) skips(b *policy.Bucket) bool {
+	if p.account != "" && slices.Contains(b.Key, policy.KeyAnonymous) {
+		return true
+	}
+	return p.isIn(b.Exempt)
+}
+
+func (p *planned) isIn(networks []netip.Prefix) bool {
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(p.addr()) })
+}
+
 // isExempt reports whether the policy, rather than the log, is the reason for a plan without checks.
 func (r *run) isExempt(e *planned) bool {
-	return limitsAreOff(r.Policy) || slices.ContainsFunc(r.Policy.ExemptNetworks, func(n netip.Prefix) bool { return n.Contains(e.addr()) })
+	return limitsAreOff(r.Policy) || e.isIn(r.Policy.ExemptNetworks)
 }
 
 func limitsAreOff(p *policy.Policy) bool { return p.TestMode || p.Switches.DisableRateLimits }

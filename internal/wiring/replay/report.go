@@ -15,7 +15,7 @@ type Report struct {
 	Refused   int64 `json:"refused"`
 	Skipped   int64 `json:"skipped"`   // unreadable lines
 	Late      int64 `json:"late"`      // lines that were too far out of order; not among Requests
-	Counted   int64 `json:"counted"`   // requests to which a bucket applies
+	Counted   int64 `json:"counted"`   // requests that ask a bucket for units, or that one refuses
 	Undecided int64 `json:"undecided"` // requests that are invalid or have no caller
 	Callers   int64 `json:"callers"`
 	Filtered  int64 `json:"filtered"` // requests that [Options].Filter leaves out; not among Requests
@@ -27,7 +27,8 @@ type Report struct {
 	Refusals     impact         `json:"refusals"`
 	NewlyRefused *impact        `json:"newly_refused,omitzero"` // with [Options].Compare
 	NewlyAllowed *impact        `json:"newly_allowed,omitzero"`
-	Buckets      []bucketReport `json:"buckets"` // that requests concern
+	Buckets      []bucketReport `json:"buckets"`      // that requests concern
+	NotExamined  []string       `json:"not_examined"` // buckets and allowances about which Refused says nothing
 	Timeline     timeline       `json:"timeline"`
 	Unrouted     []row          `json:"unrouted"`
 	Warnings     []string       `json:"warnings"`
@@ -88,6 +89,7 @@ func (r *run) finish() *Report {
 		report.Repeated += s.repeated
 		report.Problems = append(report.Problems, s.problems[:min(len(s.problems), maxProblems-len(report.Problems))]...)
 	}
+	report.NotExamined = r.notExamined()
 	r.warnOfInput()
 	for _, b := range r.buckets {
 		if b != nil {
@@ -98,6 +100,18 @@ func (r *run) finish() *Report {
 	return new(*report) // a copy does not keep the run alive
 }
 
+func (r *run) notExamined() (names []string) {
+	for _, b := range append(slices.Clip(r.Policy.Buckets), r.Policy.Global) {
+		if b != nil && !r.buckets[b.Index].isExamined() {
+			names = append(names, printable(b.Name))
+		}
+	}
+	for _, o := range r.Policy.Operations {
+		names = append(names, printable("allowances."+o.Name))
+	}
+	return names
+}
+
 func (r *run) describe(c *bucketCounts) bucketReport {
 	b, per := c.bucket, ""
 	if !b.Period.IsZero() {
@@ -105,10 +119,14 @@ func (r *run) describe(c *bucketCounts) bucketReport {
 	} else if !kinds.Of(b.Rule.Kind()).Tickets {
 		per = english.Duration(b.Window())
 	}
+	var suggested suggestion
+	if c.isExamined() {
+		suggested = suggestion{c.limit(990), c.limit(999), c.limit(1000)}
+	}
 	return bucketReport{
 		Name: printable(b.Name), Limit: b.Limit(), Per: per, Shadow: b.Shadow,
 		Requests: c.requests, Keys: int64(c.keys.len), Refusals: c.refused.impact(),
-		Suggested: suggestion{c.limit(990), c.limit(999), c.limit(1000)},
+		Suggested: suggested,
 	}
 }
 
@@ -156,6 +174,8 @@ func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 	r.warnIf(c.noKey > 0, "%s: left out %s whose key is missing from the log", name, english.Plural(c.noKey, "request"))
 	r.warnIf(c.noCondition > 0, "%s: left out %s whose condition is missing from the log", name, english.Plural(c.noCondition, "request"))
 	r.warnIf(c.noCost > 0, "%s: assumed 1 for %s whose cost is missing from the log; see --cost-field", name, english.Plural(c.noCost, "request"))
+	r.warnIf(c.free > 0, "%s: the route's cost is 0 for %s, and the log does not show what handlers charge", name, english.Plural(c.free, "request"))
+	r.warnIf(b.Wait > 0 && c.refused.requests > 0, "%s: the log does not show which requests can wait, so none does", name)
 	if c.requests > 0 {
 		r.warnIf(len(b.Flags) > 0 && r.overridden == 0, "%s: the log has no flags, so all callers have the ordinary limit", name)
 		r.warnIf(len(b.Flags) > 0 && r.overridden > 0, "%s: the log has no flags, so callers without an override have the ordinary limit", name)

@@ -27,6 +27,9 @@ func (r *Report) String() string {
 		r.writeImpact(w, "Newly refused", r.NewlyRefused)
 		r.writeImpact(w, "No longer refused", r.NewlyAllowed)
 	}
+	if len(r.NotExamined) > 0 {
+		fmt.Fprintf(w, "\nNot examined: %s\n", listNames(r.NotExamined))
+	}
 	if len(r.Buckets) > 0 {
 		r.writeBuckets(w)
 	}
