@@ -49,3 +49,22 @@ func TestRuleRefusalThatCouldDoNothingIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestWarnsOfBlockThatNeverStarts(t *testing.T) {
+	const never = `p.yaml:2: the block_for of bucket "b" blocks nobody, because a limit of 0 refuses without starting a block; ` +
+		`write a limit of at least 1, unless overrides or requests bring one`
+	for fields, want := range map[string]string{
+		"limit: 0, window: 1m":                         never,
+		"limit: 0, period: day":                        never,
+		"limit: 0, hold: 1m":                           never,
+		"limit: 0, rolling: 1h, flags: {A: 0}":         never,
+		"limit: 0, fixed: 1h, flags: {A: unlimited}":   never,
+		"limit: 0, window: 1m, flags: {A: 0, B: 5}":    "",
+		"limit: 1, window: 1m, flags: {A: 0}":          "",
+		"limit: 0, window: 1m, flags: {A: {limit: 5}}": "",
+	} {
+		if _, got := accepted(t, "version: 1\nbuckets: {b: {"+fields+", block_for: 1d}}"); got != want {
+			t.Errorf("%s:\n got %s\nwant %s", fields, got, want)
+		}
+	}
+}

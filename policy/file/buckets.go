@@ -59,6 +59,7 @@ func (r *reader) bucket(v *value) *policy.Bucket {
 	r.bucketKey(b, v, f)
 	r.usage(b, v, f)
 	r.exempt(b, f["exempt"])
+	r.warnOfIdleBlock(b, f["block_for"])
 	r.warnOfSharedBlock(b, f["block_for"])
 	if f["refusal"] != nil {
 		r.refusals = append(r.refusals, ownRefusal{b, f["refusal"]})
