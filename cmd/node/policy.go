@@ -4,7 +4,11 @@ import (
 	_ "embed" // of the starter
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strconv"
 
+	"weir/internal/english"
 	"weir/policy"
 	"weir/policy/file"
 )
@@ -29,11 +33,55 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 		fmt.Fprintln(stderr, err)
 		return exitUsage, nil
 	}
+	if p != nil {
+		warnOfSentParams(stderr, f.File, p)
+	}
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
 	if f.RoundTrips && p != nil {
 		return exitOK, writeRoundTrips(stdout, p)
 	}
 	return exitOK, nil
+}
+
+// warnOfSentParams prints a line for each param that a key needs and a route's path lacks. Many correct policies
+// have one, so [file.Parse] does not warn of it: nodes would log that at every start.
+func warnOfSentParams(w io.Writer, path string, p *policy.Policy) {
+	buckets, routes := map[string][]string{}, map[string][]string{} // by param
+	for _, route := range append(slices.Clip(p.Routes), p.Fallback) {
+		if route == nil {
+			continue
+		}
+		for _, listed := range route.Buckets {
+			for _, param := range listed.Bucket.KeyParams {
+				isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
+				if !isSupplied && !listed.Bucket.Optional {
+					buckets[param] = append(buckets[param], listed.Bucket.Name)
+					routes[param] = append(routes[param], route.Name)
+				}
+			}
+		}
+	}
+	for _, param := range slices.Sorted(maps.Keys(routes)) {
+		fmt.Fprintf(w, "%s: warning: no path supplies params.%s to %s on %s; requests get 400 unless they send it\n",
+			path, param, quoteFew(buckets[param]), quoteFew(routes[param]))
+	}
+}
+
+// quoteFew lists the first three different names, and counts the others.
+func quoteFew(names []string) string {
+	const few = 3
+	var quoted []string
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !seen[name] && len(quoted) < few {
+			quoted = append(quoted, strconv.Quote(name))
+		}
+		seen[name] = true
+	}
+	if more := len(seen) - few; more > 0 {
+		quoted = append(quoted, fmt.Sprint(more, " more"))
+	}
+	return english.List(quoted, "and")
 }
 
 // summarize describes a file or directory. It reads a file only once, because it may be a pipe. The policy is nil

@@ -38,3 +38,31 @@ func TestCommandsCheckFilesOfDomains(t *testing.T) {
 		expect(t, exitOK, target+": good: files for Envoy 1, limits 1\n", warning, "policy", "check", target)
 	}
 }
+
+func TestCheckWarnsOfParamsThatPathsLack(t *testing.T) {
+	t.Parallel()
+	const buckets = `version: 1
+buckets:
+  monthly: {limit: 9, period: month, key: [params.org]}
+  tokens: {limit: 9, window: 1m, key: [params.org, params.model]}
+  extra: {limit: 9, window: 1m, key: [params.project], optional: true}
+`
+	warning := func(param, routes, buckets string) string {
+		return "FILE: warning: no path supplies params." + param + " to " + buckets + " on " + routes + "; requests get 400 unless they send it\n"
+	}
+	for routes, want := range map[string]string{
+		`{GET /:org/:model: [monthly, tokens, extra], "GET /a/b/{org...}": [monthly], "*": []}`: "",
+		`{GET /a/:org: [monthly], GET /b/:tenant: [monthly]}`:                                   warning("org", `"GET /b/:tenant"`, `"monthly"`),
+		`{GET /:model: [monthly, tokens], "*": [monthly]}`:                                      warning("org", `"GET /:model" and "*"`, `"monthly" and "tokens"`),
+		`{GET /a: [tokens]}`: warning("model", `"GET /a"`, `"tokens"`) + warning("org", `"GET /a"`, `"tokens"`),
+		`{GET /a: &m [monthly], GET /b: *m, GET /c: *m, GET /d: *m, GET /e: *m}`:      warning("org", `"GET /a", "GET /b", "GET /c" and 2 more`, `"monthly"`),
+		"{GET /a: [monthly]}\nforward_auth: {from: 10.0.0.0/8, params: {org: x-org}}": "",
+	} {
+		path := writeTemp(t, buckets+"routes: "+routes)
+		status, stdout, stderr := command("policy", "check", path)
+		if status != exitOK || !strings.HasPrefix(stdout, path+": good: ") {
+			t.Errorf("%s: status %d and %q", routes, status, stdout)
+		}
+		same(t, routes, strings.ReplaceAll(stderr, path, "FILE"), want)
+	}
+}
