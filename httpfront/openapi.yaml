@@ -2640,7 +2640,7 @@ components:
           type: boolean
         reason: {description: A note. The log shows it., type: string, maxLength: 256}
         by: {description: Its author. By default that of the call., type: string, maxLength: 64}
-        at: {description: When it was set. Ignored in requests., type: string, format: date-time}
+        at: {description: When it was set. A new reason alone does not move it. Ignored in requests., type: string, format: date-time}
         subject_hash: {description: The name of the subject in the log. Ignored in requests., type: string}
         inert:
           description: The parts that the policy in force cannot apply, each with the cause. Ignored in requests.

@@ -116,7 +116,8 @@ func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldErr
 
 // SetOverrides adds overrides on all nodes, or replaces those with the same subject and name. by is the
 // author of those that name none, and the limiter sets their time. An override that equals the one it
-// replaces keeps that one's author and time, so a repeated call does not change which override wins.
+// replaces keeps that one's author and time, so a repeated call does not change which override wins. One that
+// differs only in its reason, or in the order of its flags, keeps the time.
 //
 // After an error nothing has changed. It is an [*OverrideError], a [*cluster.OlderMemberError] or
 // [ErrTooManyOverrides].

@@ -85,10 +85,14 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 		state = stateOf(stored)
 	}
 	at := slices.IndexFunc(stored, func(s Override) bool { return s.Name == o.Name })
-	if at >= 0 && isSame(o, stored[at]) { // even if it is inert, so that an export can be imported
+	switch {
+	case at >= 0 && isSame(o, stored[at]): // even if it is inert, so that an export can be imported
 		o = stored[at]
 		p.set.Unchanged++
-	} else {
+	case at >= 0 && hasSameEffect(o, stored[at]):
+		o.At = stored[at].At // nodes of every release order overrides by it
+		p.set.Changed++
+	default:
 		if misfits := p.misfits(&o); len(misfits) > 0 {
 			return r, misfits[0]
 		}
@@ -132,4 +136,13 @@ func isSame(a, b Override) bool {
 	_, first := a.Encode()
 	_, second := b.Encode()
 	return first == second
+}
+
+// hasSameEffect is [isSame] for two overrides that may also differ in their reasons, and in the order of their flags.
+func hasSameEffect(a, b Override) bool {
+	a.Reason = b.Reason
+	if len(a.Flags) > 0 && slices.Equal(slices.Sorted(slices.Values(a.Flags)), slices.Sorted(slices.Values(b.Flags))) {
+		a.Flags = b.Flags
+	}
+	return isSame(a, b)
 }

@@ -115,3 +115,32 @@ func TestSubjectWithTheMostOverridesCanBeBlocked(t *testing.T) {
 		}
 	})
 }
+
+func TestOverrideWithTheSameTermsKeepsItsPlace(t *testing.T) {
+	const rules = "  monthly: {limit: 1, period: month, key: [params.org], flags: {A: 2, B: 3, PRO: 50}, report: true}"
+	limitertest.WithBuckets(t, rules, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Name: "plan", Flags: []string{"A", "B"}, Reason: "event 1"})
+		s.Set(limiter.Override{Name: "paid", Flags: []string{"PRO"}, Until: limiter.PeriodEnd()})
+		s.Take(10, "monthly", "acme", "")
+		first := s.Next().Overrides(acme)[0].At
+		s.On("01-02")
+		set := func(reason string, flags ...string) {
+			t.Helper()
+			o := limiter.Override{Subject: acme, Name: "plan", Flags: flags, Reason: reason}
+			e := s.Preview(o)
+			same(t, "locked out, and rows", fmt.Sprint(e.LockedOut, len(e.Rows)), "0 1")
+			l := s.Next()
+			result, err := l.SetOverrides(t.Context(), "cron", o)
+			same(t, "changed", fmt.Sprint(result.Changed, err), "1 <nil>")
+			stored := s.Next().Overrides(acme)[0]
+			same(t, "the earlier override", fmt.Sprint(stored.Name, stored.Flags, stored.By, stored.At), fmt.Sprint("plan", flags, "cron", first))
+			same(t, "its reason", stored.Reason, reason)
+			same(t, "the history", l.History().Of(l.SubjectHash(acme))[0].Reason, reason)
+			same(t, "allowed", s.Take(1, "monthly", "acme", ""), 1)
+		}
+		set("event 2", "A", "B")
+		set("event 2", "B", "A")
+		s.Edit("version: 1\nbuckets:\n" + strings.Replace(rules, "A: 2, ", "", 1))
+		set("a part is inert", "B", "A")
+	})
+}

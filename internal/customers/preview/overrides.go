@@ -22,7 +22,7 @@ func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *
 	for i := range list {
 		o := &list[i]
 		stored := c.world.find(o.Subject, o.Name)
-		isChanged := stored == nil || !stored.At.Equal(o.At)
+		isChanged := stored == nil || !stored.At.Equal(o.At) || stored.Reason != o.Reason || !slices.Equal(stored.Flags, o.Flags)
 		if isChanged || c.single {
 			c.next.overrides.Set(o)
 			changed = append(changed, o)

@@ -24,8 +24,10 @@ type Override struct {
 }
 
 // SetOverride adds an override, or replaces the one with the same subject and name. Setting it again without a
-// change does not make it later. It reports false for one that could not apply.
+// change does not make it later, and the order of its flags is no change. It reports false for one that could not apply.
 func (w *Weir) SetOverride(o Override) bool {
+	o.Flags = slices.Clone(o.Flags)
+	slices.Sort(o.Flags)
 	if slices.ContainsFunc(w.overrides, func(old Override) bool { return reflect.DeepEqual(old, o) }) {
 		return true
 	}
