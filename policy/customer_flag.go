@@ -10,33 +10,47 @@ import (
 // FlagOf returns the plan of a reported counter: the flag that selects its limit, unless the customer has a limit of its
 // own. It is empty if the customer has none of the bucket's flags.
 //
-// A name remembers only the flag that requests have brought. If the override that may have replaced it has ended or changed
-// since the end of the period, the limit of the last take tells the plan.
+// A name remembers only the flag that requests have brought. So a period that has ended gets the plan of the overrides
+// at its end, and the index should still have those that have ended since. If they do not lead to the limit of the last
+// take, one of them has changed, and that limit tells the plan.
 func (p *Policy) FlagOf(n names.Name, overrides *override.Index, now time.Time) string {
 	b, f := p.BucketOf(n), n.Fields()
+	end := time.Unix(p.Ends(b, n), 0)
+	hasEnded := !now.Before(end)
+	last := end.UnixNano() - 1
 	var ts terms
 	for _, s := range SubjectsOf(f.Key) {
-		ts = ts.append(overrides, s, now.UnixNano())
+		t := overrides.Terms(s, min(now.UnixNano(), last)).SetBy(last)
+		if t != nil {
+			ts = append(ts, t)
+		}
 	}
 	plan, from := ts.latest((*override.Terms).Plan)
-	end := time.Unix(p.Ends(b, n), 0)
-	coversEnd := plan != nil && from.At < end.UnixNano()
-	if now.Before(end) || coversEnd {
-		if best := b.bestFlag([]string{f.Flag}, plan); best != nil {
-			return best.Flag
-		}
-		return ""
+	flag := ""
+	if best := b.bestFlag([]string{f.Flag}, plan); best != nil {
+		flag = best.Flag
+	}
+	if !hasEnded {
+		return flag
+	}
+	if plan == nil {
+		flag = f.Flag // even if the policy no longer has it
+	}
+	// If a plan has lasted for the whole period, another limit more likely comes from an edit of the policy.
+	hasLasted := plan != nil && flag != "" && from.At < time.Unix(f.Starts, 0).UnixNano()
+	if hasLasted || b.ruleFor(ClaimOf(n).brought(), ts, nil).Limit() == f.Limit {
+		return flag
 	}
 	limitOf := func(flag string) int64 {
 		return b.ruleFor(brought{names.NoLimit, []string{flag}}, nil, nil).Limit()
 	}
-	if f.OwnLimit != names.NoLimit || limitOf(f.Flag) == f.Limit {
-		return f.Flag
+	if f.OwnLimit != names.NoLimit || limitOf(flag) == f.Limit {
+		return flag
 	}
 	for _, other := range b.Flags {
 		if limitOf(other.Flag) == f.Limit {
 			return other.Flag
 		}
 	}
-	return f.Flag
+	return flag
 }

@@ -6,8 +6,11 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/calendar"
 	"weir/internal/engine"
+	"weir/internal/fair"
 	"weir/internal/features"
+	"weir/internal/override"
 	"weir/internal/records"
 	"weir/policy"
 )
@@ -73,7 +76,28 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if len(list.rows) < cap(list.rows)*3/4 {
 		list.rows = slices.Clone(list.rows)
 	}
+	if q.Previous && list.Len() > 0 {
+		list.ended = sv.endedOverrides(r.Policy.Policy, r.Now)
+	}
 	return list, nil
+}
+
+// endedOverrides returns the records of the overrides that may have ended with or after a reported bucket's previous period.
+func (sv *Service) endedOverrides(p *policy.Policy, now time.Time) map[Subject][]records.Record {
+	var longest time.Duration
+	for _, b := range p.Buckets {
+		if b.Report {
+			longest = max(longest, b.Period.Length()+calendar.LongestShift)
+		}
+	}
+	ended := make(map[Subject][]records.Record)
+	var pacer fair.Pacer
+	for r := range sv.engine.Cluster.Records().Expired(records.Overrides, now.Add(-longest)) {
+		pacer.Step()
+		s, _, _ := override.ParseKey(r.Key)
+		ended[s] = append(ended[s], r)
+	}
+	return ended
 }
 
 // selects reports whether the query is about a bucket.

@@ -9,6 +9,7 @@ import (
 	"weir/internal/fair"
 	"weir/internal/names"
 	"weir/internal/override"
+	"weir/internal/records"
 	"weir/policy"
 )
 
@@ -19,6 +20,7 @@ type UsageList struct {
 
 	policy    *policy.Policy
 	overrides *override.Index
+	ended     map[Subject][]records.Record // of overrides that previous periods may have had
 	read      time.Time
 	rows      []usageRow
 	parts     []string // sorted
@@ -60,8 +62,26 @@ func (u *UsageList) At(i int) (Usage, UsagePosition) {
 	return Usage{
 		Bucket: b.Name, Key: maps.Collect(r.name.Key().All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
 		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
-		Plan: u.policy.FlagOf(r.name, u.overrides, u.read),
+		Plan: u.policy.FlagOf(r.name, u.overridesOf(r.name), u.read),
 	}, r.position()
+}
+
+// overridesOf returns an index that has the overrides of a counter's subjects, with those that have ended.
+func (u *UsageList) overridesOf(n names.Name) *override.Index {
+	subjects := policy.SubjectsOf(n.Key())
+	if !slices.ContainsFunc(subjects, func(s Subject) bool { return u.ended[s] != nil }) {
+		return u.overrides
+	}
+	all := new(override.Index)
+	for _, s := range subjects {
+		for _, r := range u.ended[s] {
+			_ = all.Set(r.Key, r.Value) // the node has ignored an invalid one, too
+		}
+		for _, o := range u.overrides.Terms(s, 0).Overrides() {
+			_ = all.Set(o.Encode()) // it was just decoded
+		}
+	}
+	return all
 }
 
 // After returns the index of the first count after a position.

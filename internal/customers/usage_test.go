@@ -107,3 +107,73 @@ func TestInventedNamesDisplaceNoCustomer(t *testing.T) {
 		same(t, "purged", fmt.Sprint(purged, err, s.Next().NamesAreFull()), "399 <nil> false")
 	})
 }
+
+func TestPreviousPeriodShowsThePlanThatWasPaid(t *testing.T) {
+	const rules = "  monthly: {limit: 100, period: month, key: [params.org], flags: {BASIC: 500, PRO: 1000}, report: true}"
+	limitertest.WithBuckets(t, rules, func(t *testing.T, s *limitertest.Nodes) {
+		s.On("01-10")
+		free := limiter.Override{Name: "plan", Flags: []string{}}
+		basic := limiter.Override{Name: "plan", Flags: []string{"BASIC"}}
+		paid := limiter.Override{Name: "paid", Flags: []string{"PRO"}, Until: limiter.PeriodEnd()}
+		grace := limiter.Override{Name: "grace", Flags: []string{"PRO"}, Until: s.Clock.Now().AddDate(0, 0, 7)}
+		topUp := limiter.Override{Name: "top-up", Extra: amounts{"monthly": 400}, Until: limiter.PeriodEnd()}
+		customers := map[string]struct {
+			before, after []limiter.Override // the end of the period
+			want          string
+		}{
+			"downgraded":         {before: []limiter.Override{free, paid}, want: "1000 PRO"},
+			"to a cheaper plan":  {before: []limiter.Override{basic, paid}, want: "1000 PRO"},
+			"with a top-up":      {before: []limiter.Override{topUp, free, paid}, want: "1400 PRO"},
+			"changed afterwards": {before: []limiter.Override{topUp, free, paid}, after: []limiter.Override{basic}, want: "1400 PRO"},
+			"renewed":            {before: []limiter.Override{free, paid}, after: []limiter.Override{paid}, want: "1000 PRO"},
+			"in grace":           {before: []limiter.Override{free, grace}, want: "1000 PRO"},
+			"only a top-up":      {before: []limiter.Override{free, topUp}, want: "500 "},
+			"overruled":          {before: []limiter.Override{paid, free}, want: "100 "},
+			"upgraded":           {before: []limiter.Override{free}, after: []limiter.Override{paid}, want: "100 "},
+		}
+		set := func(org string, list []limiter.Override) {
+			for _, o := range list {
+				o.Subject = limitertest.Org(org)
+				s.Set(o)
+			}
+		}
+		for org, c := range customers {
+			set(org, c.before)
+			s.Take(1, "monthly", org, "")
+		}
+		s.On("02-02")
+		for org, c := range customers {
+			set(org, c.after)
+		}
+		all := plansOf(t, s, ofLastMonth)
+		for org, c := range customers {
+			same(t, org, all[org], c.want)
+			one := limiter.UsageQuery{Previous: true, Subjects: []limiter.Subject{limitertest.Org(org)}}
+			same(t, org+", alone", plansOf(t, s, one)[org], c.want)
+		}
+	})
+}
+
+func TestPreviousPeriodKeepsItsPlanWhenAnotherGetsItsLimit(t *testing.T) {
+	const rules = "  monthly: {limit: %d, period: month, key: [params.org], flags: {PRO: %d}, report: true}"
+	limitertest.WithBuckets(t, fmt.Sprintf(rules, 100, 500), func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Flags: []string{"PRO"}})
+		s.On("02-10")
+		s.Take(1, "monthly", "acme", "")
+		s.On("03-02")
+		s.Edit("version: 1\nbuckets:\n" + fmt.Sprintf(rules, 500, 1000))
+		same(t, "acme", plansOf(t, s, ofLastMonth)["acme"], "500 PRO")
+	})
+}
+
+// plansOf returns the limit and the plan of each organisation.
+func plansOf(t *testing.T, s *limitertest.Nodes, q limiter.UsageQuery) map[string]string {
+	list, err := s.Next().Usage(t.Context(), q)
+	same(t, "error", err, nil)
+	plans := make(map[string]string)
+	for i := range list.Len() {
+		u, _ := list.At(i)
+		plans[u.Key["org"]] = fmt.Sprint(u.Limit, " ", u.Plan)
+	}
+	return plans
+}

@@ -12,7 +12,7 @@ const never = math.MaxInt64
 // Terms is the merge of a subject's overrides in force. Extras add up, and a block beats everything. Of
 // other fields the latest override wins; of equally late ones, that with the last name.
 //
-// Terms are immutable, and a nil *Terms has no overrides. Only [Terms.Overrides] and [Terms.Unblocked] allocate.
+// Terms are immutable, and a nil *Terms has no overrides. Only [Terms.Overrides], [Terms.Unblocked] and [Terms.SetBy] allocate.
 type Terms struct {
 	// A subject's overrides form a list in the order of their ends, so those in force at any instant are
 	// a tail of it. The methods merge as they read, so the index needs no decoded copy of a record.
@@ -80,6 +80,16 @@ func (t *Terms) Blocked() (from Origin, ok bool) {
 func (t *Terms) Unblocked() *Terms {
 	if block := t.latest(tagBlocked); block != nil {
 		return t.without(block.key)
+	}
+	return t
+}
+
+// SetBy returns the terms without the overrides that were set after an instant in Unix nanoseconds.
+func (t *Terms) SetBy(instant int64) *Terms {
+	for u := range t.each {
+		if u.at > instant {
+			t = t.without(u.key)
+		}
 	}
 	return t
 }

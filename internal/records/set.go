@@ -57,6 +57,18 @@ func (s *Set) All(t Table) iter.Seq[Record] {
 	}
 }
 
+// Expired is like All for the records that have expired after an instant. Their markers still have their values.
+func (s *Set) Expired(t Table, after time.Time) iter.Seq[Record] {
+	return func(yield func(Record) bool) {
+		then, now := after.UnixMicro(), s.now().UnixMicro()
+		for e := range s.entriesIn(t) {
+			if !e.inForce(now) && e.inForce(then) && !yield(e.record()) {
+				return
+			}
+		}
+	}
+}
+
 // Entries is like All for the entries of all tables, with their markers.
 func (s *Set) Entries() iter.Seq[Entry] { return s.entriesOf(0, leaves) }
 
