@@ -99,3 +99,30 @@ func TestUntilIsTheFirstInstantOfADayWithoutMidnight(t *testing.T) {
 	output := startWithCustomers(t).run("override set --param org=acme --flag PRO --zone America/Santiago --until 2027-09-05 --json")
 	same(t, "the end", find(`"until":"[^"]*"`, output), `"until":"2027-09-05T04:00:00Z"`)
 }
+
+func TestImportWarnsOfDoubtfulIDsAndKeepsThem(t *testing.T) {
+	t.Parallel()
+	c := startWithCustomers(t)
+	const (
+		added     = "0 Overrides added: 1, changed: 0, unchanged: 0\n" + inMemory
+		rewritten = "A spreadsheet may have rewritten 1 name, such as %q in line 2. A changed name adds an override beside the old one. " +
+			"Export with --spreadsheet to avoid that\n"
+		sums = "The last row, %q in line 2, looks like a row of sums, but counts as a customer. If it is none, delete the row and any override that it has set\n"
+	)
+	for warning, ids := range map[string][]string{
+		rewritten: {"12 345", "12\u00a0346", "1\u202f234\u202f567", "1'001", "1’002", "1'003.00", "1,00,001", "M√ºller", "M├╝ller", "M\ufffdller"},
+		sums:      {"Total (2 rows)", "Total: 2", "Grand Total (2)", "Summe 2 Kunden", "(2 rows)"},
+		"":        {"12345", "12 34", "O'Neil", "l’école", "Müller", "Ні", "total-7", "Totally 2", "sum41"},
+	} {
+		for _, id := range ids {
+			want := added
+			if warning != "" {
+				want += fmt.Sprintf(warning, id)
+			}
+			same(t, id, c.importCSV("params.org,flags\n\""+id+"\",PRO", ""), want)
+			same(t, id+" is stored", find(`PRO`, c.run("override list --param", "org="+id)), "PRO")
+		}
+	}
+	same(t, "not the last row", linesWith(c.importCSV("params.org,flags\nTotal 7,PRO\nacme,PRO", ""), "sums"), "")
+	same(t, "a row of an export", linesWith(c.importCSV(c.run("override list --csv --param", "org=Total 7")[2:], ""), "sums"), "")
+}

@@ -17,6 +17,10 @@ var (
 	groupedByDots = regexp.MustCompile(`^[1-9]\d{0,2}(\.\d{3}){1,2}$`)
 	// retyped matches what a spreadsheet makes of names such as MAR-1, jan-2027, true and $5. Such a name may also be right.
 	retyped = regexp.MustCompile(`^(\d\d?-` + months + `|` + months + `-\d\d|TRUE|FALSE|WAHR|FALSCH|VRAI|FAUX|[$€£][\d,]+\.00)$`)
+	// grouped matches numbers such as 12 345, 1'001 and 1,00,001. Exports have such IDs without an apostrophe.
+	grouped = regexp.MustCompile(`^[1-9](\d{0,2}([\p{Zs}'’]\d{3})+|\d?(,\d\d)+,\d{3})([.,]0+)?$`)
+	// rowCount matches the last line of a database's output, such as (2 rows).
+	rowCount = regexp.MustCompile(`^\(\d+ \pL+\)$`)
 )
 
 const months = `(Jan|Feb|Mar|Apr|May|Jun|Jul|Aug|Sep|Oct|Nov|Dec)`
@@ -31,7 +35,7 @@ func (c Cell) ID(decimalComma bool) (string, error) {
 	if s == "" || s[0] > '9' {
 		return c.Text(), nil
 	}
-	if grouped := decimalComma && groupedByDots.MatchString(s); grouped || rewritten.MatchString(s) {
+	if hasDots := decimalComma && groupedByDots.MatchString(s); hasDots || rewritten.MatchString(s) {
 		return "", fmt.Errorf("%q looks like an ID that a spreadsheet has rewritten; format the column as text and enter the IDs again, or write '%[1]s if that is the ID", s)
 	}
 	return c.Text(), nil
@@ -54,10 +58,41 @@ func (c Cell) MayBeTotal() bool {
 	return isTotal(label) || slices.Contains(totals, label)
 }
 
-// Retyped reports whether the cell looks like a name that a spreadsheet has read as a date, a truth value or a price.
+// ResemblesTotal reports whether the cell is a count of rows, or the label of sums with more text, as in "Total (2 rows)".
+func (c Cell) ResemblesTotal() bool {
+	s := strings.TrimSpace(string(c))
+	for i, r := range s {
+		if strings.ContainsRune(" :(", r) && Cell(s[:i]).MayBeTotal() {
+			return true
+		}
+	}
+	return rowCount.MatchString(s)
+}
+
+// Retyped reports whether the cell looks like a name that a spreadsheet has read as a date, a truth value, a price or a
+// number, or in an encoding that [Cell.Repaired] does not undo.
 func (c Cell) Retyped() bool {
 	s := strings.TrimSpace(string(c))
-	return len(s) <= len("$1,000,000,000.00") && retyped.MatchString(s)
+	if len(s) <= len("$1,000,000,000.00") && retyped.MatchString(s) {
+		return true
+	}
+	return grouped.MatchString(s) || isMisread(s)
+}
+
+// isMisread reports whether s has lost a character, or looks like UTF-8 that was read in the encoding of a Mac or of DOS.
+func isMisread(s string) bool {
+	switch {
+	case isASCII(s):
+		return false
+	case strings.ContainsRune(s, utf8.RuneError):
+		return true
+	case strings.Contains(s, "’"): // on a Mac, the bytes of l’école happen to be UTF-8
+		return false
+	}
+	return slices.ContainsFunc([]*charmap.Charmap{charmap.Macintosh, charmap.CodePage437, charmap.CodePage850}, func(m *charmap.Charmap) bool {
+		bytes, err := m.NewEncoder().String(s)
+		return err == nil && utf8.ValidString(bytes)
+	})
 }
 
 // Repaired undoes what happens to a cell if a spreadsheet opens UTF-8 as Windows-1252, and saves it: Müller becomes

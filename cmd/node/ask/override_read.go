@@ -27,6 +27,7 @@ type overrideReader struct {
 	repaired, retyped findings
 	durations         findings // in the column for
 	lastTotal         findings // the subject of the latest row, if it may be the label of sums
+	lastSummary       findings // the same, if it only resembles one
 }
 
 // findings count cells of one kind, and remember the first.
@@ -77,7 +78,7 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 	if err != nil {
 		return j, line, err
 	}
-	r.lastTotal = findings{}
+	r.forgetLastRow()
 	isExported := false
 	for i, c := range r.columns {
 		if c == ignored || row[i].IsEmpty() {
@@ -85,12 +86,12 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 		}
 		isExported = isExported || c.field == "at"
 		if err := r.read(&j, c, r.review(c, row[i], line)); err != nil {
-			r.lastTotal = findings{}
+			r.forgetLastRow()
 			return j, line, fmt.Errorf("line %d: %s: %w", line, c, err)
 		}
 	}
 	if isExported { // a row of sums has no time
-		r.lastTotal = findings{}
+		r.forgetLastRow()
 	}
 	if _, ok := j.Subject(); !ok {
 		return j, line, fmt.Errorf("line %d: name the customer in exactly one column, account or params.NAME", line)
@@ -99,6 +100,12 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 		return j, line, fmt.Errorf("line %d: until: %w", line, err)
 	}
 	return j, line, nil
+}
+
+// forgetLastRow forgets that the latest row may be one of sums.
+func (r *overrideReader) forgetLastRow() {
+	r.lastTotal = findings{}
+	r.lastSummary = findings{}
 }
 
 // review notes what a spreadsheet may have done to a cell, and returns the cell to read.
@@ -118,6 +125,8 @@ func (r *overrideReader) review(c column, cell sheet.Cell, line int) sheet.Cell 
 	}
 	if cell.MayBeTotal() {
 		r.lastTotal.add(line, cell.Text())
+	} else if cell.ResemblesTotal() {
+		r.lastSummary.add(line, cell.Text())
 	}
 	long, rounded := cell.Rounded()
 	if long {
@@ -174,6 +183,10 @@ func (r *overrideReader) warnings() (warnings []string) {
 	if f := r.retyped; f.count > 0 {
 		warnings = append(warnings, fmt.Sprintf("A spreadsheet may have rewritten %s, such as %q in line %d. A changed name adds an override beside the old one. "+
 			"Export with --spreadsheet to avoid that", english.Plural(int64(f.count), "name"), f.text, f.line))
+	}
+	if f := r.lastSummary; f.count > 0 {
+		warnings = append(warnings, fmt.Sprintf("The last row, %q in line %d, looks like a row of sums, but counts as a customer. "+
+			"If it is none, delete the row and any override that it has set", f.text, f.line))
 	}
 	if f := r.durations; f.count > 0 {
 		warnings = append(warnings, fmt.Sprintf("The column for, first in line %d, counts from each import, so a regular import never lets such an override end. Use until instead", f.line))
