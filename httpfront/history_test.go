@@ -255,3 +255,27 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 	n.hasHistory("param=org=acme")
 	n.do("sam", "POST /v1/decide", monthly+`,"action":"peek"}`)
 }
+
+func TestSupportBlocksForAtMostThirtyDays(t *testing.T) {
+	const rules = "version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [params.org], flags: {PRO: 50}}}"
+	n := team{start(t, setup{rules: rules, tokens: teamTokens, change: func(c *cluster.Config) { c.Wall = testclock.New().Now }})}
+	block := func(who, query, end string) string {
+		status, answer := n.call(who, "POST /v1/overrides"+query, `{`+acme+`,"name":"block","blocked":true,`+end+`}`)
+		fields := parse[map[string]any](t, answer)
+		return fmt.Sprint(status, " ", fields["field"], " ", fields["detail"])
+	}
+	const (
+		accepted = "200 <nil> <nil>"
+		refused  = "400 until the role support blocks for at most 30 days; give an earlier end"
+	)
+	for _, end := range []string{`"until":"2099-01-01T00:00:00Z"`, `"until":"2026-01-31T00:00:01Z"`, `"for":"31d"`, `"until_period_end":true`} {
+		for _, query := range []string{"", "?dry_run=true", "?effect=true"} {
+			same(t, end+query, block("sam", query, end), refused)
+		}
+	}
+	same(t, "blocks", n.do("root", "GET /v1/blocks", ""), `{"blocks":[]}`)
+	same(t, "30 days", block("sam", "", `"for":"30d"`), accepted)
+	n.do("sam", "POST /v1/block", `{`+acme+`,"for":"30d"}`)
+	n.do("sam", "POST /v1/overrides", `{`+acme+`,"flags":["PRO"],"until":"2099-01-01T00:00:00Z"}`)
+	same(t, "another role", block("root", "", `"until":"2099-01-01T00:00:00Z"`), accepted)
+}

@@ -2628,7 +2628,7 @@ components:
           $ref: '#/components/schemas/Amounts'
         billing_day: {description: The day on which the subject's months start., type: integer, minimum: 1, maximum: 31}
         zone: {description: The IANA time zone of the subject's periods., type: string}
-        blocked: {description: 'The override is a block, as `/v1/block` sets it for `params`.', type: boolean}
+        blocked: {description: 'The override is a block, as `/v1/block` sets it for `params`. For the role `support` it must end within 30 days.', type: boolean}
         until: {description: Its end. By default it has none., type: string, format: date-time}
         for:
           description: Its end, from now. Only in requests.

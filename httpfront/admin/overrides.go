@@ -55,15 +55,16 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 	for i := 0; origin.Verified && i < len(list); i++ {
 		list[i].By = origin.By
 	}
+	ctx := history.WithOrigin(r.Context, origin)
 	var foreseen *preview.Effect
 	if err == nil && showsEffect {
-		foreseen, err = a.effectOfSetting(r.Context, list)
+		foreseen, err = a.effectOfSetting(ctx, list)
 	}
 	var set limiter.OverridesSet
 	if err == nil && dryRun {
-		set, err = a.Limiter.CheckOverrides(r.Context, list...)
+		set, err = a.Limiter.CheckOverrides(ctx, list...)
 	} else if err == nil {
-		set, err = a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, list...)
+		set, err = a.Limiter.SetOverrides(ctx, origin.By, list...)
 	}
 	isList := fastjson.IsArray(r.Body)
 	if err != nil {

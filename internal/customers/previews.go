@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/cluster/blocks"
+	"weir/internal/customers/history"
 	"weir/internal/customers/preview"
 	"weir/internal/override"
 )
@@ -36,8 +38,23 @@ func (sv *Service) asStored(list []Override) ([]Override, error) {
 // PeriodEnd returns the value for the Until of an [Override] that ends with its customer's running period.
 func PeriodEnd() time.Time { return time.Date(10_000, time.January, 1, 0, 0, 0, 0, time.UTC) } // beyond RFC 3339
 
-// resolveEnds returns the list with an instant in place of each [PeriodEnd].
+// resolveEnds returns the list with an instant in place of each [PeriodEnd]. It refuses a block that is too long for
+// the role of its author.
 func (sv *Service) resolveEnds(ctx context.Context, list []Override) ([]Override, error) {
+	list, err := sv.endWithPeriods(ctx, list)
+	if err != nil || !history.OriginOf(ctx).Support {
+		return list, err
+	}
+	latest := sv.engine.Now().Add(blocks.MaxDuration)
+	for i := range list {
+		if list[i].Blocked && list[i].Until.After(latest) {
+			return nil, &OverrideError{i, fieldError("until", "the role support blocks for at most 30 days; give an earlier end")}
+		}
+	}
+	return list, nil
+}
+
+func (sv *Service) endWithPeriods(ctx context.Context, list []Override) ([]Override, error) {
 	var open []int
 	for i := range list {
 		if list[i].Until.Equal(PeriodEnd()) {
