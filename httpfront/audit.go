@@ -126,8 +126,9 @@ func (f *Front) logChecks(r *server.Request, c *limiter.Checks) {
 }
 
 func (f *Front) logChange(r *server.Request, action string, more ...any) {
-	if origin, _ := r.Origin(); origin.Reason != "" {
+	origin, _ := r.Origin()
+	if origin.Reason != "" {
 		more = append(more, "reason", origin.Reason)
 	}
-	f.config.Log.Info("counts are changed, as an operator asked", slices.Concat([]any{"action", action}, more, []any{"by", r.Author()})...)
+	f.config.Log.Info("counts are changed, as an operator asked", slices.Concat([]any{"action", action}, more, []any{origin.Attr()})...)
 }

@@ -83,7 +83,7 @@ func TestBlockedCaller(t *testing.T) {
 	same(t, "over, and nothing was spent", n.decide(ask), used)
 	same(t, "nobody", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[]}`+"\n")
 	same(t, "the log tells of the account", strings.Contains(n.log.String(), "1001"), false)
-	want := `level=INFO msg="a caller is blocked" caller_hash=` + one + ` for=1h0m0s reason=spam by=anna unreached=0`
+	want := `level=INFO msg="a caller is blocked" caller_hash=` + one + ` for=1h0m0s reason=spam by=anna verified=false unreached=0`
 	same(t, "the log has "+want, strings.Contains(n.log.String(), want), true)
 }
 

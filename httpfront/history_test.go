@@ -2,6 +2,8 @@ package httpfront
 
 import (
 	"fmt"
+	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -278,4 +280,30 @@ func TestSupportBlocksForAtMostThirtyDays(t *testing.T) {
 	n.do("sam", "POST /v1/block", `{`+acme+`,"for":"30d"}`)
 	n.do("sam", "POST /v1/overrides", `{`+acme+`,"flags":["PRO"],"until":"2099-01-01T00:00:00Z"}`)
 	same(t, "another role", block("root", "", `"until":"2099-01-01T00:00:00Z"`), accepted)
+}
+
+func TestAnswersSayWhetherAnAuthorIsVerified(t *testing.T) {
+	n := startTeam(t)
+	authors := regexp.MustCompile(`"by":"[^"]*"(,"verified":true)?`)
+	const address, account = `"caller":{"ip":"192.0.2.1"}`, `"caller":{"account":"7"}`
+	// The token root has no name, and claims those of others.
+	for _, step := range []struct{ who, want string }{
+		{"root", `"by":"sam"`}, {"anna", `"by":"Anna Miller","verified":true`}, {"root", `"by":"Anna Miller"`},
+	} {
+		by := "?by=" + url.QueryEscape(strings.Split(step.want, `"`)[3])
+		answers := []string{
+			n.do(step.who, "POST /v1/overrides"+by, `{"account":"7","limits":{"user":1},"verified":true,"reason":"`+step.who+`"}`),
+			n.do(step.who, "POST /v1/block"+by, `{`+acme+`,"for":"1h","reason":"`+step.who+`"}`),
+			n.do(step.who, "POST /v1/block"+by, `{`+address+`,"for":"1h"}`),
+			n.do(step.who, "POST /v1/block"+by, `{`+account+`,"for":"1h"}`),
+			n.do("root", "GET /v1/overrides", ""),
+			n.do("root", "GET /v1/blocks", ""),
+			n.do("root", "POST /v1/why", `{"ip":"192.0.2.1"}`),
+			n.do("root", "POST /v1/why", `{"account":"7","limits":true}`),
+		}
+		got := authors.FindAllString(strings.Join(answers, ""), -1)
+		same(t, step.who, fmt.Sprint(got), fmt.Sprint(slices.Repeat([]string{step.want}, 12)))
+	}
+	n.do("anna", "POST /v1/dismiss", `{}`)
+	same(t, "the log", strings.Count(n.log.String(), `by="Anna Miller" verified=true`), 3)
 }

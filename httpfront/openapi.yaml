@@ -1217,6 +1217,7 @@ paths:
                   ends_at: {$ref: '#/components/schemas/BlockEnd'}
                   reason: {type: string}
                   by: {$ref: '#/components/schemas/BlockedBy'}
+                  verified: {$ref: '#/components/schemas/Verified'}
                   params: {$ref: '#/components/schemas/OneParam'}
                   storage: {$ref: '#/components/schemas/Storage'}
                   unreached: {$ref: '#/components/schemas/Unreached'}
@@ -1300,6 +1301,7 @@ paths:
                         ends_at: {$ref: '#/components/schemas/BlockEnd'}
                         reason: {type: string}
                         by: {$ref: '#/components/schemas/BlockedBy'}
+                        verified: {$ref: '#/components/schemas/Verified'}
                         params: {$ref: '#/components/schemas/OneParam'}
                         account: {description: 'The account of the caller, if weir knows it. Each of its credentials has a block.', type: string}
                         credential: {type: string}
@@ -2592,6 +2594,7 @@ components:
         application: {description: The application of a bearer token., type: string}
         reason: {type: string}
         by: {$ref: '#/components/schemas/BlockedBy'}
+        verified: {$ref: '#/components/schemas/Verified'}
         retry_after: {$ref: '#/components/schemas/BlockRest'}
         ends_at: {$ref: '#/components/schemas/BlockEnd'}
     PastRefusal:
@@ -2640,6 +2643,7 @@ components:
           type: boolean
         reason: {description: A note. The log shows it., type: string, maxLength: 256}
         by: {description: Its author. By default that of the call., type: string, maxLength: 64}
+        verified: {description: True if `by` is the name of a token. Ignored in requests., type: boolean}
         at: {description: When it was set. A new reason alone does not move it. Ignored in requests., type: string, format: date-time}
         subject_hash: {description: The name of the subject in the log. Ignored in requests., type: string}
         inert:
@@ -2775,6 +2779,7 @@ components:
     BlockRest: {description: The remaining time of the block in seconds., type: number, minimum: 0}
     BlockEnd: {description: The end of the block., type: string, format: date-time}
     BlockedBy: {description: The operator who blocked the caller; empty if an earlier version did not record it., type: string, maxLength: 64}
+    Verified: {description: True if `by` is the name of a token. Anyone can claim another author., type: boolean}
     Unreached:
       description: The number of members that did not receive the change. They receive it within seconds after they are reachable again.
       type: integer

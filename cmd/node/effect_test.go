@@ -186,8 +186,8 @@ weir has no count of org=Acme. Unless it is new or idle, check the spelling: Acm
 No limit changes
 No limit refuses org=acme now
 
-CUSTOMER  NAME  CHANGES                     UNTIL                 BY    SET                   REASON
-org=acme  -     monthly +10 in each period  2026-02-01 00:00 UTC  anna  2026-01-01 00:00 UTC
+CUSTOMER  NAME  CHANGES                     UNTIL                 BY                 SET                   REASON
+org=acme  -     monthly +10 in each period  2026-02-01 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `)
 }
 

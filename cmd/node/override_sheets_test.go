@@ -126,3 +126,17 @@ func TestImportWarnsOfDoubtfulIDsAndKeepsThem(t *testing.T) {
 	same(t, "not the last row", linesWith(c.importCSV("params.org,flags\nTotal 7,PRO\nacme,PRO", ""), "sums"), "")
 	same(t, "a row of an export", linesWith(c.importCSV(c.run("override list --csv --param", "org=Total 7")[2:], ""), "sums"), "")
 }
+
+func TestListsMarkAnUnverifiedAuthor(t *testing.T) {
+	t.Parallel()
+	c := startWithCustomers(t)
+	c.run("override set --param org=acme --flag PRO --by anna")
+	for command, want := range map[string]string{
+		"override list":               "anna (unverified)",
+		"why --param org=acme":        "anna (unverified)",
+		"override list --spreadsheet": "anna (unverified)",
+		"override list --csv":         "anna",
+	} {
+		same(t, command, find(`anna( \(unverified\))?`, c.run(command)), want)
+	}
+}

@@ -71,12 +71,12 @@ func TestOverrideCommands(t *testing.T) {
 	same(t, "set", withoutEffect(c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna --reason", "a\x1b[2J")),
 		`0 The override "launch" of org=acme is set
 `+inMemory+`
-CUSTOMER  NAME    CHANGES                        UNTIL                 BY       SET                   REASON
-org=acme  -       flags PRO, billing day 15      -                     billing  2026-01-01 00:00 UTC
-org=acme  launch  monthly +10000 in each period  2026-01-04 00:00 UTC  anna     2026-01-01 00:00 UTC  a\u001b[2J
+CUSTOMER  NAME    CHANGES                        UNTIL                 BY                    SET                   REASON
+org=acme  -       flags PRO, billing day 15      -                     billing (unverified)  2026-01-01 00:00 UTC
+org=acme  launch  monthly +10000 in each period  2026-01-04 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC  a\u001b[2J
 `)
-	const left = `CUSTOMER  NAME  CHANGES                    UNTIL                 BY    SET                   REASON
-org=acme  -     no flags, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna  2026-01-01 00:00 UTC
+	const left = `CUSTOMER  NAME  CHANGES                    UNTIL                 BY                 SET                   REASON
+org=acme  -     no flags, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `
 	c.run("override remove --param org=acme --name launch")
 	same(t, "replace", withoutEffect(c.run("override set --param org=acme --no-flags --zone Asia/Tokyo --until 2027-01-04 --by anna")),
@@ -168,15 +168,15 @@ func TestChangesAreLoggedWithTheirAuthor(t *testing.T) {
 	for _, m := range regexp.MustCompile(`msg=(.* by=.*\n)`).FindAllStringSubmatch(c.log.String(), -1) {
 		got.WriteString(regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(m[1], "H"))
 	}
-	same(t, "log", got.String(), `"a list of overrides is set" added=2 changed=0 unchanged=0 by=anna storage=memory unreached=0
-"an override is set" param=org subject_hash=H name="" terms="monthly +5 in each period" until=2026-01-01T01:00:00Z reason=why by=anna storage=memory unreached=0
-"an override is removed" param=org subject_hash=H name="" was_set=true by=anna storage=memory unreached=0
-"a caller is blocked" caller_hash=H for=1h0m0s reason="" by=anna unreached=0
-"a caller is no longer blocked" caller_hash=H was_blocked=true by=anna unreached=0
-"junk counters are dropped, as an operator asked" up_to=0 counters=0 names=0 by=anna unreached=0
-"lost counts are dismissed, as an operator asked" partitions=0 by=anna unreached=0
-"the policy file is in force, as an operator asked" policy=H by=anna
-"counts are changed, as an operator asked" action=reset buckets=[monthly] caller_hash=H params=[org:H] by=anna
+	same(t, "log", got.String(), `"a list of overrides is set" added=2 changed=0 unchanged=0 by=anna verified=false storage=memory unreached=0
+"an override is set" param=org subject_hash=H name="" terms="monthly +5 in each period" until=2026-01-01T01:00:00Z reason=why by=anna verified=false storage=memory unreached=0
+"an override is removed" param=org subject_hash=H name="" was_set=true by=anna verified=false storage=memory unreached=0
+"a caller is blocked" caller_hash=H for=1h0m0s reason="" by=anna verified=false unreached=0
+"a caller is no longer blocked" caller_hash=H was_blocked=true by=anna verified=false unreached=0
+"junk counters are dropped, as an operator asked" up_to=0 counters=0 names=0 by=anna verified=false unreached=0
+"lost counts are dismissed, as an operator asked" partitions=0 by=anna verified=false unreached=0
+"the policy file is in force, as an operator asked" policy=H by=anna verified=false
+"counts are changed, as an operator asked" action=reset buckets=[monthly] caller_hash=H params=[org:H] by=anna verified=false
 `)
 }
 

@@ -43,10 +43,10 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 		err = file.send(len(file.held))
 	}
 	if err != nil {
-		a.Log.Info("a backup has ended early", "by", call.Author(), "error", err)
+		a.Log.Info("a backup has ended early", logAuthor(call), "error", err)
 		panic(http.ErrAbortHandler) // so that no client takes the stream for whole
 	}
-	a.Log.Info("a backup is written, as an operator asked", "complete", len(end.Incomplete) == 0, "by", call.Author())
+	a.Log.Info("a backup is written, as an operator asked", "complete", len(end.Incomplete) == 0, logAuthor(call))
 }
 
 // restoreBackup serves POST /v1/restore. Without the parameter confirm it only checks the backup.
@@ -70,9 +70,9 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case target.Confirm == "":
 	case err != nil:
-		a.Log.Info("a restore has ended early", "by", call.Author(), "error", err)
+		a.Log.Info("a restore has ended early", logAuthor(call), "error", err)
 	default:
-		a.Log.Info("a backup is restored, as an operator asked", "created", report.Created, "complete", len(report.Incomplete) == 0, "by", call.Author())
+		a.Log.Info("a backup is restored, as an operator asked", "created", report.Created, "complete", len(report.Incomplete) == 0, logAuthor(call))
 	}
 	_ = stream.control.SetWriteDeadline(time.Now().Add(streamTimeout))
 	writeAnswer(w, result)

@@ -30,7 +30,8 @@ type blockInfo struct {
 	RetryAfter float64 `json:"retry_after"` // seconds
 	EndsAt     string  `json:"ends_at"`
 	Reason     string  `json:"reason"`
-	By         string  `json:"by"` // the operator; empty if the block was made by an earlier version
+	By         string  `json:"by"`                // the operator; empty if the block was made by an earlier version
+	Verified   bool    `json:"verified,omitzero"` // By is the name of a token
 
 	Params policy.Params `json:"params,omitzero"` // if the block is about a param's value
 }
@@ -43,7 +44,8 @@ type namedBlock struct {
 
 func (a *Admin) describeBlock(b cluster.Block) blockInfo {
 	rest := (b.Rest + time.Millisecond - 1).Truncate(time.Millisecond)
-	return blockInfo{hashText(b.Caller), rest.Seconds(), a.Limiter.Instant(rest), b.Reason, b.By, nil}
+	verified := b.By != "" && b.By == a.Limiter.History().Blocked(b.Caller).VerifiedBy
+	return blockInfo{hashText(b.Caller), rest.Seconds(), a.Limiter.Instant(rest), b.Reason, b.By, verified, nil}
 }
 
 const maxBy = 64 // bytes of an operator's name
@@ -90,6 +92,10 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	}
 	room := max(0, blocks.MaxNote-len(req.Reason)-1)
 	req.By = strings.ToValidUTF8(origin.By[:min(len(origin.By), room)], "")
+	name.VerifiedBy = ""
+	if origin.Verified {
+		name.VerifiedBy = req.By
+	}
 	before := a.Cluster.Blocked(caller)
 	block := cluster.Block{Caller: caller, Rest: duration, Reason: req.Reason, By: req.By}
 	unreached, err := a.Cluster.Block(r.Context, block)
@@ -97,7 +103,7 @@ func (a *Admin) block(r *server.Request) server.Answer {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}
 	a.recordBlock(r.Context, origin, name, caller, before, duration)
-	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, "by", origin.By, "unreached", unreached)
+	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, origin.Attr(), "unreached", unreached)
 	return answer(struct {
 		blockInfo
 		Unreached int `json:"unreached"` // nodes that do not know of it yet
@@ -128,7 +134,7 @@ func (a *Admin) unblock(r *server.Request) server.Answer {
 	before := a.Cluster.Blocked(caller)
 	was, unreached := a.Cluster.Unblock(r.Context, caller)
 	a.recordBlock(r.Context, origin, name, caller, before, 0)
-	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, "by", r.Author(), "unreached", unreached)
+	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, origin.Attr(), "unreached", unreached)
 	return answer(struct {
 		Caller    string `json:"caller_hash"`
 		Was       bool   `json:"was_blocked"`
@@ -142,7 +148,9 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 		Blocks []namedBlock `json:"blocks"`
 	}{[]namedBlock{}}
 	for _, b := range a.Cluster.Blocks() {
-		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), a.Limiter.History().Blocked(b.Caller)})
+		name := a.Limiter.History().Blocked(b.Caller)
+		name.VerifiedBy = "" // the answer has by and verified
+		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), name})
 	}
 	for _, o := range a.Limiter.BlockedParams() {
 		list.Blocks = append(list.Blocks, namedBlock{blockInfo: a.describeParamBlock(&o)})

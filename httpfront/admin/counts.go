@@ -20,7 +20,7 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
 	if !req.DryRun {
 		names, _ := a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
-		a.Log.Info("junk counters are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, "by", r.Author(), "unreached", unreached)
+		a.Log.Info("junk counters are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
 	return answer(struct {
 		Counters  int  `json:"counters"`
@@ -35,7 +35,7 @@ func (a *Admin) dismiss(r *server.Request) server.Answer {
 		return server.BadRequest(err).Answer()
 	}
 	partitions, unreached := a.Cluster.Dismiss(r.Context)
-	a.Log.Info("lost counts are dismissed, as an operator asked", "partitions", partitions, "by", r.Author(), "unreached", unreached)
+	a.Log.Info("lost counts are dismissed, as an operator asked", "partitions", partitions, logAuthor(r), "unreached", unreached)
 	return answer(struct {
 		Partitions int `json:"partitions"`
 		Unreached  int `json:"unreached"` // living members that may still report some

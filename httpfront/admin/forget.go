@@ -26,7 +26,7 @@ func (a *Admin) forget(r *server.Request) server.Answer {
 	if !found {
 		return badRequest("member", fmt.Sprintf("there is no failed member %q", req.Member)).Answer()
 	}
-	a.Log.Info("a failed node is forgotten", "node", req.Member, "by", r.Author(), "unreached", unreached)
+	a.Log.Info("a failed node is forgotten", "node", req.Member, logAuthor(r), "unreached", unreached)
 	return answer(struct {
 		Member    string `json:"member"`
 		Unreached int    `json:"unreached"` // living members that may still list it

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"time"
 
@@ -46,6 +47,12 @@ func (a *Admin) describeSession(r *server.Request) server.Answer {
 	return answer(session)
 }
 
+// logAuthor returns the author of a request, for the log.
+func logAuthor(r *server.Request) slog.Attr {
+	origin, _ := r.Origin() // only its reason can be invalid
+	return origin.Attr()
+}
+
 // notForSupport returns the problem for a request that the role support may not make, although it may call the endpoint.
 func notForSupport(instead string) *server.Problem {
 	return &server.Problem{Status: http.StatusForbidden, Detail: "the role support works on one customer at a time; " + instead}
@@ -61,6 +68,9 @@ func (a *Admin) nameOf(ref *callerRef, hash uint64) history.Blocked {
 		known, _ := a.Limiter.CallerOf(hash)
 		c = &known
 	}
+	if c.Account == "" {
+		return history.Blocked{}
+	}
 	name := history.Blocked{Account: c.Account, Credential: c.Kind()}
 	if name.Credential == policy.CredentialBearer {
 		name.Application = c.Application
@@ -69,8 +79,9 @@ func (a *Admin) nameOf(ref *callerRef, hash uint64) history.Blocked {
 }
 
 // recordBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
+// Of other callers it only notes whether the author is verified.
 func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name history.Blocked, caller uint64, before, after time.Duration) {
-	if name.Account == "" || before+after == 0 {
+	if before+after == 0 {
 		return
 	}
 	now := a.Now()
@@ -83,6 +94,13 @@ func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name his
 	action, record := history.Block, name.Record(caller, now.Add(after))
 	if after == 0 {
 		action, record = history.Unblock, history.Unblocked(caller)
+	}
+	if name.Account == "" {
+		wasVerified := a.Limiter.History().Blocked(caller).VerifiedBy != ""
+		if wasVerified || name.VerifiedBy != "" {
+			a.Limiter.History().Add(ctx, nil, record)
+		}
+		return
 	}
 	c := origin.Change(a.Limiter.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
 	if name.Application != "" {

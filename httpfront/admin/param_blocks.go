@@ -17,6 +17,7 @@ import (
 // describeParamBlock describes an override that blocks.
 func (a *Admin) describeParamBlock(o *limiter.Override) blockInfo {
 	info := a.describeBlock(cluster.Block{Caller: a.Limiter.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
+	info.Verified = o.Verified
 	info.Params = o.JSON().Params
 	return info
 }
@@ -45,6 +46,7 @@ func (a *Admin) blockedSubject(ref *callerRef) (limiter.Subject, error) {
 
 func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {
 	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
+	o.Verified = origin.Verified // for the answer
 	set, err := a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
 	if err != nil {
 		return server.BadRequest(err).Answer()

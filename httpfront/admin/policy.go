@@ -147,7 +147,7 @@ func (a *Admin) reloadPolicy(r *server.Request) server.Answer {
 	if err != nil {
 		return badRequest("", err.Error()).Answer()
 	}
-	a.Log.Info("the policy file is in force, as an operator asked", "policy", a.Limiter.Policy().Hash(), "by", r.Author())
+	a.Log.Info("the policy file is in force, as an operator asked", "policy", a.Limiter.Policy().Hash(), logAuthor(r))
 	reloaded := struct {
 		Policy   string   `json:"policy"` // hash of the policy in force
 		Warnings []string `json:"warnings"`

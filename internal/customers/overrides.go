@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"weir/cluster"
+	"weir/internal/customers/history"
 	"weir/internal/customers/preview"
 	"weir/internal/features"
 	"weir/internal/override"
@@ -48,7 +49,9 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 	if err != nil {
 		return OverridesSet{}, err
 	}
-	batch, set, err := sv.prepareOverrides(by, list)
+	author := history.OriginOf(ctx)
+	author.By = by
+	batch, set, err := sv.prepareOverrides(author, list)
 	if err != nil {
 		return OverridesSet{}, err
 	}
@@ -60,10 +63,10 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 		o := &list[0]
 		terms := override.Summarize(o, preview.EachPeriod(sv.engine.Policy(), o))
 		sv.engine.Log.Info("an override is set", append(sv.logSubject(o.Subject, o.Name), "terms", terms, "until", o.JSON().Until,
-			"reason", o.Reason, "by", cmp.Or(o.By, by), "storage", string(set.Storage), "unreached", set.Unreached)...)
+			"reason", o.Reason, "by", cmp.Or(o.By, by), "verified", author.Verified, "storage", string(set.Storage), "unreached", set.Unreached)...)
 	case len(list) > 1:
 		sv.engine.Log.Info("a list of overrides is set", "added", set.Added, "changed", set.Changed, "unchanged", set.Unchanged,
-			"by", by, "storage", string(set.Storage), "unreached", set.Unreached)
+			"by", by, "verified", author.Verified, "storage", string(set.Storage), "unreached", set.Unreached)
 	}
 	return set, nil
 }
@@ -74,7 +77,7 @@ func (sv *Service) CheckOverrides(ctx context.Context, list ...Override) (Overri
 	if err != nil {
 		return OverridesSet{}, err
 	}
-	batch, set, err := sv.prepareOverrides("", list)
+	batch, set, err := sv.prepareOverrides(history.Origin{}, list)
 	if err == nil {
 		err = cmp.Or(sv.engine.Cluster.Features().Check(ctx, features.Records), explainFull(sv.engine.Cluster.Records().Check(batch)))
 	}
@@ -108,7 +111,7 @@ func (sv *Service) RemoveOverride(ctx context.Context, by string, s Subject, nam
 		return false, written, err
 	}
 	sv.engine.Log.Info("an override is removed", append(sv.logSubject(s, name), "was_set", wasSet, "by", by,
-		"storage", string(written.Storage), "unreached", written.Unreached)...)
+		"verified", history.OriginOf(ctx).Verified, "storage", string(written.Storage), "unreached", written.Unreached)...)
 	return wasSet, written, nil
 }
 

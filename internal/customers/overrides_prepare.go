@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/customers/history"
 	"weir/internal/fair"
 	"weir/internal/override"
 	"weir/internal/records"
@@ -12,7 +13,7 @@ import (
 )
 
 // prepareOverrides checks a list, and returns its records.
-func (sv *Service) prepareOverrides(by string, list []Override) ([]records.Record, OverridesSet, error) {
+func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
 	p := preparation{
 		index:    &sv.engine.Overrides,
 		now:      sv.engine.Now(),
@@ -25,7 +26,8 @@ func (sv *Service) prepareOverrides(by string, list []Override) ([]records.Recor
 	var pacer fair.Pacer
 	for i, o := range list {
 		pacer.Rest()
-		o.By = cmp.Or(o.By, by)
+		o.By = cmp.Or(o.By, author.By)
+		o.Verified = author.Verified
 		r, err := p.add(o)
 		if err != nil {
 			return nil, OverridesSet{}, &OverrideError{i, err}
@@ -132,7 +134,7 @@ func recordOf(o *Override) records.Record {
 
 // isSame reports whether two overrides of one key differ at most in author and time.
 func isSame(a, b Override) bool {
-	a.By, a.At = b.By, b.At
+	a.By, a.Verified, a.At = b.By, b.Verified, b.At
 	_, first := a.Encode()
 	_, second := b.Encode()
 	return first == second

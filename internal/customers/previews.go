@@ -26,7 +26,7 @@ func (sv *Service) PreviewOverrides(ctx context.Context, list ...Override) (*pre
 
 // asStored checks a list, and returns it with the times that it would be stored with.
 func (sv *Service) asStored(list []Override) ([]Override, error) {
-	batch, _, err := sv.prepareOverrides("", list)
+	batch, _, err := sv.prepareOverrides(history.Origin{}, list)
 	stored := make([]Override, 0, len(list))
 	for _, r := range batch {
 		o, _ := override.Decode(r.Key, r.Value) // it was just encoded

@@ -31,18 +31,21 @@ type JSON struct {
 
 	// A node ignores these fields in a request, so that it accepts what it has listed.
 
+	Verified bool `json:"verified,omitzero"` // By is the name of a token
+
 	At    string   `json:"at,omitzero"`
 	Hash  string   `json:"subject_hash,omitzero"`
 	Inert []string `json:"inert,omitzero"`
 
 	Overruled  []string `json:"overruled,omitzero"`   // parts that other overrides take precedence over
-	EachPeriod []string `json:"each_period,omitzero"` // buckets in which its extra is granted in each period
+	EachPeriod []string `json:"each_period,omitzero"` // buckets in which its extra outlasts the running period
 }
 
 // JSON returns the override for an answer, without Hash and the fields that depend on the policy.
 func (o *Override) JSON() JSON {
 	j := JSON{Name: o.Name, Flags: o.Flags, Limits: o.Limits, Extra: o.Extra, Zone: o.Zone, Blocked: o.Blocked, Reason: o.Reason, By: o.By}
 	j.SetSubject(o.Subject)
+	j.Verified = o.Verified
 	if o.BillingDay != 0 {
 		j.BillingDay = new(int64(o.BillingDay))
 	}

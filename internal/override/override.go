@@ -51,6 +51,8 @@ type Override struct {
 	Reason string
 	By     string    // the author
 	At     time.Time // when it was set; where overrides of a subject disagree, the latest wins
+
+	Verified bool // By is the name of a token; the node sets it
 }
 
 // Summary describes what the override changes, as in "flags PRO, monthly +10000, billing day 15".

@@ -28,6 +28,7 @@ const (
 	tagAt         // number: Unix nanoseconds
 	tagBy         // string
 	tagReason     // string
+	tagVerified
 )
 
 // Key returns the key of the record of an override. No part may contain the byte 0.
@@ -73,6 +74,7 @@ func (o *Override) Encode() (key, value string) {
 	add(!o.At.IsZero(), tagAt, "", o.At.UnixNano())
 	add(o.By != "", tagBy, o.By, 0)
 	add(o.Reason != "", tagReason, o.Reason, 0)
+	add(o.Verified, tagVerified, "", 0)
 	return Key(o.Subject, o.Name), string(b)
 }
 
@@ -141,6 +143,8 @@ func (t *Terms) decode() (o Override) {
 			o.By = r.text
 		case tagReason:
 			o.Reason = r.text
+		case tagVerified:
+			o.Verified = true
 		}
 	}
 	return o

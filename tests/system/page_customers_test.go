@@ -200,8 +200,8 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.shows("#saved", "org=acme has 10,000 more in monthly in each period, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
 	s.shows(firstBar, "monthly", "50,000 of 60,000 (83 %)",
 		"50,000 from the plan PRO, set by the override without a name; 10,000 more in each period from the override extra-N, until "+monday+".", "Returns on "+march+".")
-	s.shows("#overrides :is(b, p)", "The plan PRO", "No end", "contract 17 · by billing · without a name",
-		"10,000 more in monthly in each period", "Until "+monday, "ticket 4711 · by anna · named extra-N")
+	s.shows("#overrides :is(b, p)", "The plan PRO", "No end", "contract 17 · by billing (unverified) · without a name",
+		"10,000 more in monthly in each period", "Until "+monday, "ticket 4711 · by anna (unverified) · named extra-N")
 	s.shows("#reason", "Not limited now, as far as weir knows. Last refused at N by monthly (org=acme) (POST /chat as session, 1 time since N).")
 	same(t, "acme is allowed", fmt.Sprint(s.spend("acme", 1)), "true")
 	s.pictureAt("status-page-override", 1040, 860)

@@ -234,9 +234,9 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.picture("status-page-caller", "#customer")
 		s.post(1, 8081, "/v1/block", `{"caller":{"account":"`+account+`","credential":"bot"},"for":"2h","reason":"ticket 4711","by":"anna"}`)
 		b.click("#back")
-		s.says("#blocks tbody td + td", "anna: ticket 4711")
+		s.says("#blocks tbody td + td", "anna (unverified): ticket 4711")
 		b.do(chromedp.Click(chromedp.CSS("#blocks a")))
-		s.says("#overrides .quiet", "ticket 4711 · by anna")
+		s.says("#overrides .quiet", "ticket 4711 · by anna (unverified)")
 	})
 
 	t.Run("failed", func(t *testing.T) {

@@ -105,7 +105,7 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	if err := json.Unmarshal([]byte(text), &blocked); err != nil || status != 200 {
 		t.Fatal(status, text)
 	}
-	soon(b, "a caller is blocked", b.table, "#blocks tbody", "account 1000 (session)|"+blocked.EndsAt.Local().Format("Jan 2 15:04")+"|anna: it does not wait")
+	soon(b, "a caller is blocked", b.table, "#blocks tbody", "account 1000 (session)|"+blocked.EndsAt.Local().Format("Jan 2 15:04")+"|anna (unverified): it does not wait")
 	b.tries(f)
 	b.legible("all is well")
 	f.start(4, append(another, "--name", "four")...)

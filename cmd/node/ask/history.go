@@ -59,12 +59,9 @@ func (h *History) Run(stdout io.Writer) error {
 
 // describeHistory returns the lines of one change. A table would be too wide for a terminal.
 func describeHistory(c history.Change) string {
-	what, by := c.Action, cmp.Or(c.By, "unknown")
+	what, by := c.Action, history.Author(cmp.Or(c.By, "unknown"), c.Verified)
 	if c.Units > 0 {
 		what += " " + english.Number(c.Units) + " in"
-	}
-	if !c.Verified {
-		by += " (unverified)"
 	}
 	text := printable(fmt.Sprintf("%s  %s  by %s", c.At.Local().Format("2006-01-02 15:04:05 MST"), strings.TrimSpace(what+" "+c.Name), by)) + "\n"
 	if c.Reason != "" {

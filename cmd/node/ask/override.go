@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/customers/history"
 	"weir/internal/customers/preview"
 	"weir/internal/override"
 	"weir/internal/sheet"
@@ -271,7 +272,7 @@ func describeOverrides(list []override.JSON) string {
 		} else if len(j.Overruled) > 0 {
 			changes += " (overruled, see below)"
 		}
-		t.add(printable(subject.String()), orDash(j.Name), changes, localTime(j.Until), orDash(j.By), localTime(j.At), printable(j.Reason))
+		t.add(printable(subject.String()), orDash(j.Name), changes, localTime(j.Until), orDash(history.Author(j.By, j.Verified)), localTime(j.At), printable(j.Reason))
 		for _, cause := range j.Inert {
 			fmt.Fprintf(&notes, "Inert in the %s: %s\n", describeOverride(subject, j.Name), printable(cause))
 		}

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/customers/history"
 	"weir/internal/override"
 	"weir/internal/sheet"
 )
@@ -87,6 +88,9 @@ func (e *export) add(page []override.JSON) {
 	var row []string
 	for i := range page {
 		e.useColumnsOf(&page[i])
+		if e.forSpreadsheet { // scripts get the bare name
+			page[i].By = history.Author(page[i].By, page[i].Verified)
+		}
 		row = row[:0]
 		for _, c := range e.columns {
 			row = append(row, c.cell(&page[i], guard))

@@ -2,7 +2,7 @@
 
 import { nameOf, useOf } from "./bars.js";
 import { allBuckets } from "./limits.js";
-import { $, read, rows, whole, write } from "./shared.js";
+import { $, authorOf, read, rows, whole, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
@@ -33,7 +33,7 @@ export async function readPast(subject) {
 
 function changeRow({ at, action, units, name, before, after, by, verified, reason }) {
   const what = [action, units && `${whole.format(units)} in`, name].filter(Boolean).join(" ");
-  return [dateOf(at), word(`${by ?? "unknown"}${verified ? "" : " (unverified)"}`), word(what), word(before), word(after), word(reason)];
+  return [dateOf(at), word(authorOf({ by: by ?? "unknown", verified })), word(what), word(before), word(after), word(reason)];
 }
 
 function showHistory({ answer, problem }) {

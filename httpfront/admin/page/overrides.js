@@ -1,7 +1,7 @@
 // This part lists the overrides and blocks of a customer, and removes them.
 
 import { attempt, confirmed, send } from "./changes.js";
-import { $, children, create, list, mark, whole, write } from "./shared.js";
+import { $, authorOf, children, create, list, mark, whole, write } from "./shared.js";
 import { labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
 
@@ -80,7 +80,7 @@ export function showOverrides({ blocks, overrides }, subject) {
   children($("overrides"), entries, item, ({ children: [effect, button, end, origin, flaws] }, e) => {
     write(effect, e.effect.replace(/^./, (c) => c.toUpperCase()) + (hasSeveralParams ? ` for ${labelOf(e)}` : ""));
     write(end, e.until ? `Until ${dateOf(e.until)}` : "No end");
-    write(origin, [e.reason, e.by && `by ${e.by}`, e.name].filter(Boolean).join(" · "));
+    write(origin, [e.reason, e.by && `by ${authorOf(e)}`, e.name].filter(Boolean).join(" · "));
     write(
       flaws,
       [e.inert && `Inert: ${e.inert.join("; ")}`, e.overruled && `Overruled: ${e.overruled.join("; ")}`].filter(Boolean).join(". "),

@@ -6,7 +6,7 @@ import { learn } from "./limits.js";
 import { updateQuotas } from "./quotas.js";
 import "./search.js";
 import {
-  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
+  $, AccessError, authorOf, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
 } from "./shared.js";
 import { labelOf, linkTo, readable } from "./subjects.js";
 
@@ -258,7 +258,7 @@ function top({ top: t, blocks }) {
   $("unlisted").hidden = !t.unlisted;
   rows("top-unlisted", (t.unlisted ?? []).slice(0, 10).map((u) => [u.route, number(u.requests)]));
   $("blocked").hidden = blocks.length === 0;
-  const story = (b) => [b.by, b.reason].filter(Boolean).join(": ") || "–";
+  const story = (b) => [authorOf(b), b.reason].filter(Boolean).join(": ") || "–";
   const alike = Map.groupBy(blocks, (b) => JSON.stringify([b.account ?? b.caller_hash, moment(b.ends_at), story(b)]));
   rows("blocks", [...alike.values()].map((all) => [blockedOf(all) ?? caller(all[0].caller_hash), moment(all[0].ends_at), { text: story(all[0]), kind: "word" }]));
   for (const node of document.querySelectorAll(".span")) write(node, `in ${t.seconds / 60} minutes`);

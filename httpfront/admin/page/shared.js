@@ -106,6 +106,8 @@ export function rows(table, all) {
 // ---- numbers and lists ----
 
 export const list = (names) => new Intl.ListFormat("en").format(names);
+// authorOf marks an author that is not the name of a token.
+export const authorOf = ({ by, verified }) => (by && !verified ? `${by} (unverified)` : by);
 export const whole = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 export const tenth = new Intl.NumberFormat("en", { maximumFractionDigits: 1 });
 const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });

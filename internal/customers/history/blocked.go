@@ -13,6 +13,9 @@ type Blocked struct {
 	Account     string `json:"account,omitzero"`
 	Credential  string `json:"credential,omitzero"`
 	Application string `json:"application,omitzero"`
+
+	// VerifiedBy is the block's author, if that is the name of a token. The block itself has no room to say so.
+	VerifiedBy string `json:"verified_by,omitzero"`
 }
 
 // Record returns the record that names a caller until its block ends.

@@ -20,6 +20,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -67,6 +68,17 @@ type Origin struct {
 // Change returns a change with this author and reason.
 func (o Origin) Change(customer uint64, action, name string) Change {
 	return Change{Customer: customer, Action: action, Name: name, By: o.By, Verified: o.Verified, Reason: o.Reason}
+}
+
+// Attr returns the attributes by and verified of a log line.
+func (o Origin) Attr() slog.Attr { return slog.Group("", "by", o.By, "verified", o.Verified) }
+
+// Author returns an author as people see it. It is empty if by is.
+func Author(by string, verified bool) string {
+	if verified || by == "" {
+		return by
+	}
+	return by + " (unverified)"
 }
 
 type originKey struct{}
