@@ -2657,7 +2657,7 @@ components:
           type: array
           items: {type: string}
         each_period:
-          description: The buckets in which its extra is granted again in each period. Ignored in requests.
+          description: The buckets in which its extra outlasts the running period, and so is granted again. Ignored in requests.
           type: array
           items: {type: string}
     Overrides: {type: array, maxItems: 10000, items: {$ref: '#/components/schemas/Override'}}

@@ -69,8 +69,8 @@ monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
 BUCKET    USED   LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  15,000  2026-01-15 00:00 UTC  5,000 from policy + 10,000 in each period from override "launch" until 2026-01-04 00:00 UTC
 
-CUSTOMER  NAME    CHANGES                        UNTIL                 BY                 SET                   REASON
-org=acme  launch  monthly +10000 in each period  2026-01-04 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
+CUSTOMER  NAME    CHANGES         UNTIL                 BY                 SET                   REASON
+org=acme  launch  monthly +10000  2026-01-04 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 
 LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET              ROUTE
 00:00:00      1  session     -        monthly (org=acme)  -

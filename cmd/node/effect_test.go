@@ -148,7 +148,7 @@ org=full  monthly  5,000    5,000  5,100  freed
 
 LINE  OVERRIDE              BEFORE     AFTER
    4  "plan" of org=acme    flags PRO  no flags
-   3  "top-up" of org=full  -          monthly +100 in each period, until 2026-02-01 00:00 UTC
+   3  "top-up" of org=full  -          monthly +100, until 2026-02-01 00:00 UTC
    5  "plan" of org=late    -          no flags
 `)
 	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 org=acme is not limited now")
@@ -186,8 +186,8 @@ weir has no count of org=Acme. Unless it is new or idle, check the spelling: Acm
 No limit changes
 No limit refuses org=acme now
 
-CUSTOMER  NAME  CHANGES                     UNTIL                 BY                 SET                   REASON
-org=acme  -     monthly +10 in each period  2026-02-01 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
+CUSTOMER  NAME  CHANGES      UNTIL                 BY                 SET                   REASON
+org=acme  -     monthly +10  2026-02-01 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `)
 }
 

@@ -71,9 +71,9 @@ func TestOverrideCommands(t *testing.T) {
 	same(t, "set", withoutEffect(c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna --reason", "a\x1b[2J")),
 		`0 The override "launch" of org=acme is set
 `+inMemory+`
-CUSTOMER  NAME    CHANGES                        UNTIL                 BY                    SET                   REASON
-org=acme  -       flags PRO, billing day 15      -                     billing (unverified)  2026-01-01 00:00 UTC
-org=acme  launch  monthly +10000 in each period  2026-01-04 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC  a\u001b[2J
+CUSTOMER  NAME    CHANGES                    UNTIL                 BY                    SET                   REASON
+org=acme  -       flags PRO, billing day 15  -                     billing (unverified)  2026-01-01 00:00 UTC
+org=acme  launch  monthly +10000             2026-01-04 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC  a\u001b[2J
 `)
 	const left = `CUSTOMER  NAME  CHANGES                    UNTIL                 BY                 SET                   REASON
 org=acme  -     no flags, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
@@ -169,7 +169,7 @@ func TestChangesAreLoggedWithTheirAuthor(t *testing.T) {
 		got.WriteString(regexp.MustCompile(`[0-9a-f]{16}`).ReplaceAllString(m[1], "H"))
 	}
 	same(t, "log", got.String(), `"a list of overrides is set" added=2 changed=0 unchanged=0 by=anna verified=false storage=memory unreached=0
-"an override is set" param=org subject_hash=H name="" terms="monthly +5 in each period" until=2026-01-01T01:00:00Z reason=why by=anna verified=false storage=memory unreached=0
+"an override is set" param=org subject_hash=H name="" terms="monthly +5" until=2026-01-01T01:00:00Z reason=why by=anna verified=false storage=memory unreached=0
 "an override is removed" param=org subject_hash=H name="" was_set=true by=anna verified=false storage=memory unreached=0
 "a caller is blocked" caller_hash=H for=1h0m0s reason="" by=anna verified=false unreached=0
 "a caller is no longer blocked" caller_hash=H was_blocked=true by=anna verified=false unreached=0
@@ -199,5 +199,26 @@ func TestExamplesOfOverridesWork(t *testing.T) {
 	}
 	if examples == 0 {
 		t.Error("no example was found")
+	}
+}
+
+func TestOnlyAnExtraThatOutlastsItsPeriodIsGrantedInEach(t *testing.T) {
+	t.Parallel()
+	c := startWithCustomers(t)
+	c.run("override set --param org=late --billing-day 15")
+	for args, want := range map[string]string{
+		"org=acme --until period-end": "monthly +7",
+		"org=acme --until 2026-01-20": "monthly +7",
+		"org=acme --until 2026-02-02": "monthly +7 in each period",
+		"org=acme":                    "monthly +7 in each period",
+		"org=late --until period-end": "monthly +7",
+		"org=late --until 2026-01-20": "monthly +7 in each period",
+	} {
+		const extra = `monthly \+7( in each period)?`
+		customer := " --param " + strings.Fields(args)[0]
+		c.run("override set --name top-up --extra monthly=7 --param " + args)
+		same(t, "the list of "+args, find(extra, c.run("override list"+customer)), want)
+		c.run("override remove --name top-up" + customer)
+		same(t, "the history of "+args, find(extra, c.run("history"+customer)), want)
 	}
 }

@@ -115,7 +115,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 			j.Inert = append(j.Inert, part.Error())
 		}
 		j.Overruled = d.precedence.Overruled(&o)
-		j.EachPeriod = preview.EachPeriod(d.limiter.Policy(), &o)
+		j.EachPeriod = preview.EachPeriod(d.limiter.Effects(), &o)
 		described[i] = j
 	}
 	return described

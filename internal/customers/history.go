@@ -65,7 +65,7 @@ func (sv *Service) describeTerms(o *Override) string {
 	if o == nil {
 		return ""
 	}
-	summary := override.Summarize(o, preview.EachPeriod(sv.engine.Policy(), o))
+	summary := override.Summarize(o, preview.EachPeriod(sv.Previewer, o))
 	if o.Until.IsZero() {
 		return summary
 	}

@@ -61,7 +61,7 @@ func (sv *Service) SetOverrides(ctx context.Context, by string, list ...Override
 		return OverridesSet{}, err
 	case len(list) == 1:
 		o := &list[0]
-		terms := override.Summarize(o, preview.EachPeriod(sv.engine.Policy(), o))
+		terms := override.Summarize(o, preview.EachPeriod(sv.Previewer, o))
 		sv.engine.Log.Info("an override is set", append(sv.logSubject(o.Subject, o.Name), "terms", terms, "until", o.JSON().Until,
 			"reason", o.Reason, "by", cmp.Or(o.By, by), "verified", author.Verified, "storage", string(set.Storage), "unreached", set.Unreached)...)
 	case len(list) > 1:

@@ -197,11 +197,11 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.shows("#until-hint", monday)
 	s.pictureAt("status-page-customer", 1040, 840)
 	s.press("\r")
-	s.shows("#saved", "org=acme has 10,000 more in monthly in each period, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
+	s.shows("#saved", "org=acme has 10,000 more in monthly, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
 	s.shows(firstBar, "monthly", "50,000 of 60,000 (83 %)",
 		"50,000 from the plan PRO, set by the override without a name; 10,000 more in each period from the override extra-N, until "+monday+".", "Returns on "+march+".")
 	s.shows("#overrides :is(b, p)", "The plan PRO", "No end", "contract 17 · by billing (unverified) · without a name",
-		"10,000 more in monthly in each period", "Until "+monday, "ticket 4711 · by anna (unverified) · named extra-N")
+		"10,000 more in monthly", "Until "+monday, "ticket 4711 · by anna (unverified) · named extra-N")
 	s.shows("#reason", "Not limited now, as far as weir knows. Last refused at N by monthly (org=acme) (POST /chat as session, 1 time since N).")
 	same(t, "acme is allowed", fmt.Sprint(s.spend("acme", 1)), "true")
 	s.pictureAt("status-page-override", 1040, 860)
@@ -274,7 +274,7 @@ func (s *shop) keepsNamesAsText() {
 	s.press("\r")
 	s.shows("#bars li:first-child .count", "98 of 5,000 (1 %)")
 	s.enter("amount", "1")
-	s.shows("#overrides b", "1 more in monthly in each period")
+	s.shows("#overrides b", "1 more in monthly")
 	s.size(375, 760)
 	same(s.t, "does not fit", strings.Join(seen[[]string](s.browser, beyond), "\n"), "")
 	s.size(1040, 760)
@@ -374,7 +374,7 @@ func (s *shop) admitsDoubts() {
 	s.shows("#saved", "No clear answer. The change may have been made; look at this view before you repeat it.")
 	answer("v1/usage", `answer.incomplete = ["a node did not answer"]`)
 	s.click("#add") // the same override again
-	s.shows("#saved:not(.broken) ~ * #overrides b", "7 more in monthly in each period")
+	s.shows("#saved:not(.broken) ~ * #overrides b", "7 more in monthly")
 
 	s.click("#back")
 	s.shows("#quota-warning", "This list is incomplete: a node did not answer.")

@@ -25,10 +25,10 @@ func (s *shop) showsEffects() {
 	s.enter("search", "org=full")
 	s.shows("#until-hint", "The end of the running period; or write Monday, 3d, 2027-01-04 or never")
 	s.enter("amount", "100")
-	s.shows("#saved", "org=full has 100 more in monthly in each period, until "+february+". The limit in monthly goes from 5,000 to 5,100."+memory)
+	s.shows("#saved", "org=full has 100 more in monthly, until "+february+". The limit in monthly goes from 5,000 to 5,100."+memory)
 	s.click("#overrides button")
 	s.click("#sure-yes")
-	s.shows("#saved", "Removed 100 more in monthly in each period for org=full. The limit in monthly goes from 5,100 to 5,000. "+
+	s.shows("#saved", "Removed 100 more in monthly for org=full. The limit in monthly goes from 5,100 to 5,000. "+
 		"This locks the customer out now."+memory)
 	s.shows("#no-overrides", "None.") // otherwise Tab may stop at a button that is about to go
 	s.tabTo("amount")

@@ -74,7 +74,7 @@ func TestStatusPageServesSupport(t *testing.T) {
 		now, "anna", "reset burst", "2 of 60", "0 of 60", "a loop",
 		now, "anna", "refund 234 in monthly", "1,234"+january, "1,000"+january, "wrong invoice",
 		now, "anna", "refund 501 in monthly", "50,001 of 60,000", "49,500 of 60,000", "<b>outage</b>",
-		now, "anna", "set extra-N", "–", "monthly +10000 in each period, until 2026-03-01 00:00 UTC", "ticket 4711",
+		now, "anna", "set extra-N", "–", "monthly +10000, until 2026-03-01 00:00 UTC", "ticket 4711",
 		now, "billing (unverified)", "import", "–", "flags PRO", "contract 17")
 	s.pictureAt("status-page-support", 1040, 1220)
 	s.legible("support reads the history")

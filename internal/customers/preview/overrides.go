@@ -29,7 +29,7 @@ func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *
 		}
 		const maxRowBytes = 2 << 20 // so that large overrides fit an answer
 		if isChanged && len(c.effect.Rows) < MaxRows && rowBytes < maxRowBytes {
-			row := Row{Index: i, Override: Describe(o.Subject, o.Name), Before: summarize(c.world.policy, stored), After: summarize(c.world.policy, o)}
+			row := Row{Index: i, Override: Describe(o.Subject, o.Name), Before: summarize(v, stored), After: summarize(v, o)}
 			rowBytes += len(row.Override) + len(row.Before) + len(row.After)
 			c.effect.Rows = append(c.effect.Rows, row)
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/english"
 	"weir/internal/override"
 	"weir/policy"
@@ -19,25 +20,43 @@ func Describe(s override.Subject, name string) string {
 	return fmt.Sprintf("override %q of %s", name, s)
 }
 
-// EachPeriod returns the buckets in which an extra of the override is granted in each period.
-func EachPeriod(p *policy.Policy, o *override.Override) (buckets []string) {
+// EachPeriod returns the buckets in which an extra of the override outlasts the running period, and so is granted again.
+func EachPeriod(v *Previewer, o *override.Override) (buckets []string) {
 	if len(o.Extra) == 0 {
 		return nil
 	}
+	p := v.Policy()
 	for _, name := range slices.Sorted(maps.Keys(o.Extra)) {
-		if b, ok := p.Bucket(name); ok && !b.Period.IsZero() {
+		b, ok := p.Bucket(name)
+		if !ok || b.Period.IsZero() {
+			continue
+		}
+		if o.Until.IsZero() || o.Until.After(knownEnd(v.engine, p, b, o.Subject)) {
 			buckets = append(buckets, name)
 		}
 	}
 	return buckets
 }
 
+// knownEnd returns the end of a subject's running period, as far as this node knows it without reading a count.
+func knownEnd(e *engine.Engine, p *policy.Policy, b *policy.Bucket, s override.Subject) time.Time {
+	if counters := p.CountersIn(b, e.Keys, s, e.Arrival("", "")); len(counters) > 0 {
+		return time.Unix(p.Ends(b, counters[0].Name), 0)
+	}
+	now := e.Now() // the key has further parts
+	day := 0
+	if b.Period.IsMonth() {
+		day, _ = e.Overrides.Terms(s, now.UnixNano()).BillingDay()
+	}
+	return p.PeriodEnd(b, day, now)
+}
+
 // summarize describes an override with its end and its reason. It returns "" for nil.
-func summarize(p *policy.Policy, o *override.Override) string {
+func summarize(v *Previewer, o *override.Override) string {
 	if o == nil {
 		return ""
 	}
-	text := override.Summarize(o, EachPeriod(p, o))
+	text := override.Summarize(o, EachPeriod(v, o))
 	if !o.Until.IsZero() {
 		text += ", until " + utc(o.Until)
 	}
