@@ -42,7 +42,7 @@ export function parseEnd({ id, value }, now) {
   const unit = word && units.find(([names]) => names.test(word));
   if (unit) return now + count * unit[1];
 
-  const [, date, time = "00:00"] = text.match(/^(\d{4}-\d\d-\d\d)(?:[ t](\d\d:\d\d))?(?: utc|z)?$/) ?? [];
+  const [, date, time = "00:00"] = text.match(/^(\d{4}-\d\d-\d\d)(?:[ t](\d\d:\d\d(?::\d\d)?))?(?: utc|z)?$/) ?? [];
   const end = new Date(`${date}T${time}Z`);
   // Date reads 30 February as a day in March.
   if (!date || !end.toJSON()?.startsWith(date))

@@ -104,8 +104,11 @@ func commonEnd(buckets []*policy.Bucket, endsIn func(*policy.Bucket) *periodEnds
 	if len(buckets) == 0 {
 		return time.Time{}, fmt.Errorf("no bucket of this customer has a period, so %s has no meaning; give a time", override.PeriodEnd)
 	}
-	var ends []time.Time
-	var choices []string
+	type choice struct {
+		end    time.Time
+		bucket string
+	}
+	var choices []choice
 	for _, b := range buckets {
 		e := endsIn(b)
 		if e.unknown {
@@ -115,16 +118,18 @@ func commonEnd(buckets []*policy.Bucket, endsIn func(*policy.Bucket) *periodEnds
 		if len(own) == 0 {
 			own = []time.Time{e.next}
 		}
-		slices.SortFunc(own, time.Time.Compare)
 		for _, end := range own {
-			if !slices.ContainsFunc(ends, end.Equal) {
-				ends = append(ends, end)
-				choices = append(choices, fmt.Sprintf("%s (%s)", end.Format(time.RFC3339), b.Name))
+			if !slices.ContainsFunc(choices, func(c choice) bool { return c.end.Equal(end) }) {
+				choices = insert(choices, choice{end, b.Name}, few, func(x, y choice) int { return y.end.Compare(x.end) })
 			}
 		}
 	}
-	if len(ends) > 1 {
-		return time.Time{}, fmt.Errorf("the periods end at different times; give one of them: %s", strings.Join(choices[:min(len(choices), few)], ", "))
+	if len(choices) == 1 {
+		return choices[0].end, nil
 	}
-	return ends[0], nil
+	var texts []string // the latest first, because a paid plan should not end with a daily quota
+	for _, c := range choices {
+		texts = append(texts, fmt.Sprintf("%s (%s)", c.end.UTC().Format(time.RFC3339), c.bucket))
+	}
+	return time.Time{}, fmt.Errorf("the periods end at different times; instead of %s, set until to one of these: %s", override.PeriodEnd, strings.Join(texts, ", "))
 }

@@ -299,13 +299,13 @@ func TestPeriodEndIsResolvedWhenItIsSet(t *testing.T) {
 		same(t, "a bucket without a period", endOf(topUp(limitertest.Org("new"), "rate")), "02-01 00:00")
 		same(t, "the periods of a plan", endOf(limiter.Override{Subject: team, Flags: []string{"PRO"}}), "01-11 00:00")
 		same(t, "two buckets", endOf(limiter.Override{Subject: team, Extra: amounts{"d": 1, "w": 1}}),
-			"override 0: until: the periods end at different times; give one of them: 2026-01-11T00:00:00Z (d), 2026-01-12T00:00:00Z (w)")
+			"override 0: until: the periods end at different times; instead of period-end, set until to one of these: 2026-01-12T00:00:00Z (w), 2026-01-11T00:00:00Z (d)")
 		same(t, "no counter yet", endOf(topUp(shop, "pair")), "02-01 00:00")
 		takeWith(s, "pair", `"shop":"a","model":"x"`, `,"billing_day":12`)
 		same(t, "one counter", endOf(topUp(shop, "pair")), "01-12 00:00")
 		takeWith(s, "pair", `"shop":"a","model":"y"`, "")
 		same(t, "two counters", endOf(topUp(shop, "pair")),
-			"override 0: until: the periods end at different times; give one of them: 2026-01-12T00:00:00Z (pair), 2026-02-01T00:00:00Z (pair)")
+			"override 0: until: the periods end at different times; instead of period-end, set until to one of these: 2026-02-01T00:00:00Z (pair), 2026-01-12T00:00:00Z (pair)")
 		same(t, "no period", endOf(topUp(limiter.Subject{Value: "ann"}, "user")),
 			"override 0: until: no bucket of this customer has a period, so period-end has no meaning; give a time")
 		same(t, "an invalid one", endOf(topUp(acme, "n")), `override 0: extra.n: unknown bucket "n"; use m or plain or rate`)
