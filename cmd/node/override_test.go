@@ -222,3 +222,17 @@ func TestOnlyAnExtraThatOutlastsItsPeriodIsGrantedInEach(t *testing.T) {
 		same(t, "the history of "+args, find(extra, c.run("history"+customer)), want)
 	}
 }
+
+func TestOverrideOfAModelSaysHowManyItLocksOut(t *testing.T) {
+	t.Parallel()
+	const rules = "version: 1\nbuckets: {tokens: {limit: 1, period: month, key: [params.org, params.model], report: true}}\n"
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
+	c.run("override set --param model=large --name launch --extra tokens=5")
+	for _, org := range []string{"a", "b", "c"} {
+		c.Decide(`{"buckets":["tokens"],"params":{"model":"large","org":"` + org + `"}}`)
+	}
+	const want = "This locks out 3 customers\n"
+	same(t, "remove", linesWith(c.run("override remove --param model=large --name launch"), "locks out"), want)
+	c.run("override set --param model=large --limit tokens=9")
+	same(t, "set", linesWith(c.run("override set --param model=large --limit tokens=1"), "locks out"), want)
+}

@@ -3,9 +3,13 @@
 package system
 
 import (
+	"fmt"
+	"testing"
 	"time"
 
 	"weir/internal/testkit/nodetest"
+	"weir/internal/wiring/program"
+	"weir/limiter"
 )
 
 // showsEffects is a part of TestStatusPageChangesCustomers, whose 17 customers have quotas left.
@@ -29,7 +33,7 @@ func (s *shop) showsEffects() {
 	s.click("#overrides button")
 	s.click("#sure-yes")
 	s.shows("#saved", "Removed 100 more in monthly for org=full. The limit in monthly goes from 5,100 to 5,000. "+
-		"This locks the customer out now."+memory)
+		"This locks out 1 customer."+memory)
 	s.shows("#no-overrides", "None.") // otherwise Tab may stop at a button that is about to go
 	s.tabTo("amount")
 	s.press("5\t\tnever\r")
@@ -39,4 +43,65 @@ func (s *shop) showsEffects() {
 	s.post("/v1/overrides", `[{"params":{"org":"full"},"name":"grace","flags":["PRO"]},{"params":{"org":"full"},"name":"plan","flags":[]}]`)
 	s.click("#customer-refresh")
 	s.shows("#overrides .refusal", `Overruled: flags, by the override "plan"`)
+}
+
+func TestStatusPageAsksBeforeItLocksCustomersOut(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  tokens: {limit: 10, period: month, key: [params.org, params.model], counts: cost, flags: {PRO: 50}, report: true}
+  daily:  {limit: 10, period: day, key: [params.org, params.model], flags: {PRO: 50}}`
+	const memory = " The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot."
+	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s.post("/v1/overrides?by=ops-1", `{"params":{"model":"large"},"name":"launch","extra":{"tokens":10}}`)
+	for _, org := range []string{"a", "b", "c"} {
+		s.post("/v1/decide", `{"buckets":["tokens"],"params":{"org":"`+org+`","model":"large"},"cost":15}`)
+	}
+	s.post("/v1/block?by=ops-1", `{"caller":{"ip":"192.0.2.1"},"for":"1h","reason":"spam"}`)
+	s.open("")
+	s.shows("#blocks tbody .word", "ops-1 (unverified): spam")
+	s.enter("search", "model=large")
+	s.shows("#overrides .quiet", "by ops-1 (unverified) · named launch")
+	declines := func(question string) {
+		t.Helper()
+		s.shows("#sure-question", question)
+		s.click("#sure-no")
+	}
+	choose := func(id, value string) {
+		seen[bool](s.browser, fmt.Sprintf(`document.getElementById(%q).value = %q, document.getElementById("change").dispatchEvent(new Event("input"))`, id, value))
+	}
+
+	s.click("#overrides button")
+	declines("Remove 10 more in tokens in each period for model=large? This locks out 3 customers.")
+	choose("kind", "block")
+	choose("until", "1h")
+	s.click("#add")
+	declines("Block model=large until Thu, Jan 1, 2026, 01:00 UTC? This locks out at least 3 customers.")
+
+	choose("kind", "plan")
+	choose("plan", "PRO")
+	choose("until", "period-end")
+	s.click("#add")
+	s.shows("#until-error", "The periods end at different times; instead of period-end, set until to one of these: "+
+		"2026-02-01T00:00:00Z (tokens), 2026-01-02T00:00:00Z (daily).")
+	choose("until", "2026-02-01T00:00:00Z")
+	s.shows("#until-hint", "Sun, Feb 1, 2026, 00:00 UTC")
+
+	choose("kind", "limit")
+	choose("until", "")
+	choose("amount", "1")
+	choose("bucket", "daily")
+	s.click("#add")
+	declines("Give model=large a limit of 1 in daily? This may lock out customers whom weir cannot count.")
+	choose("bucket", "tokens")
+	s.click("#add")
+	const question = "Give model=large a limit of 1 in tokens? This locks out 3 customers."
+	declines(question)
+	stored := s.nodes.Nodes[0].Limiter().Overrides(limiter.Subject{Param: "model", Value: "large"})
+	same(t, "overrides", fmt.Sprint(len(stored)), "1")
+	s.click("#add")
+	s.shows("#sure-question", question)
+	s.click("#sure-yes")
+	s.shows("#saved", "model=large has a limit of 1 in tokens, with no end. The limit in tokens goes from 20 to 11. This locks out 3 customers."+memory)
 }

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/customers/history"
 	"weir/internal/customers/preview"
+	"weir/internal/english"
 	"weir/internal/override"
 	"weir/internal/sheet"
 )
@@ -87,8 +88,16 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 		}
 	}
 	text := fmt.Sprintf("The %s %s\n%s%s\n%s", describeOverride(subject, o.Name), outcome, found.warnings(),
-		describeCustomerEffect(found.Effect, subject), describeOverrides(found.Overrides))
+		describeCustomerEffect(found.Effect, subject)+describeLockout(found.Effect), describeOverrides(found.Overrides))
 	return o.print(stdout, text, line)
+}
+
+// describeLockout returns a line if the change of one subject, such as a model, locks out several customers.
+func describeLockout(e *preview.Effect) string {
+	if e == nil || e.LockedOut < 2 {
+		return ""
+	}
+	return "This locks out " + english.Plural(int64(e.LockedOut), "customer") + "\n"
 }
 
 func (o *OverrideSet) request(subject override.Subject, now time.Time) (j *override.JSON, err error) {
@@ -336,7 +345,7 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	if err != nil {
 		return false, o.withCheck(err, o.listCommand())
 	}
-	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings() + describeCustomerEffect(found.Effect, subject)
+	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings() + describeCustomerEffect(found.Effect, subject) + describeLockout(found.Effect)
 	if !found.Was {
 		text = "There was no " + describeOverride(subject, o.Name) + "\n"
 		if o.Name == "" && len(found.Overrides) > 0 {

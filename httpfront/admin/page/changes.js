@@ -1,6 +1,6 @@
 // Helpers for the forms and buttons that change a customer.
 
-import { $, AccessError, call, login, mark, write } from "./shared.js";
+import { $, AccessError, call, login, mark, read, whole, write } from "./shared.js";
 import { InputError } from "./values.js";
 
 // confirmed asks a question in a dialog, which begins with the focus on Cancel.
@@ -31,10 +31,26 @@ function report(text, kind) {
 
 const sentence = (text) => `${text.replace(/^./, (c) => c.toUpperCase())}${text.endsWith("?") ? "" : "."}`;
 
+// lockoutOf says how many customers an effect locks out, or else returns "".
+function lockoutOf({ locked_out: count, changes, unchecked, incomplete }) {
+  const bansUncounted = changes.some((c) => c.unknown && c.after.refuses && !c.before.refuses);
+  const isUncertain = bansUncounted || unchecked.length + incomplete.length > 0;
+  if (count === 0) return isUncertain ? "This may lock out customers whom weir cannot count." : "";
+  return `This locks out ${isUncertain ? "at least " : ""}${whole.format(count)} ${count === 1 ? "customer" : "customers"}.`;
+}
+
+// harmOf tries an override without setting it. It returns a warning if that may lock customers out, or else "". The node
+// refuses an invalid override again when it is sent.
+export async function harmOf(override) {
+  const { answer, isRefused } = await read("v1/overrides?dry_run=true&effect=true", override, { timeout: 15000 });
+  if (answer) return lockoutOf(answer.effect);
+  return isRefused ? "" : "weir could not check whether this locks customers out.";
+}
+
 // caveats returns the ways in which an answered change is not safe yet, or may not be what was meant.
 function caveats({ storage, unreached, effect }) {
   return [
-    effect?.locked_out > 0 && "This locks the customer out now.",
+    effect?.locked_out > 0 && lockoutOf(effect),
     ...(effect?.warnings ?? []).map(sentence),
     storage === "memory" && "The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot.",
     storage === "one_disk" && "The change is on one disk only, because no second one could be reached.",

@@ -1,8 +1,8 @@
 // This form adds an override, or blocks a customer.
 
-import { attempt, clearErrors, confirmed, send } from "./changes.js";
+import { attempt, clearErrors, confirmed, harmOf, send } from "./changes.js";
 import { allBuckets } from "./limits.js";
-import { consequencesOf, effectOf } from "./overrides.js";
+import { bucketsOf, consequencesOf, effectOf } from "./overrides.js";
 import { $, children, create, mark, nodeTime, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
 import { dateOf, InputError, parseAmount, parseEnd } from "./values.js";
@@ -59,13 +59,6 @@ function options(id, pairs) {
     },
   );
   if (pairs.some(([value]) => value === chosen)) $(id).value = chosen;
-}
-
-// bucketsOf returns the buckets that have a customer in their key.
-function bucketsOf({ account, params }) {
-  const [param] = Object.keys(params ?? {});
-  const parts = account ? ["caller", "account"] : [`params.${param}`];
-  return allBuckets().filter((b) => b.params.includes(param) || (b.key ?? ["caller"]).some((part) => parts.includes(part)));
 }
 
 // endsWithPeriod reports whether the override is to end with the customer's period. Extra units in a period do by default,
@@ -147,7 +140,7 @@ export function showForm({ limits, refusals }, shown) {
   adapt();
 }
 
-function addOverride() {
+async function addOverride() {
   const kind = $("kind").value;
   const terms = kinds[kind].terms();
   const end = !endsWithPeriod() && parseEnd($("until"), nodeTime());
@@ -157,6 +150,8 @@ function addOverride() {
     const o = answer.overrides.find(({ name }) => name === body.name) ?? body; // it may have ended already
     return `${labelOf(body)} has ${effectOf(o)}, ${o.until ? `until ${dateOf(o.until)}` : "with no end"}. ${consequencesOf(answer)}`;
   };
+  const harm = await harmOf(body);
+  if (harm && !(await confirmed(`Give ${labelOf(body)} ${effectOf(body)}? ${harm}`, "Add the override"))) return false;
   return send({ path: "v1/overrides", query: { effect: true }, body, inputs, done });
 }
 
@@ -169,7 +164,8 @@ async function block() {
   const target = account ? { caller: { account, credential, application } } : ip ? { caller: { ip } } : subject;
   const what = `${labelOf(subject)}${account ? ` as ${credential}` : ""} until ${dateOf(end * 1000)}`;
   const body = { ...target, for: `${end - nodeTime()}s`, reason: $("note").value.trim() };
-  return (await confirmed(`Block ${what}?`, "Block")) && send({ path: "v1/block", body, inputs, done: `Blocked ${what}.` });
+  const harm = subject.params ? await harmOf({ ...subject, name: "block", blocked: true, for: body.for }) : "";
+  return (await confirmed(`Block ${what}? ${harm}`.trim(), "Block")) && send({ path: "v1/block", body, inputs, done: `Blocked ${what}.` });
 }
 
 $("change").addEventListener("input", () => {

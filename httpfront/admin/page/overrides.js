@@ -1,9 +1,17 @@
 // This part lists the overrides and blocks of a customer, and removes them.
 
-import { attempt, confirmed, send } from "./changes.js";
+import { attempt, confirmed, harmOf, send } from "./changes.js";
+import { allBuckets } from "./limits.js";
 import { $, authorOf, children, create, list, mark, whole, write } from "./shared.js";
 import { labelOf } from "./subjects.js";
 import { dateOf } from "./values.js";
+
+// bucketsOf returns the buckets that have a customer in their key.
+export function bucketsOf({ account, params }) {
+  const [param] = Object.keys(params ?? {});
+  const parts = account ? ["caller", "account"] : [`params.${param}`];
+  return allBuckets().filter((b) => b.params.includes(param) || (b.key ?? ["caller"]).some((part) => parts.includes(part)));
+}
 
 // effectOf says what an override changes.
 export function effectOf({ flags, limits = {}, extra = {}, each_period: eachPeriod = [], billing_day: day, zone }) {
@@ -33,6 +41,12 @@ export function consequencesOf({ effect }) {
   return [...(limits.length ? limits : ["No limit changes."]), ...new Set(calendars)].join(" ");
 }
 
+// harmOfRemoving is harmOf for a removal, which has no dry run. An extra of 0 in the override's place has the same effect.
+function harmOfRemoving({ account, params, name }) {
+  const [first] = bucketsOf({ account, params });
+  return first ? harmOf({ account, params, name, extra: { [first.bucket]: 0 } }) : "";
+}
+
 function overrideEntry(o) {
   const query = { ...(o.account ? { account: o.account } : { param: labelOf(o) }), name: o.name, effect: true };
   const what = `${effectOf(o)} for ${labelOf(o)}`;
@@ -41,7 +55,7 @@ function overrideEntry(o) {
     effect: effectOf(o),
     name: o.name ? `named ${o.name}` : "without a name",
     verb: "Remove",
-    question: `Remove ${what}?`,
+    question: async () => `Remove ${what}? ${await harmOfRemoving(o)}`.trim(),
     request: { method: "DELETE", path: "v1/overrides", query, done: (answer) => `Removed ${what}. ${consequencesOf(answer)}` },
   };
 }
@@ -56,7 +70,7 @@ function blockEntry(b, subject) {
     name: "",
     until: b.ends_at,
     verb: "Unblock",
-    question: `Unblock ${whom}?`,
+    question: () => `Unblock ${whom}?`,
     request: { path: "v1/unblock", body, done: `Unblocked ${whom}.` },
   };
 }
@@ -87,6 +101,6 @@ export function showOverrides({ blocks, overrides }, subject) {
     );
     write(button, `${e.verb}…`);
     mark(button, "aria-label", `${e.verb}: ${effect.textContent}`);
-    button.onclick = () => attempt(async () => (await confirmed(e.question, e.verb)) && send(e.request));
+    button.onclick = () => attempt(async () => (await confirmed(await e.question(), e.verb)) && send(e.request));
   });
 }

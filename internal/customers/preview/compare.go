@@ -31,6 +31,7 @@ type comparison struct {
 	seen             bool // it has
 	refused          bool // a limit refuses in the next world
 	unknown          bool // one may, but its count is unknown
+	bansRest         bool // a partial counter of the customer is locked out
 }
 
 // totals has the customers of one bucket whose limit changes.
@@ -146,7 +147,11 @@ func (c *comparison) tally(k *counter) {
 	switch {
 	case e.is.Refuses && !e.was.Refuses:
 		b.lockedOut.add(k)
-		c.lockedOut.add(k)
+		if k.partial && c.single { // it is no further customer beside those that it stands for
+			c.bansRest = true
+		} else {
+			c.lockedOut.add(k)
+		}
 		c.keep(locksOut, &e)
 	case e.was.Refuses && !e.is.Refuses:
 		b.freed.add(k)
@@ -199,6 +204,9 @@ func (c *comparison) finish() *Effect {
 	stopped := c.Err() != nil
 	e := &c.effect
 	e.LockedOut = c.lockedOut.count()
+	if c.bansRest {
+		e.LockedOut = max(e.LockedOut, 1)
+	}
 	e.Freed = c.freed.count()
 	for _, name := range slices.Sorted(maps.Keys(c.buckets)) {
 		t := c.buckets[name]
