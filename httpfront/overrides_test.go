@@ -36,7 +36,7 @@ func TestOverrideIsSetListedAndRemoved(t *testing.T) {
 	const (
 		launch = `{"params":{"org":"acme"},"name":"launch","extra":{"monthly":10000},"for":"3d","reason":"ticket 4711"}`
 		listed = `{"params":{"org":"acme"},"name":"launch","extra":{"monthly":10000},"until":"2026-01-04T00:00:00Z","reason":"ticket 4711",` +
-			`"by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H,"each_period":["monthly"]}`
+			`"by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H}`
 		added = `{"added":1,"changed":0,"unchanged":0,"capacity":1048576,`
 		none  = `{"overrides":[]}`
 	)
@@ -50,7 +50,7 @@ func TestOverrideIsSetListedAndRemoved(t *testing.T) {
 
 	call("POST", "?by=anna", launch)
 	n.limiter.SetPolicy(parsed(t, "version: 1\nbuckets: {daily: {limit: 5, period: day, key: [params.org]}}\n"))
-	inert := strings.TrimSuffix(listed, `,"each_period":["monthly"]}`) + `,"inert":["extra.monthly: unknown bucket \"monthly\"; use daily"]}`
+	inert := strings.TrimSuffix(listed, `}`) + `,"inert":["extra.monthly: unknown bucket \"monthly\"; use daily"]}`
 	n.clock.Advance(72*time.Hour - 1)
 	same(t, "inert", call("GET", "", ""), `{"overrides":[`+inert+`]}`)
 	same(t, "what was listed can be set", call("POST", "", "["+strings.Replace(inert, "H", `""`, 1)+"]"),

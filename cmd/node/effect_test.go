@@ -212,9 +212,9 @@ func TestCommandsMarkWhatIsOverruled(t *testing.T) {
 	const grace = `Overruled in the override "grace" of org=acme: flags, by the override "plan"` + "\n"
 	same(t, "set", linesWith(c.run("override set --param org=acme --name plan --no-flags --by billing"), "Overruled"), grace)
 	same(t, "why", linesWith(c.run("why --param org=acme"), "Overruled"), grace)
-	same(t, "list", c.run("override list"), `0 CUSTOMER  NAME   CHANGES                           UNTIL                 BY       SET                   REASON
-org=acme  grace  flags PRO (overruled, see below)  2026-01-08 00:00 UTC  anna     2026-01-01 00:00 UTC
-org=acme  plan   no flags                          -                     billing  2026-01-01 00:00 UTC
+	same(t, "list", c.run("override list"), `0 CUSTOMER  NAME   CHANGES                           UNTIL                 BY                    SET                   REASON
+org=acme  grace  flags PRO (overruled, see below)  2026-01-08 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC
+org=acme  plan   no flags                          -                     billing (unverified)  2026-01-01 00:00 UTC
 
 `+grace)
 
