@@ -17,8 +17,8 @@ var (
 	groupedByDots = regexp.MustCompile(`^[1-9]\d{0,2}(\.\d{3}){1,2}$`)
 	// retyped matches what a spreadsheet makes of names such as MAR-1, jan-2027, true and $5. Such a name may also be right.
 	retyped = regexp.MustCompile(`^(\d\d?-` + months + `|` + months + `-\d\d|TRUE|FALSE|WAHR|FALSCH|VRAI|FAUX|[$€£][\d,]+\.00)$`)
-	// grouped matches numbers such as 12 345, 1'001 and 1,00,001. Exports have such IDs without an apostrophe.
-	grouped = regexp.MustCompile(`^[1-9](\d{0,2}([\p{Zs}'’]\d{3})+|\d?(,\d\d)+,\d{3})([.,]0+)?$`)
+	// formatted matches numbers such as 12 345, 1'001 and 1,00,001. Exports have such IDs without an apostrophe.
+	formatted = regexp.MustCompile(`^[1-9](\d{0,2}([\p{Zs}'’]\d{3})+|\d?(,\d\d)+,\d{3})([.,]0+)?$`)
 	// rowCount matches the last line of a database's output, such as (2 rows).
 	rowCount = regexp.MustCompile(`^\(\d+ \pL+\)$`)
 )
@@ -35,7 +35,7 @@ func (c Cell) ID(decimalComma bool) (string, error) {
 	if s == "" || s[0] > '9' {
 		return c.Text(), nil
 	}
-	if hasDots := decimalComma && groupedByDots.MatchString(s); hasDots || rewritten.MatchString(s) {
+	if grouped := decimalComma && groupedByDots.MatchString(s); grouped || rewritten.MatchString(s) {
 		return "", fmt.Errorf("%q looks like an ID that a spreadsheet has rewritten; format the column as text and enter the IDs again, or write '%[1]s if that is the ID", s)
 	}
 	return c.Text(), nil
@@ -76,7 +76,7 @@ func (c Cell) Retyped() bool {
 	if len(s) <= len("$1,000,000,000.00") && retyped.MatchString(s) {
 		return true
 	}
-	return grouped.MatchString(s) || isMisread(s)
+	return formatted.MatchString(s) || isMisread(s)
 }
 
 // isMisread reports whether s has lost a character, or looks like UTF-8 that was read in the encoding of a Mac or of DOS.
