@@ -76,7 +76,7 @@ func TestBlockedCaller(t *testing.T) {
 	same(t, "among others, another credential", n.decide(`[`+ask+`,{"route":"GET /plain","caller":{"account":"1001","credential":"admin_api_key"}},`+look+`,`+ask+`]`),
 		`[`+blockedFor("3599", "3598.5", "")+`,`+used+`,`+blockedFor("3599", "3598.5", unused)+`,`+blockedFor("3599", "3598.5", "")+`]`)
 	same(t, "metrics", n.scrape("weir_block", "weir_decisions_total{bucket=\"plain\""),
-		"weir_blocked_total 5\nweir_blocks 1\n"+
+		"weir_blocked_total 5\nweir_blocks 1\nweir_blocks_started_total{bucket=\"\"} 0\n"+
 			"weir_decisions_total{bucket=\"plain\",outcome=\"allowed\"} 1\nweir_decisions_total{bucket=\"plain\",outcome=\"refused\"} 0\n")
 
 	n.clock.Advance(time.Hour - 1500500*time.Microsecond)

@@ -46,6 +46,7 @@ func TestMetricsAtTheStart(t *testing.T) {
 weir_anonymous_counters_held 0
 weir_blocked_total 0
 weir_blocks 0
+weir_blocks_started_total{bucket=""} 0
 weir_bound_used_ratio{bound="blocks"} 0
 weir_bound_used_ratio{bound="customers"} 0
 weir_bound_used_ratio{bound="history_bytes"} 0

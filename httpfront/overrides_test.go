@@ -122,7 +122,7 @@ func TestBlockOfParamIsAnOverrideAndABlock(t *testing.T) {
 	for _, ref := range []string{`{"params":{"org":"acme"}}`, `{"caller_hash":"` + hash + `"}`} {
 		same(t, "block", n.post("/v1/block", `{"params":{"org":"acme"},"for":"1h","by":"anna"}`), "200 "+block+`,"storage":"memory","unreached":0}`)
 		same(t, "blocks", n.send("GET", n.admin+"/v1/blocks", "").Body, `{"blocks":[`+block+"}]}\n")
-		same(t, "metric", n.scrape("weir_blocks"), "weir_blocks 1\n")
+		same(t, "metric", n.scrape("weir_blocks "), "weir_blocks 1\n")
 		same(t, "overrides", call("GET", "", ""),
 			`{"overrides":[{"params":{"org":"acme"},"name":"block","blocked":true,"until":"2026-01-01T01:00:00Z","by":"anna","at":"2026-01-01T00:00:00Z","subject_hash":H}]}`)
 		same(t, ref, n.post("/v1/unblock", ref), `200 {"caller_hash":"`+hash+`","was_blocked":true,"storage":"memory","unreached":0}`)

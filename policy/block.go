@@ -25,7 +25,7 @@ func (b *Bucket) block(fingerprint uint64) *penalty.Block {
 	if b.BlockFor == nil {
 		return nil
 	}
-	return &penalty.Block{Fingerprint: fingerprint, For: b.BlockFor}
+	return &penalty.Block{Fingerprint: fingerprint, For: b.BlockFor, Bucket: b.nameHash}
 }
 
 // block returns the block of the limit's check that has no period yet, or nil if the limit has no block_for.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/names"
+	"weir/internal/penalty"
 )
 
 // The built-in policy follows the conventions of a chat API: keyed_by, placeholders in the names of buckets, and
@@ -23,6 +24,7 @@ type keying struct {
 	ofAccount     bool            // its key contains the account
 	params        []string        // those of its key, and then its placeholders
 	shape         uint64          // see names.Fields.Bucket
+	nameHash      uint64          // see penalty.Block.Bucket
 	windows       []time.Duration // see Bucket.keyWindows
 	ordinary      choice          // for a request without flags, limits and overrides
 	byCallerAlone bool
@@ -60,6 +62,7 @@ func (p *Policy) translate(routes []*Route) {
 		if b.Wait > 0 && !b.Shadow {
 			k.rank, p.waits = 2, true
 		}
+		k.nameHash = penalty.BucketHash(b.Name)
 		k.windows = b.keyWindows()
 		k.ordinary = b.ruleFor(brought{ownLimit: names.NoLimit}, nil, nil)
 		b.keying = k

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"weir/internal/features"
 	"weir/internal/kinds"
 	"weir/internal/penalty"
 	"weir/leaky"
@@ -19,9 +20,11 @@ import (
 //	span       the wait, the until and the former bucket; for peers with Spans
 //	blocking   the check without its block as one element, then the block's fingerprint, whether the check is an attempt, the
 //	           time left of its period, and the list of its durations.
-//	           Only this form lacks the seven elements; for peers with Blocks
+//	           It lacks the seven elements; for peers with Blocks
+//	labelled   blocking, and then the block's bucket; for peers with BlockBuckets
 const (
 	blockingCheck = 5
+	labelledCheck = 6
 	shortCheck    = 7
 	extendedCheck = 8
 	longCheck     = 9
@@ -48,7 +51,11 @@ func (e *encoder) form(c *leaky.Check, kind *kinds.Traits) int {
 
 // blocking writes a check that has a block.
 func (e *encoder) blocking(c *leaky.Check) {
-	e.array(blockingCheck)
+	size := labelledCheck
+	if c.Block.Bucket == 0 || features.Set(e.lacks)&features.BlockBuckets != 0 {
+		size = blockingCheck
+	}
+	e.array(size)
 	e.bucket(c)
 	e.uint(c.Block.Fingerprint)
 	e.flags(c.Attempt)
@@ -56,6 +63,9 @@ func (e *encoder) blocking(c *leaky.Check) {
 	e.array(len(c.Block.For))
 	for _, length := range c.Block.For {
 		e.uint(uint64(length))
+	}
+	if size == labelledCheck {
+		e.uint(c.Block.Bucket)
 	}
 }
 
@@ -97,7 +107,7 @@ func (e *encoder) former(f leaky.Former) {
 // check reads a check into c.
 func (d *decoder) check(c *leaky.Check) {
 	size := d.array("check", blockingCheck, spanCheck, 1)
-	if size != blockingCheck {
+	if size >= shortCheck {
 		d.bucket(c, size)
 		return
 	}
@@ -107,6 +117,9 @@ func (d *decoder) check(c *leaky.Check) {
 	c.Block.PeriodLeft = d.span("period left")
 	for range d.array("durations", 0, penalty.MaxDurations, 1) {
 		c.Block.For = append(c.Block.For, d.span("duration"))
+	}
+	if size == labelledCheck {
+		c.Block.Bucket = d.uint("bucket", maxUint64)
 	}
 }
 

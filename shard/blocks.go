@@ -1,8 +1,10 @@
 package shard
 
 import (
+	"sync"
 	"time"
 
+	"weir/internal/penalty"
 	"weir/leaky"
 )
 
@@ -90,5 +92,41 @@ func (t *Table) startBlock(c *leaky.Check, now int64, changed report) time.Durat
 	if len(b.For) > 1 {
 		t.put(b.Repeats(), leaky.Word(ceilTick(end+int64(b.Longest()))+earlier+1), now, changed)
 	}
+	t.room.blocks().add(b.Bucket)
 	return length
+}
+
+// blockCounts counts the blocks that the tables of a node have started.
+type blockCounts struct {
+	mu       sync.Mutex
+	byBucket map[uint64]uint64 // see penalty.Block.Bucket
+}
+
+func (r *Room) blocks() *blockCounts {
+	if r.started.Load() == nil {
+		r.started.CompareAndSwap(nil, &blockCounts{byBucket: make(map[uint64]uint64)})
+	}
+	return r.started.Load()
+}
+
+func (c *blockCounts) add(bucket uint64) {
+	const maxBuckets = 10_000 // other nodes choose the numbers
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byBucket[bucket] > 0 || len(c.byBucket) < maxBuckets {
+		c.byBucket[bucket]++
+	}
+}
+
+// BlocksStarted returns how many blocks of a bucket's block_for the tables have started. The name "" stands for blocks
+// without a bucket.
+func (r *Room) BlocksStarted(bucket string) uint64 {
+	var hash uint64
+	if bucket != "" {
+		hash = penalty.BucketHash(bucket)
+	}
+	c := r.blocks()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.byBucket[hash]
 }

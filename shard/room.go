@@ -43,6 +43,8 @@ type Room struct {
 	counters [2]atomic.Int64 // the tallies of accounts, and the anonymous ones
 	lasting  atomic.Int64    // part of held, see Table.lasting
 	crowding chan struct{}
+
+	started atomic.Pointer[blockCounts] // a pointer, so that rooms stay comparable
 }
 
 // NewRoom returns room for that many buckets; 0 means no limit.

@@ -98,6 +98,13 @@ func (c collector) collectDecisions(m metrics) {
 	checks(float64(c.Limiter.CheckOutcomes().Allowed.Load()), "allowed")
 	checks(float64(c.Limiter.CheckOutcomes().Refused.Load()), "refused")
 	m.counter("weir_blocked_total", "Requests refused because the caller is blocked.")(float64(c.Limiter.Blocked()))
+	started := m.counter("weir_blocks_started_total", "Blocks of block_for that this node has started as the holder, by bucket; empty for generic limits.", "bucket")
+	started(float64(c.Cluster.Room().BlocksStarted("")), "")
+	for _, b := range c.Limiter.Policy().Buckets {
+		if b.BlockFor != nil {
+			started(float64(c.Cluster.Room().BlocksStarted(b.Name)), b.Name)
+		}
+	}
 
 	answers := m.counter("weir_http_requests_total", "HTTP requests, by endpoint and status.", "endpoint", "code")
 	c.Answers(func(endpoint string, status int, count uint64) {

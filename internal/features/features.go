@@ -39,6 +39,8 @@ const (
 	Backups
 	// Parts stands for the queries by which a pull of records compares parts of a leaf. Without it, a pull lists whole leaves.
 	Parts
+	// BlockBuckets stands for the bucket of a block, which only a metric needs. It is left out otherwise.
+	BlockBuckets
 )
 
 // Feature is a row of the table.
@@ -86,6 +88,7 @@ var table = [...]Feature{
 	{Bit: Webhooks, Name: "the hand-over of webhooks", Since: release05},
 	{Bit: Backups, Name: "backup and restore", Since: release05},
 	{Bit: Parts, Name: "the repair of records in parts", Since: release05},
+	{Bit: BlockBuckets, Name: "the metric of blocks by bucket"},
 }
 
 // All has the features of this build.

@@ -10,6 +10,7 @@
 package penalty
 
 import (
+	"hash/fnv"
 	"slices"
 	"time"
 
@@ -28,6 +29,15 @@ type Block struct {
 	// PeriodLeft bounds the bucket's own waits, unless it is 0. The rule of a reported period has a later end than the
 	// period, and once a wait includes the block, the asking node can no longer correct it.
 	PeriodLeft time.Duration
+	// Bucket is the [BucketHash] under which the holder counts the blocks that it starts, or 0 if there is no bucket.
+	Bucket uint64
+}
+
+// BucketHash returns the number that stands for a bucket's name on every node.
+func BucketHash(name string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(name))
+	return h.Sum64()
 }
 
 // The words derive from numbers that neither slots, cells nor the ends of periods have. Snapshots hold their fingerprints.
