@@ -36,6 +36,11 @@ func (e *Engine) InForce() *InForce { return e.inForce.Load() }
 // Policy is [Engine.InForce] without the statistics.
 func (e *Engine) Policy() *policy.Policy { return e.inForce.Load().Policy }
 
+// Enforces reports whether a bucket of the policy can refuse an ordinary request.
+func Enforces(p *policy.Policy, b *policy.Bucket) bool {
+	return !b.Shadow && !p.Switches.DisableRateLimits && !p.TestMode
+}
+
 // newInForce keeps the outcomes of limits that the previous policy had as well, so that no metric goes backwards.
 func newInForce(p *policy.Policy, previous *InForce) *InForce {
 	known := make(map[string]*Outcomes)

@@ -15,7 +15,7 @@ type Effect struct {
 	// Changes has the first few limits that lock out, and then those that free. For one customer it continues
 	// with other changed limits, and with those that refuse as before.
 	Changes    []Change `json:"changes"`
-	Unchecked  []string `json:"unchecked"`  // limits that become stricter for customers whom weir cannot list
+	Unchecked  []string `json:"unchecked"`  // edits that may refuse customers whom weir cannot find
 	Incomplete []string `json:"incomplete"` // why the numbers may be too low
 	Warnings   []string `json:"warnings"`
 

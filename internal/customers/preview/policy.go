@@ -19,7 +19,8 @@ func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
 		c.effect.Inert = &inert
 	}
 	edited := c.comparePlans()
-	c.compareOperations()
+	c.listEdits()
+	c.compareCalendars()
 	if len(edited) > 0 {
 		c.compare(c.named(func(b *policy.Bucket) bool { return slices.Contains(edited, b) }))
 		c.compare(c.unnamed(edited))
@@ -33,14 +34,6 @@ func (c *comparison) comparePlans() (edited []*policy.Bucket) {
 	for _, b := range BucketsOf(c.world.policy) {
 		if c.comparePlansOf(b, c.successor(b)) {
 			edited = append(edited, b)
-		}
-	}
-	for _, b := range BucketsOf(c.next.policy) {
-		if _, existed := c.world.policy.BucketOrGlobal(b.Name); existed {
-			continue
-		}
-		if ordinary := c.next.limitOf(b, claimOf(b), nil); ordinary.bans() {
-			c.leaveUnchecked(b.Name, "it is new, and its limit is 0")
 		}
 	}
 	return edited
@@ -61,7 +54,7 @@ func (c *comparison) comparePlansOf(b, next *policy.Bucket) (isEdited bool) {
 		after := c.next.limitOf(next, claimOf(next, flag), nil)
 		isEdited = isEdited || before != after || hasFlag(b, flag) != hasFlag(next, flag)
 		if cause == "" && after.isStricter(&before) {
-			cause = whyUnlisted(b, flag, describeTightening(flag, &before, &after))
+			cause = c.whyUnknown(b, flag, &before, &after)
 		}
 	}
 	if cause != "" {
@@ -70,8 +63,10 @@ func (c *comparison) comparePlansOf(b, next *policy.Bucket) (isEdited bool) {
 	return isEdited || !c.keepsCounts(b)
 }
 
-// whyUnlisted adds to the description of a change why weir cannot list all whom it concerns. It returns "" if weir can.
-func whyUnlisted(b *policy.Bucket, flag, change string) string {
+// whyUnknown describes a stricter limit, and says why weir cannot find all whom it refuses. It returns "" if weir can.
+func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *limit) string {
+	change := describeTightening(flag, before, after)
+	asksMore := func(r *policy.Route) bool { return costOf(r, b.Name) > 1 }
 	switch {
 	case !b.Report:
 		return change + ", and the bucket is not reported"
@@ -79,6 +74,10 @@ func whyUnlisted(b *policy.Bucket, flag, change string) string {
 		return change + ", and weir has not noted which requests bring that flag"
 	case flag == "" && slices.Contains(b.Parts(), policy.KeyCaller):
 		return change + ", and callers without an account are not reported"
+	case after.bans():
+		return change + ", which also refuses customers without a count"
+	case slices.ContainsFunc(RoutesOf(c.next.policy), asksMore):
+		return change + ", and routes ask it for more than one unit"
 	}
 	return ""
 }
@@ -98,21 +97,21 @@ func describeTightening(flag string, before, after *limit) string {
 	return fmt.Sprintf("%s goes from %s to %s", whose, was, is)
 }
 
-// compareOperations notes the rules of operations that become stricter. Their keys are never known.
-func (c *comparison) compareOperations() {
-	limitOf := func(p *policy.Policy, r *policy.OperationRule) limit {
-		own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
-		return limit{CustomerLimit: own, enforced: !p.Switches.TurnOff(r) && !p.TestMode}
-	}
-	former := make(map[string]limit)
-	for _, r := range c.world.policy.OperationRules {
-		former[r.Label] = limitOf(c.world.policy, r)
-	}
-	for _, r := range c.next.policy.OperationRules {
-		before, existed := former[r.Label]
-		after := limitOf(c.next.policy, r)
-		if existed && after.isStricter(&before) {
-			c.leaveUnchecked(r.Label, describeTightening("", &before, &after)+", and operations are not reported")
+// compareCalendars warns of each running period whose end an edit of its calendar would move.
+func (c *comparison) compareCalendars() {
+	next := c.next.policy
+	next = next.WithCalendars(next.Calendars().Adopt(next.Periods(), nil, false, c.Now))
+	for _, b := range c.world.policy.Buckets {
+		if b.Period.IsZero() || !c.keepsCounts(b) {
+			continue
+		}
+		was, is := c.world.policy.PeriodEnd(b, 0, c.Now), next.PeriodEnd(c.successor(b), 0, c.Now)
+		when := "early"
+		if is.After(was) {
+			when = "later"
+		}
+		if !is.Equal(was) {
+			c.effect.Warnings = append(c.effect.Warnings, fmt.Sprintf("%s: the running period would end %s, at %s instead of %s", b.Name, when, utc(is), utc(was)))
 		}
 	}
 }

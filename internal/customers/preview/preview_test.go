@@ -225,7 +225,7 @@ func TestPreviewNamesWhatItCannotCheck(t *testing.T) {
 			{", enforce: false", ""}:                      "s: it becomes enforced, and the bucket is not reported",
 			{"s: {limit: 9", "s: {limit: 1"}:              "",
 			{"burst: 10", "burst: 5"}:                     "w: the burst of the limit falls from 10 to 5, and the bucket is not reported",
-			{"  w:", "  n: {limit: 0, window: 1s}\n  w:"}: "n: it is new, and its limit is 0",
+			{"  w:", "  n: {limit: 0, window: 1s}\n  w:"}: "n: it is new, and enforced; try it with enforce: false",
 		} {
 			e := previewPolicy(s, strings.Replace(rules, edit[0], edit[1], 1))
 			same(t, edit[1], strings.Join(e.Unchecked, "; "), want)

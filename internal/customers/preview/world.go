@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/kinds"
 	"weir/internal/override"
 	"weir/leaky"
@@ -22,6 +23,14 @@ func BucketsOf(p *policy.Policy) []*policy.Bucket {
 		return p.Buckets
 	}
 	return append(slices.Clip(p.Buckets), p.Global)
+}
+
+// RoutesOf returns all routes of a policy, with "*".
+func RoutesOf(p *policy.Policy) []*policy.Route {
+	if p.Fallback == nil {
+		return p.Routes
+	}
+	return append(slices.Clip(p.Routes), p.Fallback)
 }
 
 // countsBy reports whether a bucket's key has the param, or the account if the param is "".
@@ -56,8 +65,13 @@ func (w world) limitOf(b *policy.Bucket, claim policy.Claim, subjects []override
 			terms = append(terms, t)
 		}
 	}
-	isOff := w.policy.Switches.DisableRateLimits || w.policy.TestMode
-	return limit{CustomerLimit: b.LimitFor(claim, terms), enforced: !b.Shadow && !isOff, hasPenalty: b.BlockFor != nil}
+	return limit{CustomerLimit: b.LimitFor(claim, terms), enforced: engine.Enforces(w.policy, b), hasPenalty: b.BlockFor != nil}
+}
+
+// limitOfRule returns the limit of an operation's rule in the world.
+func (w world) limitOfRule(r *policy.OperationRule) limit {
+	own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
+	return limit{CustomerLimit: own, enforced: !w.policy.Switches.TurnOff(r) && !w.policy.TestMode}
 }
 
 // canRefuse reports whether the limit ever refuses a request.

@@ -1,0 +1,150 @@
+package preview
+
+// A policy is harmless only if all of its difference was examined. This file goes through every exported field of both
+// policies, and lists each change that is neither examined elsewhere nor known to be harmless. So a field that is added
+// later is "not checked" until somebody gives it a line here.
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"weir/internal/engine"
+	"weir/policy"
+)
+
+// harmless has the fields of a struct, by their Go names, whose changes need no line in the preview.
+type harmless map[string]bool
+
+// listEdits notes the edits whose effect the preview does not know.
+func (c *comparison) listEdits() {
+	before, after := c.world.policy, c.next.policy
+	c.compareFields("the policy", before, after, harmless{
+		"Global": true, "Buckets": true, "Routes": true, "Fallback": true, "Operations": true, "OperationRules": true, // see below
+		"Fields": true, "Response": true, "BuiltIn": true, // they only word an answer
+
+		"TestMode":       after.TestMode,
+		"Switches":       turnsNothingOn(before.Switches, after.Switches),
+		"Credentials":    containsAll(after.Credentials, before.Credentials),
+		"ExemptNetworks": containsAll(after.ExemptNetworks, before.ExemptNetworks),
+	})
+	c.listBucketEdits()
+	c.listRouteEdits()
+	c.listRuleEdits()
+}
+
+func turnsNothingOn(before, after policy.Switches) bool {
+	before.DisableRateLimits = before.DisableRateLimits || after.DisableRateLimits
+	before.RelaxRegistrationRateLimits = before.RelaxRegistrationRateLimits || after.RelaxRegistrationRateLimits
+	return before == after
+}
+
+func (c *comparison) listBucketEdits() {
+	for _, b := range BucketsOf(c.world.policy) {
+		next := c.successor(b)
+		if next == nil {
+			c.leaveUnchecked(b.Name, "the bucket is removed, so requests that name it get 400")
+			continue
+		}
+		if !c.keepsCounts(b) { // the effect says that it begins anew
+			continue
+		}
+		c.compareFields(b.Name, b, next, harmless{
+			"Rule": true, "Flags": true, "Pace": true, "Shadow": true, "Period": true, // see policy.go
+			"Index": true, "Section": true, "Quoted": true, "Scope": true, "Status": true, "Response": true, "Notify": true,
+
+			"Optional":         next.Optional,
+			"Report":           next.Report,
+			"ExemptFromGlobal": next.ExemptFromGlobal,
+			"BlockFor":         next.BlockFor == nil,
+			"Exempt":           containsAll(next.Exempt, b.Exempt),
+		})
+	}
+	for _, b := range BucketsOf(c.next.policy) {
+		switch {
+		case !c.isNew(b):
+		case engine.Enforces(c.next.policy, b):
+			c.leaveUnchecked(b.Name, "it is new, and enforced; try it with enforce: false")
+		case b == c.next.policy.Global:
+			c.leaveUnchecked(b.Name, "it is new, so requests need a caller")
+		}
+	}
+}
+
+// isNew reports whether the policy in force lacks a bucket of the next one.
+func (c *comparison) isNew(b *policy.Bucket) bool {
+	_, existed := c.world.policy.BucketOrGlobal(b.Name)
+	return !existed
+}
+
+// listRuleEdits compares the rules of operations. A new operation is harmless, because no request could name it.
+func (c *comparison) listRuleEdits() {
+	former := make(map[string]*policy.OperationRule)
+	for _, r := range c.world.policy.OperationRules {
+		former[r.Label] = r
+	}
+	for _, r := range c.next.policy.OperationRules {
+		_, hadOperation := c.world.policy.Operation(r.Operation)
+		if before := former[r.Label]; before != nil {
+			c.compareRule(before, r)
+		} else if hadOperation {
+			c.leaveUnchecked(r.Label, "the rule is new")
+		}
+		delete(former, r.Label)
+	}
+	for _, r := range c.world.policy.OperationRules {
+		if former[r.Label] != nil {
+			c.leaveUnchecked(r.Label, "the rule is removed")
+		}
+	}
+}
+
+func (c *comparison) compareRule(before, after *policy.OperationRule) {
+	was, is := c.world.limitOfRule(before), c.next.limitOfRule(after)
+	if is.isStricter(&was) {
+		c.leaveUnchecked(after.Label, describeTightening("", &was, &is)+", and operations are not reported")
+	}
+	c.compareFields(after.Label, before, after, harmless{
+		"Rule":  true, // see above
+		"Index": true, "Notes": true, "Shape": true, "Code": true, "WaitUnit": true, "Scope": true, "Response": true,
+
+		"Optional": after.Optional,
+	})
+}
+
+// compareFields notes the exported fields in which two structs differ, unless they are harmless. It takes pointers.
+func (c *comparison) compareFields(name string, before, after any, known harmless) {
+	was, is := reflect.ValueOf(before).Elem(), reflect.ValueOf(after).Elem()
+	for field, value := range was.Fields() {
+		if !field.IsExported() || known[field.Name] {
+			continue
+		}
+		if !reflect.DeepEqual(value.Interface(), is.FieldByIndex(field.Index).Interface()) {
+			c.leaveUnchecked(name, fileName(field.Name)+" changes")
+		}
+	}
+}
+
+var innerCapital = regexp.MustCompile(`([a-z])([A-Z])`)
+
+// fileName returns the name that a field of package policy has in a policy file.
+func fileName(field string) string {
+	switch field {
+	case "Metered", "Cost":
+		return "counts"
+	case "KeyParams":
+		return "key"
+	case "TakeAll":
+		return "mode"
+	case "KeepSessions":
+		return "global.effect"
+	case "ExemptNetworks":
+		return "client_ip.exempt"
+	}
+	return strings.ToLower(innerCapital.ReplaceAllString(field, "${1}_$2"))
+}
+
+func containsAll[T comparable](set, elements []T) bool {
+	return !slices.ContainsFunc(elements, func(e T) bool { return !slices.Contains(set, e) })
+}

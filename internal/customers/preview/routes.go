@@ -1,0 +1,160 @@
+package preview
+
+import (
+	"fmt"
+	"slices"
+
+	"weir/internal/english"
+	"weir/policy"
+)
+
+// listRouteEdits notes the edits of routes that could refuse a request, or make it invalid. weir does not know which
+// customers use a route, so it evaluates none.
+func (c *comparison) listRouteEdits() {
+	for _, r := range RoutesOf(c.world.policy) {
+		if next, kept := c.next.policy.Route(r.Name); kept {
+			c.compareRoute(r, next)
+		} else {
+			c.leaveUnchecked(r.Name, "the route is removed")
+		}
+	}
+	for _, r := range RoutesOf(c.next.policy) {
+		_, existed := c.world.policy.Route(r.Name)
+		counts := len(r.Buckets) > 0 || r.Global
+		if counts && !existed {
+			c.leaveUnchecked(r.Name, "the route is new")
+		}
+	}
+}
+
+func (c *comparison) compareRoute(before, after *policy.Route) {
+	c.compareFields(after.Name, before, after, harmless{"Buckets": true, "Costs": true, "Global": true}) // see below
+	for _, listed := range after.Buckets {
+		b := listed.Bucket
+		switch {
+		case c.isNew(b) && b.Shadow:
+			if lacking := c.unsupplied(before, b); lacking != "" {
+				c.leaveUnchecked(after.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", lacking, b.Name))
+			}
+		case c.isNew(b): // the bucket has a line of its own
+		case !lists(before, listed):
+			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
+		default:
+			c.compareCost(before, after, b.Name)
+		}
+	}
+	for _, listed := range before.Buckets {
+		if listed.Condition != "" && !lists(after, listed) {
+			c.leaveUnchecked(after.Name, "its condition "+listed.Condition+" is removed")
+		}
+	}
+	if c.next.policy.Global == nil || c.world.policy.Global == nil {
+		return
+	}
+	c.compareCost(before, after, policy.GlobalBucket)
+	sameList := before.Global == after.Global && slices.EqualFunc(before.Buckets, after.Buckets, isSameEntry)
+	if !sameList && !alwaysInGlobal(before) && !neverInGlobal(after) {
+		c.leaveUnchecked(after.Name, "it may now count in global")
+	}
+}
+
+func isSameEntry(a, b policy.RouteBucket) bool {
+	return a.Bucket.Name == b.Bucket.Name && a.Condition == b.Condition
+}
+
+// lists reports whether a route has an entry of another policy's route.
+func lists(r *policy.Route, entry policy.RouteBucket) bool {
+	return slices.ContainsFunc(r.Buckets, func(own policy.RouteBucket) bool { return isSameEntry(own, entry) })
+}
+
+func (c *comparison) compareCost(before, after *policy.Route, bucket string) {
+	if was, is := costOf(before, bucket), costOf(after, bucket); is > was {
+		c.leaveUnchecked(after.Name, fmt.Sprintf("its cost in %s rises from %s to %s", bucket, english.Number(was), english.Number(is)))
+	}
+}
+
+// costOf returns the units that a route's requests spend in a bucket, unless they bring a cost.
+func costOf(r *policy.Route, bucket string) int64 {
+	if cost, ok := r.Costs[bucket]; ok {
+		return cost
+	}
+	return 1
+}
+
+// certainBuckets returns the buckets of a route that have no condition.
+func certainBuckets(r *policy.Route) (buckets []*policy.Bucket) {
+	for _, listed := range r.Buckets {
+		if listed.Condition == "" {
+			buckets = append(buckets, listed.Bucket)
+		}
+	}
+	return buckets
+}
+
+// alwaysInGlobal reports whether all requests of a route count in the global bucket, whatever their conditions are.
+func alwaysInGlobal(r *policy.Route) bool {
+	return r.Global || slices.ContainsFunc(certainBuckets(r), func(b *policy.Bucket) bool { return !b.ExemptFromGlobal })
+}
+
+// neverInGlobal reports whether none do.
+func neverInGlobal(r *policy.Route) bool {
+	if r.Global || slices.ContainsFunc(r.Buckets, func(l policy.RouteBucket) bool { return !l.Bucket.ExemptFromGlobal }) {
+		return false
+	}
+	return len(r.Buckets) == 0 || len(certainBuckets(r)) > 0
+}
+
+// unsupplied returns a part of a new bucket's key that valid requests of a route may lack today, or "".
+func (c *comparison) unsupplied(r *policy.Route, b *policy.Bucket) string {
+	supplied := []string{"params." + r.Rest}
+	for _, name := range r.Params {
+		supplied = append(supplied, "params."+name)
+	}
+	buckets := certainBuckets(r)
+	if global := c.world.policy.Global; global != nil && alwaysInGlobal(r) {
+		buckets = append(buckets, global)
+	}
+	for _, other := range buckets {
+		skipsAccounts := slices.Contains(other.Key, policy.KeyAnonymous)
+		for _, part := range neededParts(other) {
+			if part == aCaller || !skipsAccounts {
+				supplied = append(supplied, part)
+			}
+		}
+	}
+	for _, part := range neededParts(b) {
+		if !slices.Contains(supplied, part) {
+			return part
+		}
+	}
+	return ""
+}
+
+const aCaller = "a caller"
+
+// neededParts returns what a request of a route must have, or else the bucket makes it invalid.
+func neededParts(b *policy.Bucket) (parts []string) {
+	if b.Key == nil {
+		return []string{aCaller}
+	}
+	if b.Optional {
+		return nil
+	}
+	for _, part := range b.Key {
+		switch part {
+		case policy.KeyRoute, policy.KeyParam:
+		case policy.KeyCaller, policy.KeyAnonymous:
+			parts = append(parts, aCaller)
+		case policy.KeyIP, policy.KeyIP64, policy.KeySubnet:
+			parts = append(parts, "caller.ip", aCaller)
+		case policy.KeyAccount:
+			parts = append(parts, "caller.account", aCaller)
+		default:
+			parts = append(parts, part.String())
+		}
+	}
+	for _, name := range b.KeyParams {
+		parts = append(parts, "params."+name)
+	}
+	return parts
+}
