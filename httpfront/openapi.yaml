@@ -628,7 +628,7 @@ paths:
       tags: [Blocks]
       summary: Why a caller is limited
       description: |-
-        What refuses the caller now, and what has refused it in the last ten minutes, over all nodes and all credentials of an account.
+        Whether the caller is limited now, by what, and what has refused it in the last ten minutes, over all nodes and all credentials of an account.
         Peeks are not included. A param that no limit has in its key is a 400.
       requestBody:
         required: true
@@ -646,7 +646,7 @@ paths:
                 key: {description: A key of `/v1/check`., type: string}
                 bucket: {description: 'A bucket, as in `/v1/top`.', type: string}
                 limits:
-                  description: Also list the limits of the account or the params. With overrides or reported buckets they are listed anyway.
+                  description: Also list the limits of the account, the address or the params. With overrides or reported buckets, those of a customer are listed anyway.
                   type: boolean
             example: {account: '1001'}
       responses:
@@ -656,6 +656,8 @@ paths:
             application/json:
               schema: {$ref: '#/components/schemas/Explanation'}
               example:
+                verdict: {state: blocked, limits: [], refusals: []}
+                not_examined: [log_in/address]
                 blocks:
                   - caller_hash: a70f4aa261fa813f
                     credential: bot
@@ -2536,10 +2538,19 @@ components:
       type: object
       required: [blocks, refusals, missing]
       properties:
+        verdict:
+          description: Whether the next request of one unit would be refused. Release 0.5 and earlier send none.
+          type: object
+          required: [state, limits, refusals]
+          properties:
+            state: {description: '`blocked` by an operator, `limited`, `unsure` or `not_limited`.', type: string}
+            limits: {description: 'The limits that refuse, or may do so.', type: array, items: {$ref: '#/components/schemas/Standing'}}
+            refusals: {description: Further refusals that would recur., type: array, items: {$ref: '#/components/schemas/PastRefusal'}}
+        not_examined: {description: 'The buckets and rules whose keys are unknown. The verdict covers only their recent refusals.', type: array, items: {type: string}}
         blocks: {description: The blocks in force., type: array, items: {$ref: '#/components/schemas/CallerBlock'}}
         refusals: {description: 'Equal refusals are counted together, the latest first.', type: array, items: {$ref: '#/components/schemas/PastRefusal'}}
         missing: {description: 'The members that did not answer. Their refusals are missing.', type: array, items: {type: string}}
-        limits: {description: 'Of an account or params, the fullest first; at most 200.', type: array, items: {$ref: '#/components/schemas/Standing'}}
+        limits: {description: 'Of an account, an address or params, the fullest first; at most 200.', type: array, items: {$ref: '#/components/schemas/Standing'}}
         omitted: {description: 'How many limits follow the first 200. Absent if none do.', type: integer, format: int64}
         overrides: {$ref: '#/components/schemas/Overrides'}
         incomplete: {$ref: '#/components/schemas/Incomplete'}
@@ -2564,8 +2575,9 @@ components:
         kind: {description: '`window`, `period`, `fixed`, `rolling` or `slots`.', type: string}
         remaining: {type: integer, format: int64, minimum: 0}
         retry_after: {description: Seconds for which the bucket refuses one unit; 0 if it admits it., type: number, minimum: 0}
-        enforced: {description: False in shadow mode., type: boolean}
+        enforced: {description: 'False in shadow mode, and while the policy turns its limits off.', type: boolean}
         blocked_until: {description: Only present while a block of `block_for` lasts., type: string, format: date-time}
+        exempts: {description: 'Only present as `true`: requests from exempt networks skip the bucket.', type: boolean}
         source:
           description: Where the limit comes from.
           type: object
@@ -2612,6 +2624,8 @@ components:
         first: {type: string, format: date-time}
         last: {type: string, format: date-time}
         retry_after: {description: 'Seconds for which such a request would be refused now; 0 if it would be allowed.', type: number, minimum: 0}
+        oversized: {description: 'The cost of the latest request, if that would be refused although one unit would pass.', type: integer, format: int64}
+        plain: {description: 'Only present as `true`: the latest request brought no flag of the bucket, no limit and no billing day.', type: boolean}
         blocked_until: {description: Only present while a block of `block_for` lasts., type: string, format: date-time}
 
     Override:

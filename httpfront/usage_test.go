@@ -52,8 +52,10 @@ func TestUsageAnswers(t *testing.T) {
 	} {
 		same(t, path, call("GET", path, ""), want)
 	}
-	same(t, "why, without a refusal", call("POST", "/v1/why", `{"params":{"org":"e"}}`), `{"blocks":[],"refusals":[],"missing":[],"limits":[`+e+
-		`,"kind":"period","remaining":0,"retry_after":2678400,"enforced":true,"source":{"from":"policy","base":50,"extras":[]},"assumed":false,"unread":false}]}`)
+	limits := `"limits":[` + e +
+		`,"kind":"period","remaining":0,"retry_after":2678400,"enforced":true,"source":{"from":"policy","base":50,"extras":[]},"assumed":false,"unread":false}]`
+	same(t, "why, without a refusal", call("POST", "/v1/why", `{"params":{"org":"e"}}`),
+		`{"verdict":{"state":"limited",`+limits+`,"refusals":[]},"not_examined":[],"blocks":[],"refusals":[],"missing":[],`+limits+`}`)
 	same(t, "why, with an unknown param", call("POST", "/v1/why", `{"params":{"orgs":"e"}}`), `400 params.orgs: no limit has it in its key; did you mean "org"?`)
 }
 

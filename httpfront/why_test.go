@@ -2,6 +2,7 @@ package httpfront
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -10,10 +11,20 @@ import (
 	"weir/ring"
 )
 
-// why returns the answer of /v1/why for a person, such as `"account":"1001"`.
+// why returns the answer of /v1/why for a person, such as `"account":"1001"`. It leaves out the verdict, and what only
+// serves that.
 func (n *node) why(person string) string {
 	n.t.Helper()
-	return n.post("/v1/why", "{"+person+"}")
+	return forVerdict.ReplaceAllString(n.post("/v1/why", "{"+person+"}"), "")
+}
+
+var forVerdict = regexp.MustCompile(`"verdict":.*"not_examined":\[.*?\],|,"plain":true`)
+
+// verdict returns the state of the verdict on a person, and the buckets that it does not cover.
+func (n *node) verdict(person string) string {
+	n.t.Helper()
+	found := regexp.MustCompile(`"state":"(\w+)".*"not_examined":(\[.*?\])`).FindStringSubmatch(n.post("/v1/why", "{"+person+"}"))
+	return strings.Join(found[1:], " ")
 }
 
 // explained returns an answer of /v1/why with status 200.
@@ -44,6 +55,8 @@ func TestWhyFindsForgottenCronJob(t *testing.T) {
 		}
 		same(t, "her bot", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001", Credential: new(policy.CredentialBot)})+`"`), explained("", cron, ""))
 		same(t, "her session", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001"})+`"`), explained("", "", ""))
+		same(t, "the verdict", n1.verdict(`"account":"1001"`), `limited ["mail","greet/r"]`)
+		same(t, "the verdict on a hash", n1.verdict(`"caller_hash":"0123456789abcdef"`), `not_limited ["global","plain","mail","greet/r"]`)
 		same(t, "another account", n1.why(`"account":"1002"`), explained("", "", ""))
 		same(t, "its address", n1.why(`"ip":"10.0.3.17"`), explained("", "", ""))
 
@@ -83,6 +96,7 @@ func TestWhyKnowsChangedPolicy(t *testing.T) {
 			n.limiter.SetPolicy(parsed(t, strings.Replace(c.rules, c.old, c.new, 1)))
 			n.clock.Advance(500 * time.Millisecond)
 			same(t, "changed", n.why(`"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "0"), ""))
+			same(t, "the verdict", n.verdict(`"account":"1001"`), "not_limited []")
 		})
 	}
 }
@@ -107,6 +121,10 @@ func TestWhyShowsBlocksOfAllCredentials(t *testing.T) {
 	if got != explained(app+","+bot, refusal, "") && got != explained(bot+","+app, refusal, "") { // sorted by hash
 		t.Errorf("after its call: %s", got)
 	}
+	same(t, "the verdict", n.verdict(`"account":"1001"`), `blocked ["mail","greet/r"]`)
+	n.limiter.SetPolicy(parsed(t, blockable+"switches: {disable_rate_limits: true}\n"))
+	same(t, "without limits", n.verdict(`"account":"1001"`), `not_limited ["greet/r"]`)
+	same(t, "its request", strings.HasPrefix(n.decide(`{"route":"GET /plain","caller":`+bearer+`}`), `{"allowed":true`), true)
 	same(t, "an address", n.why(`"ip":"192.0.2.1"`), explained(block(policy.Caller{IP: "192.0.2.1"}, "", "127.0.0.1", 1), "", ""))
 }
 

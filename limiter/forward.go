@@ -183,6 +183,10 @@ type (
 	Source = customers.Source
 	// SourcePart identifies an override in a [Source].
 	SourcePart = customers.SourcePart
+	// Question has the Subjects and the IP of a customer's requests, and optionally the one Bucket of interest.
+	Question = customers.Question
+	// Findings have a customer's Limits, how many more are Omitted, and the buckets that remain Unexamined.
+	Findings = customers.Findings
 )
 
 // MaxNames is the number of counters beyond which a cluster keeps names only for customers that have an override, or
@@ -199,14 +203,12 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 // subjects, and the reported ones whose key contains all. Of many limits, and of other credentials than the first, it leaves
 // out unused ones. The error is a [*policy.FieldError] or that of the context.
 func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standing, error) {
-	list, _, err := l.StandingsIn(ctx, "", subjects...)
-	return list, err
+	return l.customers.Standings(ctx, subjects)
 }
 
-// StandingsIn is [Limiter.Standings] for one bucket, or for all if that is "". It also returns how many limits follow
-// the first 200.
-func (l *Limiter) StandingsIn(ctx context.Context, bucket string, subjects ...Subject) (_ []Standing, omitted int, _ error) {
-	return l.customers.Standings(ctx, bucket, subjects)
+// Examine is [Limiter.Standings] for a question that may also name an address or a bucket. It says what it has left out.
+func (l *Limiter) Examine(ctx context.Context, q Question) (Findings, error) {
+	return l.customers.Examine(ctx, q)
 }
 
 // Customers returns up to limit subjects whose value contains the text, whatever its letter case: those with a name or an

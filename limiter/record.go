@@ -117,6 +117,7 @@ func (i *Item) describeRefusal(r *customers.Refused, at int) {
 	}
 	b := plan.Buckets[at]
 	r.Bucket = b.Name
+	r.OfPolicy = b
 	r.Check = &plan.Checks[at]
 	r.SetKey(b.Key, b.KeyParams, plan.Params)
 	r.Chosen = customers.PeriodChoice{At: plan.Now.Unix(), Claim: req.Claim(b)}

@@ -2,7 +2,6 @@ package policy
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -90,11 +89,28 @@ func (p *Policy) BucketOf(n names.Name) *Bucket { return p.bucketShaped[n.Bucket
 // one for each kind of credential in a bucket that counts by caller. Their names are proposals unless in.Names
 // has them.
 func (p *Policy) CountersOf(keys Keys, subjects []override.Subject, in Arrival) (counters []Counter) {
-	return p.countersAmong(slices.Concat([]*Bucket{p.Global}, p.Buckets), keys, subjects, in)
+	ofSubjects := slices.DeleteFunc(p.allBuckets(), func(b *Bucket) bool { return len(b.Subjects()) == 0 })
+	counters, _ = p.countersAmong(ofSubjects, keys, requestOf(subjects, ""), in)
+	return counters
 }
 
-func (p *Policy) countersAmong(buckets []*Bucket, keys Keys, subjects []override.Subject, in Arrival) (counters []Counter) {
-	req := Request{Params: Params{}, Known: true}
+// CountersFor returns the counters in which a request would count, if it has the subjects and comes from the address.
+// Either may be empty. It also returns the buckets whose keys need more than that.
+func (p *Policy) CountersFor(keys Keys, subjects []override.Subject, ip string, in Arrival) (_ []Counter, unknown []*Bucket) {
+	return p.countersAmong(p.allBuckets(), keys, requestOf(subjects, ip), in)
+}
+
+// allBuckets returns a new list of the global bucket and all others.
+func (p *Policy) allBuckets() []*Bucket {
+	if p.Global == nil {
+		return slices.Clone(p.Buckets)
+	}
+	return slices.Concat([]*Bucket{p.Global}, p.Buckets)
+}
+
+// requestOf returns the request by which an operator looks at the counters of subjects and an address.
+func requestOf(subjects []override.Subject, ip string) *Request {
+	req := &Request{Caller: Caller{IP: ip}, Params: Params{}, Known: true}
 	for _, s := range subjects {
 		if s.Param == "" {
 			req.Caller.Account = s.Value
@@ -102,33 +118,61 @@ func (p *Policy) countersAmong(buckets []*Bucket, keys Keys, subjects []override
 			req.Params[s.Param] = s.Value
 		}
 	}
-	lacks := func(name string) bool { return req.Params[name] == "" }
+	return req
+}
+
+func (p *Policy) countersAmong(buckets []*Bucket, keys Keys, req *Request, in Arrival) (counters []Counter, unknown []*Bucket) {
 	for _, b := range buckets {
-		if b == nil || len(b.Subjects()) == 0 || slices.ContainsFunc(b.params, lacks) || b.ofAccount && req.Caller.Account == "" {
+		if !req.hasKeyOf(b) {
+			unknown = append(unknown, b)
 			continue
 		}
 		credentials := []string{CredentialSession}
-		if b.ofCaller {
+		if b.ofCaller && req.Caller.Account != "" {
 			credentials = slices.Concat(credentials, p.Credentials, []string{CredentialBot, CredentialBearer, CredentialAdminKey})
 		}
 		for _, credential := range credentials {
 			req.Caller.Credential = &credential
-			if c, ok := p.counterOf(keys, b, &req, in); ok {
+			if c, ok := p.counterOf(keys, b, req, in); ok {
 				counters = append(counters, c)
 			}
 		}
 	}
-	return counters
+	return counters, unknown
 }
 
+// hasKeyOf reports whether a request of [requestOf] has all parts of a bucket's key.
+func (r *Request) hasKeyOf(b *Bucket) bool {
+	lacksParam := func(name string) bool { return r.Params[name] == "" }
+	lacksPart := func(part KeyPart) bool {
+		switch part {
+		case KeyParam:
+			return false
+		case KeyAccount:
+			return r.Caller.Account == ""
+		case KeyIP, KeyIP64, KeySubnet:
+			return r.Caller.IP == ""
+		case KeyCaller, KeyAnonymous:
+			return r.Caller.Account == "" && r.Caller.IP == ""
+		}
+		return true
+	}
+	return !slices.ContainsFunc(b.params, lacksParam) && !slices.ContainsFunc(b.Parts(), lacksPart)
+}
+
+// counterOf plans a peek at one bucket. There is no counter if the request skips it.
 func (p *Policy) counterOf(keys Keys, b *Bucket, req *Request, in Arrival) (Counter, bool) {
 	plan := &Plan{Action: leaky.Peek, Params: req.Params, arrival: in}
+	addr, hasAddress := parseIP(req.Caller.IP)
+	if contains(p.ExemptNetworks, addr) {
+		return Counter{}, false
+	}
 	var caller []byte
-	if req.Caller.Account != "" {
-		caller = req.Caller.appendCaller(nil, netip.Addr{}, 0)
+	if req.Caller.Account != "" || hasAddress {
+		caller = req.Caller.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)
 		plan.Caller = keys.hashSubject(caller)
 	}
-	planner := planner{policy: p, plan: plan, keys: keys, req: req}
+	planner := planner{policy: p, plan: plan, keys: keys, req: req, addr: addr}
 	if planner.addChecks([]*Bucket{b}, caller) != nil || len(plan.Checks) == 0 {
 		return Counter{}, false
 	}
@@ -144,6 +188,12 @@ func (p *Policy) counterOf(keys Keys, b *Bucket, req *Request, in Arrival) (Coun
 		}
 	}
 	return c, true
+}
+
+// Exempts reports whether requests from an address skip the bucket.
+func (p *Policy) Exempts(b *Bucket, ip string) bool {
+	addr, _ := parseIP(ip)
+	return contains(p.ExemptNetworks, addr) || contains(b.Exempt, addr)
 }
 
 // Peek returns a check that peeks at the counter, with the limit that was last used with it and the overrides

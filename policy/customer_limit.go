@@ -45,12 +45,13 @@ func (b *Bucket) LimitFor(c Claim, overrides []*override.Terms) CustomerLimit {
 // CountersIn is [Policy.CountersOf] for one bucket and one subject. It also returns the counters that an unlimited
 // plan skips, because they keep what was counted before.
 func (p *Policy) CountersIn(b *Bucket, keys Keys, s override.Subject, in Arrival) []Counter {
-	buckets, subjects := []*Bucket{b}, []override.Subject{s}
-	if counters := p.countersAmong(buckets, keys, subjects, in); len(counters) > 0 {
-		return counters
+	buckets, req := []*Bucket{b}, requestOf([]override.Subject{s}, "")
+	counters, _ := p.countersAmong(buckets, keys, req, in)
+	if len(counters) == 0 {
+		in.Overrides = nil
+		counters, _ = p.countersAmong(buckets, keys, req, in)
 	}
-	in.Overrides = nil
-	return p.countersAmong(buckets, keys, subjects, in)
+	return counters
 }
 
 // KeepsCountsOf reports whether the bucket continues the counts of one with the same name in an earlier policy.

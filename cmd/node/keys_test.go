@@ -55,10 +55,10 @@ func TestOperatorFindsAndResetsSharedBuckets(t *testing.T) {
 	exhaust("--path /users/anna?token=secret --param org=a&b --param other=secret", "team")
 	exhaust("--bucket team --param org=ann@example.com", "team")
 	exhaust("--bucket all", "all")
-	const team = " is limited now: refused by bucket team (org=a&b), free again in 1h"
+	const team = " is limited now: refused by bucket team, free again in 1h"
 	run("why --param org=a&b", exitFailed, "org=a&b"+team)
 	run("why --param org=a&b --param model=large", exitFailed, "model=large, org=a&b"+team)
-	run("why --param org=b", exitOK, "org=b is not limited now")
+	run("why --param org=b", exitFailed, "org=b may be limited now: unless its requests bring a higher limit, they are refused by bucket all, free again in 1h")
 	run("why --param org=ann@example.com", exitFailed, "org=ann@example.com is limited now: refused by bucket team, free again in 1h")
 	run("why --bucket all", exitFailed, "Bucket all is limited now: refused by bucket all, free again in 1h")
 	for _, bad := range []string{"", "--bucket al", "--bucket all --account 7", "--bucket all --key k"} {
@@ -112,8 +112,8 @@ func TestOperatorSettlesPeriodsAndReleasesSlots(t *testing.T) {
 	hold, reserved := regexp.MustCompile(`--hold \S+`).FindString(taken), regexp.MustCompile(`--reserved-at \S+`).FindString(taken)
 	same(t, "reservation", reserved, "--reserved-at 2026-01-01T00:00:00Z")
 	same(t, "used", regexp.MustCompile(`prompt: \d+ used`).FindString(taken), "prompt: 60 used")
-	run(chat, exitFailed, "refused by bucket running"+busy)
-	run("why --param org=acme", exitFailed, "org=acme is limited now: refused by bucket running (org=acme)"+busy)
+	run(chat, exitFailed, "refused by bucket running (org=acme)"+busy)
+	run("why --param org=acme", exitFailed, "org=acme is limited now: refused by bucket running"+busy)
 	run(chat+"--action renew "+hold, exitOK, done+"renew done in these buckets")
 	run(chat+"--action release "+hold, exitOK, done+"release done in these buckets")
 	run(chat+"--action renew "+hold, exitFailed, "too late: the hold has no slot any more")

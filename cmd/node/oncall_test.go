@@ -163,9 +163,12 @@ func TestWhyExplainsRefusals(t *testing.T) {
 	t.Parallel()
 	c, admin := start(t)
 	why := admin("why", "--account", "1001")
-	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n", "", why...)
+	const unexamined = "Not examined, but for recent refusals: oauth_dev:clients:update::client_id, oauth_dev:clients:rotate_secret::client_id, " +
+		"oauth_dev:clients:delete::client_id, oauth_dev:teams:delete::team_id, oauth_dev:teams:members:list::team_id and "
+	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n"+unexamined+"155 more\n", "", why...)
 	c.DecideMany(62, guildEmojis)
 	expect(t, exitFailed, `Account 1001 is limited now: refused by bucket guild:emojis:list::guild_id, free again in 1s
+`+unexamined+`154 more
 
 BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
 global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
@@ -175,6 +178,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 `, "", why...)
 	c.Clock.Advance(time.Minute)
 	expect(t, exitOK, `Account 1001 is not limited now. It was last refused at 00:00:00 UTC by bucket guild:emojis:list::guild_id
+`+unexamined+`155 more
 
 LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
@@ -186,6 +190,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 	}
 	c.Decide(guildEmojis)
 	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna until 01:01:00 UTC, reason "ticket 4711"
+`+unexamined+`155 more
 
 BLOCKED  UNTIL         BY    REASON
 bot      01:01:00 UTC  anna  ticket 4711

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/server"
+	"weir/internal/customers"
 	"weir/internal/fastjson"
 	"weir/internal/kinds"
 	"weir/internal/override"
@@ -47,11 +48,14 @@ func (a *Admin) answerSearch(ctx context.Context, text string) (string, error) {
 
 // explanation is the answer of POST /v1/why.
 type explanation struct {
+	Verdict     customers.Verdict `json:"verdict"`
+	NotExamined []string          `json:"not_examined"` // buckets and rules, of which the verdict knows only recent refusals
+
 	Blocks   []callerBlock     `json:"blocks"`
 	Refusals []limiter.Refusal `json:"refusals"`
 	Missing  []string          `json:"missing"` // members that did not answer
 
-	// Of an account or of params.
+	// Of an account, an address or params.
 	Limits     []limiter.Standing `json:"limits,omitzero"`
 	Omitted    int                `json:"omitted,omitzero"` // limits that follow those in the list
 	Overrides  []override.JSON    `json:"overrides,omitzero"`
@@ -66,21 +70,27 @@ func (e *explanation) answer(ctx context.Context) server.Answer {
 	return answer(e, json.Deterministic(true))
 }
 
-// describeCustomer adds the limits and the overrides of the subjects that a bucket has in its key. Unless the request
-// asks for limits, it gets them only if there are overrides or reported buckets.
-func (a *Admin) describeCustomer(ctx context.Context, e *explanation, s *selector, subjects []limiter.Subject) {
-	bucket, asked := s.Bucket, s.Limits || slices.ContainsFunc(a.Limiter.Policy().Buckets, func(b *policy.Bucket) bool { return b.Report })
+// examine adds the overrides and the limits of a customer to its blocks and refusals, and then the verdict.
+func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question, wantsLimits bool) {
+	p := a.Limiter.Policy()
 	describer := a.newDescriber(true)
-	for _, s := range subjects {
+	for _, s := range q.Subjects {
 		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
 	}
-	subjects = slices.DeleteFunc(subjects, func(s limiter.Subject) bool { return !a.Limiter.Policy().CountsBy(s.Param) })
-	if len(subjects) == 0 || !asked && e.Overrides == nil {
+	// A value that no request can have has no limits, and [explanation.answer] sees to an ended context.
+	found, _ := a.Limiter.Examine(ctx, q)
+	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
+	e.Verdict = customers.Judge(isBlocked && !p.Switches.DisableRateLimits, found.Limits, e.Refusals)
+	e.NotExamined = found.Unexamined
+
+	hasReports := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report })
+	mayBeReported := len(q.Subjects) > 0 && hasReports
+	if !wantsLimits && !mayBeReported && e.Overrides == nil {
 		return
 	}
-	// A value that no request can have has no limits, and [explanation.answer] sees to an ended context.
-	e.Limits, e.Omitted, _ = a.Limiter.StandingsIn(ctx, bucket, subjects...)
-	if e.Limits == nil && bucket != "" {
+	e.Limits = found.Limits
+	e.Omitted = found.Omitted
+	if e.Limits == nil && q.Bucket != "" {
 		e.Limits = []limiter.Standing{}
 	}
 	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
@@ -119,9 +129,11 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	var e explanation
 	e.Refusals, e.Missing = a.collectRefusals(r.Context, refusalsSubject, hashText(hash), a.Limiter.Refusals(r.Context, hash))
 	e.Blocks = a.blocksOf(who.callers(e.Refusals, a.Limiter.Policy().Credentials), hash)
+	q := limiter.Question{IP: who.IP}
 	if who.Account != "" {
-		a.describeCustomer(r.Context, &e, &req.selector, []limiter.Subject{{Value: who.Account}})
+		q.Subjects = []limiter.Subject{{Value: who.Account}}
 	}
+	a.examine(r.Context, &e, q, req.Limits)
 	return e.answer(r.Context)
 }
 
@@ -130,7 +142,7 @@ type selector struct {
 	Bucket string            `json:"bucket"`
 	Key    string            `json:"key"`    // of a check
 	Params map[string]string `json:"params"` // or entries of a descriptor
-	Limits bool              `json:"limits"` // see describeCustomer
+	Limits bool              `json:"limits"` // list them, even if the customer has neither overrides nor reported buckets
 }
 
 func (a *Admin) search(ctx context.Context, s *selector) server.Answer {
@@ -161,7 +173,11 @@ func (a *Admin) search(ctx context.Context, s *selector) server.Answer {
 	text, _ := json.Marshal(search) // it cannot fail
 	var e explanation
 	e.Refusals, e.Missing = a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
-	a.describeCustomer(ctx, &e, s, subjects)
+	if s.Key != "" { // a check counts in no bucket of the policy
+		e.Verdict = customers.Judge(false, nil, e.Refusals)
+	} else {
+		a.examine(ctx, &e, limiter.Question{Subjects: subjects, Bucket: s.Bucket}, s.Limits)
+	}
 	return e.answer(ctx)
 }
 
@@ -264,14 +280,20 @@ func addRefusal(all []limiter.Refusal, r limiter.Refusal) []limiter.Refusal {
 	if i < 0 {
 		return append(all, r)
 	}
-	known := &all[i]
-	known.Count += r.Count
-	if r.First.Before(known.First) {
-		known.First = r.First
+	older, newer := all[i], r
+	if newer.Last.Before(older.Last) {
+		older, newer = newer, older
 	}
-	if r.Last.After(known.Last) {
-		known.Last = r.Last
+	newer.Count += older.Count
+	if older.First.Before(newer.First) {
+		newer.First = older.First
 	}
-	known.RetryAfter = max(known.RetryAfter, r.RetryAfter)
+	// The same entry can stand for several keys, such as e-mail addresses, so the longest wait counts.
+	if older.RetryAfter > newer.RetryAfter {
+		newer.RetryAfter = older.RetryAfter
+		newer.BlockedUntil = older.BlockedUntil
+		newer.Oversized = older.Oversized
+	}
+	all[i] = newer
 	return all
 }

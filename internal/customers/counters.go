@@ -19,14 +19,17 @@ func (sv *Service) newReader(ctx context.Context) *engine.Reader {
 
 // named yields the selected counters whose customers are known.
 func named(r *engine.Reader, s engine.Selection) iter.Seq[engine.Count] {
-	// A name without a key is from before the bucket was reported, and only keeps the calendar of an override.
-	return engine.Only(r.Reported(s), func(c *engine.Count) bool { return c.Key != "" || len(c.Bucket.Parts()) == 0 })
+	return engine.Only(r.Reported(s), hasReadableKey)
 }
 
-// withUnnamed yields the counts, and then those that they lack of the counters whose keys consist of the subjects.
-func (sv *Service) withUnnamed(r *engine.Reader, counts iter.Seq[engine.Count], subjects []Subject) iter.Seq[engine.Count] {
+// hasReadableKey reports whether a counter says whose it is. That of an address does not. Nor does a name from before the
+// bucket was reported, which only keeps the calendar of an override.
+func hasReadableKey(c *engine.Count) bool { return c.Key != "" || len(c.Bucket.Parts()) == 0 }
+
+// withUnnamed yields the counts, and then those of the planned counters that they lack.
+func withUnnamed(counts iter.Seq[engine.Count], planned []policy.Counter) iter.Seq[engine.Count] {
 	return func(yield func(engine.Count) bool) {
-		lacking := r.Policy.CountersOf(sv.engine.Keys, subjects, sv.engine.Arrival("", ""))
+		lacking := slices.Clone(planned)
 		for c := range counts {
 			lacking = slices.DeleteFunc(lacking, func(k policy.Counter) bool { return k.Bucket == c.Bucket && k.Key == c.Key })
 			if !yield(c) {

@@ -13,6 +13,9 @@ import (
 // BlockName is the name of the override that blocks a param's value. No other override has it.
 const BlockName = "block"
 
+// BlocksParam reports whether a described override blocks a param's value, and the policy can apply that.
+func BlocksParam(j override.JSON) bool { return j.Blocked && len(j.Inert) == 0 }
+
 func (sv *Service) noteParamBlocks(batch []records.Record) {
 	for _, r := range batch {
 		s, name, _ := override.ParseKey(r.Key)

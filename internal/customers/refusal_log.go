@@ -53,13 +53,14 @@ type repeats struct {
 type record struct {
 	Refusal
 	caller    uint64
-	owner     uint64       // hash of the account, whatever the credential is; otherwise the caller
-	address   uint64       // hash of the client's address, if the bucket counts by it
-	values    []uint64     // hashes of each value of the bucket's key
-	blockedBy uint64       // hash of the blocked param, if that has refused
-	check     leaky.Check  // of the latest refusal; zero without a bucket
-	chosen    PeriodChoice // what has chosen the period and the limit of that check
-	ownLimit  bool         // the check has no bucket in the policy, and its request has brought the limit
+	owner     uint64         // hash of the account, whatever the credential is; otherwise the caller
+	address   uint64         // hash of the client's address, if the bucket counts by it
+	values    []uint64       // hashes of each value of the bucket's key
+	blockedBy uint64         // hash of the blocked param, if that has refused
+	bucket    *policy.Bucket // as it was then; nil for operations, checks and descriptors
+	check     leaky.Check    // of the latest refusal; zero without a bucket
+	chosen    PeriodChoice   // what has chosen the period and the limit of that check
+	ownLimit  bool           // the check has no bucket in the policy, and its request has brought the limit
 }
 
 func newRefusalLog() *refusalLog { return &refusalLog{seed: maphash.MakeSeed()} }
@@ -105,6 +106,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	t.last = now
 	p.records[i].blockedBy = r.blockedBy
 	if r.Check != nil {
+		p.records[i].bucket = r.OfPolicy
 		p.records[i].check = *r.Check
 		p.records[i].chosen = r.Chosen
 		p.records[i].ownLimit = r.OwnLimit

@@ -25,6 +25,12 @@ type Refusal struct {
 	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
+	// Oversized is the cost of the latest request, if that would be refused now although one unit would pass.
+	Oversized int64 `json:"oversized,omitzero"`
+
+	// Plain means that the latest request brought no flag of the bucket, no limit and no billing day.
+	Plain bool `json:"plain,omitzero"`
+
 	// Params are the parts params.NAME of the bucket's key, in the form of a URL's query. They are left
 	// out if they are long, or if one may be an e-mail address.
 	Params string `json:"params,omitempty"`

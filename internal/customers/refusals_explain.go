@@ -8,6 +8,7 @@ import (
 	"weir/internal/engine"
 	"weir/internal/fair"
 	"weir/internal/kinds"
+	"weir/internal/override"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -33,20 +34,45 @@ func (sv *Service) explain(ctx context.Context, records []record) []Refusal {
 		r := &records[i]
 		var wait time.Duration
 		if r.Reason == engine.ReasonBlocked {
-			wait = sv.engine.Cluster.Blocked(r.caller)
-			if s, ok := overridden[r.blockedBy]; ok {
-				wait = max(wait, sv.blockedUntil(s).Sub(sv.engine.Now()))
-			}
+			wait = sv.blockedFor(p, r, overridden)
 		} else if t.Refused() {
 			wait = engine.RetryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
+			r.BlockedUntil = penaltyEnds[i]
+			if o := &t.Outcomes[0]; o.Computed() && hasUnitLeft(o) && r.BlockedUntil.IsZero() {
+				r.Oversized = t.Checks[0].Cost
+			}
 		}
 		r.RetryAfter = seconds(wait)
-		r.BlockedUntil = penaltyEnds[i]
+		r.Plain = r.bringsNothing()
 		r.First = r.First.UTC().Truncate(time.Second)
 		r.Last = r.Last.UTC().Truncate(time.Second)
 		refusals[i] = r.Refusal
 	}
 	return refusals
+}
+
+// blockedFor returns how long operators still block the caller or the param of a record.
+func (sv *Service) blockedFor(p *engine.InForce, r *record, overridden map[uint64]Subject) time.Duration {
+	if p.Switches.DisableRateLimits {
+		return 0
+	}
+	wait := sv.engine.Cluster.Blocked(r.caller)
+	if s, ok := overridden[r.blockedBy]; ok {
+		wait = max(wait, sv.blockedUntil(s).Sub(sv.engine.Now()))
+	}
+	return wait
+}
+
+func hasUnitLeft(o *txn.Outcome) bool {
+	remaining, _ := o.Counted()
+	return remaining > 0
+}
+
+func (r *record) bringsNothing() bool {
+	if r.bucket == nil || r.chosen.BillingDay != 0 {
+		return false
+	}
+	return r.chosen.Claim == new(policy.Request).Claim(r.bucket)
 }
 
 // seconds rounds a wait up to milliseconds, as decisions do.
@@ -57,14 +83,16 @@ func seconds(wait time.Duration) float64 {
 // presentCheck returns the check that the request of a record would meet now. There is none if its limit is gone, or if
 // its period has ended.
 func (sv *Service) presentCheck(p *engine.InForce, r *record, overridden map[uint64]Subject) (_ leaky.Check, ok bool) {
-	check, ok := r.checkUnder(p.Policy)
+	var check leaky.Check
+	if r.bucket != nil {
+		check, ok = sv.bucketCheck(p, r, overridden)
+	} else {
+		check, ok = r.ruleCheck(p.Policy)
+	}
 	left := r.periodEnd(p.Policy).Sub(sv.engine.Now())
 	hasEnded := left <= 0 && endsWithPeriod(&check)
 	if !ok || hasEnded {
 		return check, false
-	}
-	if rule, ok := sv.customerRule(p, r, overridden); ok {
-		check.Rule = rule
 	}
 	check.Rule = check.Rule.EndingIn(left)
 	check.Ticket = 0
@@ -88,9 +116,9 @@ func (r *record) periodEnd(p *policy.Policy) time.Time {
 	return r.Last.Add(r.check.Rule.Interval())
 }
 
-// checkUnder returns the check that such a request meets in a policy. There is none if no bucket refused, or if
-// the policy has changed since and the limit is gone.
-func (r *record) checkUnder(p *policy.Policy) (check leaky.Check, ok bool) {
+// ruleCheck returns the check that an operation, a descriptor or a generic check meets in a policy. There is none if no
+// limit refused, or if the policy has changed since and the limit is gone.
+func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
 	check = r.check
 	if r.Bucket == "" {
 		return check, r.ownLimit
@@ -110,19 +138,27 @@ func (r *record) checkUnder(p *policy.Policy) (check leaky.Check, ok bool) {
 			return check, !p.Switches.TurnOff(rule)
 		}
 	}
+	return check, false
+}
+
+// bucketCheck returns the check that a request meets in a bucket, under today's policy and overrides. There is none if the
+// bucket has begun anew, or if the request now skips it.
+func (sv *Service) bucketCheck(p *engine.InForce, r *record, overridden map[uint64]Subject) (check leaky.Check, ok bool) {
+	check = r.check
 	b, ok := p.BucketOrGlobal(r.Bucket)
-	if !ok || p.Switches.DisableRateLimits || kinds.Of(b.Rule.Kind()).Field != kinds.Of(check.Rule.Kind()).Field {
+	if !ok || !b.KeepsCountsOf(r.bucket) {
 		return check, false
 	}
-	if !b.Period.IsZero() && b.Window() != check.Rule.Window() { // the bucket has begun anew
+	if p.Switches.DisableRateLimits || p.Exempts(b, r.IP) {
 		return check, false
 	}
+	limit := sv.customerLimit(p, b, r, overridden)
+	check.Rule = limit.Rule
 	check.Shadow = b.Shadow
 	if b.BlockFor == nil {
 		check.Block = nil
 	}
-	check.Rule = b.RuleFor(r.chosen.Claim, nil, nil, r.Last) // without the overrides of that time
-	return check, true
+	return check, !limit.Unlimited
 }
 
 // overridden returns the subjects of records that have overrides now, by their hashes. The log keeps only hashes,
@@ -150,13 +186,8 @@ func (sv *Service) overridden(records []record) map[uint64]Subject {
 	return found
 }
 
-// customerRule returns the rule that the request of a record would meet now, if overrides or a reported period have a
-// part in it.
-func (sv *Service) customerRule(p *engine.InForce, r *record, overridden map[uint64]Subject) (_ leaky.Rule, ok bool) {
-	b, ok := p.BucketOrGlobal(r.Bucket)
-	if !ok {
-		return leaky.Rule{}, false
-	}
+// customerLimit returns the limit that the request of a record would have now.
+func (sv *Service) customerLimit(p *engine.InForce, b *policy.Bucket, r *record, overridden map[uint64]Subject) policy.CustomerLimit {
 	var subjects []Subject
 	for _, hash := range append([]uint64{r.owner}, r.values...) {
 		if s, ok := overridden[hash]; ok && slices.Contains(b.Subjects(), s.Param) {
@@ -172,5 +203,11 @@ func (sv *Service) customerRule(p *engine.InForce, r *record, overridden map[uin
 			subjects = policy.SubjectsOf(name.Fields().Key)
 		}
 	}
-	return b.RuleFor(claim, subjects, &sv.engine.Overrides, now), len(subjects) > 0
+	var terms []*override.Terms
+	for _, s := range subjects {
+		if t := sv.engine.Overrides.Terms(s, now.UnixNano()); t != nil {
+			terms = append(terms, t)
+		}
+	}
+	return b.LimitFor(claim, terms)
 }

@@ -24,6 +24,7 @@ type Refused struct {
 
 	// Only if a bucket has refused.
 	Bucket   string
+	OfPolicy *policy.Bucket // nil for operations, checks and descriptors
 	Check    *leaky.Check
 	Chosen   PeriodChoice
 	OwnLimit bool           // the bucket is not in the policy, and the request has brought its limit

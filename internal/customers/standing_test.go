@@ -105,7 +105,8 @@ func TestStandingsKeepTheFullestAndCountTheOthers(t *testing.T) {
 			"tokens": "200 from 1200 to 1001, and 1000 more",
 			"calls":  "1 from 1 to 1, and 0 more",
 		} {
-			list, omitted, err := s.Next().StandingsIn(t.Context(), bucket, modelM)
+			found, err := s.Next().Examine(t.Context(), limiter.Question{Bucket: bucket, Subjects: []limiter.Subject{modelM}})
+			list, omitted := found.Limits, found.Omitted
 			same(t, "error", err, nil)
 			same(t, "in "+bucket, fmt.Sprintf("%d from %d to %d, and %d more", len(list), list[0].Used, list[len(list)-1].Used, omitted), want)
 		}
@@ -128,5 +129,25 @@ func TestReadersStopWithTheirContext(t *testing.T) {
 		same(t, "error", err, nil)
 		same(t, "preview", fmt.Sprint(e.Incomplete, e.Customer.Unknown, e.Customer.Unseen), "[the node ran out of time before it had read all counts] true false")
 		same(t, "groups read", stats.Local.Load()+stats.Forwarded.Load()-before, 0)
+	})
+}
+
+// The spent share lies in the window of the former plan until a request moves it.
+func TestLimitHasTheShareOfEachFormerPlan(t *testing.T) {
+	const rules = "  b: {limit: 2, window: 1h, key: [params.org], flags: {PRO: {limit: 2, window: 2h}, TEAM: {limit: 2, window: 3h}}}"
+	plans := [][]string{{}, {"PRO"}, {"TEAM"}}
+	limitertest.WithBuckets(t, rules, func(t *testing.T, s *limitertest.Nodes) {
+		for _, from := range plans {
+			for _, to := range plans {
+				org := limitertest.Org(fmt.Sprint(from, to))
+				s.Set(limiter.Override{Subject: org, Flags: from})
+				s.Take(2, "b", org.Value, "")
+				s.Set(limiter.Override{Subject: org, Flags: to})
+				limits, err := s.Next().Standings(t.Context(), org)
+				same(t, "error", err, nil)
+				same(t, "used after "+org.Value, limits[0].Used, 2)
+				same(t, "allowed after "+org.Value, s.Take(1, "b", org.Value, ""), 0)
+			}
+		}
 	})
 }

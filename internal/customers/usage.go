@@ -49,7 +49,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	r := sv.newReader(ctx)
 	counts := named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
 	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
-		counts = sv.withUnnamed(r, counts, q.Subjects)
+		counts = withUnnamed(counts, r.Policy.CountersOf(sv.engine.Keys, q.Subjects, sv.engine.Arrival("", "")))
 	}
 	except := q.Except.fingerprints()
 	counts = engine.Only(counts, func(c *engine.Count) bool {

@@ -70,6 +70,7 @@ type schedule struct {
 	customer model.Request  // who sends the next requests
 	last     model.Decision // its waits suggest pauses
 	taken    []receipt
+	isPlain  bool // requests bring no flags, limits or billing days
 
 	holds map[string]string // the product's by the model's
 }
@@ -136,6 +137,11 @@ func (s *schedule) parse(p model.Policy) *policy.Policy {
 
 // decide compares the answers to a list of requests, and their notices.
 func (s *schedule) decide(requests ...model.Request) {
+	for i := 0; s.isPlain && i < len(requests); i++ {
+		requests[i].Caller.Flags = nil
+		requests[i].Limits = nil
+		requests[i].BillingDay = 0
+	}
 	sent := slices.Clone(requests)
 	for i, r := range requests {
 		sent[i].Hold = s.holds[r.Hold]

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/internal/testkit/model"
+	"weir/policy"
 )
 
 // ask sends a request, and sometimes repeats it, so that buckets are often full.
@@ -157,6 +158,10 @@ func (s *schedule) editPolicy() {
 		return
 	}
 	s.letNamesSettle()
+	s.load(next, loaded)
+}
+
+func (s *schedule) load(next model.Policy, loaded *policy.Policy) {
 	s.note("edit the policy:%s", changedLines(fileOf(s.policy), fileOf(next)))
 	s.product.load(loaded)
 	s.model.Load(next)

@@ -110,7 +110,7 @@ type Unblock struct {
 
 // Help implements kong.HelpProvider.
 func (*Unblock) Help() string {
-	return `Lifts what weir block with the same flags has blocked.
+	return `Lifts what weir block with the same flags has blocked. If the block_for of a bucket blocks the caller, it prints the command that lifts that.
 
 Example:
 
@@ -137,11 +137,26 @@ func (u *Unblock) Run(stdout io.Writer) error {
 		lines += line
 		was = was || found.Was
 	}
-	text := " was not blocked\n"
-	if was {
-		text = " is no longer blocked\n"
+	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception(&u.Caller)+found.warnings(), lines)
+}
+
+// describe continues the name of the caller. It also names the blocks of block_for, which only a reset lifts.
+func (u *Unblock) describe(wasBlocked bool, s *search) string {
+	text := " was not blocked"
+	if wasBlocked {
+		text = " is no longer blocked"
 	}
-	return u.print(stdout, u.subject(&u.Caller)+text+u.exception(&u.Caller)+found.warnings(), lines)
+	if u.JSON {
+		return "" // it is not printed
+	}
+	found, _, err := u.why(&u.Caller, s)
+	if err != nil {
+		return text + " by an operator\nNot checked: the blocks of block_for; see weir why\n"
+	}
+	if penalties := found.describePenalties(); penalties != "" {
+		return text + " by an operator\n" + penalties
+	}
+	return text + "\n"
 }
 
 func (u *Unblock) unblockParam(stdout io.Writer) error {
@@ -154,9 +169,9 @@ func (u *Unblock) unblockParam(stdout io.Writer) error {
 	if err != nil {
 		return u.withCheck(err, whyCommand(&u.Caller, u.Param))
 	}
-	text := " was not blocked\n"
+	text := u.describe(found.Was, &search{Param: ref.Params})
 	if found.Was {
-		text = " is no longer blocked\n" + found.warnings()
+		text += found.warnings()
 	}
 	return u.print(stdout, printable(u.Param.subject().String())+text, line)
 }

@@ -3,26 +3,20 @@ package ask
 import (
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"weir/internal/customers"
 	"weir/internal/english"
 	"weir/internal/kinds"
 	"weir/internal/override"
 	"weir/limiter"
-	"weir/policy"
 )
 
 // standing is one limit of a customer in the answer of POST /v1/why.
 type standing limiter.Standing
-
-// refuses reports whether the limit refuses a request of one unit now.
-func (s *standing) refuses() bool {
-	return s.Enforced && !s.Unread && (s.Limit == 0 || s.RetryAfter > 0)
-}
 
 // name returns the bucket with the parts of its key that the operator has not given.
 func (s *standing) name(given map[string]string) string {
@@ -34,26 +28,19 @@ func (s *standing) name(given map[string]string) string {
 	return printable(s.Bucket) + " (" + describeParams(rest) + ")"
 }
 
-// explains reports whether a refusal comes from this limit.
-func (s *standing) explains(r *refusal) bool {
-	if credential, ok := s.Key["credential"]; r.Bucket != s.Bucket || ok && credential != r.Credential {
-		return false
-	}
-	params, _ := url.ParseQuery(r.Params) // the node has encoded it
-	for name := range params {
-		if s.Key[policy.PartOf(name)] != params.Get(name) {
-			return false
-		}
-	}
-	return true
-}
-
 // describeBlockFor follows the name of a bucket whose block lasts.
 const describeBlockFor = ", which blocks it for exceeding the limit"
 
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
-	by := "by bucket " + s.name(given)
+	text := s.describeCause("by bucket " + s.name(given))
+	if s.Exempts {
+		text += ", except in exempt networks"
+	}
+	return text
+}
+
+func (s *standing) describeCause(by string) string {
 	switch {
 	case s.Limit == 0:
 		return by + ", whose limit is 0"
@@ -127,15 +114,16 @@ func (s *standing) used() string {
 }
 
 // keepsShare reports whether an override has changed the limit of a window that is in use.
-func keepsShare(s standing) bool {
+func keepsShare(s limiter.Standing) bool {
 	overridden := s.Source.Override != nil || len(s.Source.Extras) > 0
 	return overridden && s.Used > 0 && kinds.Labelled(s.Kind).Drains
 }
 
-func tableOfLimits(limits []standing, given map[string]string) *table {
+func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 	t := &table{numbers: []bool{false, true, true, false, false}}
 	t.add("BUCKET", "USED", "LIMIT", "ALL BACK BY", "LIMIT FROM")
-	for _, s := range limits {
+	for i := range limits {
+		s := (*standing)(&limits[i])
 		back := "-"
 		if kinds.Labelled(s.Kind).Calendar {
 			back = minute(s.Ends)
@@ -149,22 +137,19 @@ func tableOfLimits(limits []standing, given map[string]string) *table {
 
 const assumedNote = "assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n"
 
-// isUnread reports whether the count of an enforced limit is unknown.
-func isUnread(s standing) bool { return s.Unread && s.Enforced }
-
 // describeDoubts returns a line for each reason why the table of limits may be incomplete or wrong.
 func (r *reasons) describeDoubts() string {
 	var b strings.Builder
 	if r.Omitted > 0 {
 		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + "; weir usage lists all that are reported\n")
 	}
-	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Unread }) {
+	if slices.ContainsFunc(r.Limits, func(s limiter.Standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer; see weir status\n")
 	}
 	if slices.ContainsFunc(r.Limits, keepsShare) {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")
 	}
-	if slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed }) {
+	if slices.ContainsFunc(r.Limits, func(s limiter.Standing) bool { return s.Assumed }) {
 		b.WriteString(assumedNote)
 	}
 	return b.String()
@@ -173,7 +158,7 @@ func (r *reasons) describeDoubts() string {
 // describeParamBlocks returns a sentence for each override that blocks a param's value.
 func describeParamBlocks(overrides []override.JSON) (text string) {
 	for _, j := range overrides {
-		if subject, _ := j.Subject(); j.Blocked && len(j.Inert) == 0 {
+		if subject, _ := j.Subject(); customers.BlocksParam(j) {
 			until, _ := time.Parse(time.RFC3339, j.Until) // a block always has an end
 			text += describeBlocks(printable(subject.String()), []block{{By: j.By, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}})
 		}

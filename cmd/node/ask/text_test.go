@@ -2,6 +2,7 @@ package ask
 
 import (
 	"encoding/json"
+	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"weir/cluster/faults"
 	"weir/httpfront/activity"
 	"weir/internal/overview"
+	"weir/limiter"
 )
 
 func TestPrintableEscapesCommandsToTheTerminal(t *testing.T) {
@@ -52,10 +54,16 @@ func TestAnswersAreEscaped(t *testing.T) {
 	c.Faults = []overview.Fault{{Member: evil, Fault: faults.Fault{Text: evil, Since: time.Now()}}}
 	r := reasons{
 		Blocks: []block{{Credential: evil, Reason: evil, By: evil}}, Missing: []string{evil},
-		Refusals: []refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
+		Refusals: []limiter.Refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
 	}
 	limited := reasons{Refusals: r.Refusals}
-	last := reasons{Refusals: r.Refusals[1:]}
+	last := reasons{Refusals: r.Refusals[1:], NotExamined: []string{evil}}
+	penalized := reasons{port: &AdminPort{Admin: evil}, Refusals: []limiter.Refusal{
+		{Reason: "bucket", Bucket: evil, IP: evil, Params: "org=" + url.QueryEscape(evil), RetryAfter: 1, BlockedUntil: time.Now()},
+	}}
+	for _, found := range []*reasons{&r, &limited, &last, &penalized} {
+		found.judge()
+	}
 	top := top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
 	top.Callers[0].Hash = evil
 	caller := (&Caller{Account: evil}).name()
@@ -63,7 +71,8 @@ func TestAnswersAreEscaped(t *testing.T) {
 		lines int
 		text  string
 	}{
-		{10, c.describe()}, {6, d.describe()}, {9, r.describe(caller)}, {5, limited.describe(caller)}, {4, last.describe(caller)},
+		{10, c.describe()}, {6, d.describe()}, {9, r.describe(caller)}, {5, limited.describe(caller)}, {5, last.describe(caller)},
+		{5, penalized.describe(caller)},
 		{9, top.describe()}, {2, (&reloaded{Policy: evil, Warnings: []string{evil}}).describe()},
 		{2, (&forgotten{evil, 1}).describe()}, {5, describeBuckets(d.Buckets, false)},
 	} {

@@ -25,8 +25,17 @@ func (a *Access) withCheck(err error, check commandText) error {
 	if !isUnanswered(err) {
 		return err
 	}
-	check = check.with("token-file", a.TokenFile).with("ca", a.CA).with("tls-cert", a.TLSCert)
-	return fmt.Errorf("%w; the change may have been applied; check with %s", err, printable(string(check)))
+	return fmt.Errorf("%w; the change may have been applied; check with %s", err, printable(string(a.withFlags(check))))
+}
+
+// withFlags adds the flags by which this command has reached the node.
+func (a *Access) withFlags(c commandText) commandText {
+	return c.with("token-file", a.TokenFile).with("ca", a.CA).with("tls-cert", a.TLSCert)
+}
+
+// withFlags is like that of [Access], and also adds the admin ports.
+func (p *AdminPort) withFlags(c commandText) commandText {
+	return p.Access.withFlags(c.with("admin", withoutPasswords(p.Admin)))
 }
 
 // withCheck is like that of [Access], for a command that asks the same admin ports.

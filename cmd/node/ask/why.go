@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/kinds"
+	"weir/internal/customers"
 	"weir/internal/override"
 	"weir/limiter"
 	"weir/policy"
@@ -25,7 +25,7 @@ type Why struct {
 
 // Help implements kong.HelpProvider.
 func (*Why) Help() string {
-	return `Shows the refusals of the last ten minutes, on all nodes and with all credentials. For an account or a param it also shows each limit: what is used, where the limit comes from, and when it is back.
+	return `Shows the refusals of the last ten minutes, on all nodes and with all credentials. For an account, an address or a param it also shows each limit: what is used, where the limit comes from, and when it is back. It names the buckets whose keys it cannot know.
 
 Exit status: 0 if the caller is not limited now, 1 if it is or may be, 2 if the usage is wrong or no node answers.
 
@@ -44,6 +44,23 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 	if caller == "" && w.check() != nil || caller != "" && w.Caller != (Caller{}) {
 		return false, errors.New("name the caller with one of --account ID, --ip ADDRESS and --caller HASH, or else give --param, --descriptor, --key or --bucket")
 	}
+	found, line, err := w.why(&w.Caller, search)
+	if err != nil {
+		return false, err
+	}
+	caller = cmp.Or(caller, w.name())
+	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r limiter.Refusal) bool { return r.Credential != "" }) {
+		caller += " (without an account)"
+	}
+	text := found.describe(caller)
+	if found.isOlder {
+		text += "This node runs an earlier release, which shows no limits; a quota may be spent without a recent refusal\n"
+	}
+	return found.Verdict.State == customers.NotLimited, w.print(stdout, text, line)
+}
+
+// why asks the node about a caller, or else about a search.
+func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err error) {
 	request := struct {
 		Account string            `json:"account"`
 		IP      string            `json:"ip"`
@@ -52,49 +69,51 @@ func (w *Why) Run(stdout io.Writer) (free bool, err error) {
 		Key     string            `json:"key"`
 		Params  map[string]string `json:"params,omitempty"`
 		Limits  bool              `json:"limits"`
-	}{w.Account, w.IP, w.Hash, search.Bucket, search.Key, search.params(), w.Account != "" || len(search.Param) > 0}
-	found := reasons{given: make(map[string]string)}
-	line, err := w.ask("/v1/why", request, &found)
-	if found.isOlder = request.Limits && isUnknownField(err); found.isOlder {
+	}{c.Account, c.IP, c.Hash, s.Bucket, s.Key, s.params(), c.Account != "" || c.IP != "" || len(s.Param) > 0}
+	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
+	line, err = p.ask("/v1/why", request, found)
+	if request.Limits && isUnknownField(err) {
+		found.isOlder = true
 		request.Limits = false
-		line, err = w.ask("/v1/why", request, &found)
+		line, err = p.ask("/v1/why", request, found)
 	}
-	if err != nil {
-		return false, err
-	}
-	for name, value := range search.Param {
+	for name, value := range s.Param {
 		found.given[policy.PartOf(name)] = value
 	}
-	if w.Account != "" {
-		found.given[policy.PartOf("")] = w.Account
+	if c.Account != "" {
+		found.given[policy.PartOf("")] = c.Account
 	}
-	caller = cmp.Or(caller, w.name())
-	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r refusal) bool { return r.Credential != "" }) {
-		caller += " (without an account)"
+	if found.Verdict.State == "" { // the node runs 0.5 or earlier
+		found.judge()
 	}
-	text := found.describe(caller)
-	if search.name() != "" && len(found.Refusals)+len(found.Missing)+len(found.Limits)+len(found.Overrides) == 0 { // a quota can be spent without a refusal
-		text = caller + " was not refused in the last ten minutes; a peek shows what it has left\n"
-	}
-	if found.isOlder {
-		text += "This node runs an earlier release, which shows no limits; a quota may be spent without a recent refusal\n"
-	}
-	return found.verdict(caller) == "", w.print(stdout, text, line)
+	return found, line, err
 }
 
 // reasons is the answer of POST /v1/why.
 type reasons struct {
-	Blocks   []block   `json:"blocks"`
-	Refusals []refusal `json:"refusals"` // the latest first
-	Missing  []string  `json:"missing"`  // members that did not answer
+	Verdict     customers.Verdict `json:"verdict"`
+	NotExamined []string          `json:"not_examined"`
 
-	Limits     []standing      `json:"limits"`  // the fullest first
-	Omitted    int64           `json:"omitted"` // limits that follow those
-	Overrides  []override.JSON `json:"overrides"`
-	Incomplete []string        `json:"incomplete"` // why counts may be too low
+	Blocks   []block           `json:"blocks"`
+	Refusals []limiter.Refusal `json:"refusals"` // the latest first
+	Missing  []string          `json:"missing"`  // members that did not answer
 
-	given   map[string]string // the parts of keys that the operator has named
-	isOlder bool              // the node cannot show limits
+	Limits     []limiter.Standing `json:"limits"`  // the fullest first
+	Omitted    int64              `json:"omitted"` // limits that follow those
+	Overrides  []override.JSON    `json:"overrides"`
+	Incomplete []string           `json:"incomplete"` // why counts may be too low
+
+	given    map[string]string // the parts of keys that the operator has named
+	ip       string            // the same
+	isSearch bool              // the operator has named no caller
+	isOlder  bool              // the node cannot show limits
+	port     *AdminPort        // that was asked
+}
+
+// judge adds the verdict to the answer of a node that sends none.
+func (r *reasons) judge() {
+	isBlocked := len(r.Blocks) > 0 || slices.ContainsFunc(r.Overrides, customers.BlocksParam)
+	r.Verdict = customers.Judge(isBlocked, r.Limits, r.Refusals)
 }
 
 type block struct {
@@ -106,11 +125,8 @@ type block struct {
 	EndsAt      time.Time `json:"ends_at"`
 }
 
-// refusal stands for all refusals of the same kind.
-type refusal limiter.Refusal
-
-// bucket returns the name of the bucket, with the params that select it.
-func (r *refusal) bucket() string {
+// bucketOf returns the bucket of a refusal, with the params that select it.
+func bucketOf(r *limiter.Refusal) string {
 	if r.Params == "" {
 		return r.Bucket
 	}
@@ -119,70 +135,12 @@ func (r *refusal) bucket() string {
 
 func (r *reasons) isComplete() bool { return r.Blocks != nil && r.Refusals != nil }
 
-// current returns the refusals by limits that refuse now, and by blocks that are not the caller's own.
-func (r *reasons) current() (now []refusal) {
-	for _, f := range r.Refusals {
-		if f.RetryAfter > 0 && (f.Reason != "blocked" || len(r.Blocks) == 0) {
-			now = append(now, f)
-		}
-	}
-	return now
-}
-
-// verdict returns the sentence that says why the caller is or may be limited now, or "" if it is not.
-func (r *reasons) verdict(caller string) string {
-	if len(r.Blocks) > 0 {
-		return describeBlocks(caller, r.Blocks)
-	}
-	if text := describeParamBlocks(r.Overrides); text != "" {
-		return text
-	}
-	var certain, assumed []string
-	current := r.current()
-	if i := slices.IndexFunc(current, func(f refusal) bool { return f.Reason == "blocked" }); i >= 0 {
-		current = current[i : i+1] // the block of a param also bans its buckets
-	}
-	for _, s := range r.Limits {
-		switch {
-		case !s.refuses():
-		case s.Assumed && slices.ContainsFunc(r.Refusals, func(f refusal) bool { return s.explains(&f) }): // which knows the true limit
-		case s.Assumed:
-			assumed = append(assumed, s.describeRefusal(r.given))
-		default:
-			certain = append(certain, s.describeRefusal(r.given))
-			current = slices.DeleteFunc(current, func(f refusal) bool { return s.explains(&f) })
-		}
-	}
-	switch certain = append(certain, describeCurrent(current)...); {
-	case len(certain) > 0:
-		return caller + " is limited now: refused " + joinCauses(certain) + "\n"
-	case len(assumed) > 0:
-		return caller + " may be limited now: unless its requests bring a higher limit, they are refused " + joinCauses(assumed) + "\n"
-	case slices.ContainsFunc(r.Limits, isUnread):
-		return caller + " may be limited now: a count could not be read\n"
-	}
-	return ""
-}
-
 // describe begins with sentences that can be read to the customer.
 func (r *reasons) describe(caller string) string {
 	var b strings.Builder
-	switch verdict := r.verdict(caller); {
-	case verdict != "":
-		b.WriteString(verdict)
-	case len(r.Refusals) > 0:
-		last := r.Refusals[0]
-		if last.Reason != "no_identity" { // which refuses until the API server sends an address
-			caller += " is not limited now. It"
-		}
-		fmt.Fprintf(&b, "%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, last.bucket()))
-	case slices.ContainsFunc(r.Limits, func(s standing) bool { return s.Assumed && kinds.Labelled(s.Kind).Calendar }):
-		fmt.Fprintf(&b, "%s is not limited now, unless its requests bring a lower limit\n", caller)
-	case len(r.Limits) > 0:
-		fmt.Fprintf(&b, "%s is not limited now\n", caller)
-	default:
-		fmt.Fprintf(&b, "%s is not limited now, and was not refused in the last ten minutes\n", caller)
-	}
+	b.WriteString(r.describeVerdict(caller))
+	b.WriteString(r.describePenalties())
+	b.WriteString(r.describeUnexamined())
 	if len(r.Missing) > 0 {
 		fmt.Fprintf(&b, "No answer from %s, so refusals may be missing\n", printable(enumerate(r.Missing)))
 	}
@@ -234,30 +192,6 @@ func (b *block) end() string {
 	return instant(b.EndsAt, b.EndsAt.Add(-time.Duration(b.RetryAfter*float64(time.Second))))
 }
 
-// describeCurrent names each limit once, with the longest wait.
-func describeCurrent(refusals []refusal) (causes []string) {
-	waits := make(map[string]float64)
-	slots := make(map[string]bool) // nobody knows when one is released
-	for _, r := range refusals {
-		by := cause(r.Reason, r.bucket())
-		isBlocked := !r.BlockedUntil.IsZero()
-		if isBlocked {
-			by = cause(limiter.ReasonBucket, r.bucket()) + describeBlockFor
-		}
-		if waits[by] == 0 {
-			causes = append(causes, by)
-		}
-		waits[by] = max(waits[by], r.RetryAfter)
-		slots[by] = r.Reason == "concurrency" && !isBlocked
-	}
-	for i, by := range causes {
-		if !slots[by] {
-			causes[i] = by + ", free again in " + wait(waits[by])
-		}
-	}
-	return causes
-}
-
 func joinCauses(causes []string) string {
 	const most = 8 // a bucket can refuse very many keys
 	if len(causes) > most {
@@ -301,11 +235,11 @@ func tableOfBlocks(blocks []block) *table {
 }
 
 // tableOfRefusals has the longest texts at the end, so that most rows take less than 100 columns.
-func tableOfRefusals(refusals []refusal) *table {
+func tableOfRefusals(refusals []limiter.Refusal) *table {
 	t := &table{numbers: []bool{false, true, false, false, false, false}}
 	t.add("LAST", "TIMES", "CREDENTIAL", "ADDRESS", "BUCKET", "ROUTE")
 	for _, r := range refusals {
-		bucket := r.bucket()
+		bucket := bucketOf(&r)
 		if r.Reason != "bucket" && r.Reason != "global" && r.Reason != "concurrency" {
 			bucket = "(" + string(r.Reason) + ")" // not exhausted, whichever bucket it was
 		}

@@ -26,9 +26,6 @@ export function fill(node, { used, limit }) {
   node.style.setProperty("--used", `${limit > 0 ? Math.min(100, (100 * used) / limit) : 100}%`);
 }
 
-// refuses reports whether a limit of /v1/why admits nothing now.
-export const refuses = (l) => l.enforced && !l.unread && (l.limit === 0 || l.retry_after > 0 || l.remaining <= 0);
-
 // nameOf returns the bucket of a limit, and the parts of its key that the subject does not name.
 export function nameOf({ bucket, key }, { account, params = {} }) {
   const isNamed = (part) => (part === "account" ? account : Object.hasOwn(params, part.replace(/^params\./, "")));
@@ -64,7 +61,8 @@ function returnOf({ kind, limit, ends, unlimited }) {
 }
 
 // showBars shows the limits of an answer of /v1/why.
-export function showBars({ limits, incomplete }, subject) {
+export function showBars({ limits, incomplete, verdict }, subject) {
+  const refusing = verdict.limits.map((l) => nameOf(l, subject));
   const item = () => $("bar").content.firstElementChild.cloneNode(true);
   children($("bars"), limits, item, (node, l) => {
     const part = (name) => node.querySelector(`.${name}`);
@@ -81,9 +79,9 @@ export function showBars({ limits, incomplete }, subject) {
     write(part("source"), sourceOf(l));
     write(part("returns"), returnOf(l));
     write(part("doubt"), doubts.filter(Boolean).join(" "));
-    mark(node, "class", l.unread || l.assumed || isLow ? "unsure" : refuses(l) && "full");
+    mark(node, "class", l.unread || l.assumed || isLow ? "unsure" : refusing.includes(nameOf(l, subject)) && "full");
     fill(node, l.unread ? { used: 0, limit: 1 } : l);
-    node.querySelector("button").hidden = !canRefund(l);
+    node.querySelector("button").hidden = !canRefund(l) || Object.keys(l.key).length === 0; // an address or everybody
     node.querySelector("button").onclick = () => offerRefund(l);
   });
 }

@@ -16,19 +16,31 @@ let askedAt = -Infinity;
 let latest = 0; // number of the request whose answer counts
 
 // complete fills in the lists that an answer may lack, and moves the blocks of params to the other blocks.
-function complete({ limits = [], overrides = [], incomplete = [], blocks, ...answer }) {
+function complete({ limits = [], overrides = [], incomplete = [], not_examined: unexamined = [], blocks, ...answer }) {
   const ofParams = overrides.filter((o) => o.blocked && !o.inert).map((o) => ({ ...o, ends_at: o.until }));
-  return { ...answer, limits, incomplete, blocks: [...blocks, ...ofParams], overrides: overrides.filter((o) => !o.blocked) };
+  const verdict = { limits: [], refusals: [], ...answer.verdict };
+  const others = overrides.filter((o) => !o.blocked);
+  return { ...answer, verdict, limits, incomplete, unexamined, blocks: [...blocks, ...ofParams], overrides: others };
 }
 
-function notesOf({ limits, omitted, overrides, blocks, refusals, missing, incomplete }) {
+function notExamined({ unexamined, verdict }) {
+  const names = unexamined.filter((name) => !verdict.refusals.some((r) => r.bucket === name));
+  const shown = names.length > 6 ? [...names.slice(0, 5), `${whole.format(names.length - 5)} more`] : names;
+  return names.length && `Not examined, but for recent refusals: ${list(shown)}.`;
+}
+
+function notesOf(answer) {
+  const { verdict, limits, omitted, overrides, blocks, refusals, missing, incomplete } = answer;
+  const isPenalized = [...verdict.limits, ...verdict.refusals].some((cause) => cause.blocked_until);
   const isUnknown =
     isCustomer(subject) && !overrides.length && !blocks.length && !refusals.length && limits.every((l) => !l.used && !l.unread);
   return [
+    isPenalized && "Only a reset of the bucket lifts its block early. weir why prints that command.",
     missing.length && `${list(missing)} ${missing.length > 1 ? "do" : "does"} not answer, so refusals may be missing.`,
     ...incomplete.map((why) => `Counts may be too low: ${why}.`),
     omitted && `These are the ${limits.length} fullest of ${whole.format(limits.length + omitted)} limits.`,
     isUnknown && "This view has no count and no override. Check the spelling: Acme is not acme.",
+    notExamined(answer),
   ].filter(Boolean);
 }
 

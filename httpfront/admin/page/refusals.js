@@ -1,6 +1,6 @@
 // This part says why a subject is refused, or that it is not, and lists its latest refusals.
 
-import { countOf, nameOf, refuses } from "./bars.js";
+import { countOf, nameOf } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
 import { $, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
 import { parseParams, readable } from "./subjects.js";
@@ -42,23 +42,27 @@ function exhausted(l, subject) {
   return `${name} is used up, ${countOf(l)}. ${wait}.`;
 }
 
-// refusedNow returns what refuses the subject now, the surest cause first, or "".
-function refusedNow({ blocks, limits, refusals }, subject) {
-  if (blocks.length) return blocked(blocks);
-  const full = limits.filter(refuses);
-  const known = full.find((l) => !l.assumed);
-  if (known) return `Refused: ${exhausted(known, subject)}`;
-  const [r] = refusals.filter((r) => r.retry_after > 0).sort((a, b) => b.count - a.count);
-  if (r?.blocked_until) return `Limited now: refused ${cause(r)}, and blocked until ${dateOf(r.blocked_until)} ${details(r)}.`;
-  if (r)
-    return `Limited now: refused ${cause(r)}${r.reason === "concurrency" ? "" : `, free again in ${duration(r.retry_after)}`} ${details(r)}.`;
-  return full.length ? `Refused, unless its requests bring a higher limit: ${exhausted(full[0], subject)}` : "";
+function recurs(r) {
+  if (r.blocked_until) return `refused ${cause(r)}, and blocked until ${dateOf(r.blocked_until)} ${details(r)}.`;
+  return `refused ${cause(r)}${r.reason === "concurrency" ? "" : `, free again in ${duration(r.retry_after)}`} ${details(r)}.`;
 }
 
-function notRefused({ limits, refusals: [r], missing, incomplete }) {
+// refusedNow words the first cause in the node's verdict. It returns "" if there is none.
+function refusedNow({ verdict: { state, limits, refusals }, blocks }, subject) {
+  if (state === "blocked") return blocked(blocks);
+  const [l] = limits;
+  const [r] = refusals.toSorted((a, b) => b.count - a.count);
+  const except = l?.exempts ? " Exempt networks pass." : "";
+  if (state === "limited") return l ? `Refused: ${exhausted(l, subject)}${except}` : `Limited now: ${recurs(r)}`;
+  if (l) return `Refused, unless its requests bring a higher limit: ${exhausted(l, subject)}${except}`;
+  return r ? `One unit passes, but a cost of ${number(r.oversized)} is ${recurs(r)}` : "";
+}
+
+function notRefused({ verdict, limits, refusals: [r], missing, incomplete }) {
   const last = r && `Last refused at ${hour(r.last)} ${cause(r)} ${details(r)}.`;
   if (r?.reason === "no_identity") return last; // without an address, weir refuses whatever comes
-  if (limits.some((l) => l.unread)) return `Unknown: a count could not be read. ${last ?? ""}`.trim();
+  if (!verdict.state) return "Unknown: a node of an earlier release has answered. Refresh, or use weir why.";
+  if (verdict.state === "unsure") return `Unknown: a count could not be read. ${last ?? ""}`.trim();
   const isUnsure = missing.length || incomplete.length || limits.some((l) => l.assumed);
   if (isUnsure) return `Not limited now, as far as weir knows. ${last ?? ""}`.trim();
   return r ? `Not limited now. ${last}` : "Not limited now, and not refused in the last ten minutes.";

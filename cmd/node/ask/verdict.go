@@ -1,0 +1,161 @@
+package ask
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/customers"
+	"weir/internal/english"
+	"weir/internal/kinds"
+	"weir/internal/names"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// describeVerdict returns the sentence that says whether the caller is limited now, and why.
+func (r *reasons) describeVerdict(caller string) string {
+	v := &r.Verdict
+	switch {
+	case v.State == customers.NotLimited:
+		return r.describeFree(caller)
+	case v.State == customers.Blocked && len(r.Blocks) > 0:
+		return describeBlocks(caller, r.Blocks)
+	case v.State == customers.Blocked:
+		return describeParamBlocks(r.Overrides)
+	case v.State == customers.Limited:
+		return caller + " is limited now: refused " + joinCauses(append(r.causesInLimits(), causesIn(v.Refusals)...)) + "\n"
+	case len(v.Limits) > 0:
+		return caller + " may be limited now: unless its requests bring a higher limit, they are refused " + joinCauses(r.causesInLimits()) + "\n"
+	case len(v.Refusals) > 0:
+		return caller + " may be limited now: one unit passes, but requests like its last are refused " + joinCauses(causesIn(v.Refusals)) + "\n"
+	}
+	return caller + " may be limited now: a count could not be read\n"
+}
+
+func (r *reasons) describeFree(caller string) string {
+	isAssumedQuota := func(s limiter.Standing) bool { return s.Assumed && kinds.Labelled(s.Kind).Calendar }
+	switch {
+	case len(r.Refusals) > 0:
+		last := &r.Refusals[0]
+		if last.Reason != "no_identity" { // which refuses until the API server sends an address
+			caller += " is not limited now. It"
+		}
+		return fmt.Sprintf("%s was last refused at %s %s\n", caller, instant(last.Last, last.Last), cause(last.Reason, bucketOf(last)))
+	case slices.ContainsFunc(r.Limits, isAssumedQuota):
+		return caller + " is not limited now, unless its requests bring a lower limit\n"
+	case len(r.Limits) > 0:
+		return caller + " is not limited now\n"
+	case r.isSearch && len(r.Missing)+len(r.Overrides) == 0: // a quota can be spent without a refusal
+		return caller + " was not refused in the last ten minutes; a peek shows what it has left\n"
+	}
+	return caller + " is not limited now, and was not refused in the last ten minutes\n"
+}
+
+func (r *reasons) causesInLimits() (causes []string) {
+	for _, s := range r.Verdict.Limits {
+		causes = append(causes, (*standing)(&s).describeRefusal(r.given))
+	}
+	return causes
+}
+
+// causesIn names each limit once, with the longest wait.
+func causesIn(refusals []limiter.Refusal) (causes []string) {
+	if i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Reason == "blocked" }); i >= 0 {
+		refusals = refusals[i : i+1] // the block of a param also bans its buckets
+	}
+	waits := make(map[string]float64)
+	slots := make(map[string]bool) // nobody knows when one is released
+	for _, r := range refusals {
+		by := cause(r.Reason, bucketOf(&r))
+		isBlocked := !r.BlockedUntil.IsZero()
+		if isBlocked {
+			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describeBlockFor
+		}
+		if r.Oversized > 0 {
+			by += ", at a cost of " + english.Number(r.Oversized)
+		}
+		if waits[by] == 0 {
+			causes = append(causes, by)
+		}
+		waits[by] = max(waits[by], r.RetryAfter)
+		slots[by] = r.Reason == "concurrency" && !isBlocked
+	}
+	for i, by := range causes {
+		if !slots[by] {
+			causes[i] = by + ", free again in " + wait(waits[by])
+		}
+	}
+	return causes
+}
+
+// describePenalties returns a line for each running block of a bucket's block_for, with the command that ends it.
+func (r *reasons) describePenalties() string {
+	const most = 8
+	var lines []string
+	add := func(bucket string, until time.Time, key map[string]string, ip string) {
+		if until.IsZero() || len(lines) == most {
+			return
+		}
+		line := "The limit in the request blocks it until " + minute(until) + "; to lift that, send its check with the action reset"
+		if bucket != "" {
+			line = fmt.Sprintf("%s blocks it until %s; to lift that: %s", bucket, minute(until), r.port.withFlags(resetCommand(bucket, key, ip)))
+		}
+		if line = printable(line) + "\n"; !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	for _, s := range r.Verdict.Limits {
+		add(s.Bucket, s.BlockedUntil, s.Key, r.ip)
+	}
+	for _, f := range r.Verdict.Refusals {
+		add(f.Bucket, f.BlockedUntil, r.keyOf(&f), f.IP)
+	}
+	return strings.Join(lines, "")
+}
+
+// keyOf returns all that may be in the key of a refusal, and is known.
+func (r *reasons) keyOf(f *limiter.Refusal) map[string]string {
+	key := make(map[string]string)
+	maps.Copy(key, r.given)
+	params, _ := url.ParseQuery(f.Params) // the node has encoded it
+	for name := range params {
+		key[policy.PartOf(name)] = params.Get(name)
+	}
+	if key[names.Account] != "" {
+		key[names.Credential] = f.Credential
+		key[names.Application] = f.Application
+	}
+	return key
+}
+
+// resetCommand returns the command that resets the counter with that key and address.
+func resetCommand(bucket string, key map[string]string, ip string) commandText {
+	c := commandText("weir decide --action reset").with("bucket", bucket)
+	for _, part := range slices.Sorted(maps.Keys(key)) {
+		name := strings.TrimPrefix(part, names.ParamPrefix)
+		if policy.PartOf(name) == part {
+			c = c.with("param", name+"="+key[part])
+		}
+	}
+	c = c.with("account", key[names.Account]).with("credential", key[names.Credential])
+	return c.with("application", key[names.Application]).with("ip", ip)
+}
+
+// describeUnexamined returns one line with the buckets that the verdict does not cover.
+func (r *reasons) describeUnexamined() string {
+	const most = 5
+	buckets := slices.DeleteFunc(slices.Clone(r.NotExamined), func(name string) bool {
+		return slices.ContainsFunc(r.Verdict.Refusals, func(f limiter.Refusal) bool { return f.Bucket == name })
+	})
+	if len(buckets) == 0 {
+		return ""
+	}
+	if more := len(buckets) - most; more > 1 {
+		buckets = append(buckets[:most], number(more)+" more")
+	}
+	return "Not examined, but for recent refusals: " + printable(enumerate(buckets)) + "\n"
+}

@@ -1,0 +1,199 @@
+package customers
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+
+	"weir/internal/customers/preview"
+	"weir/internal/engine"
+	"weir/internal/kinds"
+	"weir/internal/override"
+	"weir/policy"
+)
+
+// Question has what an operator knows about a customer's requests.
+type Question struct {
+	Subjects []Subject
+	IP       string // of a caller without an account
+	Bucket   string // if it is not empty, only this one is of interest
+}
+
+// Findings are the limits of a customer.
+type Findings struct {
+	Limits  []Standing // the fullest first
+	Omitted int        // limits that follow those in the list
+	// Unexamined has the enforced buckets and rules in which the customer may count under a key that weir cannot know.
+	Unexamined []string
+}
+
+// examiner reads the counters of one question.
+type examiner struct {
+	Question
+	*engine.Reader
+	overrides    *override.Index
+	costsNothing map[*policy.Bucket]bool // all routes of the bucket ask it at a cost of 0
+}
+
+// Standings returns the limits that [Service.Examine] finds. Each subject must be in the key of a bucket.
+func (sv *Service) Standings(ctx context.Context, subjects []Subject) ([]Standing, error) {
+	if err := checkSubjects(preview.BucketsOf(sv.engine.Policy()), subjects, "bucket"); err != nil {
+		return nil, err
+	}
+	found, err := sv.Examine(ctx, Question{Subjects: subjects})
+	return found.Limits, err
+}
+
+// Examine plans the checks of a customer's requests, as far as their keys are known, and peeks.
+func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
+	for _, s := range q.Subjects {
+		if err := checkKey(s, ""); err != nil {
+			return Findings{}, err
+		}
+	}
+	isIgnored := func(s Subject) bool { return s.Param != "" && !sv.engine.Policy().CountsBy(s.Param) }
+	q.Subjects = slices.DeleteFunc(slices.Clone(q.Subjects), isIgnored)
+	r := &examiner{Question: q, Reader: sv.newReader(ctx), overrides: &sv.engine.Overrides}
+	r.WithPenalties = true
+	r.costsNothing = bucketsWithoutCost(r.Policy.Policy)
+	planned, unknown := r.Policy.CountersFor(sv.engine.Keys, q.Subjects, q.IP, sv.engine.Arrival("", ""))
+	reported := slices.Values([]engine.Count(nil))
+	if slices.ContainsFunc(r.Policy.Buckets, r.searches) {
+		reported = named(r.Reader, engine.Selection{Buckets: r.searches, Subjects: q.Subjects})
+	}
+	counts := withUnnamed(reported, planned)
+	counts = engine.Only(counts, func(c *engine.Count) bool { return r.asks(c.Bucket.Name) })
+
+	var found Findings
+	found.Limits, found.Omitted = r.fullest(r.Read(counts))
+	if err := r.Err(); err != nil {
+		return Findings{}, err
+	}
+	found.Unexamined = r.unexamined(unknown)
+	return found, nil
+}
+
+func (q *Question) asks(bucket string) bool { return q.Bucket == "" || q.Bucket == bucket }
+
+// searches reports whether the names of a bucket show all counters of the subjects, whatever else its key has.
+func (q *Question) searches(b *policy.Bucket) bool {
+	isForeign := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
+	hasSubjects := len(q.Subjects) > 0 && !slices.ContainsFunc(q.Subjects, isForeign)
+	return b.Report && hasSubjects && q.asks(b.Name)
+}
+
+// unexamined returns [Findings].Unexamined, given the buckets whose keys are unknown.
+func (r *examiner) unexamined(unknown []*policy.Bucket) (names []string) {
+	for _, b := range unknown {
+		if engine.Enforces(r.Policy.Policy, b) && !r.searches(b) {
+			names = append(names, b.Name)
+		}
+	}
+	for _, rule := range r.Policy.OperationRules {
+		if !r.Policy.Switches.TurnOff(rule) {
+			names = append(names, rule.Label)
+		}
+	}
+	for _, rule := range r.Policy.DescriptorRules() {
+		if !rule.Shadow && !rule.Limit.Unlimited {
+			names = append(names, rule.Bucket)
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !r.asks(name) })
+}
+
+// bucketsWithoutCost says for each bucket of a route whether all its routes ask it at a cost of 0.
+func bucketsWithoutCost(p *policy.Policy) map[*policy.Bucket]bool {
+	found := make(map[*policy.Bucket]bool)
+	for _, route := range preview.RoutesOf(p) {
+		for _, listed := range route.Buckets {
+			cost, hasCost := route.Costs[listed.Bucket.Name]
+			if soFar, seen := found[listed.Bucket]; soFar || !seen {
+				found[listed.Bucket] = hasCost && cost == 0
+			}
+		}
+	}
+	return found
+}
+
+// maxStandings bounds the limits of one customer, who may have one for each value of another param.
+const maxStandings = 200
+
+// fullest returns the first limits that are worth showing, and how many more there are.
+func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, omitted int) {
+	var kept []ranked
+	keep := func(c ranked) {
+		kept = append(kept, c)
+		if len(kept) == 2*maxStandings {
+			kept = heaviest(kept)
+			omitted += maxStandings
+		}
+	}
+	inUse := make(map[*policy.Bucket]bool)
+	unused := make(map[*policy.Bucket]ranked) // a bucket without any use shows one of its counters
+	number := 0
+	for c := range counts {
+		number++
+		next := ranked{*c, r.weigh(c), number}
+		_, shown := unused[c.Bucket]
+		if isInUse(c) {
+			inUse[c.Bucket] = true
+			keep(next)
+		} else if !shown && r.isNotable(c) {
+			unused[c.Bucket] = next
+		}
+	}
+	for b, first := range unused {
+		if !inUse[b] {
+			keep(first)
+		}
+	}
+	for _, c := range heaviest(kept) {
+		limits = append(limits, r.standing(&c.Count))
+	}
+	return limits, omitted + len(kept) - len(limits)
+}
+
+type ranked struct {
+	engine.Count
+	weight float64
+	number int // in the stream
+}
+
+// weigh returns the spent share of a counter, plus the seconds for which it refuses.
+func (r *examiner) weigh(c *engine.Count) float64 {
+	share := float64(c.Used()) / float64(max(c.Check.Rule.Limit(), 1))
+	if r.refuses(c) {
+		return max(share, 1) + r.waitOf(c)
+	}
+	return share
+}
+
+// heaviest returns the first [maxStandings] counts by weight.
+func heaviest(list []ranked) []ranked {
+	slices.SortFunc(list, func(a, b ranked) int { return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.number, b.number)) })
+	return list[:min(len(list), maxStandings)]
+}
+
+// isInUse reports whether the customer may have used a counter. The count of a bucket that all share does not say that.
+func isInUse(c *engine.Count) bool {
+	isShared := len(c.Bucket.Parts()) == 0 && len(c.Bucket.Subjects()) == 0
+	isSpent := c.Used() > 0 && !isShared
+	return isSpent || isUnread(c) || !c.PenaltyEnd.IsZero()
+}
+
+// isNotable reports whether a counter is worth showing although it is not in use.
+func (r *examiner) isNotable(c *engine.Count) bool {
+	const fewBuckets = 20 // a policy with many more would list hundreds of empty counters
+	switch {
+	case r.refuses(c):
+		return true
+	case c.Key == "": // it is no customer's
+		return false
+	case len(r.Policy.Buckets) <= fewBuckets, kinds.Of(c.Check.Rule.Kind()).Calendar:
+		return true
+	}
+	source := r.sourceOf(c)
+	return source.Override != nil || source.Extras != nil
+}
