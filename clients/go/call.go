@@ -92,7 +92,7 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 			c.Close() // idle connections may lead to the same node
 			continue
 		}
-		if c.nodes.failed(n, now, timedOut) {
+		if c.nodes.failed(n, began, now, timedOut) {
 			c.logFailure(n, err)
 		}
 		reason = err

@@ -10,8 +10,12 @@ const (
 	// skipTime is how long calls skip a node after it failed, while others answer.
 	skipTime = time.Second
 	// maxTimeouts is how many calls in a row may time out at a node. After that it gets one
-	// call a second until it answers, so that an outage does not delay every request.
+	// call a second until it answers, so that an outage does not delay every request. Calls
+	// that were under way together count as one, so a single stall skips no request.
 	maxTimeouts = 3
+	// staleTime is how long the test of a node may be overdue. After that this process has been
+	// idle or frozen, and the node may be back, so all calls try it until the next timeout.
+	staleTime = skipTime / 2
 )
 
 // node is what the client knows about a node.
@@ -27,6 +31,7 @@ type node struct {
 	failed    bool      // whether the latest call failed
 	skipUntil time.Time // if it did
 	timeouts  int       // in a row
+	timedOut  time.Time // when the latest of them was counted
 	abandoned bool      // whether the caller of the latest call gave up waiting
 }
 
@@ -60,6 +65,9 @@ func (p *nodePool) order(now time.Time, once bool) (nodes []*node, probing bool)
 		case !n.failed:
 			healthy = append(healthy, n)
 		case mayProbe && probe == nil && !now.Before(n.skipUntil):
+			if now.Sub(n.skipUntil) > staleTime {
+				n.timeouts = min(n.timeouts, maxTimeouts-1)
+			}
 			n.skipUntil = now.Add(skipTime) // other calls keep skipping it
 			probe = []*node{n}
 		case n.timeouts < maxTimeouts:
@@ -106,16 +114,18 @@ func (p *nodePool) answered(n *node) (recovered bool) {
 	return recovered
 }
 
-// failed marks a node as failed and reports whether it was healthy before.
-func (p *nodePool) failed(n *node, now time.Time, timedOut bool) (wasHealthy bool) {
+// failed marks a node as failed and reports whether it was healthy before. The try that
+// failed lasted from began until now.
+func (p *nodePool) failed(n *node, began, now time.Time, timedOut bool) (wasHealthy bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	wasHealthy = !n.failed
 	n.failed, n.skipUntil = true, now.Add(skipTime)
-	if timedOut {
-		n.timeouts++
-	} else {
+	if !timedOut {
 		n.timeouts = 0
+	} else if !began.Before(n.timedOut) {
+		n.timeouts++
+		n.timedOut = now
 	}
 	return wasHealthy
 }
