@@ -1,21 +1,18 @@
 import type { Connect, Response, Send } from "./connect.js";
 import { overdueAfter } from "./distance.js";
 import { AwayError, RequestError } from "./errors.js";
+import { Health } from "./health.js";
 import { Hints } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import type { Problem } from "./types.js";
 import { explain, NotProcessed, turnedAway } from "./unprocessed.js";
-
-/** How many milliseconds calls skip a node after it failed, while others answer. */
-const skipTime = 1000;
 
 interface Node {
   readonly url: string;
   readonly send: Send;
   /** Calls under way. */
   calls: number;
-  /** By `performance.now()`; 0 if the latest call succeeded. */
-  skipUntil: number;
+  readonly health: Health;
   /** Milliseconds that its quickest call took; missing before the first answer. */
   quickest?: number;
   /** Since when it has owed an answer, by `performance.now()`, if calls are under way. */
@@ -37,9 +34,6 @@ export class Nodes {
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
   #next: number; // the node that the next call starts with
-  #answered = 0; // when a node answered last
-  #lost = false; // whether no node answered during a whole call
-  #searchUntil = 0; // until when a call tests the nodes after that; not a flag, because Cloudflare Workers may abandon the call
 
   /**
    * @param urls - API addresses
@@ -54,26 +48,26 @@ export class Nodes {
     if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
     this.urls = urls.map(base);
     this.#connect = (url) => connect(url, Object.fromEntries(headers), maxAge);
-    this.#nodes = this.urls.map((url) => ({ url, send: this.#connect(url), calls: 0, skipUntil: 0, awaited: 0 }));
+    this.#nodes = this.urls.map((url) => ({ url, send: this.#connect(url), calls: 0, health: new Health(), awaited: 0 }));
     this.#hints = new Hints(this.#nodes);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
 
-  /** Whether no node has answered lately. Then one call at a time tests the nodes, and all others fail at once. */
-  get lost(): boolean {
-    return this.#lost;
-  }
-
   /** Milliseconds of a round trip to the farthest healthy node. It goes by each node's quickest call, which load does not prolong. */
   get distance(): number {
-    return this.#nodes.reduce((farthest, node) => (node.skipUntil === 0 ? Math.max(farthest, node.quickest ?? 0) : farthest), 0);
+    return this.#nodes.reduce((farthest, node) => (node.health.hasFailed ? farthest : Math.max(farthest, node.quickest ?? 0)), 0);
   }
 
   /** Whether the next call tests a failed node. It should contain only one request, because the node may still hang. */
   isProbing(once: boolean): boolean {
-    const now = performance.now();
-    return this.#lost || (!once && this.#nodes.some((node) => isDue(node, now)));
+    return this.#due(this.#nodes, performance.now(), once) !== undefined;
+  }
+
+  /** Sends a request to one address, without failover, and returns the answer or the error. */
+  ask(url: string, path: string, body: string): Promise<Answer | Error> {
+    const node = { url, send: this.#connect(url), calls: 0, health: new Health(), awaited: 0 };
+    return post(node, path, [body], this.#timeout).then(([answers]) => answers[0]!, (error: Error) => error);
   }
 
   /**
@@ -87,28 +81,13 @@ export class Nodes {
    * @throws AwayError if no node answers in time
    */
   async call(path: string, bodies: readonly string[], once: boolean, waited: number, first: unknown): Promise<Answer[]> {
-    if (!this.#lost) return this.#tryNodes(path, bodies, once, waited, first);
-    if (performance.now() < this.#searchUntil) throw new AwayError("no weir node has answered lately");
-    this.#searchUntil = performance.now() + this.#timeout;
-    try {
-      return await this.#tryNodes(path, bodies, once, waited, first);
-    } finally {
-      this.#searchUntil = 0;
-    }
-  }
-
-  /** Sends a request to one address, without failover, and returns the answer or the error. */
-  ask(url: string, path: string, body: string): Promise<Answer | Error> {
-    const node = { url, send: this.#connect(url), calls: 0, skipUntil: 0, awaited: 0 };
-    return post(node, path, [body], this.#timeout).then(([answers]) => answers[0]!, (error: Error) => error);
-  }
-
-  async #tryNodes(path: string, bodies: readonly string[], once: boolean, waited: number, first: unknown): Promise<Answer[]> {
     const began = performance.now();
     const keys = path === "v1/decide" && bodies.length === 1 && !once ? this.#hints.keysOf(first) : undefined;
     const nodes = this.#order(began, once, keys && this.#hints.ownerOf(keys));
-    const alone = nodes.length === 1;
-    if (alone && !this.#lost) nodes.push(...nodes); // the address may stand for several nodes, so try another connection
+    if (nodes.length === 0) throw new AwayError("no weir node has answered lately");
+    const alone = this.#nodes.length === 1;
+    // The address may stand for several nodes, so try another connection. After a timeout the node gets the whole time instead.
+    if (alone && !nodes[0]?.health.hasTimedOut) nodes.push(...nodes);
     const failures: string[] = [];
     let doubtful = false; // whether a node may have processed a try that failed
     // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
@@ -124,53 +103,58 @@ export class Nodes {
         node.awaited = performance.now();
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
         if (keys) this.#hints.learn(node, keys, response);
-        this.#succeeded(node);
+        node.health.succeed();
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
         if (error instanceof RequestError) {
           this.#logMistake(`${shown(node.url)} ${error.message}`, remedyForProblem(error.problem));
-          this.#succeeded(node);
+          node.health.succeed();
           throw error;
         }
         this.#logMistake(`${shown(node.url)} ${(error as Error).message}`, remedyForFailure((error as Error).message));
         const now = performance.now();
         left -= Math.min(share, now - sent); // more than share has passed if this process was busy
-        node.skipUntil = now + skipTime;
         failures.push(`${shown(node.url)} ${(error as Error).message}`);
         doubtful ||= !(error instanceof NotProcessed);
-        if (once && doubtful) throw away(failures);
+        const mayRepeat = !once || !doubtful;
+        const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
+        if (!getsSecondTry) node.health.fail(sent, share);
+        if (!mayRepeat) break;
       } finally {
         node.calls--;
       }
     }
-    if (this.#answered < began) this.#lost = true;
     throw away(failures);
   }
 
   /**
-   * Returns all nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
-   * fewest calls first, then nodes that failed lately. A call that can be sent only once would be lost at a node that still
-   * hangs, so it tries all failed nodes last. The owner leads the healthy nodes, unless calls pile up there.
+   * Returns the nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
+   * fewest calls first, then nodes that failed lately, except those that hang. The owner leads the healthy nodes, unless calls
+   * pile up there.
    */
   #order(now: number, once: boolean, owner: Node | undefined): Node[] {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
-    const due = once ? undefined : nodes.find((node) => isDue(node, now));
-    if (due) due.skipUntil = now + skipTime; // other calls keep skipping it
+    const due = this.#due(nodes, now, once);
+    due?.health.beginTest(now);
     const load = (node: Node) => (node === owner && !this.#pilesUp(node, now) ? -1 : node.calls);
-    const rank = (node: Node) => (node === due ? -2 : node.skipUntil === 0 ? load(node) : Infinity);
-    return nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
+    const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : load(node));
+    nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
+    return nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
+  }
+
+  /**
+   * Returns a failed node that is due for another try. A call that can be sent only once would be lost at a node that still hangs,
+   * so it tests one only if no node is healthy.
+   */
+  #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
+    if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
+    return nodes.find((node) => node.health.isDue(now));
   }
 
   /** Reports whether a node has several calls under way, and its next answer is overdue. */
   #pilesUp(node: Node, now: number): boolean {
     return node.calls >= 2 && now - node.awaited >= overdueAfter * this.distance;
-  }
-
-  #succeeded(node: Node): void {
-    node.skipUntil = 0;
-    this.#answered = performance.now();
-    this.#lost = false;
   }
 }
 
@@ -201,9 +185,8 @@ function repeated(answer: Answer, path: string, body: string): Answer {
   return { ...answer, degraded: true, ...(answer.allowed && { taken: true }) };
 }
 
-/** Reports whether a node has failed and should be tried again. */
-function isDue(node: Node, now: number): boolean {
-  return node.skipUntil > 0 && node.skipUntil <= now;
+function hangs(node: Node): boolean {
+  return node.health.hangs;
 }
 
 function parseJSON(text: string): unknown {

@@ -79,7 +79,7 @@ export class Queue {
 
   /** Starts as many calls as allowed. The remaining requests wait until a call ends or maxWait is over. */
   #start(): void {
-    while (this.#waiting.length > 0 && (this.#calls < Math.max(maxCalls, this.#singles()) || this.#nodes.lost)) this.#startCall();
+    while (this.#waiting.length > 0 && this.#calls < Math.max(maxCalls, this.#singles())) this.#startCall();
     clearTimeout(this.#timer);
     if (this.#waiting.length === 0) return;
     const check = () => {

@@ -1,7 +1,19 @@
 const steps = 10;
 
-/** Calls a function after the event loop has read its sockets. Where `setImmediate` is missing, a timer comes closest. */
-export const afterReading: (call: () => void) => unknown = (globalThis as { setImmediate?: typeof queueMicrotask }).setImmediate ?? setTimeout;
+let defer: (call: () => void) => unknown = (globalThis as { setImmediate?: typeof queueMicrotask }).setImmediate ?? setTimeout;
+
+/**
+ * Calls a function after the event loop has read its sockets. A timer comes closest where `setImmediate` is missing, or throws
+ * as in the edge runtime of Next.js.
+ */
+export function afterReading(call: () => void): void {
+  try {
+    defer(call);
+  } catch {
+    defer = setTimeout;
+    defer(call);
+  }
+}
 
 /**
  * Calls `end` with an error after `ms` milliseconds. Returns a function that cancels this.

@@ -217,14 +217,18 @@ test("the client tests a failed node with one request", async (t) => {
   assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 99]]);
 });
 
-test("while no node answers, only one of 512 callers waits", async (t) => {
+test("after three timeouts, only one of 512 callers waits", async (t) => {
   let away = 0;
   const { weir, calls, pass, settle } = fake(t, { timeout: 1000, onAway: () => away++ });
   const decideAll = () => Promise.all(numbers(0, 512).map((account) => weir.decide(request(account))));
-  const first = decideAll();
+  for (let timeouts = 0; timeouts < 3; timeouts++) {
+    away = 0;
+    const first = decideAll();
+    await pass(1000);
+    for (const answer of await first) assert.deepEqual([answer.allowed, answer.away], [false, true]);
+    assert.equal(away, 512);
+  }
   await pass(1000);
-  for (const answer of await first) assert.deepEqual([answer.allowed, answer.away], [false, true]);
-  assert.equal(away, 512);
   const second = decideAll();
   await settle();
   assert.deepEqual([away, calls.length, accounts(calls[0])], [1023, 1, ["0"]]);
