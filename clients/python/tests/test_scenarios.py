@@ -3,6 +3,7 @@
 import json
 import socket
 from collections.abc import Callable
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -11,7 +12,7 @@ from harness import HERE, Connect, Fake, response
 from weir_client import AwayError, RequestError
 from weir_client._async_pool import AsyncPool
 from weir_client._http import Address
-from weir_client._pool import Pool
+from weir_client._pool import Exchange
 
 SCENARIOS = json.loads((HERE / "../../scenarios.json").read_text())
 Script = Callable[[list[str]], list[Any]]
@@ -50,12 +51,16 @@ def script(fake: Fake, dead: str, monkeypatch: pytest.MonkeyPatch) -> Script:
 
         return scripted
 
+    def exchange(*step: Any) -> Any:
+        post = intercept(lambda *step: Exchange(*step).finish())
+        return SimpleNamespace(finish=lambda: post(*step))
+
     def script(names: list[str]) -> list[Any]:
         replies[:], sent[:] = [SCENARIOS["replies"][name] for name in names], []
         return sent
 
     monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
-    monkeypatch.setattr(Pool, "post", intercept(Pool.post))
+    monkeypatch.setattr("weir_client._sender.Exchange", exchange)
     monkeypatch.setattr(AsyncPool, "post", intercept(AsyncPool.post))
     return script
 

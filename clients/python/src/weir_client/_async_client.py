@@ -135,7 +135,7 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
             for other in self._senders.copy():
                 if other.is_closed():
                     self._senders.pop(other, None)
-            self._senders[loop] = AsyncSender(self._addresses, self._timeout, self._error)
+            self._senders[loop] = AsyncSender(self._addresses, self._health, self._timeout, self._error)
         return self._senders[loop]
 
 

@@ -9,6 +9,7 @@ from typing import Generic, Literal, TypeVar
 
 from ._errors import AwayError, RequestError
 from ._http import MAX_AGE, Address
+from ._nodes import Health
 from ._queue import Job
 from ._setup import TOKEN_REMEDY
 from ._types import JSON, Decision, Result
@@ -70,6 +71,7 @@ class BaseClient(Generic[Owner, S]):
         self._addresses = [Address(url.strip(), token, tls, max_connection_age) for url in urls if url.strip()]
         if not self._addresses:
             raise ValueError("nodes: must contain at least one address")
+        self._health = [Health() for _ in self._addresses]
         self._when_away = when_away
         self._timeout = timeout
         self._on_away = on_away

@@ -144,7 +144,7 @@ class Client(BaseClient[int, Sender]):
         pid = os.getpid()  # servers that fork in C, such as uWSGI, skip the hooks of os.register_at_fork
         if sender := self._senders.get(pid):
             return sender
-        return self._senders.setdefault(pid, Sender(self._addresses, self._timeout, self._error))
+        return self._senders.setdefault(pid, Sender(self._addresses, self._health, self._timeout, self._error))
 
 
 class Reservation:

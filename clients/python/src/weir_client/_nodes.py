@@ -17,6 +17,8 @@ from ._types import JSON
 from ._wire import DECIDE, Answer, mark_repeated, read_answers
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
+MAX_TIMEOUTS = 3  # in a row; after that a node gets one call a second, so that an outage does not delay every request
+STALE_TIME = 0.5  # seconds for which the test of a node may be overdue
 BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
 
 
@@ -33,12 +35,41 @@ Steps = Generator[tuple[P, str, bytes, float], Response, T]
 
 
 @dataclass(slots=True)
+class Health:
+    """The failures of one address. It needs no timer, because requests test the node.
+
+    All event loops of a client share it, because a loop may live for only one request. They need no lock: at
+    worst, a race costs one more timeout.
+    """
+
+    skip_until: float = 0  # 0 if the latest call succeeded
+    timeouts: int = 0  # in a row
+    timed_out: float = -math.inf  # when the latest of them was counted
+
+    def begin_test(self) -> None:
+        now = monotonic()
+        if now - self.skip_until > STALE_TIME:  # this process has been idle or frozen, and the node may be back
+            self.timeouts = min(self.timeouts, MAX_TIMEOUTS - 1)
+        self.skip_until = now + SKIP_TIME  # other calls keep skipping it
+
+    def fail(self, sent: float, seconds: float) -> None:
+        """Note the failure of a try that had so many seconds. It is a timeout if it took most of them."""
+        now = monotonic()
+        self.skip_until = now + SKIP_TIME
+        if now - sent < seconds / 2:
+            self.timeouts = 0
+        elif sent >= self.timed_out:  # tries that were under way together count as one, so one stall skips nothing
+            self.timeouts += 1
+            self.timed_out = now
+
+
+@dataclass(slots=True, eq=False)
 class Node(Generic[P]):
     url: str
     pool: P
     index: int  # in the list of addresses
+    health: Health
     calls: int = 0  # under way
-    skip_until: float = 0  # 0 if the latest call succeeded
     quickest: float = math.inf  # seconds that its quickest call took
     awaited: float = 0  # since when it has owed an answer, if calls are under way
 
@@ -47,14 +78,12 @@ class Nodes(Generic[P]):
     """The nodes of a cluster. Any of them answers any request. Threads must hold a lock during each step."""
 
     def __init__(self, nodes: Sequence[Node[P]], timeout: float, log_error: LogError) -> None:
-        self.lost = False  # no node answered a whole call; one call at a time tests them, and others fail at once
         self._hints = Hints(len(nodes))
         self._nodes = deque(nodes)
         self._nodes.rotate(random.SystemRandom().randrange(len(nodes)))  # workers begin at different nodes
         self._timeout = timeout
         self._log_error = log_error
-        self._answered = -math.inf  # when a node answered last
-        self._searching = False
+        self._has_answered = False  # whether any node ever has
 
     def close(self) -> None:
         for node in self._nodes:
@@ -62,36 +91,25 @@ class Nodes(Generic[P]):
 
     def distance(self) -> float:
         """Return the round trip to the farthest healthy node, by its quickest call, which load does not prolong."""
-        return max((n.quickest for n in self._nodes if n.quickest < math.inf and not n.skip_until), default=0)
+        return max((n.quickest for n in self._nodes if n.quickest < math.inf and not n.health.skip_until), default=0)
 
     def is_probing(self, once: bool) -> bool:
         """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
-        return self.lost or (not once and self._due() is not None)
+        return self._due(once) is not None
 
     def call(self, path: str, bodies: Sequence[bytes], once: bool, since: float, first: JSON) -> Steps[P, list[Answer]]:
         """Send requests to one node after another, or raise WeirError. With once, only one may process them.
 
         If there is only one request, hints may choose its node. They read it from first.
         """
-        if not self.lost:
-            return (yield from self._try_nodes(path, bodies, once, since, first))
-        if self._searching:
-            raise AwayError("no weir node has answered lately")
-        self._searching = True
-        try:
-            return (yield from self._try_nodes(path, bodies, once, since, first))
-        finally:
-            self._searching = False
-
-    def _try_nodes(
-        self, path: str, bodies: Sequence[bytes], once: bool, since: float, first: JSON
-    ) -> Steps[P, list[Answer]]:
         began, body, failures = monotonic(), b"[%b]" % b",".join(bodies), {}
         hinted = path == DECIDE and len(bodies) == 1 and not once and len(self._nodes) > 1
         keys = keys_of(first) if hinted else None
         nodes = self._order(once, self._hints.owner(keys) if keys else None)
-        alone = len(nodes) == 1
-        if alone and not self.lost:
+        if not nodes:
+            raise AwayError("no weir node has answered lately")
+        alone = len(self._nodes) == 1
+        if alone and not nodes[0].health.timeouts:  # after a timeout it gets the whole time instead
             nodes *= 2  # the address may stand for several nodes, so try another connection
         # Requests wait for milliseconds. If it took longer, this process was busy, so the call still gets half.
         left = self._timeout - min(began - since, self._timeout / 2)
@@ -110,12 +128,15 @@ class Nodes(Generic[P]):
                 raise
             except OSError as error:
                 left -= min(share, monotonic() - sent)
-                node.skip_until = monotonic() + SKIP_TIME
                 node.pool.close()
                 failures[node.url] = str(error) or "timed out"
                 self._report_mistake(node.url, error)
                 doubtful |= not isinstance(error, NotProcessedError)
-                if once and doubtful:
+                may_repeat = not (once and doubtful)
+                gets_second_try = may_repeat and left > 0 and node in nodes
+                if not gets_second_try:
+                    node.health.fail(sent, share)
+                if not may_repeat:
                     raise _away(failures) from error
             else:
                 self._succeeded(node)
@@ -128,42 +149,49 @@ class Nodes(Generic[P]):
                 return answers
             finally:
                 node.calls -= 1
-        self.lost |= self._answered < began
         raise _away(failures)
 
     def _report_mistake(self, url: str, error: OSError) -> None:
-        never_answered = self._answered == -math.inf
-        if advice := HTTPS_REMEDY if never_answered and may_need_tls(url, error) else remedy(error):
+        if advice := HTTPS_REMEDY if not self._has_answered and may_need_tls(url, error) else remedy(error):
             self._log_error(url, f"cannot use the weir node {url}: {error}; {advice}")
 
     def _order(self, once: bool, owner: int | None) -> list[Node[P]]:
         """Return a failed node that is due for a test, then healthy nodes by their calls, then failed nodes.
 
-        A call that can be sent only once would be lost at a node that still hangs, so it tests none.
-        The node with the index owner leads the healthy nodes, unless calls pile up there.
+        It omits nodes that hang. The node with the index owner leads the healthy nodes, unless calls pile up there.
         """
         self._nodes.rotate()
-        if due := None if once else self._due():
-            due.skip_until = monotonic() + SKIP_TIME  # other calls keep skipping it
+        if due := self._due(once):
+            due.health.begin_test()
 
         def rank(node: Node[P]) -> float:
-            if node.skip_until:
+            if node.health.skip_until:
                 return -2 if node is due else math.inf
             return -1 if node.index == owner and not self._piles_up(node) else node.calls
 
-        return sorted(self._nodes, key=rank)
+        nodes = sorted(self._nodes, key=rank)
+        if nodes[-1].health.skip_until:
+            return [node for node in nodes if node is due or node.health.timeouts < MAX_TIMEOUTS]
+        return nodes
 
     def _piles_up(self, node: Node[P]) -> bool:
         return node.calls >= BUSY_CALLS and monotonic() - node.awaited >= OVERDUE_AFTER * self.distance()
 
-    def _due(self) -> Node[P] | None:
+    def _due(self, once: bool) -> Node[P] | None:
+        """Return a failed node that is due for a test.
+
+        A call that can be sent only once would be lost at a node that still hangs, so it tests one only if no node
+        is healthy.
+        """
         for node in self._nodes:
-            if 0 < node.skip_until <= monotonic():
-                return node
+            if 0 < node.health.skip_until <= monotonic():
+                return None if once and not all(other.health.skip_until for other in self._nodes) else node
         return None
 
     def _succeeded(self, node: Node[P]) -> None:
-        node.skip_until, self._answered, self.lost = 0, monotonic(), False
+        node.health.skip_until = 0
+        node.health.timeouts = 0
+        self._has_answered = True
 
 
 def _away(failures: dict[str, str]) -> AwayError:

@@ -28,23 +28,12 @@ class Pool:
 
     def post(self, path: str, body: bytes, seconds: float) -> Response:
         """Make a call, or raise OSError."""
-        timeouts = _timeouts(seconds)
-        connection, expiry = self._reuse() or (self._connect(next(timeouts)), self._address.expiry())
-        response = Response()
+        exchange = Exchange(self, path, body, seconds)
         try:
-            connection.settimeout(next(timeouts))
-            connection.sendall(self._address.message(path, body))
-            while not response.complete:
-                connection.settimeout(next(timeouts))
-                response.feed(connection.recv(64 << 10))
+            return exchange.finish()
         except BaseException:
-            connection.close()
+            exchange.close()
             raise
-        if response.reusable and len(self._idle) < MAX_IDLE:
-            self._idle.append((connection, expiry, monotonic()))
-        else:
-            connection.close()
-        return response
 
     def close(self) -> None:
         """Close idle connections."""
@@ -82,16 +71,64 @@ class Pool:
             if not late.exception():
                 late.result().close()
 
-        threading.Thread(target=connect, name="weir-connect", daemon=True).start()
-        for _ in range(TIMEOUT_STEPS):
-            try:
-                return result.result(seconds / TIMEOUT_STEPS)
-            except (TimeoutError, concurrent.futures.TimeoutError):  # two classes in Python 3.10
-                continue
-            except Exception as error:
-                raise NotProcessedError(str(error)) from error
-        result.add_done_callback(discard)
-        raise NotProcessedError("timed out while connecting")
+        try:
+            threading.Thread(target=connect, name="weir-connect", daemon=True).start()
+            error = _await_error(result, seconds)
+        except BaseException:  # a timeout, or the caller is interrupted
+            result.add_done_callback(discard)
+            raise
+        if error:
+            raise NotProcessedError(str(error)) from error
+        return result.result()
+
+
+class Exchange:
+    """One request to a node and its response. If its thread is interrupted, another one can finish it."""
+
+    __slots__ = ("_connection", "_expiry", "_message", "_pool", "_response", "_timeouts")
+
+    def __init__(self, pool: Pool, path: str, body: bytes, seconds: float) -> None:
+        self._pool = pool
+        self._message = pool._address.message(path, body)
+        self._timeouts = _timeouts(seconds)
+        self._connection: Connection | None = None
+        self._response = Response()
+
+    def finish(self) -> Response:
+        """Return the response, or raise OSError. After another exception, call finish again, or close."""
+        response, timeouts, pool = self._response, self._timeouts, self._pool
+        if response.complete:
+            return response
+        try:
+            if not (connection := self._connection):
+                connection, self._expiry = pool._reuse() or (pool._connect(next(timeouts)), pool._address.expiry())
+                self._connection = connection  # from here on, the message must not be sent again
+                connection.settimeout(next(timeouts))
+                connection.sendall(self._message)
+            while not response.complete:
+                connection.settimeout(next(timeouts))
+                response.feed(connection.recv(64 << 10))
+        except OSError:
+            self.close()
+            raise
+        self._connection = None
+        if response.reusable and len(pool._idle) < MAX_IDLE:
+            pool._idle.append((connection, self._expiry, monotonic()))
+        else:
+            connection.close()
+        return response
+
+    def close(self) -> None:
+        if self._connection:
+            self._connection.close()
+
+
+def _await_error(connecting: Future[Connection], seconds: float) -> BaseException | None:
+    """Wait for a connection, and return why it has failed. Exceptions that interrupt the caller pass through."""
+    for _ in range(TIMEOUT_STEPS):
+        with suppress(TimeoutError, concurrent.futures.TimeoutError):  # two classes in Python 3.10
+            return connecting.exception(seconds / TIMEOUT_STEPS)
+    raise NotProcessedError("timed out while connecting")
 
 
 def _timeouts(seconds: float) -> Iterator[float]:

@@ -54,7 +54,7 @@ class Queue(Generic[P]):
 
     def delay(self) -> float:
         """Return the seconds until another call may begin, unless one ends earlier."""
-        if self._calls < max(MAX_CALLS, self._singles) or self.nodes.lost:
+        if self._calls < max(MAX_CALLS, self._singles):
             return 0
         return max(0, self._latest + MAX_WAIT - monotonic())
 

@@ -9,72 +9,116 @@ import orjson
 
 from ._async_pool import AsyncPool
 from ._http import Address, Response
-from ._nodes import LogError, Node, Nodes
-from ._pool import Pool
+from ._nodes import Health, LogError, Node, Nodes, Steps
+from ._pool import Exchange, Pool
 from ._queue import Job, Queue
 from ._reserve import with_hold
 from ._types import Decision
 
 
 class Sender:
-    """Serves the threads of one process. It has no thread of its own: one of the callers makes each call."""
+    """Serves the threads of one process. One of the callers makes each call.
 
-    def __init__(self, addresses: Sequence[Address], timeout: float, log_error: LogError) -> None:
-        nodes = [Node(address.url, Pool(address), index) for index, address in enumerate(addresses)]
+    If that caller is interrupted, as by gevent.Timeout or a signal, a thread finishes the call for the others.
+    """
+
+    def __init__(
+        self, addresses: Sequence[Address], health: Sequence[Health], timeout: float, log_error: LogError
+    ) -> None:
+        nodes = [Node(address.url, Pool(address), index, health[index]) for index, address in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, timeout, log_error))
-        self._changed = threading.Condition(threading.Lock())  # guards the queue and its nodes
+        # It guards the queue and its nodes. With a plain Lock, gevent would switch greenlets inside wait and
+        # notify_all while the lock is held, and could then interrupt others while they wait for it.
+        self._lock = threading.RLock()
+        self._changed = threading.Condition(self._lock)
 
     def send(self, job: Job) -> None:
         """Wait until the job has its answers."""
-        queue = self._queue
-        with self._changed:
-            queue.waiting[job] = None
-            try:
-                while not job.answers:
-                    if job not in queue.waiting:
-                        self._changed.wait()
-                    elif delay := queue.delay():
-                        self._changed.wait(delay)
-                    else:
-                        self._call(queue.begin(job))
-            finally:
-                queue.waiting.pop(job, None)
+        with self._lock:
+            if not (batch := self._await_turn(job)):
+                return
+            steps = self._queue.call(batch)
+            exchange = self._advance(batch, steps, None)
+        self._carry(batch, steps, exchange, may_hand_over=True)
 
     def close(self) -> None:
-        with self._changed:
+        with self._lock:
             self._queue.nodes.close()
 
-    def _call(self, batch: Sequence[Job]) -> None:
-        steps = self._queue.call(batch)
+    def _await_turn(self, job: Job) -> Sequence[Job]:
+        """Return the batch that this caller must send, or none if another caller has got the job's answers."""
+        queue = self._queue
         try:
-            step = next(steps)
-            while True:
-                try:
-                    response = self._post_unlocked(*step)
-                except OSError as error:
-                    step = steps.throw(error)
+            queue.waiting[job] = None
+            while not job.answers:
+                if job not in queue.waiting:
+                    self._changed.wait()
+                elif delay := queue.delay():
+                    self._changed.wait(delay)
                 else:
-                    step = steps.send(response)
-        except StopIteration:
-            pass
+                    return queue.begin(job)
+            return ()
         finally:
-            steps.close()
-            self._queue.end(batch)
-            self._changed.notify_all()
+            queue.waiting.pop(job, None)
 
-    def _post_unlocked(self, pool: Pool, path: str, body: bytes, seconds: float) -> Response:
+    def _carry(
+        self, batch: Sequence[Job], steps: Steps[Pool, None], exchange: Exchange | None, may_hand_over: bool
+    ) -> None:
+        """Do the I/O of a call, without the lock."""
         try:
-            self._changed.release()
-            return pool.post(path, body, seconds)
-        finally:
-            self._changed.acquire()
+            while exchange:
+                try:
+                    outcome: Response | OSError = exchange.finish()
+                except OSError as error:
+                    outcome = error
+                with self._lock:
+                    exchange = None  # if _advance raises, it has ended the call
+                    exchange = self._advance(batch, steps, outcome)
+        except BaseException:
+            if exchange and not (may_hand_over and self._hand_over(batch, steps, exchange)):
+                exchange.close()
+                with self._lock:
+                    self._end(batch, steps)
+            raise
+
+    def _hand_over(self, batch: Sequence[Job], steps: Steps[Pool, None], exchange: Exchange) -> bool:
+        """Start a thread that ends with the call, within its timeout. Sending the call again could count it twice."""
+        thread = threading.Thread(target=self._carry, args=(batch, steps, exchange, False), name="weir-call")
+        thread.daemon = True
+        try:
+            thread.start()
+        except RuntimeError:  # the process is ending, or has too many threads
+            return False
+        return True
+
+    def _advance(
+        self, batch: Sequence[Job], steps: Steps[Pool, None], outcome: Response | OSError | None
+    ) -> Exchange | None:
+        """Return the next try of a call, or end the call."""
+        try:
+            if isinstance(outcome, OSError):
+                return Exchange(*steps.throw(outcome))
+            return Exchange(*(steps.send(outcome) if outcome else next(steps)))
+        except StopIteration:
+            self._end(batch, steps)
+            return None
+        except BaseException:
+            self._end(batch, steps)
+            raise
+
+    def _end(self, batch: Sequence[Job], steps: Steps[Pool, None]) -> None:
+        steps.close()
+        self._queue.end(batch)
+        self._changed.notify_all()
 
 
 class AsyncSender:
     """Serves one event loop. Each call is a task, so a cancelled caller does not affect the others."""
 
-    def __init__(self, addresses: Sequence[Address], timeout: float, log_error: LogError) -> None:
-        nodes = [Node(address.url, AsyncPool(address), index) for index, address in enumerate(addresses)]
+    def __init__(
+        self, addresses: Sequence[Address], health: Sequence[Health], timeout: float, log_error: LogError
+    ) -> None:
+        nodes = [Node(address.url, AsyncPool(address), index, health[index]) for index, address in enumerate(addresses)]
         self._queue = Queue(Nodes(nodes, timeout, log_error))
         self._loop = asyncio.get_running_loop()
         self._futures: dict[Job, asyncio.Future[None]] = {}
