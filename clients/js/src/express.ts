@@ -7,6 +7,7 @@ import { hasSocketHandler, isWebSocket, withoutSuffix } from "./express-ws.js";
 import type { Held } from "./held.js";
 import { badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./limit.js";
 import { holdUntilEnd } from "./node-slots.js";
+import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade } from "./plain-node.js";
 import { matcher, named } from "./routes.js";
 import type { Refused } from "./types.js";
 
@@ -25,6 +26,19 @@ export interface ExpressRequest {
   socket: { remoteAddress?: string | undefined };
 }
 
+/** The part of Node's `IncomingMessage` that the middleware uses. */
+export interface NodeRequest {
+  method?: string | undefined;
+  url?: string | undefined;
+  headers: { "accept-language"?: string | undefined };
+  socket: { remoteAddress?: string | undefined };
+}
+
+/** The socket of Node's event `upgrade`. */
+export interface UpgradeSocket {
+  destroy(): unknown;
+}
+
 /** The part of Express' `Response` that the middleware uses. */
 export interface ExpressResponse {
   closed?: boolean;
@@ -39,25 +53,38 @@ export interface ExpressResponse {
 /** An Express middleware. */
 export type ExpressMiddleware<Request> = (req: Request, res: ExpressResponse, next: (error?: unknown) => void) => Promise<void>;
 
+/** An Express middleware that also takes the socket of an upgrade in place of a response. */
+export type Middleware<Request> = (req: Request, res: ExpressResponse | UpgradeSocket, next: (error?: unknown) => void) => Promise<void>;
+
 /**
  * Returns a function that creates middleware. Its argument selects the routes to limit:
  *
- * - `limit()` limits every request. Weir finds its route in the policy by the whole path, or uses `"*"`.
+ * - `limit()` limits every request that reaches it. Weir finds its route in the policy by the whole path, or uses `"*"`.
  * - `limit("GET /guilds/:guild_id/emojis")` limits one route. Put it between the path and the handler.
  * - `limit(["GET /guilds/:guild_id/emojis", …])` limits all routes in the list, and no others. Put it before their handlers.
  *
- * Put the middleware after your authentication.
+ * Put the middleware after your authentication. It also takes plain Node requests, such as those of `ws` and Socket.IO, which
+ * Express never sees.
  */
-export function limiter<Request extends ExpressRequest = ExpressRequest>(client: Client, options: LimitOptions<Request> = {}) {
+export function limiter<Request extends NodeRequest = ExpressRequest>(client: Client, options: LimitOptions<Request> = {}) {
   checkOptions(options);
   let warned = false;
-  return (route?: string | readonly string[]): ExpressMiddleware<Request> => {
+  return (route?: string | readonly string[]): Middleware<Request> => {
     const find = finder(route);
+    const findPlain = route === undefined ? ({ method, path }: Location) => ({ method, path }) : find; // weir counts each reading
     return async (req, res, next) => {
       const paused = isWebSocket(req) ? (req.socket as Socket).pause() : undefined; // messages must wait for their handler
       try {
-        if (typeof route !== "string" && isAmbiguous(req)) return refuse(res, badPath);
-        const match = find(paused ? { ...withoutSuffix(req), params: req.params } : req);
+        if (!isResponse(req, res)) ignoreErrors(req.socket as Socket);
+        let match: Target | undefined;
+        if (isExpress(req)) {
+          if (typeof route !== "string" && isAmbiguous(req)) return refuseAny(req, res, badPath);
+          match = find(paused ? { ...withoutSuffix(req), params: req.params } : req);
+        } else {
+          const { method = "GET", url = "/" } = req;
+          if (route !== undefined && hasOtherReading(url)) return refuseAny(req, res, badPath);
+          match = findPlain({ method, path: pathOf(url), params: {} });
+        }
         if (match && !(await isAllowed(req, res, match))) return;
       } catch (error) {
         return next(error); // Express 4 ignores rejected promises
@@ -68,18 +95,26 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
     };
   };
 
-  async function isAllowed(req: Request, res: ExpressResponse, match: Target): Promise<boolean> {
+  async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target): Promise<boolean> {
     const connection = { ip: () => address(req), acceptLanguage: req.headers["accept-language"] };
-    const excused = excuses(req.method, (name) => Reflect.get(req.headers, name));
+    const excused = excuses(req.method ?? "GET", (name) => Reflect.get(req.headers, name));
     const decision = await decide(client, options, req, { target: match, ...connection, ...excused });
+    const socket = req.socket as Socket;
+    if (!decision.allowed) {
+      refuseAny(req, res, decision);
+      return false;
+    }
+    if (!isResponse(req, res)) {
+      if (decision.slots) holdUntilClose(socket, decision.slots);
+      return !socket.destroyed;
+    }
     if (decision.slots && !holdSlots(req, res, decision.slots)) return false;
-    if (decision.allowed && decision.delay && (req.socket as Socket).destroyed) return false; // the client has left while it waited
-    if (!decision.allowed) refuse(res, decision);
-    else for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
-    return decision.allowed;
+    if (decision.delay && socket.destroyed) return false; // the client has left while it waited
+    for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
+    return true;
   }
 
-  function address(req: Request): string | undefined {
+  function address(req: NodeRequest & Pick<ExpressRequest, "app" | "ip">): string | undefined {
     if (req.app?.get("trust proxy") !== true) return req.ip ?? req.socket.remoteAddress;
     if (!warned) console.warn(forgeable);
     warned = true;
@@ -87,8 +122,22 @@ export function limiter<Request extends ExpressRequest = ExpressRequest>(client:
   }
 }
 
+function isExpress(req: NodeRequest): req is ExpressRequest {
+  return typeof (req as ExpressRequest).path === "string";
+}
+
+/** Reports whether `res` can send a refusal. For an upgrade, Socket.IO passes an object that only looks like a response. */
+function isResponse(req: NodeRequest, res: ExpressResponse | UpgradeSocket): res is ExpressResponse {
+  return isExpress(req) || "getHeaderNames" in res;
+}
+
+function refuseAny(req: NodeRequest, res: ExpressResponse | UpgradeSocket, refused: Refused): void {
+  if (isResponse(req, res)) refuse(res, refused);
+  else refuseUpgrade(req.socket as Socket, refused);
+}
+
 /** Holds the slots until the handler has ended or its WebSocket has closed. It releases them and returns false if the client has left. */
-function holdSlots(req: ExpressRequest, res: ExpressResponse, slots: Held): boolean {
+function holdSlots(req: NodeRequest, res: ExpressResponse, slots: Held): boolean {
   const socket = req.socket as Socket;
   if (res.closed || socket.destroyed) {
     void slots.release();
@@ -103,7 +152,9 @@ const forgeable =
   'weir: with "trust proxy" set to true, clients can forge req.ip, so limits count the address of the connection; ' +
   "set it to the number or the addresses of your proxies";
 
-function finder(route: string | readonly string[] | undefined): (req: Pick<ExpressRequest, "method" | "path" | "baseUrl" | "params">) => Target | undefined {
+type Location = Pick<ExpressRequest, "method" | "path" | "baseUrl" | "params">;
+
+function finder(route: string | readonly string[] | undefined): (req: Location) => Target | undefined {
   if (route === undefined) return ({ method, baseUrl = "", path }) => ({ method, path: (baseUrl + path).replace(/\/+/g, "/") });
   if (typeof route !== "string") {
     const find = matcher(route);
@@ -122,7 +173,7 @@ function finder(route: string | readonly string[] | undefined): (req: Pick<Expre
  */
 function isAmbiguous({ url = "/", path }: ExpressRequest): boolean {
   if (url.startsWith("/") && !/[#\s]/.test(url)) return false;
-  return path.includes("//") || path !== (url.replace(/^\w+:\/\/[^/?#]*|[?#].*/gs, "") || "/");
+  return path.includes("//") || path !== pathOf(url);
 }
 
 /** Writes a refusal. Handlers can use it after `Client.allowance`. */

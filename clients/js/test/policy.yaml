@@ -7,7 +7,11 @@ buckets:
   prompt: { limit: 100, period: 366d, key: [params.org], counts: costs.prompt }
   output: { limit: 100, window: 100d, key: [params.org], counts: costs.output }
   running: { limit: 1, hold: 1h, key: [params.org] }
+  chat: { limit: 2, window: 100d }
+  rooms: { limit: 2, hold: 1h }
 routes:
+  GET /chat: [chat]
+  GET /room: [rooms]
   POST /login: [login]
   GET /shops/:shop: [shop]
   POST /chat: [prompt, output, running]
