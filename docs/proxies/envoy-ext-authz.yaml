@@ -14,6 +14,7 @@ static_resources:
                 use_remote_address: true
                 # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
                 max_request_headers_kb: 12
+                upgrade_configs: [{upgrade_type: websocket}]
                 route_config:
                   virtual_hosts:
                     - name: api

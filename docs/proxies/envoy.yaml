@@ -14,6 +14,7 @@ static_resources:
                 stat_prefix: api
                 # Otherwise each client chooses its own address, with X-Forwarded-For.
                 use_remote_address: true
+                upgrade_configs: [{upgrade_type: websocket}]
                 route_config:
                   virtual_hosts:
                     - name: api

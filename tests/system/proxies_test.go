@@ -95,6 +95,10 @@ func (p *proxied) startAPI() {
 		t.Fatal(err)
 	}
 	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get("Upgrade") != "" {
+			echoUpgrade(w, r)
+			return
+		}
 		body, err := io.ReadAll(r.Body)
 		if err != nil || r.URL.Path == "/denied" {
 			w.WriteHeader(http.StatusForbidden)
@@ -197,7 +201,7 @@ func (p *proxied) growing(times int, path, seen string) (n int) {
 	return n
 }
 
-const orders = "/api/v1/shops/42/orders"
+const orders = "/shops/42/orders"
 
 // forged are headers with which clients try to avoid limits.
 var forged = []string{"X-Weir-Flags", "RATE_LIMIT_BYPASS", "X-Weir-Account", "7", "X-Forwarded-For", "203.0.113.9", "X-Original-URI", "/free",

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -51,8 +52,8 @@ func TestRecipesPrintWhatTheyShow(t *testing.T) {
 }
 
 // startNginxWith starts an API behind nginx, and returns the address of nginx. Each paragraph of
-// additions names the line of nginx.conf that it follows.
-func startNginxWith(t *testing.T, node, additions string) string {
+// additions names the line of nginx.conf that it follows. Further edits apply last.
+func startNginxWith(t *testing.T, node, additions string, more ...[2]string) string {
 	needs(t, "nginx")
 	nginx := proxyKinds()["nginx"]
 	p := &proxied{t: t, net: nodetest.NewLoopback()}
@@ -62,6 +63,6 @@ func startNginxWith(t *testing.T, node, additions string) string {
 		edits = append(edits, [2]string{m[1] + "\n", m[1] + "\n" + m[2]})
 	}
 	p.startAPI()
-	p.startProxy(nginx.files, nginx.command, append(edits, nginx.bind(p.host(2))...))
+	p.startProxy(nginx.files, nginx.command, slices.Concat(edits, nginx.bind(p.host(2)), more))
 	return p.proxy
 }
