@@ -1,0 +1,141 @@
+//go:build system
+
+package system
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"weir/internal/testkit/nodetest"
+)
+
+// Jupyter's server runs behind nginx with the policy and the lines of the recipe.
+func TestRealApplicationWorksBehindRecipe(t *testing.T) {
+	needs(t, "python3", "nginx")
+	t.Parallel()
+	_, blocks := nodetest.ReadPage(t, docs+"recipes/unchanged-app.md")
+	net, folder := nodetest.NewLoopback(), t.TempDir()
+	rules := strings.Replace(blocks[0].Text, "{limit: 600, window: 1m}", "{limit: 3, window: 365d}", 1)
+	nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", rules), "--forward-auth")...).AwaitReady()
+
+	shell(t, folder, "python3 -m pip install -q --no-compile --target packages jupyter-server==2.21.3")
+	jupyter := exec.Command("python3", "-m", "jupyter_server", "--allow-root", "--ip", net.Host(2), "--port", "3000", "--IdentityProvider.token=secret")
+	jupyter.Dir = t.TempDir()
+	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
+	beside(t, jupyter)
+	awaitServer(t, "http://"+net.At(2, 3000)+"/api")
+	p := &proxied{t: t, proxy: startNginxWith(t, net.At(1, 8080), blocks[1].Text, [2]string{"proxy_pass http://api;", "proxy_pass http://" + net.At(2, 3000) + ";"})}
+
+	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
+	status, _ := request(t, "PUT", "http://"+p.proxy+"/api/contents/large.txt?token=secret", upload)
+	same(t, "the upload", fmt.Sprint(status), "201")
+	download := "http://" + p.proxy + "/files/large.txt?token=secret"
+	status, body := request(t, "GET", download, "")
+	same(t, "the download", fmt.Sprint(status, body == largeBody), "200 true")
+
+	const events = "GET /api/events/subscribe?token=secret"
+	status, socket := p.begin(events, webSocketHeaders)
+	same(t, "the WebSocket", fmt.Sprint(status), "101")
+	if _, err := io.WriteString(socket, "\x89\x82\x00\x00\x00\x00hi"); err != nil { // a ping
+		t.Fatal(err)
+	}
+	pong := make([]byte, 4)
+	_, err := io.ReadFull(socket, pong)
+	same(t, "its pong", fmt.Sprintf("%q %v", pong, err), `"\x8a\x02hi" <nil>`)
+
+	status, _ = p.begin(events, webSocketHeaders)
+	same(t, "a WebSocket beyond the limit", fmt.Sprint(status), "429")
+	status, _ = request(t, "GET", download, "")
+	same(t, "a download beyond the limit", fmt.Sprint(status), "429")
+}
+
+func TestRealApplicationsOnNode(t *testing.T) {
+	needs(t, "npm")
+	t.Parallel()
+	folder := t.TempDir()
+	if err := os.CopyFS(folder, os.DirFS("testdata/applications")); err != nil {
+		t.Fatal(err)
+	}
+	shell(t, folder, "npm ci --prefer-offline --no-audit --no-fund")
+	installed := filepath.Join(folder, "node_modules", "weir-client")
+	// The build has a copy of its own, because other tests build in the client's folder.
+	shell(t, client, fmt.Sprintf("mkdir %q && cp -r src package.json tsconfig.json %[1]q && node_modules/.bin/tsc --noCheck -p %[1]q", installed))
+	t.Run("OpenAI", func(t *testing.T) { testOpenAIGivesUpOnQuota(t, folder) })
+	t.Run("Next.js", func(t *testing.T) { testNextFailsOpen(t, folder) })
+}
+
+// testOpenAIGivesUpOnQuota checks that the SDK reports the refusal of the example's monthly budget.
+func testOpenAIGivesUpOnQuota(t *testing.T, folder string) {
+	net := nodetest.NewLoopback()
+	nodetest.Run(t, nil, net.Flags(1, "--policy", "../../examples/openai.yaml")...).AwaitReady()
+	node := nodetest.NewClient(t, net.At(1, 8080))
+	node.Decide(`{"action": "charge", "buckets": ["spend"], "params": {"org": "acme"}, "costs": {"cents": 10000}}`)
+	refusal := node.Decide(`{"route": "POST /v1/responses", "params": {"org": "acme", "model": "mini"}, "costs": {"tokens": 1, "cents": 1}}`)
+	saveText(t, filepath.Join(folder, "refusal.json"), refusal)
+	same(t, "the SDK", shell(t, folder, "node openai.js"), "429 spend after 1 call\n")
+}
+
+// testNextFailsOpen runs the middleware of the client's README in the edge runtime.
+func testNextFailsOpen(t *testing.T, folder string) {
+	net := nodetest.NewLoopback()
+	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy))...)
+	node.AwaitReady()
+	_, blocks := nodetest.ReadPage(t, client+"/README.md")
+	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, "next/server") })
+	saveText(t, filepath.Join(folder, "middleware.js"), blocks[at].Text)
+	shell(t, folder, "NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build")
+	next := exec.Command("node", "node_modules/next/dist/bin/next", "start", "--hostname", net.Host(2), "--port", "3000")
+	next.Dir = folder
+	next.Env = append(os.Environ(), "NEXT_TELEMETRY_DISABLED=1", "LIMITER_NODES=http://"+net.At(1, 8080))
+	beside(t, next)
+	site := "http://" + net.At(2, 3000)
+	awaitServer(t, site+"/busy/1")
+
+	isRefused := func() bool {
+		status, _ := request(t, "GET", site+"/once/1", "")
+		return status == http.StatusTooManyRequests
+	}
+	eventually(t, "Next.js refuses", isRefused)
+	node.Cmd.Process.Signal(syscall.SIGSTOP)
+	defer node.Cmd.Process.Signal(syscall.SIGCONT)
+	eventually(t, "the node has stopped", func() bool { return !isRefused() })
+	for range 5 {
+		status, body := request(t, "GET", site+"/once/1", "")
+		same(t, "while the node hangs", fmt.Sprint(status, " ", body), "200 served")
+	}
+	node.Cmd.Process.Signal(syscall.SIGCONT)
+	eventually(t, "Next.js refuses again", isRefused)
+}
+
+// awaitServer waits until a URL answers with 200.
+func awaitServer(t *testing.T, url string) {
+	t.Helper()
+	eventually(t, url+" answers", func() bool {
+		status, _ := nodetest.Get(t, url)
+		return status == http.StatusOK
+	})
+}
+
+// request returns the status and the body of the response. It ends the test if there is none.
+func request(t *testing.T, method, url, body string) (int, string) {
+	t.Helper()
+	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := http.Client{Timeout: time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
+	resp, err := client.Do(req)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return nodetest.ReadAnswer(resp, nil)
+}
