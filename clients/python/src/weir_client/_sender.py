@@ -109,7 +109,8 @@ class Sender:
     def _end(self, batch: Sequence[Job], steps: Steps[Pool, None]) -> None:
         steps.close()
         self._queue.end(batch)
-        self._changed.notify_all()
+        if len(batch) > 1 or self._queue.waiting:  # otherwise nobody waits
+            self._changed.notify_all()
 
 
 class AsyncSender:
