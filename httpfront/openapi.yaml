@@ -829,7 +829,7 @@ paths:
                 properties:
                   policy: {$ref: '#/components/schemas/PolicyHash'}
                   warnings:
-                    description: The warnings of `weir policy check`, inert overrides, and what recent edits do to counts.
+                    description: The warnings of `weir policy check` except those about params, inert overrides, and what recent edits do to counts.
                     type: array
                     items: {type: string}
               example: {policy: 0c99675c3049dd9a, warnings: []}

@@ -69,7 +69,7 @@ monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
 Not examined, but for recent refusals: team and user
 
 BUCKET    USED   LIMIT  ALL BACK BY           LIMIT FROM
-monthly  5,000  15,000  2026-01-15 00:00 UTC  5,000 from policy + 10,000 in each period from override "launch" until 2026-01-04 00:00 UTC
+monthly  5,000  15,000  2026-01-15 00:00 UTC  5,000 from policy + 10,000 from override "launch" until 2026-01-04 00:00 UTC
 
 CUSTOMER  NAME    CHANGES         UNTIL                 BY                 SET                   REASON
 org=acme  launch  monthly +10000  2026-01-04 00:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
@@ -80,7 +80,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET              ROUTE
 
 	c.run("block --param org=acme --for 1h --by anna --reason spam")
 	c.Decide(ann)
-	same(t, "blocked", c.firstLine("why --param org=acme"), `1 org=acme is blocked by anna until 2026-01-01 01:00:00 UTC, reason "spam"`)
+	same(t, "blocked", c.firstLine("why --param org=acme"), `1 org=acme is blocked by anna (unverified) until 2026-01-01 01:00:00 UTC, reason "spam"`)
 	same(t, "a blocked member", c.firstLine("why --account ann"), "1 Account ann is limited now: refused by the block of an operator, free again in 1h")
 	c.run("unblock --param org=acme")
 	same(t, "unblocked", c.firstLine("why --account ann")[:32], "0 Account ann is not limited now")

@@ -91,7 +91,7 @@ GET /users/*         2
 	run("block --account 7 --for 1h", exitOK, "Account 7 is blocked until 01:00:05 UTC")
 	run("decide --bucket all --account 7 --credential api_key", exitFailed, "refused by the block of an operator; weir why shows whose, why and until when")
 	run("block --account 8 --credential api_key --for 1h --by anna", exitOK, "Account 8 (api_key) is blocked until 01:00:05 UTC")
-	run("why --account 8", exitFailed, "Account 8 (api_key) is blocked by anna until 01:00:05 UTC")
+	run("why --account 8", exitFailed, "Account 8 (api_key) is blocked by anna (unverified) until 01:00:05 UTC")
 	run("unblock --account 8", exitOK, "Account 8 is no longer blocked")
 
 	for range 2 {
@@ -112,8 +112,8 @@ func TestOperatorSettlesPeriodsAndReleasesSlots(t *testing.T) {
 	hold, reserved := regexp.MustCompile(`--hold \S+`).FindString(taken), regexp.MustCompile(`--reserved-at \S+`).FindString(taken)
 	same(t, "reservation", reserved, "--reserved-at 2026-01-01T00:00:00Z")
 	same(t, "used", regexp.MustCompile(`prompt: \d+ used`).FindString(taken), "prompt: 60 used")
-	run(chat, exitFailed, "refused by bucket running (org=acme)"+busy)
-	run("why --param org=acme", exitFailed, "org=acme is limited now: refused by bucket running"+busy)
+	run(chat, exitFailed, "refused by bucket running"+busy)
+	run("why --param org=acme", exitFailed, "org=acme is limited now: refused by bucket running (org=acme)"+busy)
 	run(chat+"--action renew "+hold, exitOK, done+"renew done in these buckets")
 	run(chat+"--action release "+hold, exitOK, done+"release done in these buckets")
 	run(chat+"--action renew "+hold, exitFailed, "too late: the hold has no slot any more")

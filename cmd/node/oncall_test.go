@@ -94,7 +94,7 @@ func TestCommandsRefuseAnswersOfOtherPrograms(t *testing.T) {
 func TestTopShowsRefusals(t *testing.T) {
 	t.Parallel()
 	c, admin := start(t)
-	expect(t, exitOK, "No request was refused in the last 10m; those of the last 5 seconds are not counted yet\n", "", admin("top")...)
+	expect(t, exitOK, "No request was refused in the last 10m, not counting the last 5 seconds or /v1/check\n", "", admin("top")...)
 	c.DecideMany(61, guildEmojis)
 	if status, _, says := command(admin("block", "--account", "1001", "--for", "1h")...); status != exitOK {
 		t.Fatal(says)
@@ -189,11 +189,11 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 		t.Fatal(says)
 	}
 	c.Decide(guildEmojis)
-	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna until 01:01:00 UTC, reason "ticket 4711"
+	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
 `+unexamined+`155 more
 
-BLOCKED  UNTIL         BY    REASON
-bot      01:01:00 UTC  anna  ticket 4711
+BLOCKED  UNTIL         BY                 REASON
+bot      01:01:00 UTC  anna (unverified)  ticket 4711
 
 LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 00:01:00      1  bot         203.0.113.7  (blocked)                    GET /guilds/:guild_id/emojis

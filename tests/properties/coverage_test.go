@@ -33,7 +33,7 @@ var (
 		"method", "path", "when", "email", // how a request finds its buckets and its key
 		"locale", "accept_language", "test", "peek",
 	}
-	otherOverrideFields = []string{"Reason", "By", "At"}
+	otherOverrideFields = []string{"Reason", "By", "Verified", "At"}
 )
 
 func TestGeneratorsDrawEveryFieldOfAPolicy(t *testing.T) {

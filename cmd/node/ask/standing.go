@@ -75,7 +75,8 @@ func (s *standing) source() string {
 	}
 	for _, extra := range from.Extras {
 		text += " + " + english.Number(extra.Extra)
-		if s.Kind == "period" {
+		outlastsPeriod := extra.Until.IsZero() || extra.Until.After(s.Ends)
+		if s.Kind == "period" && outlastsPeriod {
 			text += " in each period"
 		}
 		text += " from " + describePart(extra)
@@ -160,7 +161,7 @@ func describeParamBlocks(overrides []override.JSON) (text string) {
 	for _, j := range overrides {
 		if subject, _ := j.Subject(); customers.BlocksParam(j) {
 			until, _ := time.Parse(time.RFC3339, j.Until) // a block always has an end
-			text += describeBlocks(printable(subject.String()), []block{{By: j.By, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}})
+			text += describeBlocks(printable(subject.String()), []block{{By: j.By, Verified: j.Verified, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}})
 		}
 	}
 	return text

@@ -44,7 +44,7 @@ func (t *top) describe() string {
 		rows = nil
 	}
 	if len(t.Callers)+len(t.Buckets)+len(t.Keys) == 0 {
-		fmt.Fprintf(&b, "No request was refused in the last %s; those of the last 5 seconds are not counted yet\n", wait(float64(t.Seconds)))
+		fmt.Fprintf(&b, "No request was refused in the last %s, not counting the last 5 seconds or /v1/check\n", wait(float64(t.Seconds)))
 	} else {
 		fmt.Fprintf(&b, "Most refusals in the last %s, on all nodes\n", wait(float64(t.Seconds)))
 	}

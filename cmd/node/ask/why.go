@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/customers"
+	"weir/internal/customers/history"
 	"weir/internal/override"
 	"weir/limiter"
 	"weir/policy"
@@ -121,6 +122,7 @@ type block struct {
 	Application string    `json:"application"`
 	Reason      string    `json:"reason"`
 	By          string    `json:"by"`
+	Verified    bool      `json:"verified"`
 	RetryAfter  float64   `json:"retry_after"`
 	EndsAt      time.Time `json:"ends_at"`
 }
@@ -178,7 +180,7 @@ func describeBlocks(caller string, blocks []block) string {
 	}
 	text := caller + " is blocked"
 	if last.By != "" {
-		text += " by " + printable(last.By)
+		text += " by " + printable(history.Author(last.By, last.Verified))
 	}
 	text += " until " + last.end()
 	if last.Reason != "" {
@@ -229,7 +231,7 @@ func tableOfBlocks(blocks []block) *table {
 	t := &table{numbers: make([]bool, 4)}
 	t.add("BLOCKED", "UNTIL", "BY", "REASON")
 	for _, b := range blocks {
-		t.add(describeCredential(b.Credential, b.Application), b.end(), orDash(b.By), orDash(b.Reason))
+		t.add(describeCredential(b.Credential, b.Application), b.end(), orDash(history.Author(b.By, b.Verified)), orDash(b.Reason))
 	}
 	return t
 }

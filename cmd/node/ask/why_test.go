@@ -16,7 +16,7 @@ func TestWhyBeginsWithASentenceForTheCustomer(t *testing.T) {
 		return instant
 	}
 	zone := at("12:00:00").Format("MST")
-	ticket := block{Credential: "bot", Reason: "ticket 4711", By: "anna", RetryAfter: 3600, EndsAt: at("21:00:00")}
+	ticket := block{Credential: "bot", Reason: "ticket 4711", By: "anna", Verified: true, RetryAfter: 3600, EndsAt: at("21:00:00")}
 	anonymous := block{RetryAfter: 60, EndsAt: at("21:00:00")}
 	send := limiter.Refusal{Reason: "bucket", Bucket: "messages:send", Credential: "bot", Route: "POST /messages", IP: "10.0.3.17", Count: 312, Last: at("19:58:44"), RetryAfter: 12.5}
 	global := limiter.Refusal{Reason: "global", Bucket: "global", Credential: "bearer", Application: "7", Route: "GET /users", Count: 1, Last: at("19:58:40"), RetryAfter: 0.02}

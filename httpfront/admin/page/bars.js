@@ -36,7 +36,7 @@ export function nameOf({ bucket, key }, { account, params = {} }) {
 const overrideOf = ({ name, until }) =>
   (name ? `the override ${name}` : "the override without a name") + (until ? `, until ${dateOf(until)}` : "");
 
-function sourceOf({ source: { from, flag, base, override, extras }, kind, unlimited }) {
+function sourceOf({ source: { from, flag, base, override, extras }, kind, ends, unlimited }) {
   const origins = {
     policy: "from the policy",
     flag: `from the plan ${flag}${override ? `, set by ${overrideOf(override)}` : ", as in its last request"}`,
@@ -44,8 +44,9 @@ function sourceOf({ source: { from, flag, base, override, extras }, kind, unlimi
     override: override && `from ${overrideOf(override)}`,
   };
   if (unlimited) return `Unlimited ${origins[from]}.`;
+  const returns = ({ until }) => kind === "period" && !(Date.parse(until) <= Date.parse(ends));
   const added = extras.map(
-    (extra) => `${whole.format(extra.extra)} more${kind === "period" ? " in each period" : ""} from ${overrideOf(extra)}`,
+    (extra) => `${whole.format(extra.extra)} more${returns(extra) ? " in each period" : ""} from ${overrideOf(extra)}`,
   );
   return `${[`${whole.format(base)} ${origins[from]}`, ...added].join("; ")}.`;
 }

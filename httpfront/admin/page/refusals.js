@@ -2,7 +2,7 @@
 
 import { countOf, nameOf } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
-import { $, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
+import { $, authorOf, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
 import { parseParams, readable } from "./subjects.js";
 import { dateOf } from "./values.js";
 
@@ -28,7 +28,9 @@ function details(r) {
 }
 
 function blocked(blocks) {
-  const { ends_at: end, by, reason } = blocks.reduce((a, b) => (Date.parse(a.ends_at) > Date.parse(b.ends_at) ? a : b));
+  const last = blocks.reduce((a, b) => (Date.parse(a.ends_at) > Date.parse(b.ends_at) ? a : b));
+  const { ends_at: end, reason } = last;
+  const by = authorOf(last);
   const as = list(blocks.map((b) => b.credential).filter(Boolean));
   return `Blocked${as && ` as ${as}`}${by ? ` by ${by}` : ""} until ${dateOf(end)}${reason ? `: ${reason}` : ""}.`;
 }
