@@ -83,11 +83,21 @@ func (s *schedule) compareVerdict() {
 			continue
 		}
 		s.same("that "+b.Name+" is not examined", slices.Contains(found.Unexamined, b.Name), false)
-		knowsPlan := s.isPlain || b.Report && q.IP == ""
-		if refuses, ok := s.refusesOneUnit(next, &b); ok && knowsPlan {
+		remembers := b.Report && q.IP == ""
+		knowsPlan := s.isPlain && !s.hadOtherStart(&b)
+		if refuses, ok := s.refusesOneUnit(next, &b); ok && (remembers || knowsPlan) {
 			s.same("the verdict on "+b.Name, blames(&verdict, b.Name) || isOutranked(&verdict, &found, b.Name), refuses)
 		}
 	}
+}
+
+// hadOtherStart reports whether a month has begun on another day before an edit. Its counts then look like those of
+// requests that bring that billing day, which weir can only assume.
+func (s *schedule) hadOtherStart(b *model.Bucket) bool {
+	return slices.ContainsFunc(s.history, func(p model.Policy) bool {
+		earlier := p.Bucket(b.Name)
+		return earlier != nil && earlier.Period == "month" && earlier.Starts != b.Starts
+	})
 }
 
 // hasKey reports whether a request has all parts of a bucket's key.
@@ -141,7 +151,7 @@ func (s *schedule) refusesOneUnit(r model.Request, b *model.Bucket) (refuses, ok
 // previewEdit makes an edit if its preview is harmless, and compares the next requests before and after it.
 func (s *schedule) previewEdit() {
 	next := s.editRoutes(s.policy)
-	if s.oneIn(2) {
+	if s.oneIn(2) || len(s.policy.Buckets) > 6 {
 		next = s.edit(s.policy)
 	}
 	loaded := s.parse(next)

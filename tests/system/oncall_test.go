@@ -98,7 +98,7 @@ monthly  org=globex  4,100  5,000   82%  DATE  DATE
 	same(t, "why after a restart", strings.Join(why[:min(4, len(why))], "\n"), strings.ReplaceAll(refused, "5,000", "15,000")+`
 
 BUCKET     USED   LIMIT  ALL BACK BY           LIMIT FROM
-monthly  15,000  15,000  DATE  5,000 from policy + 10,000 in each period from override "launch" until DATE`)
+monthly  15,000  15,000  DATE  5,000 from policy + 10,000 from override "launch" until DATE`)
 
 	o.kill(2)
 	eventually(t, "weir status names the node that is down", func() bool {

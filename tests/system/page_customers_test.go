@@ -199,7 +199,7 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.press("\r")
 	s.shows("#saved", "org=acme has 10,000 more in monthly, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
 	s.shows(firstBar, "monthly", "50,000 of 60,000 (83 %)",
-		"50,000 from the plan PRO, set by the override without a name; 10,000 more in each period from the override extra-N, until "+monday+".", "Returns on "+march+".")
+		"50,000 from the plan PRO, set by the override without a name; 10,000 more from the override extra-N, until "+monday+".", "Returns on "+march+".")
 	s.shows("#overrides :is(b, p)", "The plan PRO", "No end", "contract 17 · by billing (unverified) · without a name",
 		"10,000 more in monthly", "Until "+monday, "ticket 4711 · by anna (unverified) · named extra-N")
 	s.shows("#reason", "Not limited now, as far as weir knows. Last refused at N by monthly (org=acme) (POST /chat as session, 1 time since N).")
@@ -324,7 +324,7 @@ func (s *shop) blocks() {
 	s.press("2h\t\tanna\r")
 	s.shows("#sure-question", "Block org=new"+end+"? This locks out 1 customer.")
 	s.press("\t\r")
-	s.shows("#reason", "Blocked by anna"+end+": abuse.")
+	s.shows("#reason", "Blocked by anna (unverified)"+end+": abuse.")
 	same(s.t, "a blocked customer is allowed", fmt.Sprint(s.spend("new", 1)), "false")
 	s.click("#back")
 	s.shows("#blocks tbody th", "org=new")
@@ -339,7 +339,7 @@ func (s *shop) blocks() {
 		s.shows("#customer-title, #add", title, "Block…")
 		s.enter("until", "2h")
 		s.click("#sure-yes")
-		s.shows("#reason", "Blocked"+as+" by anna"+end+".")
+		s.shows("#reason", "Blocked"+as+" by anna (unverified)"+end+".")
 		s.click("#overrides button")
 		s.click("#sure-yes")
 		s.shows("#no-overrides", "None.")
@@ -367,7 +367,7 @@ func (s *shop) admitsDoubts() {
 	s.enter("search", "org=12")
 	s.shows("#reason, #doubts, #bars li:first-child .count",
 		"Not limited now, as far as weir knows.", "Counts may be too low: the cluster lost counts.", "at least 85 of 5,000 (1 %)")
-	answer("v1/why", `answer.limits[0].unread = true`)
+	answer("v1/why", `answer.limits[0].unread = true, answer.verdict.state = "unsure"`)
 	s.click("#customer-refresh")
 	s.shows("#reason, #bars li:first-child .count", "Unknown: a count could not be read.", "unknown, of 5,000")
 
