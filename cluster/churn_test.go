@@ -44,8 +44,14 @@ type churn struct {
 	differed time.Time     // last instant at which views differed
 	slowest  time.Duration // greatest time until the views agreed after a cut
 	calls    int
-	failed   []string
+	failed   []failedCall
 	degraded int
+}
+
+// failedCall is a call that no node has decided.
+type failedCall struct {
+	at   time.Time
+	text string
 }
 
 type churnBucket struct {
@@ -142,6 +148,9 @@ func (c *churn) play(what string) int {
 	c.rest() // meanwhile gossip may have declared a node dead that only hung
 	if c.cut != (cut{}) {
 		costly = append(costly, c.healing())
+		if what == "hang" {
+			c.excuseReunion()
+		}
 		c.cut = cut{}
 	}
 	return c.check(what, costly)
@@ -167,6 +176,14 @@ func (c *churn) healing() span {
 		c.t.Errorf("the views still differed %s after a cut had healed", took)
 	}
 	return span{c.cut.costs.Add(-unreplicated), agreed.Add(merging)}
+}
+
+// excuseReunion forgets the calls that have failed while a node that was cut off rejoined. It may have taken partitions over
+// meanwhile, and win them a moment before the others can call it again.
+func (c *churn) excuseReunion() {
+	c.failed = slices.DeleteFunc(c.failed, func(f failedCall) bool {
+		return f.at.After(c.cut.healed) && f.at.Before(c.cut.healed.Add(agreeing))
+	})
 }
 
 // span is a time in which admitted units may be lost.
@@ -344,7 +361,8 @@ func (c *churn) call(random *rand.Rand) {
 	switch {
 	case !slices.Contains(c.nodes, n): // the node is gone, and a real caller would retry elsewhere
 	case len(out.Results) == 0:
-		c.failed = append(c.failed, fmt.Sprintf("%s, partition %d: no result after %s, at %s", n.self.Name, bucket.Partition, time.Since(began), time.Now().Format("04:05.000")))
+		text := fmt.Sprintf("%s, partition %d: no result after %s, at %s", n.self.Name, bucket.Partition, time.Since(began), time.Now().Format("04:05.000"))
+		c.failed = append(c.failed, failedCall{time.Now(), text})
 	case out.Degraded:
 		c.degraded++
 	}
@@ -475,7 +493,7 @@ func (c *churn) check(what string, costly []span) int {
 	}
 	for _, f := range c.failed {
 		if what != "split" {
-			c.t.Errorf("%s: a call failed: %s", what, f)
+			c.t.Errorf("%s: a call failed: %s", what, f.text)
 		}
 	}
 	c.failed = nil
