@@ -872,6 +872,7 @@ paths:
                 required: [in_force, effect]
                 properties:
                   in_force: {$ref: '#/components/schemas/PolicyHash'}
+                  whole: {description: 'Always `true`: all of the difference was examined or listed. Release 0.5 omits it, and compares only limits.', type: boolean}
                   effect: {$ref: '#/components/schemas/Effect'}
               example:
                 in_force: 0c99675c3049dd9a

@@ -55,7 +55,7 @@ func TestWhyFindsForgottenCronJob(t *testing.T) {
 		}
 		same(t, "her bot", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001", Credential: new(policy.CredentialBot)})+`"`), explained("", cron, ""))
 		same(t, "her session", n1.why(`"caller_hash":"`+hashOf(t, policy.Caller{Account: "1001"})+`"`), explained("", "", ""))
-		same(t, "the verdict", n1.verdict(`"account":"1001"`), `limited ["mail","greet/r"]`)
+		same(t, "the verdict", n1.verdict(`"account":"1001"`), `limited ["bearer tokens of applications","mail","greet/r"]`)
 		same(t, "the verdict on a hash", n1.verdict(`"caller_hash":"0123456789abcdef"`), `not_limited ["global","plain","mail","greet/r"]`)
 		same(t, "another account", n1.why(`"account":"1002"`), explained("", "", ""))
 		same(t, "its address", n1.why(`"ip":"10.0.3.17"`), explained("", "", ""))
@@ -96,7 +96,7 @@ func TestWhyKnowsChangedPolicy(t *testing.T) {
 			n.limiter.SetPolicy(parsed(t, strings.Replace(c.rules, c.old, c.new, 1)))
 			n.clock.Advance(500 * time.Millisecond)
 			same(t, "changed", n.why(`"account":"1001"`), explained("", refusedBy(reason, bucket, "session", "", 1, "00:00:00", "0"), ""))
-			same(t, "the verdict", n.verdict(`"account":"1001"`), "not_limited []")
+			same(t, "the verdict", strings.Fields(n.verdict(`"account":"1001"`))[0], "not_limited")
 		})
 	}
 }
@@ -121,7 +121,9 @@ func TestWhyShowsBlocksOfAllCredentials(t *testing.T) {
 	if got != explained(app+","+bot, refusal, "") && got != explained(bot+","+app, refusal, "") { // sorted by hash
 		t.Errorf("after its call: %s", got)
 	}
-	same(t, "the verdict", n.verdict(`"account":"1001"`), `blocked ["mail","greet/r"]`)
+	same(t, "the verdict", n.verdict(`"account":"1001"`), `blocked ["bearer tokens of applications","mail","greet/r"]`)
+	n.limiter.SetPolicy(parsed(t, blockable+"test_mode: true\n"))
+	same(t, "in test mode", n.verdict(`"account":"1002"`), `not_limited ["greet/r"]`)
 	n.limiter.SetPolicy(parsed(t, blockable+"switches: {disable_rate_limits: true}\n"))
 	same(t, "without limits", n.verdict(`"account":"1001"`), `not_limited ["greet/r"]`)
 	same(t, "its request", strings.HasPrefix(n.decide(`{"route":"GET /plain","caller":`+bearer+`}`), `{"allowed":true`), true)

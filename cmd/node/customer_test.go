@@ -54,7 +54,7 @@ func TestWhyShowsWhereALimitComesFrom(t *testing.T) {
 	c := startReporting(t)
 	c.spend("acme", 5000, `,"billing_day":15`)
 	same(t, "spent without a refusal", c.run("why --param org=acme"), `1 org=acme is limited now: refused by bucket monthly, with 5,000 of 5,000 used, until 2026-01-15 00:00 UTC
-Not examined, but for recent refusals: team and user
+Not examined, apart from recent refusals: team and user
 
 BUCKET    USED  LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
@@ -66,7 +66,7 @@ monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
 	const lifted = " is not limited now. It was last refused at 00:00:00 UTC by bucket monthly (org=acme)"
 	same(t, "a member after an extra", c.firstLine("why --account ann"), "0 Account ann"+lifted)
 	same(t, "after an extra", c.run("why --param org=acme"), "0 org=acme"+lifted+`
-Not examined, but for recent refusals: team and user
+Not examined, apart from recent refusals: team and user
 
 BUCKET    USED   LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  15,000  2026-01-15 00:00 UTC  5,000 from policy + 10,000 from override "launch" until 2026-01-04 00:00 UTC
@@ -116,7 +116,7 @@ func TestWhySaysWhatItDoesNotKnow(t *testing.T) {
 	same(t, "unused", c.firstLine("why --param team=a"), "0 team=a is not limited now, unless its requests bring a lower limit")
 	c.Decide(`{"buckets":["team"],"params":{"team":"a"},"action":"charge","cost":10}`)
 	same(t, "assumed", c.run("why --param team=a"), `1 team=a may be limited now: unless its requests bring a higher limit, they are refused by bucket team, with 10 of 10 used, until 2026-02-01 00:00 UTC
-Not examined, but for recent refusals: monthly and user
+Not examined, apart from recent refusals: monthly and user
 
 BUCKET  USED  LIMIT  ALL BACK BY           LIMIT FROM
 team      10     10  2026-02-01 00:00 UTC  policy (assumed)
@@ -126,6 +126,7 @@ team      10     10  2026-02-01 00:00 UTC  policy (assumed)
 			`"limits":[{"bucket":"b","limit":5,"kind":"window","enforced":true,"unread":true,"source":{"from":"policy"}}]}`
 	})
 	expect(t, exitFailed, `org=a may be limited now: a count could not be read
+Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release
 Counts may be too low: counts were lost
 
 BUCKET  USED  LIMIT  ALL BACK BY  LIMIT FROM

@@ -45,7 +45,7 @@ func TestBlockCoversTheCredentialsOfAnAccount(t *testing.T) {
 
 	expect(t, exitOK, "Account 1001 is no longer blocked\n"+applications, "", admin("unblock", "--account", "1001")...)
 	same(t, "refused", refused(), `"credential":"bearer","application":"7" `)
-	expect(t, exitOK, "Account 1001 (bearer 7) is no longer blocked\n", "", admin("unblock", "--account", "1001", "--application", "7")...)
+	expect(t, exitOK, "Account 1001 (bearer 7) is no longer blocked\n"+penaltiesUnchecked, "", admin("unblock", "--account", "1001", "--application", "7")...)
 	same(t, "refused", refused(), "")
 	expect(t, exitOK, "Account 1001 was not blocked\n"+applications, "", admin("unblock", "--account", "1001")...)
 }
@@ -163,12 +163,12 @@ func TestWhyExplainsRefusals(t *testing.T) {
 	t.Parallel()
 	c, admin := start(t)
 	why := admin("why", "--account", "1001")
-	const unexamined = "Not examined, but for recent refusals: oauth_dev:clients:update::client_id, oauth_dev:clients:rotate_secret::client_id, " +
-		"oauth_dev:clients:delete::client_id, oauth_dev:teams:delete::team_id, oauth_dev:teams:members:list::team_id and "
-	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n"+unexamined+"155 more\n", "", why...)
+	const unexamined = "Not examined, apart from recent refusals: bearer tokens of applications, oauth_dev:clients:update::client_id, oauth_dev:clients:rotate_secret::client_id, " +
+		"oauth_dev:clients:delete::client_id, oauth_dev:teams:delete::team_id and "
+	expect(t, exitOK, "Account 1001 is not limited now, and was not refused in the last ten minutes\n"+unexamined+"156 more\n", "", why...)
 	c.DecideMany(62, guildEmojis)
 	expect(t, exitFailed, `Account 1001 is limited now: refused by bucket guild:emojis:list::guild_id, free again in 1s
-`+unexamined+`154 more
+`+unexamined+`155 more
 
 BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
 global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
@@ -178,7 +178,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 `, "", why...)
 	c.Clock.Advance(time.Minute)
 	expect(t, exitOK, `Account 1001 is not limited now. It was last refused at 00:00:00 UTC by bucket guild:emojis:list::guild_id
-`+unexamined+`155 more
+`+unexamined+`156 more
 
 LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
@@ -190,7 +190,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 	}
 	c.Decide(guildEmojis)
 	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
-`+unexamined+`155 more
+`+unexamined+`156 more
 
 BLOCKED  UNTIL         BY                 REASON
 bot      01:01:00 UTC  anna (unverified)  ticket 4711

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -83,6 +84,7 @@ func TestWhyNamesTheResetForEachKey(t *testing.T) {
 		{"caller", "--account=ann", "--account ann --credential bearer --application 7 --ip 192.0.2.1"},
 		{"params.org", "--param=org=a b", "--param 'org=a b'"},
 		{"params.route", "--param=route=x", "--param route=x"},
+		{"caller, params.org", "--bucket=b", "--param 'org=a b' --account ID --credential bearer --application 7 --ip 192.0.2.1"},
 		{"params.org, ip", "--account=ann", "--param 'org=a b' --account ann --credential bearer --application 7 --ip 192.0.2.1"},
 	} {
 		c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t,
@@ -111,6 +113,33 @@ func TestWhyKnowsWhatAnEditHasFreed(t *testing.T) {
 		})
 	}
 }
+
+func TestWhyBlamesNoAddressForItsNeighbour(t *testing.T) {
+	t.Parallel()
+	c := startThree(t, "version: 1\nbuckets: {b: {limit: 1, window: 1h, key: [ip]}}")
+	const request = `{"buckets":["b"],"caller":{"ip":"2001:db8::1"}}`
+	c.DecideMany(2, request)
+	c.expectVerdict("why --ip 2001:db8::1", "1 Address 2001:db8::1 (without an account) is limited now: refused by bucket b, free again in 1h", request, false)
+	c.expectVerdict("why --ip 2001:db8::2", "0 Address 2001:db8::2 (without an account) is not limited now. It was last refused at 00:00:00 UTC by bucket b",
+		strings.Replace(request, "::1", "::2", 1), true)
+}
+
+func TestCommandsSayWhatAnOlderNodeHasNotExamined(t *testing.T) {
+	t.Parallel()
+	node := fakeNode(t, func(string) (int, string) {
+		return http.StatusOK, `{"blocks":[],"refusals":[],"caller_hash":"0123456789abcdef","effect":{}}`
+	})
+	expect(t, exitOK, "Address 192.0.2.1 (without an account) is not limited now, and was not refused in the last ten minutes\n"+
+		"Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release\n",
+		"", "why", "--ip", "192.0.2.1", "--admin", node)
+	expect(t, exitOK, "Address 192.0.2.1 was not blocked\n"+penaltiesUnchecked+"This does not cover requests from there with an account\n",
+		"", "unblock", "--ip", "192.0.2.1", "--admin", node)
+	expect(t, exitFailed, "No customer that weir could check would be locked out\n\n"+
+		"Not checked: routes, new buckets and settings, because this node runs release 0.5\n",
+		"", "policy", "preview", writeTemp(t, bruteForce), "--admin", node)
+}
+
+const penaltiesUnchecked = "Not checked: blocks that the block_for of a bucket has started; weir decide --action peek shows them\n"
 
 func TestWhyUsesThePlanOfARefusal(t *testing.T) {
 	t.Parallel()
@@ -149,7 +178,7 @@ allowances:
     address: {kind: bucket, key: email, limit: 5, window: 15m}
 `)
 	const request = `{"buckets":["user","everyone"],"caller":{"account":"ann"}}`
-	const unexamined = "\nNot examined, but for recent refusals: mails, org and log_in/address"
+	const unexamined = "\nNot examined, apart from recent refusals: bearer tokens of applications, mails, org and log_in/address"
 	c.expectVerdict("why --account ann", "0 Account ann is not limited now"+unexamined, request, true)
 	c.expectVerdict("why --account bob", "1 Account bob may be limited now: unless its requests bring a higher limit, they are refused "+
 		"by bucket everyone, free again in 1h"+unexamined, request, false)

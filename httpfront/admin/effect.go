@@ -56,7 +56,8 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	return answer(struct {
 		InForce string          `json:"in_force"` // the hash of the policy that it is compared with
 		Effect  *preview.Effect `json:"effect"`
-	}{a.Limiter.Policy().Hash(), a.withLosses(ctx, e)}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+		Whole   bool            `json:"whole"` // all of the difference was examined or listed; release 0.5 compares only limits
+	}{a.Limiter.Policy().Hash(), a.withLosses(ctx, e), true}, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }
 
 // withLosses adds to an effect why its counts may be too low.

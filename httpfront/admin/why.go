@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/server"
+	"weir/internal/clientip"
 	"weir/internal/customers"
 	"weir/internal/fastjson"
 	"weir/internal/kinds"
@@ -80,7 +82,9 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	// A value that no request can have has no limits, and [explanation.answer] sees to an ended context.
 	found, _ := a.Limiter.Examine(ctx, q)
 	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
-	e.Verdict = customers.Judge(isBlocked && !p.Switches.DisableRateLimits, found.Limits, e.Refusals)
+	isOff := p.Switches.DisableRateLimits || p.TestMode
+	own := slices.DeleteFunc(slices.Clone(e.Refusals), func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
+	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, own)
 	e.NotExamined = found.Unexamined
 
 	hasReports := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report })
@@ -96,6 +100,18 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
 		e.Incomplete = a.losses(ctx)
 	}
+}
+
+// isOfNeighbour reports whether a bucket that counts whole addresses has refused another one. Nodes find the refusals of
+// an IPv6 address by its network.
+func isOfNeighbour(p *policy.Policy, r *limiter.Refusal, ip string) bool {
+	b, ok := p.Bucket(r.Bucket)
+	if !ok || !slices.Contains(b.Key, policy.KeyIP) {
+		return false
+	}
+	asked, _ := netip.ParseAddr(clientip.Trim(ip))
+	refused, _ := netip.ParseAddr(r.IP)
+	return asked.IsValid() && asked.Unmap() != refused.Unmap()
 }
 
 // callerBlock is the block of one credential.

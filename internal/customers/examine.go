@@ -9,6 +9,7 @@ import (
 	"weir/internal/customers/preview"
 	"weir/internal/engine"
 	"weir/internal/kinds"
+	"weir/internal/names"
 	"weir/internal/override"
 	"weir/policy"
 )
@@ -25,6 +26,7 @@ type Findings struct {
 	Limits  []Standing // the fullest first
 	Omitted int        // limits that follow those in the list
 	// Unexamined has the enforced buckets and rules in which the customer may count under a key that weir cannot know.
+	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
 	Unexamined []string
 }
 
@@ -71,6 +73,9 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 		return Findings{}, err
 	}
 	found.Unexamined = r.unexamined(unknown)
+	if slices.ContainsFunc(planned, r.hidesApplications) {
+		found.Unexamined = slices.Insert(found.Unexamined, 0, "bearer tokens of applications")
+	}
 	return found, nil
 }
 
@@ -83,24 +88,30 @@ func (q *Question) searches(b *policy.Bucket) bool {
 	return b.Report && hasSubjects && q.asks(b.Name)
 }
 
+// hidesApplications reports whether an account has further counters beside this one, which weir cannot list.
+func (r *examiner) hidesApplications(c policy.Counter) bool {
+	isBearer := c.Key.Value(names.Credential) == policy.CredentialBearer
+	return isBearer && !c.Bucket.Report && engine.Enforces(r.Policy.Policy, c.Bucket)
+}
+
 // unexamined returns [Findings].Unexamined, given the buckets whose keys are unknown.
-func (r *examiner) unexamined(unknown []*policy.Bucket) (names []string) {
+func (r *examiner) unexamined(unknown []*policy.Bucket) (list []string) {
 	for _, b := range unknown {
 		if engine.Enforces(r.Policy.Policy, b) && !r.searches(b) {
-			names = append(names, b.Name)
+			list = append(list, b.Name)
 		}
 	}
 	for _, rule := range r.Policy.OperationRules {
 		if !r.Policy.Switches.TurnOff(rule) {
-			names = append(names, rule.Label)
+			list = append(list, rule.Label)
 		}
 	}
 	for _, rule := range r.Policy.DescriptorRules() {
 		if !rule.Shadow && !rule.Limit.Unlimited {
-			names = append(names, rule.Bucket)
+			list = append(list, rule.Bucket)
 		}
 	}
-	return slices.DeleteFunc(names, func(name string) bool { return !r.asks(name) })
+	return slices.DeleteFunc(list, func(name string) bool { return !r.asks(name) })
 }
 
 // bucketsWithoutCost says for each bucket of a route whether all its routes ask it at a cost of 0.

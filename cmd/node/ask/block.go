@@ -150,11 +150,11 @@ func (u *Unblock) describe(wasBlocked bool, s *search) string {
 		return "" // it is not printed
 	}
 	found, _, err := u.why(&u.Caller, s)
-	if err != nil {
-		return text + " by an operator\nNot checked: the blocks of block_for; see weir why\n"
-	}
 	if penalties := found.describePenalties(); penalties != "" {
 		return text + " by an operator\n" + penalties
+	}
+	if err != nil || found.lacksVerdict || u.Application != "" {
+		return text + "\nNot checked: blocks that the block_for of a bucket has started; weir decide --action peek shows them\n"
 	}
 	return text + "\n"
 }

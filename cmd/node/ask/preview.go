@@ -30,6 +30,7 @@ Example:
 // previewed is the answer of POST /v1/policy/preview.
 type previewed struct {
 	Effect *preview.Effect `json:"effect"`
+	Whole  bool            `json:"whole"`
 }
 
 func (p *previewed) isComplete() bool { return p.Effect != nil }
@@ -52,6 +53,9 @@ func (p *Preview) Run(stdout io.Writer) (harmless bool, err error) {
 	}
 	if err != nil {
 		return false, err
+	}
+	if !found.Whole {
+		found.Effect.Unchecked = append(found.Effect.Unchecked, "routes, new buckets and settings, because this node runs release 0.5")
 	}
 	return found.Effect.IsHarmless(), p.print(stdout, describeEffect(found.Effect), line)
 }

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/url"
@@ -96,40 +97,43 @@ func causesIn(refusals []limiter.Refusal) (causes []string) {
 func (r *reasons) describePenalties() string {
 	const most = 8
 	var lines []string
-	add := func(bucket string, until time.Time, key map[string]string, ip string) {
-		if until.IsZero() || len(lines) == most {
-			return
-		}
-		line := "The limit in the request blocks it until " + minute(until) + "; to lift that, send its check with the action reset"
-		if bucket != "" {
-			line = fmt.Sprintf("%s blocks it until %s; to lift that: %s", bucket, minute(until), r.port.withFlags(resetCommand(bucket, key, ip)))
-		}
-		if line = printable(line) + "\n"; !slices.Contains(lines, line) {
+	add := func(bucket string, until time.Time, remedy string) {
+		line := printable(fmt.Sprintf("%s blocks it until %s; to lift that%s", bucket, minute(until), remedy)) + "\n"
+		if len(lines) < most && !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
 	for _, s := range r.Verdict.Limits {
-		add(s.Bucket, s.BlockedUntil, s.Key, r.ip)
+		if !s.BlockedUntil.IsZero() {
+			add(s.Bucket, s.BlockedUntil, ": "+string(r.port.withFlags(resetCommand(s.Bucket, s.Key, r.ip))))
+		}
 	}
 	for _, f := range r.Verdict.Refusals {
-		add(f.Bucket, f.BlockedUntil, r.keyOf(&f), f.IP)
+		switch {
+		case f.BlockedUntil.IsZero():
+		case f.Bucket == "":
+			add("The limit in the request", f.BlockedUntil, ", send its check with the action reset")
+		default: // a refusal does not say what its key has
+			add(f.Bucket, f.BlockedUntil, ", add what its key lacks to: "+string(r.port.withFlags(r.resetOf(&f))))
+		}
 	}
 	return strings.Join(lines, "")
 }
 
-// keyOf returns all that may be in the key of a refusal, and is known.
-func (r *reasons) keyOf(f *limiter.Refusal) map[string]string {
+// resetOf returns a reset with all that is known of a refused request.
+func (r *reasons) resetOf(f *limiter.Refusal) commandText {
 	key := make(map[string]string)
 	maps.Copy(key, r.given)
 	params, _ := url.ParseQuery(f.Params) // the node has encoded it
 	for name := range params {
 		key[policy.PartOf(name)] = params.Get(name)
 	}
-	if key[names.Account] != "" {
+	if f.Credential != "" {
+		key[names.Account] = cmp.Or(key[names.Account], "ID") // without one, the reset would be that of the address
 		key[names.Credential] = f.Credential
 		key[names.Application] = f.Application
 	}
-	return key
+	return resetCommand(f.Bucket, key, f.IP)
 }
 
 // resetCommand returns the command that resets the counter with that key and address.
@@ -147,6 +151,9 @@ func resetCommand(bucket string, key map[string]string, ip string) commandText {
 
 // describeUnexamined returns one line with the buckets that the verdict does not cover.
 func (r *reasons) describeUnexamined() string {
+	if r.lacksVerdict && !r.isOlder {
+		return "Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release\n"
+	}
 	const most = 5
 	buckets := slices.DeleteFunc(slices.Clone(r.NotExamined), func(name string) bool {
 		return slices.ContainsFunc(r.Verdict.Refusals, func(f limiter.Refusal) bool { return f.Bucket == name })
@@ -157,5 +164,5 @@ func (r *reasons) describeUnexamined() string {
 	if more := len(buckets) - most; more > 1 {
 		buckets = append(buckets[:most], number(more)+" more")
 	}
-	return "Not examined, but for recent refusals: " + printable(enumerate(buckets)) + "\n"
+	return "Not examined, apart from recent refusals: " + printable(enumerate(buckets)) + "\n"
 }

@@ -85,6 +85,7 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 		found.given[policy.PartOf("")] = c.Account
 	}
 	if found.Verdict.State == "" { // the node runs 0.5 or earlier
+		found.lacksVerdict = true
 		found.judge()
 	}
 	return found, line, err
@@ -104,11 +105,12 @@ type reasons struct {
 	Overrides  []override.JSON    `json:"overrides"`
 	Incomplete []string           `json:"incomplete"` // why counts may be too low
 
-	given    map[string]string // the parts of keys that the operator has named
-	ip       string            // the same
-	isSearch bool              // the operator has named no caller
-	isOlder  bool              // the node cannot show limits
-	port     *AdminPort        // that was asked
+	given        map[string]string // the parts of keys that the operator has named
+	ip           string            // the same
+	isSearch     bool              // the operator has named no caller
+	isOlder      bool              // the node cannot show limits
+	lacksVerdict bool              // it has sent none
+	port         *AdminPort        // that was asked
 }
 
 // judge adds the verdict to the answer of a node that sends none.

@@ -26,7 +26,7 @@ function complete({ limits = [], overrides = [], incomplete = [], not_examined: 
 function notExamined({ unexamined, verdict }) {
   const names = unexamined.filter((name) => !verdict.refusals.some((r) => r.bucket === name));
   const shown = names.length > 6 ? [...names.slice(0, 5), `${whole.format(names.length - 5)} more`] : names;
-  return names.length && `Not examined, but for recent refusals: ${list(shown)}.`;
+  return names.length && `Not examined, apart from recent refusals: ${list(shown)}.`;
 }
 
 function notesOf(answer) {

@@ -55,7 +55,7 @@ func (c *comparison) listBucketEdits() {
 			"Index": true, "Section": true, "Quoted": true, "Scope": true, "Status": true, "Response": true, "Notify": true,
 
 			"Optional":         next.Optional,
-			"Report":           next.Report,
+			"Report":           next.Report && !b.Period.IsMonth(), // it would join the counts of several billing days
 			"ExemptFromGlobal": next.ExemptFromGlobal,
 			"BlockFor":         next.BlockFor == nil,
 			"Exempt":           containsAll(next.Exempt, b.Exempt),

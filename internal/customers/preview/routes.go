@@ -3,6 +3,7 @@ package preview
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"weir/internal/english"
 	"weir/policy"
@@ -33,9 +34,7 @@ func (c *comparison) compareRoute(before, after *policy.Route) {
 		b := listed.Bucket
 		switch {
 		case c.isNew(b) && b.Shadow:
-			if lacking := c.unsupplied(before, b); lacking != "" {
-				c.leaveUnchecked(after.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", lacking, b.Name))
-			}
+			c.checkKey(before, b)
 		case c.isNew(b): // the bucket has a line of its own
 		case !lists(before, listed):
 			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
@@ -104,12 +103,26 @@ func neverInGlobal(r *policy.Route) bool {
 	return len(r.Buckets) == 0 || len(certainBuckets(r)) > 0
 }
 
-// unsupplied returns a part of a new bucket's key that valid requests of a route may lack today, or "".
-func (c *comparison) unsupplied(r *policy.Route, b *policy.Bucket) string {
-	supplied := []string{"params." + r.Rest}
-	for _, name := range r.Params {
-		supplied = append(supplied, "params."+name)
+// checkKey notes the parts of a new bucket's key that valid requests of a route may lack today.
+func (c *comparison) checkKey(r *policy.Route, b *policy.Bucket) {
+	required := c.requiredParts(r)
+	for _, part := range neededParts(b) {
+		name, isParam := strings.CutPrefix(part, "params.")
+		isInPath := r.HasParam(name) || name == r.Rest
+		switch {
+		case slices.Contains(required, part):
+		case isParam && isInPath:
+			warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", r.Name, part, b.Name)
+			c.effect.Warnings = appendNew(c.effect.Warnings, warning)
+		default:
+			c.leaveUnchecked(r.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", part, b.Name))
+			return
+		}
 	}
+}
+
+// requiredParts returns what each valid request of a route has, under the policy in force.
+func (c *comparison) requiredParts(r *policy.Route) (parts []string) {
 	buckets := certainBuckets(r)
 	if global := c.world.policy.Global; global != nil && alwaysInGlobal(r) {
 		buckets = append(buckets, global)
@@ -118,16 +131,11 @@ func (c *comparison) unsupplied(r *policy.Route, b *policy.Bucket) string {
 		skipsAccounts := slices.Contains(other.Key, policy.KeyAnonymous)
 		for _, part := range neededParts(other) {
 			if part == aCaller || !skipsAccounts {
-				supplied = append(supplied, part)
+				parts = append(parts, part)
 			}
 		}
 	}
-	for _, part := range neededParts(b) {
-		if !slices.Contains(supplied, part) {
-			return part
-		}
-	}
-	return ""
+	return parts
 }
 
 const aCaller = "a caller"

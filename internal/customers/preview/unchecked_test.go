@@ -96,3 +96,14 @@ func TestPreviewSaysWhenAPeriodWouldEndEarly(t *testing.T) {
 		same(t, "after the edit", s.Ask("m", "acme", ""), "bucket 5/5 until 01-25 00:00")
 	})
 }
+
+func TestPreviewDoubtsWhatRequestsMayLackOrBring(t *testing.T) {
+	const rules = "  m: {limit: 5, period: month, key: [account]%s}\n%sroutes: {GET /:org: [m%s]}"
+	limitertest.WithBuckets(t, fmt.Sprintf(rules, "", "", ""), func(t *testing.T, s *limitertest.Nodes) {
+		e := previewPolicy(s, fmt.Sprintf(rules, ", report: true", "", ""))
+		same(t, "a month that becomes reported", fmt.Sprint(e.Unchecked), "[m: report changes]")
+		e = previewPolicy(s, fmt.Sprintf(rules, "", "  n: {limit: 1, window: 1d, enforce: false, key: [params.org]}\n", ", n"))
+		same(t, "a param of the path", fmt.Sprint(e.Warnings, e.IsHarmless()),
+			"[GET /:org: requests that name this route instead of a path must send params.org for n] true")
+	})
+}
