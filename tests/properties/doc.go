@@ -4,6 +4,9 @@
 // policy. After each step both must have the same decisions and notices, and from time to time the same usage. A
 // failure prints the shortest schedule that rapid finds.
 //
+// Two further properties run the same schedules. The verdict of weir why is that of the next request, and an edit with a
+// harmless preview refuses nobody.
+//
 // The seed is fixed. To try others:
 //
 //	go test ./tests/properties -rapid.seed 0 -rapid.checks 10000

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"weir/internal/customers"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/model"
 	"weir/limiter"
 	"weir/policy"
@@ -37,6 +38,7 @@ func TestHarmlessEditRefusesNobody(t *testing.T) {
 // checkSchedules runs schedules on one node. In most of them, requests bring no flags, limits or billing days, because
 // weir remembers those only in reported buckets. Overrides still give customers their plans.
 func checkSchedules(t *testing.T, step func(*schedule)) {
+	effort.Long(t)
 	view := viewOf(1)
 	rapid.Check(t, func(t *rapid.T) {
 		seed, steps := drawSeeds(t)
