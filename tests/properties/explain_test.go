@@ -120,7 +120,9 @@ func blames(v *customers.Verdict, bucket string) bool {
 
 // isOutranked reports whether a bucket refuses by an assumed limit, and the verdict has a certain cause instead.
 func isOutranked(v *customers.Verdict, found *limiter.Findings, bucket string) bool {
-	isAssumed := func(l limiter.Standing) bool { return l.Bucket == bucket && l.Assumed && l.Enforced && l.RetryAfter > 0 }
+	isAssumed := func(l limiter.Standing) bool {
+		return l.Bucket == bucket && l.Assumed && l.Enforced && l.RetryAfter > 0
+	}
 	return v.State == customers.Limited && slices.ContainsFunc(found.Limits, isAssumed)
 }
 
