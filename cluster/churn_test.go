@@ -72,6 +72,7 @@ func TestChurn(t *testing.T) {
 	var slowest time.Duration
 	var before, after runtime.MemStats
 	var goroutines [2]int
+	var fullHeap uint64 // that the largest cluster would have had at the start
 	virtually(t, func(t *testing.T, w *world) {
 		c := &churn{
 			world: w, rand: rand.New(rand.NewPCG(seed, 3)), rule: rule(t, churnLimit, leaky.MaxWindow),
@@ -85,6 +86,7 @@ func TestChurn(t *testing.T) {
 			if i == min(5, *churnRounds-1) {
 				runtime.GC()
 				runtime.ReadMemStats(&before)
+				fullHeap = before.HeapAlloc / uint64(len(c.nodes)) * churnMax
 				goroutines[0] = runtime.NumGoroutine() / len(c.nodes)
 			}
 			what := "stalled link"
@@ -106,7 +108,7 @@ func TestChurn(t *testing.T) {
 	t.Logf("%v: %d calls, %d degraded, %d admitted beyond a limit", counts, calls, degraded, extra)
 	t.Logf("views agree %s after a cut has healed, at the latest", slowest)
 	t.Logf("heap %d kB, then %d kB; goroutines for each node %d, then %d", before.HeapAlloc>>10, after.HeapAlloc>>10, goroutines[0], goroutines[1])
-	if after.HeapAlloc > 2*before.HeapAlloc+(16<<20) {
+	if after.HeapAlloc > 2*fullHeap+(16<<20) {
 		t.Errorf("the heap grows from %d to %d bytes", before.HeapAlloc, after.HeapAlloc)
 	}
 	if goroutines[1] > 2*goroutines[0]+20 {
