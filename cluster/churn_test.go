@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -374,7 +375,7 @@ func (c *churn) call(random *rand.Rand) {
 	}
 }
 
-// rest waits until all partitions are at their owners, with a backup.
+// rest waits until all partitions are at their owners, with a current backup.
 func (c *churn) rest() {
 	c.t.Helper()
 	var clusters []*Cluster
@@ -387,7 +388,7 @@ func (c *churn) rest() {
 		if why = c.apart(); why != "" {
 			c.differed = time.Now()
 		} else if why = building(clusters); why == "" {
-			if why = misplaced(clusters); why == "" {
+			if why = cmp.Or(misplaced(clusters), lagging(clusters)); why == "" {
 				return
 			}
 		}
@@ -439,6 +440,17 @@ func misplaced(nodes []*Cluster) string {
 			if holds := n.partitions[p].status(n.now()).Holds; holds != (n.self.Name == name) {
 				return fmt.Sprintf("partition %d of %s: held by %s: %v", p, name, n.self.Name, holds)
 			}
+		}
+	}
+	return ""
+}
+
+// lagging returns whose copies are older than the span that a crash may cost, or "". After a cut, a backup can take
+// a second to catch up.
+func lagging(nodes []*Cluster) string {
+	for _, n := range nodes {
+		if lag := n.Replication().Lag; lag > unreplicated {
+			return fmt.Sprintf("the backups of %s lag by %s", n.self.Name, lag)
 		}
 	}
 	return ""
