@@ -200,7 +200,7 @@ func (l *Limiter) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
 }
 
 // Standings returns the limits of a customer, the fullest first and at most 200: those whose key consists of some of the
-// subjects, and the reported ones whose key contains all. Of many limits, and of other credentials than the first, it leaves
+// subjects, the reported ones whose key contains all, and shared ones that refuse. Of many limits, and of other credentials than the first, it leaves
 // out unused ones. The error is a [*policy.FieldError] or that of the context.
 func (l *Limiter) Standings(ctx context.Context, subjects ...Subject) ([]Standing, error) {
 	return l.customers.Standings(ctx, subjects)

@@ -120,7 +120,7 @@ func TestWhyBlamesNoAddressForItsNeighbour(t *testing.T) {
 	const request = `{"buckets":["b"],"caller":{"ip":"2001:db8::1"}}`
 	c.DecideMany(2, request)
 	c.expectVerdict("why --ip 2001:db8::1", "1 Address 2001:db8::1 (without an account) is limited now: refused by bucket b, free again in 1h", request, false)
-	c.expectVerdict("why --ip 2001:db8::2", "0 Address 2001:db8::2 (without an account) is not limited now. It was last refused at 00:00:00 UTC by bucket b",
+	c.expectVerdict("why --ip 2001:db8::2", "0 Address 2001:db8::2 (without an account) is not limited now, and was not refused in the last ten minutes",
 		strings.Replace(request, "::1", "::2", 1), true)
 }
 

@@ -79,12 +79,11 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	for _, s := range q.Subjects {
 		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
 	}
-	// A value that no request can have has no limits, and [explanation.answer] sees to an ended context.
-	found, _ := a.Limiter.Examine(ctx, q)
+	found, _ := a.Limiter.Examine(ctx, q) // [explanation.answer] reports an ended context
+	e.Refusals = slices.DeleteFunc(e.Refusals, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
 	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
 	isOff := p.Switches.DisableRateLimits || p.TestMode
-	own := slices.DeleteFunc(slices.Clone(e.Refusals), func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
-	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, own)
+	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, e.Refusals)
 	e.NotExamined = found.Unexamined
 
 	hasReports := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report })

@@ -47,14 +47,13 @@ func (sv *Service) Standings(ctx context.Context, subjects []Subject) ([]Standin
 	return found.Limits, err
 }
 
-// Examine plans the checks of a customer's requests, as far as their keys are known, and peeks.
+// Examine plans the checks of a customer's requests, as far as their keys are known, and peeks. It ignores subjects
+// that no request can have. The error is that of the context.
 func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
-	for _, s := range q.Subjects {
-		if err := checkKey(s, ""); err != nil {
-			return Findings{}, err
-		}
+	isIgnored := func(s Subject) bool {
+		isUnused := s.Param != "" && !sv.engine.Policy().CountsBy(s.Param)
+		return isUnused || checkKey(s, "") != nil
 	}
-	isIgnored := func(s Subject) bool { return s.Param != "" && !sv.engine.Policy().CountsBy(s.Param) }
 	q.Subjects = slices.DeleteFunc(slices.Clone(q.Subjects), isIgnored)
 	r := &examiner{Question: q, Reader: sv.newReader(ctx), overrides: &sv.engine.Overrides}
 	r.WithPenalties = true
@@ -64,13 +63,21 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	if slices.ContainsFunc(r.Policy.Buckets, r.searches) {
 		reported = named(r.Reader, engine.Selection{Buckets: r.searches, Subjects: q.Subjects})
 	}
-	counts := withUnnamed(reported, planned)
-	counts = engine.Only(counts, func(c *engine.Count) bool { return r.asks(c.Bucket.Name) })
+	hasCount := make(map[*policy.Bucket]bool)
+	counts := engine.Only(withUnnamed(reported, planned), func(c *engine.Count) bool {
+		hasCount[c.Bucket] = true
+		return r.asks(c.Bucket.Name)
+	})
 
 	var found Findings
 	found.Limits, found.Omitted = r.fullest(r.Read(counts))
 	if err := r.Err(); err != nil {
 		return Findings{}, err
+	}
+	// The names show all counters of a customer only while there is room for them. A ban leaves none, so a bucket
+	// without any may still refuse.
+	if !sv.engine.NamesAreFull() {
+		unknown = slices.DeleteFunc(unknown, func(b *policy.Bucket) bool { return hasCount[b] })
 	}
 	found.Unexamined = r.unexamined(unknown)
 	if slices.ContainsFunc(planned, r.hidesApplications) {
@@ -81,7 +88,7 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 
 func (q *Question) asks(bucket string) bool { return q.Bucket == "" || q.Bucket == bucket }
 
-// searches reports whether the names of a bucket show all counters of the subjects, whatever else its key has.
+// searches reports whether the names of a bucket show counters of the subjects, whatever else its key has.
 func (q *Question) searches(b *policy.Bucket) bool {
 	isForeign := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
 	hasSubjects := len(q.Subjects) > 0 && !slices.ContainsFunc(q.Subjects, isForeign)
@@ -97,7 +104,7 @@ func (r *examiner) hidesApplications(c policy.Counter) bool {
 // unexamined returns [Findings].Unexamined, given the buckets whose keys are unknown.
 func (r *examiner) unexamined(unknown []*policy.Bucket) (list []string) {
 	for _, b := range unknown {
-		if engine.Enforces(r.Policy.Policy, b) && !r.searches(b) {
+		if engine.Enforces(r.Policy.Policy, b) {
 			list = append(list, b.Name)
 		}
 	}

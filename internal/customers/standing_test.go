@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -149,5 +150,37 @@ func TestLimitHasTheShareOfEachFormerPlan(t *testing.T) {
 				same(t, "allowed after "+org.Value, s.Take(1, "b", org.Value, ""), 0)
 			}
 		}
+	})
+}
+
+func unexamined(s *limitertest.Nodes, subjects ...limiter.Subject) string {
+	s.T.Helper()
+	found, err := s.Next().Examine(s.T.Context(), limiter.Question{Subjects: subjects})
+	same(s.T, "error", err, nil)
+	return strings.Join(slices.DeleteFunc(found.Unexamined, func(name string) bool { return name == "shop k" }), " ") // a rule for Envoy
+}
+
+// A ban leaves no name, so a search of the names cannot show it.
+func TestReportedBucketWithoutACountIsNotExamined(t *testing.T) {
+	withModels(t, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Limits: amounts{"tokens": 0}})
+		same(t, "a banned organisation", unexamined(s, acme), "tokens calls")
+		same(t, "one with a count in tokens", unexamined(s, limitertest.Org("2")), "calls")
+		same(t, "a model whose count in calls is left out", unexamined(s, modelM), "")
+		same(t, "a value that no request can have", unexamined(s, limitertest.Org(strings.Repeat("x", 300))), "tokens calls")
+	})
+}
+
+func TestReportedBucketIsNotExaminedWhileNamesAreFull(t *testing.T) {
+	limitertest.WithPlans(t, 200, func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("seats", "acme", `"caller":{"account":"ann"}`)
+		same(t, "before a flood", unexamined(s, acme), "user")
+		for i := 0; !s.Limiters[0].NamesAreFull() && i < 1000; i++ {
+			s.Ask("seats", fmt.Sprint(i), `"caller":{"account":"bob"}`)
+			for _, c := range s.Clusters {
+				c.FlushNotes(t.Context())
+			}
+		}
+		same(t, "after it", unexamined(s, acme), "seats user")
 	})
 }
