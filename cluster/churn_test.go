@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -373,103 +372,6 @@ func (c *churn) call(random *rand.Rand) {
 		counted := churnBucket{bucket.Partition, bucket.Fingerprint}
 		c.log[counted] = append(c.log[counted], time.Now())
 	}
-}
-
-// rest waits until all partitions are at their owners, with a current backup.
-func (c *churn) rest() {
-	c.t.Helper()
-	var clusters []*Cluster
-	for _, n := range c.nodes {
-		clusters = append(clusters, n.Cluster)
-	}
-	why := ""
-	for range 600 {
-		time.Sleep(50 * time.Millisecond)
-		if why = c.apart(); why != "" {
-			c.differed = time.Now()
-		} else if why = building(clusters); why == "" {
-			if why = cmp.Or(misplaced(clusters), lagging(clusters)); why == "" {
-				return
-			}
-		}
-	}
-	c.t.Errorf("the cluster is not at rest after 30 s: %s", why)
-}
-
-// placed waits until no partition is moving. Unlike settle it works while callers take units.
-func (w *world) placed(nodes ...*Cluster) {
-	w.t.Helper()
-	why := ""
-	for range 200 {
-		if why = building(nodes); why == "" {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	w.t.Fatalf("not placed: %s", why)
-}
-
-// building returns which partition is moving, or "". It ignores the lag of copies, which callers
-// cause all the time.
-func building(nodes []*Cluster) string {
-	for p := range uint32(ring.Partitions) {
-		holders, copies := 0, 0
-		for _, n := range nodes {
-			switch s := n.partitions[p].status(n.now()); {
-			case s.Moving:
-				return fmt.Sprintf("partition %d is being copied by %s", p, n.self.Name)
-			case s.Holds:
-				holders++
-			case !s.Empty:
-				copies++
-			}
-		}
-		if holders != 1 || copies != min(1, len(nodes)-1) {
-			return fmt.Sprintf("partition %d has %d holders and %d copies", p, holders, copies)
-		}
-	}
-	return ""
-}
-
-// misplaced returns which partition is not at its owner, or "". The views must agree.
-func misplaced(nodes []*Cluster) string {
-	for p := range uint32(ring.Partitions) {
-		owner, _ := nodes[0].View().Owner(p)
-		name := nodes[0].View().Members()[owner].Name
-		for _, n := range nodes {
-			if holds := n.partitions[p].status(n.now()).Holds; holds != (n.self.Name == name) {
-				return fmt.Sprintf("partition %d of %s: held by %s: %v", p, name, n.self.Name, holds)
-			}
-		}
-	}
-	return ""
-}
-
-// lagging returns whose copies are older than the span that a crash may cost, or "". After a cut, a backup can take
-// a second to catch up.
-func lagging(nodes []*Cluster) string {
-	for _, n := range nodes {
-		if lag := n.Replication().Lag; lag > unreplicated {
-			return fmt.Sprintf("the backups of %s lag by %s", n.self.Name, lag)
-		}
-	}
-	return ""
-}
-
-// apart returns whose view differs, or "".
-func (c *churn) apart() string {
-	for _, n := range c.nodes {
-		active := 0
-		for _, m := range n.View().Members() {
-			if m.State == ring.Active {
-				active++
-			}
-		}
-		if active != len(c.nodes) || n.View().Digest() != c.nodes[0].View().Digest() {
-			return n.self.Name + " sees other members"
-		}
-	}
-	return ""
 }
 
 // check compares the admitted units with those in the holder's table, for the buckets of this round
