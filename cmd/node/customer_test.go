@@ -126,7 +126,7 @@ team      10     10  2026-02-01 00:00 UTC  policy (assumed)
 			`"limits":[{"bucket":"b","limit":5,"kind":"window","enforced":true,"unread":true,"source":{"from":"policy"}}]}`
 	})
 	expect(t, exitFailed, `org=a may be limited now: a count could not be read
-Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release
+This node runs an earlier release, which examines only the limits and refusals listed here
 Counts may be too low: counts were lost
 
 BUCKET  USED  LIMIT  ALL BACK BY  LIMIT FROM

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"weir/internal/customers/preview"
 	"weir/internal/english"
 	"weir/policy"
 	"weir/policy/file"
@@ -47,10 +48,7 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 // have one, so [file.Parse] does not warn of it: nodes would log that at every start.
 func warnOfSentParams(w io.Writer, path string, p *policy.Policy) {
 	buckets, routes := map[string][]string{}, map[string][]string{} // by param
-	for _, route := range append(slices.Clip(p.Routes), p.Fallback) {
-		if route == nil {
-			continue
-		}
+	for _, route := range preview.RoutesOf(p) {
 		for _, listed := range route.Buckets {
 			for _, param := range listed.Bucket.KeyParams {
 				isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""

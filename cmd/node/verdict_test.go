@@ -130,7 +130,7 @@ func TestCommandsSayWhatAnOlderNodeHasNotExamined(t *testing.T) {
 		return http.StatusOK, `{"blocks":[],"refusals":[],"caller_hash":"0123456789abcdef","effect":{}}`
 	})
 	expect(t, exitOK, "Address 192.0.2.1 (without an account) is not limited now, and was not refused in the last ten minutes\n"+
-		"Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release\n",
+		"This node runs an earlier release, which examines only the limits and refusals listed here\n",
 		"", "why", "--ip", "192.0.2.1", "--admin", node)
 	expect(t, exitOK, "Address 192.0.2.1 was not blocked\n"+penaltiesUnchecked+"This does not cover requests from there with an account\n",
 		"", "unblock", "--ip", "192.0.2.1", "--admin", node)

@@ -7,7 +7,7 @@ import { fake } from "./fake.js";
 
 const timeout = 100;
 
-/** Returns a client with one node, and a function that makes concurrent calls and tells what became of them. */
+/** Returns a client with one node, and a function that makes concurrent calls and returns how many were sent, and how many went uncounted. */
 function start(t: TestContext) {
   const { weir, calls, pass, settle } = fake(t, { timeout, whenAway: "open" });
   const ask = async (count: number, node: "hangs" | "answers") => {

@@ -142,12 +142,12 @@ func (u *Unblock) Run(stdout io.Writer) error {
 
 // describe continues the name of the caller. It also names the blocks of block_for, which only a reset lifts.
 func (u *Unblock) describe(wasBlocked bool, s *search) string {
+	if u.JSON { // the text is not printed, so save the call
+		return ""
+	}
 	text := " was not blocked"
 	if wasBlocked {
 		text = " is no longer blocked"
-	}
-	if u.JSON {
-		return "" // it is not printed
 	}
 	found, _, err := u.why(&u.Caller, s)
 	if penalties := found.describePenalties(); penalties != "" {

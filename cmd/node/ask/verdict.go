@@ -69,7 +69,7 @@ func causesIn(refusals []limiter.Refusal) (causes []string) {
 		refusals = refusals[i : i+1] // the block of a param also bans its buckets
 	}
 	waits := make(map[string]float64)
-	slots := make(map[string]bool) // nobody knows when one is released
+	slots := make(map[string]bool) // these have no wait, because a slot returns when its request ends
 	for _, r := range refusals {
 		by := cause(r.Reason, bucketOf(&r))
 		isBlocked := !r.BlockedUntil.IsZero()
@@ -152,7 +152,7 @@ func resetCommand(bucket string, key map[string]string, ip string) commandText {
 // describeUnexamined returns one line with the buckets that the verdict does not cover.
 func (r *reasons) describeUnexamined() string {
 	if r.lacksVerdict && !r.isOlder {
-		return "Not examined, apart from recent refusals: buckets that count by address or are not listed, because this node runs an earlier release\n"
+		return "This node runs an earlier release, which examines only the limits and refusals listed here\n"
 	}
 	const most = 5
 	buckets := slices.DeleteFunc(slices.Clone(r.NotExamined), func(name string) bool {

@@ -2,7 +2,7 @@ package preview
 
 // A policy is harmless only if all of its difference was examined. This file goes through every exported field of both
 // policies, and lists each change that is neither examined elsewhere nor known to be harmless. So a field that is added
-// later is "not checked" until somebody gives it a line here.
+// later is "not checked" until it has a line here.
 
 import (
 	"reflect"
