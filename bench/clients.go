@@ -24,22 +24,27 @@ const (
 	python     language = "Python"
 )
 
-// clientCommand returns the command that executes runs through the clients of a language.
-func (c *comparison) clientCommand(l language) []string {
-	switch l {
-	case javaScript:
-		return []string{"node", "bench/client/client.js"}
-	case python:
-		return []string{"env", "PYTHONPATH=clients/python/src", "clients/python/.venv/bin/python", "bench/client/client.py"}
+// clientCommand returns the command that executes runs through a language's client for a kind of servers.
+func (c *comparison) clientCommand(l language, kind string) []string {
+	switch {
+	case l == javaScript:
+		return []string{"node", "bench/client/client.js", kind}
+	case l == python:
+		return []string{"env", "PYTHONPATH=clients/python/src", "clients/python/.venv/bin/python", "bench/client/client.py", kind}
+	case kind == gubernatorKind:
+		return []string{c.gubernator, "client"}
 	}
-	return []string{c.self, "client"}
+	return []string{c.self, "client", kind}
 }
 
 // apiClient is a process that uses a client as an API server does.
 type apiClient struct {
 	name     string
 	servers  *target
-	admitted int64 // in all runs
+
+	// Of all runs:
+	charged int64             // requests that must count in their organisation's month
+	orgs    map[uint64]uint64 // the ranges of organisations: their number by the first one
 
 	process   *exec.Cmd
 	runs      io.WriteCloser
@@ -49,8 +54,8 @@ type apiClient struct {
 
 // startClient starts a process that asks the servers.
 func (c *comparison) startClient(l language, servers *target) (*apiClient, error) {
-	command := append(c.clientCommand(l), servers.kind, strings.Join(servers.hosts, ","))
-	a := &apiClient{name: fmt.Sprintf("%s, from %s", servers.name, l), servers: servers}
+	command := append(c.clientCommand(l, servers.kind), strings.Join(servers.hosts, ","))
+	a := &apiClient{name: fmt.Sprintf("%s, from %s", servers.name, l), servers: servers, orgs: make(map[uint64]uint64)}
 	a.process = exec.CommandContext(c.ctx, command[0], command[1:]...)
 	a.process.Stderr = &a.diagnosis
 	runs, err := a.process.StdinPipe()
@@ -102,9 +107,21 @@ func (a *apiClient) execute(run client.Run) (*load.Result, error) {
 	}
 	after, errAfter := a.servers.cpu()
 	result.ServerCPU = float64((after - before).Microseconds()) / float64(max(result.Admitted+result.Refused, 1))
-	a.admitted += result.Admitted
+	a.orgs[run.FirstOrg] = run.Orgs
+	a.charged += result.Admitted
+	if a.servers.kind == gubernatorKind { // it decides the limits of a call one by one
+		a.charged += result.Refused
+	}
 	verify(run, result)
 	return result, errors.Join(errBefore, errAfter)
+}
+
+// counted returns the sum of the monthly counts that the servers have.
+func (a *apiClient) counted(ctx context.Context) (int64, error) {
+	if a.servers.kind == gubernatorKind { // it cannot list its keys
+		return sumGubernator(ctx, a.servers.addresses[0].HTTP, a.orgs)
+	}
+	return a.servers.counted(ctx)
 }
 
 func endOfMonth(now time.Time) time.Time {

@@ -21,8 +21,8 @@ import (
 
 // compareFlags are the flags of the comparison.
 type compareFlags struct {
-	Quick    bool     `help:"The same table from short runs, within about four minutes: a look, not a figure to quote."`
-	Programs string   `default:"bin" help:"Directory with the programs weir and table."`
+	Quick    bool     `help:"The same table from short runs, within about five minutes: a look, not a figure to quote."`
+	Programs string   `default:"bin" help:"Directory with the programs weir, table and gubernator."`
 	Redis    string   `default:"redis-server" help:"Redis's server." placeholder:"PATH"`
 	Out      string   `default:"bin/bench" help:"Directory to write report.json, report.md and chart.svg to."`
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
@@ -68,6 +68,7 @@ func parts() []part {
 		{"go", (*comparison).inGo},
 		{"javascript", (*comparison).inJavaScript},
 		{"python", (*comparison).inPython},
+		{"peers", (*comparison).peers},
 		{"hops", (*comparison).hops},
 		{"delay", (*comparison).delay},
 		{"chat", (*comparison).chat},

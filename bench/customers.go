@@ -26,6 +26,8 @@ routes:
   GET /projects: [monthly]
 `
 
+const reportedFields = ", report: true, notify: [80%, 100%]"
+
 const (
 	usualCustomers   = 100_000     // to which the targets refer
 	overriddenLimit  = 500_001_000 // by flag and extra
@@ -40,6 +42,7 @@ type customerBench struct {
 	*comparison
 	with, without *target
 	policy        string // of the first
+	build         string // of the nodes and the commands
 	format        load.Format
 	count         uint64 // of customers
 }
@@ -48,14 +51,18 @@ func customersFormat() load.Format {
 	return load.Decide(`{"route":"GET /projects","params":{"org":"org-` + load.Placeholder + `"},"caller":{"account":"ann"}}`)
 }
 
+func (c *comparison) newCustomerBench(build string) *customerBench {
+	return &customerBench{comparison: c, build: build, count: c.customerCount, format: customersFormat()}
+}
+
 // customers measures what overrides and reported usage cost.
 func (c *comparison) customers() (err error) {
-	b := &customerBench{comparison: c, count: c.customerCount, format: customersFormat()}
+	b := c.newCustomerBench(c.weir)
 	if b.without, _, err = b.start(""); err != nil {
 		return err
 	}
 	defer b.without.stop()
-	if b.with, b.policy, err = b.start(", report: true, notify: [80%, 100%]"); err != nil {
+	if b.with, b.policy, err = b.start(reportedFields); err != nil {
 		return err
 	}
 	defer b.with.stop()
@@ -77,7 +84,7 @@ func (b *customerBench) start(fields string) (*target, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	t, err := b.startWithDisks(b.weir, 3, policy, "--forward-timeout", forwardTimeout)
+	t, err := b.startWithDisks(b.build, 3, policy, "--forward-timeout", forwardTimeout)
 	return t, policy, err
 }
 
@@ -112,7 +119,7 @@ func (b *customerBench) command(args ...string) ([]byte, error) {
 func (b *customerBench) commandTo(stdout io.Writer, args ...string) (peak float64, _ error) {
 	ctx, cancel := context.WithTimeout(b.ctx, customersTimeout)
 	defer cancel()
-	command := exec.CommandContext(ctx, b.weir, append(args, "--admin", b.with.addresses[0].Admin, "--timeout", customersTimeout.String())...)
+	command := exec.CommandContext(ctx, b.build, append(args, "--admin", b.with.addresses[0].Admin, "--timeout", customersTimeout.String())...)
 	var diagnosis bytes.Buffer
 	command.Stderr = &diagnosis
 	out, err := command.StdoutPipe()
@@ -144,14 +151,18 @@ func (b *customerBench) writeOverrides() (string, error) {
 	return file, os.WriteFile(file, text, 0o600)
 }
 
+func (b *customerBench) importFile(file string) error {
+	_, err := b.command("override", "import", file, "--by", "bench")
+	return err
+}
+
 func (b *customerBench) importOverrides() error {
 	file, err := b.writeOverrides()
 	if err != nil {
 		return err
 	}
 	err = b.timed(fmt.Sprintf("`weir override import` of %s overrides", report.Count(b.count)), func() error {
-		_, err := b.command("override", "import", file, "--by", "bench")
-		return err
+		return b.importFile(file)
 	})
 	if err != nil {
 		return err
@@ -196,7 +207,14 @@ func (b *customerBench) loadBoth(config load.Config, batch int) (pair [2]*load.R
 	return pair, nil
 }
 
-// countAll makes each customer's first request of the period.
+// fillBoth makes each customer's first request of the period.
+func (b *customerBench) fillBoth() error {
+	// A run must measure something after its fill. This one makes a single further call.
+	_, err := b.loadBoth(load.Config{Connections: 6, Fill: true, Rate: 1, Duration: time.Millisecond}, 100)
+	return err
+}
+
+// countAll compares the customers' first requests.
 func (b *customerBench) countAll() error {
 	var cpu [2]float64
 	add := func(sign float64) error {
@@ -212,8 +230,7 @@ func (b *customerBench) countAll() error {
 	if err := add(-1); err != nil {
 		return err
 	}
-	// A run must measure something after its fill. This one makes a single further call.
-	if _, err := b.loadBoth(load.Config{Connections: 6, Fill: true, Rate: 1, Duration: time.Millisecond}, 100); err != nil {
+	if err := b.fillBoth(); err != nil {
 		return err
 	}
 	if err := errors.Join(b.awaitRecords("names", b.count, b.with.addresses), add(1)); err != nil {
@@ -227,6 +244,14 @@ func (b *customerBench) countAll() error {
 
 // compareCPU compares later requests, and then the memory of the nodes.
 func (b *customerBench) compareCPU() error {
+	if err := b.compareKnown(1.05); err != nil {
+		return err
+	}
+	return b.compareMemory("extra resident memory of the largest node", "VmRSS", b.scaled(100))
+}
+
+// compareKnown compares the requests of customers who have counted before.
+func (b *customerBench) compareKnown(atMost float64) error {
 	for _, calls := range []struct{ batch, rate int }{{1, 3000}, {10, 1000}, {100, 200}} {
 		all := make(results, 2)
 		for range b.pairs {
@@ -237,9 +262,9 @@ func (b *customerBench) compareCPU() error {
 			all[0], all[1] = append(all[0], pair[0]), append(all[1], pair[1])
 		}
 		what := fmt.Sprintf("known customers, %d calls/s, batches of %d: nodes' CPU µs per call", calls.rate, calls.batch)
-		b.row(report.Ratio(what, all.of(0, cpu), all.of(1, cpu)), 0, 1.05)
+		b.row(report.Ratio(what, all.of(0, cpu), all.of(1, cpu)), 0, atMost)
 	}
-	return b.compareMemory("extra resident memory of the largest node", "VmRSS", b.scaled(100))
+	return nil
 }
 
 func (b *customerBench) compareMemoryPeak() error {

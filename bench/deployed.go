@@ -25,7 +25,7 @@ var readmeTargets = map[*measure]float64{
 
 // goTargets replace them for the Go client.
 var goTargets = map[*measure]float64{
-	returningLatency: 1.15, newLatency: 1.5, serversCPU: 1.5, throughput64: 1.7, throughput512: 2.3, newOrgs: 1,
+	returningLatency: 1.2, newLatency: 1.5, serversCPU: 1.45, throughput64: 1.5, throughput512: 2.3, newOrgs: 1,
 }
 
 // usualSteps are those of every comparison with Redis.
@@ -35,10 +35,10 @@ var usualSteps = []step{
 
 // againstRedis compares three nodes with Redis and a replica, or one node with Redis alone.
 func (c *comparison) againstRedis(p pairing, nodes int, policy string, steps ...step) error {
-	return c.compare(p,
+	return c.compare(p, []starter{
 		func() (*target, error) { return c.startWithDisks(c.weir, nodes, policy) },
 		func() (*target, error) { return c.startRedis(nodes > 1) },
-		steps...)
+	}, steps...)
 }
 
 // readme compares the README's request in a language.
@@ -98,20 +98,3 @@ func (c *comparison) chat() error {
 	return c.againstRedis(pairing{name: "chat route", language: golang, workload: chatRequest}, 3, c.policy, usualSteps...)
 }
 
-// againstBaseline compares three nodes with three of another build.
-func (c *comparison) againstBaseline() error {
-	if c.baseline == "" {
-		return nil
-	}
-	compare := func(p pairing, policy string) error {
-		return c.compare(p,
-			func() (*target, error) { return c.startWithDisks(c.weir, 3, policy) },
-			func() (*target, error) { return c.startWithDisks(c.baseline, 3, policy) },
-			(*pairing).returningCallers, (*pairing).concurrent64)
-	}
-	chat := pairing{name: "chat route", language: golang, workload: chatRequest, targets: map[*measure]float64{throughput64: 0.97}}
-	if err := compare(chat, c.policy); err != nil {
-		return err
-	}
-	return compare(pairing{name: "README's request", language: golang, workload: readmeRequest}, readmePolicy)
-}

@@ -24,7 +24,7 @@ type commandLine struct {
 	Load    loadFlags    `cmd:"" help:"Ask one server for decisions, and report how it answers."`
 	Compare compareFlags `cmd:"" help:"Start weir and its peers on this machine and compare them in turn."`
 	Client  struct {
-		Name    string `arg:"" help:"weir or redis."`
+		Name    string `arg:"" help:"weir, redis, redis-cluster or redis-cluster-tagged."`
 		Address string `arg:"" help:"Of the server, host:port; several nodes of weir with commas."`
 	} `cmd:"" hidden:"" help:"Ask through a client, as compare says on standard input."`
 }
@@ -59,7 +59,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 	case parsed.Command() == "load":
 		return line.Load.run(ctx, stdout, stderr)
 	case parsed.Command() == "client <name> <address>":
-		return client.Serve(ctx, line.Client.Name, line.Client.Address, os.Stdin, stdout)
+		ask, err := client.New(line.Client.Name, line.Client.Address)
+		if err != nil {
+			return err
+		}
+		return ask.Serve(ctx, os.Stdin, stdout)
 	}
 	return line.Compare.run(ctx, stdout, stderr)
 }

@@ -46,7 +46,8 @@ func (c *comparison) million() error {
 }
 
 func (c *comparison) withMillion(period string, measure func(*millionBench) error) (err error) {
-	b := &millionBench{customerBench: customerBench{comparison: c, count: min(10*c.customerCount, 1_000_000), format: customersFormat()}}
+	b := &millionBench{customerBench: *c.newCustomerBench(c.weir)}
+	b.count = min(10*c.customerCount, 1_000_000)
 	if b.policy, err = c.writePolicy(fmt.Appendf(nil, millionPolicy, period)); err != nil {
 		return err
 	}
@@ -237,7 +238,7 @@ func (b *millionBench) disturb() error {
 		{"the fullest twenty", func() error { return b.askFullest(0) }},
 		{"`weir usage --csv`", export("usage", "--csv")},
 		{"`weir backup`", command("backup", filepath.Join(filepath.Dir(b.policy), "backup"))},
-		{"`weir override import` for all customers", command("override", "import", file, "--by", "bench")},
+		{"`weir override import` for all customers", func() error { return b.importFile(file) }},
 		{"`weir override list --csv`", export("override", "list", "--csv")},
 	} {
 		if err := b.decideDuring(step.what, step.run); err != nil {
@@ -312,7 +313,7 @@ func (c *comparison) secondMonth(first time.Duration) error {
 		return inOrder(
 			func() error { return sleep(b.ctx, time.Until(end)) },
 			func() error { return b.fill(0, b.count, 2*b.count) },
-			func() error { return b.resident("in the second month", 0) },
+			func() error { return b.resident("in the second month", 450) },
 			func() error {
 				c, err := b.costOf(1, b.askFullest)
 				b.cpuRow("the fullest twenty in the second month", c, 0)

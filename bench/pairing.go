@@ -37,12 +37,31 @@ var (
 	newOrgs          = &measure{"64 concurrent, all organisations new: decisions/s", decisions, false}
 )
 
-// pairing compares two sets of servers, which get the same requests through the clients of one language.
+// bestPeer returns the subject with the best median, apart from the first.
+func (m *measure) bestPeer(all results) int {
+	merit := func(subject int) float64 {
+		median := report.Median(all.of(subject, m.figure))
+		if m.lowerIsBetter {
+			return -median
+		}
+		return median
+	}
+	best := 1
+	for subject := 2; subject < len(all); subject++ {
+		if merit(subject) > merit(best) {
+			best = subject
+		}
+	}
+	return best
+}
+
+// pairing compares weir with a peer. Both get the same requests through the clients of one language. A peer may
+// run in several configurations, of which each row shows the best.
 type pairing struct {
 	name     string // begins each row
 	language language
 	workload workload
-	targets  map[*measure]float64 // for the ratio of the first servers to the second
+	targets  map[*measure]float64 // for the ratio of weir to the peer
 	charted  bool
 
 	*comparison
@@ -55,10 +74,10 @@ type step func(*pairing) error
 // starter starts one side of a pairing.
 type starter func() (*target, error)
 
-// compare starts both sides, verifies them, runs the steps, and verifies the servers' counts.
-func (c *comparison) compare(p pairing, first, second starter, steps ...step) error {
+// compare starts weir and the peer's configurations, verifies them, runs the steps, and verifies the servers' counts.
+func (c *comparison) compare(p pairing, sides []starter, steps ...step) error {
 	p.comparison = c
-	for _, start := range []starter{first, second} {
+	for _, start := range sides {
 		servers, err := start()
 		if err != nil {
 			return err
@@ -84,7 +103,7 @@ func (c *comparison) compare(p pairing, first, second starter, steps ...step) er
 	}
 	if p.workload.route == search {
 		for _, a := range p.clients {
-			if err := awaitCounted(c.ctx, a.servers.counted, a.admitted, time.Second); err != nil {
+			if err := awaitCounted(c.ctx, a.counted, a.charged, time.Second); err != nil {
 				c.report.Faults = append(c.report.Faults, fmt.Sprintf("%s: %v", a.name, err))
 			}
 		}
@@ -124,7 +143,11 @@ func (p *pairing) measure(run client.Run, measures ...*measure) error {
 		return err
 	}
 	for _, m := range measures {
-		row := report.Ratio(p.name+", "+m.name, all.of(0, m.figure), all.of(1, m.figure))
+		peer := m.bestPeer(all)
+		row := report.Ratio(p.name+", "+m.name, all.of(0, m.figure), all.of(peer, m.figure))
+		if len(all) > 2 {
+			row.Note += " of " + p.clients[peer].servers.name
+		}
 		if m.lowerIsBetter {
 			p.row(row, 0, p.targets[m])
 		} else {
@@ -138,7 +161,8 @@ func (p *pairing) measure(run client.Run, measures ...*measure) error {
 }
 
 // shares returns how much of a core each side uses during the next while.
-func (p *pairing) shares(while time.Duration) (used [2]float64, _ error) {
+func (p *pairing) shares(while time.Duration) ([]float64, error) {
+	used := make([]float64, len(p.clients))
 	add := func(sign float64) error {
 		for i, a := range p.clients {
 			sum, err := a.servers.cpu()
@@ -152,13 +176,21 @@ func (p *pairing) shares(while time.Duration) (used [2]float64, _ error) {
 	began := time.Now()
 	err := errors.Join(add(-1), sleep(p.ctx, while), add(1))
 	seconds := time.Since(began).Seconds()
-	return [2]float64{used[0] / seconds, used[1] / seconds}, err
+	for i := range used {
+		used[i] /= seconds
+	}
+	return used, err
 }
 
 // awaitQuiet waits up to two seconds while servers still work for an earlier run, so that they do not slow the next.
 func (p *pairing) awaitQuiet() error {
 	for range 40 {
-		if used, err := p.shares(50 * time.Millisecond); err != nil || used[0]+used[1] < 0.3 {
+		used, err := p.shares(50 * time.Millisecond)
+		var sum float64
+		for _, share := range used {
+			sum += share
+		}
+		if err != nil || sum < 0.3 {
 			return err
 		}
 	}
@@ -213,14 +245,20 @@ func (p *pairing) newCallers() error {
 	return p.measure(run, newLatency)
 }
 
-// saturated measures callers that do not pause, after one request of each organisation.
-func (p *pairing) saturated(atOnce int, m *measure) error {
+// saturating returns a run with callers that do not pause, after one request of each organisation.
+func (p *pairing) saturating(atOnce int) (client.Run, error) {
 	run := p.population(5*p.keys, atOnce)
 	run.Requests = run.Orgs
-	if err := p.once("warm-up", p.workload.route, run); err != nil {
+	err := p.once("warm-up", p.workload.route, run)
+	run.Requests = 0
+	return run, err
+}
+
+func (p *pairing) saturated(atOnce int, m *measure) error {
+	run, err := p.saturating(atOnce)
+	if err != nil {
 		return err
 	}
-	run.Requests = 0
 	return p.measure(run, m)
 }
 

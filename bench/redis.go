@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
+	"time"
 
 	"github.com/redis/rueidis"
 
@@ -14,8 +16,8 @@ import (
 
 // startRedis starts Redis, which syncs its log each second, with or without a replica.
 func (c *comparison) startRedis(replicated bool) (*target, error) {
-	t := &target{name: "Redis", kind: "redis"}
-	primary, err := c.addRedis(t, "--repl-diskless-sync-delay", "0")
+	t := &target{name: "Redis", kind: client.Redis}
+	primary, err := c.addRedis(t)
 	if err == nil && replicated {
 		t.name = "Redis with a replica"
 		host, port, _ := strings.Cut(primary, ":")
@@ -32,6 +34,48 @@ func (c *comparison) startRedis(replicated bool) (*target, error) {
 	return t, nil
 }
 
+// startRedisCluster starts three primaries with a replica each, for a kind of client.
+func (c *comparison) startRedisCluster(kind string) (*target, error) {
+	t := &target{name: "Redis Cluster", kind: kind}
+	if err := c.formRedisCluster(t); err != nil {
+		t.stop()
+		return nil, err
+	}
+	t.counted = func(ctx context.Context) (int64, error) { return sumCounters(ctx, t.hosts...) }
+	return t, nil
+}
+
+func (c *comparison) formRedisCluster(t *target) error {
+	var members []string
+	for range 6 {
+		bus, err := process.FreeAddresses(1)
+		if err != nil {
+			return err
+		}
+		_, port, _ := strings.Cut(bus[0].Gossip, ":")
+		member, err := c.addRedis(t, "--cluster-enabled", "yes", "--cluster-port", port)
+		if err != nil {
+			return err
+		}
+		members = append(members, member)
+	}
+	create := exec.CommandContext(c.ctx, "redis-cli", "--cluster", "create", "--cluster-replicas", "1", "--cluster-yes")
+	create.Args = append(create.Args, members...)
+	if out, err := create.CombinedOutput(); err != nil {
+		return fmt.Errorf("redis-cli: %w: %s", err, out)
+	}
+	t.hosts = members[:3] // redis-cli makes the first ones primaries
+	for _, primary := range t.hosts {
+		if err := awaitReplica(c.ctx, primary); err != nil {
+			return err
+		}
+		if err := awaitAnswer(c.ctx, primary, "cluster_state:ok", "CLUSTER", "INFO"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // addRedis starts a process of a target, and returns its address.
 func (c *comparison) addRedis(t *target, args ...string) (string, error) {
 	at, err := process.FreeAddresses(1)
@@ -44,7 +88,7 @@ func (c *comparison) addRedis(t *target, args ...string) (string, error) {
 	}
 	host, port, _ := strings.Cut(at[0].HTTP, ":")
 	server, err := process.Start("redis", "Ready to accept connections", c.redis, append([]string{
-		"--bind", host, "--port", port, "--dir", directory, "--save", "",
+		"--bind", host, "--port", port, "--dir", directory, "--save", "", "--repl-diskless-sync-delay", "0",
 		"--appendonly", "yes", "--appendfsync", "everysec", "--auto-aof-rewrite-percentage", "0",
 	}, args...)...)
 	if err != nil {
@@ -57,23 +101,35 @@ func (c *comparison) addRedis(t *target, args ...string) (string, error) {
 	return c.reach(at[0].HTTP)
 }
 
-// awaitReplica waits until a replica has acknowledged a write.
+// awaitReplica waits until a primary has a replica that follows it.
 func awaitReplica(ctx context.Context, primary string) error {
-	redis, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{primary}})
+	return awaitAnswer(ctx, primary, "state=online", "INFO", "replication")
+}
+
+// awaitAnswer repeats a command until the answer contains a text.
+func awaitAnswer(ctx context.Context, address, want string, command ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	redis, err := dialRedis(address)
 	if err != nil {
 		return err
 	}
 	defer redis.Close()
-	return redis.Dedicated(func(conn rueidis.DedicatedClient) error {
-		if err := conn.Do(ctx, conn.B().Set().Key("ready").Value("1").Build()).Error(); err != nil {
-			return err
+	for {
+		answer, err := redis.Do(ctx, redis.B().Arbitrary(command...).Build()).ToString()
+		if err != nil {
+			return fmt.Errorf("waiting for %s in %s: %w", want, command, err)
 		}
-		replicas, err := conn.Do(ctx, conn.B().Wait().Numreplicas(1).Timeout(patience.Milliseconds()).Build()).AsInt64()
-		if err == nil && replicas == 0 {
-			err = fmt.Errorf("the replica of Redis is not ready after %s", patience)
+		if strings.Contains(answer, want) {
+			return nil
 		}
-		return err
-	})
+		time.Sleep(50 * time.Millisecond)
+	}
+}
+
+// dialRedis returns a client of one process, even if that is a member of a cluster.
+func dialRedis(address string) (rueidis.Client, error) {
+	return rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{address}, ForceSingleClient: true})
 }
 
 // sumScript adds up the values of all keys that match a pattern.
@@ -81,12 +137,19 @@ const sumScript = `local sum = 0
 for _, key in ipairs(redis.call('KEYS', ARGV[1])) do sum = sum + redis.call('GET', key) end
 return sum`
 
-// sumCounters returns the sum of all monthly counters.
-func sumCounters(ctx context.Context, address string) (int64, error) {
-	redis, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: []string{address}})
-	if err != nil {
-		return 0, err
+// sumCounters returns the sum of all monthly counters of the primaries.
+func sumCounters(ctx context.Context, primaries ...string) (sum int64, _ error) {
+	for _, address := range primaries {
+		redis, err := dialRedis(address)
+		if err != nil {
+			return 0, err
+		}
+		defer redis.Close()
+		own, err := rueidis.NewLuaScript(sumScript).Exec(ctx, redis, nil, []string{client.Counters + "*"}).AsInt64()
+		if err != nil {
+			return 0, err
+		}
+		sum += own
 	}
-	defer redis.Close()
-	return rueidis.NewLuaScript(sumScript).Exec(ctx, redis, nil, []string{client.Counters + "*"}).AsInt64()
+	return sum, nil
 }

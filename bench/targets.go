@@ -23,10 +23,10 @@ const patience = 30 * time.Second
 // target is a server of one or several processes.
 type target struct {
 	name      string
-	kind      string // weir or redis
+	kind      string // the name of its client
 	processes []*process.Process
 	hosts     []string
-	addresses []process.Addresses // of weir's nodes
+	addresses []process.Addresses // of weir's nodes, or Gubernator's
 
 	// counted returns the sum of the monthly counts of the README's request.
 	counted func(context.Context) (int64, error)
@@ -66,7 +66,7 @@ func (t *target) stop() {
 
 // programs are the paths of the programs to measure.
 type programs struct {
-	weir, redis, table, self, baseline string
+	weir, redis, gubernator, table, self, baseline string
 
 	network *relay.Network // between their hosts; nil for plain loopback
 }
@@ -184,7 +184,7 @@ func (p *programs) find(directory string) (err error) {
 	for _, b := range []struct {
 		path *string
 		name string
-	}{{&p.weir, "weir"}, {&p.table, "table"}} {
+	}{{&p.weir, "weir"}, {&p.table, "table"}, {&p.gubernator, "gubernator"}} {
 		*b.path = filepath.Join(directory, b.name)
 		if _, err := os.Stat(*b.path); err != nil {
 			return errors.Join(err, errors.New("bench/run builds what is compared"))

@@ -29,6 +29,10 @@ func TestRunsThroughTheGoClientMeetBothLimits(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Kill()
+	ask, err := New("weir", n.Self().HTTP)
+	if err != nil {
+		t.Fatal(err)
+	}
 	for name, c := range map[string]struct {
 		run      Run
 		admitted int64
@@ -42,7 +46,7 @@ func TestRunsThroughTheGoClientMeetBothLimits(t *testing.T) {
 		if err := json.NewEncoder(&in).Encode(c.run); err != nil {
 			t.Fatal(err)
 		}
-		if err := Serve(t.Context(), "weir", n.Self().HTTP, &in, &out); err != nil {
+		if err := ask.Serve(t.Context(), &in, &out); err != nil {
 			t.Fatal(err)
 		}
 		var r load.Result
@@ -58,7 +62,7 @@ func TestRunsThroughTheGoClientMeetBothLimits(t *testing.T) {
 func TestAccountsAreDealtToOrganisations(t *testing.T) {
 	run := Run{First: 5007, FirstOrg: 300, Orgs: 100}
 	for account, want := range map[uint64]string{5007: "000000000300", 5106: "000000000399", 5107: "000000000300"} {
-		if got := run.orgOf(account); got != want {
+		if got := run.OrgOf(account); got != want {
 			t.Errorf("account %d is in %s, not %s", account, got, want)
 		}
 	}

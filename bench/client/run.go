@@ -40,17 +40,15 @@ type Run struct {
 	Duration int64  `json:"duration"`
 }
 
-func nameOf(number uint64) string { return fmt.Sprintf("%012d", number) }
+// NameOf returns the name of an account or an organisation.
+func NameOf(number uint64) string { return fmt.Sprintf("%012d", number) }
 
-func (r *Run) orgOf(account uint64) string { return nameOf(r.FirstOrg + (account-r.First)%r.Orgs) }
+// OrgOf returns the name of an account's organisation.
+func (r *Run) OrgOf(account uint64) string { return NameOf(r.FirstOrg + (account-r.First)%r.Orgs) }
 
-// Serve executes runs against a server through the client with that name. It reads each [Run] as a
-// line of JSON, and writes its [load.Result]. The reader of a result must check the number of admissions.
-func Serve(ctx context.Context, name, address string, runs io.Reader, results io.Writer) error {
-	client, err := newClient(name, address)
-	if err != nil {
-		return err
-	}
+// Serve executes runs through a client. It reads each [Run] as a line of JSON, and writes its
+// [load.Result]. The reader of a result must check the number of admissions.
+func (client Ask) Serve(ctx context.Context, runs io.Reader, results io.Writer) (err error) {
 	in, out := json.NewDecoder(runs), json.NewEncoder(results)
 	for {
 		run := new(Run)
@@ -72,7 +70,7 @@ func Serve(ctx context.Context, name, address string, runs io.Reader, results io
 }
 
 // count sends the requests of a run that has a number of them.
-func (r *Run) count(ctx context.Context, client ask) *load.Result {
+func (r *Run) count(ctx context.Context, client Ask) *load.Result {
 	result := &load.Result{Connections: r.AtOnce, Errors: make(map[string]int64)}
 	var mu sync.Mutex
 	var sent atomic.Uint64
@@ -102,7 +100,7 @@ func (r *Run) count(ctx context.Context, client ask) *load.Result {
 }
 
 // measure executes a run that has a duration.
-func (r *Run) measure(ctx context.Context, client ask) (*load.Result, error) {
+func (r *Run) measure(ctx context.Context, client Ask) (*load.Result, error) {
 	spread := load.Uniform
 	if r.Accounts == 0 {
 		spread = load.New
@@ -119,13 +117,13 @@ func (r *Run) measure(ctx context.Context, client ask) (*load.Result, error) {
 // worker sends one request after another. Its context can be cancelled but has no deadline, like that
 // of an HTTP request.
 type worker struct {
-	ask    ask
+	ask    Ask
 	run    *Run
 	ctx    context.Context
 	cancel context.CancelFunc
 }
 
-func newWorker(ask ask, run *Run) *worker {
+func newWorker(ask Ask, run *Run) *worker {
 	ctx, cancel := context.WithCancel(context.Background())
 	return &worker{ask, run, ctx, cancel}
 }

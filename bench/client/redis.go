@@ -1,0 +1,89 @@
+package client
+
+import (
+	"context"
+	_ "embed"
+	"strconv"
+	"strings"
+
+	"github.com/redis/rueidis"
+)
+
+// The clients of Redis.
+const (
+	Redis              = "redis"                // one script decides both limits
+	RedisCluster       = "redis-cluster"        // the keys lie in different slots, so each has its own script
+	RedisClusterTagged = "redis-cluster-tagged" // the organisation is a hash tag of both keys
+)
+
+// Counters is the prefix of the keys in which Redis counts the month of an organisation.
+const Counters = "monthly:"
+
+var (
+	//go:embed gcra.lua
+	gcraScript string
+	//go:embed month.lua
+	monthScript string
+	//go:embed quota.lua
+	quotaScript string
+)
+
+// scripts asks Redis through rueidis.
+type scripts struct {
+	redis              rueidis.Client
+	gcra, month, quota *rueidis.Lua
+}
+
+func newRueidis(name, address string) (Ask, error) {
+	redis, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: strings.Split(address, ",")})
+	if err != nil {
+		return nil, err
+	}
+	s := &scripts{redis, rueidis.NewLuaScript(gcraScript), rueidis.NewLuaScript(monthScript), rueidis.NewLuaScript(quotaScript)}
+	switch name {
+	case RedisCluster:
+		return s.askInTurn, nil
+	case RedisClusterTagged:
+		return s.askTagged, nil
+	}
+	return s.ask, nil
+}
+
+func (s *scripts) ask(ctx context.Context, run *Run, account uint64) (bool, error) {
+	if run.Route != Search {
+		return s.takeUser(ctx, run, account)
+	}
+	return s.takeBoth(ctx, run, "user:"+NameOf(account), Counters+run.OrgOf(account))
+}
+
+func (s *scripts) askTagged(ctx context.Context, run *Run, account uint64) (bool, error) {
+	tag := "{" + run.OrgOf(account) + "}"
+	return s.takeBoth(ctx, run, "user:"+tag+NameOf(account), Counters+tag)
+}
+
+// askInTurn counts the month only if the user's bucket allows the request, as weir does.
+func (s *scripts) askInTurn(ctx context.Context, run *Run, account uint64) (bool, error) {
+	if allowed, err := s.takeUser(ctx, run, account); !allowed {
+		return false, err
+	}
+	keys := []string{Counters + run.OrgOf(account)}
+	return isAllowed(s.month.Exec(ctx, s.redis, keys, []string{decimal(run.Quota), decimal(run.MonthEnds)}))
+}
+
+func (s *scripts) takeUser(ctx context.Context, run *Run, account uint64) (bool, error) {
+	keys := []string{"user:" + NameOf(account)}
+	return isAllowed(s.gcra.Exec(ctx, s.redis, keys, []string{decimal(run.Every), decimal(run.Limit)}))
+}
+
+func (s *scripts) takeBoth(ctx context.Context, run *Run, user, month string) (bool, error) {
+	limits := []string{decimal(run.Every), decimal(run.Limit), decimal(run.Quota), decimal(run.MonthEnds)}
+	return isAllowed(s.quota.Exec(ctx, s.redis, []string{user, month}, limits))
+}
+
+func decimal(n int64) string { return strconv.FormatInt(n, 10) }
+
+// isAllowed parses the answer of a script.
+func isAllowed(result rueidis.RedisResult) (bool, error) {
+	answer, err := result.AsIntSlice()
+	return len(answer) > 0 && answer[0] == 1, err
+}
