@@ -15,7 +15,7 @@ const (
 	inJSON  = "/content/application~1json/schema"
 )
 
-// fieldTables lists the schemas of the tables in docs/api.md that have a column "type", by
+// fieldTables lists the schemas of the tables in docs/api.md and docs/admin-api.md that have a column "type", by
 // section and in order.
 var fieldTables = map[string][]string{
 	"POST /v1/decide":                 {schemas + "DecideRequest", schemas + "Decision", schemas + "Bucket"},
@@ -33,11 +33,15 @@ var fieldTables = map[string][]string{
 	"GET /v1/activity, GET /v1/top": {schemas + "Top", schemas + "Activity"},
 }
 
-// Each table of fields in docs/api.md has the fields and types of its schema in openapi.yaml.
+// Each table of fields in the reference has the fields and types of its schema in openapi.yaml.
 func TestReferenceListsFields(t *testing.T) {
-	page, err := os.ReadFile("../docs/api.md")
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, name := range []string{"../docs/api.md", "../docs/admin-api.md"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, text...)
 	}
 	text, err := exactAPI()
 	if err != nil {
@@ -64,7 +68,7 @@ func TestReferenceListsFields(t *testing.T) {
 		}
 	}
 	for heading := range unseen {
-		t.Errorf("docs/api.md has no section %s", heading)
+		t.Errorf("the reference has no section %s", heading)
 	}
 }
 
@@ -74,14 +78,14 @@ func compareFields(t *testing.T, ref string, documented, described map[string]st
 		got, ok := documented[name]
 		switch {
 		case !ok:
-			t.Errorf("docs/api.md lacks the field %s of %s", name, ref)
+			t.Errorf("the reference lacks the field %s of %s", name, ref)
 		case !strings.Contains(got, want):
-			t.Errorf("docs/api.md gives %s of %s the type %q, want %q", name, ref, got, want)
+			t.Errorf("the reference gives %s of %s the type %q, want %q", name, ref, got, want)
 		}
 	}
 	for name := range documented {
 		if _, ok := described[name]; !ok {
-			t.Errorf("docs/api.md has the field %s, which %s lacks", name, ref)
+			t.Errorf("the reference has the field %s, which %s lacks", name, ref)
 		}
 	}
 }

@@ -23,6 +23,7 @@ const (
 	readme         = "../README.md"
 	apiPage        = "../docs/api.md"
 	conceptsPage   = "../docs/concepts.md"
+	startPage      = "../docs/getting-started.md"
 	policyPage     = "../docs/policy.md"
 	allowancesPage = "../docs/handlers.md"
 	proxiesPage    = "../docs/proxies.md"
@@ -147,6 +148,8 @@ func TestExamplesOfOperationsWork(t *testing.T) {
 func TestExamplesOfTheReferenceWork(t *testing.T) {
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, apiPage)
+	_, ofAdmin := nodetest.ReadPage(t, docs+"admin-api.md")
+	blocks = append(blocks, ofAdmin...)
 	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })
 	file := filepath.Join(t.TempDir(), "policy.yaml")
 	if err := os.WriteFile(file, []byte(blocks[at].Text), 0o600); err != nil {
@@ -172,7 +175,7 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {
 	recipes, _ := filepath.Glob("../docs/recipes/*.md") // the pattern is well-formed
-	for _, name := range append(recipes, readme, apiPage, policyPage, allowancesPage, "../docs/llm.md", proxiesPage, "../docs/built-in.md", conceptsPage) {
+	for _, name := range append(recipes, readme, apiPage, policyPage, allowancesPage, "../docs/llm.md", proxiesPage, "../docs/built-in.md", conceptsPage, startPage) {
 		_, blocks := nodetest.ReadPage(t, name)
 		for _, b := range blocks {
 			if b.Language != "yaml" {

@@ -71,3 +71,36 @@ func TestNumbersOfConceptsAreRight(t *testing.T) {
 		t.Errorf("the page does not say: %s", want)
 	}
 }
+
+func TestGettingStartedWorks(t *testing.T) {
+	t.Parallel()
+	page, blocks := nodetest.ReadPage(t, startPage)
+	policy := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })].Text
+	c := oneBy(t, policy)
+	same(t, "examples", fmt.Sprint(runExamples(t, c, blocks)), "1")
+
+	var answers []string
+	for range 4 {
+		_, answer := callAs(c, "8080", "/v1/decide", `{"method":"GET","path":"/","caller":{"ip":"127.0.0.1"}}`)
+		d := nodetest.Parse[nodetest.Decision](t, answer)
+		answers = append(answers, fmt.Sprint(d.Allowed, " ", d.Headers["Retry-After"]))
+	}
+	same(t, "answers", strings.Join(answers, ","), "true ,true ,true ,false 20")
+	if !strings.Contains(page, "`Retry-After: 20`") {
+		t.Error("the page names another Retry-After")
+	}
+}
+
+// The clients' tests run the examples of their READMEs.
+func TestGettingStartedHasTheCodeOfTheClients(t *testing.T) {
+	_, blocks := nodetest.ReadPage(t, startPage)
+	for _, language := range []string{"go", "js", "python"} {
+		tested := nodetest.ReadFile(t, "../clients/"+language+"/README.md")
+		code := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == language })].Text
+		for line := range strings.Lines(code) {
+			if !strings.Contains(tested, "\n"+line) {
+				t.Errorf("the README for %s lacks the line %s", language, line)
+			}
+		}
+	}
+}

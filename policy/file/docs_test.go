@@ -70,9 +70,9 @@ func wordsOf(path []string) []string {
 	return nil
 }
 
-// readReference returns the pages that describe the fields of a policy.
+// readReference returns the page that describes the fields of a policy.
 func readReference(t *testing.T) string {
-	return readPage(t, "../../docs/policy.md") + readPage(t, "../../docs/built-in.md")
+	return readPage(t, "../../docs/policy.md")
 }
 
 func TestReferenceNamesEveryChoiceAndPlaceholder(t *testing.T) {

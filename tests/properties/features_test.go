@@ -99,7 +99,7 @@ func (tr *trial) run(p *product, org string) (shown string) {
 
 // readTable returns the cells of the table of kinds and features, without links and backquotes.
 func readTable(t *testing.T) (rows [][]string) {
-	page, err := os.ReadFile("../../docs/concepts.md")
+	page, err := os.ReadFile("../../docs/policy.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,6 @@
 import re
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import fastapi
@@ -12,9 +13,13 @@ from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Check, Client, asgi, wsgi
 
+PAGES = ["../README.md", "../../../docs/stores.md"]
 
-def run_example(index: int, node: Node, **names: Any) -> dict[str, Any]:
-    code = re.findall(r"```python\n(.*?)```", (HERE / "../README.md").read_text(), re.DOTALL)[index]
+
+def run_example(text: str, node: Node, **names: Any) -> dict[str, Any]:
+    """Runs the first example that contains the text."""
+    pages = "".join((HERE / page).read_text() for page in PAGES)
+    code = next(code for code in re.findall(r"```python\n(.*?)```", pages, re.DOTALL) if text in code)
     code = re.sub(r"weir://[\d.:]+", rf"\g<0>?timeout={PATIENCE}", code)
     exec(code.replace("127.0.0.1:8080", node.host).replace("when_away", f"timeout={PATIENCE}, when_away"), names)
     return names
@@ -22,7 +27,7 @@ def run_example(index: int, node: Node, **names: Any) -> dict[str, Any]:
 
 def test_storage(node: Node, key: str) -> None:
     app = flask.Flask(__name__)
-    limiter = run_example(2, node, Limiter=flask_limiter.Limiter, get_remote_address=lambda: key)["limiter"]
+    limiter = run_example("weir://", node, Limiter=flask_limiter.Limiter, get_remote_address=lambda: key)["limiter"]
     limiter.init_app(app)
     app.get("/")(limiter.limit("1/year")(lambda: ""))
     assert [app.test_client().get("/").status_code for _ in range(2)] == [200, 429]
@@ -32,33 +37,46 @@ def test_both_middlewares_share_a_limit_of_the_main_readme(binary: str, tmp_path
     policy = re.findall(r"```yaml\n(.*?)```", (HERE / "../../../README.md").read_text(), re.DOTALL)[0]
     (tmp_path / "limits.yaml").write_text(policy.replace("window: 30s", "window: 30d"))  # for a slow machine
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
-        first = TestClient(run_example(0, node, app=fastapi.FastAPI())["app"], client=("127.0.0.1", 1))
-        second = run_example(1, node, app=flask.Flask(__name__))["app"].test_client()
+        first = TestClient(run_example("AsyncClient(", node, app=fastapi.FastAPI())["app"], client=("127.0.0.1", 1))
+        second = run_example("wsgi_app", node, app=flask.Flask(__name__))["app"].test_client()
         answers = [api.post("/resend-code") for api in (first, second, first)]
     assert [(a.status_code, "Retry-After" in a.headers) for a in answers] == [(404, False), (429, True), (429, True)]
 
 
+def test_caller(binary: str, tmp_path: Path) -> None:
+    (tmp_path / "limits.yaml").write_text(
+        'version: 1\nbuckets: {user: {limit: 1, window: 30d, flags: {PRO: 2}}}\nroutes: {"*": [user]}\n'
+    )
+    users = {"ann": SimpleNamespace(id=1, plan="PRO"), "bob": SimpleNamespace(id=2, plan="FREE")}
+    with Node(binary, policy=tmp_path / "limits.yaml") as node:
+        names: Any = {"app": flask.Flask(__name__), "weir": Client(node.url, when_away="raise", timeout=PATIENCE)}
+        run_example("def caller", node, wsgi=wsgi, authenticate=lambda e: users.get(e["HTTP_X_USER"]), **names)
+        api = names["app"].test_client()
+        answers = [api.get("/", headers={"X-User": user}).status_code for user in ["ann", "bob", ""] * 2]
+    assert answers == [404, 404, 404, 404, 429, 429]
+
+
 def test_cors(node: Node, dead: str) -> None:
     weirs = (kind(f"http://{dead}", when_away="closed") for kind in (AsyncClient, Client))
-    first = run_example(4, node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware)
-    second = run_example(5, node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
+    first = run_example("CORSM", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware)
+    second = run_example("CORS(", node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
     for api in (TestClient(first["app"]), second["app"].test_client()):
         answer = api.get("/", headers={"Origin": "https://app.example"})
         assert (answer.status_code, answer.headers["Access-Control-Allow-Origin"]) == (503, "https://app.example")
 
 
 def test_verify(node: Node, dead: str, capsys: Any) -> None:
-    run_example(7, node, weir=Client(f"http://{dead}", when_away="open"))
+    run_example("verify", node, weir=Client(f"http://{dead}", when_away="open"))
     assert capsys.readouterr().out.startswith(f"starting although a node is unavailable: http://{dead}: ")
 
 
 def test_reservation(node: Node) -> None:
-    names = run_example(6, node, generate=lambda: 120)
+    names = run_example("reserve", node, generate=lambda: 120)
     assert [result.used for result in names["weir"].check(names["checks"], action="peek").checks] == [120, 0]
 
 
 def test_waiting(node: Node) -> None:
     refusal = flask.Response(status=429, headers={"Retry-After": "3000"})
     with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
-        names = run_example(8, node, weir=weir, Check=Check, call_provider=lambda: refusal)
+        names = run_example("pause", node, weir=weir, Check=Check, call_provider=lambda: refusal)
         assert not weir.wait(names["provider"])
