@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"weir/internal/testkit/effort"
 )
 
 func post(headers, body string) string {
@@ -160,4 +162,43 @@ func TestGuardAnswersForPanickingHandler(t *testing.T) {
 	if says := n.log.String(); !strings.Contains(says, "because of a bug") || !strings.Contains(says, "endpoint=/x") {
 		t.Errorf("the log says %q", says)
 	}
+}
+
+// Chunk extensions are no part of the body, so its bound does not cover them.
+func TestBoundsChunkExtensions(t *testing.T) {
+	const tooLong = `{"type":"about:blank","title":"Request Entity Too Large","status":413,"detail":"more than 33554432 bytes of chunks and their extensions"}`
+	extended := func(n int) string { return "1;" + strings.Repeat("x", n) + "\r\n \r\n" }
+	for _, c := range []struct {
+		name, chunks string
+		status       int
+		body         string
+	}{
+		{"one long extension", extended(33 << 20), 413, tooLong},
+		{"many short ones", strings.Repeat(extended(1<<10), 33<<10), 413, tooLong},
+		{"a few", strings.Repeat(extended(10), 2), 200, "  " + question},
+	} {
+		virtually(t, func(t *testing.T, lan network) {
+			n := start(t, lan, 0)
+			conn := n.dial(n.api)
+			conn.Send(post("Transfer-Encoding: chunked\r\n", c.chunks+chunked(question)))
+			r := conn.Receive()
+			same(t, c.name, r.Status, c.status)
+			same(t, c.name, r.Body, c.body)
+			same(t, c.name, r.Closes, c.status == 413)
+		})
+	}
+}
+
+func TestBoundOfChunksEndsWithItsRequest(t *testing.T) {
+	effort.Long(t)
+	virtually(t, func(t *testing.T, lan network) {
+		n := start(t, lan, 0)
+		c := n.dial(n.api)
+		for range 2 {
+			c.Send(post("Transfer-Encoding: chunked\r\n", "1;"+strings.Repeat("x", 31<<20)+"\r\n \r\n"+chunked(question)))
+			same(t, "chunks", c.Receive().Status, 200)
+		}
+		c.Send(post("Content-Length: 2097152\r\n", strings.Repeat(" ", 2<<20-len(question))+question))
+		same(t, "a length", c.Receive().Status, 200)
+	})
 }

@@ -81,6 +81,26 @@ func TestCloseEndsSlowRequests(t *testing.T) {
 	}
 }
 
+// fasthttp alone would wait for these clients without end.
+func TestCloseEndsRequestsWhereverTheyStall(t *testing.T) {
+	for name, text := range map[string]string{
+		"in the first header":  "GET /healthz HTTP/1.1\r\nHost: ",
+		"in a pipelined one":   alive + "GET /healthz HTTP/1.1\r\nHost: ",
+		"in a chunk extension": post("Transfer-Encoding: chunked\r\n", "1;x"),
+		"in the trailer":       post("Transfer-Encoding: chunked\r\n", "0\r\nX: "),
+	} {
+		virtually(t, func(t *testing.T, lan network) {
+			n := start(t, lan, 0)
+			n.dial(n.api).Send(text)
+			synctest.Wait()
+			began := time.Now()
+			same(t, name, n.server.Close(t.Context()), nil)
+			same(t, name, time.Since(began), closeTimeout)
+			same(t, name, n.connections(OnAPI), 0)
+		})
+	}
+}
+
 func TestCloseWaitsForRunningRequests(t *testing.T) {
 	virtually(t, func(t *testing.T, lan network) {
 		n := start(t, lan, 0)

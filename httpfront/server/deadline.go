@@ -48,8 +48,12 @@ func (a *activity) get() (p phase, sweep uint64) {
 }
 
 // Read implements net.Conn.
-func (c *limitedConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
+func (c *limitedConn) Read(b []byte) (n int, err error) {
+	if c.chunks == nil {
+		n, err = c.Conn.Read(b)
+	} else {
+		n, err = c.chunks.Read(b)
+	}
 	if n > 0 {
 		if p, _ := c.activity.get(); p == idle {
 			c.activity.set(reading, c.listener.sweep.Load())

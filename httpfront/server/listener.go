@@ -181,6 +181,8 @@ type limitedConn struct {
 	activity activity
 	evicted  bool        // closed for another connection; guarded by the listener's mu
 	unread   atomic.Bool // the server has answered a request without reading its end
+
+	chunks *io.LimitedReader // reads Conn while a chunked body arrives; only for the goroutine that serves it
 }
 
 // CloseWrite lets net/http send its last answer before it closes the connection.
