@@ -80,7 +80,7 @@ func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values,
 
 func fromStart(file *io.SectionReader) io.Reader { return io.NewSectionReader(file, 0, file.Size()) }
 
-// openTwice opens a file that can be read more than once. It copies a pipe to a temporary file.
+// openTwice opens a file that can be read more than once. It copies a pipe to a temporary file, or else to memory.
 func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 	in, closeIn := os.Stdin, func() {}
 	if path != "-" {
@@ -94,8 +94,9 @@ func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 	}
 	defer closeIn()
 	spool, err := os.CreateTemp("", "weir-restore-")
-	if err != nil {
-		return nil, nil, fmt.Errorf("a pipe needs a temporary file (%v); set TMPDIR, or name a file", err)
+	if err != nil { // usual in a container
+		file, err := holdInMemory(in)
+		return file, func() {}, err
 	}
 	remove := removeAtExit(spool.Name())
 	release = func() {
