@@ -10,6 +10,8 @@ description: |
 section: net
 priority: optional
 depends: [passwd]
+# Without tzdata a node uses the zones in its binary, which are older. The CAs verify webhooks and collectors.
+recommends: [tzdata, ca-certificates]
 contents:
   - {src: "bin/release/weir-linux-${ARCH}", dst: /usr/bin/weir, expand: true, file_info: {mode: 0755}}
   - {src: docs/deploy/weir.service, dst: /usr/lib/systemd/system/weir.service, file_info: {mode: 0644}}
