@@ -1,1 +1,213 @@
-../../../alerts.yaml
+# Alerting rules for Prometheus. Load them with rule_files, as prometheus.yaml does.
+# They expect a scrape job named weir, with the nodes of one cluster as its targets.
+#
+# critical: callers notice the problem. warning: they do not yet; look at it today.
+# metrics.md explains the metrics.
+groups:
+  - name: weir
+    rules:
+      - alert: WeirIsDown
+        expr: absent(up{job="weir"} == 1)
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "Prometheus cannot scrape any weir node"
+          description: "Request /healthz on the API port of a node. If it answers, the nodes work: correct the addresses, token or certificate of the scrape configuration. If not, read the last log lines of the nodes to see why they stopped, and start them again. A single node is enough to serve."
+      - alert: WeirNodeIsDown
+        expr: up{job="weir"} == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: "Look at /v1/cluster on the admin port of another node. If the node is listed as failed, it is dead and others have taken over its partitions: start it again. If not, it works, but Prometheus cannot reach its admin port or has the wrong token."
+      - alert: WeirMemberFailed
+        expr: max by (job) (weir_members{state="failed"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} weir members have failed and not returned"
+          description: "/v1/cluster on the admin port of any node names them. Start them again, or find out why the other nodes cannot reach them. If you replaced a member under another name, the cluster forgets the old one an hour after it failed."
+      - alert: WeirMemberComesOrGoesForLong
+        expr: max by (job) (weir_members{state=~"joining|leaving"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "weir members have been joining or leaving for ten minutes"
+          description: "A node joins within 10 seconds, and leaves within the sum of its --drain-delay and --drain-timeout. Unless you are deploying many nodes one after another, find the member in /v1/cluster and read its log."
+      - alert: WeirMembersAreSplit
+        expr: min by (job) (sum without (state) (weir_members{state!="failed"})) < count by (job) (weir_members{state="active"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "a weir node knows only {{ $value }} living members, but more are running"
+          description: "Nodes that do not see each other count separately, so each side admits every limit once. Check that the gossip port is open between all nodes, for TCP and UDP, and that all have the same --join, --cluster and --secret-file. The sides join within seconds once they can reach each other."
+      - alert: WeirDecisionsAreDegraded
+        expr: sum without (reason) (rate(weir_degraded_total[2m])) > 0.001 * sum without (path) (rate(weir_calls_total{path=~"local|forwarded"}[2m]))
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "more than one in a thousand decisions of {{ $labels.instance }} has been degraded for minutes"
+          description: "A node that dies degrades decisions only for a moment. Look at the reasons in weir_degraded_total. unavailable or timeout: the network between nodes fails, or a node is stalled. overloaded: one node gets too many calls. not_owner: the nodes disagree about the members."
+      - alert: WeirDecisionsAreSlow
+        expr: histogram_quantile(0.99, rate(weir_decision_duration_seconds_bucket[5m])) > 0.05
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "one in a hundred calls to {{ $labels.instance }} takes {{ $value | humanizeDuration }} or longer"
+          description: "First check the processor load of the node. Then look for a slow peer in weir_circuit_open and weir_rpc_errors_total. More nodes help against a high load, but not if most requests use the same key. Calls with hundreds of requests always take longer."
+      - alert: WeirNodesCannotAskEachOther
+        expr: rate(weir_rpc_errors_total{kind!="canceled"}[2m]) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "calls from {{ $labels.instance }} to other nodes have failed for minutes: {{ $labels.kind }}"
+          description: "The log of the node names the peer and the error. refused: the version, --cluster, secret or certificate of the nodes do not match. unavailable or timeout: the node-to-node port is closed, or the peer is stalled. overloaded: the peer gets too many calls."
+      - alert: WeirReplicationLags
+        expr: weir_replication_lag_seconds > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "backups are {{ $value | humanizeDuration }} behind {{ $labels.instance }}"
+          description: "50 ms is normal. If the node died now, the units in weir_unreplicated_admitted could be admitted again. Look for a backup that is slow or unreachable (weir_circuit_open, weir_rpc_errors_total), or for a saturated network."
+      - alert: WeirPartitionsHaveNoBackup
+        expr: weir_partitions{role="unreplicated"} > 0 and ignoring (role) weir_partitions{role="backup"} > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} partitions of {{ $labels.instance }} have no copy on another node"
+          description: "If the node died now, the buckets of these partitions would start empty. Building a copy takes one second for each 400,000 buckets. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
+      - alert: WeirRoomForBucketsRunsOut
+        expr: weir_buckets_held > 0.8 * weir_bucket_capacity and weir_bucket_capacity > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80 % of its room for buckets"
+          description: "When the room is full, the policy's on_full decides about requests that need a new bucket. Look for a flood of new keys, raise --max-buckets, or add a node."
+      - alert: WeirRoomForAnonymousBucketsRunsOut
+        expr: weir_anonymous_buckets_held > 0.4 * weir_bucket_capacity and weir_bucket_capacity > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "callers without an account use more than 80 % of their room on {{ $labels.instance }}"
+          description: "Their counters of periods may use half of all room for buckets, and so may their other buckets. Beyond that new counters that were used once are dropped, and the policy's on_full decides about other new buckets. Look for a flood of addresses or params."
+      - alert: WeirIsFull
+        expr: rate(weir_full_total[5m]) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no room for new buckets; on_full: {{ $labels.policy }}"
+          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets or add a node. Then find the source of the many keys: the dashboard shows the buckets with the most refusals."
+      - alert: WeirPoliciesDiffer
+        expr: weir_policy_drift > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} members have another policy than {{ $labels.instance }}"
+          description: "Each node applies its own policy, so limits differ from call to call. /v1/cluster shows the hash of each node's policy. Give all nodes the same file. A node reloads it within seconds, or its log explains why not."
+      - alert: WeirEnvoyCallsFail
+        expr: rate(weir_envoy_calls_total{code!~"OK|OVER_LIMIT"}[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "calls of gateways to {{ $labels.instance }} fail: {{ $labels.code }}"
+          description: "A gateway that fails open applies no limit to these requests. Unauthenticated: correct its token. Unavailable: the node is not ready. Otherwise the log of the node names the gateway and the cause."
+      - alert: WeirEnvoyDomainIsUnknown
+        expr: rate(weir_envoy_unmatched_total{domain=""}[2m]) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "a gateway asks {{ $labels.instance }} about an unknown domain, so no limit applies"
+          description: "The log of the node names the domain. Compare it with /rlconfig on the admin port."
+      - alert: WeirEnvoyRulesMatchNothing
+        expr: sum by (job, domain) (rate(weir_envoy_unmatched_total{domain!=""}[5m])) > 0 unless sum by (job, domain) (rate(weir_envoy_hits_total[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "no descriptor of the domain {{ $labels.domain }} matches a rule"
+          description: "The logs of the nodes name the keys that gateways send. Compare them, and their order, with /rlconfig on the admin port."
+      # The alerts below last until the fault is mended. weir status and the status page name the cause.
+      - alert: WeirNodeIsAlone
+        expr: weir_fault{kind="alone"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} sees no other weir node and counts alone"
+          description: "It has seeds, but none of them answers, so callers get their limits once more from this node. Check its --join, that its secret and --cluster are those of the others, and that port 7946 is open between them for TCP and UDP. It joins within seconds once a seed answers."
+      - alert: WeirHasTooFewNodes
+        expr: weir_fault{kind="absent"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} sees fewer living nodes than its --expect"
+          description: "It still decides, but would not after a restart. Start the missing nodes, or lower --expect."
+      - alert: WeirHasLostCounts
+        expr: weir_fault{kind="lost"} == 1
+        for: 1m # while all nodes start, the first ones lack the counts of the others
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} decides partitions without their earlier counts"
+          description: "Their quotas began anew. weir status shows when, and which share. Restart the missing nodes with their snapshots, and the counts add up. If they are gone for good, run weir dismiss."
+      - alert: WeirLacksCapacity
+        expr: weir_fault{kind="full"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops new counters, or has no room for new buckets"
+          description: "After a flood of invented keys, weir purge removes their counters. Otherwise raise --max-buckets or add a node."
+      - alert: WeirPolicyWasRefused
+        expr: weir_fault{kind="policy"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refused a new policy and keeps the old one, or has no rules for Envoy"
+          description: "With an invalid file it does not start again; with an empty --envoy-config it starts without limits. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
+      - alert: WeirCredentialsWereRefused
+        expr: weir_fault{kind="credentials"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} refused a new secret, tokens or certificate and keeps the old ones"
+          description: "After a restart it could not return. weir status names the file and the error. Correct it; the node loads all of these files within seconds."
+      - alert: WeirCertificateExpires
+        expr: weir_fault{kind="certificate"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the certificate of {{ $labels.instance }} expires in less than 14 days, or has expired"
+          description: "Then new TLS connections to the node fail, and it does not start again. weir status names the file and the time. Replace the file; the node loads it within seconds. weir_certificate_expiry_timestamp_seconds has the time, too."
+      - alert: WeirSnapshotIsNotSaved
+        expr: weir_fault{kind="snapshot"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save its buckets, or found their file damaged"
+          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
+      - alert: WeirRecordsAreNotSaved
+        expr: weir_fault{kind="records"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot save its overrides and names, or found their file damaged"
+          description: "They are on one disk fewer. weir status names the file, the error and the remedy."
+      - alert: WeirIsNearABound
+        expr: weir_fault{kind="near_bound"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used nine tenths of its capacity for overrides, names, history or blocks"
+          description: "At the bound, new ones are refused, or missing from lists. More nodes do not raise it. weir status names the bound and the remedy, and weir_bound_used_ratio shows how fast it fills."
+      - alert: WeirOverridesAreInMemoryOnly
+        expr: weir_fault{kind="in_memory"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has overrides, but no node saves them"
+          description: "If all nodes stop, the overrides are lost. Restart the nodes one at a time with --snapshot."
+      - alert: WeirOverridesAreInert
+        expr: weir_fault{kind="inert"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "the policy of {{ $labels.instance }} cannot apply some overrides"
+          description: "It lacks a flag or a bucket that they name, so these customers may have lost their plans. weir status has their number and the cause, and weir override list marks them. Put the name back into the policy, or change the overrides."
+      - alert: WeirWebhooksFail
+        expr: weir_fault{kind="webhook"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot deliver notices, or has dropped some"
+          description: "weir status names the cause. Fix the receiver; the node retries for three days. After a drop, weir usage lists the customers above a threshold, and the alert ends in an hour."
+      - alert: WeirClockIsWrong
+        expr: weir_fault{kind="clock"} == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "the clock of {{ $labels.instance }} differs from those of the other weir nodes"
+          description: "Limits stay exact, but the node names wrong times to callers, as in X-RateLimit-Reset. Set the clock of its machine by NTP: chronyc tracking or timedatectl shows whether that works. With only two nodes, both have this alert, and one of them is right."
