@@ -40,7 +40,13 @@ func helm(t *testing.T, args ...string) (string, error) {
 // template renders the chart as the release weir.
 func template(t *testing.T, flags ...string) []*resource.Resource {
 	t.Helper()
-	out, err := helm(t, append([]string{"template", "weir", "helm", "--namespace=shop", "--set=image.tag=v1.0.0"}, flags...)...)
+	return templateOf(t, "helm", append([]string{"--set=image.tag=v1.0.0"}, flags...)...)
+}
+
+// templateOf renders the chart in a folder. The flags must give the tag of the image.
+func templateOf(t *testing.T, chart string, flags ...string) []*resource.Resource {
+	t.Helper()
+	out, err := helm(t, append([]string{"template", "weir", chart, "--namespace=shop"}, flags...)...)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,4 +205,53 @@ func TestAlertsSelectTheirRelease(t *testing.T) {
 	if out, err := check.CombinedOutput(); err != nil || bytes.Contains(out, []byte(" 0 rules")) {
 		t.Errorf("%v\n%s", err, out)
 	}
+}
+
+// values returns the flag for a file with these values. Unlike --set, a file makes floats of all numbers.
+func values(t *testing.T, text string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "values.yaml")
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return "--values=" + path
+}
+
+// find decodes the object with the given kind and name.
+func find[T any](t *testing.T, objects []*resource.Resource, kind, name string) (object T) {
+	t.Helper()
+	at := slices.IndexFunc(objects, func(o *resource.Resource) bool { return o.GetKind() == kind && o.GetName() == name })
+	if at < 0 {
+		t.Fatalf("there is no %s %s", kind, name)
+	}
+	if err := yaml.Unmarshal([]byte(objects[at].MustYaml()), &object); err != nil {
+		t.Fatal(err)
+	}
+	return object
+}
+
+// sameYAML compares a value with its description in YAML.
+func sameYAML(t *testing.T, what string, got any, want string) {
+	t.Helper()
+	data, err := json.Marshal(got)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := canonical(t, string(data)), canonical(t, want); got != want {
+		t.Errorf("%s:\ngot  %s\nwant %s", what, got, want)
+	}
+}
+
+// canonical converts YAML to JSON with sorted fields.
+func canonical(t *testing.T, text string) string {
+	t.Helper()
+	var value any
+	if err := yaml.Unmarshal([]byte(text), &value); err != nil {
+		t.Fatal(err)
+	}
+	data, err := json.Marshal(value)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(data)
 }

@@ -2,7 +2,7 @@
 
 image:
   repository: "" # required
-  tag: "" # required, except in a packaged chart, which knows its version
+  tag: "" # required, except in a packaged chart, which knows its version. With a digest: "1.0.0@sha256:…"
   pullPolicy: IfNotPresent
   pullSecrets: [] # names
 

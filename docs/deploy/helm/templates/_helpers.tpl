@@ -25,6 +25,11 @@ weir-{{ .Release.Name | replace "." "-" | trunc 30 }}-{{ sha256sum .Release.Name
 {{ ternary "https" "http" .Values.tls.enabled }}
 {{- end }}
 
+{{/* A string, number or boolean as a string. Helm itself prints the number 20261226 of a values file as 2.0261226e+07. */}}
+{{- define "weir.string" -}}
+{{ kindIs "string" . | ternary . (toJson .) }}
+{{- end }}
+
 {{/* Labels, as one line. The argument is a list of the context and the component. */}}
 {{- define "weir.labels" -}}
 {{ dict "app.kubernetes.io/name" "weir" "app.kubernetes.io/instance" (first .).Release.Name "app.kubernetes.io/component" (last .) | toJson }}
@@ -103,7 +108,7 @@ securityContext:
 {{- define "weir.container" -}}
 {{- $repository := required "set image.repository to your image of weir" .Values.image.repository -}}
 {{- $tag := required "set image.tag to the version of your image" (.Values.image.tag | default .Chart.AppVersion) -}}
-image: "{{ $repository }}:{{ $tag }}"
+image: "{{ $repository }}:{{ include "weir.string" $tag }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 {{ include "weir.restricted" . }}
 {{- end }}

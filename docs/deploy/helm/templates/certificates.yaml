@@ -36,7 +36,7 @@ spec:
   duration: 2160h # 90 days; renewed after 60, and nodes load it while they run
   privateKey: {algorithm: ECDSA, size: 256, rotationPolicy: Always}
   usages: [server auth, client auth, digital signature]
-  uris: ["weir:{{ .Values.env.WEIR_CLUSTER | default (include "weir.cluster" .) }}"]
+  uris: ["weir:{{ .Values.env.WEIR_CLUSTER | default (include "weir.cluster" .) | include "weir.string" }}"]
   {{- $services := print (include "weir.hosts" (list . "")) "," (include "weir.hosts" (list . "-admin")) }}
   dnsNames: {{ concat (splitList "," $services) .Values.admin.hosts | toJson }}
   issuerRef: {name: {{ $name }}}

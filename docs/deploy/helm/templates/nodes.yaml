@@ -45,8 +45,7 @@
   {{- $_ := set $env "WEIR_WEBHOOK" . }}
 {{- end }}
 {{- range $key, $value := $v.env }}
-  {{- /* toJson prints large numbers without an exponent. */}}
-  {{- $_ := set $env $key (kindIs "string" $value | ternary $value (toJson $value)) }}
+  {{- $_ := set $env $key (include "weir.string" $value) }}
 {{- end -}}
 
 # Every bucket is on two nodes, so evict only one at a time.

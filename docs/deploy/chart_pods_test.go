@@ -1,0 +1,43 @@
+package deploy
+
+import (
+	"strings"
+	"testing"
+
+	apps "k8s.io/api/apps/v1"
+	batch "k8s.io/api/batch/v1"
+	core "k8s.io/api/core/v1"
+	"sigs.k8s.io/kustomize/api/resource"
+)
+
+// withBackups makes the chart render all its kinds of pods.
+const withBackups = "--set=backup.claim=backups"
+
+// podsOf returns every pod that the chart describes, by its purpose.
+func podsOf(t *testing.T, objects []*resource.Resource) map[string]core.PodTemplateSpec {
+	t.Helper()
+	return map[string]core.PodTemplateSpec{
+		"node":    find[apps.StatefulSet](t, objects, "StatefulSet", "weir").Spec.Template,
+		"check":   find[batch.Job](t, objects, "Job", "weir-check").Spec.Template,
+		"backup":  find[batch.CronJob](t, objects, "CronJob", "weir-backup").Spec.JobTemplate.Spec.Template,
+		"restore": find[batch.CronJob](t, objects, "CronJob", "weir-restore").Spec.JobTemplate.Spec.Template,
+		"test":    find[core.PodTemplateSpec](t, objects, "Pod", "weir-test"),
+	}
+}
+
+func TestImageKeepsNumericTagAndDigest(t *testing.T) {
+	for _, tag := range []string{"20261226", "7", "1.0.0@sha256:" + strings.Repeat("0a", 32)} {
+		pods := podsOf(t, templateOf(t, "helm", withBackups, values(t, "image: {tag: "+tag+"}")))
+		delete(pods, "test") // has another image
+		for name, pod := range pods {
+			sameYAML(t, name, pod.Spec.Containers[0].Image, "registry.example/weir:"+tag)
+		}
+	}
+}
+
+func TestCertificateNamesNumericCluster(t *testing.T) {
+	objects := template(t, values(t, "tls: {enabled: true}\nenv: {WEIR_CLUSTER: 20261226}"))
+	certificate := find[struct{ Spec struct{ URIs []string } }](t, objects, "Certificate", "weir")
+	sameYAML(t, "URIs", certificate.Spec.URIs, `["weir:20261226"]`)
+	sameYAML(t, "label", decode(t, objects).setting("WEIR_CLUSTER"), `"20261226"`)
+}
