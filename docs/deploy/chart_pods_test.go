@@ -41,3 +41,15 @@ func TestCertificateNamesNumericCluster(t *testing.T) {
 	sameYAML(t, "URIs", certificate.Spec.URIs, `["weir:20261226"]`)
 	sameYAML(t, "label", decode(t, objects).setting("WEIR_CLUSTER"), `"20261226"`)
 }
+
+func TestOmitUserIDsAppliesToAllPods(t *testing.T) {
+	const always = "runAsNonRoot: true, fsGroupChangePolicy: OnRootMismatch, seccompProfile: {type: RuntimeDefault}"
+	for text, want := range map[string]string{
+		"":                  "{runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532, " + always + "}",
+		"omitUserIDs: true": "{" + always + "}",
+	} {
+		for name, pod := range podsOf(t, template(t, withBackups, values(t, text))) {
+			sameYAML(t, name, pod.Spec.SecurityContext, want)
+		}
+	}
+}

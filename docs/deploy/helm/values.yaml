@@ -85,6 +85,9 @@ backup:
 # Further variables for the nodes, such as WEIR_LOG_LEVEL: debug. They replace those of the chart.
 env: {}
 
+# For OpenShift, which assigns user and group IDs itself. Otherwise all pods run as 65532.
+omitUserIDs: false
+
 # Two nodes on one machine would lose both copies of a bucket with it. Turn this off to try weir on a single machine.
 onePerMachine: true
 nodeSelector: {}

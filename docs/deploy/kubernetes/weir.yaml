@@ -63,6 +63,8 @@ spec:
     - ports: # DNS. A collector of traces needs another rule
         - {port: 53, protocol: TCP}
         - {port: 53, protocol: UDP}
+        - {port: 5353, protocol: TCP} # on OpenShift
+        - {port: 5353, protocol: UDP}
 ---
 # Every bucket is on two nodes, so evict only one at a time.
 apiVersion: policy/v1
@@ -97,7 +99,7 @@ spec:
       enableServiceLinks: false # they would set variables that begin with WEIR_, as settings do
       securityContext:
         runAsNonRoot: true
-        runAsUser: 65532
+        runAsUser: 65532 # on OpenShift, remove these three IDs
         runAsGroup: 65532
         fsGroup: 65532 # may write to the volume, and read the secret
         fsGroupChangePolicy: OnRootMismatch

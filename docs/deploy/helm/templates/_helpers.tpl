@@ -78,9 +78,11 @@ automountServiceAccountToken: false
 enableServiceLinks: false # they would set variables that begin with WEIR_, as settings do
 securityContext:
   runAsNonRoot: true
+  {{- if not .Values.omitUserIDs }}
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532 # may write to the volume, and read the secret
+  {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: {type: RuntimeDefault}
 {{- with .Values.image.pullSecrets }}

@@ -56,7 +56,8 @@ spec:
       to:
         - namespaceSelector: {}
           podSelector: {matchLabels: {app: istiod}}
-    - ports: [{port: 53, protocol: TCP}, {port: 53, protocol: UDP}]
+    # DNS. On OpenShift its pods listen at 5353
+    - ports: [{port: 53, protocol: TCP}, {port: 53, protocol: UDP}, {port: 5353, protocol: TCP}, {port: 5353, protocol: UDP}]
     {{- if $v.webhook.existingSecret }}
     - ports: [{port: {{ $v.webhook.port }}, protocol: TCP}]
     {{- end }}
