@@ -53,3 +53,13 @@ func TestOmitUserIDsAppliesToAllPods(t *testing.T) {
 		}
 	}
 }
+
+func TestPodsStayOutOfAmbientMesh(t *testing.T) {
+	const label = "istio.io/dataplane-mode"
+	for name, pod := range podsOf(t, template(t, withBackups)) {
+		sameYAML(t, name, pod.Labels[label], "none")
+	}
+	sameYAML(t, "Kustomize", render(t, "kubernetes").set.Spec.Template.Labels[label], "none")
+	joined := decode(t, template(t, values(t, "podLabels: {"+label+": ambient}")))
+	sameYAML(t, "with podLabels", joined.set.Spec.Template.Labels[label], "ambient")
+}

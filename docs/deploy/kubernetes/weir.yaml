@@ -92,7 +92,9 @@ spec:
     matchLabels: {app.kubernetes.io/name: weir}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: weir}
+      labels:
+        app.kubernetes.io/name: weir
+        istio.io/dataplane-mode: none # ambient mode tunnels all traffic through a port that the network policy closes
     spec:
       terminationGracePeriodSeconds: 30 # more than WEIR_DRAIN_TIMEOUT
       automountServiceAccountToken: false

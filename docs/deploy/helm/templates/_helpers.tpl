@@ -35,6 +35,15 @@ weir-{{ .Release.Name | replace "." "-" | trunc 30 }}-{{ sha256sum .Release.Name
 {{ dict "app.kubernetes.io/name" "weir" "app.kubernetes.io/instance" (first .).Release.Name "app.kubernetes.io/component" (last .) | toJson }}
 {{- end }}
 
+{{/*
+The labels of a pod. The argument is a list of the context, the component and further labels.
+Istio's ambient mode tunnels all traffic through port 15008, so a network policy could only open all ports or none.
+*/}}
+{{- define "weir.podLabels" -}}
+{{- $labels := include "weir.labels" (initial .) | fromJson -}}
+{{ merge $labels (last . | default dict) (dict "istio.io/dataplane-mode" "none") | toJson }}
+{{- end }}
+
 {{- define "weir.nodes" -}}
 {{ include "weir.labels" (list . "node") }}
 {{- end }}

@@ -20,7 +20,7 @@ spec:
       activeDeadlineSeconds: 3600 # a job that hangs would block all later ones
       template:
         metadata:
-          labels: {{ $labels }}
+          labels: {{ include "weir.podLabels" (list $ "backup" dict) }}
         spec:
           restartPolicy: Never
           {{- include "weir.pod" $ | nindent 10 }}

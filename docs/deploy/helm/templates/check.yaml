@@ -31,7 +31,7 @@ spec:
   ttlSecondsAfterFinished: 3600
   template:
     metadata:
-      labels: {{ include "weir.labels" (list . "check") | fromJson | merge (dict "sidecar.istio.io/inject" "false") | toJson }}
+      labels: {{ include "weir.podLabels" (list . "check" (dict "sidecar.istio.io/inject" "false")) }}
     spec:
       restartPolicy: Never
       {{- include "weir.pod" . | nindent 6 }}

@@ -74,7 +74,7 @@ spec:
     matchLabels: {{ $nodes }}
   template:
     metadata:
-      labels: {{ merge (fromJson $nodes) $v.podLabels | toJson }}
+      labels: {{ include "weir.podLabels" (list . "node" $v.podLabels) }}
       {{- with $v.podAnnotations }}
       annotations: {{ toJson . }}
       {{- end }}

@@ -3,7 +3,7 @@ apiVersion: v1
 kind: Pod
 metadata:
   name: {{ include "weir.name" . }}-test
-  labels: {{ include "weir.labels" (list . "test") }}
+  labels: {{ include "weir.podLabels" (list . "test" dict) }}
   annotations: {helm.sh/hook: test}
 spec:
   restartPolicy: Never
