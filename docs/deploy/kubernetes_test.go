@@ -85,7 +85,10 @@ func decode(t *testing.T, objects []*resource.Resource) *manifest {
 		case "PodDisruptionBudget":
 			object = &m.budget
 		case "NetworkPolicy":
-			object = &m.network
+			object = new(networking.NetworkPolicy)
+			if o.GetName() == "weir" {
+				object = &m.network
+			}
 		case "StatefulSet":
 			object = &m.set
 		default: // of an operator; TestAPIServerAcceptsManifests checks them

@@ -33,7 +33,7 @@ admin:
 
 networkPolicy:
   enabled: true
-  egress: [] # further rules, such as one for a collector of traces
+  egress: [] # further rules for nodes, backups and "helm test", such as one for a collector of traces
 
 webhook:
   url: "" # opens the way in the network policy, too

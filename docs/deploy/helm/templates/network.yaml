@@ -2,6 +2,16 @@
 namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ quote . }}}}
 {{- end }}
 
+{{/* The egress rules that every pod with a network policy needs. */}}
+{{- define "weir.clusterEgress" -}}
+- ports: [{port: 15012, protocol: TCP}] # istiod, without which a sidecar of Istio does not start
+  to:
+    - namespaceSelector: {}
+      podSelector: {matchLabels: {app: istiod}}
+# DNS. On OpenShift its pods listen at 5353
+- ports: [{port: 53, protocol: TCP}, {port: 53, protocol: UDP}, {port: 5353, protocol: TCP}, {port: 5353, protocol: UDP}]
+{{- end }}
+
 {{- $v := .Values }}
 {{- $nodes := include "weir.nodes" . }}
 {{- if $v.networkPolicy.enabled -}}
@@ -52,12 +62,7 @@ spec:
     - ports: [{port: 7946, protocol: TCP}, {port: 7946, protocol: UDP}, {port: 7947, protocol: TCP}]
       to:
         - podSelector: {matchLabels: {{ $nodes }}}
-    - ports: [{port: 15012, protocol: TCP}] # istiod, without which a sidecar of Istio does not start
-      to:
-        - namespaceSelector: {}
-          podSelector: {matchLabels: {app: istiod}}
-    # DNS. On OpenShift its pods listen at 5353
-    - ports: [{port: 53, protocol: TCP}, {port: 53, protocol: UDP}, {port: 5353, protocol: TCP}, {port: 5353, protocol: UDP}]
+    {{- include "weir.clusterEgress" . | nindent 4 }}
     {{- if $v.webhook.existingSecret }}
     - ports: [{port: {{ $v.webhook.port }}, protocol: TCP}]
     {{- end }}
@@ -72,6 +77,26 @@ spec:
         - {{ include "weir.namespace" (index $labels 1) }}
     {{- end }}
     {{- end }}
+    {{- range $v.networkPolicy.egress }}
+    - {{ toJson . }}
+    {{- end }}
+---
+# Backups and "helm test" must connect even if the namespace denies egress by default.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: {{ include "weir.name" . }}-jobs
+  labels: {{ $nodes }}
+spec:
+  podSelector:
+    matchLabels: {{ omit (fromJson $nodes) "app.kubernetes.io/component" | toJson }}
+    matchExpressions: [{key: app.kubernetes.io/component, operator: In, values: [backup, test]}]
+  policyTypes: [Egress]
+  egress:
+    - ports: [{port: 8080, protocol: TCP}, {port: 8081, protocol: TCP}]
+      to:
+        - podSelector: {matchLabels: {{ $nodes }}}
+    {{- include "weir.clusterEgress" . | nindent 4 }}
     {{- range $v.networkPolicy.egress }}
     - {{ toJson . }}
     {{- end }}
