@@ -1,3 +1,18 @@
+{{/* This alert exists only in the chart, because it needs the CronJob. Its metrics come from kube-state-metrics. */}}
+{{- define "weir.backupAlert" -}}
+{{- $cronJob := print (include "weir.name" .) "-backup" -}}
+{{- $selector := printf "{namespace=%q, cronjob=%q}" .Release.Namespace $cronJob -}}
+name: weir-backup
+rules:
+  - alert: WeirBackupFailed
+    expr: max(kube_cronjob_status_last_schedule_time{{ $selector }}) > (max(kube_cronjob_status_last_successful_time{{ $selector }}) or vector(0))
+    for: 70m # a job may run for an hour
+    labels: {severity: warning, job: {{ include "weir.cluster" . | quote }}, namespace: {{ quote .Release.Namespace }}}
+    annotations:
+      summary: "the last backup of {{ include "weir.cluster" . }} has failed"
+      description: "Read the log of the last job of the CronJob {{ $cronJob }}. If it has no pod, kubectl describe job says why. The alert ends when a backup succeeds."
+{{- end }}
+
 {{- $name := include "weir.name" . }}
 {{- $job := include "weir.cluster" . }}
 {{- $labels := merge (include "weir.nodes" . | fromJson) .Values.monitoring.labels | toJson }}
@@ -36,6 +51,9 @@ spec:
     {{- $expr = regexReplaceAll "(weir_\\w+)\\{" $expr "${1}{job=\"weir\"," | replace ",}" "}" }}
     {{- $_ := set . "expr" (replace "job=\"weir\"" (printf "job=%q" $job) $expr) }}
   {{- end }}
+{{- end }}
+{{- if .Values.backup.claim }}
+  {{- $_ := set $alerts "groups" (append $alerts.groups (include "weir.backupAlert" . | fromYaml)) }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
