@@ -51,6 +51,22 @@ func TestValuesOfReleasesKeepTheirEffect(t *testing.T) {
 	}
 }
 
+// "helm upgrade --reuse-values" keeps the defaults of the old chart, so the templates see none of the newer values.
+func TestChartNeedsNoValuesBeyondThoseOfReleases(t *testing.T) {
+	for _, file := range releasedFiles(t, "*.yaml") {
+		defaults := filepath.Dir(file) + "/values.yaml"
+		chart := t.TempDir()
+		if err := os.CopyFS(chart, os.DirFS("helm")); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(chart+"/values.yaml", readFile(t, defaults), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		flags := []string{"-f", defaults, "-f", file, "--set=image.tag=1,existingSecret=mine"} // a generated Secret is random
+		sameYAML(t, file, templateOf(t, chart, flags...), marshal(t, templateOf(t, "helm", flags...)))
+	}
+}
+
 // summarize renders the chart. It returns a line for each object and each setting of the nodes, and for the fields
 // of the StatefulSet that Kubernetes does not let an upgrade change.
 func summarize(t *testing.T, flags ...string) (lines []string) {

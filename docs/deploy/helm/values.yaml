@@ -85,6 +85,9 @@ backup:
 # Further variables for the nodes, such as WEIR_LOG_LEVEL: debug. They replace those of the chart.
 env: {}
 
+# Merged into the spec of the nodes' pods, as for a service account, variables from Secrets or further volumes.
+podSpec: {}
+
 # For OpenShift, which assigns user and group IDs itself. Otherwise all pods run as 65532.
 omitUserIDs: false
 

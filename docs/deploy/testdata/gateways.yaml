@@ -15,3 +15,7 @@ nodeSelector: {pool: limits}
 tolerations: [{operator: Exists}]
 podLabels: {team: api}
 podAnnotations: {note: text}
+omitUserIDs: true
+podSpec:
+  containers: [{name: weir, envFrom: [{secretRef: {name: settings}}], volumeMounts: [{name: scratch, mountPath: /scratch}]}]
+  volumes: [{name: scratch, emptyDir: {}}]

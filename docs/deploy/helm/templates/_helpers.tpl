@@ -84,6 +84,9 @@ and 128 MiB for the rest.
 {{/* The settings of every pod. */}}
 {{- define "weir.pod" -}}
 automountServiceAccountToken: false
+{{- with (.Values.podSpec).serviceAccountName }}
+serviceAccountName: {{ quote . }}
+{{- end }}
 enableServiceLinks: false # they would set variables that begin with WEIR_, as settings do
 securityContext:
   runAsNonRoot: true

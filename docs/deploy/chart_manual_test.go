@@ -1,0 +1,24 @@
+package deploy
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+
+// example returns the only block of YAML in docs/kubernetes.md that contains the text.
+func example(t *testing.T, text string) string {
+	t.Helper()
+	var found []string
+	for _, block := range yamlBlock.FindAllStringSubmatch(string(readFile(t, "../kubernetes.md")), -1) {
+		if strings.Contains(block[1], text) {
+			found = append(found, block[1])
+		}
+	}
+	if len(found) != 1 {
+		t.Fatalf("%d examples of the manual contain %q, want 1", len(found), text)
+	}
+	return found[0]
+}
