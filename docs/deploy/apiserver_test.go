@@ -15,16 +15,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // kubernetes is an API server with the controllers that create pods. Its machines are only
 // records, so no container runs.
-type kubernetes struct {
-	t   *testing.T
-	dir string
-	env []string
-}
+type kubernetes struct{ *workspace }
 
 // startKubernetes starts the programs that scripts/tools installs.
 func startKubernetes(t *testing.T) *kubernetes {
@@ -34,7 +29,7 @@ func startKubernetes(t *testing.T) *kubernetes {
 			t.Skip(err)
 		}
 	}
-	k := &kubernetes{t: t, dir: t.TempDir()}
+	k := &kubernetes{&workspace{t: t, dir: t.TempDir()}}
 	store, server := k.address(), k.address()
 	_, port, _ := net.SplitHostPort(server)
 	config := k.write("config", fmt.Sprintf(`{
@@ -67,27 +62,6 @@ profiles: [{plugins: {multiPoint: {disabled: [{name: VolumeBinding}, {name: Volu
 	return k
 }
 
-// address returns a free address.
-func (k *kubernetes) address() string {
-	k.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		k.t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
-}
-
-// write writes a file for the test, and returns its path.
-func (k *kubernetes) write(name, text string) string {
-	k.t.Helper()
-	path := filepath.Join(k.dir, name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		k.t.Fatal(err)
-	}
-	return path
-}
-
 // newKey writes a key that signs tokens of service accounts.
 func (k *kubernetes) newKey() string {
 	k.t.Helper()
@@ -100,54 +74,6 @@ func (k *kubernetes) newKey() string {
 		k.t.Fatal(err)
 	}
 	return k.write("accounts.key", string(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der})))
-}
-
-func (k *kubernetes) command(program string, args ...string) *exec.Cmd {
-	c := exec.Command(program, args...)
-	c.Env, c.Dir = k.env, k.dir
-	return c
-}
-
-// start starts a program that runs until the test ends. If the test fails, it shows the end of the log.
-func (k *kubernetes) start(program string, args ...string) {
-	k.t.Helper()
-	log, err := os.Create(filepath.Join(k.dir, program+".log"))
-	if err != nil {
-		k.t.Fatal(err)
-	}
-	c := k.command(program, args...)
-	c.Stdout, c.Stderr = log, log
-	if err := c.Start(); err != nil {
-		k.t.Fatal(err)
-	}
-	k.t.Cleanup(func() {
-		_ = c.Process.Kill() // an error means that it has ended already
-		_ = c.Wait()
-		log.Close()
-		if k.t.Failed() {
-			text, _ := os.ReadFile(log.Name())
-			k.t.Logf("%s:\n%s", program, text[max(0, len(text)-4000):])
-		}
-	})
-}
-
-// run runs a command of the shell and returns its output.
-func (k *kubernetes) run(command string) string {
-	k.t.Helper()
-	out, err := k.command("sh", "-ec", command).CombinedOutput()
-	if err != nil {
-		k.t.Fatalf("%s: %v\n%s", command, err, out)
-	}
-	return string(out)
-}
-
-func (k *kubernetes) eventually(what string, holds func() bool) {
-	k.t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			k.t.Fatal("never: " + what)
-		}
-	}
 }
 
 // addKinds adds the kinds of an operator, from files in a module.
@@ -231,7 +157,7 @@ func TestAPIServerAcceptsManifests(t *testing.T) {
 	k.run("kubectl scale statefulset/weir --replicas=0 && " + apply) // no conflict, as kustomization.yaml says
 	k.expect("statefulset/weir", "{.spec.replicas}", "5")
 
-	t.Run("chart", func(t *testing.T) { checkChart(&kubernetes{t: t, dir: k.dir, env: k.env}) })
+	t.Run("chart", func(t *testing.T) { checkChart(&kubernetes{&workspace{t: t, dir: k.dir, env: k.env}}) })
 }
 
 // get returns fields of objects.

@@ -32,6 +32,7 @@ func checkChart(k *kubernetes) {
 		name := "1." + strings.Repeat("x", 51)
 		k.run("helm template " + name + values + "-f " + filepath.Join(here, file) + " | kubectl create --dry-run=server --warnings-as-errors -f -")
 	}
+	k.checkGatewayWarning(values)
 	k.checkLifeOfRelease(values)
 }
 

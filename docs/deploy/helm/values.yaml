@@ -52,6 +52,8 @@ istio:
   enabled: false
   namespace: istio-system # of the gateway
   selector: {} # the labels of its pods; default {istio: ingressgateway}
+  rootNamespace: istio-system # meshConfig.rootNamespace. A policy there applies to gateways in all namespaces
+  skipGatewayCheck: false # true if Helm may not list pods. It does so to warn when the selector matches none
   provider: weir # the name in meshConfig.extensionProviders
 
 envoyGateway:

@@ -1,7 +1,3 @@
-{{- define "weir.istioGateway" -}}
-{{ .Values.istio.selector | default (dict "istio" "ingressgateway") | toJson }}
-{{- end }}
-
 {{- $name := include "weir.name" . }}
 {{- if .Values.istio.enabled }}
 ---

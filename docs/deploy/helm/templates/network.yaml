@@ -35,8 +35,12 @@ spec:
         - podSelector: {}
         {{- end }}
         {{- if $v.istio.enabled }}
-        - {{ include "weir.namespace" $v.istio.namespace }}
-          podSelector: {matchLabels: {{ include "weir.istioGateway" . }}}
+        - podSelector: {matchLabels: {{ include "weir.istioGateway" . }}}
+          {{- if include "weir.istioIsMeshWide" . }}
+          namespaceSelector: {}
+          {{- else }}
+          {{ include "weir.namespace" $v.istio.namespace }}
+          {{- end }}
         {{- end }}
         {{- if $v.envoyGateway.enabled }}
         - {{ include "weir.namespace" $v.envoyGateway.proxyNamespace }}
