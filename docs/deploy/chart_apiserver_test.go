@@ -22,7 +22,7 @@ func checkChart(k *kubernetes) {
 	k.run("kubectl create namespace gateways && kubectl config set-context --current --namespace shop")
 	values := " weir-chart.tgz --set image.repository=weir --set-file policy=" + here + "/kubernetes/policy.yaml "
 
-	const gateway = "github.com/envoyproxy/gateway@v1.6.0"
+	const gateway = "github.com/envoyproxy/gateway@v1.6.0" // the oldest that the chart supports
 	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_securitypolicies.yaml")
 	k.addKind(gateway, "charts/gateway-helm/crds/gatewayapi-crds.yaml", "referencegrants.gateway.networking.k8s.io")
 	k.addKind("istio.io/api@v1.28.0", "kubernetes/customresourcedefinitions.gen.yaml", "authorizationpolicies.security.istio.io")
@@ -32,8 +32,21 @@ func checkChart(k *kubernetes) {
 		name := "1." + strings.Repeat("x", 51)
 		k.run("helm template " + name + values + "-f " + filepath.Join(here, file) + " | kubectl create --dry-run=server --warnings-as-errors -f -")
 	}
+	k.checkStatusOnError(values)
 	k.checkGatewayWarning(values)
 	k.checkLifeOfRelease(values)
+}
+
+// checkStatusOnError upgrades the kind SecurityPolicy from 1.6, which refuses statusOnError, to 1.8.
+func (k *kubernetes) checkStatusOnError(values string) {
+	file := k.write("gateway.yaml", example(k.t, "statusOnError: 503"))
+	create := "helm template a" + values + "-f " + file + " | kubectl create --dry-run=server --warnings-as-errors -f -"
+	if out := k.run("! " + create); !strings.Contains(out, `unknown field "spec.extAuth.statusOnError"`) {
+		k.t.Errorf("Envoy Gateway 1.6 says\n%s", out)
+	}
+	module := k.download("github.com/envoyproxy/gateway@v1.8.0")
+	k.run("kubectl replace -f " + module + "/charts/gateway-helm/charts/crds/crds/generated/gateway.envoyproxy.io_securitypolicies.yaml")
+	k.eventually("Envoy Gateway 1.8 accepts statusOnError", func() bool { return k.command("sh", "-ec", create).Run() == nil })
 }
 
 // checkLifeOfRelease installs, upgrades, removes and installs again.

@@ -59,3 +59,41 @@ func offlineNotes(t *testing.T, flags ...string) string {
 	_, notes, _ := strings.Cut(out, "\nNOTES:\n")
 	return notes
 }
+
+const publicGateway = "--set=envoyGateway.enabled=true,envoyGateway.gateway=public"
+
+func TestEnvoyGatewayGetsRetriesAndOptionalStatus(t *testing.T) {
+	const always = `failOpen: false, timeout: 2s, headersToExtAuth: [x-forwarded-for, accept-language], http: {
+		path: /v1/forward-auth,
+		backendRefs: [{name: weir, namespace: shop, port: 8080}],
+		backendSettings: {
+			loadBalancer: {type: RoundRobin},
+			timeout: {tcp: {connectTimeout: 250ms}, http: {connectionIdleTimeout: 60s}},
+			retry: {numRetries: 5, retryOn: {triggers: [connect-failure]}, perRetry: {backOff: {baseInterval: 1ms, maxInterval: 2s}}},
+			healthCheck: {passive: {consecutive5XxErrors: 2, maxEjectionPercent: 50, baseEjectionTime: 5s}}}}`
+	for text, want := range map[string]string{
+		"":                                   "{" + always + "}",
+		"envoyGateway: {statusOnError: 503}": "{statusOnError: 503, " + always + "}",
+	} {
+		sameYAML(t, text, specOf(t, template(t, publicGateway, values(t, text)), "SecurityPolicy")["extAuth"], want)
+	}
+}
+
+func TestNotesSuggestStatusOnError(t *testing.T) {
+	for text, want := range map[string]bool{
+		"":                                   true,
+		"envoyGateway: {statusOnError: 503}": false,
+		"envoyGateway: {failOpen: true}":     false,
+	} {
+		if got := strings.Contains(offlineNotes(t, publicGateway, values(t, text)), "envoyGateway.statusOnError=503"); got != want {
+			t.Errorf("%s: the notes suggest it: %t, want %t", text, got, want)
+		}
+	}
+}
+
+func TestManualAdmitsMergedGateways(t *testing.T) {
+	peers := decode(t, template(t, publicGateway, values(t, example(t, "owning-gatewayclass")))).network.Spec.Ingress[0].From
+	sameYAML(t, "peer", peers[1], `
+namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: envoy-gateway-system}}
+podSelector: {matchLabels: {gateway.envoyproxy.io/owning-gatewayclass: eg}}`)
+}

@@ -3,13 +3,34 @@ package deploy
 import (
 	"fmt"
 	"io"
+	"log"
 	"net"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 )
+
+// binary is the path at which buildWeir writes weir.
+var binary string
+
+var buildWeir = sync.OnceValues(func() ([]byte, error) {
+	return exec.Command("go", "-C", "../..", "build", "-buildvcs=false", "-o", binary, "./cmd/node").CombinedOutput()
+})
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "weir-deploy")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	binary = filepath.Join(dir, "weir")
+	m.Run()
+}
 
 // gateway is a real Envoy that asks a real node. Neither Istio nor Envoy Gateway runs: each test translates its
 // settings into those of Envoy, as these programs do. Timeouts are long, so that a slow machine changes no result.
@@ -26,8 +47,7 @@ func startNode(t *testing.T, policy string) *gateway {
 		t.Skip(err)
 	}
 	g := &gateway{workspace: &workspace{t: t, dir: t.TempDir()}}
-	binary := filepath.Join(g.dir, "weir")
-	if out, err := exec.Command("go", "-C", "../..", "build", "-buildvcs=false", "-o", binary, "./cmd/node").CombinedOutput(); err != nil {
+	if out, err := buildWeir(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	g.node = g.address()
@@ -44,6 +64,25 @@ func answersOK(url string) bool {
 	}
 	response.Body.Close()
 	return response.StatusCode == http.StatusOK
+}
+
+// deadAddress returns an address that refuses connections. Its socket is bound but does not listen, so that no other
+// program can take the port.
+func (g *gateway) deadAddress() string {
+	g.t.Helper()
+	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	g.t.Cleanup(func() { syscall.Close(fd) })
+	if err := syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}); err != nil {
+		g.t.Fatal(err)
+	}
+	bound, err := syscall.Getsockname(fd)
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return fmt.Sprint("127.0.0.1:", bound.(*syscall.SockaddrInet4).Port)
 }
 
 // object is a mapping in the configuration of Envoy.

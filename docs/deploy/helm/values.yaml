@@ -56,6 +56,7 @@ istio:
   skipGatewayCheck: false # true if Helm may not list pods. It does so to warn when the selector matches none
   provider: weir # the name in meshConfig.extensionProviders
 
+# Needs Envoy Gateway 1.6 or later.
 envoyGateway:
   enabled: false
   gateway: "" # required: the name of the Gateway
@@ -63,6 +64,7 @@ envoyGateway:
   proxyNamespace: envoy-gateway-system # of its pods
   headers: [] # further request headers for weir, as in the policy's forward_auth
   failOpen: false
+  statusOnError: 0 # if no node answers. Set 503 with Envoy Gateway 1.8 or later; older ones lack the field. 0: an empty 403
 
 # Envoy's rate limit protocol, at port 8082.
 envoy:

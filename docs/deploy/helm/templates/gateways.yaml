@@ -30,12 +30,27 @@ spec:
     - {group: gateway.networking.k8s.io, kind: Gateway, name: {{ required "set envoyGateway.gateway to the name of your Gateway" .gateway | quote }}}
   extAuth:
     failOpen: {{ .failOpen }}
+    {{- with .statusOnError }}
+    statusOnError: {{ . }}
+    {{- end }}
     timeout: 2s
     headersToExtAuth: {{ concat (list "x-forwarded-for" "accept-language") .headers | toJson }}
     http:
       path: /v1/forward-auth
       backendRefs:
         - {name: {{ $name }}, namespace: {{ quote $.Release.Namespace }}, port: 8080}
+      backendSettings:
+        loadBalancer: {type: RoundRobin} # the default prefers idle nodes, so a retry would often choose the dead one again
+        timeout:
+          tcp: {connectTimeout: 250ms} # a dead machine does not refuse connections
+          http: {connectionIdleTimeout: 60s} # close them before weir does
+        retry:
+          numRetries: 5
+          retryOn: {triggers: [connect-failure]} # the node has not seen the request, so it cannot count twice
+          perRetry:
+            backOff: {baseInterval: 1ms, maxInterval: 2s} # Envoy also uses maxInterval as the timeout of each try
+        healthCheck:
+          passive: {consecutive5XxErrors: 2, maxEjectionPercent: 50, baseEjectionTime: 5s} # counts failed connections and timeouts, too
 {{- if ne $namespace $.Release.Namespace }}
 ---
 apiVersion: gateway.networking.k8s.io/v1beta1
