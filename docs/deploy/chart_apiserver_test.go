@@ -66,6 +66,7 @@ func (k *kubernetes) checkLifeOfRelease(values string) {
 		k.t.Errorf("the notes do not say how to grow the volumes:\n%s", out)
 	}
 	k.refuses(install+"--set replicas=1", "set replicas to 2 first")
+	k.checkTLSSwitch(install)
 	k.run("helm uninstall a")
 	k.runWithCheck(install)
 	k.expect("secret/a-weir", "{.data}", secret)

@@ -22,3 +22,35 @@ func (k *kubernetes) checkGatewayWarning(values string) {
 		}
 	}
 }
+
+// checkTLSSwitch turns TLS on and off by the steps that the chart's refusal gives. The release a must be running without TLS.
+func (k *kubernetes) checkTLSSwitch(install string) {
+	const refusal = "nodes with and without TLS cannot call each other"
+	const on = "--set tls.enabled=true "
+	const stopped = "--set replicas=0 "
+	const scheme = "{.spec.replicas} {..readinessProbe..scheme}"
+	k.refuses(install+on, refusal)
+	k.refuses(install+on+stopped, refusal)
+
+	k.run(`kubectl patch pod/a-weir-0 -p '{"metadata": {"finalizers": ["test.example/slow"]}}'`)
+	k.runWithCheck(install + stopped)
+	k.refuses(install+on, refusal) // a pod is still stopping
+	k.run(`kubectl patch pod/a-weir-0 --type merge -p '{"metadata": {"finalizers": null}}'`)
+	k.endPods()
+	k.runWithCheck(install + on)
+	k.expect("statefulset/a-weir", scheme, "3 HTTPS")
+
+	k.refuses(install, refusal)
+	k.runWithCheck(install + on + stopped)
+	k.endPods()
+	k.runWithCheck(install)
+	k.expect("statefulset/a-weir", scheme, "3 HTTP")
+}
+
+// endPods removes the pods of the stopped release, as their machines would.
+func (k *kubernetes) endPods() {
+	k.eventually("the StatefulSet has no pods", func() bool {
+		k.run("kubectl delete --force --wait=false --ignore-not-found pod/a-weir-0 pod/a-weir-1 pod/a-weir-2")
+		return k.get("statefulset/a-weir", "{.status.replicas} {.status.observedGeneration}") == "0 "+k.get("statefulset/a-weir", "{.metadata.generation}")
+	})
+}

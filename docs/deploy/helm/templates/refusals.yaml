@@ -1,9 +1,28 @@
 {{- /* Values that would lose counts, or have no effect. This file renders nothing. */}}
+
+{{- /* Not empty if the nodes call each other with TLS. The argument is the spec of their pod. */}}
+{{- define "weir.callsWithTLS" -}}
+{{- range (first .containers).env }}{{ if eq .name "WEIR_TLS_CA" }}true{{ end }}{{ end -}}
+{{- end }}
+
+{{- define "weir.tlsSteps" -}}
+nodes with and without TLS cannot call each other, so replacing them one by one would refill quotas. To keep the counts:
+  1. upgrade with replicas=0 and the old tls values; weir does not answer until step 3
+  2. wait until the pods are gone: kubectl -n {{ .Release.Namespace }} wait --for=delete pod --timeout=5m -l app.kubernetes.io/instance={{ .Release.Name }},app.kubernetes.io/component=node
+  3. upgrade with the new tls values and the old number of replicas
+{{- end }}
+
 {{- $v := .Values }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "weir.name" .) }}
   {{- $next := sub .spec.replicas 1 }}
   {{- if and $v.replicas (lt (int64 $v.replicas) $next) }}
     {{- fail (printf "%v nodes run, and removing several at once can lose counts; set replicas to %d first" .spec.replicas $next) }}
+  {{- end }}
+  {{- $hasPods := or .spec.replicas .status.replicas }}
+  {{- $hadTLS := include "weir.callsWithTLS" .spec.template.spec }}
+  {{- $getsTLS := include "weir.nodeSpec" $ | fromYaml | include "weir.callsWithTLS" }}
+  {{- if and $hasPods (ne $hadTLS $getsTLS) }}
+    {{- fail (include "weir.tlsSteps" $) }}
   {{- end }}
 {{- end }}
 {{- if and $v.webhook.url $v.webhook.existingSecret }}
