@@ -67,6 +67,7 @@ func (k *kubernetes) checkLifeOfRelease(values string) {
 	}
 	k.refuses(install+"--set replicas=1", "set replicas to 2 first")
 	k.checkTLSSwitch(install)
+	k.checkRollback(install)
 	k.run("helm uninstall a")
 	k.runWithCheck(install)
 	k.expect("secret/a-weir", "{.data}", secret)

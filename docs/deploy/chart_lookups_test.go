@@ -54,3 +54,11 @@ func (k *kubernetes) endPods() {
 		return k.get("statefulset/a-weir", "{.status.replicas} {.status.observedGeneration}") == "0 "+k.get("statefulset/a-weir", "{.metadata.generation}")
 	})
 }
+
+// checkRollback shows what the manual warns of: Helm renders nothing in a rollback, so the chart cannot refuse it.
+func (k *kubernetes) checkRollback(install string) {
+	k.runWithCheck(install + "--set replicas=5")
+	k.refuses(install, "set replicas to 4 first")
+	k.runWithCheck("helm rollback a")
+	k.expect("statefulset/a-weir", "{.spec.replicas}", "3")
+}
