@@ -34,7 +34,7 @@ eventually() {
 
 install_tools() {
   apt-get update -q
-  apt-get install -qy --no-install-recommends qemu-system-x86 e2fsprogs kmod openssl curl jq
+  apt-get install -qy --no-install-recommends qemu-system-x86 e2fsprogs kmod openssl curl jq python3-pip
   [ -e "$tools" ] || micromamba create -qy -p "$tools" -c conda-forge \
     etcd kubernetes-{server,node,client}=1.34 kubernetes-helm coredns
 }

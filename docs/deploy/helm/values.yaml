@@ -53,7 +53,7 @@ istio:
   namespace: istio-system # of the gateway
   selector: {} # the labels of its pods; default {istio: ingressgateway}
   rootNamespace: istio-system # meshConfig.rootNamespace. A policy there applies to gateways in all namespaces
-  skipGatewayCheck: false # true if Helm may not list pods. It does so to warn when the selector matches none
+  skipGatewayCheck: false # true if Helm may not list pods. An installation does so to warn when the selector matches none
   provider: weir # the name in meshConfig.extensionProviders
 
 # Needs Envoy Gateway 1.6 or later.
