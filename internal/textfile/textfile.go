@@ -14,8 +14,10 @@ import (
 
 const maxSize = 4 << 20 // bytes; a bundle of all public CAs has about 200 KiB
 
-// Read returns the text of a file in UTF-8, without byte order marks. It converts UTF-16, which
-// Windows PowerShell writes. The text of an empty file is not nil.
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Read returns the text of a file in UTF-8, with \n as line end and without byte order marks. It converts UTF-16,
+// which Windows PowerShell writes. The text of an empty file is not nil.
 func Read(path string) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -32,6 +34,7 @@ func Read(path string) ([]byte, error) {
 	if data, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), data); err != nil {
 		return nil, &fs.PathError{Op: "read", Path: path, Err: err}
 	}
+	text := lineEnds.Replace(string(data))
 	// Concatenated files, such as a certificate chain, have a mark before each part.
-	return []byte(strings.ReplaceAll(string(data), "\n\ufeff", "\n")), nil
+	return []byte(strings.ReplaceAll(text, "\n\ufeff", "\n")), nil
 }
