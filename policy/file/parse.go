@@ -30,6 +30,15 @@ func Default() (*policy.Policy, error) {
 // line, concern what the author may not have meant. An error is of type [Errors].
 func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, err error) {
 	source = bytes.Clone(source)
+	r := readPolicy(file, source)
+	if len(r.errors) > 0 {
+		return nil, nil, blameSpaces(file, source, r.errors)
+	}
+	return policy.New(r.policy, source).WithAliases(r.aliases), r.warnings, nil
+}
+
+// readPolicy returns a reader that has read the source. Its errors and warnings are sorted by line.
+func readPolicy(file string, source []byte) *reader {
 	r := &reader{
 		file:     file,
 		policy:   policy.Policy{ClientIP: policy.ClientIP{Header: "x-forwarded-for", TrustedHops: 1}},
@@ -40,12 +49,9 @@ func Parse(file string, source []byte) (p *policy.Policy, warnings []Problem, er
 	r.read(source)
 	r.used.collect()
 	byLine := func(a, b Problem) int { return cmp.Compare(a.Line, b.Line) }
-	if len(r.errors) > 0 {
-		slices.SortStableFunc(r.errors, byLine)
-		return nil, nil, r.errors
-	}
+	slices.SortStableFunc(r.errors, byLine)
 	slices.SortStableFunc(r.warnings, byLine)
-	return policy.New(r.policy, source).WithAliases(r.aliases), r.warnings, nil
+	return r
 }
 
 // reader fills a policy. After an error it continues, to report as many as possible.

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
@@ -142,8 +141,8 @@ func (r *reader) blameLookalikes(source string) {
 		line, _, _ = strings.Cut(line, " #")
 		for _, c := range line {
 			switch {
-			case c != ' ' && unicode.Is(unicode.Zs, c):
-				r.add(number, "the line has a no-break space or the like (%U); write ordinary spaces throughout the file", c)
+			case isOddSpace(c):
+				r.add(number, oddSpace, c)
 				return
 			case strings.ContainsRune("“”„‘’", c):
 				r.add(number, "the line has the typographic quote %c; write straight quotes throughout the file", c)
