@@ -36,7 +36,7 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 		n.logged(logged)
 	}
 	const allowed, refused = "200 [0] []", `402 [0] [application/problem+json] {"title":"team"}`
-	const missing = `field=x-org error="missing; the bucket \"team\" is counted for each"`
+	const missing = `field=x-org error="the bucket \"team\" needs params.org"`
 	expect("/a", "X-Org: acme\r\n", allowed)
 	expect("/b", "X-Org: acme\r\n", refused)
 	expect("/orgs/acme", "X-Org: other\r\n", refused)

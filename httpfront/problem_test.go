@@ -91,7 +91,7 @@ func TestProblemsOfBadBodies(t *testing.T) {
 		{`{"route":"GET /a","buckets":["a"]}`, "buckets", "give route or buckets, not both"},
 		{`{"route":"GET /\"x"}`, "route", `unknown route "GET /\"x"`},
 		{`{"buckets":["nope"]}`, "buckets", `unknown bucket "nope"`},
-		{`{"route":"GET /b/:id"}`, "params.id", `missing; the bucket "b::id" is counted for each`},
+		{`{"route":"GET /b/:id"}`, "params.id", `the bucket "b::id" needs params.id`},
 
 		// Arrays.
 		{`[`, "", "malformed JSON at byte 1: unexpected end"},

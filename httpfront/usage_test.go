@@ -45,7 +45,7 @@ func TestUsageAnswers(t *testing.T) {
 		"/v1/usage?param=org=e":                  `{"usage":[` + e + `}],"total":1,"incomplete":[]}`,
 		"/v1/usage?previous=true":                `{"usage":[],"total":0,"incomplete":[]}`,
 		"/v1/usage?bucket=month":                 `400 bucket: unknown bucket "month"; use monthly`,
-		"/v1/usage?account=1":                    "400 account: no reported bucket has it in its key; use params.org",
+		"/v1/usage?account=1":                    "400 account: no reported bucket counts by account; use params.org",
 		"/v1/usage?above=NaN":                    "400 above: write a percentage, such as 80",
 		"/v1/usage?after=x":                      "400 after: give the field next of the previous page",
 		"/v1/customers?search=E":                 `{"customers":[{"params":{"org":"e"}}],"accounts":false,"params":["org"]}`,
@@ -56,7 +56,7 @@ func TestUsageAnswers(t *testing.T) {
 		`,"kind":"period","remaining":0,"retry_after":2678400,"enforced":true,"source":{"from":"policy","base":50,"extras":[]},"assumed":false,"unread":false}]`
 	same(t, "why, without a refusal", call("POST", "/v1/why", `{"params":{"org":"e"}}`),
 		`{"verdict":{"state":"limited",`+limits+`,"refusals":[]},"not_examined":[],"blocks":[],"refusals":[],"missing":[],`+limits+`}`)
-	same(t, "why, with an unknown param", call("POST", "/v1/why", `{"params":{"orgs":"e"}}`), `400 params.orgs: no limit has it in its key; did you mean "org"?`)
+	same(t, "why, with an unknown param", call("POST", "/v1/why", `{"params":{"orgs":"e"}}`), `400 params.orgs: no limit counts by params.orgs; did you mean "org"?`)
 }
 
 func TestPagesOfUsageShowOneMoment(t *testing.T) {

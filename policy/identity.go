@@ -64,9 +64,17 @@ func (p *Policy) Caller(k Keys, c *Caller) (uint64, error) {
 	}
 	addr, usable := parseIP(c.IP)
 	if c.Account == "" && !usable {
-		return 0, fieldErrorf("caller", "it has neither an account nor a usable address")
+		return 0, c.unnamedError()
 	}
 	return k.hashSubject(c.appendCaller(nil, addr, p.ClientIP.IPv6Prefix)), nil
+}
+
+// unnamedError says how to name a caller that has neither an account nor a usable address.
+func (c *Caller) unnamedError() error {
+	if _, err := netip.ParsePrefix(c.IP); err == nil {
+		return fieldErrorf("caller", "give one address; networks cannot be blocked")
+	}
+	return fieldErrorf("caller", "give an account or an IP address")
 }
 
 // Owner is [Policy.Owner] for a policy with default settings.

@@ -260,8 +260,8 @@ func TestCallerHashEqualsThatOfRequests(t *testing.T) {
 		hashes[hash] = i
 	}
 	for want, caller := range map[string]policy.Caller{
-		"caller: it has neither an account nor a usable address": {IP: "x", Credential: of("bot")},
-		"caller.account: 257 bytes, at most 256":                 {Account: strings.Repeat("x", 257)},
+		"caller: give an account or an IP address": {IP: "x", Credential: of("bot")},
+		"caller.account: 257 bytes, at most 256":   {Account: strings.Repeat("x", 257)},
 		"caller.credential: unknown credential \"user\"; use session, bot, bearer or admin_api_key": {
 			Account: "a", Credential: of("user")},
 	} {

@@ -163,7 +163,7 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 				continue // API servers reset a channel when its interval changes, which gives it new buckets anyway
 			}
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
-				return nil, fieldErrorf(field, "missing; the rule %s has it in its key", rule.Label)
+				return nil, fieldErrorf(field, "the rule %s needs %s", rule.Label, field)
 			}
 			missing = append(missing, strings.TrimPrefix(field, "subject."))
 			continue

@@ -200,7 +200,7 @@ func (p *Policy) appendBuckets(dst []*Bucket, req *Request, route *Route, params
 			case ok:
 				return nil, fieldErrorf("params."+name, "an empty value")
 			default:
-				return nil, fieldErrorf("params."+name, "missing; the bucket %q is counted for each", b.Name)
+				return nil, fieldErrorf("params."+name, "the bucket %q needs params.%s", b.Name, name)
 			}
 		}
 	}

@@ -146,11 +146,13 @@ func (k KeyPart) requestField(param string) string {
 }
 
 func (p *planner) missingError(field string, b *Bucket) error {
-	problem := "missing"
-	if field == "caller.ip" && p.req.Caller.IP != "" || field == "email" && p.req.Email != "" {
-		problem = "not an address"
+	switch {
+	case field == "caller.ip" && p.req.Caller.IP != "":
+		return fieldErrorf(field, "the bucket %q needs an IP address, and this is not one", b.Name)
+	case field == "email" && p.req.Email != "":
+		return fieldErrorf(field, "the bucket %q needs an e-mail address, and this is not one", b.Name)
 	}
-	return fieldErrorf(field, "%s; the bucket %q is counted for each", problem, b.Name)
+	return fieldErrorf(field, "the bucket %q needs %s", b.Name, field)
 }
 
 // isInventable reports whether clients can make up any number of keys for the bucket. Such buckets use the

@@ -93,7 +93,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET              ROUTE
 		_, source, _ := strings.Cut(strings.Split(c.run("why --param org="+org), "\n")[4], "UTC  ")
 		same(t, org, source, want)
 	}
-	same(t, "unknown", c.run("why --param og=acme"), `2 weir: NODE: HTTP 400: params.og: no limit has it in its key; use org or team`+"\n")
+	same(t, "unknown", c.run("why --param og=acme"), `2 weir: NODE: HTTP 400: params.og: no limit counts by params.og; use org or team`+"\n")
 }
 
 // The journal knows the flags of a refused request, which a bucket without report does not.

@@ -57,7 +57,7 @@ func TestRenamedPlanIsForeseenAndIsAFault(t *testing.T) {
 	c := startWithPlans(t)
 	c.importCSV("params.org,name,flags\nsecret,plan,PRO\nidle,plan,PRO", "")
 	c.spend("secret", 6000, "")
-	const cause = `flags: no bucket with params.org in its key has the flag "PRO"; use TEAM`
+	const cause = `flags: no bucket with params.org in its key has the plan "PRO"; use TEAM`
 	same(t, "preview", c.preview("PRO", "TEAM"), `1 1 customer would be locked out
 
 BUCKET   LOWER  HIGHER  LOCKED OUT  FREED

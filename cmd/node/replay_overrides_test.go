@@ -32,7 +32,7 @@ func TestReplayAppliesOverrides(t *testing.T) {
 			{"params.org,name,limits.monthly\nacme,b,9\nacme,a,1", "7 refused" + all},
 			{"params.org,extra.monthly,until\nacme,1,2026-01-15", "4 refused; overrides apply to 3 requests" + others},
 			{"params.org,name,blocked,until\nacme,block,yes,2026-01-15", "5 refused; blocks refuse 3 requests, which no bucket counts" + ordinary},
-			{"params.org,flags\nglobex,GOLD", `weir: warning: FILE: line 2: flags: no bucket with params.org in its key has the flag "GOLD"; use PRO` + "\n5 refused" + none},
+			{"params.org,flags\nglobex,GOLD", `weir: warning: FILE: line 2: flags: no bucket with params.org in its key has the plan "GOLD"; use PRO` + "\n5 refused" + none},
 			{"params.org,billing_day\nacme,32", "weir: --overrides: FILE: line 2: billing_day: 32 is not between 1 and 31\n"},
 			{"params.org,flags,billing_day\nacme,PRO,0", "weir: --overrides: FILE: line 2: billing_day: 0 is not between 1 and 31\n"},
 			{"params.org,flags,for\nacme,PRO,3d", "weir: --overrides: FILE: line 2: for: a duration has no start in a log; use until\n"},

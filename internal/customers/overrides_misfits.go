@@ -64,7 +64,7 @@ func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
 		for _, param := range slices.Sorted(maps.Keys(all.byParam)) {
 			known = append(known, subjectField(Subject{Param: param}))
 		}
-		return append(errs, fieldError(part, "no bucket has it in its key%s", suggest(part, known)))
+		return append(errs, fieldError(part, "no bucket counts by %s%s", part, suggest(part, known)))
 	}
 	for _, flag := range o.Flags {
 		switch {
@@ -72,7 +72,7 @@ func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
 		case flag != "" && flag == all.policy.BypassFlag:
 			errs = append(errs, fieldError("flags", "%q is the bypass flag, which only a request can bring; set high limits instead", flag))
 		default:
-			errs = append(errs, fieldError("flags", "no bucket with %s in its key has the flag %.64q%s", part, flag, suggest(flag, s.flags)))
+			errs = append(errs, fieldError("flags", "no bucket with %s in its key has the plan %.64q%s", part, flag, suggest(flag, s.flags)))
 		}
 	}
 	checkAmounts := func(field string, amounts map[string]int64) {
@@ -104,11 +104,23 @@ func (all scopes) amountMisfit(s *scope, part, bucket string, amount int64) stri
 	highest := b.MaxLimit()
 	switch {
 	case !slices.Contains(s.buckets, bucket):
-		return fmt.Sprintf("the key of the bucket %q lacks %s%s", bucket, part, suggest("", s.buckets))
+		return fmt.Sprintf("the bucket %q does not count by %s%s", bucket, part, suggestSubject(b, s))
 	case amount < 0 || amount > highest:
 		return fmt.Sprintf("%d is not between 0 and %d", amount, highest)
 	}
 	return ""
+}
+
+// suggestSubject returns the end of a message: how to name a customer of the bucket, or else which buckets to use.
+func suggestSubject(b *policy.Bucket, s *scope) string {
+	subjects := b.Subjects()
+	switch {
+	case len(subjects) == 0:
+		return suggest("", s.buckets)
+	case subjects[0] == "":
+		return "; name the customer by account, as in --account ID"
+	}
+	return fmt.Sprintf("; name the customer by params.%s, as in --param %[1]s=VALUE", subjects[0])
 }
 
 // suggest returns the end of a message: the known name that was probably meant, or else all if they are few.

@@ -38,11 +38,11 @@ func TestInvalidOverrideChangesNothing(t *testing.T) {
 		l, _, _ := limitertest.Start(t, sales, "n1")
 		account, team, pro := limiter.Subject{Value: "1"}, limiter.Subject{Param: "team", Value: "a"}, []string{"PRO"}
 		for want, o := range map[string]limiter.Override{
-			`limits.montly: unknown bucket "montly"; did you mean "monthly"?`:                     {Subject: acme, Limits: amounts{"montly": 1}},
-			`extra.user: the key of the bucket "user" lacks params.org; use monthly or running`:   {Subject: acme, Extra: amounts{"user": 1}},
-			`flags: no bucket with params.org in its key has the flag "pro"; did you mean "PRO"?`: {Subject: acme, Flags: []string{"pro"}},
-			`flags: no bucket with account in its key has the flag "PRO"; use BOT`:                {Subject: account, Flags: pro},
-			`params.orgs: no bucket has it in its key; did you mean "params.org"?`:                {Subject: limiter.Subject{Param: "orgs", Value: "a"}, Flags: pro},
+			`limits.montly: unknown bucket "montly"; did you mean "monthly"?`:                                              {Subject: acme, Limits: amounts{"montly": 1}},
+			`extra.user: the bucket "user" does not count by params.org; name the customer by account, as in --account ID`: {Subject: acme, Extra: amounts{"user": 1}},
+			`flags: no bucket with params.org in its key has the plan "pro"; did you mean "PRO"?`:                          {Subject: acme, Flags: []string{"pro"}},
+			`flags: no bucket with account in its key has the plan "PRO"; use BOT`:                                         {Subject: account, Flags: pro},
+			`params.orgs: no bucket counts by params.orgs; did you mean "params.org"?`:                                     {Subject: limiter.Subject{Param: "orgs", Value: "a"}, Flags: pro},
 
 			`flags: "STAFF" is the bypass flag, which only a request can bring; set high limits instead`: {Subject: account, Flags: []string{"STAFF"}},
 			`zone: unknown time zone "Berlin"; write an IANA name such as America/Los_Angeles`:           {Subject: acme, Zone: "Berlin"},

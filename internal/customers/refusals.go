@@ -76,7 +76,8 @@ func (sv *Service) CheckParam(name string) error {
 	if slices.Contains(known, name) || p.HasDescriptorKey(name) {
 		return nil
 	}
-	return fieldError(fmt.Sprintf("params.%.120s", name), "no limit has it in its key%s", suggest(name, known))
+	field := fmt.Sprintf("params.%.120s", name)
+	return fieldError(field, "no limit counts by %s%s", field, suggest(name, known))
 }
 
 // EraseRefusals erases what this node has refused more than ten minutes ago. Call it regularly.

@@ -156,7 +156,7 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 			return err
 		}
 		if field := subjectField(s); !slices.Contains(known, field) {
-			return fieldError(field, "no %s has it in its key%s", noun, suggest(field, known))
+			return fieldError(field, "no %s counts by %s%s", noun, field, suggest(field, known))
 		}
 	}
 	return nil

@@ -43,9 +43,9 @@ func TestUsageListsTheRunningAndThePreviousPeriod(t *testing.T) {
 		same(t, "names", uses[slices.IndexFunc(uses, func(u bounds.Use) bool { return u.Bound == bounds.Customers })].Held, 0)
 
 		for want, q := range map[string]limiter.UsageQuery{
-			`bucket: unknown bucket "montly"; did you mean "monthly"?`:                         {Bucket: "montly"},
-			`bucket: the bucket "plain" is not reported; that needs a period and report: true`: {Bucket: "plain"},
-			`params.orgs: no reported bucket has it in its key; did you mean "params.org"?`:    {Subjects: []limiter.Subject{{Param: "orgs", Value: "a"}}},
+			`bucket: unknown bucket "montly"; did you mean "monthly"?`:                          {Bucket: "montly"},
+			`bucket: the bucket "plain" is not reported; that needs a period and report: true`:  {Bucket: "plain"},
+			`params.orgs: no reported bucket counts by params.orgs; did you mean "params.org"?`: {Subjects: []limiter.Subject{{Param: "orgs", Value: "a"}}},
 		} {
 			same(t, "error", s.Usage(q), want)
 		}

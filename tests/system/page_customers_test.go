@@ -290,14 +290,14 @@ func (b *browser) choose(id, text string) {
 func (s *shop) checksAndRemovesOverrides() {
 	const memory = " The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot."
 	s.enter("search", "ogr=new")
-	s.shows("#reason", `No answer: params.ogr: no limit has it in its key; use org`)
+	s.shows("#reason", `No answer: params.ogr: no limit counts by params.ogr; use org`)
 	s.enter("search", "org=new")
 	s.shows("#doubts", "This view has no count and no override. Check the spelling: Acme is not acme.")
 	s.enter("amount", "10.000")
 	s.shows("#amount-error", "Write a whole number, such as 10,000.")
 	s.choose("kind", "P")
 	s.enter("plan", "pro")
-	s.shows("#change .error", `No bucket with params.org in its key has the flag "pro"; did you mean "PRO"?`)
+	s.shows("#change .error", `No bucket with params.org in its key has the plan "pro"; did you mean "PRO"?`)
 	s.focuses("#plan[aria-invalid]")
 	s.enter("plan", "PRO")
 	s.shows("#saved", "org=new has the plan PRO, with no end. The limit in monthly goes from 5,000 to 50,000."+memory)

@@ -384,8 +384,8 @@ func TestInertOverridesAreCountedAfterEachChange(t *testing.T) {
 		same(t, "set through another node", inert(), 2)
 		same(t, "which can apply them", other.Effects().Inert().Count, 0)
 		same(t, "in a preview", fmt.Sprint(*other.Effects().OfPolicy(t.Context(), renamed.Policy()).Inert),
-			`{2 [{override of org=a flags: no bucket with params.org in its key has the flag "PRO"; use TEAM} `+
-				`{override of org=b flags: no bucket with params.org in its key has the flag "PRO"; use TEAM}]}`)
+			`{2 [{override of org=a flags: no bucket with params.org in its key has the plan "PRO"; use TEAM} `+
+				`{override of org=b flags: no bucket with params.org in its key has the plan "PRO"; use TEAM}]}`)
 		same(t, "they are no news", renamed.Effects().OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, "BIG"))).Inert, nil)
 		s.On("01-02")
 		same(t, "after an end", inert(), 1)
