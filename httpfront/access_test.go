@@ -29,6 +29,11 @@ func (n *node) setTokens(file string) {
 func TestRoles(t *testing.T) {
 	n := labelled(t, setup{rules: oneBucket, tokens: someTokens, forwardAuth: true})
 	tokens := map[string]string{"decide": decideToken, "metrics": metricsToken, "admin": adminToken}
+	forSupport := strings.Fields("/v1/decide /v1/why /v1/routes /v1/block /v1/unblock /v1/overrides /v1/usage /v1/customers /v1/history /v1/session")
+	wantedRoles := map[string]string{
+		"decide": "decide or admin", "metrics": "metrics or admin", "admin": "admin",
+		"decide support": "decide, support or admin", "overrides support": "overrides, support or admin", "admin support": "support or admin",
+	}
 	for _, row := range served {
 		field := strings.Fields(row)
 		method, path, needs := field[0], field[1], field[3]
@@ -39,6 +44,11 @@ func TestRoles(t *testing.T) {
 			ask := func(authorization string) apitest.Reply {
 				return n.sendAs(method, address+path, "{}", "Authorization", authorization, "Content-Type", "application/json")
 			}
+			sufficient := []string{needs}
+			if name == "admin" && slices.Contains(forSupport, path) {
+				sufficient = append(sufficient, "support")
+			}
+			wanted := wantedRoles[strings.Join(sufficient, " ")]
 			for role, token := range tokens {
 				r, what := ask("Bearer "+token), fmt.Sprintf("%s on %s as %s", row, name, role)
 				if needs == "none" || needs == role || role == "admin" {
@@ -46,7 +56,7 @@ func TestRoles(t *testing.T) {
 					continue
 				}
 				same(t, what, r.Status, 403)
-				same(t, what, r.Body, `{"type":"about:blank","title":"Forbidden","status":403,"detail":"this needs a token with the role `+needs+`"}`)
+				same(t, what, r.Body, `{"type":"about:blank","title":"Forbidden","status":403,"detail":"this needs a token with the role `+wanted+`"}`)
 			}
 			for what, value := range map[string]string{
 				"nothing": "", "another scheme": "Basic " + adminToken, "no scheme": adminToken, "an unknown token": "Bearer of-something-else",

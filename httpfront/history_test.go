@@ -233,7 +233,7 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 	}
 	before := counts()
 	for _, test := range []struct{ request, body, want string }{
-		{"api POST /v1/decide", monthly + `,"action":"reset"}`, "this needs a token with the role decide; the role support works only on the admin port"},
+		{"api POST /v1/decide", monthly + `,"action":"reset"}`, "this needs a token with the role decide or admin; the role support works only on the admin port"},
 		{"POST /v1/decide", monthly + `}`, actions},
 		{"POST /v1/decide", monthly + `,"action":"take"}`, actions},
 		{"POST /v1/decide", monthly + `,"action":"charge","cost":1}`, actions},

@@ -111,7 +111,7 @@ func TestRoleOverridesAllowsNothingElse(t *testing.T) {
 	const token = "overrides-token-of-a-test"
 	n, call := startWithCustomers(t, someTokens+"\noverrides "+token)
 	same(t, "its own", call("GET", "", "", "Authorization", "Bearer "+token), `{"overrides":[]}`)
-	same(t, "another role", call("GET", "", "", "Authorization", "Bearer "+decideToken), "403 : this needs a token with the role overrides")
+	same(t, "another role", call("GET", "", "", "Authorization", "Bearer "+decideToken), "403 : this needs a token with the role overrides, support or admin")
 	same(t, "another endpoint", n.sendAs("GET", n.admin+"/v1/blocks", "", "Authorization", "Bearer "+token).Status, 403)
 }
 

@@ -25,11 +25,15 @@ func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer 
 	if err == nil {
 		return holder, nil
 	}
-	if holder.Role == tokens.Support && e.Support {
-		if on == OnAdmin {
-			return holder, nil
-		}
+	isSupport := holder.Role == tokens.Support
+	acceptsSupport := e.Support && on == OnAdmin
+	switch {
+	case isSupport && acceptsSupport:
+		return holder, nil
+	case isSupport && e.Support:
 		err = fmt.Errorf("%w; the role support works only on the admin port", err)
+	case acceptsSupport && errors.Is(err, tokens.ErrRole):
+		err = tokens.RoleError(e.Role.String(), tokens.Support)
 	}
 	s.config.Log.Warn("refused a call without a valid token", "peer", peer.String(), "endpoint", e.Path, "problem", err.Error())
 	if errors.Is(err, tokens.ErrRole) {

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"unicode"
 	"unicode/utf8"
+
+	"weir/internal/english"
 )
 
 // Set holds the tokens in force. The zero Set allows everything. It is safe for concurrent use.
@@ -142,7 +144,13 @@ func (s *Set) Identify(authorization []byte, role string) (Holder, error) {
 	}
 	holder := list[found].Holder
 	if holder.Role != role && holder.Role != "admin" {
-		return holder, fmt.Errorf("%w %s", ErrRole, role)
+		return holder, RoleError(role)
 	}
 	return holder, nil
+}
+
+// RoleError returns [ErrRole] with the roles that would do: these, and admin.
+func RoleError(sufficient ...string) error {
+	names := slices.DeleteFunc(slices.Clone(sufficient), func(role string) bool { return role == "admin" })
+	return fmt.Errorf("%w %s", ErrRole, english.List(append(names, "admin"), "or"))
 }

@@ -191,7 +191,7 @@ func (b *browser) logIn() {
 	b.press("an-unknown-token\r")
 	soon(b, "the token is unknown", b.text, "#login-note", "No: unknown token; it is not in the tokens file of this node.")
 	b.press(nodetest.MetricsToken + "\r")
-	soon(b, "the token is not enough", b.text, "#login-note", "No: this needs a token with the role admin.")
+	soon(b, "the token is not enough", b.text, "#login-note", "No: this needs a token with the role support or admin.")
 	same(b.t, "members before", b.table("#members tbody"), "")
 	b.press(nodetest.AdminToken + "\r")
 	soon(b, "the token opens it", b.text, "#verdict", "All 3 members are well.")
