@@ -61,7 +61,7 @@ monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
 `)
 	const ann = `{"buckets":["monthly"],"params":{"org":"acme"},"caller":{"account":"ann"}}`
 	c.Decide(ann)
-	same(t, "a member", c.firstLine("why --account ann"), "1 Account ann is limited now: refused by bucket monthly (org=acme), free again in 336h")
+	same(t, "a member", c.firstLine("why --account ann"), "1 Account ann is limited now: refused by bucket monthly (org=acme), free again in 14d")
 	c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna")
 	const lifted = " is not limited now. It was last refused at 00:00:00 UTC by bucket monthly (org=acme)"
 	same(t, "a member after an extra", c.firstLine("why --account ann"), "0 Account ann"+lifted)
@@ -102,7 +102,7 @@ func TestWhyAppliesNewOverridesToRefusals(t *testing.T) {
 	c := startReporting(t)
 	const why = "why --account ann@example.org"
 	c.DecideMany(5, `{"buckets":["user"],"caller":{"account":"ann@example.org","flags":["PRO"]}}`)
-	const limited = "1 Account ann@example.org is limited now: refused by bucket user, free again in 24h"
+	const limited = "1 Account ann@example.org is limited now: refused by bucket user, free again in 1d"
 	same(t, "refused", c.firstLine(why), limited)
 	c.run("override set --account ann@example.org --extra user=1")
 	same(t, "an extra", c.firstLine(why), "0 Account ann@example.org is not limited now. It was last refused at 00:00:00 UTC by bucket user")

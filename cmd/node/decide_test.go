@@ -30,7 +30,7 @@ X-RateLimit-Reset: 1767225601
 X-RateLimit-Reset-After: 0.167
 X-RateLimit-Bucket: 5774a862370bd84e
 
-`+decidedTable+`global                       yes       1200       1199           0s       0.001s
+`+decidedTable+`global                       yes      1,200      1,199           0s       0.001s
 guild:emojis:list::guild_id  yes         60         59           0s       0.167s
 `, "", emojis...)
 
@@ -48,12 +48,12 @@ X-RateLimit-Bucket: 5774a862370bd84e
 
 {"code":"RATE_LIMITED","message":"You are doing that too often. Please wait a moment and try again.","global":false,"retry_after":0.167}
 
-` + decidedTable + `global                       yes       1200       1140           0s        0.05s
+` + decidedTable + `global                       yes      1,200      1,140           0s        0.05s
 guild:emojis:list::guild_id  no          60          0       0.167s          10s
 `
 	expect(t, exitFailed, refused, "", append(emojis, "--action=peek")...)
 	expect(t, exitFailed, refused, "", append(emojis, "--action=peek")...) // the peek took nothing
-	expect(t, exitFailed, strings.NewReplacer("1140", "1139", " 0.05s", "0.051s").Replace(refused), "", emojis...)
+	expect(t, exitFailed, strings.NewReplacer("1,140", "1,139", " 0.05s", "0.051s").Replace(refused), "", emojis...)
 
 	expect(t, exitFailed, c.Decide(strings.TrimSuffix(guildEmojis, "}")+`,"action":"peek"}`)+"\n", "", append(emojis, "--action=peek", "--json")...)
 

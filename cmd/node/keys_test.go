@@ -118,7 +118,7 @@ func TestOperatorSettlesPeriodsAndReleasesSlots(t *testing.T) {
 	run(chat+"--action release "+hold, exitOK, done+"release done in these buckets")
 	run(chat+"--action renew "+hold, exitFailed, "too late: the hold has no slot any more")
 	charged := run(chat+"--action charge --costs prompt=45 "+reserved, exitOK, done+"charge done in these buckets")
-	same(t, "debt", regexp.MustCompile(`prompt: .*`).FindString(charged), "prompt: in debt by about 5, free again in 24h")
-	run(chat, exitFailed, "refused by bucket prompt, free again in 24h")
-	run("why --param model=large", exitFailed, "model=large is limited now: refused by bucket prompt (org=acme, model=large), free again in 24h")
+	same(t, "debt", regexp.MustCompile(`prompt: .*`).FindString(charged), "prompt: in debt by about 5, free again in 1d")
+	run(chat, exitFailed, "refused by bucket prompt, free again in 1d")
+	run("why --param model=large", exitFailed, "model=large is limited now: refused by bucket prompt (org=acme, model=large), free again in 1d")
 }

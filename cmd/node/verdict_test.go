@@ -146,7 +146,7 @@ func TestWhyUsesThePlanOfARefusal(t *testing.T) {
 	c := startThree(t, "version: 1\nbuckets: {monthly: {limit: 10, period: month, key: [params.org], flags: {PRO: 20}}}")
 	const request = `{"buckets":["monthly"],"params":{"org":"acme"},"caller":{"flags":["PRO"]}}`
 	c.DecideMany(21, request)
-	c.expectVerdict("why --param org=acme", "1 org=acme is limited now: refused by bucket monthly (org=acme), free again in 744h", request, false)
+	c.expectVerdict("why --param org=acme", "1 org=acme is limited now: refused by bucket monthly (org=acme), free again in 31d", request, false)
 	c.run("decide --action refund --cost 5 --bucket monthly --param org=acme --flag PRO")
 	c.expectVerdict("why --param org=acme", "0 org=acme is not limited now. It was last refused at 00:00:00 UTC by bucket monthly (org=acme)", request, true)
 }
@@ -159,7 +159,7 @@ func TestWhyTellsALargeRequestFromASpentLimit(t *testing.T) {
 	}
 	c.DecideMany(2, request(999))
 	c.expectVerdict("why --param org=acme", "1 org=acme may be limited now: one unit passes, but requests like its last are refused "+
-		"by bucket tokens (org=acme), at a cost of 999, free again in 24h", request(1), true)
+		"by bucket tokens (org=acme), at a cost of 999, free again in 1d", request(1), true)
 	c.expectVerdict("why --param org=acme", "1 org=acme is limited now: refused by bucket tokens, with 1,000 of 1,000 used, until 2026-01-02 00:00 UTC", request(1), false)
 }
 

@@ -47,10 +47,10 @@ func (b *bucket) note(now time.Time) string {
 	case b.Never:
 		return "the cost is above the limit, so it never fits"
 	case b.Debt > 0:
-		return fmt.Sprintf("in debt by about %d, %s", b.Debt, b.outlook())
+		return fmt.Sprintf("in debt by about %s, %s", english.Number(b.Debt), b.outlook())
 	case b.Used != nil && b.ResetAfter > 0:
 		end := now.Add(time.Duration(b.ResetAfter * float64(time.Second))).Round(time.Second)
-		return fmt.Sprintf("%d used, all back by %s", *b.Used, instant(end, now))
+		return fmt.Sprintf("%s used, all back by %s", english.Number(*b.Used), instant(end, now))
 	}
 	return ""
 }
@@ -74,7 +74,7 @@ func describeBuckets(buckets []bucket, changed bool) string {
 		} else if b.Never {
 			retry = "never"
 		}
-		t.add(printable(b.Bucket), allowed, strconv.FormatInt(b.Limit, 10), strconv.FormatInt(b.Remaining, 10), retry, reset)
+		t.add(printable(b.Bucket), allowed, english.Number(b.Limit), english.Number(b.Remaining), retry, reset)
 		if note := b.note(time.Now()); note != "" {
 			notes.WriteString(printable(b.Bucket) + ": " + note + "\n")
 		}
@@ -86,4 +86,10 @@ func describeBuckets(buckets []bucket, changed bool) string {
 	return "\n" + text.String()
 }
 
-func seconds(s float64) string { return strconv.FormatFloat(s, 'f', -1, 64) + "s" }
+// seconds is like [wait], but keeps the fraction of a duration below a minute.
+func seconds(s float64) string {
+	if s >= 60 {
+		return wait(s)
+	}
+	return strconv.FormatFloat(s, 'f', -1, 64) + "s"
+}

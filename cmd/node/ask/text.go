@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
@@ -84,16 +85,24 @@ func instant(t, now time.Time) string {
 	return t.Format("2006-01-02 15:04:05 MST")
 }
 
-// wait returns a duration of some seconds, rounded up to a whole one, such as 1h5m.
+// wait returns a duration for people, such as 1h 5m. It rounds up to a second, and from a day on to the nearest minute.
 func wait(seconds float64) string {
-	text := (time.Duration(math.Ceil(seconds)) * time.Second).String()
-	if rest, found := strings.CutSuffix(text, "m0s"); found {
-		text = rest + "m"
+	const day = 24 * 3600
+	rest := int64(math.Ceil(seconds))
+	if rest >= day {
+		rest = 60 * int64(math.Round(seconds/60))
 	}
-	if rest, found := strings.CutSuffix(text, "h0m"); found {
-		text = rest + "h"
+	var parts []string
+	for _, unit := range []struct {
+		name    string
+		seconds int64
+	}{{"d", day}, {"h", 3600}, {"m", 60}, {"s", 1}} {
+		if rest >= unit.seconds {
+			parts = append(parts, fmt.Sprint(rest/unit.seconds, unit.name))
+			rest %= unit.seconds
+		}
 	}
-	return text
+	return cmp.Or(strings.Join(parts, " "), "0s")
 }
 
 // enumerate joins words to a list such as "a, b and c".

@@ -85,8 +85,11 @@ func TestAnswersAreEscaped(t *testing.T) {
 	}
 }
 
-func TestWaitsAreRoundedUp(t *testing.T) {
-	for seconds, want := range map[float64]string{0: "0s", 0.02: "1s", 12.5: "13s", 60: "1m", 65: "1m5s", 600: "10m", 3600: "1h", 3605: "1h0m5s", 4200: "1h10m", 86400: "24h"} {
+func TestWaitsAreWrittenForPeople(t *testing.T) {
+	for seconds, want := range map[float64]string{
+		0: "0s", 0.02: "1s", 12.5: "13s", 60: "1m", 65: "1m 5s", 600: "10m", 3600: "1h", 3605: "1h 5s", 4200: "1h 10m",
+		86399: "23h 59m 59s", 86399.5: "1d", 86400: "1d", 433289.289: "5d 21m", 2678399: "31d",
+	} {
 		if got := wait(seconds); got != want {
 			t.Errorf("%v seconds: %s, want %s", seconds, got, want)
 		}
