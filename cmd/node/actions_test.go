@@ -86,3 +86,19 @@ buckets: {sms: {limit: 1, window: 10s, wait: 15s, key: [], refusal: {body: "Wait
 		}
 	}
 }
+
+func TestDecideReadsSeparatorsOfThousands(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, `version: 1
+buckets:
+  tokens: {limit: 100, window: 30d, counts: cost, key: []}
+  prompt: {limit: 9000, window: 9d, counts: costs.prompt, key: []}`), testclock.New())
+	decide := "decide --http " + c.Next() + " --bucket tokens --bucket prompt "
+	_, out, _ := command(strings.Fields(decide + "--cost 1,000 --costs prompt=2,500 --limit tokens=30,000")...)
+	_, table, _ := strings.Cut(out, "RESET AFTER\n")
+	same(t, "buckets", table, `tokens  yes      30,000     29,000           0s           1d
+prompt  yes       9,000      6,500           0s       2d 12h
+`)
+	expect(t, exitUsage, "", `weir: --cost: "1.000" may have a fraction or a separator of thousands; write 1000 if that is meant`+"\n",
+		strings.Fields(decide+"--cost 1.000")...)
+}

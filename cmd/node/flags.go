@@ -87,6 +87,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 		withoutOtherCommands(args),
 		readingOf(parseDuration),
 		readingOf(parseLevel),
+		readingOf(parseNumber),
 		kong.Vars{"version": "weir " + versionText()},
 	)
 	if err != nil {

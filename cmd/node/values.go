@@ -4,9 +4,12 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"strconv"
 	"time"
 
 	"github.com/alecthomas/kong"
+
+	"weir/internal/sheet"
 )
 
 // readingOf returns an option with which flags of the type T are read by parse. The errors of the library
@@ -32,6 +35,14 @@ func parseDuration(text string) (time.Duration, error) {
 		return 0, fmt.Errorf("%q is not a duration; write for example 500ms, 10s or 1m", text)
 	}
 	return d, nil
+}
+
+// parseNumber reads a whole number as Go writes it, or as --extra accepts it, such as 1,000.
+func parseNumber(text string) (int64, error) {
+	if n, err := strconv.ParseInt(text, 0, 64); err == nil {
+		return n, nil
+	}
+	return sheet.ParseAmount(text, false)
 }
 
 func parseLevel(text string) (level slog.Level, err error) {
