@@ -52,9 +52,9 @@ func TestEachTaskOnCallTakesOneCommand(t *testing.T) {
 	o := onCall{newFleet(t, 0), t.TempDir()}
 	o.args = []string{"--policy", rules, "--forward-timeout", "5s", "--forward-auth"}
 	o.startAll()
-	for org, used := range map[string]string{"acme": "5000", "globex": "4100", "initech": "10"} {
+	for org, used := range map[string]string{"acme": "5,000", "globex": "4,100", "initech": "10"} {
 		same(t, "charge", firstLine(o.weir(1, "decide --action charge --bucket monthly --billing-day "+day+" --param org="+org+" --cost "+used)),
-			"0 org="+org+": charge done in these buckets")
+			"0 org="+org+": charged "+used+"; "+used+" of 5,000 used in monthly")
 	}
 	nginx, p := proxyKinds()["nginx"], &proxied{t: t, net: nodetest.NewLoopback()}
 	var hosts []string

@@ -99,7 +99,7 @@ func TestStatusPageShowsRefundsAndResets(t *testing.T) {
 	b.enter("units", "1100")
 	b.click("#confirm")
 	b.showsLeft("8 of 10|now|200 of 600|now|")
-	same(t, "outcome", b.text("#changed"), "Refund 1,100: done in tokens::model for account 1001 (session), model large.")
+	same(t, "outcome", b.text("#changed"), "Refunded 1,100 in tokens::model for account 1001 (session), model large.")
 
 	b.enter("route", "chats")
 	b.showsLeft("8 of 10|now|")

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -50,6 +51,61 @@ func describeErased(before, changed []bucket) (text string, known bool) {
 		}
 	}
 	return enumerate(counts), true
+}
+
+// describeChange says what an action other than take and peek has done to the buckets.
+func (d *Decide) describeChange(changed, before []bucket) string {
+	switch d.Action {
+	case "charge":
+		return "charged " + d.describeUnits() + describeUse(changed)
+	case "refund":
+		return "refunded " + d.describeRefund(changed, before)
+	case "release":
+		return "released the slots of this hold"
+	case "renew":
+		return "renewed the slots of this hold"
+	}
+	return "reset the counts in these buckets"
+}
+
+// describeUnits returns the units that the flags ask for, as in "2,000" or "45 of the cost prompt".
+func (d *Decide) describeUnits() string {
+	var units []string
+	if d.Cost != nil {
+		units = append(units, english.Number(*d.Cost))
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.Costs)) {
+		units = append(units, english.Number(d.Costs[name])+" of the cost "+printable(name))
+	}
+	if len(units) == 0 {
+		return "one request"
+	}
+	return enumerate(units)
+}
+
+// describeRefund returns the refunded units and the rest. A count stops at 0, so a refund that leaves nothing may have
+// been smaller than the flags say.
+func (d *Decide) describeRefund(changed, before []bucket) string {
+	if slices.ContainsFunc(changed, func(b bucket) bool { return b.used() > 0 }) {
+		return d.describeUnits() + describeUse(changed)
+	}
+	if erased, known := describeErased(before, changed); known {
+		return "all that was used: " + erased
+	}
+	return "up to " + d.describeUnits() + describeUse(changed)
+}
+
+// describeUse continues a sentence, as in "; 48,000 of 50,000 used in monthly".
+func describeUse(buckets []bucket) string {
+	var text strings.Builder
+	for _, b := range buckets {
+		text.WriteString("; " + english.Number(b.used()))
+		if !b.Unlimited {
+			text.WriteString(" of " + english.Number(b.Limit))
+		}
+		text.WriteString(" used in " + printable(b.Bucket))
+	}
+	return text.String()
 }
 
 // describeAssumed warns of the periods for which weir does not know what the API server sends.

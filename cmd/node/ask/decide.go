@@ -164,7 +164,11 @@ func (d *Decide) describe(found *decision, before []bucket) (text string, good b
 		return "too late: the hold has no slot any more\n" + describeBuckets(found.Buckets, true), false
 	}
 	if d.Action != "take" && d.Action != "peek" && *found.Allowed {
-		text, good = found.describeChange(d.Action, d.caller(), d.Cost != nil || len(d.Costs) > 0)
+		text = found.describeFailure(d.Action, d.Cost != nil || len(d.Costs) > 0)
+		good = text == ""
+		if good {
+			text = d.caller() + ": " + d.describeChange(found.Buckets, before)
+		}
 		assumed := describeAssumed(found.Buckets)
 		switch erased, known := describeErased(before, found.Buckets); {
 		case !good || !known:

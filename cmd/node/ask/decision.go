@@ -112,19 +112,19 @@ func (d *decision) describeRefusal() string {
 	return "refused " + cause(d.Reason, "")
 }
 
-// describeChange returns the outcome of a charge, refund or reset, and whether it was carried out.
-func (d *decision) describeChange(action, caller string, hasCost bool) (text string, done bool) {
+// describeFailure says why a charge, refund or reset was not carried out, or returns "" if it was.
+func (d *decision) describeFailure(action string, hasCost bool) string {
 	switch {
 	case d.Degraded:
-		return "degraded: the " + action + " may not have reached every bucket. Check with --action peek before you repeat it", false
+		return "degraded: the " + action + " may not have reached every bucket. Check with --action peek before you repeat it"
 	case len(d.Buckets) == 0 && action == "reset":
-		return "nothing changed: no bucket counts this request", false
+		return "nothing changed: no bucket counts this request"
 	case len(d.Buckets) == 0 && hasCost:
-		return "nothing changed: no bucket counts the cost of this request. Leave out --cost to " + action + " one request", false
+		return "nothing changed: no bucket counts the cost of this request. Leave out --cost to " + action + " one request"
 	case len(d.Buckets) == 0:
-		return "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost", false
+		return "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost"
 	case (action == "charge" || action == "refund") && !slices.ContainsFunc(d.Buckets, func(b bucket) bool { return b.Limit > 0 }):
-		return "nothing changed: a " + action + " does not affect a bucket with the limit 0", false
+		return "nothing changed: a " + action + " does not affect a bucket with the limit 0"
 	}
-	return caller + ": " + action + " done in these buckets", true
+	return ""
 }

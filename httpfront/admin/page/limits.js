@@ -231,6 +231,8 @@ function propose(title, action, fields, names) {
   $("dialog").showModal();
 }
 
+const pastTense = { Refund: "Refunded", Reset: "Reset", Release: "Released", Renew: "Renewed" };
+
 // change sends a change, once, and returns its outcome.
 async function change({ title, request }) {
   const unsure = `the ${request.action} may not have reached every bucket. Check what is left before you repeat it.`;
@@ -242,7 +244,7 @@ async function change({ title, request }) {
     if (answer.degraded) return { text: "Degraded: " + unsure };
     if (answer.reason === "concurrency") return { text: "Too late: the hold has no slot any more." };
     if (!answer.buckets.length) return { text: `Nothing changed: the ${request.action} touched no bucket.` };
-    return { text: `${title}: done in ${list(answer.buckets.map((b) => b.bucket))} for ${describe(request)}.`, done: true };
+    return { text: `${title.replace(/^\w+/, (verb) => pastTense[verb])} in ${list(answer.buckets.map((b) => b.bucket))} for ${describe(request)}.`, done: true };
   } catch (error) {
     if (!(error instanceof AccessError)) return { text: "No answer: " + unsure };
     login(error.message);
