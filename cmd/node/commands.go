@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -148,11 +149,25 @@ func exitStatus(good bool, err error) (int, error) {
 	return exitOK, nil
 }
 
+var (
+	actionsOfDecide  = []string{"take", "peek", "charge", "refund", "reset", "release", "renew"}
+	customerCommands = []string{"history", "override", "usage"}
+
+	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
+	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
+)
+
 // explainUsage adds to an error of the parser what to write instead.
 func explainUsage(err error, args []string, parser *kong.Kong) error {
 	text := err.Error()
 	argument, unexpected := strings.CutPrefix(text, "unexpected argument ")
 	switch {
+	case len(args) == 0:
+		return err
+	case slices.Contains(actionsOfDecide, args[0]):
+		return fmt.Errorf("unknown command %q; use weir decide --action %[1]s", args[0])
+	case slices.Contains(customerCommands, args[0]) && unknownCaller.MatchString(text):
+		return fmt.Errorf("%s; weir %s covers accounts and params, so give --account or --param", unknownCaller.FindString(text), args[0])
 	case strings.Contains(text, "applies to the default command"):
 		return fmt.Errorf("%w; write flags after the command", err)
 	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):

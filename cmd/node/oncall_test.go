@@ -136,6 +136,10 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	for _, tt := range []struct{ args, says string }{
 		{"status now", "unexpected argument now; see weir help status\n"},
 		{"forget", `expected "<name>"; see weir help forget` + "\n"},
+		{"refund --account 1", `unknown command "refund"; use weir decide --action refund` + "\n"},
+		{"reset", `unknown command "reset"; use weir decide --action reset` + "\n"},
+		{"history --ip 203.0.113.7", "unknown flag --ip; weir history covers accounts and params, so give --account or --param\n"},
+		{"override list --caller=00ff", "unknown flag --caller; weir override covers accounts and params, so give --account or --param\n"},
 		{"help start", `unknown command "start"` + commands},
 		{"--name one start", `unknown command "start"` + commands},
 		{"--admin 127.0.0.1:8081 status", `flag --admin applies to the default command "serve", not "status"; write flags after the command` + "\n"},
