@@ -172,7 +172,7 @@ In monthly, billing day 15 applies from 2026-02-01 00:00 UTC, when the running p
 	same(t, "a removal", c.effectOf("override remove --param org=acme"), `BUCKET    USED   BEFORE  AFTER  EFFECT
 monthly  5,000  500,000  5,000  locked out
 org=acme is refused now by bucket monthly, until 2026-02-01 00:00 UTC
-In monthly, the calendar of requests and the policy applies from 2026-02-01 00:00 UTC, when the running period ends
+In monthly, this removes the override's billing day or zone from 2026-02-01 00:00 UTC, when the running period ends
 `)
 	same(t, "a misspelt customer", c.effectOf("override set --param org=Acme --billing-day 15"), `No limit changes
 No limit refuses org=Acme now
@@ -236,14 +236,14 @@ func TestStatusAndTopShowWhetherWeirHurts(t *testing.T) {
 	figures := func() string {
 		return linesWith(c.run("status"), "last minute") + linesWith(c.run("status"), "exhausted")
 	}
-	same(t, "at rest", figures(), "No request was decided in the last minute\nCustomers with an exhausted quota: 0 of 0\n")
+	same(t, "at rest", figures(), "No request was decided in the last minute\nKeys with an exhausted quota: 0 of 0\n")
 	c.spend("full", 5000, "")
 	c.spend("other", 2, "")
 	c.DecideMany(2, `{"buckets":["monthly"],"params":{"org":"full"}}`)
 	c.DecideMany(4, `{"buckets":["trial"],"params":{"app":"a"}}`)
 	c.clock.Advance(5 * time.Second)
 	same(t, "status", figures(), "Refused in the last minute: 2 of 8 requests (25%); shadow mode would add 3 refusals\n"+
-		"Customers with an exhausted quota: 1 of 2; weir usage --above 100% lists them\n")
+		"Keys with an exhausted quota: 1 of 2; weir usage --above 100% lists them\n")
 	same(t, "top", strings.Split(c.run("top"), "\n\n")[2], "IN SHADOW MODE  WOULD REFUSE\ntrial                      3")
 }
 

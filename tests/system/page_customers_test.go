@@ -303,7 +303,7 @@ func (s *shop) checksAndRemovesOverrides() {
 	s.shows("#saved", "org=new has the plan PRO, with no end. The limit in monthly goes from 5,000 to 50,000."+memory)
 	s.choose("kind", "Bi")
 	s.enter("day", "15")
-	s.shows("#saved", "org=new has billing day 15, with no end. No limit changes. In monthly, the new calendar applies at once."+memory)
+	s.shows("#saved", "org=new has billing day 15, with no end. No limit changes. In monthly, billing day 15 applies at once."+memory)
 	s.choose("kind", "O")
 	s.enter("amount", "0")
 	s.shows("#sure-question", "Give org=new a ban in monthly? This locks out 1 customer.")

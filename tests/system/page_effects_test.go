@@ -24,7 +24,7 @@ func (s *shop) showsEffects() {
 	s.spend("full", 1)
 	s.nodes.Clock.Advance(5 * time.Second)
 	s.open("?again") // a new page, without the changed answers of earlier parts
-	s.shows("#harm", "Refused in the last minute: 1 of 2 requests (50.0 %). Customers with an exhausted quota: 1 of 18.")
+	s.shows("#harm", "Refused in the last minute: 1 of 2 requests (50.0 %). Keys with an exhausted quota: 1 of 18.")
 
 	s.enter("search", "org=full")
 	s.shows("#until-hint", "The end of the running period; or write Monday, 3d, 2027-01-04 or never")

@@ -229,11 +229,14 @@ func describeCalendar(c *preview.Change, given map[string]string) string {
 	if zone := c.Calendar.Zone; zone != "" {
 		parts = append(parts, "the zone "+printable(zone))
 	}
-	calendar := cmp.Or(strings.Join(parts, " in "), "the calendar of requests and the policy")
-	if c.Calendar.From.IsZero() {
-		return fmt.Sprintf("In %s, %s applies at once; the period ends at %s\n", nameOf(c, given), calendar, minute(c.Ends))
+	change := strings.Join(parts, " in ") + " applies"
+	if len(parts) == 0 {
+		change = "this removes the override's billing day or zone"
 	}
-	return fmt.Sprintf("In %s, %s applies from %s, when the running period ends\n", nameOf(c, given), calendar, minute(c.Calendar.From))
+	if c.Calendar.From.IsZero() {
+		return fmt.Sprintf("In %s, %s at once; the period ends at %s\n", nameOf(c, given), change, minute(c.Ends))
+	}
+	return fmt.Sprintf("In %s, %s from %s, when the running period ends\n", nameOf(c, given), change, minute(c.Calendar.From))
 }
 
 // describeRefusals returns the lines of weir status that say how much the cluster refuses.
@@ -253,11 +256,11 @@ func describeRefusals(r *overview.Refusals) string {
 	case e == nil:
 		return text + "\n"
 	case !e.Complete:
-		return fmt.Sprintf("%s\nCustomers with an exhausted quota: %s of the %s that could be read in time; weir usage --above 100%% lists all\n", text, number(e.Customers), number(e.Of))
+		return fmt.Sprintf("%s\nKeys with an exhausted quota: %s of the %s that could be read in time; weir usage --above 100%% lists all\n", text, number(e.Customers), number(e.Of))
 	case e.Customers > 0:
-		return fmt.Sprintf("%s\nCustomers with an exhausted quota: %s of %s; weir usage --above 100%% lists them\n", text, number(e.Customers), number(e.Of))
+		return fmt.Sprintf("%s\nKeys with an exhausted quota: %s of %s; weir usage --above 100%% lists them\n", text, number(e.Customers), number(e.Of))
 	default:
-		return fmt.Sprintf("%s\nCustomers with an exhausted quota: 0 of %s\n", text, number(e.Of))
+		return fmt.Sprintf("%s\nKeys with an exhausted quota: 0 of %s\n", text, number(e.Of))
 	}
 }
 

@@ -28,6 +28,11 @@ export function effectOf({ flags, limits = {}, extra = {}, each_period: eachPeri
 
 const limitOf = ({ limit, unlimited }) => (unlimited ? "unlimited" : whole.format(limit));
 
+function calendarOf({ billing_day: day, zone }) {
+  const parts = [day && `billing day ${day}`, zone && `the zone ${zone}`].filter(Boolean);
+  return parts.length ? `${parts.join(" in ")} applies` : "this removes the override's billing day or zone";
+}
+
 // consequencesOf says what a change has done to the limits of its customer, and when a new billing day applies.
 export function consequencesOf({ effect }) {
   if (!effect) return "";
@@ -35,7 +40,7 @@ export function consequencesOf({ effect }) {
   const sentences = moves.map((c) => `The limit in ${c.bucket} goes from ${limitOf(c.before)} to ${limitOf(c.after)}.`);
   const calendars = effect.changes
     .filter((c) => c.calendar)
-    .map(({ bucket, calendar: { from } }) => `In ${bucket}, the new calendar applies ${from ? `from ${dateOf(from)}` : "at once"}.`);
+    .map(({ bucket, calendar }) => `In ${bucket}, ${calendarOf(calendar)} ${calendar.from ? `from ${dateOf(calendar.from)}` : "at once"}.`);
   const distinct = [...new Set(sentences)];
   const limits = distinct.length > 3 ? [...distinct.slice(0, 3), "Further limits change, too."] : distinct;
   return [...(limits.length ? limits : ["No limit changes."]), ...new Set(calendars)].join(" ");

@@ -72,7 +72,7 @@ function harmOf({ decided, refused, shadow, exhausted: e }) {
   return [
     decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute.",
     shadow > 0 && `Shadow mode would add ${whole.format(shadow)}.`,
-    e && `Customers with an exhausted quota: ${counted}.`,
+    e && `Keys with an exhausted quota: ${counted}.`,
   ].filter(Boolean).join(" ");
 }
 
