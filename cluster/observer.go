@@ -208,10 +208,10 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 		case w.replicas == 0:
 			w.log.Error("a node does not answer, and its counts are lost, because --replicas is 0; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Silence)))
 		default:
-			w.log.Warn("a node does not answer, so its backups decide; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Silence)))
+			w.log.Warn("a node does not answer, so its replicas decide; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Silence)))
 		}
 	case slow:
-		w.log.Warn("a node answers too slowly, so its backups decide; look at its load, its processor limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
+		w.log.Warn("a node answers too slowly, so its replicas decide; look at its load, its CPU limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
 	case callsFail:
 		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its --rpc port and its load", "node", o.Name, "error", c.err)
 	case gossipFails:

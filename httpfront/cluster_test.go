@@ -218,7 +218,7 @@ func TestSeedWithoutMemberIsAFaultAfterAWhile(t *testing.T) {
 			{Address: "n2:7946", Err: errors.New("connection refused"), Since: began},
 			{Address: "n3:7946", Err: errors.New("no answer"), Since: began},
 		}
-		dead := faultRow{Member: "n3", Kind: "failed", Text: "does not answer, so its backups decide. Restart it or replace it"}
+		dead := faultRow{Member: "n3", Kind: "failed", Text: "does not answer, so its replicas decide. Restart it or replace it"}
 		time.Sleep(20*time.Second - time.Nanosecond)
 		same(t, "faults before", fmt.Sprint(n.describe().Faults), fmt.Sprint([]faultRow{dead}))
 		time.Sleep(time.Nanosecond)

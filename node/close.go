@@ -68,7 +68,7 @@ func (n *Node) handOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, rest-min(goodbyeTime, rest/2))
 	defer cancel()
 	if err := n.cluster.AwaitEmpty(ctx); err != nil {
-		n.log.Warn("not all partitions could be handed over in time, so their backups take over; raise --drain-timeout", "partitions", n.cluster.Replication().Held)
+		n.log.Warn("not all partitions could be handed over in time, so their replicas take over; raise --drain-timeout", "partitions", n.cluster.Replication().Held)
 	}
 }
 

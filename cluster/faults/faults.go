@@ -32,7 +32,7 @@ const (
 // The faults that a node notices about other members.
 const (
 	Failed      Kind = "failed"       // the member is dead, or cut off
-	Slow        Kind = "slow"         // the member is silent or slow, so its backups decide
+	Slow        Kind = "slow"         // the member is silent or slow, so its replicas decide
 	OtherPolicy Kind = "other_policy" // the member decides by another policy
 	OtherSecret Kind = "other_secret" // a seed has another secret, so it counts apart
 	Absent      Kind = "absent"       // no member answers at the address of a seed; about itself: it sees fewer than it expects

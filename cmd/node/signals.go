@@ -17,7 +17,7 @@ func untilSignal(out output) (running context.Context, release func()) {
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go obey(signals, stop, func() {
 		fmt.Fprintln(out.stderr, "weir: a second signal ended the node before it had handed over its buckets; "+
-			"their backups take over, without the units admitted in the last moment")
+			"their replicas take over, without the units admitted in the last moment")
 		out.flush(context.Background())
 		os.Exit(exitFailed)
 	})

@@ -37,7 +37,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		if node != nil {
 			live = fmt.Sprint(node.Cluster().LiveBuckets())
 		}
-		return strings.TrimRight(fmt.Sprintf("%-6s  %-6s  %5d  %6d  %7s  %-18s  %s%s",
+		return strings.TrimRight(fmt.Sprintf("%-6s  %-6s  %5d  %8d  %6s  %-18s  %s%s",
 			name, state, view.Owned(name), view.Backed(name), live, version, policy[:8], rest), " ") + "\n"
 	}
 	table := func(t *testing.T, status int, note string, rows func() string) {
@@ -55,8 +55,8 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		expect(t, status, "Cluster test, as one sees it\n\n"+rows()+moves+goingBack+"No request was decided in the last minute\n\n"+note, "", "status", "--admin", "http://"+one.Self().Admin)
 	}
 	const (
-		names       = "MEMBER  STATE   OWNED  BACKED  BUCKETS  VERSION             POLICY    ANSWERS\n"
-		namesMarked = "MEMBER  STATE   OWNED  BACKED  BUCKETS  VERSION             POLICY      ANSWERS\n"
+		names       = "MEMBER  STATE   OWNED  REPLICAS  COUNTS  VERSION             POLICY    ANSWERS\n"
+		namesMarked = "MEMBER  STATE   OWNED  REPLICAS  COUNTS  VERSION             POLICY      ANSWERS\n"
 	)
 	table(t, exitOK, "No faults\n", func() string {
 		return names +
@@ -80,7 +80,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		m, ok := one.Cluster().View().Member("three")
 		return ok && m.State == ring.Failed && !one.Cluster().Circuit("three")
 	})
-	table(t, exitFailed, "three does not answer, so its backups decide. Restart it or replace it\n", func() string {
+	table(t, exitFailed, "three does not answer, so its replicas decide. Restart it or replace it\n", func() string {
 		return names +
 			row("one", "active", "v1.2.3", rules.Hash(), "  yes", one) +
 			row("three", "failed", "v1.2.3", other.Hash(), "  no", nil) +

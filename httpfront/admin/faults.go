@@ -40,11 +40,11 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 		case m.State == ring.Failed && len(lost) > 0:
 			add(faults.Failed, "does not answer, and may have counts that no other node has. Restart it with its snapshot")
 		case m.State == ring.Failed:
-			add(faults.Failed, "does not answer, so its backups decide. Restart it or replace it")
+			add(faults.Failed, "does not answer, so its replicas decide. Restart it or replace it")
 		case caller != "":
 			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none")
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):
-			add(faults.Slow, "answers too slowly, so its backups decide. Look at its load, its processor limit and its network")
+			add(faults.Slow, "answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network")
 		case m.State == ring.Active && !answered:
 			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network")
 		}

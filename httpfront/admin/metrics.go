@@ -117,7 +117,7 @@ func (c collector) collectDecisions(m metrics) {
 
 func (c collector) collectCluster(m metrics) {
 	stats := c.Cluster.Stats()
-	calls := m.counter("weir_calls_total", "Groups of checks, by the node that decided: this one (local), or another (forwarded). backup: of both, decided by a backup after a failure.", "path")
+	calls := m.counter("weir_calls_total", "Groups of checks, by the node that decided: this one (local), or another (forwarded). backup: of both, decided by a replica after a failure.", "path")
 	calls(float64(stats.Local.Load()), "local")
 	calls(float64(stats.Forwarded.Load()), "forwarded")
 	calls(float64(stats.Backup.Load()), "backup")
@@ -143,7 +143,7 @@ func (c collector) collectCluster(m metrics) {
 	for state, n := range states {
 		members(float64(n), state.String())
 	}
-	m.gauge("weir_circuit_open", "Members that are silent or slow, so that calls go to their backups.")(float64(circuits))
+	m.gauge("weir_circuit_open", "Members that are silent or slow, so that calls go to their replicas.")(float64(circuits))
 	fault := m.gauge("weir_fault", "1 while something is wrong with this node that an operator should mend, by kind; otherwise 0.", "kind")
 	for _, kind := range faults.Own() {
 		present := 0.0
@@ -181,13 +181,13 @@ func unixSeconds(t time.Time) float64 {
 
 func (c collector) collectReplication(m metrics) {
 	now, stats, messages := c.Cluster.Replication(), c.Cluster.Stats(), c.Cluster.RPC()
-	partitions := m.gauge("weir_partitions", "Partitions that this node should decide (owner) or copy (backup), and those that it decides without a copy (unreplicated). A crash would refill the buckets of the latter.", "role")
+	partitions := m.gauge("weir_partitions", "Partitions that this node should decide (owner) or keep a replica of (backup), and those that it decides without a replica (unreplicated). A crash would lose the counts of the latter.", "role")
 	partitions(float64(c.Cluster.View().Owned(c.Self().Name)), "owner")
 	partitions(float64(c.backed(c.Self().Name)), "backup")
 	partitions(float64(now.Unreplicated), "unreplicated")
 	m.gauge("weir_lost_partitions", "Partitions that this node decides without their earlier counts.")(float64(c.Cluster.Loss().Partitions))
 	m.gauge("weir_inherited_words", "Words of 16 bytes that this node keeps since a failure, to merge the copies that are missing.")(float64(now.Inherited))
-	m.gauge("weir_replication_lag_seconds", "Age of the oldest change that a backup does not have.")(now.Lag.Seconds())
+	m.gauge("weir_replication_lag_seconds", "Age of the oldest change that a replica does not have.")(now.Lag.Seconds())
 	m.gauge("weir_unreplicated_admitted", "Units that would be admitted again if this node crashed now, in all buckets of replicated partitions.")(float64(now.Admitted))
 	handoff := m.gauge("weir_handoff_partitions", "Partitions that this node is copying or handing over (moving), and those that it has handed over (given) or taken over from a failed node (taken) since it started.", "state")
 	handoff(float64(now.Moving), "moving")

@@ -45,7 +45,7 @@ func ZoneNotes(members []Member, replicas, expect int) (notes []Note) {
 		add("too_few_left", "The loss of zone %s would leave %d of %d expected members, so no node would decide after a restart. Add nodes in other zones, or lower --expect", largest, others, expect)
 	}
 	if replicas > 0 && sizes[largest] > 2*others {
-		add("uneven_zones", "Zone %s has %d of %d active members, so the others keep all its backups and may run out of room. Spread the nodes evenly", largest, sizes[largest], sizes[largest]+others)
+		add("uneven_zones", "Zone %s has %d of %d active members, so the others keep all its replicas and may run out of capacity. Spread the nodes evenly", largest, sizes[largest], sizes[largest]+others)
 	}
 	return notes
 }

@@ -25,7 +25,7 @@ func TestZoneNotes(t *testing.T) {
 		noZone    = "no_zone: The loss of a zone may lose counts, because the zone of n2, n3 is unknown. Give every node an --availability-zone\n"
 		oneZone   = "one_zone: The loss of zone a would stop the cluster, because all active members are there. Start nodes in another zone\n"
 		tooFew    = "too_few_left: The loss of zone b would leave 1 of 2 expected members, so no node would decide after a restart. Add nodes in other zones, or lower --expect\n"
-		uneven    = "uneven_zones: Zone a has 3 of 4 active members, so the others keep all its backups and may run out of room. Spread the nodes evenly\n"
+		uneven    = "uneven_zones: Zone a has 3 of 4 active members, so the others keep all its replicas and may run out of capacity. Spread the nodes evenly\n"
 	)
 	for _, c := range []struct {
 		zones            string

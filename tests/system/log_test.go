@@ -34,7 +34,7 @@ func TestLogsNameNodeThatHung(t *testing.T) {
 	}
 	signal(syscall.SIGSTOP)
 	for _, n := range []*nodetest.Process{nodes[0], nodes[2]} {
-		says(n, `level=WARN msg="a node does not answer, so its backups decide; restart it or replace it" node=weir-2 silent_for=[0-9.]+m?s`)
+		says(n, `level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=weir-2 silent_for=[0-9.]+m?s`)
 	}
 	signal(syscall.SIGCONT)
 	says(nodes[1], `level=WARN msg="this node stood still, and asks the others before it decides again; look at the load of its machine" paused_for=[0-9.]+m?s`)

@@ -211,7 +211,7 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.legible("a customer is shown")
-	s.shows("main > :first-child li:first-child", "weir-3 does not answer, so its backups decide. Restart it or replace it.")
+	s.shows("main > :first-child li:first-child", "weir-3 does not answer, so its replicas decide. Restart it or replace it.")
 	s.shows("#customer-title", "org=acme")
 	for _, complaint := range s.complaints() {
 		if !strings.Contains(complaint, "status of 401") {

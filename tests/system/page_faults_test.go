@@ -214,7 +214,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.process(3)
 		s.signal(s.hide(3), syscall.SIGSTOP)
 		defer s.callers.steady()()
-		s.says(first, "weir-3 answers too slowly, so its backups decide. Look at its load, its processor limit and its network.")
+		s.says(first, "weir-3 answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network.")
 		s.says(second, "N of the last minute's decisions were made without their owner (weir-3 is slow).")
 		s.picture("status-page-slow", "body")
 	})
@@ -243,7 +243,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s := b.scene(t, 2, func(c *program.Config) { c.FailAfter = 5 * time.Second })
 		s.process(3)
 		s.kill(3)
-		s.says(first, "weir-3 does not answer, so its backups decide. Restart it or replace it.")
+		s.says(first, "weir-3 does not answer, so its replicas decide. Restart it or replace it.")
 		s.picture("status-page-node-down", "body")
 	})
 }

@@ -117,7 +117,7 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	same(t, "complaints of the browser", strings.Join(b.complaints(), "\n"), "")
 
 	f.kill(3)
-	soon(b, "a node has failed", b.first, "#verdict", "three does not answer, so its backups decide. Restart it or replace it.")
+	soon(b, "a node has failed", b.first, "#verdict", "three does not answer, so its replicas decide. Restart it or replace it.")
 	b.showsMembers(f, 2)
 	b.legible("a node is down")
 	same(t, "complaints of the browser", strings.Join(b.complaints(), "\n"), "")

@@ -55,7 +55,7 @@ func (c *cluster) describe() string {
 		}
 	}
 	t := table{numbers: []bool{false, false, true, true, true, false, false, false}}
-	t.add("MEMBER", "STATE", "OWNED", "BACKED", "BUCKETS", "VERSION", "POLICY", "ANSWERS")
+	t.add("MEMBER", "STATE", "OWNED", "REPLICAS", "COUNTS", "VERSION", "POLICY", "ANSWERS")
 	for _, m := range c.Members {
 		live, hash, answers := "-", printable(m.Policy[:min(len(m.Policy), 8)]), "yes"
 		if m.Circuit == "open" {

@@ -14,9 +14,9 @@ func TestStatusShowsZonesAndNotesAsText(t *testing.T) {
 	}
 	const want = `Cluster weir, as one sees it
 
-MEMBER  STATE   OWNED  BACKED  BUCKETS  VERSION  POLICY  ANSWERS  ZONE
-one     active      0       0        -                   yes      a\u001b[2J
-two     active      0       0        -                   yes      -
+MEMBER  STATE   OWNED  REPLICAS  COUNTS  VERSION  POLICY  ANSWERS  ZONE
+one     active      0         0       -                   yes      a\u001b[2J
+two     active      0         0       -                   yes      -
 
 Replication lag 0.000s; partitions moving 0, given 0, taken 0
 

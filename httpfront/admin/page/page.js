@@ -41,7 +41,7 @@ function verdict({ cluster, activity }) {
   const missing = activity.missing.filter(healthy);
   if (missing.length) broken(has(missing, "does", "do") + " not send any history, so the figures do not include it. Look at the log.");
   const behind = activity.members.filter((m) => m.replication_lag > 1).map((m) => m.name);
-  if (behind.length) broken(has(behind, "is", "are") + " more than a second late with copies for the backups. Look at the load and the network.");
+  if (behind.length) broken(has(behind, "is", "are") + " more than a second late with changes for the replicas. Look at the load and the network.");
   for (const state of ["joining", "leaving"]) {
     const names = cluster.members.filter((m) => m.state === state).map((m) => m.name);
     moving(names, has(names, "is", "are") + " " + state + ".");
