@@ -46,12 +46,12 @@ func (c *Cluster) sweep() {
 	}
 }
 
-// warnIfCrowded warns when four fifths of the room for buckets are in use, or of the half for
+// warnIfCrowded warns when four fifths of the room for counts are in use, or of the half for
 // callers without account. The logger limits how often the warnings appear.
 func (c *Cluster) warnIfCrowded() {
 	room := c.config.Room
 	if crowded(room.Held(), room.Capacity()) {
-		c.config.Log.Warn("four fifths of the room for buckets are in use, and beyond it the policy's on_full decides; add memory or a node",
+		c.config.Log.Warn("four fifths of the room for counts are in use, and beyond it the policy's on_full decides; add memory or a node",
 			"held", room.Held(), "capacity", room.Capacity())
 	}
 	if anonymous := room.Anonymous() - room.Counters(); crowded(anonymous, room.Capacity()/2) {
@@ -59,7 +59,7 @@ func (c *Cluster) warnIfCrowded() {
 			"held", anonymous, "capacity", room.Capacity()/2)
 	}
 	if crowded(room.Counters(), room.Capacity()/2) {
-		c.config.Log.Warn("four fifths of the room for counters of periods are in use, and beyond it new ones may be dropped; look for a flood of invented keys",
+		c.config.Log.Warn("four fifths of the room for counts of periods are in use, and beyond it new ones may be dropped; look for a flood of invented keys",
 			"held", room.Counters(), "capacity", room.Capacity()/2)
 	}
 }

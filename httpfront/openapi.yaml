@@ -1053,10 +1053,10 @@ paths:
     post:
       operationId: purgeCounters
       tags: [Cluster]
-      summary: Drop the counters that a flood has left
+      summary: Drop the counts that a flood has left
       description: |-
         All members drop the counters of periods that began while a node was filling up, and have counted no more than their first
-        request. Counters of accounts stay. A real customer whose counter is dropped gets its units back.
+        request. Counts of accounts stay. A real customer whose count is dropped gets its units back.
       requestBody:
         required: true
         content:
@@ -1065,7 +1065,7 @@ paths:
               type: object
               additionalProperties: false
               properties:
-                up_to: {description: Also drop older counters with at most this count., type: integer, format: int64, minimum: 0, default: 0}
+                up_to: {description: Also drop older counts of at most this many units., type: integer, format: int64, minimum: 0, default: 0}
                 dry_run: {description: Only count them., type: boolean, default: false}
             example: {up_to: 1, dry_run: true}
       responses:

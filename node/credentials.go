@@ -61,7 +61,7 @@ func (n *Node) newCredentialsReloader(current map[string][]byte) *reloader {
 			return nil, err
 		},
 		refuse: func(problem string) {
-			n.reportFault(faults.Credentials, "refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is mended: "+problem)
+			n.reportFault(faults.Credentials, "refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is fixed: "+problem)
 		},
 	}
 }

@@ -108,7 +108,7 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 			if problem == c.EnvoyConfig+noDomains {
 				restart = "It would start without limits for Envoy"
 			}
-			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. "+restart+" until this is mended: "+problem)
+			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. "+restart+" until this is fixed: "+problem)
 		},
 	}
 }

@@ -271,7 +271,7 @@ func (s *snapshots) describe(err error) string {
 	if err == nil {
 		return ""
 	}
-	return fmt.Sprintf("cannot save its buckets to %s: %s; %s. If all nodes stop, later counts are lost. Mend the disk or make room; the node tries again every %s",
+	return fmt.Sprintf("cannot save its counts to %s: %s; %s. If all nodes stop, later counts are lost. Fix the disk or free some space; the node tries again every %s",
 		s.path, s.cause(err), s.content(), snapshotEvery)
 }
 

@@ -171,8 +171,8 @@ func TestSnapshotThatCannotBeSavedIsAFault(t *testing.T) {
 			t.Error(err)
 		}
 		const (
-			begin = "cannot save its buckets to /var/lib/weir/snapshot: "
-			end   = ". If all nodes stop, later counts are lost. Mend the disk or make room; the node tries again every 30s"
+			begin = "cannot save its counts to /var/lib/weir/snapshot: "
+			end   = ". If all nodes stop, later counts are lost. Fix the disk or free some space; the node tries again every 30s"
 		)
 		same(t, "faults", strings.Join(reported, "\n"), strings.Join([]string{
 			begin + "no space left on device; nothing is saved yet" + end,

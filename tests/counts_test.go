@@ -80,7 +80,7 @@ func TestJunkCountersLiftNoLimit(t *testing.T) {
 		same(t, "new callers of "+bucket, admittedOfFive(c, bucket, "new"), threeEach)
 	}
 	admin := c.Nodes[0].Self().Admin
-	nodetest.Eventually(t, "a fault", func() bool { return strings.Contains(faultsAt(t, admin), "is full of counters of periods") })
+	nodetest.Eventually(t, "a fault", func() bool { return strings.Contains(faultsAt(t, admin), "is full of counts of periods") })
 
 	dry := postFields(t, admin, "purge", `"dry_run":true`)
 	same(t, "a dry run finds nothing", strings.HasPrefix(dry, `{"counters":0,`), false)

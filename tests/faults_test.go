@@ -90,7 +90,7 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 
 	// write returns a function that writes a file of the second node.
 	write := func(name, text string) func() { return func() { own.Write(name, []byte(text)) } }
-	const policyRefused = "two refused its policy file and goes on with the old one. It will not start again until this is mended: "
+	const policyRefused = "two refused its policy file and goes on with the old one. It will not start again until this is fixed: "
 	for _, f := range []struct {
 		kind        string
 		plant, mend func()
@@ -106,7 +106,7 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 		},
 		{
 			"credentials", write("tokens", "# none\nadmin secret\n"), write("tokens", nodetest.ReadFile(t, p.Path("tokens"))),
-			"two refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is mended: " +
+			"two refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is fixed: " +
 				"DIR/tokens: line 2: the token has 6 bytes; write 16 to 512, such as openssl rand -hex 32 prints",
 		},
 		{

@@ -59,7 +59,7 @@ func TestFloodOfNewKeysKeepsExistingBuckets(t *testing.T) {
 				t.Errorf("%s: the metrics lack %q", onFull, want)
 			}
 		}
-		for _, of := range []string{"room for callers without account", "room for buckets"} {
+		for _, of := range []string{"room for callers without account", "room for counts"} {
 			nodetest.Eventually(t, "it warns of the "+of, func() bool { return strings.Contains(log.String(), `msg="four fifths of the `+of) })
 		}
 	}

@@ -76,7 +76,7 @@ func TestDecideExplainsDegradedAnswers(t *testing.T) {
 	defer node.Close()
 	expect(t, exitFailed, "degraded: the refund may not have reached every bucket. Check with --action peek before you repeat it\n", "",
 		"decide", "--http", node.URL, "--action", "refund")
-	expect(t, exitOK, "allowed, degraded\nA node did not answer or had no room, so buckets may be wrong or missing; see weir status\n", "",
+	expect(t, exitOK, "allowed, degraded\nA node did not answer or was full, so counts may be wrong or missing; see weir status\n", "",
 		"decide", "--http", node.URL, "--action", "peek")
 }
 

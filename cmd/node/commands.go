@@ -29,7 +29,7 @@ type commandLine struct {
 	Reload  ask.Reload  `cmd:"" help:"Load the policy file of a node again." group:"On call:"`
 	Forget  ask.Forget  `cmd:"" help:"Remove a failed member that never returns." group:"On call:"`
 	Dismiss ask.Dismiss `cmd:"" help:"Stop reporting lost counts." group:"On call:"`
-	Purge   ask.Purge   `cmd:"" help:"Drop the counters that a flood has left." group:"On call:"`
+	Purge   ask.Purge   `cmd:"" help:"Drop the counts that a flood has left." group:"On call:"`
 
 	Override ask.Override `cmd:"" help:"Change the plan or the limits of a customer." group:"Customers:"`
 	History  ask.History  `cmd:"" help:"Show who has changed a customer, and why." group:"Customers:"`

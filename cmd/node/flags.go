@@ -43,8 +43,8 @@ type serveFlags struct {
 
 	Policy      string `help:"Policy file, which weir policy init starts; the built-in limits of a chat API if not given." placeholder:"FILE" group:"Policy and buckets:"`
 	ForwardAuth bool   `help:"Serve /v1/forward-auth for proxies such as nginx, Caddy and Traefik." group:"Policy and buckets:"`
-	MaxBuckets  int64  `help:"Most live buckets in memory, including copies; when they are full, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
-	Snapshot    string `help:"File to save all buckets to, regularly and at the end, and to load them from at the start." placeholder:"FILE" group:"Policy and buckets:"`
+	MaxBuckets  int64  `help:"Most counts in memory, including replicas; beyond that, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
+	Snapshot    string `help:"File to save all counts to, regularly and at the end, and to load them from at the start." placeholder:"FILE" group:"Policy and buckets:"`
 
 	ForwardAuthNoToken bool `help:"Answer /v1/forward-auth without a token, although there is a --tokens-file." group:"Policy and buckets:"`
 

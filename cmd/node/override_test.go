@@ -173,7 +173,7 @@ func TestChangesAreLoggedWithTheirAuthor(t *testing.T) {
 "an override is removed" param=org subject_hash=H name="" was_set=true by=anna verified=false storage=memory unreached=0
 "a caller is blocked" caller_hash=H for=1h0m0s reason="" by=anna verified=false unreached=0
 "a caller is no longer blocked" caller_hash=H was_blocked=true by=anna verified=false unreached=0
-"junk counters are dropped, as an operator asked" up_to=0 counters=0 names=0 by=anna verified=false unreached=0
+"junk counts are dropped, as an operator asked" up_to=0 counters=0 names=0 by=anna verified=false unreached=0
 "lost counts are dismissed, as an operator asked" partitions=0 by=anna verified=false unreached=0
 "the policy file is in force, as an operator asked" policy=H by=anna verified=false
 "counts are changed, as an operator asked" action=reset buckets=[monthly] caller_hash=H params=[org:H] by=anna verified=false

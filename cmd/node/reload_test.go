@@ -19,7 +19,7 @@ func TestStatusReportsRefusedPolicy(t *testing.T) {
 	n := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(c *program.Config) { c.Name, c.PolicyFile = "one", file }).Nodes[0]
 	n.Reload()
 	status, stdout, _ := command("status", "--admin", "http://"+n.Self().Admin)
-	if want := "\none refused its policy file and goes on with the old one. It will not start again until this is mended: " + file + ":3: "; status != exitFailed || !strings.Contains(stdout, want) {
+	if want := "\none refused its policy file and goes on with the old one. It will not start again until this is fixed: " + file + ":3: "; status != exitFailed || !strings.Contains(stdout, want) {
 		t.Errorf("weir status ends with %d and prints\n%s\nwant %s", status, stdout, want)
 	}
 }

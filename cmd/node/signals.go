@@ -16,7 +16,7 @@ func untilSignal(out output) (running context.Context, release func()) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	go obey(signals, stop, func() {
-		fmt.Fprintln(out.stderr, "weir: a second signal ended the node before it had handed over its buckets; "+
+		fmt.Fprintln(out.stderr, "weir: a second signal ended the node before it had handed over its counts; "+
 			"their replicas take over, without the units admitted in the last moment")
 		out.flush(context.Background())
 		os.Exit(exitFailed)

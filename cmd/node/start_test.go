@@ -171,7 +171,7 @@ func TestProcessFollowsEnvironmentAndSignals(t *testing.T) {
 	if status := d.Wait(); status != exitFailed {
 		t.Errorf("exits with %d, want 1", status)
 	}
-	if says := d.Stderr.String(); !strings.HasSuffix(says, "\nweir: a second signal ended the node before it had handed over its buckets; their replicas take over, without the units admitted in the last moment\n") {
+	if says := d.Stderr.String(); !strings.HasSuffix(says, "\nweir: a second signal ended the node before it had handed over its counts; their replicas take over, without the units admitted in the last moment\n") {
 		t.Errorf("says %s", says)
 	}
 	for _, want := range []string{"STATUS=joining the cluster", "READY=1\nSTATUS=ready for traffic", "STOPPING=1\nSTATUS=handing over to the other nodes"} {

@@ -20,7 +20,7 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
 	if !req.DryRun {
 		names, _ := a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
-		a.Log.Info("junk counters are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
+		a.Log.Info("junk counts are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
 	return answer(struct {
 		Counters  int  `json:"counters"`

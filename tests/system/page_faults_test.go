@@ -184,7 +184,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.picture("status-page-phone", "body")
 		b.size(1040, 870)
 		s.files.Write("policy-2", []byte("version: 2\n"))
-		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is mended: "+
+		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
 		same(t, "link", seen[string](b, `document.querySelector("#verdict a").href`), "https://"+s.net.At(2, 8081)+"/")
 		s.picture("status-page-policy", "body")

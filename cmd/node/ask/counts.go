@@ -7,7 +7,7 @@ import (
 
 // Purge drops the counters that a flood of invented keys has left.
 type Purge struct {
-	UpTo   int64 `name:"up-to" placeholder:"N" help:"Also drop older counters with at most this count."`
+	UpTo   int64 `name:"up-to" placeholder:"N" help:"Also drop older counts of at most this many units."`
 	DryRun bool  `name:"dry-run" help:"Only count them."`
 	Author
 	AdminPort
@@ -15,7 +15,7 @@ type Purge struct {
 
 // Help implements kong.HelpProvider.
 func (*Purge) Help() string {
-	return `Drops the counters of periods that began while a node was filling up, and have counted no more than their first request. Counters of accounts stay. A real customer whose counter is dropped gets its units back.
+	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. Counts of accounts stay. A real customer whose count is dropped gets its units back.
 
 Examples:
 
@@ -50,9 +50,9 @@ func (p *purged) isComplete() bool { return p.Counters != nil }
 
 func (p *purged) describe() string {
 	if p.DryRun {
-		return fmt.Sprintf("Counters that would be dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
+		return fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
 	}
-	return fmt.Sprintf("Counters dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
+	return fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
 }
 
 // Dismiss ends the fault that counts are lost.

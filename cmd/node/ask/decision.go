@@ -52,7 +52,7 @@ func (d *decision) describe() string {
 	}
 	b.WriteString("\n")
 	if d.Degraded {
-		b.WriteString("A node did not answer or had no room, so buckets may be wrong or missing; see weir status\n")
+		b.WriteString("A node did not answer or was full, so counts may be wrong or missing; see weir status\n")
 	}
 	b.WriteString(describeAssumed(d.Buckets))
 	if d.Warning != "" {

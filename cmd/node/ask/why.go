@@ -222,7 +222,7 @@ func cause(reason limiter.Reason, bucket string) string {
 	case "no_identity":
 		return "because the request had no usable address of the client"
 	case "full":
-		return "because a node had no room for another bucket"
+		return "because a node had no capacity for another count"
 	case "unreachable":
 		return "because no node could decide"
 	}

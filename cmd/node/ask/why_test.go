@@ -36,7 +36,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS    BUCKET         ROUTE
 19:58:44    312  bot         10.0.3.17  messages:send  POST /messages
 19:50:00      2  session     -          (full)         POST /messages
 `},
-		{"not by a limit", reasons{Refusals: []limiter.Refusal{full}, Missing: []string{"weir-2", "weir-3"}}, `Account 1001 is not limited now. It was last refused at 19:50:00 ` + zone + ` because a node had no room for another bucket
+		{"not by a limit", reasons{Refusals: []limiter.Refusal{full}, Missing: []string{"weir-2", "weir-3"}}, `Account 1001 is not limited now. It was last refused at 19:50:00 ` + zone + ` because a node had no capacity for another count
 No answer from weir-2 and weir-3, so refusals may be missing
 
 LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET  ROUTE

@@ -161,7 +161,7 @@ function usage({ bucket, used, reset_after: rest }) {
 }
 
 const notes = ({ degraded, reason, buckets }) => [
-  degraded && "A node did not answer or had no room, so buckets may be wrong or missing.",
+  degraded && "A node did not answer or was full, so counts may be wrong or missing.",
   reason === "blocked" && "An operator has blocked this caller. A reset does not lift the block.",
   reason === "no_identity" && "The request needs a usable address of the client.",
   !degraded && !reason && !buckets.length && "No bucket counts this request.",

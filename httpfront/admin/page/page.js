@@ -33,7 +33,7 @@ function verdict({ cluster, activity }) {
   const share = (100 * minute(activity.degraded)) / (minute(activity.allowed) + minute(activity.refused));
   if (share > 0.1) {
     const why = now.length ? ` were made without their owner (${list(now.map((f) => `${f.member} ${harmful[f.kind]}`))}).`
-      : " may be wrong: a member did not answer in time, or had no room. Its log says why.";
+      : " may be wrong: a member did not answer in time, or was full. Its log says why.";
     broken({ text: (share < 1 ? tenth : whole).format(share) + "\u00a0%", changes: true }, " of the last minute's decisions" + why);
   }
   explainFaults(cluster.faults.filter((f) => !now.includes(f)), cluster, broken);

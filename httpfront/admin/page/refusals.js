@@ -15,7 +15,7 @@ function cause(r) {
     concurrency: `by ${bucketOf(r)}, with too many requests in progress`,
     global: "by the global limit",
     blocked: "by a block",
-    full: "because a node had no room for another bucket",
+    full: "because a node had no capacity for another count",
     unreachable: "because no node could decide",
     no_identity: "because the request had no usable address of the client",
   };

@@ -33,7 +33,7 @@ func (r *run) restoreCollector() {
 }
 
 func (r *run) tooManyKeys() error {
-	return fmt.Errorf("the buckets have outgrown the memory for %s keys after %s, at %s UTC; replay a shorter log, filter it with --path or --host, or raise --max-keys (about 100 bytes each)",
+	return fmt.Errorf("the counts have outgrown the memory for %s keys after %s, at %s UTC; replay a shorter log, filter it with --path or --host, or raise --max-keys (about 100 bytes each)",
 		english.Number(int64(r.MaxKeys)), english.Plural(r.report.Requests, "request"), r.report.To.Format(time.DateTime))
 }
 

@@ -29,7 +29,7 @@ func TestStopsAtTheMostKeys(t *testing.T) {
 	opts := options(t, "buckets: {a: {limit: 1, window: 1m}, b: {limit: 1, window: 1h}}\nroutes: {'*': [a, b]}")
 	opts.MaxKeys, opts.Reorder = 1000, 0
 	_, err := Run([]Log{{"endless", new(crowd)}}, opts)
-	same(t, err, "the buckets have outgrown the memory for 1,000 keys after 501 requests, at 2026-01-01 00:00:05 UTC; "+
+	same(t, err, "the counts have outgrown the memory for 1,000 keys after 501 requests, at 2026-01-01 00:00:05 UTC; "+
 		"replay a shorter log, filter it with --path or --host, or raise --max-keys (about 100 bytes each)")
 }
 
