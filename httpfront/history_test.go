@@ -93,7 +93,7 @@ func TestHistoryHasOverridesAndImports(t *testing.T) {
 	same(t, "none", n.do("sam", "GET /v1/history?param=org=acme", ""), `{"changes":[]}`)
 	n.do("root", "POST /v1/overrides?by=billing", `{`+acme+`,"flags":["PRO"],"reason":"contract 17"}`)
 	same(t, "the first", n.do("sam", "GET /v1/history?param=org=acme", ""),
-		`{"changes":[{"at":"2026-01-01T00:00:00Z","action":"set","after":"flags PRO","by":"billing","reason":"contract 17"}]}`)
+		`{"changes":[{"at":"2026-01-01T00:00:00Z","action":"set","after":"plan PRO","by":"billing","reason":"contract 17"}]}`)
 	n.do("anna", "POST /v1/overrides?dry_run=true", `{`+acme+`,"billing_day":2}`)
 	n.do("anna", "POST /v1/overrides", `[{`+acme+`,"flags":["PRO"],"reason":"contract 17"},{"params":{"org":"globex"},"flags":[]}]`)
 	n.do("anna", "POST /v1/overrides", `[{`+acme+`,"flags":[]}]`)
@@ -103,13 +103,13 @@ func TestHistoryHasOverridesAndImports(t *testing.T) {
 	n.do("sam", "POST /v1/block", `{`+acme+`,"for":"1h","reason":"spam"}`)
 	n.do("sam", "POST /v1/unblock?reason=sorry", `{`+acme+`}`)
 	n.hasHistory("param=org=acme",
-		"billing|set|||flags PRO|contract 17",
-		"Anna Miller*|import||flags PRO|no flags|",
+		"billing|set|||plan PRO|contract 17",
+		"Anna Miller*|import||plan PRO|no plan|",
 		"sam*|set|trial||monthly = 7, until 2026-01-04 00:00 UTC|",
 		"sam*|remove|trial|monthly = 7, until 2026-01-04 00:00 UTC||too low",
 		"sam*|block|||blocked, until 2026-01-01 01:00 UTC|spam",
 		"sam*|unblock||blocked, until 2026-01-01 01:00 UTC||sorry")
-	n.hasHistory("param=org=globex", "Anna Miller*|import|||no flags|")
+	n.hasHistory("param=org=globex", "Anna Miller*|import|||no plan|")
 	n.hasHistory("account=acme")
 	same(t, "overrides", n.cluster.Records().Size(records.Overrides).Records, 2)
 }

@@ -11,7 +11,7 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-const assumedNote = "assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n"
+const assumedNote = "assumed: requests may bring another plan or limit, so the numbers may differ; only periods with report: true remember them\n"
 
 const repeatFields = "The API server's billing day or limit may select another answer; repeat them with --billing-day, --flag and --limit\n"
 
@@ -89,7 +89,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET              ROUTE
 	c.spend("own", 2, `,"limits":{"monthly":7}`)
 	c.run("override set --param org=plan --flag PRO")
 	c.run("override set --param org=set --name deal --limit monthly=9")
-	for org, want := range map[string]string{"flag": "flag PRO", "own": "request", "plan": "flag PRO, by the flags of override", "set": `override "deal"`} {
+	for org, want := range map[string]string{"flag": "plan PRO", "own": "request", "plan": "plan PRO, set by override", "set": `override "deal"`} {
 		_, source, _ := strings.Cut(strings.Split(c.run("why --param org="+org), "\n")[4], "UTC  ")
 		same(t, org, source, want)
 	}

@@ -146,10 +146,10 @@ org=full  monthly  5,000    5,000  5,100  freed
 1 override would be overruled:
   override "grace" of org=late: flags, by the override "plan"
 
-LINE  OVERRIDE              BEFORE     AFTER
-   4  "plan" of org=acme    flags PRO  no flags
-   3  "top-up" of org=full  -          monthly +100, until 2026-02-01 00:00 UTC
-   5  "plan" of org=late    -          no flags
+LINE  OVERRIDE              BEFORE    AFTER
+   4  "plan" of org=acme    plan PRO  no plan
+   3  "top-up" of org=full  -         monthly +100, until 2026-02-01 00:00 UTC
+   5  "plan" of org=late    -         no plan
 `)
 	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 org=acme is not limited now")
 }
@@ -212,9 +212,9 @@ func TestCommandsMarkWhatIsOverruled(t *testing.T) {
 	const grace = `Overruled in the override "grace" of org=acme: flags, by the override "plan"` + "\n"
 	same(t, "set", linesWith(c.run("override set --param org=acme --name plan --no-flags --by billing"), "Overruled"), grace)
 	same(t, "why", linesWith(c.run("why --param org=acme"), "Overruled"), grace)
-	same(t, "list", c.run("override list"), `0 CUSTOMER  NAME   CHANGES                           UNTIL                 BY                    SET                   REASON
-org=acme  grace  flags PRO (overruled, see below)  2026-01-08 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC
-org=acme  plan   no flags                          -                     billing (unverified)  2026-01-01 00:00 UTC
+	same(t, "list", c.run("override list"), `0 CUSTOMER  NAME   CHANGES                          UNTIL                 BY                    SET                   REASON
+org=acme  grace  plan PRO (overruled, see below)  2026-01-08 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC
+org=acme  plan   no plan                          -                     billing (unverified)  2026-01-01 00:00 UTC
 
 `+grace)
 

@@ -61,7 +61,7 @@ func TestHistoryListsWhoChangedWhat(t *testing.T) {
 2026-01-01 00:00:00 UTC  import  by billing (unverified)
   reason: contract\u001b17
   before: none
-  after:  flags PRO
+  after:  plan PRO
 `)
 	run(supportFile, "block --account 7 --for 1h --reason spam")
 	run(supportFile, "unblock --account 7 --credential bot --reason ours")

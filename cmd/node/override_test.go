@@ -71,16 +71,16 @@ func TestOverrideCommands(t *testing.T) {
 	same(t, "set", withoutEffect(c.run("override set --param org=acme --name launch --extra monthly=10,000 --for 3d --by anna --reason", "a\x1b[2J")),
 		`0 The override "launch" of org=acme is set
 `+inMemory+`
-CUSTOMER  NAME    CHANGES                    UNTIL                 BY                    SET                   REASON
-org=acme  -       flags PRO, billing day 15  -                     billing (unverified)  2026-01-01 00:00 UTC
-org=acme  launch  monthly +10000             2026-01-04 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC  a\u001b[2J
+CUSTOMER  NAME    CHANGES                   UNTIL                 BY                    SET                   REASON
+org=acme  -       plan PRO, billing day 15  -                     billing (unverified)  2026-01-01 00:00 UTC
+org=acme  launch  monthly +10000            2026-01-04 00:00 UTC  anna (unverified)     2026-01-01 00:00 UTC  a\u001b[2J
 `)
-	const left = `CUSTOMER  NAME  CHANGES                    UNTIL                 BY                 SET                   REASON
-org=acme  -     no flags, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
+	const left = `CUSTOMER  NAME  CHANGES                   UNTIL                 BY                 SET                   REASON
+org=acme  -     no plan, zone Asia/Tokyo  2027-01-03 15:00 UTC  anna (unverified)  2026-01-01 00:00 UTC
 `
 	c.run("override remove --param org=acme --name launch")
 	same(t, "replace", withoutEffect(c.run("override set --param org=acme --no-flags --zone Asia/Tokyo --until 2027-01-04 --by anna")),
-		"0 The override of org=acme is set. It replaces: flags PRO, billing day 15\n"+inMemory+"\n"+left)
+		"0 The override of org=acme is set. It replaces: plan PRO, billing day 15\n"+inMemory+"\n"+left)
 	same(t, "list", c.run("override list"), "0 "+left)
 	same(t, "another name", c.run("override remove --param org=acme --name launch"), "1 There was no override \"launch\" of org=acme\n\n"+left)
 	same(t, "remove", withoutEffect(c.run("override remove --param org=acme")), "0 The override of org=acme is removed\n"+inMemory)

@@ -17,8 +17,8 @@ func TestReplayAppliesOverrides(t *testing.T) {
 		log.WriteString(strings.Repeat(`192.0.2.1 - - [`+day+`/2026:12:00:00 +0000] "GET /orgs/acme HTTP/1.1" 200 1`+"\n", 3))
 	}
 	const (
-		ordinary = "; monthly: the log has no flags, so all callers have the ordinary limit"
-		others   = "; the suggested limits ignore them; monthly: the log has no flags, so callers without an override have the ordinary limit"
+		ordinary = "; monthly: the log has no plans, so all callers have the ordinary limit"
+		others   = "; the suggested limits ignore them; monthly: the log has no plans, so callers without an override have the ordinary limit"
 		all      = "; overrides apply to 9 requests" + others
 		none     = "; no request has an override; the log needs the same accounts or params, see --account-field and --param-field" + ordinary
 	)

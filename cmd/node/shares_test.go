@@ -53,7 +53,7 @@ func TestCommandsShowAnUnlimitedPlan(t *testing.T) {
 	for command, want := range map[string]string{
 		"usage":                "monthly  org=acme    40  unlimited     -  2026-01-01",
 		"usage --csv":          "monthly,acme,40,50000000000,2026-01-01",
-		"why --param org=acme": "monthly    40  unlimited  2026-02-01 00:00 UTC  flag ENT\n",
+		"why --param org=acme": "monthly    40  unlimited  2026-02-01 00:00 UTC  plan ENT\n",
 		"decide --action peek --bucket monthly --param org=acme": "monthly: the plan is unlimited; it has used 40\n",
 	} {
 		if got := c.run(command); !strings.Contains(got, want) {

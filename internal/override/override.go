@@ -55,7 +55,7 @@ type Override struct {
 	Verified bool // By is the name of a token; the node sets it
 }
 
-// Summary describes what the override changes, as in "flags PRO, monthly +10000, billing day 15".
+// Summary describes what the override changes, as in "plan PRO, monthly +10000, billing day 15".
 func (o *Override) Summary() string { return Summarize(o, nil) }
 
 // Summarize is [Override.Summary] for a caller that knows which of the extras are in buckets with a period.
@@ -67,8 +67,8 @@ func Summarize(o *Override, eachPeriod []string) string {
 		}
 	}
 	add(o.Blocked, "blocked")
-	add(o.Flags != nil && len(o.Flags) == 0, "no flags")
-	add(len(o.Flags) > 0, "flags %s", strings.Join(o.Flags, " "))
+	add(o.Flags != nil && len(o.Flags) == 0, "no plan")
+	add(len(o.Flags) > 0, "plan %s", strings.Join(o.Flags, " "))
 	for _, bucket := range slices.Sorted(maps.Keys(o.Limits)) {
 		add(o.Limits[bucket] == 0, "%s banned", bucket)
 		add(o.Limits[bucket] != 0, "%s = %d", bucket, o.Limits[bucket])

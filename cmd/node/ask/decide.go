@@ -34,7 +34,7 @@ type Decide struct {
 	Credential  *string          `help:"session, bot, bearer, admin_api_key or one that the policy declares; session if not given." env:"-" placeholder:"KIND" group:"Caller:"`
 	Application string           `help:"Application that the bearer token belongs to." env:"-" placeholder:"ID" group:"Caller:"`
 	Bot         *bool            `help:"Whether the account is a bot; if not given, the credential decides." env:"-" negatable:"" group:"Caller:"`
-	Flag        []string         `help:"Flag of the account; repeatable." env:"-" sep:"none" placeholder:"FLAG" group:"Caller:"`
+	Flag        []string         `help:"Plan or other flag of the account; repeatable." env:"-" sep:"none" placeholder:"FLAG" group:"Caller:"`
 	Limit       map[string]int64 `help:"The caller's own limit of a bucket, or of global; repeatable." env:"-" mapsep:"none" placeholder:"BUCKET=N" group:"Caller:"`
 	BillingDay  *int64           `help:"Day on which the caller's monthly periods start." env:"-" placeholder:"DAY" group:"Caller:"`
 	IP          string           `name:"ip" help:"Client address." env:"-" placeholder:"ADDRESS" group:"Caller:"`

@@ -34,8 +34,8 @@ func (p *AdminPort) askOverrides(target string, request any, found answer) (line
 type OverrideSet struct {
 	Customer
 	Name       string   `help:"Tells the overrides of a customer apart. The same name replaces." env:"-" placeholder:"NAME" group:"Override:"`
-	Flag       []string `help:"Flag that replaces those of requests; repeatable." env:"-" placeholder:"FLAG" group:"Override:"`
-	NoFlags    bool     `help:"Ignore the flags of requests." env:"-" group:"Override:"`
+	Flag       []string `help:"Plan that replaces the flags of requests; repeatable." env:"-" placeholder:"FLAG" group:"Override:"`
+	NoFlags    bool     `help:"Give no plan, and ignore the flags of requests." env:"-" group:"Override:"`
 	Limit      []string `help:"Limit of a bucket, where 0 is a ban; repeatable." env:"-" sep:"none" placeholder:"BUCKET=N" group:"Override:"`
 	Extra      []string `help:"Units to add to the limit of a bucket; repeatable." env:"-" sep:"none" placeholder:"BUCKET=N" group:"Override:"`
 	BillingDay *int64   `help:"Day on which the customer's months start." env:"-" placeholder:"DAY" group:"Override:"`

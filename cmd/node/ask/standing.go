@@ -62,10 +62,10 @@ func (s *standing) source() string {
 	case from.From == "override" && from.Override != nil:
 		text = describePart(*from.Override)
 	case from.From == "flag":
-		text += " " + from.Flag
+		text = "plan " + from.Flag
 	}
 	if from.From != "override" && from.Override != nil {
-		text += ", by the flags of " + describePart(*from.Override)
+		text += describePlanOrigin(from)
 	}
 	if s.Assumed {
 		text += " (assumed)"
@@ -85,6 +85,14 @@ func (s *standing) source() string {
 		text += "; not enforced"
 	}
 	return printable(text)
+}
+
+// describePlanOrigin names the override that has set the customer's plan, which may have no limit in this bucket.
+func describePlanOrigin(from *limiter.Source) string {
+	if from.From == "flag" {
+		return ", set by " + describePart(*from.Override)
+	}
+	return ", with the plan of " + describePart(*from.Override)
 }
 
 func describePart(part limiter.SourcePart) string {
@@ -136,7 +144,7 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 	return t
 }
 
-const assumedNote = "assumed: requests may bring flags or their own limit, so the numbers may differ; only periods with report: true remember them\n"
+const assumedNote = "assumed: requests may bring another plan or limit, so the numbers may differ; only periods with report: true remember them\n"
 
 // describeDoubts returns a line for each reason why the table of limits may be incomplete or wrong.
 func (r *reasons) describeDoubts() string {

@@ -24,8 +24,8 @@ const kinds = {
   plan: {
     title: "Plan",
     fields: ["plan"],
-    hint: "Flags of the policy. They replace those of requests and of earlier overrides.",
-    terms: () => ({ flags: required($("plan"), "Write a flag of the policy.").split(/[\s,]+/) }),
+    hint: "A name under flags in the policy, such as PRO. It replaces the plan of requests and of earlier overrides.",
+    terms: () => ({ flags: required($("plan"), "Write a plan of the policy.").split(/[\s,]+/) }),
   },
   day: {
     title: "Billing day",

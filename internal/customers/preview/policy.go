@@ -71,7 +71,7 @@ func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *li
 	case !b.Report:
 		return change + ", and the bucket is not reported"
 	case flag != "" && !hasFlag(b, flag):
-		return change + ", and weir has not noted which requests bring that flag"
+		return change + ", and weir has not noted which requests bring that plan"
 	case flag == "" && slices.Contains(b.Parts(), policy.KeyCaller):
 		return change + ", and callers without an account are not reported"
 	case after.bans():

@@ -251,7 +251,7 @@ func (p *Precedence) warn(o *override.Override, report func(string)) {
 					"set them for one part of the key only", both, s.name, b.Name))
 			}
 			if s.field == limitField(b.Name) && flagsField.appliesIn(b) && theirs[flagsField].latest.by != nil {
-				report(fmt.Sprintf("in %s, a limit for %s overrules the flags that overrides of %s set", b.Name, own, other))
+				report(fmt.Sprintf("in %s, a limit for %s overrules the plans that overrides of %s set", b.Name, own, other))
 			}
 		}
 	})

@@ -220,7 +220,7 @@ func TestPreviewNamesWhatItCannotCheck(t *testing.T) {
 			{"u: {limit: 9", "u: {limit: 10"}:             "",
 			{"u: {limit: 9", "u: {limit: 8"}:              "u: the limit goes from 9 to 8, and the bucket is not reported",
 			{"{PRO: 20}}", "{TEAM: 20}}"}:                 "u: the limit of PRO goes from 20 to 9, and the bucket is not reported",
-			{"20}, report", "20, TRIAL: 1}, report"}:      "r: the limit of TRIAL goes from 9 to 1, and weir has not noted which requests bring that flag",
+			{"20}, report", "20, TRIAL: 1}, report"}:      "r: the limit of TRIAL goes from 9 to 1, and weir has not noted which requests bring that plan",
 			{"c: {limit: 9", "c: {limit: 8"}:              "c: the limit goes from 9 to 8, and callers without an account are not reported",
 			{", enforce: false", ""}:                      "s: it becomes enforced, and the bucket is not reported",
 			{"s: {limit: 9", "s: {limit: 1"}:              "",
@@ -363,7 +363,7 @@ func TestMarksSayWhatOverrulesAnOverride(t *testing.T) {
 		same(t, "the earlier", marks(limitertest.Org("early")), `plan: flags in pair, by the override "size" of model=large, where a request has both`)
 		same(t, "the middle", marks(large), `size: flags in pair, by the override "plan" of org=late, where a request has both`)
 		same(t, "the later", marks(limitertest.Org("late")), "")
-		same(t, "a limit", set(large, "size", limiter.Override{Limits: amounts{"pair": 7}}), "in pair, a limit for model overrules the flags that overrides of org set")
+		same(t, "a limit", set(large, "size", limiter.Override{Limits: amounts{"pair": 7}}), "in pair, a limit for model overrules the plans that overrides of org set")
 		same(t, "under a limit", marks(limitertest.Org("late")), `plan: flags in pair, by the limit of the override "size" of model=large, where a request has both`)
 	})
 }

@@ -152,7 +152,7 @@ cost: assumed 1 for 27 requests whose cost is missing from the log; see --cost-f
 cost: the log is shorter than its window or period, so real usage may be higher
 slots: the log does not show concurrent requests, so its slots are always free
 rare: left out 27 requests whose condition is missing from the log
-short: the log has no flags, so all callers have the ordinary limit
+short: the log has no plans, so all callers have the ordinary limit
 short: timestamps with a resolution of 1s are too coarse for its window of 1s`)
 }
 
