@@ -58,10 +58,10 @@ type explanation struct {
 	Missing  []string          `json:"missing"` // members that did not answer
 
 	// Of an account, an address or params.
-	Limits     []limiter.Standing `json:"limits,omitzero"`
-	Omitted    int                `json:"omitted,omitzero"` // limits that follow those in the list
-	Overrides  []override.JSON    `json:"overrides,omitzero"`
-	Incomplete []string           `json:"incomplete,omitzero"` // why counts may be too low
+	Limits     []standing      `json:"limits,omitzero"`
+	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list
+	Overrides  []override.JSON `json:"overrides,omitzero"`
+	Incomplete []string        `json:"incomplete,omitzero"` // why counts may be too low
 }
 
 // answer returns the explanation, unless the end of the request may have cut it short.
@@ -70,6 +70,24 @@ func (e *explanation) answer(ctx context.Context) server.Answer {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the request ended before the node had read all counts"}).Answer()
 	}
 	return answer(e, json.Deterministic(true))
+}
+
+// standing is a limit of a customer, with the unit of its rate.
+type standing struct {
+	limiter.Standing
+	Window float64 `json:"window,omitzero"` // seconds
+}
+
+// withWindows keeps a nil list nil, so that the answer leaves it out.
+func withWindows(limits []limiter.Standing) []standing {
+	if limits == nil {
+		return nil
+	}
+	list := make([]standing, len(limits))
+	for i := range limits {
+		list[i] = standing{limits[i], customers.WindowOf(&limits[i]).Seconds()}
+	}
+	return list
 }
 
 // examine adds the overrides and the limits of a customer to its blocks and refusals, and then the verdict.
@@ -91,12 +109,12 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	if !wantsLimits && !mayBeReported && e.Overrides == nil {
 		return
 	}
-	e.Limits = found.Limits
+	e.Limits = withWindows(found.Limits)
 	e.Omitted = found.Omitted
 	if e.Limits == nil && q.Bucket != "" {
-		e.Limits = []limiter.Standing{}
+		e.Limits = []standing{}
 	}
-	if slices.ContainsFunc(e.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
+	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
 		e.Incomplete = a.losses(ctx)
 	}
 }

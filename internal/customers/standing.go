@@ -27,7 +27,13 @@ type Standing struct {
 	Unread bool `json:"unread"`
 	// Exempts means that requests from some networks skip the bucket, and that the customer's address is unknown.
 	Exempts bool `json:"exempts,omitzero"`
+
+	window time.Duration
 }
+
+// WindowOf returns the time in which a limit admits its units, or 0 for periods and slots. A plan or a burst can make
+// it differ from the bucket's window.
+func WindowOf(s *Standing) time.Duration { return s.window }
 
 // Source says where a limit comes from.
 type Source struct {
@@ -89,6 +95,9 @@ func (r *examiner) standing(c *engine.Count) Standing {
 	}
 	isReported := b.Report && hasReadableKey(c)
 	s.Assumed = !isReported && s.Source.From != "override"
+	if !kind.Calendar && !kind.Tickets {
+		s.window = c.Check.Rule.Window()
+	}
 	if c.PenaltyEnd.IsZero() {
 		s.Remaining = c.Outcome.Remaining
 	}

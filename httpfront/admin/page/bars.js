@@ -13,9 +13,17 @@ export function shareOf({ used, limit, unlimited }) {
 // A window knows only its share: after a change of its limit, the same requests fill another number of units.
 const isShare = ({ kind, limit }) => kind === "window" && limit > 0;
 
+// perOf returns the unit of a rate, such as " per minute" or " per 15 minutes". Periods and slots have none.
+function perOf({ window: seconds, limit }) {
+  if (!seconds || limit === 0) return "";
+  const units = Object.entries({ day: 86400, hour: 3600, minute: 60 });
+  const [unit, length] = units.find(([, length]) => seconds % length === 0) ?? ["second", 1];
+  return seconds === length ? ` per ${unit}` : ` per ${(seconds / length).toLocaleString("en")} ${unit}s`;
+}
+
 export function countOf(l) {
   if (l.unlimited) return whole.format(l.used);
-  return `${isShare(l) ? shareOf(l) : whole.format(l.used)} of ${whole.format(l.limit)}`;
+  return `${isShare(l) ? shareOf(l) : whole.format(l.used)} of ${whole.format(l.limit)}${perOf(l)}`;
 }
 
 // useOf returns the count with its share.
@@ -76,7 +84,7 @@ export function showBars({ limits, incomplete, verdict }, subject) {
     ];
     const hedge = isLow ? "at least " : l.assumed ? "probably " : "";
     write(part("name"), nameOf(l, subject));
-    write(part("count"), l.unread ? `unknown, of ${l.unlimited ? "no limit" : whole.format(l.limit)}` : hedge + useOf(l));
+    write(part("count"), l.unread ? `unknown, of ${l.unlimited ? "no limit" : whole.format(l.limit) + perOf(l)}` : hedge + useOf(l));
     write(part("source"), sourceOf(l));
     write(part("returns"), returnOf(l));
     write(part("doubt"), doubts.filter(Boolean).join(" "));

@@ -85,25 +85,27 @@ async function harm() {
 
 // ---- the last minutes ----
 
+const perSecond = (n) => number(n) + "\u00a0/s";
+
 let pointed = null; // the step under the pointer
 
 function strips({ activity: a }) {
   const rate = (counts) => counts.map((n) => n / a.step);
   const at = pointed ?? a.allowed.length - 1;
   const ended = a.end - (a.allowed.length - 1 - at) * a.step;
-  write($("when"), pointed === null ? "a second, of the whole cluster: now, and over the last ten minutes" : "a second, at " + clock(ended, exact));
+  write($("when"), pointed === null ? "of the whole cluster: now, and over the last ten minutes" : "at " + clock(ended, exact));
   const [allowed, refused, degraded] = [rate(a.allowed), rate(a.refused), rate(a.degraded)];
-  write($("allowed"), number(allowed[at]));
-  write($("refused"), number(refused[at]));
+  write($("allowed"), perSecond(allowed[at]));
+  write($("refused"), perSecond(refused[at]));
   write($("refused-part"), percent(refused[at], allowed[at] + refused[at]));
-  write($("degraded"), number(degraded[at]));
+  write($("degraded"), perSecond(degraded[at]));
   write($("p99"), duration(pointed === null ? a.minute.p99 : a.p99[at]));
   write($("p50"), "p50 " + duration(pointed === null ? a.minute.p50 : a.p50[at]));
   write($("time-span"), pointed === null ? "in the last minute" : `in ${a.step} seconds`);
   const most = Math.max(...allowed, ...refused); // one scale for both
-  chart($("allowed-chart"), [allowed], number, most);
-  chart($("refused-chart"), [refused], number, most);
-  chart($("degraded-chart"), [degraded], number, most && Math.max(1, most / 100)); // so that a few stay small
+  chart($("allowed-chart"), [allowed], perSecond, most);
+  chart($("refused-chart"), [refused], perSecond, most);
+  chart($("degraded-chart"), [degraded], perSecond, most && Math.max(1, most / 100)); // so that a few stay small
   chart($("time-chart"), [a.p99, a.p50], duration);
 
   const marks = [];
@@ -225,7 +227,7 @@ function members({ cluster, activity }) {
       { text: m.state, kind: "word" },
       { text: faults.join(", ") || "none", kind: "word" + (faults.length ? " broken" : "") },
       percent(m.owned, all),
-      now ? number(now.decided / 60) + "\u00a0/s" : "–",
+      now ? perSecond(now.decided / 60) : "–",
       m.live_buckets === null ? "–" : number(m.live_buckets),
       now ? duration(now.replication_lag) : "–",
       now ? number(now.moving) : "–",
