@@ -186,7 +186,7 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.shows("#reason", "Refused: monthly is used up, 50,000 of 50,000. It returns on "+march+".")
 	same(t, "URL", seen[string](s.browser, "location.hash"), "#params.org=acme")
 	s.shows(firstBar, "monthly", "50,000 of 50,000 (100 %)", "50,000 from the plan PRO, set by the override without a name.", "Returns on "+march+".")
-	s.shows("#bars li:last-child .count", "probably 1 % of 60 per minute")
+	s.shows("#bars li:last-child .count", "1 % of 60 per minute")
 	s.shows("#refusals tbody :is(th, td:nth-child(2))", "monthly (org=acme)", "1")
 	s.pictureAt("status-page-customer-phone", 375, 900)
 

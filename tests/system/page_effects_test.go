@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
 	"weir/internal/wiring/program"
 	"weir/limiter"
+
+	"github.com/chromedp/chromedp"
 )
 
 // showsEffects is a part of TestStatusPageChangesCustomers, whose 17 customers have quotas left.
@@ -104,4 +107,34 @@ buckets:
 	s.shows("#sure-question", question)
 	s.click("#sure-yes")
 	s.shows("#saved", "model=large has a limit of 1 in tokens, with no end. The limit in tokens goes from 20 to 11. This locks out 3 customers."+memory)
+}
+
+func TestStatusPageShowsRatesAndAssumesOnce(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, `version: 1
+buckets:
+  posts:   {limit: 10, window: 1d, key: [params.org], flags: {PRO: {limit: 100, window: 15m}}}
+  logins:  {limit: 5, fixed: 90s, key: [params.org]}
+  monthly: {limit: 1000, period: month, key: [params.org]}`), testclock.New())
+	c.Decide(`{"buckets":["posts","logins","monthly"],"params":{"org":"acme"}}`)
+	b := newBrowser(t)
+	b.do(chromedp.Navigate("http://" + c.Nodes[0].Self().Admin + "/#params.org=acme"))
+	const bars = "#bars :is(.count, .doubt), #assumed"
+	b.shows(bars, "probably 1 of 5 per 90 seconds (20 %)", "probably 10 % of 10 per day", "probably 1 of 1,000 (0 %)",
+		"Why “probably”: requests may bring another plan or limit, or a billing day.")
+
+	set := func(o limiter.Override) {
+		o.Subject = limiter.Subject{Param: "org", Value: "beta"}
+		if _, err := c.Nodes[0].Limiter().SetOverrides(t.Context(), "anna", o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	set(limiter.Override{Flags: []string{"PRO"}})
+	b.enter("search", "org=beta")
+	b.shows(bars, "0 % of 100 per 15 minutes", "0 of 5 per 90 seconds (0 %)", "probably 0 of 1,000 (0 %)",
+		"Why “probably”: requests may bring a billing day.")
+	set(limiter.Override{Flags: []string{"PRO"}, BillingDay: 15})
+	b.click("#customer-refresh")
+	b.shows(bars, "0 % of 100 per 15 minutes", "0 of 5 per 90 seconds (0 %)", "0 of 1,000 (0 %)")
 }

@@ -1,5 +1,6 @@
 // A bar shows how much of a limit a customer has used.
 
+import { allBuckets } from "./limits.js";
 import { canRefund, offerRefund } from "./refund.js";
 import { $, children, mark, whole, write } from "./shared.js";
 import { dateOf } from "./values.js";
@@ -69,26 +70,36 @@ function returnOf({ kind, limit, ends, unlimited }) {
     : `Returns gradually, all by ${dateOf(Math.ceil(Date.parse(ends) / 60000) * 60000)}.`;
 }
 
+// unknownsOf returns what the requests of a customer may bring that would change a limit.
+function unknownsOf({ assumed, bucket, source }, overrides) {
+  if (!assumed) return [];
+  const isMonthly = allBuckets().some((b) => b.bucket === bucket && b.period === "month");
+  const hasFixedDay = overrides.some((o) => o.billing_day);
+  return [!source.override && "another plan or limit", isMonthly && !hasFixedDay && "a billing day"].filter(Boolean);
+}
+
 // showBars shows the limits of an answer of /v1/why.
-export function showBars({ limits, incomplete, verdict }, subject) {
+export function showBars({ limits, incomplete, verdict, overrides }, subject) {
+  const unknowns = [...new Set(limits.flatMap((l) => unknownsOf(l, overrides)))];
+  write($("assumed"), unknowns.length ? `Why “probably”: requests may bring ${unknowns.join(", or ")}.` : "");
   const refusing = verdict.limits.map((l) => nameOf(l, subject));
   const item = () => $("bar").content.firstElementChild.cloneNode(true);
   children($("bars"), limits, item, (node, l) => {
     const part = (name) => node.querySelector(`.${name}`);
     const isLow = l.kind === "period" && incomplete.length > 0;
+    const isAssumed = unknownsOf(l, overrides).length > 0;
     const doubts = [
       l.unread && "No node answered for this count.",
       isLow && "The count may be too low.",
-      l.assumed && `Assumed: requests may bring another plan or limit${l.kind === "period" ? ", or a billing day" : ""}.`,
       !l.enforced && "In shadow mode, so it refuses nothing.",
     ];
-    const hedge = isLow ? "at least " : l.assumed ? "probably " : "";
+    const hedge = isLow ? "at least " : isAssumed ? "probably " : "";
     write(part("name"), nameOf(l, subject));
     write(part("count"), l.unread ? `unknown, of ${l.unlimited ? "no limit" : whole.format(l.limit) + perOf(l)}` : hedge + useOf(l));
     write(part("source"), sourceOf(l));
     write(part("returns"), returnOf(l));
     write(part("doubt"), doubts.filter(Boolean).join(" "));
-    mark(node, "class", l.unread || l.assumed || isLow ? "unsure" : refusing.includes(nameOf(l, subject)) && "full");
+    mark(node, "class", l.unread || isAssumed || isLow ? "unsure" : refusing.includes(nameOf(l, subject)) && "full");
     fill(node, l.unread ? { used: 0, limit: 1 } : l);
     node.querySelector("button").hidden = !canRefund(l) || Object.keys(l.key).length === 0; // an address or everybody
     node.querySelector("button").onclick = () => offerRefund(l);
