@@ -15,6 +15,13 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+// lead returns the first lines of the page from top to bottom, with the sizes of their fonts.
+func (b *browser) lead() string {
+	b.t.Helper()
+	return seen[string](b, `[...document.querySelectorAll("#verdict, #harm")].filter((node) => node.checkVisibility())
+		.sort((a, b) => a.offsetTop - b.offsetTop).map((node) => node.id + " " + getComputedStyle(node).fontSize).join(", ")`)
+}
+
 // showsEffects is a part of TestStatusPageChangesCustomers, whose 17 customers have quotas left.
 func (s *shop) showsEffects() {
 	const (
@@ -27,7 +34,7 @@ func (s *shop) showsEffects() {
 	s.spend("full", 1)
 	s.nodes.Clock.Advance(5 * time.Second)
 	s.open("?again") // a new page, without the changed answers of earlier parts
-	s.shows("#harm", "Refused in the last minute: 1 of 2 requests (50.0 %). Keys with an exhausted quota: 1 of 18.")
+	s.shows("#harm", "Refused in the last minute: 1 of 2 requests (50.0 %).\nKeys with an exhausted quota: 1 of 18.")
 
 	s.enter("search", "org=full")
 	s.shows("#until-hint", "The end of the running period; or write Monday, 3d, 2027-01-04 or never")

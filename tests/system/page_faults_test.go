@@ -172,20 +172,11 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
-		if *pictures != "" {
-			time.Sleep(time.Minute) // until all members were asked equally
-		}
-		b.size(1040, 940)
-		s.picture("status-page", "body")
-		b.scheme("dark")
-		s.picture("status-page-dark", "body")
-		b.scheme("light")
-		b.size(390, 760)
-		s.picture("status-page-phone", "body")
-		b.size(1040, 870)
+		eventually(t, "the refusals come first", func() bool { return b.lead() == "harm 22px, verdict 14px" })
 		s.files.Write("policy-2", []byte("version: 2\n"))
 		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
+		eventually(t, "the fault comes first", func() bool { return b.lead() == "verdict 22px, harm 14px" })
 		same(t, "link", seen[string](b, `document.querySelector("#verdict a").href`), "https://"+s.net.At(2, 8081)+"/")
 		s.picture("status-page-policy", "body")
 	})

@@ -48,7 +48,7 @@ function verdict({ cluster, activity }) {
   }
   moving(activity.members.filter((m) => m.moving > 0), "Partitions are being copied or handed over.");
   const n = cluster.members.length;
-  if (messages.length === 0) messages.push({ kind: "", parts: [n === 1 ? "One member, and it is well." : `All ${n} members are well.`] });
+  if (messages.length === 0) messages.push({ kind: "", isWell: true, parts: [n === 1 ? "One member, and it is well." : `All ${n} members are well.`] });
   return messages;
 }
 
@@ -71,9 +71,9 @@ function harmOf({ decided, refused, shadow, exhausted: e }) {
   const counted = e && `${whole.format(e.customers)} of ${e.complete ? "" : "the "}${whole.format(e.of)}${e.complete ? "" : " that could be read in time"}`;
   return [
     decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute.",
-    shadow > 0 && `Shadow mode would add ${whole.format(shadow)}.`,
+    shadow > 0 && `Shadow mode would refuse ${whole.format(shadow)} more.`,
     e && `Keys with an exhausted quota: ${counted}.`,
-  ].filter(Boolean).join(" ");
+  ].filter(Boolean).join("\n");
 }
 
 async function harm() {
@@ -300,6 +300,7 @@ function showAuthor(name) {
 }
 
 function showMessages(messages) {
+  mark($("lead"), "class", messages[0].isWell && "well");
   children($("verdict"), messages, () => create("li"), (node, { kind, parts }) => {
     mark(node, "class", kind);
     children(node, parts, () => create("a"), (part, item) => {
