@@ -72,6 +72,21 @@ const beyond = `(() => {
 	return bad;
 })()`
 
+// broken finds times of day that are split over two lines.
+const broken = `(() => {
+	const bad = [];
+	const texts = document.createTreeWalker(document.body, NodeFilter.SHOW_TEXT);
+	while (texts.nextNode()) {
+		for (const time of texts.currentNode.data.matchAll(/\d\d:\d\d(:\d\d)?/g)) {
+			const range = new Range();
+			range.setStart(texts.currentNode, time.index);
+			range.setEnd(texts.currentNode, time.index + time[0].length);
+			if (range.getClientRects().length > 1) bad.push(texts.currentNode.data);
+		}
+	}
+	return bad;
+})()`
+
 // legible checks contrast and width of the page in light and dark, on a large and a small screen.
 func (b *browser) legible(when string) {
 	b.t.Helper()
@@ -86,6 +101,7 @@ func (b *browser) legible(when string) {
 			}
 			same(b.t, what+": hard to read", strings.Join(found[1:], "\n"), "")
 			same(b.t, what+": does not fit", strings.Join(seen[[]string](b, beyond), "\n"), "")
+			same(b.t, what+": broken in two", strings.Join(seen[[]string](b, broken), "\n"), "")
 		}
 	}
 }

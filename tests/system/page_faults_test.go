@@ -224,9 +224,13 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		b.size(1040, 870)
 		s.picture("status-page-caller", "#customer")
 		s.post(1, 8081, "/v1/block", `{"caller":{"account":"`+account+`","credential":"bot"},"for":"2h","reason":"ticket 4711","by":"anna"}`)
+		const long = "a script of this customer sends the same export again and again, see ticket 4712"
+		s.post(1, 8081, "/v1/block", `{"caller":{"account":"5006"},"for":"1h","reason":"`+long+`","by":"anna"}`)
 		b.click("#back")
-		s.says("#blocks tbody td + td", "anna (unverified): ticket 4711")
-		b.do(chromedp.Click(chromedp.CSS("#blocks a")))
+		s.says(`#blocks tr:has([href="#account=5005"]) td + td`, "anna (unverified): ticket 4711")
+		s.says(`#blocks tr:has([href="#account=5006"]) td + td`, "anna (unverified): "+long)
+		b.legible("callers are blocked")
+		b.do(chromedp.Click(chromedp.CSS(`#blocks [href="#account=5005"]`)))
 		s.says("#overrides .quiet", "ticket 4711 · by anna (unverified)")
 	})
 
