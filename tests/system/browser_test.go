@@ -3,18 +3,9 @@
 package system
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"flag"
 	"fmt"
-	"image"
-	"image/color"
-	"image/png"
-	"maps"
 	"os"
-	"path/filepath"
-	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -23,8 +14,6 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 )
-
-var pictures = flag.String("pictures", "", "folder for pictures of the status page")
 
 // closeChromium ends the browser, if a test has started it.
 var closeChromium = func() {}
@@ -195,49 +184,4 @@ func (b *browser) scheme(scheme string) {
 	if _, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, params); err != nil {
 		b.t.Fatal(err)
 	}
-}
-
-// picture saves a screenshot of the window, which begins with the element.
-func (b *browser) picture(name, element string) {
-	b.t.Helper()
-	seen[bool](b, fmt.Sprintf("document.activeElement.blur(), document.querySelector(%q).scrollIntoView(), true", element))
-	data, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	shown, err := png.Decode(bytes.NewReader(data))
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	var small bytes.Buffer
-	if err := (&png.Encoder{CompressionLevel: png.BestCompression}).Encode(&small, fewColors(shown)); err != nil {
-		b.t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(*pictures, name+".png"), small.Bytes(), 0o644); err != nil {
-		b.t.Fatal(err)
-	}
-}
-
-// fewColors reduces a picture to its 256 most frequent colors, which makes the file two thirds
-// smaller.
-func fewColors(picture image.Image) image.Image {
-	often := map[color.Color]int{}
-	bounds := picture.Bounds()
-	for y := range bounds.Dy() {
-		for x := range bounds.Dx() {
-			often[picture.At(x, y)]++
-		}
-	}
-	colors := slices.SortedFunc(maps.Keys(often), func(a, b color.Color) int { return cmp.Compare(often[b], often[a]) })
-	few := image.NewPaletted(bounds, colors[:min(256, len(colors))])
-	nearest := map[color.Color]uint8{}
-	for _, c := range colors {
-		nearest[c] = uint8(few.Palette.Index(c))
-	}
-	for y := range bounds.Dy() {
-		for x := range bounds.Dx() {
-			few.SetColorIndex(x, y, nearest[picture.At(x, y)])
-		}
-	}
-	return few
 }

@@ -114,17 +114,6 @@ func (s *shop) downloaded(name string) string {
 	return strings.TrimPrefix(string(data), "\ufeff")
 }
 
-// pictureAt saves a picture of a window of that size, if the test takes pictures.
-func (b *browser) pictureAt(name string, width, height int64) {
-	b.t.Helper()
-	if *pictures != "" {
-		seen[bool](b, "window.focused = document.activeElement, true")
-		b.size(width, height)
-		b.picture(name, "body")
-		seen[bool](b, "focused.focus(), true")
-	}
-}
-
 const (
 	firstBar = "#bars li:first-child :is(.name, .count, .source, .doubt, .returns)"
 	march    = "Sun, Mar 1, 2026, 00:00 UTC"
@@ -156,8 +145,6 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 
 	// Who is above 80 %?
 	s.shows("#quota-list tbody th", "org=acme", "org=globex", "org=initech", "org=acme-labs")
-	s.pictureAt("status-page-quotas", 1040, 450)
-	s.size(375, 760)
 	s.tabTo("above")
 	s.press("80 %\r")
 	s.shows("#quota-list tbody :is(th, td)",
@@ -188,14 +175,12 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	s.shows(firstBar, "monthly", "50,000 of 50,000 (100 %)", "50,000 from the plan PRO, set by the override without a name.", "Returns on "+march+".")
 	s.shows("#bars li:last-child .count", "1 % of 60 per minute")
 	s.shows("#refusals tbody :is(th, td:nth-child(2))", "monthly (org=acme)", "1")
-	s.pictureAt("status-page-customer-phone", 375, 900)
 
 	// Give acme 10,000 more until Monday.
 	const monday = "Mon, Feb 9, 2026, 00:00 UTC"
 	s.tabTo("amount")
 	s.press("10,000\t\tMonday\tticket 4711\tanna")
 	s.shows("#until-hint", monday)
-	s.pictureAt("status-page-customer", 1040, 840)
 	s.press("\r")
 	s.shows("#saved", "org=acme has 10,000 more in monthly, until "+monday+". The limit in monthly goes from 50,000 to 60,000.")
 	s.shows(firstBar, "monthly", "50,000 of 60,000 (83 %)",
@@ -204,7 +189,6 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 		"10,000 more in monthly", "Until "+monday, "ticket 4711 · by anna (unverified) · named extra-N")
 	s.shows("#reason", "Not limited now, as far as weir knows. Last refused at N by monthly (org=acme) (POST /chat as session, 1 time since N).")
 	same(t, "acme is allowed", fmt.Sprint(s.spend("acme", 1)), "true")
-	s.pictureAt("status-page-override", 1040, 860)
 
 	// A node is down. The fault comes first, also in a customer's view.
 	if err := s.nodes.Nodes[2].Kill(); err != nil {

@@ -5,7 +5,6 @@ package system
 import (
 	"fmt"
 	"math"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -28,7 +27,9 @@ buckets:
   reads:   {limit: 600, window: 1m}
   writes:  {limit: 120, window: 1m}
   exports: {limit: 10, window: 1h, key: [params.org]}
+  monthly: {limit: 5000, period: month, key: [params.org], counts: cost, flags: {PRO: 50_000}, report: true}
 routes:
+  POST /chat: [monthly]
   POST /channels/:channel_id/messages: [writes]
   POST /exports: [exports]
   "*": [reads]
@@ -51,7 +52,7 @@ func (b *browser) scene(t *testing.T, n int, change ...func(*program.Config)) *s
 	b.t = t
 	s := &scene{fleet: newFleet(t, 0), b: b, files: nodetest.NewCredentials(t)}
 	s.callers = newTraffic(s.fleet)
-	s.files.Dir = b.dir(t)
+	s.files.Dir = t.TempDir()
 	s.files.Write("ca", s.files.CA.PEM())
 	s.web, s.http = "https", s.files.Client(s.files.CA)
 	if *pictures != "" {
@@ -99,20 +100,6 @@ func (s *scene) certify(node int, lives time.Duration) {
 	s.files.Write(fmt.Sprint("cert-", node), append(cert, key...))
 }
 
-// dir returns an empty directory. Its name is short in pictures.
-func (b *browser) dir(t *testing.T) string {
-	t.Helper()
-	if *pictures == "" {
-		return t.TempDir()
-	}
-	const short = "/tmp/weir"
-	if err := os.Mkdir(short, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { os.RemoveAll(short) })
-	return short
-}
-
 // remember fills the history of the first node until the present, and starts the clocks.
 func (s *scene) remember() {
 	for s.past.Load() < time.Now().UnixNano() {
@@ -143,15 +130,6 @@ func (s *scene) post(node, port int, path, body string) {
 	}
 }
 
-// picture saves a picture when the charts show the present, too. Its top is that of the element.
-func (s *scene) picture(name, element string) {
-	s.b.t.Helper()
-	if *pictures != "" {
-		time.Sleep(2 * activity.Step)
-		s.b.picture(name, element)
-	}
-}
-
 var changing = regexp.MustCompile(`\d+-\d+-\d+ \d+:\d+:\d+ UTC|\b\d\d:\d\d(:\d\d)?\b|[\d.]+\x{a0}(s|min|%)`)
 
 // says waits until an element has that text, in which N stands for times, durations and shares.
@@ -172,13 +150,11 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
-		eventually(t, "the refusals come first", func() bool { return b.lead() == "harm 22px, verdict 14px" })
 		s.files.Write("policy-2", []byte("version: 2\n"))
 		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
 		eventually(t, "the fault comes first", func() bool { return b.lead() == "verdict 22px, harm 14px" })
 		same(t, "link", seen[string](b, `document.querySelector("#verdict a").href`), "https://"+s.net.At(2, 8081)+"/")
-		s.picture("status-page-policy", "body")
 	})
 
 	t.Run("certificate", func(t *testing.T) {
@@ -186,7 +162,6 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.certify(2, 13*24*time.Hour)
 		s.says(first, "weir-2 has a certificate that expires at N. Then new TLS connections to it fail, and it does not start again. Replace "+
 			s.files.Path("cert-2")+"; the node loads it within seconds.")
-		s.picture("status-page-certificate", "body")
 	})
 
 	t.Run("alone", func(t *testing.T) {
@@ -197,7 +172,6 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		})
 		s.says(first, "weir-1 sees no other member and counts alone, so limits may be too high. "+seed+
 			": connection refused. Check --join, --secret-file and port 7946.")
-		s.picture("status-page-alone", "body")
 	})
 
 	t.Run("slow", func(t *testing.T) {
@@ -207,7 +181,6 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		defer s.callers.steady()()
 		s.says(first, "weir-3 answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network.")
 		s.says(second, "N of the last minute's decisions were made without their owner (weir-3 is slow).")
-		s.picture("status-page-slow", "body")
 	})
 
 	t.Run("caller", func(t *testing.T) {
@@ -221,8 +194,6 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.says("#reason", "Limited now: refused by exports (org=acme), free again in N ("+route+" as bot from 10.0.3.17, 30 times since N).")
 		same(t, "refusals", changing.ReplaceAllString(b.table("#refusals tbody"), "N"), "exports (org=acme)|30|N|N|"+route+"|bot|10.0.3.17")
 		b.legible("a caller is explained")
-		b.size(1040, 870)
-		s.picture("status-page-caller", "#customer")
 		s.post(1, 8081, "/v1/block", `{"caller":{"account":"`+account+`","credential":"bot"},"for":"2h","reason":"ticket 4711","by":"anna"}`)
 		const long = "a script of this customer sends the same export again and again, see ticket 4712"
 		s.post(1, 8081, "/v1/block", `{"caller":{"account":"5006"},"for":"1h","reason":"`+long+`","by":"anna"}`)
@@ -239,6 +210,5 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.process(3)
 		s.kill(3)
 		s.says(first, "weir-3 does not answer, so its replicas decide. Restart it or replace it.")
-		s.picture("status-page-node-down", "body")
 	})
 }

@@ -78,9 +78,6 @@ func TestStatusPageShowsRefundsAndResets(t *testing.T) {
 
 	b.enter("param-model", "large")
 	b.showsLeft("7 of 10|now|0 of 100|90.6 min|tokens::model: in debt by about 150.")
-	if *pictures != "" {
-		b.picture("status-page-limits", "#try")
-	}
 	b.click("#reset")
 	same(t, "question", b.text("#proposal"), "Reset the count in chats and tokens::model for account 1001 (session), model large?")
 	b.legible("it asks before a reset")

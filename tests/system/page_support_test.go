@@ -76,7 +76,6 @@ func TestStatusPageServesSupport(t *testing.T) {
 		now, "anna", "refund 501 in monthly", "50,001 of 60,000", "49,500 of 60,000", "<b>outage</b>",
 		now, "anna", "set extra-N", "–", "monthly +10000, until 2026-03-01 00:00 UTC", "ticket 4711",
 		now, "billing (unverified)", "import", "–", "plan PRO", "contract 17")
-	s.pictureAt("status-page-support", 1040, 1220)
 	s.legible("support reads the history")
 
 	// An operator sees a blocked account by its name.
