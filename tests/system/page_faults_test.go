@@ -150,6 +150,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
+		eventually(t, "the refusals come first", func() bool { return b.lead() == "harm 22px, verdict 14px" })
 		s.files.Write("policy-2", []byte("version: 2\n"))
 		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
