@@ -2591,7 +2591,7 @@ components:
             extras: {type: array, items: {$ref: '#/components/schemas/SourcePart'}}
         assumed: {description: 'Requests may bring flags or limits along, which weir remembers only in reported buckets.', type: boolean}
         unread: {description: 'No holder has answered, so the count may be wrong.', type: boolean}
-        window: {description: Seconds in which the bucket admits `limit` units. Absent for periods and slots., type: number, minimum: 0}
+        window: {description: 'Seconds in which the bucket admits `limit` units. Absent for periods and slots, and in the verdict.', type: number, minimum: 0}
     SourcePart:
       type: object
       required: [name]

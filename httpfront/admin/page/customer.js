@@ -19,6 +19,9 @@ let latest = 0; // number of the request whose answer counts
 function complete({ limits = [], overrides = [], incomplete = [], not_examined: unexamined = [], blocks, ...answer }) {
   const ofParams = overrides.filter((o) => o.blocked && !o.inert).map((o) => ({ ...o, ends_at: o.until }));
   const verdict = { limits: [], refusals: [], ...answer.verdict };
+  // Only the entries of limits have a window.
+  const idOf = ({ bucket, key }) => JSON.stringify([bucket, Object.entries(key).sort()]);
+  verdict.limits = verdict.limits.map((cause) => limits.find((l) => idOf(l) === idOf(cause)) ?? cause);
   const others = overrides.filter((o) => !o.blocked);
   return { ...answer, verdict, limits, incomplete, unexamined, blocks: [...blocks, ...ofParams], overrides: others };
 }
