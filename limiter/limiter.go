@@ -53,7 +53,6 @@ type Limiter struct {
 	checks      Outcomes
 	blocked     atomic.Uint64
 	longPeriods atomic.Bool
-	reservedAt  lastInstant
 }
 
 // New returns a limiter that decides by the policy.

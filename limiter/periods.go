@@ -35,9 +35,6 @@ import (
 // resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the
 // items that it has resolved: all, or those before one whose period depends on what they do.
 func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items []*Item) []*Item {
-	for _, item := range items {
-		item.plan.Prefetch()
-	}
 	var undecided []periodOf
 	for i, item := range items {
 		fair.Yield(i)

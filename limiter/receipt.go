@@ -1,7 +1,6 @@
 package limiter
 
 import (
-	"sync/atomic"
 	"time"
 
 	"weir/internal/fastjson"
@@ -23,29 +22,10 @@ func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 	}
 	for i := 0; i < len(t.Checks) && (t.Each || !t.Refused()); i++ {
 		if t.Outcomes[i].Allowed && kinds.Of(t.Checks[i].Rule.Kind()).Calendar {
-			r.ReservedAt = l.reservedAt.format(now)
+			r.ReservedAt = formatInstant(now)
 		}
 	}
 	return r
-}
-
-// lastInstant remembers a formatted instant, because all requests of a millisecond have the same.
-type lastInstant struct {
-	atomic.Pointer[formattedInstant]
-}
-
-type formattedInstant struct {
-	millis int64
-	text   string
-}
-
-func (l *lastInstant) format(t time.Time) string {
-	last := l.Load()
-	if last == nil || last.millis != t.UnixMilli() {
-		last = &formattedInstant{t.UnixMilli(), formatInstant(t)}
-		l.Store(last)
-	}
-	return last.text
 }
 
 func (r *Receipt) appendMembers(dst []byte) []byte {

@@ -58,13 +58,6 @@ func (s *PeriodStep) setLimit(c *leaky.Check, b *Bucket, chosen choice, action l
 	}
 }
 
-// Prefetch starts to load what [Policy.BindPeriods] will look up into the processor's cache.
-func (p *Plan) Prefetch() {
-	for i := range p.Periods {
-		p.arrival.Names.Prefetch(p.Periods[i].Key)
-	}
-}
-
 // BindPeriods directs the checks of a plan to the counters of their periods: the running ones, or those of the request's
 // reservation. Call it once, after [Policy.BeginSteps].
 func (p *Policy) BindPeriods(plan *Plan, req *Request) {

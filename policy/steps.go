@@ -66,6 +66,11 @@ func (p *Policy) FinishSteps(plan *Plan, _ Keys, req *Request) error {
 	return nil
 }
 
+// Prefetch does nothing.
+//
+// Deprecated: [Policy.BindPeriods] is as fast without it.
+func (p *Plan) Prefetch() {}
+
 // CountedAt returns the instant whose periods an action counts in: that of its reservation, or else now.
 // An error is of type *FieldError.
 func CountedAt(action leaky.Action, reservedAt string, now time.Time) (time.Time, error) {

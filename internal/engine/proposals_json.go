@@ -1,54 +1,36 @@
 package engine
 
 import (
-	"encoding/base64"
-	"strconv"
-	"strings"
+	"github.com/go-json-experiment/json"
 
-	"weir/internal/fastjson"
 	"weir/internal/names"
 )
 
-// Between nodes, a list of proposals is JSON with names in base64. All releases write it alike, without spaces:
+// proposalJSON is a [Proposal] between nodes. Release 0.5 reads a list only in exactly this form, without spaces:
 //
 //	[{"name":"AQID","counts":true},{"name":"BAUG","counts":false}]
-//
-// A JSON library would take longer for it than the owner needs to choose.
-const (
-	beforeName   = `{"name":"`
-	beforeCounts = `","counts":`
-)
+type proposalJSON struct {
+	Name   []byte `json:"name"`
+	Counts bool   `json:"counts"`
+}
 
 func encodeProposals(list []Proposal) string {
-	text := append(make([]byte, 0, 160*len(list)), '[')
+	sent := make([]proposalJSON, len(list))
 	for i, p := range list {
-		text = append(fastjson.AppendComma(text, i), beforeName...)
-		text = base64.StdEncoding.AppendEncode(text, []byte(p.Name))
-		text = strconv.AppendBool(append(text, beforeCounts...), p.Counts)
-		text = append(text, '}')
+		sent[i] = proposalJSON{[]byte(p.Name), p.Counts}
 	}
-	return string(append(text, ']'))
+	text, _ := json.Marshal(sent) // it cannot fail
+	return string(text)
 }
 
 // decodeProposals reads the result of encodeProposals, unless the list is empty.
 func decodeProposals(text string) (list []Proposal, ok bool) {
-	text, opens := strings.CutPrefix(text, "["+beforeName)
-	text, closes := strings.CutSuffix(text, "}]")
-	if !opens || !closes {
+	var received []proposalJSON
+	if err := json.Unmarshal([]byte(text), &received); err != nil {
 		return nil, false
 	}
-	list = make([]Proposal, 0, strings.Count(text, "}")+1)
-	var name []byte
-	for element := range strings.SplitSeq(text, "},"+beforeName) {
-		encoded, counts, _ := strings.Cut(element, beforeCounts)
-		if counts != "true" && counts != "false" {
-			return nil, false
-		}
-		var err error
-		if name, err = base64.StdEncoding.AppendDecode(name[:0], []byte(encoded)); err != nil {
-			return nil, false
-		}
-		list = append(list, Proposal{Name: names.Name(name), Counts: counts == "true"})
+	for _, p := range received {
+		list = append(list, Proposal{names.Name(p.Name), p.Counts})
 	}
-	return list, true
+	return list, len(list) > 0
 }

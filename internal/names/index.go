@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -64,14 +63,6 @@ func (x *Index) Periods(fingerprint uint64) []Name {
 		return nil
 	}
 	return x.shard(fingerprint).periods.get(fingerprint)
-}
-
-// Prefetch starts to load a counter's names into the processor's cache. Call it for all counters of a batch before
-// using the first, so that their cache misses overlap.
-func (x *Index) Prefetch(fingerprint uint64) {
-	for _, n := range x.Periods(fingerprint) {
-		runtime.KeepAlive(n[atStarts]) // otherwise the compiler drops the load
-	}
 }
 
 // WithDraft returns [Index.Periods] and the counter's draft, if it has one. It sees both at one instant, so it
