@@ -11,8 +11,6 @@ package limiter
 // is a take under a limit that admits it once, so of all nodes and requests one wins, and sends the notice.
 
 import (
-	"slices"
-
 	"weir/internal/tally"
 	"weir/leaky"
 )
@@ -105,17 +103,20 @@ func (i *Item) removeMarks() {
 		return
 	}
 	t := &i.txn
+	next := 0 // in the transaction
 	for at := range i.plan.Checks {
 		for n := range i.watches {
 			if w := &i.watches[n]; i.plan.Periods[w.step].At == at {
-				w.sent.value = mark(t.Outcomes[at].Excess)
-				w.above.value = mark(t.Outcomes[at+1].Excess)
-				w.read = t.Outcomes[at].Computed() // they are in one group
-				t.Outcomes = slices.Delete(t.Outcomes, at, at+2)
-				t.Checks = slices.Delete(t.Checks, at, at+2)
+				w.sent.value = mark(t.Outcomes[next].Excess)
+				w.above.value = mark(t.Outcomes[next+1].Excess)
+				w.read = t.Outcomes[next].Computed() // they are in one group
+				next += 2
 			}
 		}
+		t.Outcomes[at] = t.Outcomes[next]
+		i.plan.Checks[at] = t.Checks[next] // the engine may have pointed it at the window of another plan
+		next++
 	}
-	copy(i.plan.Checks, t.Checks) // the engine may have pointed one at the window of another plan
+	t.Outcomes = t.Outcomes[:len(i.plan.Checks)]
 	t.Checks = i.plan.Checks
 }
