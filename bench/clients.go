@@ -39,8 +39,8 @@ func (c *comparison) clientCommand(l language, kind string) []string {
 
 // apiClient is a process that uses a client as an API server does.
 type apiClient struct {
-	name     string
-	servers  *target
+	name    string
+	servers *target
 
 	// Of all runs:
 	charged int64             // requests that must count in their organisation's month

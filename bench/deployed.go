@@ -97,4 +97,3 @@ func withUsersByOrg(policy []byte) ([]byte, error) {
 func (c *comparison) chat() error {
 	return c.againstRedis(pairing{name: "chat route", language: golang, workload: chatRequest}, 3, c.policy, usualSteps...)
 }
-

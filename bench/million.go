@@ -22,7 +22,7 @@ routes:
   GET /projects: [monthly]
 `
 
-// millionBench is three nodes with --snapshot and many customers. All timeouts are the defaults.
+// millionBench is three nodes with --snapshot and many customers.
 type millionBench struct {
 	customerBench
 	imported bool // each customer has an override
@@ -45,13 +45,13 @@ func (c *comparison) million() error {
 	return c.secondMonth(filling + 3*time.Second)
 }
 
-func (c *comparison) withMillion(period string, measure func(*millionBench) error) (err error) {
+func (c *comparison) withMillion(period string, measure func(*millionBench) error, args ...string) (err error) {
 	b := &millionBench{customerBench: *c.newCustomerBench(c.weir)}
 	b.count = min(10*c.customerCount, 1_000_000)
 	if b.policy, err = c.writePolicy(fmt.Appendf(nil, millionPolicy, period)); err != nil {
 		return err
 	}
-	if b.with, err = c.startWithDisks(c.weir, 3, b.policy); err != nil {
+	if b.with, err = c.startWithDisks(c.weir, 3, b.policy, args...); err != nil {
 		return err
 	}
 	defer b.with.stop()
@@ -300,7 +300,8 @@ func (b *millionBench) takeOvers() (sum int, _ error) {
 const takeOversMetric = `weir_handoff_partitions{state="taken"}`
 
 // secondMonth measures nodes that have two names and two counts for each customer. Their first period ends
-// after the given time.
+// after the given time. The flood that fills them can stall a node for longer than the default timeout, and a
+// take-over would add its journal to the memory.
 func (c *comparison) secondMonth(first time.Duration) error {
 	period, end := periodEnding(time.Now().Add(first))
 	return c.withMillion(period.String(), func(b *millionBench) error {
@@ -320,7 +321,7 @@ func (c *comparison) secondMonth(first time.Duration) error {
 				return err
 			},
 		)
-	})
+	}, "--forward-timeout", forwardTimeout)
 }
 
 // periodEnding returns a length of 20 to 40 days that has a period end soon after an instant, and that end. Periods of

@@ -78,4 +78,3 @@ func (r *Run) request(account uint64) weir.Request {
 	}
 	return request
 }
-

@@ -47,7 +47,7 @@ func serve(ctx context.Context, batching bool, httpAddress, grpcAddress string, 
 		GRPCListenAddress: grpcAddress,
 		AdvertiseAddress:  grpcAddress,
 		CacheSize:         2_000_000, // the default of 50,000 would forget counts
-		Behaviors:         gubernator.BehaviorConfig{
+		Behaviors: gubernator.BehaviorConfig{
 			DisableBatching: !batching,
 			BatchTimeout:    5 * time.Second, // the default of 0.5 s fails calls under full load
 		},
