@@ -106,8 +106,7 @@ func readOverrides(body []byte, now time.Time) ([]limiter.Override, error) {
 	var pacer fair.Pacer
 	for i, element := range elements {
 		pacer.Rest()
-		var j override.JSON
-		err := fastjson.Decode(element, &j)
+		j, err := fastjson.DecodeElement[override.JSON](element)
 		if err == nil {
 			list[i], err = limiter.OverrideOf(&j, now)
 		}
