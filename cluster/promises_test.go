@@ -7,7 +7,7 @@ import (
 	"weir/leaky"
 )
 
-// These tests check bounds of docs/failures.md that no other test covers.
+// These tests check bounds of docs/consistency.md that no other test covers.
 
 // Holder and backup crash. No node decides until gossip has noticed both. Then the bucket begins empty,
 // and admits its limit once more. If the backup crashed earlier, there is a new one, and nothing is lost.

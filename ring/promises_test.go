@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// docs/failures.md says when the other members agree on a death.
+// docs/consistency.md says when the other members agree on a death.
 func TestDeathIsSeenInTime(t *testing.T) {
 	for round := range 20 {
 		virtually(t, func(t *testing.T, w *world) {

@@ -67,34 +67,34 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "backups are {{ $value | humanizeDuration }} behind {{ $labels.instance }}"
-          description: "50 ms is normal. If the node died now, the units in weir_unreplicated_admitted could be admitted again. Look for a backup that is slow or unreachable (weir_circuit_open, weir_rpc_errors_total), or for a saturated network."
+          summary: "replicas are {{ $value | humanizeDuration }} behind {{ $labels.instance }}"
+          description: "50 ms is normal. If the node died now, the units in weir_unreplicated_admitted could be admitted again. Look for a replica that is slow or unreachable (weir_circuit_open, weir_rpc_errors_total), or for a saturated network."
       - alert: WeirPartitionsHaveNoBackup
         expr: weir_partitions{role="unreplicated"} > 0 and ignoring (role) weir_partitions{role="backup"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} have no copy on another node"
-          description: "If the node died now, the buckets of these partitions would start empty. Building a copy takes one second for each 400,000 buckets. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
+          description: "If the node died now, the counts of these partitions would begin at 0. Building a copy takes one second for each 400,000 counts. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
       - alert: WeirRoomForBucketsRunsOut
         expr: weir_buckets_held > 0.8 * weir_bucket_capacity and weir_bucket_capacity > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} uses more than 80 % of its room for buckets"
-          description: "When the room is full, the policy's on_full decides about requests that need a new bucket. Look for a flood of new keys, raise --max-buckets, or add a node."
+          summary: "{{ $labels.instance }} uses more than 80 % of its room for counts"
+          description: "When the room is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node."
       - alert: WeirRoomForAnonymousBucketsRunsOut
         expr: weir_anonymous_buckets_held > 0.4 * weir_bucket_capacity and weir_bucket_capacity > 0
         for: 1m
         labels: {severity: warning}
         annotations:
           summary: "callers without an account use more than 80 % of their room on {{ $labels.instance }}"
-          description: "Their counters of periods may use half of all room for buckets, and so may their other buckets. Beyond that new counters that were used once are dropped, and the policy's on_full decides about other new buckets. Look for a flood of addresses or params."
+          description: "Their counts of periods may use half of all room for counts, and so may their other counts. Beyond that new counts that were used once are dropped, and the policy's on_full decides about other new counts. Look for a flood of addresses or params."
       - alert: WeirIsFull
         expr: rate(weir_full_total[5m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no room for new buckets; on_full: {{ $labels.policy }}"
+          summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
           description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets or add a node. Then find the source of the many keys: the dashboard shows the buckets with the most refusals."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
@@ -148,8 +148,8 @@ groups:
         expr: weir_fault{kind="full"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops new counters, or has no room for new buckets"
-          description: "After a flood of invented keys, weir purge removes their counters. Otherwise raise --max-buckets or add a node."
+          summary: "{{ $labels.instance }} drops new counts, or has no room for new counts"
+          description: "After a flood of invented keys, weir purge removes their counts. Otherwise raise --max-buckets or add a node."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
@@ -172,7 +172,7 @@ groups:
         expr: weir_fault{kind="snapshot"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot save its buckets, or found their file damaged"
+          summary: "{{ $labels.instance }} cannot save its counts, or found their file damaged"
           description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
       - alert: WeirRecordsAreNotSaved
         expr: weir_fault{kind="records"} == 1
@@ -197,7 +197,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the policy of {{ $labels.instance }} cannot apply some overrides"
-          description: "It lacks a flag or a bucket that they name, so these customers may have lost their plans. weir status has their number and the cause, and weir override list marks them. Put the name back into the policy, or change the overrides."
+          description: "It lacks a plan or a bucket that they name, so these customers may have lost their plans. weir status has their number and the cause, and weir override list marks them. Put the name back into the policy, or change the overrides."
       - alert: WeirWebhooksFail
         expr: weir_fault{kind="webhook"} == 1
         for: 5m
