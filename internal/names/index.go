@@ -65,6 +65,11 @@ func (x *Index) Periods(fingerprint uint64) []Name {
 	return x.shard(fingerprint).periods.get(fingerprint)
 }
 
+// Prefetch does nothing. It stays because programs can reach an Index through exported names.
+//
+// Deprecated: [Index.Periods] is as fast without it.
+func (x *Index) Prefetch(fingerprint uint64) {}
+
 // WithDraft returns [Index.Periods] and the counter's draft, if it has one. It sees both at one instant, so it
 // cannot miss a draft that is becoming a record.
 func (x *Index) WithDraft(fingerprint uint64, now int64) (_ []Name, drafted Name) {
