@@ -2120,7 +2120,7 @@ components:
 
     Degraded:
       description: |-
-        A failure may have changed this answer. Either a backup has just taken over, or the node sees no other member, or no node could decide a bucket or had room for it,
+        A failure may have changed this answer. Either a replica has just taken over, or the node sees no other member, or no node could decide a bucket or had room for it,
         and the policy's `on_unreachable` or `on_full` decided.
       type: boolean
 
@@ -2810,7 +2810,7 @@ components:
         label: {description: 'The name of the cluster, from `--cluster`.', type: string}
         epoch: {description: A hash of the assignment of partitions. Nodes with the same epoch agree., type: string, pattern: '^[0-9a-f]{16}$'}
         replication_lag:
-          description: 'Seconds: age of the oldest change on this node that its backup does not have.'
+          description: 'Seconds: age of the oldest change on this node that its replica does not have.'
           type: number
           minimum: 0
         transfers:
@@ -2884,9 +2884,9 @@ components:
               rpc: {description: The address for calls from other nodes., type: string}
               version: {type: string}
               owned: {description: 'How many of the 1021 partitions it owns.', type: integer, minimum: 0, maximum: 1021}
-              backed: {description: 'Of how many partitions it keeps the backup.', type: integer, minimum: 0, maximum: 1021}
+              backed: {description: 'Of how many partitions it keeps the replica.', type: integer, minimum: 0, maximum: 1021}
               circuit:
-                description: '`open`: this node finds the member silent or slow, and asks its backups.'
+                description: '`open`: this node finds the member silent or slow, and asks the replicas.'
                 type: string
                 enum: [closed, open]
               live_buckets:

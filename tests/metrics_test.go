@@ -83,7 +83,8 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 	}
 	for _, file := range files {
 		for _, name := range regexp.MustCompile(`\bweir_\w+(\.deb)?`).FindAllString(nodetest.ReadFile(t, file), -1) {
-			if !exists[name] && !strings.HasSuffix(name, ".deb") {
+			isPackage := name == "weir_client" || strings.HasSuffix(name, ".deb")
+			if !exists[name] && !isPackage {
 				t.Errorf("%s names %s, which no node has", file, name)
 			}
 		}
