@@ -58,7 +58,9 @@ def test_caller(binary: str, tmp_path: Path) -> None:
 
 def test_cors(node: Node, dead: str) -> None:
     weirs = (kind(f"http://{dead}", when_away="closed") for kind in (AsyncClient, Client))
-    first = run_example("CORSM", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware)
+    first = run_example(
+        "CORSM", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware
+    )
     second = run_example("CORS(", node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
     for api in (TestClient(first["app"]), second["app"].test_client()):
         answer = api.get("/", headers={"Origin": "https://app.example"})
