@@ -76,7 +76,7 @@ func TestReloadKeepsTheUsedShareOfBuckets(t *testing.T) {
 	write("many")
 	for _, n := range c.Nodes {
 		n.Reload()
-		if _, shown := nodetest.Get(t, "http://"+n.Self().Admin+"/v1/cluster"); !strings.Contains(shown, `mended: `+file+`:3: `) {
+		if _, shown := nodetest.Get(t, "http://"+n.Self().Admin+"/v1/cluster"); !strings.Contains(shown, `fixed: `+file+`:3: `) {
 			t.Errorf("/v1/cluster does not say what is wrong with the policy: %s", shown)
 		}
 	}
