@@ -81,6 +81,10 @@ func (f *Front) decide(r *server.Request) server.Answer {
 
 // decideBatch decides the requests, and adds the decisions to the span.
 func (f *Front) decideBatch(r *server.Request, b *limiter.Batch) {
+	if mayJoinGroup(r, b.Items()) {
+		f.groups.decide(b)
+		return
+	}
 	f.limiter.DecideBatch(r.Context, b)
 	traceDecisions(r, b.Items())
 }

@@ -64,6 +64,7 @@ type Front struct {
 	ready   atomic.Bool
 	calls   sync.Pool // of *decideCall
 	hints   hints
+	groups  groups
 	checks  sync.Pool // of *limiter.Checks
 
 	stopWatch context.CancelFunc // ends WatchActivity; nil before Serve
@@ -82,6 +83,7 @@ func New(config Config) *Front {
 		config.CertificateExpiry = func() time.Time { return time.Time{} }
 	}
 	f := &Front{config: config, limiter: config.Limiter}
+	f.groups.decideTogether = f.limiter.DecideTogether
 	f.calls.New = func() any { return new(decideCall) }
 	f.checks.New = func() any { return new(limiter.Checks) }
 	f.admin = admin.New(admin.Config{

@@ -29,10 +29,14 @@ func (f *Front) drop() *server.Problem {
 // dropTakes leaves the takes of a list undecided. Other actions still apply, because clients do not repeat all of them.
 func (f *Front) dropTakes(items []limiter.Item) {
 	for i := range items {
-		if item := &items[i]; item.Err == nil && isTake(item.Request.Action) && !item.Request.Peek {
+		if item := &items[i]; isValidTake(item) {
 			item.Err = f.drop()
 		}
 	}
+}
+
+func isValidTake(item *limiter.Item) bool {
+	return item.Err == nil && isTake(item.Request.Action) && !item.Request.Peek
 }
 
 func isTake(action string) bool { return action == "" || action == policy.Take.String() }

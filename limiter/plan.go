@@ -11,20 +11,20 @@ import (
 	"weir/policy"
 )
 
-// plan finds the checks of each request, with their limits and costs, and lists the valid requests in b.planned.
+// plan finds the checks of each request, with their limits and costs, and appends the valid requests to planned.
 // It asks no other node.
-func (l *Limiter) plan(p *engine.InForce, b *Batch) {
-	b.planned = b.planned[:0]
-	for i := range b.items {
+func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item {
+	for i := range items {
 		fair.Yield(i)
-		item := &b.items[i]
+		item := &items[i]
 		if item.Err == nil {
 			item.Err = l.planItem(p, item)
 		}
 		if item.Err == nil {
-			b.planned = append(b.planned, item)
+			planned = append(planned, item)
 		}
 	}
+	return planned
 }
 
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {

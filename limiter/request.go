@@ -95,9 +95,19 @@ func (l *Limiter) Decide(ctx context.Context, request *policy.Request) (Decision
 }
 
 // DecideBatch decides the requests of a batch as if they had come one after another.
-func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) {
+func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) { l.DecideTogether(ctx, b) }
+
+// DecideTogether decides several batches like one that has all their requests.
+func (l *Limiter) DecideTogether(ctx context.Context, batches ...*Batch) {
+	if len(batches) == 0 {
+		return
+	}
 	p := l.engine.InForce()
-	l.plan(p, b)
+	b := batches[0] // its memory serves all
+	b.planned = b.planned[:0]
+	for _, each := range batches {
+		b.planned = l.plan(p, b.planned, each.items)
+	}
 	for rest := b.planned; len(rest) > 0; {
 		stage := l.resolvePeriods(ctx, p, b.nextStage(rest)) // see stages.go
 		l.runPlans(ctx, p, b, stage)

@@ -75,6 +75,7 @@ type Request struct {
 	Param           string       // value of the path's parameter
 	Scratch         []byte       // reusable memory for the answer's body
 	Span            *traces.Span // nil unless the call is traced
+	WaitedLong      bool         // the call has waited in the queue for so long that the node is overloaded
 	Abandoned       bool         // the call has waited long, and its caller has left
 
 	buffer bodyBuffer // of Body

@@ -36,7 +36,9 @@ func (s *Server) waitAndHandle(e *Endpoint, parked Request, conn *limitedConn, s
 	defer queue.Leave(size)
 	var a Answer
 	s.workers.do(func() {
-		r.Abandoned = conn.abandoned(stalled + time.Since(r.Received))
+		waited := time.Since(r.Received)
+		r.WaitedLong = waited >= admission.LongWait
+		r.Abandoned = conn.abandoned(stalled + waited)
 		a = s.handleAPI(e, r)
 	})
 	if r.Abandoned {

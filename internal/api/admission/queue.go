@@ -19,6 +19,9 @@ import (
 // close their half of the connection at once, and still read the answer.
 const Stale = 250 * time.Millisecond
 
+// LongWait is the time in the queue that shows that the node is overloaded.
+const LongWait = 100 * time.Millisecond
+
 const (
 	// Work is measured in units: one for a call, and one more for each unitBytes of its body.
 	unitBytes   = 1 << 10
@@ -30,7 +33,6 @@ const (
 	maxBytes = 32 << 20 // of all waiting calls
 	minBytes = 4 << 10  // that a waiting call counts for
 
-	longWait = 100 * time.Millisecond // in the queue; it shows that the node is overloaded
 	// refusalDelay keeps senders that try again at once from using up the CPUs.
 	refusalDelay = 100 * time.Millisecond
 )
@@ -129,7 +131,7 @@ func (q *Queue) start(limit int) {
 	for q.lanes.calls > 0 && q.running < limit {
 		now := time.Now()
 		w := q.lanes.next(now)
-		if now.Sub(w.since) >= longWait {
+		if now.Sub(w.since) >= LongWait {
 			q.overloaded = now
 		}
 		q.running += w.units
@@ -162,7 +164,7 @@ func (q *Queue) loadsPeers() bool { return q.running-q.calls >= q.limit }
 func (q *Queue) Overloaded(within time.Duration) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return time.Since(q.overloaded) < within || q.lanes.longestWait(time.Now()) >= longWait
+	return time.Since(q.overloaded) < within || q.lanes.longestWait(time.Now()) >= LongWait
 }
 
 // Stats returns the number of calls that wait, and of those that were turned away so far.

@@ -1,0 +1,79 @@
+package httpfront
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"weir/httpfront/server"
+	"weir/limiter"
+)
+
+const (
+	maxGroup  = 32               // calls
+	gatherFor = time.Millisecond // how long the first call of a group waits for others
+)
+
+// mayJoinGroup reports whether a call may be decided together with others.
+//
+// A group shares its calls to other nodes, which saves CPU time when that is short. But it ends with its slowest
+// request, which may wait for a hung peer or take turns at a hot key. So only calls that are late anyway join one.
+func mayJoinGroup(r *server.Request, items []limiter.Item) bool {
+	if !r.WaitedLong || len(items) != 1 {
+		return false
+	}
+	if r.Span != nil { // its trace should show its own calls
+		return false
+	}
+	return isValidTake(&items[0]) // other actions need rounds of their own
+}
+
+// groups decides the requests of several calls like one list.
+type groups struct {
+	decideTogether func(context.Context, ...*limiter.Batch)
+
+	mu   sync.Mutex
+	open *group // the one that calls may join, or nil
+}
+
+// group is decided by the goroutine of its first call.
+type group struct {
+	batches []*limiter.Batch
+	done    chan struct{}
+	decided bool // false after a panic; valid when done is closed
+}
+
+// decide returns when the batch is decided.
+func (gs *groups) decide(b *limiter.Batch) {
+	g, isFirst := gs.join(b)
+	if isFirst {
+		gs.lead(g)
+	}
+	<-g.done
+	if !g.decided {
+		panic("the first call of the group has panicked")
+	}
+}
+
+func (gs *groups) join(b *limiter.Batch) (_ *group, isFirst bool) {
+	gs.mu.Lock()
+	defer gs.mu.Unlock()
+	isFirst = gs.open == nil || len(gs.open.batches) == maxGroup
+	if isFirst {
+		gs.open = &group{batches: make([]*limiter.Batch, 0, maxGroup), done: make(chan struct{})}
+	}
+	gs.open.batches = append(gs.open.batches, b)
+	return gs.open, isFirst
+}
+
+func (gs *groups) lead(g *group) {
+	defer close(g.done)
+	time.Sleep(gatherFor)
+	gs.mu.Lock()
+	if gs.open == g {
+		gs.open = nil
+	}
+	gs.mu.Unlock()
+	gs.decideTogether(context.Background(), g.batches...)
+	g.decided = true
+}

@@ -1,0 +1,122 @@
+package httpfront
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/api/admission"
+	"weir/internal/testkit/apitest"
+	"weir/limiter"
+)
+
+// backlog is a node whose calls wait until release starts all of them.
+type backlog struct {
+	queue  *admission.Queue
+	panics atomic.Bool
+
+	mu    sync.Mutex
+	sizes []int // of its groups
+}
+
+const (
+	backlogUnits = 100
+	opening      = 10 * time.Millisecond // a crowd of connections opens with pauses
+)
+
+func (w *world) backlog() *backlog {
+	b := &backlog{queue: admission.NewSized(backlogUnits, func() bool { return false })}
+	for range backlogUnits {
+		b.queue.TryEnter(0)
+	}
+	groups := &w.together(setup{rules: backlogRules, forwardAuth: true, queue: b.queue}, "n1", "n2")[0].front.groups
+	decide := groups.decideTogether
+	groups.decideTogether = func(ctx context.Context, batches ...*limiter.Batch) {
+		if b.panics.Load() {
+			panic("a bug")
+		}
+		b.mu.Lock()
+		b.sizes = append(b.sizes, len(batches))
+		slices.Sort(b.sizes)
+		b.mu.Unlock()
+		decide(ctx, batches...)
+	}
+	return b
+}
+
+func (b *backlog) release(after time.Duration) {
+	time.Sleep(opening + after)
+	for range backlogUnits {
+		b.queue.Leave(0)
+	}
+}
+
+const backlogRules = `version: 1
+buckets: {plain: {limit: 9, period: day, counts: cost}}
+routes: {GET /plain: [plain]}
+`
+
+const plainTake = `{"route":"GET /plain","caller":{"account":"1"}}`
+
+func TestOnlyLateSingleTakesFormGroups(t *testing.T) {
+	for _, c := range []struct {
+		path, body string
+		wait       time.Duration
+		want       string // sizes of the groups, and answers by status
+	}{
+		{"/v1/decide", plainTake, admission.LongWait, "[8 32] map[200:40]"},
+		{"/v1/forward-auth", "", admission.LongWait, "[8 32] map[200:9 429:31]"},
+		{"/v1/decide", plainTake, admission.LongWait - opening - 1, "[] map[200:40]"},
+		{"/v1/decide", "[" + plainTake + "," + plainTake + "]", admission.LongWait, "[] map[200:40]"},
+		{"/v1/decide", `{"action":"peek",` + plainTake[1:], admission.LongWait, "[] map[200:40]"},
+	} {
+		virtually(t, func(t *testing.T, w *world) {
+			b := w.backlog()
+			var conns []*apitest.Conn
+			for range 40 {
+				conns = append(conns, w.begin(caller, c.path, c.body))
+			}
+			b.release(c.wait)
+			statuses := map[int]int{}
+			for _, conn := range conns {
+				statuses[conn.Receive().Status]++
+			}
+			same(t, c.path+" "+c.body, fmt.Sprint(b.sizes, statuses), c.want)
+		})
+	}
+}
+
+func TestEachCallOfAGroupGetsItsOwnAnswer(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		b := w.backlog()
+		invalid := w.begin(caller, "/v1/decide", `{"buckets":["unknown"],"caller":{"account":"1"}}`)
+		w.begin(caller, "/v1/decide", plainTake).Close()
+		var conns []*apitest.Conn
+		for i := 1; i <= 9; i++ {
+			conns = append(conns, w.begin(caller, "/v1/decide", fmt.Sprintf(`{"route":"GET /plain","cost":%d,"caller":{"account":"%[1]d"}}`, i)))
+		}
+		b.release(admission.Stale)
+		var left []string
+		for _, conn := range conns {
+			left = append(left, remainingUnits.FindStringSubmatch(conn.Receive().Body)[1])
+		}
+		same(t, "left", fmt.Sprint(left), "[8 7 6 5 4 3 2 1 0]")
+		same(t, "the invalid one", invalid.Receive().Status, 400)
+		same(t, "groups", fmt.Sprint(b.sizes), "[10]")
+	})
+}
+
+func TestPanicFailsTheWholeGroup(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		b := w.backlog()
+		b.panics.Store(true)
+		first := w.begin(caller, "/v1/decide", plainTake)
+		second := w.begin(caller, "/v1/decide", plainTake)
+		b.release(admission.LongWait)
+		same(t, "statuses", fmt.Sprint(first.Receive().Status, second.Receive().Status), "500 500")
+	})
+}
