@@ -33,25 +33,17 @@ const (
 type version struct{ name, dir, binary string }
 
 func TestReleasesKeepWorking(t *testing.T) {
+	effort.Repetition(t)
 	t.Parallel()
 	current := version{"current", absolute(t, "../.."), nodetest.Program(t)}
 	currentFlags := current.flags(t)
 	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease} {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
-			if commit != latestRelease {
-				effort.Repetition(t)
-			}
 			old := buildRelease(t, commit)
 			run := func(name string, test func(t *testing.T)) {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()
-					test(t)
-				})
-			}
-			repeat := func(name string, test func(t *testing.T)) {
-				run(name, func(t *testing.T) {
-					effort.Repetition(t)
 					test(t)
 				})
 			}
@@ -60,17 +52,17 @@ func TestReleasesKeepWorking(t *testing.T) {
 
 			// The clusters come first, because they take longest.
 			if old.hasPeriods() && thorough {
-				repeat("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
-				repeat("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
-				repeat("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
-				repeat("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
+				run("quotas through upgrade and back", func(t *testing.T) { replaceOneAtATime(t, old, current) })
+				run("quotas through kills", func(t *testing.T) { killInMixedCluster(t, old, current) })
+				run("quotas through stops of all", func(t *testing.T) { switchAllAtOnce(t, old, current) })
+				run("refunds across versions", func(t *testing.T) { refundInMixedCluster(t, old, current) })
 			}
 			if old.hasPeriods() && !thorough {
 				run("quotas in a mixed cluster", func(t *testing.T) { countInMixedCluster(t, old, current) })
 			}
 			if old.hasSpans() && thorough {
 				run("counts and records in a mixed cluster", func(t *testing.T) { mixWithRecords(t, old, current) })
-				repeat("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
+				run("overrides through going back", func(t *testing.T) { goBackWithOverrides(t, old, current) })
 			}
 			switch commit {
 			case secondRelease:
@@ -84,29 +76,29 @@ func TestReleasesKeepWorking(t *testing.T) {
 			case fourthRelease:
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
 			case fifthRelease, sixthRelease:
-				repeat("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
+				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
 			if thorough {
 				run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
 			}
 			if old.hasPrograms() && thorough {
-				repeat("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
+				run("JavaScript names", func(t *testing.T) { compareJavaScriptNames(t, old, current) })
 			}
 			if old.hasPrograms() {
-				repeat("Python", func(t *testing.T) { checkPython(t, old, current, thorough) })
+				run("Python", func(t *testing.T) { checkPython(t, old, current, thorough) })
 			}
 			run("answers and metrics", func(t *testing.T) { expectSubset(t, old.answers(t, old), current.answers(t, old)) })
 			for _, v := range []version{old, current} {
 				run("commands of "+v.name, func(t *testing.T) { v.runCommandsOf(t, old) })
 			}
 			for _, v := range clientsFor(old, current, thorough) {
-				repeat("JavaScript client of "+v.name, func(t *testing.T) { v.runTypeScriptOf(t, old) })
+				run("JavaScript client of "+v.name, func(t *testing.T) { v.runTypeScriptOf(t, old) })
 				if thorough || !old.hasPrograms() {
-					repeat("Go examples with the client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
+					run("Go examples with the client of "+v.name, func(t *testing.T) { v.runGoExamplesOf(t, old) })
 				}
 				if old.hasPrograms() {
-					repeat("Go client of "+v.name, func(t *testing.T) { v.runGoProgramOf(t, old) })
+					run("Go client of "+v.name, func(t *testing.T) { v.runGoProgramOf(t, old) })
 				}
 			}
 		})

@@ -6,9 +6,7 @@ import { test } from "node:test";
 import { Client } from "weir-client";
 import { fresh, nodes } from "./live.js";
 
-const everyRelease = ["5868e96", "1cf5206", "5671c91", "04d4559", "d90716a", "f37392b"];
-// scripts/test leaves the earlier ones to scripts/test --all.
-const releases = process.env.WEIR_TEST_EFFORT === "once" ? everyRelease.slice(-1) : everyRelease;
+const releases = ["5868e96", "1cf5206", "5671c91", "04d4559", "d90716a", "f37392b"];
 const root = "build/releases";
 
 /** Programs only pass values of these types, so they may become wider. All others must be assignable both ways. */
@@ -83,8 +81,10 @@ function unpack(release: string): void {
 }
 
 const hasHistory = releases.every((release) => spawnSync("git", ["cat-file", "-e", release]).status === 0);
+const lacksHistory = !hasHistory && !process.env.CI && "needs the git history";
+const isRepetition = process.env.WEIR_TEST_EFFORT === "once" && "scripts/test --all runs it";
 
-test("this client can replace those of all releases", { skip: !hasHistory && !process.env.CI && "needs the git history" }, async (t) => {
+test("this client can replace those of all releases", { skip: isRepetition || lacksHistory }, async (t) => {
   rmSync(root, { recursive: true, force: true });
   releases.forEach(unpack);
   await t.test("the declarations fit, and their tests and examples compile", () =>
