@@ -16,7 +16,7 @@ const (
 
 // mayJoinGroup reports whether a call may be decided together with others.
 //
-// A group shares its calls to other nodes, which saves CPU time when that is short. But it ends with its slowest
+// A group shares its calls to other nodes, which saves CPU time. But it ends with its slowest
 // request, which may wait for a hung peer or take turns at a hot key. So only calls that are late anyway join one.
 func mayJoinGroup(r *server.Request, items []limiter.Item) bool {
 	if !r.WaitedLong || len(items) != 1 {
@@ -33,7 +33,7 @@ type groups struct {
 	decideTogether func(context.Context, ...*limiter.Batch)
 
 	mu   sync.Mutex
-	open *group // the one that calls may join, or nil
+	open *group // calls join this group; may be nil
 }
 
 // group is decided by the goroutine of its first call.

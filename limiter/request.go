@@ -97,7 +97,7 @@ func (l *Limiter) Decide(ctx context.Context, request *policy.Request) (Decision
 // DecideBatch decides the requests of a batch as if they had come one after another.
 func (l *Limiter) DecideBatch(ctx context.Context, b *Batch) { l.DecideTogether(ctx, b) }
 
-// DecideTogether decides several batches like one that has all their requests.
+// DecideTogether decides the requests of several batches as a single batch.
 func (l *Limiter) DecideTogether(ctx context.Context, batches ...*Batch) {
 	if len(batches) == 0 {
 		return
