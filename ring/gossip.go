@@ -89,7 +89,9 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.PushPullInterval = 5 * time.Second
 	c.GossipToTheDeadTime = deadGossip
 	c.SuspicionMult = max(1, int(config.FailAfter/probeInterval))
-	c.SuspicionMaxTimeoutMult = 2
+	// A member that is cut off gets no suspicion confirmed, and probes ever more slowly. It must still notice in time.
+	c.SuspicionMaxTimeoutMult = 1
+	c.AwarenessMaxMultiplier = 3
 	c.DeadNodeReclaimTime = time.Millisecond // a dead member's name is free at once; 0 would mean never
 	c.Delegate, c.Events, c.Conflict, c.Merge, c.Alive = d, d, d, d, d
 	acks := new(udpAcks)
