@@ -21,3 +21,15 @@ func TestDeathIsSeenInTime(t *testing.T) {
 		})
 	}
 }
+
+func TestLoneMemberSeesTheSplitInTime(t *testing.T) {
+	for round := range 20 {
+		virtually(t, func(t *testing.T, w *world) {
+			a, b, c, d := w.start(1), w.start(2), w.start(3), w.start(4)
+			w.within(10*time.Second, "all see all", agree("n1:active n2:active n3:active n4:active", a, b, c, d))
+			time.Sleep(time.Duration(round) * 43 * time.Millisecond) // at any moment of a round of probes
+			w.net.Isolate(host(1))
+			w.within(5*time.Second, "it is alone", agree("n1:active n2:failed n3:failed n4:failed", a))
+		})
+	}
+}
