@@ -74,10 +74,12 @@ func (c *churn) unsentBy(name string) selection {
 	return selection{span: around(unsent, 0), partitions: c.where(func(owner, _ string) bool { return owner == name })}
 }
 
-// "A node is killed": it loses what it allowed in its last 50 ms.
+// "A node is killed": it loses what it allowed in its last 50 ms. The test cuts its connections before it stops the node, so
+// in that instant the node can also allow a call as a backup.
 func (c *churn) excuseKill(name string) {
 	c.excuses.degraded = true
 	c.excuses.lost.add(c.unsentBy(name))
+	c.excuses.lost.add(selection{span: around(0, 0), node: name})
 }
 
 // "A node hangs": that costs as much as a kill, but the node brings its counts back. The calls that it has already got
