@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -56,7 +57,13 @@ func (b *backlog) release(after time.Duration) {
 }
 
 const backlogRules = `version: 1
-buckets: {plain: {limit: 9, period: day, counts: cost}}
+buckets:
+  plain: {limit: 9, period: day, counts: cost}
+  window: {limit: 8, window: 1h}
+  fixed: {limit: 7, fixed: 1h}
+  rolling: {limit: 6, rolling: 1h}
+  slots: {limit: 5, hold: 1m}
+  shadow: {limit: 4, window: 1h, enforce: false}
 routes: {GET /plain: [plain]}
 `
 
@@ -107,6 +114,30 @@ func TestEachCallOfAGroupGetsItsOwnAnswer(t *testing.T) {
 		same(t, "left", fmt.Sprint(left), "[8 7 6 5 4 3 2 1 0]")
 		same(t, "the invalid one", invalid.Receive().Status, 400)
 		same(t, "groups", fmt.Sprint(b.sizes), "[10]")
+	})
+}
+
+func TestGroupKeepsEveryKindOfLimit(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		b := w.backlog()
+		conns := map[string][]*apitest.Conn{}
+		for range 10 {
+			for _, bucket := range []string{"plain", "window", "fixed", "rolling", "slots", "shadow"} {
+				body := fmt.Sprintf(`{"buckets":[%q],"caller":{"account":"1"}}`, bucket)
+				conns[bucket] = append(conns[bucket], w.begin(caller, "/v1/decide", body))
+			}
+		}
+		b.release(admission.LongWait)
+		allowed := map[string]int{}
+		for bucket := range conns {
+			for _, conn := range conns[bucket] {
+				if strings.HasPrefix(conn.Receive().Body, `{"allowed":true`) {
+					allowed[bucket]++
+				}
+			}
+		}
+		same(t, "allowed", fmt.Sprint(allowed), "map[fixed:7 plain:9 rolling:6 shadow:10 slots:5 window:8]")
+		same(t, "groups", fmt.Sprint(b.sizes), "[28 32]")
 	})
 }
 
