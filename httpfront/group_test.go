@@ -10,9 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/traces"
+	"weir/httpfront/server"
 	"weir/internal/api/admission"
 	"weir/internal/testkit/apitest"
 	"weir/limiter"
+	"weir/policy"
 )
 
 // backlog is a node whose calls wait until release starts all of them.
@@ -95,6 +98,12 @@ func TestOnlyLateSingleTakesFormGroups(t *testing.T) {
 			same(t, c.path+" "+c.body, fmt.Sprint(b.sizes, statuses), c.want)
 		})
 	}
+}
+
+func TestTracedCallJoinsNoGroup(t *testing.T) {
+	take := []limiter.Item{{Request: new(policy.Request)}}
+	same(t, "untraced", mayJoinGroup(&server.Request{WaitedLong: true}, take), true)
+	same(t, "traced", mayJoinGroup(&server.Request{WaitedLong: true, Span: new(traces.Span)}, take), false)
 }
 
 func TestEachCallOfAGroupGetsItsOwnAnswer(t *testing.T) {
