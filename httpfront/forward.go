@@ -56,6 +56,9 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 		}
 	}
 	if d.Allowed() {
+		if as != "" {
+			out.Headers = append(out.Headers, server.Header{Name: "X-Weir-Allowed", Value: "true"})
+		}
 		return out
 	}
 	r.Scratch = append(r.Scratch[:0], d.Body...)

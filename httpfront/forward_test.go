@@ -148,10 +148,13 @@ func TestRefusalAs403(t *testing.T) {
 	}
 	seen := []string{"X-Forwarded-For", "192.0.2.7, 10.0.0.1", "Accept-Language", "ja"}
 	for range 2 {
-		same(t, "allowed", ask("/shops/1/orders", seen...).Status, 200)
+		r := ask("/shops/1/orders", seen...)
+		same(t, "allowed", r.Status, 200)
+		same(t, "mark", r.Header.Get("X-Weir-Allowed"), "true")
 	}
 	r := ask("/shops/1/orders", seen...)
 	same(t, "refused", r.Status, 403)
+	same(t, "mark", r.Header.Get("X-Weir-Allowed"), "")
 	same(t, "true status", r.Header.Get("X-Weir-Status"), "429")
 	same(t, "wait", r.Header.Get("Retry-After"), "5")
 	sent := r.Header.Get("X-Weir-Body")

@@ -395,7 +395,7 @@ paths:
           in: query
           description: |-
             Makes every refusal a 403, with its own status in `X-Weir-Status` and a copy of its body in `X-Weir-Body`. nginx treats any
-            other status as an error, and drops the body.
+            other status as an error, and drops the body. An allowed request gets `X-Weir-Allowed: true`, by which Caddy tells weir's 200 from the API's.
           schema: {type: string, const: '403'}
         - name: unready
           in: query
@@ -422,17 +422,19 @@ paths:
       responses:
         '200':
           description: The request is allowed.
-          headers: &limits
-            X-RateLimit-Limit: {$ref: '#/components/headers/X-RateLimit-Limit'}
-            X-RateLimit-Remaining: {$ref: '#/components/headers/X-RateLimit-Remaining'}
-            X-RateLimit-Reset: {$ref: '#/components/headers/X-RateLimit-Reset'}
-            X-RateLimit-Reset-After: {$ref: '#/components/headers/X-RateLimit-Reset-After'}
-            X-RateLimit-Bucket: {$ref: '#/components/headers/X-RateLimit-Bucket'}
-            RateLimit-Policy: {$ref: '#/components/headers/RateLimit-Policy'}
-            RateLimit: {$ref: '#/components/headers/RateLimit'}
-            RateLimit-Limit: {$ref: '#/components/headers/RateLimit-Limit'}
-            RateLimit-Remaining: {$ref: '#/components/headers/RateLimit-Remaining'}
-            RateLimit-Reset: {$ref: '#/components/headers/RateLimit-Reset'}
+          headers:
+            X-Weir-Allowed: {description: 'With `refusal=403`.', schema: {type: string, const: 'true'}}
+            <<: &limits
+              X-RateLimit-Limit: {$ref: '#/components/headers/X-RateLimit-Limit'}
+              X-RateLimit-Remaining: {$ref: '#/components/headers/X-RateLimit-Remaining'}
+              X-RateLimit-Reset: {$ref: '#/components/headers/X-RateLimit-Reset'}
+              X-RateLimit-Reset-After: {$ref: '#/components/headers/X-RateLimit-Reset-After'}
+              X-RateLimit-Bucket: {$ref: '#/components/headers/X-RateLimit-Bucket'}
+              RateLimit-Policy: {$ref: '#/components/headers/RateLimit-Policy'}
+              RateLimit: {$ref: '#/components/headers/RateLimit'}
+              RateLimit-Limit: {$ref: '#/components/headers/RateLimit-Limit'}
+              RateLimit-Remaining: {$ref: '#/components/headers/RateLimit-Remaining'}
+              RateLimit-Reset: {$ref: '#/components/headers/RateLimit-Reset'}
         '429':
           description: A limit refuses the request.
           headers: &refusal

@@ -28,6 +28,7 @@ type slowNode struct {
 	closed      atomic.Int64 // of these connections
 	unready     atomic.Bool  // two health checks fail, and the next never ends
 	checks      atomic.Int64 // since then
+	foreign     atomic.Int64 // the status of the next call, as another server would send it
 }
 
 // startSlowNode also starts a proxy that is behind a load balancer, and fails open if it can.
@@ -57,16 +58,24 @@ func (n *slowNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	if !strings.HasSuffix(r.URL.Path+r.Header.Get("X-Forwarded-Uri"), "/held") {
+		w.Header().Set("X-Weir-Allowed", "true")
 		return
 	}
 	n.connections.Store(r.RemoteAddr, true)
 	n.calls.Add(1)
+	if status := n.foreign.Swap(0); status != 0 {
+		w.WriteHeader(int(status))
+		return
+	}
 	select {
 	case status := <-n.statuses:
 		if status == http.StatusForbidden {
 			w.Header().Set("X-Weir-Status", "403")
 			http.Error(w, "a refusal has a body", status)
 			return
+		}
+		if status == http.StatusOK {
+			w.Header().Set("X-Weir-Allowed", "true")
 		}
 		w.WriteHeader(status)
 	case <-r.Context().Done():
@@ -140,6 +149,20 @@ func TestCaddyQueuesRequestsBeyondItsConnections(t *testing.T) {
 		n.awaitCalls(min(i+2, 10))
 		n.answer(1, http.StatusOK)
 	}
+}
+
+// Before 2.11.5, a late dial can put a connection to the API among those to a node.
+func TestCaddyTakesNoAnswerOfTheAPIForADecision(t *testing.T) {
+	t.Parallel()
+	n := startSlowNode(t, proxyKinds()["caddy"])
+	for _, status := range []int64{http.StatusOK, http.StatusFound, http.StatusUnauthorized, http.StatusNotFound} {
+		for _, decision := range []int{http.StatusForbidden, http.StatusOK} {
+			n.foreign.Store(status)
+			n.send(1, "192.0.2.1")
+			n.answer(1, decision)
+		}
+	}
+	same(t, "calls", fmt.Sprint(n.calls.Load()), "16")
 }
 
 func TestProxiesKeepTheirConnectionsAndTheirLastNode(t *testing.T) {

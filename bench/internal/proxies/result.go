@@ -54,18 +54,19 @@ type Result struct {
 	Row             Row
 	Load, Bystander Answers
 	Passed          int // requests of the load that reached the API
+	Strays          int // calls for weir that the proxy sent to the API
 	Degraded        int // decisions
 	Connections     int // opened by the proxy and the nodes, except to the API
 }
 
 // Heading begins the table of results.
-const Heading = "| row | sent | passed | degraded | connections | bystander: failed | late | p50 | slowest |\n|---|---|---|---|---|---|---|---|---|\n"
+const Heading = "| row | sent | passed | strays | degraded | connections | bystander: failed | late | p50 | slowest |\n|---|---|---|---|---|---|---|---|---|---|\n"
 
 // Line returns the result as a line of the table.
 func (r *Result) Line() string {
-	load := "| | |"
+	load := "| | | |"
 	if r.Load.Sent > 0 {
-		load = fmt.Sprintf("%d | **%d** | %d | %d", r.Load.Sent, r.Passed, r.Degraded, r.Connections)
+		load = fmt.Sprintf("%d | **%d** | %d | %d | %d", r.Load.Sent, r.Passed, r.Strays, r.Degraded, r.Connections)
 	}
 	b := r.Bystander
 	return fmt.Sprintf("| `%s` | %s | %d of %d | %d | %d | %d |\n",

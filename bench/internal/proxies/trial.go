@@ -106,19 +106,23 @@ func (t *Trial) play(ctx context.Context, nodes *cluster, api *emptyAPI) (*Resul
 	running.Wait()
 	after, err := openedConnections()
 	return &Result{
-		Row: t.Row, Load: load.answers(), Bystander: others.answers(), Passed: int(api.passed.Load()),
+		Row: t.Row, Load: load.answers(), Bystander: others.answers(), Passed: int(api.passed.Load()), Strays: int(api.strays.Load()),
 		Connections: after - before - int(cs.dials.Load()+api.connections.Load()),
 	}, errors.Join(failure, err, ctx.Err())
 }
 
-// emptyAPI answers 200, and counts the requests of the load.
-type emptyAPI struct{ passed, connections atomic.Int64 }
+// emptyAPI answers 200, and counts the requests of the load, and the calls that were meant for weir.
+type emptyAPI struct{ passed, strays, connections atomic.Int64 }
 
 func (a *emptyAPI) serve(request *fasthttp.RequestCtx) {
 	if request.ConnRequestNum() == 1 {
 		a.connections.Add(1)
 	}
-	if caller(request.Path()) != "/"+bystander {
+	switch caller(request.Path()) {
+	case "/" + bystander:
+	case "/v1/forward-auth":
+		a.strays.Add(1)
+	default:
 		a.passed.Add(1)
 	}
 }
