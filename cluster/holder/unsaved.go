@@ -182,6 +182,7 @@ func (p *Partition) Replay(r *merge.Record, at int64) {
 	}
 	if r.Revises {
 		p.history = r.History
+		p.history.RestoreRepeats(at)
 	} else if p.history.Known() {
 		p.history.Head.Number = r.History.Head.Number
 	}

@@ -7,29 +7,72 @@ import (
 	"weir/leaky"
 )
 
-// DropRepeats removes from each part the lasting instants that have not changed since an earlier part. Every fork
-// freezes all instants, so a disk would otherwise get one more copy of them with each crash of the cluster.
-//
-// A merge finds such a word in the earlier part as long as one side has kept it, see ancestor. If both sides have
-// changed it, the fuller one wins.
+// Every fork freezes all instants, so a disk would get one more copy of them with each crash of the cluster. A stored
+// part may therefore have only its differences from the part before it. Its first word is then a reference to that
+// part, and an empty word stands for each instant that is gone. Releases up to 0.7 ignore both as expired.
+
+// reference returns the word that stands for all instants of the part.
+func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }
+
+// DropRepeats shortens the parts for a disk. The history is not fit for a merge until [History.RestoreRepeats].
 func (h *History) DropRepeats(now int64) {
 	if len(h.Parts) < 2 {
 		return
 	}
-	latest := instants(h.Parts[0])
+	h.Parts = slices.Clone(h.Parts)
+	previous := h.Parts[0] // as it will be restored, so that shifts do not add up
+	for i := 1; i < len(h.Parts); i++ {
+		p := &h.Parts[i]
+		if words := p.differences(previous, now); len(words) < len(p.Words) {
+			p.Words = words
+		}
+		previous = p.restored(previous, now)
+	}
+}
+
+// RestoreRepeats undoes [History.DropRepeats].
+func (h *History) RestoreRepeats(now int64) {
 	h.Parts = slices.Clone(h.Parts)
 	for i := 1; i < len(h.Parts); i++ {
-		var kept []Word
-		for _, w := range h.Parts[i].Words {
-			if isCount(w.Word) {
-				kept = append(kept, w)
-			} else if !repeats(w.Word, latest[w.Fingerprint], now) {
-				kept = append(kept, w)
-				latest[w.Fingerprint] = w.Word
-			}
-		}
-		h.Parts[i].Words = kept
+		h.Parts[i] = h.Parts[i].restored(h.Parts[i-1], now)
 	}
+}
+
+func (p Part) differences(previous Part, now int64) []Word {
+	words := []Word{previous.reference()}
+	earlier := instants(previous)
+	for _, w := range p.Words {
+		if isCount(w.Word) || !repeats(w.Word, earlier[w.Fingerprint], now) {
+			words = append(words, w)
+		}
+		delete(earlier, w.Fingerprint)
+	}
+	for fingerprint, w := range earlier {
+		if !leaky.Expired(w, now) {
+			words = append(words, Word{Fingerprint: fingerprint})
+		}
+	}
+	return words
+}
+
+func (p Part) restored(previous Part, now int64) Part {
+	if len(p.Words) == 0 || p.Words[0] != previous.reference() {
+		return p
+	}
+	var words []Word
+	earlier := instants(previous)
+	for _, w := range p.Words[1:] {
+		if w.Word != 0 {
+			words = append(words, w)
+		}
+		delete(earlier, w.Fingerprint)
+	}
+	for fingerprint, w := range earlier {
+		if !leaky.Expired(w, now) {
+			words = append(words, Word{fingerprint, w})
+		}
+	}
+	return Part{p.Origin, words}
 }
 
 // repeats reports whether a lasting instant equals an earlier one, but for the whole microseconds by which its

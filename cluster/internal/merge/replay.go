@@ -20,7 +20,6 @@ import (
 //
 //   - Both sides have corrected the count.
 //   - All its units would have returned within 30 seconds anyway.
-//   - Both sides have changed the count, and one has restarted after several takeovers; see [History.DropRepeats].
 //
 // For a penalty of block_for, after a split:
 //
