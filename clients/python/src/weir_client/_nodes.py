@@ -1,5 +1,7 @@
 """Failover, without I/O, so that both clients share it."""
 
+from __future__ import annotations  # or each request would evaluate those of nested functions
+
 import math
 import random
 from collections import deque

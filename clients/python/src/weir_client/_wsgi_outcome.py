@@ -1,5 +1,7 @@
 """Finds the status of a request to a blocking application."""
 
+from __future__ import annotations  # or each request would evaluate those of nested functions
+
 import select
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress

@@ -104,6 +104,8 @@ class _Wrapper:
         visit = Visit(self._gate, request, self._gate.outcome(environ, _lacks_route), _target)
         environ[VISIT] = visit
         slots = Slots(functools.partial(visit.outcome.run, self.app), environ, start_response, visit.held)
+        if visit.is_counted:
+            environ.pop(VISIT, None)  # breaks a reference cycle
         return slots if visit.decision.hold else slots.unwrap()
 
 

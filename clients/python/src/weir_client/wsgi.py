@@ -1,5 +1,7 @@
 """Middleware for Flask, Django and other WSGI applications."""
 
+from __future__ import annotations  # or each request would evaluate those of nested functions
+
 import functools
 import time
 from collections.abc import Callable, Iterable, Mapping
