@@ -80,6 +80,18 @@ func TestDropsOnlyStaleTakesWhoseCallersHaveLeft(t *testing.T) {
 	}
 }
 
+func TestTakeIsStaleAtOnceAfterAPauseOfTheNode(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n, running := w.occupied()
+		n.cluster.Close() // it stops ticking, as in a pause
+		time.Sleep(time.Second)
+		w.begin(caller, "/v1/forward-auth", "").Close()
+		running.Finish()
+		synctest.Wait()
+		same(t, "dropped takes", n.front.config.Queue.Dropped.Load(), 1)
+	})
+}
+
 func TestFullQueueAnswers503AndTheNodeStaysReady(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n, running := w.occupied()

@@ -1,12 +1,17 @@
 package program_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"weir/cluster/faults"
 	"weir/internal/program"
@@ -14,9 +19,11 @@ import (
 	"weir/internal/testkit/nodetest"
 	"weir/limiter"
 	"weir/policy/file"
+	"weir/ring"
+	"weir/rpc"
 )
 
-func TestLongQueueShowsInTheFaultAndThePing(t *testing.T) {
+func TestLongQueueShowsInFaultPingAndHeartbeat(t *testing.T) {
 	effort.Long(t)
 	p, _, err := file.Parse("policy", []byte("version: 1\nbuckets: {b: {limit: 2, period: day, notify: [50%]}}\nroutes: {'*': [b]}"))
 	if err != nil {
@@ -24,6 +31,7 @@ func TestLongQueueShowsInTheFaultAndThePing(t *testing.T) {
 	}
 	var config program.Config
 	config.Policy = p
+	config.Cluster = "queued"
 	release := make(chan struct{})
 	config.Notify = func(limiter.Event) { <-release } // so that no call ends
 	n, err := program.Open(t.Context(), config)
@@ -60,4 +68,50 @@ func TestLongQueueShowsInTheFaultAndThePing(t *testing.T) {
 	}
 	nodetest.Eventually(t, "the node reports overload", func() bool { return n.Cluster().Faults().Has(faults.Overloaded) })
 	expect(`{"patience":1} true`)
+	peer := joinAsListener(t, config.Cluster, n.Self().Gossip)
+	nodetest.Eventually(t, "a heartbeat reports overload", peer.heardOfOverload.Load)
+}
+
+// listeningPeer is a member that only reads heartbeats.
+type listeningPeer struct{ heardOfOverload atomic.Bool }
+
+func (p *listeningPeer) Receive(_ rpc.Node, messages []rpc.Message) {
+	const heartbeat, overloaded = 1, 3 // in protocol 6
+	for _, m := range messages {
+		if m.Kind == heartbeat && m.Epoch == overloaded {
+			p.heardOfOverload.Store(true)
+		}
+	}
+}
+
+func (*listeningPeer) Decide(context.Context, rpc.Node, *rpc.DecideRequest, *rpc.DecideReply) (func(context.Context, *rpc.DecideReply) error, error) {
+	return nil, errors.ErrUnsupported
+}
+
+func (*listeningPeer) Query(context.Context, rpc.Node, string, string) (string, error) {
+	return "", errors.ErrUnsupported
+}
+
+func joinAsListener(t *testing.T, cluster, seed string) *listeningPeer {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	peer := new(listeningPeer)
+	server := rpc.NewServer(rpc.Config{Self: rpc.Node{Name: "peer", Boot: 1}}, peer)
+	go server.Serve(listener)
+	t.Cleanup(func() { server.Close() })
+	members, err := ring.New(ring.Config{
+		Self:  ring.Member{Name: "peer", Boot: 1, State: ring.Joining, RPC: listener.Addr().String()},
+		Label: cluster, Protocol: rpc.Protocol, Seeds: []string{seed}, Bind: "127.0.0.1:0", JoinTimeout: time.Minute,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { members.Close() })
+	if err := members.Join(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return peer
 }
