@@ -75,7 +75,7 @@ func (p Part) restored(previous Part, now int64) Part {
 	return Part{p.Origin, words}
 }
 
-// repeats reports whether a lasting instant equals an earlier one, but for the whole microseconds by which its
+// repeats reports whether a lasting instant equals an earlier one, except for the whole microseconds by which its
 // transfers between nodes have shifted it.
 func repeats(w, earlier leaky.Word, now int64) bool {
 	if int64(w)-now < int64(Lasting) {
