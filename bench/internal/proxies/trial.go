@@ -120,7 +120,7 @@ func (a *emptyAPI) serve(request *fasthttp.RequestCtx) {
 	}
 	switch caller(request.Path()) {
 	case "/" + bystander:
-	case "/v1/forward-auth":
+	case "/v1/forward-auth", "/readyz":
 		a.strays.Add(1)
 	default:
 		a.passed.Add(1)
