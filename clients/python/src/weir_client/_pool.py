@@ -15,9 +15,10 @@ from ._dial import dial
 from ._errors import NotProcessedError
 from ._http import IDLE_TIME, MAX_IDLE, TIMEOUT_STEPS, Address, Response
 from ._patience import PING, Attempt, Pings
+from ._polled import PolledSocket, polled
 from ._tls import TLSSocket
 
-Connection = socket.socket | TLSSocket
+Connection = socket.socket | PolledSocket | TLSSocket
 
 
 class Pool:
@@ -74,7 +75,8 @@ class Pool:
                 plain = dial(address, turn, seconds)
                 plain.settimeout(seconds)
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                result.set_result(TLSSocket(plain, address.tls, address.host) if address.tls else plain)
+                ready = polled(plain)
+                result.set_result(TLSSocket(ready, address.tls, address.host) if address.tls else ready)
             except Exception as error:  # the caller reports it, which is better than a timeout
                 if plain:
                     plain.close()

@@ -5,6 +5,8 @@ import ssl
 from collections.abc import Callable
 from typing import TypeVar
 
+from ._polled import PolledSocket
+
 T = TypeVar("T")
 
 
@@ -15,7 +17,7 @@ class TLSSocket:
     gunicorn's --preload. Encrypting in memory works with any socket.
     """
 
-    def __init__(self, plain: socket.socket, context: ssl.SSLContext, host: str) -> None:
+    def __init__(self, plain: socket.socket | PolledSocket, context: ssl.SSLContext, host: str) -> None:
         self._plain, self._incoming, self._outgoing = plain, ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=host)
         self.settimeout, self.close = plain.settimeout, plain.close
