@@ -20,12 +20,14 @@ type application struct {
 const (
 	inPython = "PYTHONPATH=clients/python/src:bench/client clients/python/.venv/bin/python -B -m "
 	gunicorn = inPython + "gunicorn --bind 127.0.0.1:PORT "
+	// With a shared listener, one worker often accepts all connections, which halves the rate of that run.
+	threaded = gunicorn + "--workers 2 --threads 8 --reuse-port "
 )
 
 var applications = []application{
-	{"Flask, gunicorn, 2 × 8 threads", "Flask-Limiter", gunicorn + "--workers 2 --threads 8 application:with_flask()", 1000},
+	{"Flask, gunicorn, 2 × 8 threads", "Flask-Limiter", threaded + "application:with_flask()", 1000},
 	{"Flask, gunicorn, 4 sync workers", "Flask-Limiter", gunicorn + "--workers 4 application:with_flask()", 1000},
-	{"Django, gunicorn, 2 × 8 threads", "django-ratelimit", gunicorn + "--workers 2 --threads 8 application:with_django()", 1000},
+	{"Django, gunicorn, 2 × 8 threads", "django-ratelimit", threaded + "application:with_django()", 1000},
 	{"FastAPI, uvicorn", "slowapi", inPython + "uvicorn --port PORT --no-access-log --factory application:with_fastapi", 1000},
 	{"Express", "express-rate-limit", "NODE_ENV=production node bench/client/application.js PORT", 5000},
 	{"net/http", "redis_rate", "BIN/nethttp PORT", 10_000},
@@ -86,7 +88,7 @@ func (c *comparison) compareApplication(a application) (row string, _ error) {
 			return "", err
 		}
 	}
-	served, err := c.loadInTurn(customersOfSite, control, weir, peer)
+	served, err := c.loadInTurn(3*c.pairs, customersOfSite, control, weir, peer)
 	if err != nil {
 		return "", err
 	}
@@ -94,7 +96,7 @@ func (c *comparison) compareApplication(a application) (row string, _ error) {
 	if err = errors.Join(err, weir.exhaust(c.ctx, a.limit), peer.exhaust(c.ctx, a.limit)); err != nil {
 		return "", err
 	}
-	refused, err := c.loadInTurn(abuserOfSite, weir, peer)
+	refused, err := c.loadInTurn(c.pairs, abuserOfSite, weir, peer)
 	if err != nil {
 		return "", err
 	}
@@ -109,10 +111,10 @@ func (c *comparison) compareApplication(a application) (row string, _ error) {
 // siteFigures has the requests a second, and the application's CPU µs for a request, of each run.
 type siteFigures struct{ rates, cpu []float64 }
 
-// loadInTurn runs wrk against one site after another. The first round is a warm-up.
-func (c *comparison) loadInTurn(callers siteCallers, sites ...*site) (map[*site]siteFigures, error) {
+// loadInTurn runs wrk against one site after another, for so many rounds after a warm-up.
+func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites ...*site) (map[*site]siteFigures, error) {
 	all := make(map[*site]siteFigures)
-	for round := range 1 + c.pairs {
+	for round := range 1 + rounds {
 		for _, s := range sites {
 			rate, cpu, err := s.load(c.ctx, callers, c.duration)
 			if err != nil {
