@@ -7,7 +7,7 @@ from time import monotonic
 
 
 class PolledSocket:
-    """The part of socket.socket that the pool needs. It keeps the timeout to itself, and polls only if it must wait."""
+    """The part of socket.socket that the pool needs. It sets timeouts without a system call."""
 
     def __init__(self, plain: socket.socket) -> None:
         self._timeout = plain.gettimeout() or 0
