@@ -10,15 +10,15 @@ import (
 	"weir/policy"
 )
 
-var statusPattern = regexp.MustCompile(`^[1-5](\d\d|xx)$`)
+var statusPattern = regexp.MustCompile(`^([1-5](\d\d|xx)|handler)$`)
 
-// refundOn reads the statuses for which a bucket gets a request's units back.
+// refundOn reads the statuses for which a bucket gets a request's units back. The word handler matches no status.
 func (r *reader) refundOn(b *policy.Bucket, v *value) {
 	for _, item := range r.oneOrMore(v, "status", "[404, 5xx]") {
 		for text := range strings.SplitSeq(item.text, ",") {
 			status := strings.ToLower(strings.TrimSpace(text))
 			if !statusPattern.MatchString(status) {
-				r.wrong(item, "a status from 100 to 599, or a class such as 4xx")
+				r.wrong(item, "a status from 100 to 599, a class such as 4xx, or handler")
 				break
 			}
 			b.RefundOn = append(b.RefundOn, status)

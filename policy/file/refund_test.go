@@ -9,7 +9,7 @@ import (
 )
 
 func TestRefundOnIsReadAsPeopleTypeIt(t *testing.T) {
-	const remedy = "write a status from 100 to 599, or a class such as 4xx"
+	const remedy = "write a status from 100 to 599, a class such as 4xx, or handler"
 	for fields, want := range map[string]string{
 		`window: 1s, refund_on: [4XX, "401"]`:    "[401 4xx]",
 		`window: 1s, refund_on: 401`:             "[401]",
