@@ -47,6 +47,9 @@ type event struct {
 	Time   time.Time
 	Action string
 	Output string
+
+	ImportPath  string // of a build's output
+	FailedBuild string // the import path that has failed a package
 }
 
 // quietFor is the time after which a passed test is worth a line of progress.
@@ -59,14 +62,15 @@ type report struct {
 	lastLine time.Time
 
 	output   map[test][]string // of those that have not ended
+	builds   map[string]string // the compiler's output by import path
 	passed   int               // without subtests
 	packages int               // that have passed
-	failed   []test
+	failed   []failure
 	skipped  map[string][]string // names by reason
 }
 
 func newReport(progress io.Writer) *report {
-	return &report{progress: progress, output: map[test][]string{}, skipped: map[string][]string{}}
+	return &report{progress: progress, output: map[test][]string{}, builds: map[string]string{}, skipped: map[string][]string{}}
 }
 
 func (r *report) read(events io.Reader) error {
@@ -85,6 +89,7 @@ func (r *report) add(e event) {
 	switch e.Action {
 	case "build-output":
 		fmt.Fprint(r.progress, e.Output)
+		r.builds[e.ImportPath] += e.Output
 	case "output":
 		if r.verbose {
 			fmt.Fprint(r.progress, e.Output)
@@ -95,7 +100,7 @@ func (r *report) add(e event) {
 	case "pass":
 		r.pass(e)
 	case "fail":
-		r.fail(e.test)
+		r.fail(e)
 	case "skip":
 		reason := lastMessage(r.take(e.test))
 		if e.Test != "" { // else the package has no tests
@@ -121,17 +126,20 @@ func (r *report) pass(e event) {
 	}
 }
 
-func (r *report) fail(t test) {
-	r.failed = append(r.failed, t)
-	output := r.take(t)
-	if t.Test == "" { // after a crash or a timeout, the cause is in the output of a test that never ended
+func (r *report) fail(e event) {
+	output := r.take(e.test)
+	if e.Test == "" { // after a crash or a timeout, the cause is in the output of a test that never ended
 		for other := range r.output {
-			if other.Package == t.Package {
-				r.show(r.take(other))
+			if other.Package == e.Package {
+				output = r.take(other) + output
 			}
 		}
 	}
 	r.show(output)
+	f := failure{e.test, firstMessage(r.builds[e.FailedBuild] + output)}
+	if f.message != "" || !slices.ContainsFunc(r.failed, f.contains) {
+		r.failed = append(r.failed, f)
+	}
 }
 
 // take returns the output of a test, and forgets it.
@@ -165,8 +173,9 @@ func (r *report) summarize(w io.Writer, mustRunAll bool) bool {
 		names := r.skipped[reason]
 		fmt.Fprintf(w, "  skipped %s: %s\n", abridge(names), reason)
 	}
-	for _, t := range r.failed {
-		fmt.Fprintln(w, "  FAILED", strings.TrimSpace(t.Package+" "+t.Test))
+	for _, f := range r.failed {
+		fmt.Fprintln(w, "  FAILED", strings.TrimSpace(f.Package+" "+f.Test))
+		fmt.Fprintf(w, "%s    to run it alone: %s\n", f.message, f.command())
 	}
 	if mustRunAll && len(r.skipped) > 0 {
 		fmt.Fprintln(w, "  FAILED: this run may skip no test")

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
@@ -20,7 +21,7 @@ const skipping = `
 {"Action":"skip","Package":"without tests"}`
 
 const failing = `
-{"Action":"build-output","Output":"undefined: x\n"}
+{"Action":"build-output","ImportPath":"q","Output":"undefined: x\n"}
 {"Action":"output","Package":"p","Test":"TestA","Output":"=== RUN   TestA\n"}
 {"Action":"output","Package":"p","Test":"TestA","Output":"got 1\n"}
 {"Action":"fail","Package":"p","Test":"TestA"}
@@ -28,9 +29,36 @@ const failing = `
 {"Action":"output","Package":"p","Output":"FAIL\tp\n"}
 {"Action":"fail","Package":"p"}`
 
+const alone = "    to run it alone: go -C p test -tags system,invariants -count=1 -run "
+
+func TestSummaryHasFirstMessageOfEachFailure(t *testing.T) {
+	for events, want := range map[string]string{
+		`{"Action":"output","Package":"weir/p","Test":"TestA/it's_1.5","Output":"    a_test.go:1: got\n        2\n    a_test.go:2: logs\n"}
+		{"Action":"fail","Package":"weir/p","Test":"TestA/it's_1.5"}
+		{"Action":"output","Package":"weir/p","Test":"TestA","Output":"--- FAIL: TestA (0.00s)\n"}
+		{"Action":"fail","Package":"weir/p","Test":"TestA"}
+		{"Action":"output","Package":"weir/p","Output":"FAIL\nexit status 1\nFAIL\tweir/p\t1s\n"}
+		{"Action":"fail","Package":"weir/p"}`: "weir/p TestA/it's_1.5\n    a_test.go:1: got\n    2\n" + alone + `'^TestA$/^it'\''s_1\.5$'`,
+
+		`{"Action":"build-output","ImportPath":"weir/q","Output":"# weir/q\nq.go:1: undefined: x\n"}
+		{"Action":"fail","Package":"weir/p","FailedBuild":"weir/q"}`: "weir/p\n    q.go:1: undefined: x\n" + alone + "'.'",
+	} {
+		r := newReport(io.Discard)
+		if err := r.read(strings.NewReader(events)); err != nil {
+			t.Fatal(err)
+		}
+		var got strings.Builder
+		r.summarize(&got, false)
+		if want = "Go: 0 tests and 0 packages passed\n  FAILED " + want + "\n"; got.String() != want {
+			t.Errorf("got\n%swant\n%s", &got, want)
+		}
+	}
+}
+
 func TestReportShowsProgressFailuresAndSkips(t *testing.T) {
 	const skipped = "... \tp\tTestA\nok  \tp\t1s\nGo: 1 tests and 1 packages passed\n  skipped TestB and 1 more: needs nginx\n"
-	const failed = "undefined: x\ngot 1\npanic: test timed out\nFAIL\tp\nGo: 0 tests and 0 packages passed\n  FAILED p TestA\n  FAILED p\n"
+	const failed = "undefined: x\ngot 1\npanic: test timed out\nFAIL\tp\nGo: 0 tests and 0 packages passed\n" +
+		"  FAILED p TestA\n    got 1\n" + alone + "'^TestA$'\n  FAILED p\n    panic: test timed out\n" + alone + "'.'\n"
 	for _, c := range []struct {
 		events, want        string
 		mustRunAll, success bool
