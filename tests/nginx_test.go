@@ -1,0 +1,22 @@
+package tests
+
+import (
+	"regexp"
+	"strconv"
+	"testing"
+
+	"weir/internal/testkit/nodetest"
+)
+
+// nginx refuses a shared zone of less than eight pages, and some arm64 systems have pages of 64 KiB.
+func TestZonesOfNginxSuitLargeMemoryPages(t *testing.T) {
+	zones := regexp.MustCompile(`\bzone[= ]\w+[: ](\d+)([km]?)`).FindAllStringSubmatch(nodetest.ReadFile(t, "../docs/proxies/nginx.conf"), -1)
+	same(t, "zones", len(zones), 2)
+	for _, zone := range zones {
+		size, _ := strconv.Atoi(zone[1])
+		size <<= map[string]int{"k": 10, "m": 20}[zone[2]]
+		if size < 8*64<<10 {
+			t.Errorf("%s is too small", zone[0])
+		}
+	}
+}
