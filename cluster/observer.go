@@ -206,9 +206,9 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 		case !o.active:
 			w.log.Warn("a node ended while it was starting; look for the reason in its log", "node", o.Name)
 		case w.replicas == 0:
-			w.log.Error("a node does not answer, and its counts are lost, because --replicas is 0; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Silence)))
+			w.log.Error("a node does not answer, and its counts are lost, because --replicas is 0; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Unheard)))
 		default:
-			w.log.Warn("a node does not answer, so its replicas decide; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Silence)))
+			w.log.Warn("a node does not answer, so its replicas decide; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Unheard)))
 		}
 	case slow:
 		w.log.Warn("a node answers too slowly, so its replicas decide; look at its load, its CPU limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())

@@ -89,7 +89,7 @@ func TestSurvivorLogsDeathAndReturnOnce(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		log.want(
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.2s`,
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n2 partitions=%d`, backedUp("n2", "n1")),
 		)
 
@@ -209,8 +209,8 @@ func TestLogsLostCounts(t *testing.T) {
 		views[0].set(view("n1:active n2:failed n3:failed"))
 		time.Sleep(10 * time.Second)
 		log.want(
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2s`,
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n3 silent_for=2s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.2s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n3 silent_for=2.2s`,
 			fmt.Sprintf(`level=ERROR msg="no reachable node has the counts of some partitions, so their limits begin anew" node=n2,n3 partitions=%d`, backedUp("n2", "n3")+backedUp("n3", "n2")),
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n2 partitions=%d`, backedUp("n2", "n1")),
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n3 partitions=%d`, backedUp("n3", "n1")),
@@ -298,4 +298,23 @@ func TestLastLineAboutNodeIsTrue(t *testing.T) {
 			t.Errorf("second %d, condition %d: logged is %t", c.second, c.to, got)
 		}
 	}
+}
+
+// A broken connection counts as the longest silence, which grows with the forward timeout.
+func TestLogsTheRealSilenceOfAKilledNode(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		log := &journal{t: t}
+		b, _ := w.node("n2", three)
+		c, _ := w.node("n3", three)
+		a, members := w.node("n1", three, logInto(&log.log), func(c *Config) { c.ForwardTimeout = 5 * time.Second })
+		w.settle(a, b, c)
+		w.net.Crash(hostOf("n2"))
+		a.peers.MarkDisconnected(a.now(), b.self)
+		time.Sleep(1700 * time.Millisecond)
+		members.set(view("n1:active n2:failed n3:active"))
+		time.Sleep(time.Second)
+		if got := log.next(); !strings.Contains(got, "node=n2 silent_for=1.7s") {
+			t.Errorf("the log says\n%s", got)
+		}
+	})
 }

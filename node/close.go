@@ -64,6 +64,21 @@ func (n *Node) close(ctx context.Context) error {
 	return errors.Join(err, save.finish(ctx), n.stop(ctx))
 }
 
+// abandon stops a node that could not start. The others list it as failed, unless it was asked to stop.
+func (n *Node) abandon(cause error) error {
+	isMember := n.ring != nil && !errors.Is(cause, ring.ErrNameTaken) // else the node that has the name would seem to leave
+	if isMember && errors.Is(cause, context.Canceled) {
+		n.ring.SetState(ring.Leaving)
+		time.Sleep(gossipTime) // a member that first hears of the end takes it for a failure
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), leaveTime)
+	defer cancel()
+	if isMember {
+		n.leave(ctx)
+	}
+	return n.stop(ctx)
+}
+
 // reserve returns a context that ends so much sooner, but has at least half of the time.
 func reserve(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	rest := left(ctx)

@@ -23,17 +23,12 @@ import (
 
 // Open starts a node. It returns when the node has joined the cluster and is ready for traffic. The
 // context applies only to the start. If it ends after the node has joined, Open still succeeds,
-// because the node may hold partitions, which Close hands over.
+// because the node may hold partitions, which Close hands over. If it is canceled earlier, the node leaves in good order.
 func Open(ctx context.Context, config Config) (*Node, error) {
 	config = config.withDefaults()
 	n := &Node{config: config, log: throttled(config.Log)}
 	if err := n.open(ctx); err != nil {
-		closing, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		if n.ring != nil && !errors.Is(err, ring.ErrNameTaken) { // else the node that has the name would seem to leave
-			n.leave(closing)
-		}
-		return nil, errors.Join(err, n.stop(closing))
+		return nil, errors.Join(err, n.abandon(err))
 	}
 	return n, nil
 }

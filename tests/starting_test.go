@@ -2,6 +2,7 @@ package tests
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -57,4 +58,54 @@ func TestOnlyNodeWithTLSDoesNotDecide(t *testing.T) {
 	})
 	status, _ := nodetest.ReadAnswer(files.Client(files.CA).Get("https://" + config.HTTP + "/readyz"))
 	same(t, "readyz", status, http.StatusServiceUnavailable)
+}
+
+func TestNodeThatIsStoppedWhileItStartsHasLeft(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	for reason, want := range map[error]string{
+		context.Canceled:         `level=INFO msg="a node has left" node=late`,
+		context.DeadlineExceeded: `level=WARN msg="a node ended while it was starting; look for the reason in its log" node=late`,
+	} {
+		t.Run(reason.Error(), func(t *testing.T) {
+			t.Parallel()
+			var log apitest.Log
+			first := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(config *program.Config) {
+				config.Cluster = t.Name()
+				config.Log = slog.New(slog.NewTextHandler(&log, nil))
+			}).Nodes[0]
+
+			ctx, stop := context.WithCancel(t.Context())
+			var starting sync.WaitGroup
+			defer starting.Wait()
+			defer stop()
+			starting.Go(func() {
+				config := node.Config{Name: "late", Cluster: t.Name(), Policy: nodetest.DefaultPolicy(t), Join: []string{first.Self().Gossip}, Expect: 9}
+				if _, err := node.Open(endsWith{ctx, reason}, config); !errors.Is(err, reason) {
+					t.Errorf("Open returns %v", err)
+				}
+			})
+			nodetest.Eventually(t, "the node answers the first one", func() bool { return len(first.Cluster().StatusOfAll(ctx)) == 2 })
+			stop()
+			nodetest.Eventually(t, "the first node logs the end", func() bool {
+				return strings.Contains(log.String(), "a node has left") || strings.Contains(log.String(), "a node ended")
+			})
+			if !strings.Contains(log.String(), want) {
+				t.Errorf("the log lacks %s:\n%s", want, log.String())
+			}
+		})
+	}
+}
+
+// endsWith is a context that ends with a chosen error.
+type endsWith struct {
+	context.Context
+	reason error
+}
+
+func (c endsWith) Err() error {
+	if c.Context.Err() == nil {
+		return nil
+	}
+	return c.reason
 }

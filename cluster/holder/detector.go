@@ -60,6 +60,7 @@ type Detector struct {
 type contact struct {
 	activeAt   int64 // when its silence began: at heardAt, or later if it rests
 	heardAt    int64 // when its last frame arrived, plus the stalls of this node since then
+	frameAt    int64 // when its last frame really arrived
 	seen       bool  // it was in a view
 	alive      bool  // the view shows it as living
 	replaced   bool  // it was in a view, and a later run of the member is now
@@ -125,7 +126,7 @@ func (d *Detector) setMembers(now int64, members []Member) {
 func (d *Detector) contact(n rpc.Node, now int64) *contact {
 	c := d.contacts[n]
 	if c == nil {
-		c = &contact{activeAt: now, heardAt: now}
+		c = &contact{activeAt: now, heardAt: now, frameAt: now}
 		d.contacts[n] = c
 	}
 	return c
@@ -211,6 +212,7 @@ func (d *Detector) MarkAlive(now int64, from rpc.Node) {
 	defer d.mu.Unlock()
 	c := d.contact(from, now)
 	c.activeAt, c.heardAt = now, now
+	c.frameAt = now
 }
 
 // MarkDisconnected notes that a connection to the peer was refused or broke.

@@ -9,7 +9,8 @@ import (
 
 // Health is how a peer answers heartbeats.
 type Health struct {
-	Silence    time.Duration // since its last frame arrived
+	Silence    time.Duration // that counts against it: longer after a broken connection, shorter after a pause of this node
+	Unheard    time.Duration // since its last frame arrived
 	Unanswered time.Duration // since the oldest heartbeat without an answer was sent
 	Delay      time.Duration // of its last late answer if it is slow, or 0
 }
@@ -19,7 +20,7 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := d.contact(n, now)
-	h := Health{Silence: time.Duration(now - c.activeAt)}
+	h := Health{Silence: time.Duration(now - c.activeAt), Unheard: time.Duration(now - c.frameAt)}
 	if c.unanswered != 0 {
 		h.Unanswered = time.Duration(now - c.unanswered)
 	}

@@ -36,7 +36,7 @@ func (l *ledger) startRoll(n *node, d *disk) {
 func (n *node) showRoll(others []Member) {
 	var members []roster.Member
 	for _, m := range others {
-		members = append(members, roster.Member{Name: m.Name, Decides: m.State == Active || m.State == Leaving})
+		members = append(members, roster.Member{Name: m.Name, Decides: m.State == Active, Leaves: m.State == Leaving})
 	}
 	n.roll.See(members)
 }

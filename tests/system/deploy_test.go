@@ -189,6 +189,10 @@ func (f *fleet) interruptJoin(node int) {
 	if status := d.Wait(); status != 0 {
 		f.t.Errorf("a node that is stopped while it joins exits with %d", status)
 	}
+	eventually(f.t, "the node that was stopped while it joined has left", func() bool {
+		c, _ := f.cluster(1)
+		return len(c.Members) == 3
+	})
 }
 
 // crash kills a node while API servers use the Go client. No call may fail. A bucket may exceed its

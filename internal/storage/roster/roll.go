@@ -18,6 +18,7 @@ type Roll struct {
 
 	mu      sync.Mutex
 	members []string          // all others in the view, also failed ones
+	idle    []string          // those of them that neither decide nor hand counts over
 	awaited map[uint32]string // with their names, where known; none of them is in met
 	met     []uint32          // by this node or by another one, the latest last; also those that need not return
 	renamed bool              // see Attendance.Renamed
@@ -27,7 +28,8 @@ type Roll struct {
 // Member is another member of a view.
 type Member struct {
 	Name    string
-	Decides bool // it is active or leaving, so the others get the counts of its disk
+	Decides bool // it is active, so the others get the counts of its disk
+	Leaves  bool // it has decided, unless it was stopped while it started
 }
 
 // NewRoll returns the roll of a node that awaits nobody.
@@ -83,12 +85,17 @@ func (r *Roll) See(members []Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.members = r.members[:0]
+	var idle []string
 	for _, m := range members {
 		r.members = append(r.members, m.Name)
-		if m.Decides {
+		handsOver := m.Leaves && !slices.Contains(r.idle, m.Name)
+		if m.Decides || handsOver {
 			r.meet(ID(m.Name))
+		} else {
+			idle = append(idle, m.Name)
 		}
 	}
+	r.idle = idle
 	r.review(nil)
 }
 

@@ -21,11 +21,11 @@ func expectAbsent(t *testing.T, what string, r *Roll, want string) {
 
 func TestMemberIsAwaitedUntilItDecides(t *testing.T) {
 	r := resumed("a", Saved{Self: "a", Members: []string{"b", "c"}})
-	r.See([]Member{{"b", true}, {"c", false}})
+	r.See([]Member{{Name: "b", Decides: true}, {Name: "c", Decides: false}})
 	expectAbsent(t, "while c joins", r, `["c"]`)
 	r.Learn([]Attendance{resumed("c", Saved{Self: "c"}).Attendance()})
 	expectAbsent(t, "after the answer of c", r, `["c"]`)
-	r.See([]Member{{"b", true}, {"c", true}})
+	r.See([]Member{{Name: "b", Decides: true}, {Name: "c", Decides: true}})
 	expectAbsent(t, "afterwards", r, "[]")
 }
 
@@ -50,4 +50,14 @@ func TestWaitEndsWhenTheCountsHaveExpired(t *testing.T) {
 	expectAbsent(t, "before", r, `["b"]`)
 	r.Expire(time.Hour+time.Minute, time.Hour)
 	expectAbsent(t, "afterwards", r, "[]")
+}
+
+func TestMemberThatLeavesWhileItStartsIsStillAwaited(t *testing.T) {
+	r := resumed("a", Saved{Self: "a", Members: []string{"b", "c"}})
+	r.See([]Member{{Name: "b", Leaves: true}, {Name: "c"}})
+	for range 2 {
+		r.See([]Member{{Name: "c", Leaves: true}})
+	}
+	r.See(nil)
+	expectAbsent(t, "afterwards", r, `["c"]`)
 }
