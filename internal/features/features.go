@@ -97,11 +97,11 @@ var table = [...]Feature{
 	{Bit: BlockBuckets, Name: "the metric of blocks by bucket", Since: release06},
 	{Bit: RestoreTurns, Name: "the refusal of a second restore", Since: release07},
 	{
-		Bit: NetworkBlocks, Name: "blocks of networks",
+		Bit: NetworkBlocks, Name: "blocks of networks", Since: release08,
 		Ignored:  "runs a release without blocks of networks, so it admits their callers. Upgrade it",
 		Rollback: "ignore the blocks of networks that exist",
 	},
-	{Bit: PolicyAges, Name: "the time of the policy's last change"},
+	{Bit: PolicyAges, Name: "the time of the policy's last change", Since: release08},
 }
 
 // All has the features of this build.

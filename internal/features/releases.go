@@ -13,13 +13,14 @@ const (
 	release05 = "d90716a"
 	release06 = "f37392b"
 	release07 = "9154788"
+	release08 = "1adde8a"
 )
 
 // Releases are those that can take a node's place in a running cluster, the oldest first.
-var Releases = []string{release02, release03, release04, release05, release06, release07}
+var Releases = []string{release02, release03, release04, release05, release06, release07, release08}
 
 // numbers are the names by which operators know the Releases.
-var numbers = []string{"0.2", "0.3", "0.4", "0.5", "0.6", "0.7"}
+var numbers = []string{"0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"}
 
 // Use says that a cluster has state that needs a feature.
 type Use struct {

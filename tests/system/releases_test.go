@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,9 +27,12 @@ const (
 	fifthRelease   = "d90716a"
 	sixthRelease   = "f37392b"
 	seventhRelease = "9154788"
+	eighthRelease  = "1adde8a"
 
-	latestRelease = seventhRelease
+	latestRelease = eighthRelease
 )
+
+var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease}
 
 // version is a source tree with its binary.
 type version struct{ name, dir, binary string }
@@ -38,7 +42,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 	t.Parallel()
 	current := version{"current", absolute(t, "../.."), nodetest.Program(t)}
 	currentFlags := current.flags(t)
-	for _, commit := range []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease} {
+	for _, commit := range releases {
 		t.Run(commit, func(t *testing.T) {
 			t.Parallel()
 			old := buildRelease(t, commit)
@@ -76,7 +80,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
-			case fifthRelease, sixthRelease, seventhRelease:
+			case fifthRelease, sixthRelease, seventhRelease, eighthRelease:
 				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
@@ -121,19 +125,15 @@ func clientsFor(old, current version, thorough bool) []version {
 	}
 }
 
-// testdata returns the path of a file that was written for the release.
+// testdata returns the path of a file that was written for the release, or else for the latest one before it.
 func (v version) testdata(extension string) string {
-	name := v.name
-	if name == seventhRelease && extension != ".py" { // most of its new names are Python's
-		name = sixthRelease
-	}
-	if name == sixthRelease {
-		switch extension {
-		case ".yaml", ".go", ".py": // it added no names to policies or to these clients
-			name = fifthRelease
+	for _, name := range slices.Backward(releases[:slices.Index(releases, v.name)+1]) {
+		path := "testdata/releases/" + name + extension
+		if _, err := os.Stat(path); err == nil {
+			return path
 		}
 	}
-	return "testdata/releases/" + name + extension
+	return ""
 }
 
 // hasPeriods reports whether v has periods and slots.
