@@ -103,6 +103,25 @@ func (a *account) catchUp(head Version, lapsed bool, until int64, count func(cel
 	}
 }
 
+// cancelsOut reports whether the account has only takes of the head, and refunds that have given exactly these back.
+func (a *account) cancelsOut(head uint64) bool {
+	var asked, applied int64
+	for _, e := range a.entries {
+		switch {
+		case e.ID != head:
+			return false
+		case e.kind == taken:
+			asked += e.units
+		case e.kind == refunded:
+			asked -= e.units
+		case e.kind != removed:
+			return false
+		}
+		applied += e.applied
+	}
+	return asked == 0 && applied == 0
+}
+
 // dropReturned forgets the cells that no longer count. Another history may be some cells ahead.
 func (a *account) dropReturned(present int) {
 	if a.layout != manyCells {

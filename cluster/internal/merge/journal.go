@@ -22,6 +22,7 @@ import (
 //     full.
 //   - counts without corrections, beyond the first 256 of a partition: the journal has no room for more. That is about
 //     260,000 counts in a cluster.
+//   - counts that refunds have brought back to 0, beyond the first 16 of a partition: strangers can invent any number.
 
 // Journal has the recent changes of counters with their times, so that a merge can put those of separate histories
 // in order. It always takes corrections that find too few units. While it is open, it takes all other changes too.
@@ -158,7 +159,8 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 	if !corrects && gained <= 0 {
 		return false
 	}
-	a := j.accountFor(c, corrects)
+	empties := refunds && cost == c.Units()
+	a := j.accountFor(c, corrects && !empties)
 	if a == nil {
 		return false
 	}
@@ -188,6 +190,9 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 	}
 	a.dropReturned(c.present)
 	a.shorten(v.ID, len(j.accounts))
+	if empties && len(j.accounts) > calmAccounts && a.cancelsOut(v.ID) {
+		delete(j.accounts, a.fingerprint)
+	}
 	return true
 }
 

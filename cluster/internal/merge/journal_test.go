@@ -20,8 +20,13 @@ func checkOf(kind leaky.Kind, cost int64) *leaky.Check {
 
 // do applies an action two seconds after the last one, and enters it in the journal.
 func (r *replica) do(action leaky.Action, kind leaky.Kind, cost int64) *replica {
+	return r.doIn(1, action, kind, cost)
+}
+
+func (r *replica) doIn(fingerprint uint64, action leaky.Action, kind leaky.Kind, cost int64) *replica {
 	*r.now += 2 * int64(time.Second)
 	c := checkOf(kind, cost)
+	c.Fingerprint = fingerprint
 	before := Before(r.table, c, *r.now)
 	r.table.Apply(action, c, *r.now, func(uint64) {})
 	r.Head.Number++
@@ -135,4 +140,25 @@ func TestResetOfABucketThatDrainsOutlastsAnUnrelatedPart(t *testing.T) {
 	unrelated.Head.Number = 100
 	a.merge(unrelated).set(2, 0)
 	same(t, "the word", b.merge(unrelated).merge(a).table.Get(2), 0)
+}
+
+func TestRefundedStrangersLeaveRoomForRefundsOfRealCounts(t *testing.T) {
+	for _, kind := range countingKinds {
+		for customers, want := range map[uint64]int{0: 16, 300: 256} {
+			dead := open(new(t0)).do(leaky.Take, kind, 100)
+			dead.CloseJournal()
+			survivor := dead.clone().fork()
+			survivor.Journal.Open(nil, t0+int64(24*time.Hour))
+			dead.do(leaky.Take, kind, 500)
+			for i := range customers + 1100 {
+				survivor.doIn(100+2*i, leaky.Take, kind, 3)
+				if i >= customers {
+					survivor.doIn(100+2*i, leaky.Refund, kind, 3)
+				}
+			}
+			same(t, fmt.Sprint("accounts of ", kind), len(survivor.Journal.accounts), want)
+			survivor.do(leaky.Refund, kind, 499)
+			same(t, fmt.Sprint("the count of ", kind), survivor.merge(dead).used(kind), 101)
+		}
+	}
 }
