@@ -111,12 +111,14 @@ type MemberStatus struct {
 	ExtendedUntil time.Time `json:"extended_until,omitzero"` // when its last word of a period or slots expires
 
 	Attendance roster.Attendance `json:"attendance,omitzero"`
+	Restoring  bool              `json:"restoring,omitzero"` // it runs a restore
 }
 
 // Status returns the status of this node.
 func (c *Cluster) Status() MemberStatus {
 	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.currentFaults(), Clock: c.config.Wall(), Loss: c.Loss()}
 	s.Attendance = c.roll.Attendance()
+	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()
 	if room := c.config.Room; room.HoldsExtended(c.clock()) {
 		s.ExtendedUntil = c.wallTime(room.ExtendedUntil())

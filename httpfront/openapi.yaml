@@ -1070,6 +1070,7 @@ paths:
                 type: object
                 required: [partitions, unreached]
                 properties:
+                  gaps: {description: 'The number of periods whose lists of usage had left customers out, if there are any.', type: integer, minimum: 1}
                   partitions: {description: The number of partitions that had lost counts., type: integer, minimum: 0}
                   unreached: {description: The number of living members that did not answer. Repeat the call for them., type: integer, minimum: 0}
               example: {partitions: 0, unreached: 0}
@@ -1196,6 +1197,7 @@ paths:
                 required: [counters, dry_run, unreached]
                 properties:
                   counters: {description: Their number., type: integer, minimum: 0}
+                  names: {description: 'The number of removed names of customers without usage or override, if there are any. A dry run counts those that are unused already.', type: integer, minimum: 1}
                   dry_run: {description: Whether they were only counted., type: boolean}
                   unreached: {description: The number of living members that did not answer. Repeat the call for them., type: integer, minimum: 0}
               example: {counters: 0, dry_run: true, unreached: 0}
@@ -2108,6 +2110,13 @@ components:
           minItems: 1
           maxItems: 64
           items: {type: string}
+        receipts:
+          description: |-
+            The take's `receipt` for each bucket of `undo`, in that order. The refund then gives back what the take has spent, even if
+            the policy has changed. It skips a bucket that is gone, or has another kind or key. If a node rejects this field, send the refund without it.
+          type: array
+          maxItems: 64
+          items: {type: string, maxLength: 1024}
         limits:
           description: |-
             The caller's own limits, by the name of a bucket or `global`. They replace those of the policy and of flags. 0 is a ban.
@@ -2204,7 +2213,7 @@ components:
         refundable:
           description: |-
             Only present if an allowed take has spent units in buckets with `refund_on`. If your application answers with a status that
-            some of them list, repeat the request once with the action `refund`, their names in `undo`, and `reserved_at`.
+            some of them list, repeat the request once with the action `refund`, their names in `undo`, their `receipts`, and `reserved_at`.
           type: array
           items: {$ref: '#/components/schemas/Refundable'}
         buckets: {$ref: '#/components/schemas/Buckets'}
@@ -2289,8 +2298,9 @@ components:
       required: [bucket, statuses]
       properties:
         bucket: {description: Its name., type: string}
-        statuses: {description: 'Statuses such as `404`, and classes such as `5xx`.', type: array, items: {type: string}}
+        statuses: {description: 'Statuses such as `404`, and classes such as `5xx`. The word `handler` matches no status.', type: array, items: {type: string}}
         within: {description: 'Seconds after which the units have returned by themselves, so that you must not refund them. A period has none.', type: number}
+        receipt: {description: 'An opaque value for `receipts`. It is absent while a node runs an older release.', type: string}
 
     ReservedAt:
       description: The instant of a take that counted in a period (RFC 3339). Send it with `charge` and `refund` to settle in that period.

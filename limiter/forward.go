@@ -217,10 +217,6 @@ func (l *Limiter) Customers(text string, limit int) []Subject {
 	return l.customers.Customers(text, limit)
 }
 
-// PurgeNames removes the names of counters that are empty, and whose customers have neither an override nor an earlier
-// period. It returns their number. Call it after [cluster.Cluster.Purge], to make room for new customers.
-func (l *Limiter) PurgeNames(ctx context.Context) (int, error) { return l.customers.PurgeNames(ctx) }
-
 // NamesAreFull reports whether new customers get no names, see [MaxNames]. A node with a lower capacity for buckets
 // keeps fewer, and so does one whose names are long.
 func (l *Limiter) NamesAreFull() bool { return l.engine.NamesAreFull() }

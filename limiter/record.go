@@ -5,7 +5,6 @@ import (
 
 	"weir/internal/customers"
 	"weir/internal/engine"
-	"weir/internal/records"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -173,6 +172,9 @@ func (l *Limiter) recordNames(item *Item) {
 		if s.Name == "" || !o.Computed() {
 			continue
 		}
+		if s.Recorded && !l.engine.Names.Has(s.Name) { // it was removed while the request was under way
+			s.Recorded = false
+		}
 		hasName := s.Recorded || l.engine.Names.Written(s.Name, item.plan.Now.Unix()) != ""
 		if hasName || engine.Used(&item.plan.Checks[s.At].Rule, o) > 0 {
 			l.recordName(item, s)
@@ -181,15 +183,7 @@ func (l *Limiter) recordNames(item *Item) {
 }
 
 func (l *Limiter) recordName(item *Item, s *policy.PeriodStep) {
-	n, expires := item.plan.Record(item.Request, s)
-	if n == "" {
-		return
-	}
-	isNew := len(l.engine.Names.Periods(s.Key)) == 0 && !s.HasOverride()
-	if isNew && l.engine.NamesAreFull() {
-		return
-	}
-	if l.engine.Names.MayWrite(n, item.plan.Now.Unix()) {
-		l.engine.Cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
+	if n, expires := item.plan.Record(item.Request, s); n != "" {
+		l.engine.RecordName(s, n, expires, item.plan.Now)
 	}
 }

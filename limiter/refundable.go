@@ -6,6 +6,7 @@ import (
 
 	"weir/internal/api/fastjson"
 	"weir/internal/engine"
+	"weir/internal/features"
 	"weir/internal/txn"
 )
 
@@ -15,17 +16,23 @@ type Refundable struct {
 	Bucket   string
 	Statuses []string      // such as 404 or 5xx; the caller must not change them
 	Within   time.Duration // after which the units have returned by themselves; 0 for a period
+	Receipt  string        // for [policy.Request].Receipts; empty while a member would reject that field
 }
 
 // listRefundable lists such buckets in the decision about an allowed take.
-func (i *Item) listRefundable() {
+func (l *Limiter) listRefundable(i *Item) {
 	for at, b := range i.plan.Buckets {
 		if b.RefundOn == nil || slices.Index(i.plan.Buckets, b) < at {
 			continue
 		}
-		if r, ok := i.refundable(at); ok {
-			i.Decision.Refundable = append(i.Decision.Refundable, r)
+		r, ok := i.refundable(at)
+		if !ok {
+			continue
 		}
+		if older, _ := l.engine.Cluster.Features().Lacking(features.Receipts); older == "" {
+			r.Receipt = i.plan.Receipt(b)
+		}
+		i.Decision.Refundable = append(i.Decision.Refundable, r)
 	}
 }
 
@@ -45,7 +52,7 @@ func (i *Item) refundable(first int) (r Refundable, ok bool) {
 	if !b.Period.IsZero() {
 		within = 0 // reserved_at finds the period even after its end
 	}
-	return Refundable{b.Name, b.RefundOn, within}, true
+	return Refundable{Bucket: b.Name, Statuses: b.RefundOn, Within: within}, true
 }
 
 // hasSpent reports whether the holder has counted a check of an allowed take.
@@ -80,6 +87,9 @@ func appendRefundable(dst []byte, list []Refundable) []byte {
 		dst = append(dst, ']')
 		if r.Within > 0 {
 			dst = ceilMillis(r.Within).appendSeconds(append(dst, `,"within":`...))
+		}
+		if r.Receipt != "" {
+			dst = fastjson.AppendString(append(dst, `,"receipt":`...), r.Receipt)
 		}
 		dst = append(dst, '}')
 	}

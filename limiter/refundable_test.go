@@ -46,8 +46,9 @@ func TestUndoReturnsWhatTheTakeHasSpent(t *testing.T) {
 		decideText(t, l, take)
 		d := decideText(t, l, take)
 		_, listed, _ := strings.Cut(string(d.AppendJSON(nil)), `"refundable":`)
-		same(t, "answer", listed, `[{"bucket":"daily","statuses":["4xx"]},{"bucket":"tokens","statuses":["500"],"within":3600}]}`)
-		same(t, "beyond a limit in shadow mode", fmt.Sprint(decideText(t, l, take).Refundable), "[{daily [4xx] 0s}]")
+		daily, tokens := d.Refundable[0].Receipt, d.Refundable[1].Receipt
+		same(t, "answer", listed, `[{"bucket":"daily","statuses":["4xx"],"receipt":"`+daily+`"},{"bucket":"tokens","statuses":["500"],"within":3600,"receipt":"`+tokens+`"}]}`)
+		same(t, "beyond a limit in shadow mode", fmt.Sprint(decideText(t, l, take).Refundable), "[{daily [4xx] 0s "+daily+"}]")
 		same(t, "a peek", len(decideText(t, l, take+`,"action":"peek"`).Refundable), 0)
 		same(t, "before", usedByAcme(t, l), "9 80")
 		decideText(t, l, take+`,"action":"refund","undo":["daily"]`)
@@ -84,6 +85,9 @@ func TestInvalidUndoIsAnError(t *testing.T) {
 			"undo: name at least one bucket":              {Action: "refund", Undo: []string{}},
 			`undo: unknown bucket "dayly"`:                {Action: "refund", Undo: []string{"dayly"}},
 			"undo: 65 buckets, at most 64":                {Action: "refund", Undo: make([]string, 65)},
+
+			"receipts: give one for each bucket in undo":                     {Action: "refund", Receipts: []string{"x"}},
+			"receipts: not a receipt; send those that the take has answered": {Action: "refund", Undo: []string{"user"}, Receipts: []string{"AAAA"}},
 		} {
 			request.Route = "*"
 			_, err := l.Decide(t.Context(), &request)

@@ -35,7 +35,7 @@ func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int
 		d.Receipt = l.receipt(&item.txn, plan.Now)
 	}
 	if item.Takes() && !item.txn.Refused() {
-		item.listRefundable()
+		l.listRefundable(item)
 	}
 	for i := range outcomes {
 		if c := &plan.Checks[i]; c.Shadow || item.Request.Known {

@@ -53,6 +53,7 @@ func (n *Node) close(ctx context.Context) error {
 		n.handOver(ctx) // there was no other member, but one may have joined since
 	}
 	err := n.front.Close(ctx)
+	n.settleNames(ctx)
 	if n.cluster.Replication().Held > 0 {
 		save = n.keep(ctx)
 	}
@@ -127,6 +128,7 @@ func (n *Node) leave(ctx context.Context) {
 // stop stops all parts of the node that exist so far.
 func (n *Node) stop(ctx context.Context) error {
 	n.checkTimer.stop()
+	n.namesTimer.stop()
 	var errs []error
 	if n.snapshot != nil {
 		errs = append(errs, n.closeRecords(), n.snapshot.stop())

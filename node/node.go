@@ -95,6 +95,7 @@ type Node struct {
 	certificates *certificates // nil without TLS
 
 	checkTimer          periodic
+	namesTimer          periodic // apart from the checks, because a search of the names can take seconds
 	fullness            fullness
 	warnedOfChecks      sync.Once
 	credentialsReloader *reloader

@@ -91,6 +91,7 @@ func (n *Node) open(ctx context.Context) error {
 	n.serveWebhooks()
 	n.cluster.Open(n.certificates.listenRPC(ports.rpc))
 	n.checkTimer.start(checkEvery, n.check)
+	n.namesTimer.start(checkEvery, func(ctx context.Context) { n.limiter.TidyNames(ctx, false) })
 	if err := n.cluster.AwaitExpected(ctx); err != nil {
 		return err
 	}

@@ -59,8 +59,23 @@ func (n *Node) checkRecords() {
 	}
 }
 
-// checkBounds reports a fault while overrides, names, history or blocks are near a bound.
-func (n *Node) checkBounds() { n.setVaryingFault(faults.NearBound, bounds.Fault(n.limiter.Bounds())) }
+// checkBounds reports a fault while overrides, names, history or blocks are near a bound, or lists lack names.
+func (n *Node) checkBounds() {
+	gap := ""
+	if n.limiter.UsageGaps(false) != nil || n.limiter.UsageGaps(true) != nil {
+		gap = "reports that customers were left out of weir usage, because there was no capacity for their names. " +
+			"This ends after the next period, or with weir dismiss"
+	}
+	n.setVaryingFault(faults.NearBound, joinFaults(bounds.Fault(n.limiter.Bounds()), gap))
+}
+
+// settleNames records the names that wait at this node, or else that lists lack them.
+func (n *Node) settleNames(ctx context.Context) {
+	n.namesTimer.stop()
+	ctx, cancel := context.WithTimeout(ctx, min(time.Second, left(ctx)/4))
+	defer cancel()
+	n.limiter.TidyNames(ctx, true)
+}
 
 // describeRecordsFile returns why the file is not saved, or "".
 func (n *Node) describeRecordsFile() string {

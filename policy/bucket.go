@@ -47,7 +47,7 @@ type Bucket struct {
 	Notify           []int           // rising percentages of a period's limit at which weir sends a notice
 	BlockFor         []time.Duration // how long a key that exceeds the limit is shut out: the first time, the second time, and so on
 	Exempt           []netip.Prefix  // clients in these networks skip the bucket
-	RefundOn         []string        // statuses such as 404 or 5xx, for which the middleware gives a request's units back
+	RefundOn         []string        // statuses such as 404 or 5xx, for which the middleware gives a request's units back; or handler
 
 	// Response replaces that of the policy in the bucket's refusals. It is nil without a refusal of its own.
 	Response *response.Format

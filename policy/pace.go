@@ -119,8 +119,12 @@ func (p *planner) guessesPlan(ts terms) bool {
 // listOtherPlans lets a check find the spent share in the bucket's other windows, present and former, and leave it
 // there. The key is invalid afterwards.
 func (p *planner) listOtherPlans(check *leaky.Check, b *Bucket, key []byte, anonymous bool, own time.Duration) {
+	present := b.windows
+	if present == nil {
+		present = []time.Duration{b.ordinary.keyWindow}
+	}
 	var others []leaky.Check
-	for _, window := range slices.Concat([]time.Duration{check.Former.Window}, b.windows, p.policy.formerPlans[b.Name]) {
+	for _, window := range slices.Concat([]time.Duration{check.Former.Window}, present, p.policy.formerPlans[b.Name]) {
 		if window == 0 || window == own {
 			continue
 		}

@@ -311,6 +311,9 @@ func (p *Plan) useLastLimit(s *PeriodStep) {
 // usesRemembered reports whether the request leaves its limit to the name. An API server's take never does, nor
 // the refund that undoes it.
 func (r *Request) usesRemembered(b *Bucket, action leaky.Action) bool {
+	if r.hasReceipts() {
+		return false
+	}
 	isLikeTake := action.Takes() || r.Undo != nil
 	if isLikeTake && !r.Known {
 		return false

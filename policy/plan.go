@@ -40,6 +40,7 @@ type Plan struct {
 	terms     terms     // of all checks
 	matches   []match   // of a path
 	priced    []*Bucket // whose cost is that of a route
+	shares    []share   // that a take spends in buckets with RefundOn, or that a refund gives back
 }
 
 // HasRouteCost reports whether a route has given the bucket its cost.
@@ -62,7 +63,7 @@ func (p *Plan) EmailChecks() []leaky.Check {
 
 // Reset empties the plan. It keeps the memory for the next [Policy.Plan].
 func (p *Plan) Reset() {
-	*p = Plan{Checks: p.Checks[:0], Buckets: p.Buckets[:0], Periods: p.Periods[:0], Carriers: p.Carriers[:0], terms: p.terms[:0], matches: p.matches[:0], priced: p.priced[:0]}
+	*p = Plan{Checks: p.Checks[:0], Buckets: p.Buckets[:0], Periods: p.Periods[:0], Carriers: p.Carriers[:0], terms: p.terms[:0], matches: p.matches[:0], priced: p.priced[:0], shares: p.shares[:0]}
 }
 
 // Plan fills an empty plan with the checks that decide a request: those of the global bucket,
@@ -77,7 +78,7 @@ func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 	if err != nil {
 		return err
 	}
-	if err := p.checkUndo(req, action); err != nil {
+	if err := p.readUndo(plan, req, action); err != nil {
 		return err
 	}
 	plan.Action = action
@@ -92,7 +93,7 @@ func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 	if ok {
 		plan.Route = route.Name
 	} else if req.Route != "" {
-		if route, err = p.unlisted(plan, req); err != nil {
+		if route, err = p.unlisted(plan, req); err != nil && !req.hasReceipts() {
 			return err
 		}
 	}
@@ -126,6 +127,10 @@ func (p *Policy) PlanPath(plan *Plan, keys Keys, req *Request, method, target st
 // planRoute adds the checks of a route, which may be nil. There are none if the answer is a 403, or
 // if no limit applies to the caller or the route.
 func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) error {
+	if req.hasReceipts() {
+		p.planReceipts(plan, keys, req, route)
+		return nil
+	}
 	room := [8]*Bucket{p.Global}
 	buckets, err := p.appendBuckets(room[:1], req, route, plan.Params)
 	if err != nil {

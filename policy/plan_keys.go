@@ -60,33 +60,52 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 			continue
 		}
 		key = appendBucket(key, b, chosen.keyWindow, p.route, plan.Params)
-		check := p.keys.check(subject, key, anonymous, chosen.Rule, p.policy.formers[b.Name])
-		switch {
-		case b.windows != nil && !chosen.Bans() && p.guessesPlan(terms):
-			p.listOtherPlans(&check, b, key, anonymous, chosen.keyWindow)
-		case b.windows != nil || p.policy.formerPlans != nil || chosen.Bans():
-			p.carryPlans(&check, b, key, anonymous, chosen.keyWindow)
-		}
-		if b.BlockFor != nil {
-			check.Block = p.keys.block(b, &check, key)
-		}
-		if b.Wait > 0 && !b.Shadow && (req.CanWait || plan.Action.Adjusts()) {
-			check.Wait, plan.Waits = b.Wait, !plan.Action.Adjusts()
-		}
-		check.Cost, check.Shadow = req.units(b), b.Shadow
+		cost := req.units(b)
 		if hasRouteCost && !req.pays(b) {
-			check.Cost, plan.priced = routeCost, append(plan.priced, b)
+			cost, plan.priced = routeCost, append(plan.priced, b)
 		}
-		plan.Extended = plan.Extended || b.kind().Absolute()
-		if !b.Period.IsZero() {
-			plan.Periods = append(plan.Periods, PeriodStep{Key: check.Fingerprint, terms: terms, params: plan.Params, route: p.route, named: plan.Route})
-			if chosen.unlimited {
-				plan.Periods[len(plan.Periods)-1].onlyCount(&check, plan.Action)
-			}
+		searches := b.windows != nil && !chosen.Bans() && p.guessesPlan(terms)
+		p.addCheck(b, countKey{key, subject, anonymous}, chosen, terms, cost, searches)
+		if b.RefundOn != nil && plan.Action.Takes() {
+			plan.noteShare(b, p.keys.countID(b, key, anonymous, chosen.keyWindow), cost, chosen)
 		}
-		plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
 	}
 	return nil
+}
+
+// countKey has the arguments by which [Keys.check] finds a count.
+type countKey struct {
+	key       []byte
+	subject   uint64
+	anonymous bool
+}
+
+// addCheck adds the check of a bucket. If it searches, it leaves a spent share in the window where it finds it. The
+// window in the key is invalid afterwards.
+func (p *planner) addCheck(b *Bucket, k countKey, chosen *choice, terms terms, cost int64, searches bool) {
+	plan := p.plan
+	check := p.keys.check(k.subject, k.key, k.anonymous, chosen.Rule, p.policy.formers[b.Name])
+	switch {
+	case searches:
+		p.listOtherPlans(&check, b, k.key, k.anonymous, chosen.keyWindow)
+	case b.windows != nil || p.policy.formerPlans != nil || chosen.Bans():
+		p.carryPlans(&check, b, k.key, k.anonymous, chosen.keyWindow)
+	}
+	if b.BlockFor != nil {
+		check.Block = p.keys.block(b, &check, k.key)
+	}
+	if b.Wait > 0 && !b.Shadow && (p.req.CanWait || plan.Action.Adjusts()) {
+		check.Wait, plan.Waits = b.Wait, !plan.Action.Adjusts()
+	}
+	check.Cost, check.Shadow = cost, b.Shadow
+	plan.Extended = plan.Extended || b.kind().Absolute()
+	if !b.Period.IsZero() {
+		plan.Periods = append(plan.Periods, PeriodStep{Key: check.Fingerprint, terms: terms, params: plan.Params, route: p.route, named: plan.Route})
+		if chosen.unlimited {
+			plan.Periods[len(plan.Periods)-1].onlyCount(&check, plan.Action)
+		}
+	}
+	plan.Checks, plan.Buckets = append(plan.Checks, check), append(plan.Buckets, b)
 }
 
 // skipsUnlimited reports whether an unlimited plan skips the bucket. It does not if its usage is reported, or if the

@@ -34,7 +34,7 @@ func (p *Policy) planPath(plan *Plan, keys Keys, req *Request) error {
 // planRequestPath plans a request with the fields method and path.
 func (p *Policy) planRequestPath(plan *Plan, keys Keys, req *Request) (err error) {
 	if plan.matches, err = p.appendMatches(plan.matches, req.Method, req.Path); err == nil {
-		if p.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil {
+		if p.Fallback == nil && plan.matches[len(plan.matches)-1].route == nil && !req.hasReceipts() {
 			return fieldErrorf("route", "no route matches the path%s", cmp.Or(p.builtInHint(), `; add one to the policy, or "*" for all others`))
 		}
 		for _, m := range plan.matches { // the API server may know a better value, such as the ID for a name

@@ -6,9 +6,11 @@ import (
 	"weir/leaky"
 )
 
-// checkUndo returns an error if the field undo of a request is invalid.
-func (p *Policy) checkUndo(req *Request, action leaky.Action) error {
+// readUndo gives the plan the shares of a request's receipts. It returns an error if these or the field undo are invalid.
+func (p *Policy) readUndo(plan *Plan, req *Request, action leaky.Action) error {
 	switch {
+	case req.hasReceipts() && len(req.Receipts) != len(req.Undo):
+		return fieldErrorf("receipts", "give one for each bucket in undo")
 	case req.Undo == nil:
 		return nil
 	case action != leaky.Refund:
@@ -18,12 +20,68 @@ func (p *Policy) checkUndo(req *Request, action leaky.Action) error {
 	case len(req.Undo) > maxAsked:
 		return fieldErrorf("undo", "%d buckets, at most %d", len(req.Undo), maxAsked)
 	}
+	for _, receipt := range req.Receipts {
+		var ok bool
+		if plan.shares, ok = appendShares(plan.shares, receipt); !ok {
+			return fieldErrorf("receipts", "not a receipt; send those that the take has answered")
+		}
+	}
 	for _, name := range req.Undo {
-		if _, ok := p.BucketOrGlobal(name); !ok {
+		if _, ok := p.BucketOrGlobal(name); !ok && !req.hasReceipts() {
 			return fieldErrorf("undo", "unknown bucket %.120q", name)
 		}
 	}
 	return nil
+}
+
+func (r *Request) hasReceipts() bool { return len(r.Receipts) > 0 }
+
+// planReceipts is planRoute for a refund with receipts. The take has counted, so it does not matter whether the route
+// still lists a bucket, or the caller has become exempt.
+func (p *Policy) planReceipts(plan *Plan, keys Keys, req *Request, route *Route) {
+	plan.Unlisted = route != nil && route == p.Fallback
+	addr, usable := parseIP(req.Caller.IP)
+	caller := make([]byte, 0, 512)
+	if req.Caller.Account != "" || usable {
+		caller = req.Caller.appendCaller(caller, addr, p.ClientIP.IPv6Prefix)
+		plan.Caller = keys.hashSubject(caller)
+	}
+	planner := planner{p, plan, keys, req, route, addr}
+	for i, name := range req.Undo {
+		if b, ok := p.BucketOrGlobal(name); ok && slices.Index(req.Undo, name) == i {
+			planner.addRefund(b, caller)
+		}
+	}
+}
+
+// addRefund adds the check that gives a share back, if the request still leads to its count.
+func (p *planner) addRefund(b *Bucket, caller []byte) {
+	key, first, missing := p.appendKey(caller[len(caller):], b, caller)
+	if missing != "" {
+		return
+	}
+	subject, anonymous := p.keys.hashSubject(key[:first]), p.isInventable(b)
+	terms := p.termsOf(b)
+	chosen := b.ruleFor(p.req.brings(b), terms, nil)
+	s := p.plan.shareIn(p.keys.countID(b, appendBucket(key, b, 0, p.route, p.plan.Params), anonymous, chosen.keyWindow))
+	if s == nil {
+		return
+	}
+	searches := b.windows != nil && p.guessesPlan(terms)
+	var err error
+	switch {
+	case b.kind().Drains: // a unit is a share of the limit under which it was taken
+		searches = searches || chosen.keyWindow != s.keyWindow
+		chosen.keyWindow = s.keyWindow
+		chosen.Rule, err = NewBucketRule(b.CountsCost(), s.limit, s.window)
+	case chosen.Bans(): // it would change nothing
+		chosen.Rule, err = b.WithLimit(s.limit)
+	}
+	if err != nil {
+		return
+	}
+	key = appendBucket(key, b, chosen.keyWindow, p.route, p.plan.Params)
+	p.addCheck(b, countKey{key, subject, anonymous}, &chosen, terms, s.units, searches)
 }
 
 // protectRefunds makes a take spend all or nothing if a bucket could refuse it after one with RefundOn. Nobody refunds a

@@ -36,6 +36,8 @@ type Request struct {
 
 	// Undo makes a refund give back what a take of this request spends in these buckets.
 	Undo []string `json:"undo,omitzero"`
+	// Receipts has the take's receipt for each of them. The refund then gives back what that take has spent.
+	Receipts []string `json:"receipts,omitzero"`
 
 	CanWait bool `json:"can_wait,omitzero"` // the caller obeys a delay, so it may line up in buckets with Wait
 

@@ -111,6 +111,15 @@ func TestStatusSaysHowFarBackTheClusterCanGo(t *testing.T) {
 	c.Check("{" + trial + `,"action":"reset"}`)
 	expect("after its reset", "1cf5206", all)
 
+	for fields, want := range map[string]string{
+		"period: day, report: true":        "Can go back to release 0.4, but 0.3 would refuse report in the policy",
+		"period: day, refund_on: [4xx]":    "Can go back to release 0.8, but 0.7 would refuse refund_on in the policy",
+		"window: 1m, refund_on: [handler]": "Cannot go back to any release: 0.8 would refuse refund_on: [handler] in the policy",
+	} {
+		c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 3, "+fields+"}}\n"))
+		same(t, fields, overviewOf(t, c.Nodes[0]).Rollback.Text, want)
+	}
+
 	for _, fields := range []string{"", ", starts: 15"} {
 		c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 3, period: month"+fields+"}}\n"))
 	}

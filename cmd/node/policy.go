@@ -37,6 +37,7 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	if p != nil {
 		warnOfSentParams(stderr, f.File, p)
 		noteOpenQuotas(stderr, f.File, p)
+		noteRefundedSuccesses(stderr, f.File, p)
 	}
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
 	if f.RoundTrips && p != nil {
@@ -77,7 +78,7 @@ func noteOpenQuotas(w io.Writer, path string, p *policy.Policy) {
 	var open []string
 	for _, route := range p.Routes {
 		for _, listed := range route.Buckets {
-			if b := listed.Bucket; !b.Period.IsZero() && b.RefundOn == nil && isKeyedByPath(b, route) {
+			if b := listed.Bucket; !b.Period.IsZero() && !refundsStrangers(b) && isKeyedByPath(b, route) {
 				open = append(open, b.Name)
 			}
 		}
@@ -85,6 +86,25 @@ func noteOpenQuotas(w io.Writer, path string, p *policy.Policy) {
 	if open != nil {
 		fmt.Fprintf(w, "%s: note: a stranger can spend a customer's quota in %s, whose key comes only from the path; "+
 			"check membership before asking weir, or add refund_on: [4xx, 5xx]\n", path, quoteFew(open))
+	}
+}
+
+// refundsStrangers reports whether refund_on has a status with which an application can turn a stranger away.
+func refundsStrangers(b *policy.Bucket) bool {
+	return slices.ContainsFunc(b.RefundOn, func(status string) bool { return status[0] == '4' })
+}
+
+// noteRefundedSuccesses prints a line for the buckets that take a status for proof of a success.
+func noteRefundedSuccesses(w io.Writer, path string, p *policy.Policy) {
+	var trusting []string
+	for _, b := range p.Buckets {
+		if slices.ContainsFunc(b.RefundOn, func(status string) bool { return status[0] == '2' || status[0] == '3' }) {
+			trusting = append(trusting, b.Name)
+		}
+	}
+	if trusting != nil {
+		fmt.Fprintf(w, "%s: note: refund_on of %s lists a 2xx or 3xx, so failures with that status are free too, such as a redirected wrong password; "+
+			"write refund_on: [handler], and let the handler refund\n", path, quoteFew(trusting))
 	}
 }
 

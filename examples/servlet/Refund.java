@@ -12,10 +12,14 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
       return;
     }
     var undo = new JsonArray();
+    var receipts = new JsonArray();
     for (JsonElement element : decision.getAsJsonArray("refundable")) {
       JsonObject bucket = element.getAsJsonObject();
       if (lists(bucket, status) && !hasDrained(bucket)) {
         undo.add(bucket.get("bucket"));
+        if (bucket.has("receipt")) {
+          receipts.add(bucket.get("receipt"));
+        }
       }
     }
     if (undo.isEmpty()) {
@@ -24,6 +28,9 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
     JsonObject refund = take.deepCopy();
     refund.addProperty("action", "refund");
     refund.add("undo", undo);
+    if (receipts.size() == undo.size()) {
+      refund.add("receipts", receipts);
+    }
     if (decision.has("reserved_at")) {
       refund.add("reserved_at", decision.get("reserved_at"));
     }

@@ -64,6 +64,11 @@ final class Weir {
     try {
       ask(nodes.get(preferred), refund);
     } catch (IOException | Rejection e) {
+      boolean isOlderNode = e instanceof Rejection rejection && rejection.field.equals("receipts");
+      if (isOlderNode && refund.remove("receipts") != null) { // it has changed nothing
+        sendOnce(refund);
+        return;
+      }
       warn("a refund has failed, so its request may stay counted: " + e);
     }
   }

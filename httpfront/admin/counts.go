@@ -1,6 +1,8 @@
 package admin
 
 import (
+	"net/http"
+
 	"weir/httpfront/server"
 	"weir/internal/api/fastjson"
 )
@@ -18,26 +20,35 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 		return badRequest("up_to", "below 0; give the highest count to drop, or leave it out").Answer()
 	}
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
-	if !req.DryRun {
-		names, _ := a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
+	var names int
+	if req.DryRun {
+		names = a.Limiter.UnusedNames(r.Context)
+	} else {
+		names, _ = a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
 		a.Log.Info("junk counts are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
 	return answer(struct {
 		Counters  int  `json:"counters"`
 		DryRun    bool `json:"dry_run"`
 		Unreached int  `json:"unreached"` // living members that may still have some
-	}{counters, req.DryRun, unreached})
+		Names     int  `json:"names,omitzero"`
+	}{counters, req.DryRun, unreached, names})
 }
 
-// dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts.
+// dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts, and customers that lists lack.
 func (a *Admin) dismiss(r *server.Request) server.Answer {
 	if err := fastjson.Decode(r.Body, new(struct{})); err != nil {
 		return server.BadRequest(err).Answer()
 	}
 	partitions, unreached := a.Cluster.Dismiss(r.Context)
+	gaps, err := a.Limiter.DismissUsageGaps(r.Context)
+	if err != nil {
+		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
+	}
 	a.Log.Info("lost counts are dismissed, as an operator asked", "partitions", partitions, logAuthor(r), "unreached", unreached)
 	return answer(struct {
 		Partitions int `json:"partitions"`
 		Unreached  int `json:"unreached"` // living members that may still report some
-	}{partitions, unreached})
+		Gaps       int `json:"gaps,omitzero"`
+	}{partitions, unreached, gaps})
 }

@@ -20,8 +20,6 @@ import (
 	"weir/policy/file"
 )
 
-const namesAreFull = "weir keeps no further names, so new customers without an override are missing; see weir purge"
-
 // previewPolicy serves POST /v1/policy/preview.
 func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	var req struct {
@@ -50,8 +48,8 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	for _, w := range warnings {
 		e.Warnings = append(e.Warnings, w.String())
 	}
-	if len(e.Buckets) > 0 && a.Limiter.NamesAreFull() {
-		e.Incomplete = append(e.Incomplete, namesAreFull)
+	if len(e.Buckets) > 0 {
+		e.Incomplete = append(e.Incomplete, a.missingNames(limiter.UsageQuery{}, 0)...)
 	}
 	return answer(struct {
 		InForce string          `json:"in_force"` // the hash of the policy that it is compared with

@@ -92,7 +92,7 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 	}
 	// The names show all counters of a customer only while there is room for them. A ban leaves none, so a bucket
 	// without any may still refuse.
-	if !sv.engine.NamesAreFull() {
+	if !sv.engine.NamesAreFull() && sv.engine.Gaps(false) == nil {
 		unknown = slices.DeleteFunc(unknown, func(b *policy.Bucket) bool { return hasCount[b] })
 	}
 	found.Unexamined = r.unexamined(unknown, unknownRules)

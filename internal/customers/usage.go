@@ -46,6 +46,10 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if err := cmp.Or(checkUsage(sv.engine.Policy(), q), sv.engine.Cluster.Features().Check(ctx, features.Records)); err != nil {
 		return nil, err
 	}
+	waiting := 0
+	if len(q.Subjects) == 0 {
+		waiting = sv.engine.AdmitNames(ctx)
+	}
 	r := sv.newReader(ctx)
 	counts := named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
 	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
@@ -59,7 +63,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 		_, listed := slices.BinarySearch(except, c.Name.Fingerprint())
 		return !listed
 	})
-	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
+	list := &UsageList{Waiting: waiting, policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
 	list.rows = make([]usageRow, 0, q.room(sv.engine.Names.Len()))
 	for c := range r.Read(counts) {
 		row := usageRow{c.Name, c.Name.Fingerprint(), c.Used(), c.Check.Rule.Limit(), c.Check.Shadow}
@@ -160,26 +164,4 @@ func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) er
 		}
 	}
 	return nil
-}
-
-// PurgeNames removes the names of counters that are empty, and whose customers have neither an override nor an earlier
-// period. It returns their number.
-func (sv *Service) PurgeNames(ctx context.Context) (int, error) {
-	r := sv.newReader(ctx)
-	hasOverride := func(s Subject) bool { return sv.engine.Overrides.Terms(s, r.Now.UnixNano()) != nil }
-	isNew := func(c *engine.Count) bool {
-		hasEarlierPeriod := len(sv.engine.Names.Periods(c.Name.Fingerprint())) > 1
-		return !hasEarlierPeriod && !slices.ContainsFunc(policy.SubjectsOf(c.Key), hasOverride)
-	}
-	var batch []records.Record
-	for c := range r.Read(engine.Only(named(r, engine.Selection{}), isNew)) {
-		if !c.Unread() && c.Used() == 0 {
-			batch = append(batch, records.Record{Table: records.Names, Key: c.Name.RecordKey(), Removed: true})
-		}
-	}
-	if len(batch) == 0 {
-		return 0, r.Err()
-	}
-	_, err := sv.engine.Cluster.WriteRecords(ctx, batch)
-	return len(batch), cmp.Or(err, r.Err())
 }

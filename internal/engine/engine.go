@@ -1,7 +1,8 @@
 // Package engine has what decisions and customer support both need: the policy in force, and the way to the counters.
 //
 // [Engine.InForce] returns the policy. A request keeps that one to its end, whatever is loaded meanwhile. Nodes
-// agree on edits of its calendars (calendars.go), and on the running period of each customer (proposals.go).
+// agree on edits of its calendars (calendars.go), and on the running period of each customer (proposals.go). names.go
+// keeps the names of reported customers within their bound.
 //
 // [Engine.Run] takes transactions to the holders of their buckets. [Read] reads many counters for an operator.
 //
@@ -44,6 +45,10 @@ type Engine struct {
 
 	Reloads Reloads
 
+	waiting waitingNames
+	sweeps  sweeps
+	gaps    sync.Map // of gap, by the key of its record
+
 	executors sync.Pool // of *txn.Executor
 	store     txn.Store // only for Lacks; each executor has its own
 	inForce   atomic.Pointer[InForce]
@@ -69,9 +74,6 @@ func (e *Engine) Arrival(method, target string) policy.Arrival {
 	return policy.Arrival{Method: method, Target: target, Now: e.Now, Overrides: &e.Overrides, Names: &e.Names}
 }
 
-// MaxNames is the number of counters beyond which new customers get no names.
-const MaxNames = 1 << 20
-
 func (e *Engine) watchOverrides() {
 	e.Cluster.Records().Watch(records.Overrides, func(batch []records.Record) {
 		for _, r := range batch {
@@ -82,30 +84,4 @@ func (e *Engine) watchOverrides() {
 			}
 		}
 	})
-}
-
-func (e *Engine) watchNames() {
-	e.Cluster.Records().Watch(records.Names, func(batch []records.Record) {
-		for _, r := range batch {
-			if r.Removed {
-				r.Value = ""
-			}
-			e.Names.Set(r.Key, names.Name(r.Value))
-		}
-	})
-}
-
-// NamesAreFull reports whether new customers get no names.
-func (e *Engine) NamesAreFull() bool {
-	set := e.Cluster.Records()
-	size, bound := set.Size(records.Names), set.Bound(records.Names)
-	return e.Names.Len() >= e.MostCustomers() || size.Records >= bound.Records || size.Bytes+records.MaxEntry > bound.Bytes
-}
-
-// MostCustomers returns [MaxNames], or the node's capacity for buckets if that is lower.
-func (e *Engine) MostCustomers() int {
-	if capacity := e.Cluster.Room().Capacity(); capacity > 0 {
-		return int(min(MaxNames, capacity))
-	}
-	return MaxNames
 }

@@ -23,8 +23,10 @@ type Proposal struct {
 	Counts bool // the request may count; otherwise it binds nobody
 }
 
-// ServeNames makes the cluster answer other nodes' proposals of periods. Call it before the cluster is opened.
+// ServeNames makes the cluster answer other nodes' queries about names. Call it before the cluster is opened.
 func (e *Engine) ServeNames() {
+	e.Cluster.Features().QueriesNeed(subjectAdmit, features.NameChecks)
+	e.Cluster.HandleQueries(subjectAdmit, e.answerAdmit)
 	e.Cluster.Features().QueriesNeed(subjectPropose, features.Records)
 	e.Cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
 		list, ok := decodeProposals(text)

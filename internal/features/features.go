@@ -47,6 +47,11 @@ const (
 	NetworkBlocks
 	// PolicyAges stands for the query since when a member's policy is in force. A peer without it is not asked.
 	PolicyAges
+	// Receipts stands for the field receipts of a refund. While a member lacks it, answers have no receipt.
+	Receipts
+	// NameChecks stands for the check of removed and waiting names, and the query for it. While a member lacks it, only
+	// weir purge removes names.
+	NameChecks
 )
 
 // Feature is a row of the table.
@@ -102,6 +107,8 @@ var table = [...]Feature{
 		Rollback: "ignore the blocks of networks that exist",
 	},
 	{Bit: PolicyAges, Name: "the time of the policy's last change", Since: release08},
+	{Bit: Receipts, Name: "receipts of refunds"},
+	{Bit: NameChecks, Name: "the removal of unused names"},
 }
 
 // All has the features of this build.

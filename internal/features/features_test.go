@@ -24,7 +24,7 @@ func TestRowsAreComplete(t *testing.T) {
 		if f.Bit != 1<<i || f.Name == "" {
 			t.Errorf("row %d needs the bit %d and a name", i, 1<<i)
 		}
-		if f.firstRelease() < 1 {
+		if firstRelease(f.Since) < 1 {
 			t.Errorf("%s: %q is no release after the oldest", f.Name, f.Since)
 		}
 		if f.Flag == 0 {

@@ -22,6 +22,22 @@ var Releases = []string{release02, release03, release04, release05, release06, r
 // numbers are the names by which operators know the Releases.
 var numbers = []string{"0.2", "0.3", "0.4", "0.5", "0.6", "0.7", "0.8"}
 
+// PolicyField is a field of a policy that earlier releases refuse, although it needs no feature of other members.
+type PolicyField struct {
+	name  string
+	since string // as in [Feature]
+}
+
+// The fields that release 0.3 lacks. The advice for 0.2 says that it lacks many.
+var (
+	Burst    = PolicyField{"burst, or a plan with its own window,", release04}
+	Notify   = PolicyField{"notify", release04}
+	Report   = PolicyField{"report", release04}
+	Tightest = PolicyField{"tightest", release04}
+	RefundOn = PolicyField{"refund_on", release08}
+	Handler  = PolicyField{"refund_on: [handler]", ""}
+)
+
 // Use says that a cluster has state that needs a feature.
 type Use struct {
 	Feature Set    // one bit
@@ -30,12 +46,17 @@ type Use struct {
 
 // GoBack returns the oldest release to which a cluster can go back without loss, or "", and says why it cannot go
 // further. Of several reasons for the same release it gives the first. zoned says whether a member has an availability zone.
-func GoBack(uses []Use, zoned bool) (release, text string) {
+func GoBack(uses []Use, zoned bool, fields ...PolicyField) (release, text string) {
 	oldest, loss := 0, ""
 	for _, use := range uses {
 		f := use.Feature.Newest()
-		if first := f.firstRelease(); first > oldest && f.Rollback != "" {
+		if first := firstRelease(f.Since); first > oldest && f.Rollback != "" {
 			oldest, loss = first, f.Rollback+use.Detail
+		}
+	}
+	for _, f := range fields {
+		if first := firstRelease(f.since); first > oldest {
+			oldest, loss = first, "refuse "+f.name+" in the policy"
 		}
 	}
 	switch oldest {
@@ -57,10 +78,10 @@ func RefusesTokenNames(release string) bool {
 	return slices.Contains(Releases[:slices.Index(Releases, release05)], release)
 }
 
-// firstRelease returns the index of Since in Releases, or their number if no release has the feature.
-func (f *Feature) firstRelease() int {
-	if f.Since == "" {
+// firstRelease returns the index of a Since in Releases, or their number if no release has the feature.
+func firstRelease(since string) int {
+	if since == "" {
 		return len(Releases)
 	}
-	return slices.Index(Releases, f.Since)
+	return slices.Index(Releases, since)
 }

@@ -14,7 +14,7 @@
 //
 // A removal is a change too. It leaves a marker, so that a node that missed it cannot bring the record back. An
 // expired override is its own marker, because it may have replaced one without an end. The set drops markers
-// after [Retention], and names and history when they expire.
+// after [Retention], and names and history when they expire. The removal of a name may state an earlier expiry for its marker.
 //
 // # Digests
 //

@@ -126,7 +126,7 @@ func (s *Set) stamp(r Record, now time.Time, by uint64) Entry {
 		case Overrides:
 			r.Expires = time.Time{}
 		case Names:
-			r.Expires = old.Expires // the marker need not outlast the name
+			r.Expires = cmp.Or(r.Expires, old.Expires) // the marker need not outlast the name
 		case History:
 			r.Expires = now.Add(historyRetention)
 		}

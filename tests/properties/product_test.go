@@ -192,6 +192,7 @@ func (p *product) read(text []byte) model.Decision {
 			Bucket   string
 			Statuses []string
 			Within   seconds
+			Receipt  string
 		}
 		Buckets []struct {
 			Bucket                       string
@@ -212,7 +213,7 @@ func (p *product) read(text []byte) model.Decision {
 		Effects: answer.Effects, ReservedAt: answer.ReservedAt, Hold: answer.Hold, HoldFor: answer.HoldFor.duration(),
 	}
 	for _, r := range answer.Refundable {
-		d.Refundable = append(d.Refundable, model.Refundable{Bucket: r.Bucket, Statuses: r.Statuses, Within: r.Within.duration()})
+		d.Refundable = append(d.Refundable, model.Refundable{Bucket: r.Bucket, Statuses: r.Statuses, Within: r.Within.duration(), Receipt: r.Receipt})
 	}
 	for _, b := range answer.Buckets {
 		d.Results = append(d.Results, model.Result{

@@ -66,15 +66,16 @@ type schedule struct {
 	product *product
 	log     []string
 
-	now      time.Time
-	policy   model.Policy
-	history  []model.Policy
-	customer model.Request  // who sends the next requests
-	last     model.Decision // its waits suggest pauses
-	taken    []receipt
-	isPlain  bool // requests bring no flags, limits or billing days
+	now       time.Time
+	policy    model.Policy
+	history   []model.Policy
+	customer  model.Request  // who sends the next requests
+	last      model.Decision // its waits suggest pauses
+	taken     []receipt
+	isPlain   bool // requests bring no flags, limits or billing days
+	isHurried bool // no minute passes before a change
 
-	holds map[string]string // the product's by the model's
+	holds map[string]string // the product's holds and receipts by the model's
 }
 
 // receipt is an allowed take that can be settled or released.
@@ -147,6 +148,10 @@ func (s *schedule) decide(requests ...model.Request) {
 	sent := slices.Clone(requests)
 	for i, r := range requests {
 		sent[i].Hold = s.holds[r.Hold]
+		sent[i].Receipts = nil
+		for _, receipt := range r.Receipts {
+			sent[i].Receipts = append(sent[i].Receipts, s.holds[receipt])
+		}
 	}
 	got := s.product.decide(sent)
 	var refused []model.Request
@@ -156,6 +161,10 @@ func (s *schedule) decide(requests ...model.Request) {
 		if want.Hold != "" && got[i].Hold != "" {
 			s.holds[want.Hold] = got[i].Hold
 			got[i].Hold = want.Hold
+		}
+		for n := range min(len(want.Refundable), len(got[i].Refundable)) {
+			s.holds[want.Refundable[n].Receipt] = got[i].Refundable[n].Receipt
+			got[i].Refundable[n].Receipt = want.Refundable[n].Receipt
 		}
 		if s.overlap(requests) {
 			s.same("the verdict", got[i].Reason == "", want.Reason == "")

@@ -123,7 +123,7 @@ func (s *schedule) advance(d time.Duration) {
 
 // letNamesSettle waits before a change, because a node records only four changes of a name in a minute.
 func (s *schedule) letNamesSettle() {
-	if s.hasKind(model.Period) {
+	if s.hasKind(model.Period) && !s.isHurried {
 		s.advance(time.Minute)
 	}
 }

@@ -87,6 +87,9 @@ func TestReleasesKeepWorking(t *testing.T) {
 			if commit == seventhRelease {
 				run("blocks of networks", func(t *testing.T) { blockNetworkBeside(t, old, current) })
 			}
+			if commit == eighthRelease {
+				run("receipts", func(t *testing.T) { refundBesideNodeWithoutReceipts(t, old, current) })
+			}
 			if thorough {
 				run("flags", func(t *testing.T) { expectSubset(t, old.flags(t), currentFlags) })
 			}

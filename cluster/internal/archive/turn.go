@@ -20,6 +20,9 @@ const (
 	yieldPatience = time.Second
 )
 
+// Restoring reports whether this node runs a restore.
+func (a *Archive) Restoring() bool { return a.restoring.Load() }
+
 func (a *Archive) answerRestoring(context.Context, string) (string, error) {
 	if a.restoring.Load() {
 		return isRestoring, nil

@@ -15,7 +15,7 @@ type Purge struct {
 
 // Help implements kong.HelpProvider.
 func (*Purge) Help() string {
-	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. Counts of accounts stay. A real customer whose count is dropped gets its units back.
+	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. Counts of accounts stay. A real customer whose count is dropped gets its units back. It then removes the names of reported customers that have neither usage nor an override.
 
 Examples:
 
@@ -42,6 +42,7 @@ func (p *Purge) Run(stdout io.Writer) error {
 // purged is the answer of POST /v1/purge.
 type purged struct {
 	Counters  *int `json:"counters"`
+	Names     int  `json:"names"`
 	DryRun    bool `json:"dry_run"`
 	Unreached int  `json:"unreached"`
 }
@@ -50,9 +51,9 @@ func (p *purged) isComplete() bool { return p.Counters != nil }
 
 func (p *purged) describe() string {
 	if p.DryRun {
-		return fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
+		return fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + lineIfAny("Unused names that would be removed", p.Names) + repeatFor(p.Unreached)
 	}
-	return fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + repeatFor(p.Unreached)
+	return fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + lineIfAny("Unused names removed", p.Names) + repeatFor(p.Unreached)
 }
 
 // Dismiss ends the fault that counts are lost.
@@ -63,7 +64,7 @@ type Dismiss struct {
 
 // Help implements kong.HelpProvider.
 func (*Dismiss) Help() string {
-	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. It changes no count.
+	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. The same holds for customers that weir usage has left out. It changes no count.
 
 Example:
 
@@ -78,13 +79,21 @@ func (d *Dismiss) Run(stdout io.Writer) error {
 // dismissed is the answer of POST /v1/dismiss.
 type dismissed struct {
 	Partitions *int `json:"partitions"`
+	Gaps       int  `json:"gaps"`
 	Unreached  int  `json:"unreached"`
 }
 
 func (d *dismissed) isComplete() bool { return d.Partitions != nil }
 
 func (d *dismissed) describe() string {
-	return fmt.Sprintf("Partitions whose loss is dismissed: %d\n", *d.Partitions) + repeatFor(d.Unreached)
+	return fmt.Sprintf("Partitions whose loss is dismissed: %d\n", *d.Partitions) + lineIfAny("Incomplete lists of usage dismissed", d.Gaps) + repeatFor(d.Unreached)
+}
+
+func lineIfAny(label string, n int) string {
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s: %d\n", label, n)
 }
 
 func repeatFor(unreached int) string {

@@ -65,6 +65,11 @@ func (x *Index) Periods(fingerprint uint64) []Name {
 	return x.shard(fingerprint).periods.get(fingerprint)
 }
 
+// Has reports whether the name's period has a record.
+func (x *Index) Has(n Name) bool {
+	return slices.ContainsFunc(x.Periods(n.Fingerprint()), func(known Name) bool { return known.Label() == n.Label() })
+}
+
 // Prefetch does nothing. It stays because programs can reach an Index through exported names.
 //
 // Deprecated: [Index.Periods] is as fast without it.
@@ -106,9 +111,14 @@ func (x *Index) Mentioning(values ...string) iter.Seq[[]Name] {
 }
 
 // Set adds or replaces the name of a record. If the name is not valid, it deletes the record's name.
-func (x *Index) Set(recordKey string, n Name) {
+func (x *Index) Set(recordKey string, n Name) { x.swap(recordKey, n) }
+
+// Delete deletes and returns the name of a record, or "".
+func (x *Index) Delete(recordKey string) Name { return x.swap(recordKey, "") }
+
+func (x *Index) swap(recordKey string, n Name) (old Name) {
 	if len(recordKey) != 12 {
-		return
+		return ""
 	}
 	fingerprint, label := binary.BigEndian.Uint64([]byte(recordKey)), int64(binary.BigEndian.Uint32([]byte(recordKey[8:])))
 	x.used.Store(true)
@@ -116,7 +126,14 @@ func (x *Index) Set(recordKey string, n Name) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before := s.periods.get(fingerprint)
-	list := slices.DeleteFunc(append(make([]Name, 0, 4), before...), func(old Name) bool { return old.Label() == label })
+	list := append(make([]Name, 0, 4), before...)
+	if at := slices.IndexFunc(list, func(known Name) bool { return known.Label() == label }); at >= 0 {
+		old = list[at]
+		list = slices.Delete(list, at, at+1)
+	}
+	if n == "" {
+		delete(s.updates, fingerprint) // the next take must be free to write the name again
+	}
 	if n.Valid() && n.RecordKey() == recordKey {
 		list = append(list, n)
 		slices.SortFunc(list, func(a, b Name) int { return cmp.Or(cmp.Compare(a.first(), b.first()), cmp.Compare(b.Ends(), a.Ends())) })
@@ -128,6 +145,7 @@ func (x *Index) Set(recordKey string, n Name) {
 	if ok && d.name.Label() == label && !isNewer {
 		s.dropDraft(fingerprint)
 	}
+	return old
 }
 
 // Draft keeps a name for a moment, and returns it. If the counter has a draft that contains the name's first

@@ -46,7 +46,7 @@ func (w *Weir) take(checks []*check, r *Request) (d Decision) {
 	}
 	if d.Reason == "" {
 		countServed(&d, checks)
-		listRefundable(&d, checks)
+		w.listRefundable(&d, checks)
 		w.addReceipt(&d, checks, hold)
 	}
 	w.concludePeriods(&d, checks, r)
@@ -110,13 +110,14 @@ func countServed(d *Decision, checks []*check) {
 }
 
 // listRefundable lists the buckets with refund_on that have counted an allowed request.
-func listRefundable(d *Decision, checks []*check) {
+func (w *Weir) listRefundable(d *Decision, checks []*check) {
 	for i, c := range checks {
 		counted := d.Results[i].Allowed || c.countsAllServed()
 		if c.RefundOn == nil || c.cost == 0 || !counted {
 			continue
 		}
-		r := Refundable{Bucket: c.Name, Statuses: c.RefundOn}
+		r := Refundable{Bucket: c.Name, Statuses: c.RefundOn, Receipt: fmt.Sprint("receipt-", len(w.receipts))}
+		w.receipts[r.Receipt] = c
 		if c.Kind != Period {
 			r.Within = d.Results[i].ResetAfter
 		}

@@ -49,7 +49,7 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		bringsNothing := r.Caller.Flags == nil && claim.limit == nil
 		isLikeTake := r.Action == Take || r.Undo != nil
 		usesRemembered := !isLikeTake || r.Known
-		if c.count.isReported(b) && bringsNothing && usesRemembered {
+		if c.count.isReported(b) && bringsNothing && usesRemembered && r.Receipts == nil {
 			claim = c.period.last.claim
 		}
 	}
@@ -101,7 +101,7 @@ func (c *check) countsAllServed() bool { return c.Shadow && (c.Report || c.Notif
 func (c *check) state() Result {
 	used := c.counter.used()
 	r := Result{
-		Bucket: c.Name, Allowed: true, Shadow: c.Shadow, Unlimited: c.limit.unlimited && c.Report, Limit: c.limit.units,
+		Bucket: c.Name, Allowed: true, Shadow: c.Shadow, Unlimited: c.limit.unlimited && c.Kind == Period, Limit: c.limit.units,
 		Remaining: max(c.limit.units-used, 0), ResetAfter: roundUp(c.counter.untilEmpty()),
 	}
 	if c.Kind != Window {

@@ -9,6 +9,9 @@ import (
 
 // Decide answers a request. It must name a route or buckets of the policy.
 func (w *Weir) Decide(r Request) Decision {
+	if r.Receipts != nil {
+		return w.undo(&r)
+	}
 	checks, invalid := w.plan(&r)
 	if invalid != "" {
 		return Decision{Invalid: invalid}

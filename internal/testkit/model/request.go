@@ -33,6 +33,7 @@ type Request struct {
 	ReservedAt time.Time         `json:"reserved_at,omitzero"`
 	Hold       string            `json:"hold,omitzero"`
 	Undo       []string          `json:"undo,omitzero"`
+	Receipts   []string          `json:"receipts,omitzero"`
 }
 
 // Caller is a session. It always has an address.
@@ -61,6 +62,7 @@ type Refundable struct {
 	Bucket   string
 	Statuses []string
 	Within   time.Duration
+	Receipt  string
 }
 
 // Result is the answer of one bucket.

@@ -16,6 +16,7 @@ type Weir struct {
 	counts    []*count            // it never drops one
 	blocks    map[blockKey]*block
 	holds     map[string][]*count // in which each hold has a slot
+	receipts  map[string]*check   // of the take that has answered each
 	notices   []Notice
 	unsure    bool // see [Weir.Unsure]
 }
@@ -23,6 +24,7 @@ type Weir struct {
 // New returns a model without counts. The policy must pass [Policy.Check].
 func New(p Policy, now time.Time) *Weir {
 	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), blocks: make(map[blockKey]*block)}
+	w.receipts = make(map[string]*check)
 	w.Load(p)
 	return w
 }

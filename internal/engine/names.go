@@ -1,0 +1,109 @@
+package engine
+
+// A stranger can invent keys whose requests are all refunded. Each leaves a name, but must keep no customer out of the
+// usage list:
+//
+//   - Near the bound, a node removes the names whose counts are 0 (names_unused.go).
+//   - A name that finds no capacity waits at its node, which looks at its count later. So does a removed name, at
+//     every node, because a take may have raced with the removal (names_waiting.go).
+//   - If a name with a count waits in vain, a record says that the list of its period is incomplete (names_gaps.go).
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"weir/internal/counting/calendar"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/policy"
+)
+
+// MaxNames is the number of counters beyond which new customers get no names.
+const MaxNames = 1 << 20
+
+func (e *Engine) watchNames() {
+	e.Cluster.Records().Watch(records.Names, func(batch []records.Record) {
+		for _, r := range batch {
+			switch {
+			case strings.HasPrefix(r.Key, gapPrefix):
+				e.watchGap(r)
+			case !r.Removed:
+				e.Names.Set(r.Key, names.Name(r.Value))
+			default:
+				removed := e.Names.Delete(r.Key)
+				if hasExpired := r.Value != ""; removed != "" && !hasExpired {
+					e.waiting.add(removed, wasRemoved)
+				}
+			}
+		}
+	})
+}
+
+// RecordName records the name of a period in which a request has counted. It asks no other node.
+func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now time.Time) {
+	if !s.Recorded && e.mustWait(s) {
+		if !e.waiting.add(n, isNew) {
+			e.noteGap(n)
+		}
+		return
+	}
+	if e.Names.MayWrite(n, now.Unix()) && !e.noteName(n, expires) {
+		e.waiting.add(n, isNew)
+	}
+}
+
+// mustWait reports whether a period without a record gets none for now.
+func (e *Engine) mustWait(s *policy.PeriodStep) bool {
+	if isKnown := s.HasOverride() || len(e.Names.Periods(s.Key)) > 0; isKnown {
+		return e.tableIsFull()
+	}
+	e.sweeps.wanted.Store(true)
+	isFlooded := e.Cluster.Records().Size(records.Names).Markers >= e.MostCustomers() // each further name might leave another
+	return isFlooded || e.NamesAreFull()
+}
+
+func (e *Engine) noteName(n names.Name, expires time.Time) bool {
+	return e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
+}
+
+// expiryOf returns when the record of a name expires: after one further period.
+func expiryOf(b *policy.Bucket, n names.Name) time.Time {
+	return time.Unix(n.Ends(), 0).Add(b.Period.Length() + calendar.LongestShift)
+}
+
+// TidyNames removes unused names if that is due, and records those that wait. With last, none waits any longer, and
+// none is removed. Calls must not overlap.
+func (e *Engine) TidyNames(ctx context.Context, last bool) {
+	if !last {
+		e.sweepNames(ctx)
+		e.admitNames(ctx)
+		return
+	}
+	e.admitNames(ctx)
+	for _, w := range e.waiting.list() {
+		if w.cause == isNew { // the other nodes look at a removed one, too
+			e.noteGap(w.name)
+		}
+	}
+	if e.waiting.used.Load() {
+		e.Cluster.FlushNotes(ctx)
+	}
+}
+
+// NamesAreFull reports whether new customers get no names.
+func (e *Engine) NamesAreFull() bool { return e.Names.Len() >= e.MostCustomers() || e.tableIsFull() }
+
+func (e *Engine) tableIsFull() bool {
+	set := e.Cluster.Records()
+	size, bound := set.Size(records.Names), set.Bound(records.Names)
+	return size.Records >= bound.Records || size.Bytes+records.MaxEntry > bound.Bytes
+}
+
+// MostCustomers returns [MaxNames], or the node's capacity for buckets if that is lower.
+func (e *Engine) MostCustomers() int {
+	if capacity := e.Cluster.Room().Capacity(); capacity > 0 {
+		return int(min(MaxNames, capacity))
+	}
+	return MaxNames
+}

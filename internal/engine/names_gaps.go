@@ -1,0 +1,74 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/records/names"
+)
+
+// The record of a gap lies among the names. Earlier releases ignore it, and pass it on. Its key has the end of the period and the
+// name of the bucket. It expires when the next period ends.
+const (
+	gapPrefix = "weir usage gap "
+	gapKey    = gapPrefix + "%d %q"
+)
+
+// gap says that the list of a period lacks a customer.
+type gap struct {
+	bucket string
+	ends   int64 // in Unix seconds
+}
+
+// noteGap records that a name with a count is left out.
+func (e *Engine) noteGap(n names.Name) {
+	p := e.Policy()
+	b := p.BucketOf(n)
+	if b == nil || !b.Report {
+		return
+	}
+	key := fmt.Sprintf(gapKey, n.Ends(), b.Name)
+	if _, known := e.gaps.Load(key); !known {
+		expires := p.PeriodEnd(b, n.Fields().Day, time.Unix(n.Ends(), 0))
+		e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: key, Expires: expires, Urgent: true})
+	}
+}
+
+func (e *Engine) watchGap(r records.Record) {
+	var g gap
+	if _, err := fmt.Sscanf(r.Key, gapKey, &g.ends, &g.bucket); err != nil || r.Removed {
+		e.gaps.Delete(r.Key)
+		return
+	}
+	e.gaps.Store(r.Key, g)
+}
+
+// Gaps returns the sorted names of the reported buckets whose running periods lack customers, or whose previous ones do.
+func (e *Engine) Gaps(previous bool) (buckets []string) {
+	now := e.Now().Unix()
+	for _, value := range e.gaps.Range {
+		g := value.(gap)
+		b, exists := e.Policy().Bucket(g.bucket)
+		if hasEnded := g.ends <= now; exists && b.Report && hasEnded == previous {
+			buckets = append(buckets, g.bucket)
+		}
+	}
+	slices.Sort(buckets)
+	return slices.Compact(buckets)
+}
+
+// DismissGaps makes all nodes forget that lists lack customers, and returns the number of such periods.
+func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
+	var batch []records.Record
+	for key := range e.gaps.Range {
+		batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})
+	}
+	if batch == nil {
+		return 0, nil
+	}
+	_, err := e.Cluster.WriteRecords(ctx, batch)
+	return len(batch), err
+}

@@ -1,0 +1,32 @@
+package limiter
+
+import "context"
+
+// PurgeNames removes the names of the customers that have no override, and no usage in any period. It returns their
+// number. Call it after [cluster.Cluster.Purge], to make room for new customers.
+func (l *Limiter) PurgeNames(ctx context.Context) (int, error) {
+	unused, _ := l.engine.UnusedNames(ctx)
+	if err := l.engine.RemoveNames(ctx, unused); err != nil {
+		return 0, err
+	}
+	return len(unused), nil
+}
+
+// UnusedNames returns how many names [Limiter.PurgeNames] would remove.
+func (l *Limiter) UnusedNames(ctx context.Context) int {
+	unused, _ := l.engine.UnusedNames(ctx)
+	return len(unused)
+}
+
+// TidyNames removes such names near their bound, and records the names that have waited for capacity. A node calls it
+// every few seconds from one goroutine, and with last before it leaves.
+func (l *Limiter) TidyNames(ctx context.Context, last bool) { l.engine.TidyNames(ctx, last) }
+
+// UsageGaps returns the buckets whose lists of usage lack customers, because there was no capacity for their names. It
+// looks at the running periods, or at the previous ones.
+func (l *Limiter) UsageGaps(previous bool) []string { return l.engine.Gaps(previous) }
+
+// DismissUsageGaps makes all nodes forget these gaps, and returns the number of their periods.
+func (l *Limiter) DismissUsageGaps(ctx context.Context) (int, error) {
+	return l.engine.DismissGaps(ctx)
+}

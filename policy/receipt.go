@@ -1,0 +1,104 @@
+package policy
+
+// A receipt says what a take has spent in a bucket with refund_on. Its refund repeats it, so an edit of the route, the
+// cost or the limit in between changes nothing. The refund needs the policy only to find the count.
+//
+// The text is base64url of one share, or of several for a path that counts in several routes:
+//
+//	count (8 bytes), units, limit, window, key window (varints)
+//
+// It is not signed, because whoever may send it may also refund any cost.
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
+
+const maxReceipt = 1024 // bytes
+
+// share is what a take has spent in one count.
+type share struct {
+	bucket *Bucket
+	count  uint64 // see [Keys.countID]
+	units  int64
+	limit  int64
+
+	window, keyWindow time.Duration // of its rule and of its key; 0 unless the bucket drains
+}
+
+// countID returns a hash that stays as long as a count does: through a new window if the count moves there, but not
+// through a new kind or key. The key ends with its window, which is invalid afterwards.
+func (k Keys) countID(b *Bucket, key []byte, anonymous bool, keyWindow time.Duration) uint64 {
+	if b.kind().Carries {
+		keyWindow = 0
+	}
+	binary.BigEndian.PutUint64(key[len(key)-8:], uint64(keyWindow))
+	return k.fingerprint(append(key, b.kind().Field.String()...), anonymous)
+}
+
+// shareIn returns the plan's share in a count, or nil.
+func (p *Plan) shareIn(count uint64) *share {
+	if at := slices.IndexFunc(p.shares, func(s share) bool { return s.count == count }); at >= 0 {
+		return &p.shares[at]
+	}
+	return nil
+}
+
+// noteShare notes what a take spends in a count. As in [Plan.dropRepeated], the higher of two costs counts.
+func (p *Plan) noteShare(b *Bucket, count uint64, units int64, chosen *choice) {
+	if s := p.shareIn(count); s != nil {
+		s.units = max(s.units, units)
+		return
+	}
+	s := share{bucket: b, count: count, units: units, limit: max(chosen.Limit(), 1)} // shadow mode may count under a ban
+	if b.kind().Drains {
+		s.window = chosen.Window()
+		s.keyWindow = chosen.keyWindow
+	}
+	p.shares = append(p.shares, s)
+}
+
+// Receipt returns the value for [Request].Receipts that undoes the plan's take in a bucket with RefundOn.
+func (p *Plan) Receipt(b *Bucket) string {
+	raw := make([]byte, 0, 48)
+	for _, s := range p.shares {
+		if s.bucket != b {
+			continue
+		}
+		raw = binary.BigEndian.AppendUint64(raw, s.count)
+		for _, n := range [...]int64{s.units, s.limit, int64(s.window), int64(s.keyWindow)} {
+			raw = binary.AppendUvarint(raw, uint64(n))
+		}
+	}
+	return string(base64.RawURLEncoding.AppendEncode(make([]byte, 0, 64), raw))
+}
+
+// appendShares appends the shares of a receipt, and reports whether it is valid.
+func appendShares(dst []share, receipt string) (_ []share, ok bool) {
+	if len(receipt) > maxReceipt {
+		return dst, false
+	}
+	raw, err := base64.RawURLEncoding.AppendDecode(make([]byte, 0, 48), []byte(receipt))
+	if err != nil || len(raw) == 0 {
+		return dst, false
+	}
+	for len(raw) >= 8 {
+		count := binary.BigEndian.Uint64(raw)
+		raw = raw[8:]
+		var numbers [4]int64
+		for i, most := range [...]uint64{leaky.MaxCost, leaky.MaxPeriodLimit, uint64(leaky.MaxWindow), uint64(leaky.MaxWindow)} {
+			n, size := binary.Uvarint(raw)
+			if size <= 0 || n > most {
+				return dst, false
+			}
+			numbers[i] = int64(n)
+			raw = raw[size:]
+		}
+		dst = append(dst, share{count: count, units: numbers[0], limit: numbers[1], window: time.Duration(numbers[2]), keyWindow: time.Duration(numbers[3])})
+	}
+	return dst, len(raw) == 0
+}

@@ -1,0 +1,74 @@
+package properties
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"weir/internal/testkit/effort"
+	"weir/internal/testkit/model"
+)
+
+func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {
+	effort.Long(t)
+	view := viewOf(1)
+	refunds := 0
+	rapid.Check(t, func(t *rapid.T) {
+		seed, steps := drawSeeds(t)
+		rapid.SyncTest(t, func(t *rapid.T) {
+			s := startSchedule(t, view, newDice(seed, seed))
+			s.refundWherePossible()
+			for _, step := range steps[:len(steps)/8] {
+				s.dice = newDice(seed, step)
+				refunds += s.refundAcrossEdit()
+			}
+			s.compareUsage()
+		})
+	})
+	if refunds == 0 {
+		t.Error("no schedule has refunded anything")
+	}
+}
+
+func (s *schedule) refundWherePossible() {
+	next := s.policy
+	next.ModeAll = true
+	next.Buckets = slices.Clone(next.Buckets)
+	for i, b := range next.Buckets {
+		if b.Kind != model.Hold && b.Wait == 0 && b.Name != model.Global {
+			next.Buckets[i].RefundOn = []string{"401", "5xx"}
+		}
+	}
+	if loaded := s.parse(next); loaded != nil {
+		s.load(next, loaded)
+	}
+}
+
+// refundAcrossEdit refunds a take after an edit of the policy or an override, and returns the number of its buckets.
+func (s *schedule) refundAcrossEdit() int {
+	pick(s.dice, s.ask, s.pause, s.changeCustomer, s.removeOverride)()
+	s.letNamesSettle()
+	s.taken = nil
+	s.ask()
+	if len(s.taken) == 0 || s.taken[0].decision.Refundable == nil {
+		return 0
+	}
+	take := s.taken[0]
+	s.isHurried = true
+	pick(s.dice, s.editPolicy, s.editPolicy, s.setOverride)()
+	s.isHurried = false
+	if s.oneIn(2) {
+		s.ask()
+	}
+	r := take.request
+	r.Action = model.Refund
+	r.ReservedAt = take.decision.ReservedAt
+	for _, b := range take.decision.Refundable {
+		r.Undo = append(r.Undo, b.Bucket)
+		r.Receipts = append(r.Receipts, b.Receipt)
+	}
+	s.decide(r)
+	s.letNamesSettle()
+	return len(r.Undo)
+}
