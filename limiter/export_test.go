@@ -9,3 +9,12 @@ func (l *Limiter) PlanAndRecordName(ctx context.Context, b *Batch) {
 	l.resolvePeriods(ctx, p, b.planned)
 	l.recordName(item, &item.plan.Periods[0])
 }
+
+// CountAfter plans the first request of a batch, and counts and records it after a pause.
+func (l *Limiter) CountAfter(ctx context.Context, b *Batch, pause func()) {
+	p := l.engine.InForce()
+	items := l.resolvePeriods(ctx, p, l.plan(p, nil, b.items))
+	pause()
+	l.runPlans(ctx, p, b, items)
+	l.recordNames(items[0])
+}

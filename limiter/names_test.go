@@ -9,6 +9,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/policy"
 )
 
 // crowd is three nodes that keep the names of 200 customers.
@@ -145,5 +146,18 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 		list, _ := c.Next().Usage(t.Context(), limiter.UsageQuery{})
 		same(t, "the purge has come between the takes", 0 < removed && removed < 60, true)
 		same(t, "customers", list.Len(), 60)
+	})
+}
+
+func TestTakeThatWasPlannedBeforeARemovalStaysListed(t *testing.T) {
+	withCrowd(t, func(t *testing.T, c *crowd) {
+		c.Limiters = c.Limiters[:1]
+		c.invent(1)
+		var b limiter.Batch
+		b.Add(&policy.Request{Buckets: []string{"monthly"}, Params: map[string]string{"org": "1"}})
+		c.Next().CountAfter(t.Context(), &b, func() {
+			same(t, "the purge", c.purge()+c.Usage(limiter.UsageQuery{}), "1 <nil>")
+		})
+		same(t, "the list", c.Usage(limiter.UsageQuery{}), "[org:1] 1/100 01-01 to 02-01")
 	})
 }
