@@ -25,14 +25,17 @@ buckets:
   user:    {limit: 20, window: 100d}
   monthly: {limit: 5000, period: month, key: [params.org], report: true, refund_on: [4xx, 5xx]}
   logins:  {limit: 1, window: 100d, block_for: 1d, refund_on: [302]}
+  signins: {limit: 1, window: 100d, refund_on: [handler]}
 routes:
   POST /orgs/:org/:page: [user, {monthly: 3}]
   POST /login: [logins]
+  POST /orgs/:org/signin: [signins]
   "*": []
 `
 
 // refundingSite is an application behind three nodes with refundsPolicy. Its handlers read the body, and then answer with the
 // query's status, or throw. The query's user is the account. GET /runs says how many handlers have begun and ended.
+// Before it answers, a handler refunds the bucket that the query's refund names, twice. POST /orgs/:org/signin is like search.
 type refundingSite struct {
 	t       *testing.T
 	nodes   *nodetest.Cluster
@@ -106,6 +109,7 @@ func searchAs(name, status string) string {
 func (s *refundingSite) check() {
 	s.checkStatuses()
 	s.checkLogins()
+	s.checkHandlersRefunds()
 	if !s.buffersBodies {
 		s.checkVisitorsWhoLeave()
 	}
@@ -144,6 +148,20 @@ func (s *refundingSite) checkLogins() {
 	guesses.Wait()
 	same(t, "guesses that reach the handler", fmt.Sprint(s.runs().Begun-before), "1")
 	same(t, "the right password after them", s.post("/login?user=ann&status=302"), "429")
+}
+
+func (s *refundingSite) checkHandlersRefunds() {
+	t := s.t
+	const wrongPassword = "/orgs/acme/signin?user=bob&status=302"
+	for range 50 {
+		same(t, "the right password", s.post(wrongPassword+"&refund=signins"), "302")
+	}
+	same(t, "a wrong password", s.post(wrongPassword), "302")
+	same(t, "the next one", s.post(wrongPassword), "429")
+
+	same(t, "a success", s.post(searchAs("twice", "200")), "200")
+	same(t, "two refunds and a listed status", s.post(searchAs("twice", "500")+"&refund=monthly"), "500")
+	same(t, "after both", s.left("twice"), "user=18 monthly=4997")
 }
 
 func (s *refundingSite) checkVisitorsWhoLeave() {
