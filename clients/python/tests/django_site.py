@@ -9,9 +9,11 @@ from django.conf.urls.i18n import i18n_patterns
 from django.http import FileResponse, HttpResponse, StreamingHttpResponse
 from django.urls import include, path
 from django.utils import translation
-from django.utils.functional import lazy
+from django.utils.functional import SimpleLazyObject, lazy
 from rest_framework import decorators, response, routers, viewsets
 from rest_framework import urlpatterns as suffixes
+
+from weir_client.rest_framework import WeirThrottle
 
 
 def ok(request: Any, **_: object) -> Any:
@@ -46,6 +48,17 @@ def work(request: Any, kind: str) -> Any:
     return HttpResponse("ok")
 
 
+def in_german(request: Any) -> Any:
+    translation.activate("de")
+    return HttpResponse("ok")
+
+
+def with_token(request: Any) -> Any:
+    request.auth = "token"  # as Django Ninja does
+    request.user = SimpleLazyObject(lambda: request.session.get("user"))  # as AuthenticationMiddleware does
+    return HttpResponse("ok")
+
+
 def account_route() -> str:
     """Stands for gettext, which would need a compiled catalog."""
     return "konto/<int:id>/passwort/" if translation.get_language() == "de" else "account/<int:id>/password/"
@@ -69,6 +82,8 @@ router.register("things", Things, basename="things")
 urlpatterns = [
     *suffixes.format_suffix_patterns([path("items/<int:id>/", api), path("export/", api)]),
     path("files/<name>", ok),
+    path("german", decorators.api_view()(decorators.throttle_classes([WeirThrottle])(in_german))),
+    path("token", with_token),
     path("work/<kind>", work),
     path("", include(router.urls)),
     *i18n_patterns(path("login/", ok), path("signup/", ok), path(lazy(account_route, str)(), ok)),

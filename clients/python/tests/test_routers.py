@@ -2,6 +2,7 @@
 
 import asyncio
 import re
+import uuid
 from collections.abc import Iterator
 from contextlib import nullcontext
 from typing import Any
@@ -24,6 +25,7 @@ from limits.strategies import STRATEGIES
 
 import weir_client.limits  # noqa: F401
 from weir_client import AsyncClient, Client, asgi, wsgi
+from weir_client.flask import Weir
 
 ORIGIN = "https://app.example"
 CLASS = "weir_client.django.WeirMiddleware"
@@ -232,3 +234,43 @@ def test_limiter_libraries(node: Node, key: str, strategy: str) -> None:
     second = fastapi.FastAPI()
     second.get("/")(slowapi.Limiter(lambda: key, **options).limit("2/year")(view))
     assert [api.statuses(*["GET /"] * 3) for api in (Api(first), Api(second, True))] == [[200, 200, 429]] * 2
+
+
+@pytest.mark.parametrize("convert", [lambda _: object(), str, lambda _: uuid.uuid4().int], ids=["object", "str", "int"])
+@pytest.mark.parametrize(("rule", "ids"), [("<id>", "a a a b"), ("<int:id>", "7 007 %D9%A7 8")])
+def test_flask_hook_may_replace_view_args(weir: Client, key: str, convert: Any, rule: str, ids: str) -> None:
+    app = flask.Flask(__name__)
+    app.get(f"/items/{rule}")(lambda id: "")
+    loaded = []  # so that no two objects have one address
+
+    @app.before_request
+    def load() -> None:
+        values: Any = flask.request.view_args
+        values["id"] = convert(values["id"])
+        loaded.append(values["id"])
+
+    Weir(app, client=weir, caller=lambda _: {"account": key})
+    assert [app.test_client().get(f"/items/{id}").status_code for id in ids.split()] == [200, 200, 429, 200]
+
+
+def test_outer_middleware_sees_the_context_of_a_throttled_view(site: None) -> None:
+    settings.MIDDLEWARE = [*USUAL, CLASS]
+    assert Api(get_asgi_application(), True).send("GET /german").headers["Content-Language"] == "de"
+
+
+def test_django_loads_no_user_that_the_view_has_not_loaded(site: None) -> None:
+    settings.MIDDLEWARE = ["django.contrib.sessions.middleware.SessionMiddleware", CLASS]
+    settings.SESSION_ENGINE = "django.contrib.sessions.backends.cache"
+    answer = Api(get_wsgi_application()).send("GET /token")
+    assert (answer.status_code, answer.headers.get("Vary")) == (200, None)
+
+
+def test_redirect_is_free_although_another_host_serves_the_path(node: Node, key: str) -> None:
+    app = fastapi.FastAPI()
+    for host, path in ("old", "/items/7"), ("api", "/items/7/"):
+        part = fastapi.FastAPI()
+        part.get(path)(lambda: "")
+        app.host(host, part)
+    api = around_asgi(app, node, key)
+    assert api.statuses("GET /items/7", headers={"Host": "old"}) == [200]
+    assert api.statuses("GET /items/7", "GET /items/7/", "GET /items/7/") == [307, 200, 429]

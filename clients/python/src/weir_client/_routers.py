@@ -47,7 +47,8 @@ class AsgiTargets:
         self._recent: dict[object, Target] = {}
 
     def find(self, app: object, scope: Mapping[str, Any]) -> Target:
-        key = (scope["type"], scope["path"], scope.get("root_path"), scope.get("app_root_path"))
+        host = dict(scope["headers"]).get(b"host")  # each may have a router of its own
+        key = (scope["type"], hash(host), scope["path"], scope.get("root_path"), scope.get("app_root_path"))
         if target := self._recent.get(key):
             return target
         target = asgi_target(app, scope)

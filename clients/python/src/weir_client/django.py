@@ -15,6 +15,7 @@ from typing import Any
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
 from django.http import HttpResponse
+from django.utils.functional import empty
 from django.utils.module_loading import import_string
 
 from ._client import Client
@@ -134,7 +135,12 @@ def refuse(request: Any, decision: Decision) -> Any:
 
 def _account_of_view(http: Any) -> Any:
     """Return the user's key if Django REST framework has authenticated the request. It then sets auth, too."""
-    return getattr(getattr(http, "user", None), "pk", None) if hasattr(http, "auth") else None
+    if not hasattr(http, "auth"):
+        return None
+    user = getattr(http, "user", None)
+    if getattr(user, "_wrapped", None) is empty:  # Django Ninja sets auth as well; loading would touch the session
+        return None
+    return getattr(user, "pk", None)
 
 
 def _refusal(decision: Decision, method: str) -> Any:

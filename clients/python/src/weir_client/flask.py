@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, TypeVar, cast
 
 from flask import Blueprint, Flask, Request, Response, current_app, g, request
-from werkzeug.routing import RequestRedirect
+from werkzeug.routing import RequestRedirect, Rule
 
 from ._client import Client
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
@@ -115,20 +115,20 @@ def _request() -> Request:
 
 
 def _target() -> Target:
-    """Return the target. Flask's own match saves a second one, unless the application may have changed its values."""
+    """Return the target. It never reads view_args, which the application may have changed."""
     http = _request()
-    app = cast(Any, current_app)._get_current_object()
-    rule, values = http.url_rule, http.view_args or {}
-    if rule is None or values.keys() != rule.arguments:
-        return wsgi_target(app, http.environ)
-    if values and _may_change_values(app):
-        return wsgi_target(app, http.environ)
-    path = wsgi_path(http.environ, (rule, values))
-    return Target(path, path)
+    path = wsgi_path(http.environ, None)
+    if http.url_rule and _is_plain(path, http.url_rule):
+        return Target(path, path)
+    return wsgi_target(cast(Any, current_app)._get_current_object(), http.environ)
 
 
-def _may_change_values(app: Flask) -> bool:
-    return any(app.url_value_preprocessors.values()) or app.url_map.converters != app.url_map.default_converters
+def _is_plain(path: bytes, rule: Rule) -> bool:
+    """Report whether the path certainly has the rule's own spelling of each value, which saves a second match."""
+    has_other_converters = ":" in rule.rule.replace("/<int:", "")
+    if has_other_converters or rule.defaults:
+        return False
+    return path.isascii() and b"/0" not in path  # 007 and the digits of other scripts are numbers, too
 
 
 def _visit(http: Request) -> Visit | None:
