@@ -173,7 +173,8 @@ class Blocking:
             result = member(*args, **options)
             if inspect.iscoroutine(result):
                 result = asyncio.run_coroutine_threadsafe(result, self._loop).result(PATIENCE)
-            return Blocking(result, self._loop) if name == "keep" or isinstance(result, AsyncReservation) else result
+            is_async = name in ("acquire", "keep") or isinstance(result, AsyncReservation)
+            return Blocking(result, self._loop) if is_async else result
 
         return call if callable(member) else member
 

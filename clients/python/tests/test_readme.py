@@ -83,3 +83,24 @@ def test_waiting(node: Node) -> None:
     with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
         names = run_example("pause", node, weir=weir, Check=Check, call_provider=lambda: refusal)
         assert not weir.wait(names["provider"])
+
+
+def test_permits(binary: str, tmp_path: Path) -> None:
+    (tmp_path / "limits.yaml").write_text(
+        "version: 1\nbuckets:\n"
+        "  bad_logins: {limit: 1, window: 30d, refund_on: [handler]}\n"
+        "  exports: {limit: 1, window: 30d, refund_on: [5xx]}\n"
+        "routes: {POST /login: [bad_logins], POST /exports: [exports]}\n"
+    )
+    with Node(binary, policy=tmp_path / "limits.yaml") as node:
+        app = run_example("Weir(app", node, app=flask.Flask(__name__))["app"]
+        run_example("permit_of", node, app=app, request=flask.request, redirect=flask.redirect, is_right=str.__eq__)
+        answers = [app.test_client().post("/login", data={"name": "a", "password": guess}) for guess in "aaba"]
+        assert [answer.status_code for answer in answers] == [302, 302, 302, 429]
+
+        statuses, waits = [500, 500, 200], list[float]()
+        job = SimpleNamespace(owner="ann", retry_in=waits.append)
+        with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
+            for _ in range(4):
+                run_example("acquire", node, weir=weir, job=job, export=lambda _: statuses.pop(0))
+        assert (statuses, len(waits)) == ([], 1)

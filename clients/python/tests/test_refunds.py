@@ -80,7 +80,7 @@ def test_websocket(refunds: list[Any], dead: str, steps: str, want: Any) -> None
 def test_status_survives_a_cancellation_by_django() -> None:
     began, may_answer = threading.Event(), threading.Event()
     settled: list[int] = []
-    outcome: Any = SimpleNamespace(settle=settled.append)
+    outcome: Any = SimpleNamespace(settle=settled.append, may_refund=lambda: True)
     ended = threading.Event()
 
     def view(_: object) -> object:

@@ -12,7 +12,7 @@ from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
 from test_middleware import serve
 from test_scenarios import SCENARIOS, Script, script
 
-from weir_client import AsyncClient, Check, Client, _asgi_outcome, _upgrade, wsgi
+from weir_client import AsyncClient, Check, Client, _permit, _upgrade
 
 __all__ = ["script", "serve"]
 
@@ -127,8 +127,8 @@ def test_middleware_does_not_wait_where_buckets_cannot(serve: Connect, fake: Fak
 def test_scenario(serve: Connect, fake: Fake, script: Script, case: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     sent, api, slept = script(case["replies"]), serve(fake.url), list[float]()
     monkeypatch.setattr(_upgrade, "monotonic", lambda: 0)
-    monkeypatch.setattr(wsgi, "time", SimpleNamespace(sleep=slept.append))
-    monkeypatch.setattr(_asgi_outcome, "asyncio", SimpleNamespace(sleep=AsyncMock(side_effect=slept.append)))
+    monkeypatch.setattr(_permit, "time", SimpleNamespace(sleep=slept.append))
+    monkeypatch.setattr(_permit, "asyncio", SimpleNamespace(sleep=AsyncMock(side_effect=slept.append)))
     for _ in range(case["requests"]):
         answer = api.get("/a")
         assert (answer.status_code, answer.text.strip('"')) == (case["status"], case["text"])  # FastAPI's ok is JSON

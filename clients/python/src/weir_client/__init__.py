@@ -5,14 +5,17 @@ The modules asgi, wsgi and django have middleware, and limits has a storage for 
 
 from ._async_client import AsyncClient, AsyncReservation
 from ._client import Client, Reservation
-from ._errors import AwayError, RequestError, SetupError, WeirError
+from ._errors import AwayError, RefusedError, RequestError, SetupError, WeirError
 from ._fallback import Fallback
+from ._handlers import permit_of
+from ._permit import AsyncPermit, Permit
 from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Refundable, Request, Result
 
 __all__ = [
     "Action",
     "AllowanceRequest",
     "AsyncClient",
+    "AsyncPermit",
     "AsyncReservation",
     "AwayError",
     "Caller",
@@ -21,11 +24,14 @@ __all__ = [
     "Decision",
     "Details",
     "Fallback",
+    "Permit",
     "Refundable",
+    "RefusedError",
     "Request",
     "RequestError",
     "Reservation",
     "Result",
     "SetupError",
     "WeirError",
+    "permit_of",
 ]

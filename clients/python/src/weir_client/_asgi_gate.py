@@ -13,11 +13,10 @@ from ._async_client import AsyncClient
 from ._errors import RequestError
 from ._gate import Hook
 from ._middleware import check_functions, describe, is_preflight
-from ._outcome import NOT_SERVED, LoginWatch
+from ._outcome import LoginWatch
 from ._rejection import without_account
 from ._target import Choice, Target
 from ._types import Decision, Request
-from ._upgrade import Feature
 
 _REMEDY = "let caller authenticate, or with FastAPI give these routes the dependency weir_client.fastapi.limit"
 
@@ -31,7 +30,6 @@ class AsyncGate:
         self._parts = {name: part for name, part in parts.items() if part}
         self._revoke_session = revoke_session
         self._on_notice = on_notice
-        self._waiting = Feature()
         self.logins = LoginWatch("caller" in self._parts, _REMEDY)
 
     async def parts(self, scope: Scope) -> dict[str, Any]:
@@ -77,7 +75,7 @@ class AsyncGate:
         """Take the request's units, and run the hooks for the decision's effects."""
         asked_at = monotonic()
         try:
-            decision = await self._ask(request)
+            decision = await self.client._take(request)
         except RequestError as error:
             headers = dict(scope["headers"])
             preflight = is_preflight(request["method"], lambda name: headers.get(name.encode(), b"").decode("latin-1"))
@@ -89,17 +87,9 @@ class AsyncGate:
             try:
                 await _awaited(self._on_notice(scope, decision))
             except BaseException:
-                await outcome.settle(NOT_SERVED)
+                outcome.permit._abandon()
                 raise
         return decision
-
-    async def _ask(self, request: Request) -> Decision:
-        if self._waiting.is_worth_trying():
-            try:
-                return await self.client.decide({**request, "can_wait": True})
-            except RequestError as error:
-                self._waiting.postpone(error)
-        return await self.client.decide(request)
 
 
 async def _awaited(value: Any) -> Any:

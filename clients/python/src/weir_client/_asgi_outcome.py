@@ -1,14 +1,11 @@
 """Finds the status of a request to an ASGI application."""
 
-import asyncio
-
 from ._asgi_slots import Message, Receive, Scope, Send
 from ._async_client import AsyncClient
-from ._errors import WeirError
 from ._forms import VISIT
-from ._outcome import NOT_SERVED, BaseOutcome, LoginWatch
+from ._outcome import BaseOutcome, LoginWatch
+from ._permit import AsyncPermit, any_refunded
 from ._routers import asgi_lacks_route
-from ._types import Request
 
 _STATUS_OF_SOCKET = {"websocket.accept": 101, "websocket.close": 403}
 
@@ -16,14 +13,15 @@ _STATUS_OF_SOCKET = {"websocket.accept": 101, "websocket.close": 403}
 class AsyncOutcome(BaseOutcome):
     """Refunds before the status is sent. The application must use its receive and send."""
 
-    _is_settled = False
+    permit: AsyncPermit
     _is_disconnected = False
 
     def __init__(
         self, client: AsyncClient, logins: LoginWatch, app: object, scope: Scope, receive: Receive, send: Send
     ) -> None:
-        super().__init__(client, logins, scope, lambda: VISIT not in scope and asgi_lacks_route(app, scope))
-        self._client = client
+        super().__init__(
+            AsyncPermit(client), logins, scope, lambda: VISIT not in scope and asgi_lacks_route(app, scope)
+        )
         self._receive = receive
         self._send = send
 
@@ -35,29 +33,19 @@ class AsyncOutcome(BaseOutcome):
 
     async def send(self, message: Message) -> None:
         if status := message.get("status") or _STATUS_OF_SOCKET.get(message["type"]):
-            await self.settle(int(status))
-        await self._send(message)
-
-    async def settle(self, status: int) -> None:
-        """Apply the first status of the response."""
-        if self._is_settled:
-            return
-        self._is_settled = True
-        if refund := self._refund_for(status):
-            await asyncio.shield(self._client._sender().spawn(self._refund(refund)))
-
-    async def await_turn(self, delay: float) -> None:
-        """Sleep before the application runs. If that is cancelled, the request has cost nothing."""
+            self.settle(int(status))
+        if self.permit._refunds:
+            is_last = message["type"].endswith(".body") and not message.get("more_body")
+            # With a Content-Length, any message may complete the response.
+            await (self.permit._end() if is_last else any_refunded(self.permit._calls))
         try:
-            await asyncio.sleep(delay)
-        except asyncio.CancelledError:
-            await self.settle(NOT_SERVED)
+            await self._send(message)
+        except OSError:
+            self._is_disconnected = True
             raise
 
-    async def _refund(self, refund: Request) -> None:
-        [answer] = await self._client._answers([refund])
-        if isinstance(answer, WeirError):
-            self._note_loss(answer)
+    def _header(self, name: str) -> str:
+        return b",".join(value for key, value in self.meta["headers"] if key.lower() == name.encode()).decode("latin-1")
 
     def _has_login(self) -> bool:
         return any(name in (b"authorization", b"x-api-key") for name, _ in self.meta["headers"])

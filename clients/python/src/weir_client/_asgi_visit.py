@@ -73,7 +73,7 @@ class AsyncVisit:
             holding = slots.hold(self._receive, self._gate.client, request, decision)
             self._receive, self._send = await self._held.enter_async_context(holding)
         if decision.delay:
-            await self._outcome.await_turn(decision.delay)
+            await self._outcome.permit._await_turn()
         return decision
 
     async def _respond(self, message: Message) -> None:

@@ -1,16 +1,19 @@
 """The client for asyncio."""
 
 import asyncio
-from collections.abc import AsyncIterator, Sequence
+from collections.abc import AsyncIterator, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
+from time import monotonic
 from urllib.parse import quote
 
 from ._async_pool import AsyncPool
 from ._base import RENEWALS, BaseClient
 from ._compat import Self, Unpack
-from ._errors import WeirError
+from ._errors import RefusedError, RequestError, WeirError
 from ._http import Address, Response
+from ._permit import AsyncPermit
 from ._queue import Job
+from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import AsyncSender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
@@ -21,6 +24,25 @@ from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
 class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
     """Like Client, for asyncio. It can be created at import, and used in several event loops and after a fork."""
+
+    @asynccontextmanager
+    async def acquire(self, request: Request | Sequence[Check]) -> AsyncIterator[AsyncPermit]:
+        """Like Client.acquire, for `async with`."""
+        asked_at = monotonic()
+        decision = await (self._take(request) if isinstance(request, Mapping) else self.check(request))
+        if not decision:
+            raise RefusedError(decision)
+        permit = AsyncPermit(self)
+        permit.decision = decision
+        if decision.refundable and isinstance(request, Mapping):
+            permit._open(Refunds(request, decision, asked_at, permit._is_interrupted))
+        async with AsyncExitStack() as held:
+            permit._held = held
+            await held.enter_async_context(self.keep(request, decision))
+            held.push_async_callback(permit._end)
+            if decision.delay:
+                await permit._await_turn()
+            yield permit
 
     async def decide(self, request: Request) -> Decision:
         """Ask whether a request to the API may go ahead."""
@@ -79,6 +101,15 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
+
+    async def _take(self, request: Request) -> Decision:
+        """Decide a request that can wait for its turn, if the nodes and its buckets allow that."""
+        if self._waiting.is_worth_trying():
+            try:
+                return await self.decide({"can_wait": True, **request})
+            except RequestError as error:
+                self._waiting.postpone(error)
+        return await self.decide(request)
 
     async def _ask(self, path: str, request: JSON) -> Decision:
         await self._sender().send(job := Job(path, request))

@@ -16,7 +16,7 @@ from ._nodes import Health
 from ._queue import Job
 from ._setup import TOKEN_REMEDY
 from ._types import Decision
-from ._upgrade import UNKNOWN, needs_upgrade
+from ._upgrade import UNKNOWN, Feature, needs_upgrade
 
 RENEWALS = 3  # in each hold, so that one may fail
 
@@ -86,6 +86,7 @@ class BaseClient(Generic[Owner, S]):
         self._timeout = timeout
         self._on_away = on_away
         self._fallback = fallback
+        self._waiting = Feature()
         self._alone: dict[int, Alone] = {}  # by process, from its first outage on
         self._warned: dict[object, float] = {}  # when, by cause
         self._senders: dict[Owner, S] = {}  # processes and event loops cannot share connections

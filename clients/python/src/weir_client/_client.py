@@ -2,16 +2,19 @@
 
 import os
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import ExitStack, closing, contextmanager, suppress
+from time import monotonic
 from urllib.parse import quote
 
 from ._base import RENEWALS, BaseClient
 from ._compat import Self, Unpack
-from ._errors import WeirError
+from ._errors import RefusedError, RequestError, WeirError
 from ._http import Address, Response
+from ._permit import Permit
 from ._pool import Pool
 from ._queue import Job
+from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import Sender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
@@ -27,6 +30,23 @@ class Client(BaseClient[int, Sender]):
     actions other than take and peek always raise AwayError. Do not repeat a charge or refund then, because
     a node may have processed it.
     """
+
+    def acquire(self, request: Request | Sequence[Check]) -> Permit:
+        """Take a request's units and slots, and sleep until its turn, or raise RefusedError. Use it with `with`."""
+        asked_at = monotonic()
+        decision = self._take(request) if isinstance(request, Mapping) else self.check(request)
+        if not decision:
+            raise RefusedError(decision)
+        permit = Permit(self)
+        permit.decision = decision
+        if decision.refundable and isinstance(request, Mapping):
+            permit._open(Refunds(request, decision, asked_at, permit._is_interrupted))
+        with ExitStack() as held:
+            held.enter_context(self.keep(request, decision))
+            if decision.delay:
+                permit._await_turn()
+            permit._held = held.pop_all()
+        return permit
 
     def decide(self, request: Request) -> Decision:
         """Ask whether a request to the API may go ahead."""
@@ -112,6 +132,15 @@ class Client(BaseClient[int, Sender]):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _take(self, request: Request) -> Decision:
+        """Decide a request that can wait for its turn, if the nodes and its buckets allow that."""
+        if self._waiting.is_worth_trying():
+            try:
+                return self.decide({"can_wait": True, **request})
+            except RequestError as error:
+                self._waiting.postpone(error)
+        return self.decide(request)
 
     def _ask(self, path: str, request: JSON) -> Decision:
         self._sender().send(job := Job(path, request))

@@ -32,7 +32,9 @@ def respond_with_grace(get_response: Callable[[Any], Any], http: Any, outcome: O
         try:
             await asyncio.shield(view)
         except asyncio.CancelledError:
-            await asyncio.wait([view], timeout=GRACE)
+            outcome.is_cancelled = True
+            if outcome.may_refund():
+                await asyncio.wait([view], timeout=GRACE)
             view.cancel()
             raise
         finally:
@@ -42,7 +44,6 @@ def respond_with_grace(get_response: Callable[[Any], Any], http: Any, outcome: O
     try:
         async_to_sync(respond)()
     except asyncio.CancelledError:
-        outcome.is_cancelled = True
         if responses:
             outcome.settle(responses[0].status_code)
         raise

@@ -13,6 +13,7 @@ from ._paths import layers
 
 # Keys of the environ, the scope or Django's META.
 VISIT = "weir.visit"
+PERMITS = "weir.permits"  # of each middleware, the outermost first
 COUNTED = "weir.counted"  # by the middleware
 EXPLAINED = "weir.explained"  # a warning has said why the request counts wrongly
 

@@ -1,18 +1,18 @@
 """Asks weir for the blocking middleware: that for WSGI and that for Django."""
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, MutableMapping
 from contextlib import suppress
 from typing import Any
 
 from ._client import Client
 from ._errors import RequestError
 from ._middleware import check_functions, describe
-from ._outcome import NOT_SERVED, LoginWatch
+from ._outcome import LoginWatch
+from ._permit import Permit
 from ._rejection import without_account
 from ._target import REDIRECTS, Choice, Target, was_served
 from ._types import Caller, Decision, Request
-from ._upgrade import Feature
 from ._wsgi_outcome import Outcome
 
 Hook = Callable[[Any, Decision], object] | None
@@ -30,13 +30,12 @@ class Gate:
         self._parts = {name: part for name, part in parts.items() if part}
         self._revoke_session = revoke_session
         self._on_notice = on_notice
-        self._waiting = Feature()
         self._may_defer = True
         self._logins = LoginWatch("caller" in self._parts, remedy)
 
-    def outcome(self, meta: Mapping[str, Any], lacks_route: Callable[[], bool]) -> Outcome:
+    def outcome(self, meta: MutableMapping[str, Any], lacks_route: Callable[[], bool]) -> Outcome:
         """Begin a request. The caller must settle the outcome with the status of the response."""
-        return Outcome(self.client, self._logins, meta, lacks_route)
+        return Outcome(Permit(self.client), self._logins, meta, lacks_route)
 
     def describe(self, subject: object, method: str, target: Target, meta: Mapping[str, Any]) -> tuple[Request, bool]:
         """Return the request for weir, and whether it is deferred. meta has the CGI variables."""
@@ -84,7 +83,7 @@ class Gate:
         """Take the request's units, and run the hooks for the decision's effects."""
         asked_at = time.monotonic()
         try:
-            decision = self._ask(request)
+            decision = self.client._take(request)
         except RequestError as error:
             decision = outcome.recover(error, request, preflight)
         outcome.note_take(request, decision, asked_at)
@@ -94,7 +93,7 @@ class Gate:
             try:
                 self._on_notice(subject, decision)
             except Exception:
-                outcome.settle(NOT_SERVED)
+                outcome.permit._abandon()
                 raise
         return decision
 
@@ -113,11 +112,3 @@ class Gate:
         request = describe(method, target.plain, meta.get("REMOTE_ADDR"), meta.get("HTTP_ACCEPT_LANGUAGE"), **parts)
         choice = Choice(request, target, may_defer)
         return choice.conclude(self.client._answers(choice.peeks))
-
-    def _ask(self, request: Request) -> Decision:
-        if self._waiting.is_worth_trying():
-            try:
-                return self.client.decide({**request, "can_wait": True})
-            except RequestError as error:
-                self._waiting.postpone(error)
-        return self.client.decide(request)

@@ -1,23 +1,19 @@
-"""What follows from the status of a counted request: a refund, or a warning. It does no I/O but logging."""
+"""Tells a permit what the middleware sees of its request, and warns of wrong counts."""
 
 import abc
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, MutableMapping
 from time import monotonic
 from typing import Any
 
-import orjson
-
-from ._base import BaseClient
-from ._errors import RequestError, WeirError
-from ._forms import EXPLAINED
+from ._errors import RequestError
+from ._forms import EXPLAINED, PERMITS
+from ._grpc import fails_with_200, time_for_refunds
 from ._middleware import recover, warn_once
-from ._types import Decision, Refundable, Request
-from ._wire import encode
+from ._permit import BasePermit
+from ._refunds import Refunds
+from ._types import Decision, Request
 
-NOT_SERVED = 0  # stands for the status of a request that has not reached the application; every bucket lists it
-
-_CLIENT_CLOSED = 499
 _SUSPICIOUS_REQUESTS = 2
 _FORMS_FOR_ACCOUNTS = ("weir_client.fastapi", "weir_client.rest_framework")
 
@@ -42,23 +38,25 @@ class BaseOutcome(abc.ABC):
 
     _is_excused = False  # the policy lacks the route, and so does the application's router
     is_anonymous = False
-    _buckets: tuple[Refundable, ...] = ()
 
     def __init__(
-        self, client: BaseClient[Any, Any], logins: LoginWatch, meta: Mapping[str, Any], lacks_route: Callable[[], bool]
+        self, permit: BasePermit, logins: LoginWatch, meta: MutableMapping[str, Any], lacks_route: Callable[[], bool]
     ) -> None:
+        self.permit = permit
         self.meta = meta  # the environ, the scope or Django's META
         self._lacks_route = lacks_route
-        self._log = client
         self._logins = logins
+        self._began = monotonic()
+        meta[PERMITS] = (*meta.get(PERMITS, ()), permit)
 
     def note_take(self, request: Request, decision: Decision, asked_at: float) -> None:
         self.is_anonymous = request["caller"].get("account") in (None, "")
+        self.permit.decision = decision
         if decision.refundable:
-            self._take = encode(request)  # a copy, because a login may change the caller
-            self._buckets = tuple(decision.refundable)
-            self._reserved_at = decision.reserved_at
-            self._asked_at = asked_at
+            refunds = Refunds(request, decision, asked_at, self._has_left)
+            refunds.fails_with_200 = fails_with_200(self._header)
+            refunds.deadline = self._began + time_for_refunds(self._header)
+            self.permit._open(refunds)
 
     def recover(self, error: RequestError, request: Request, preflight: bool) -> Decision:
         """Return the decision for a request that weir has rejected, or raise the error."""
@@ -66,42 +64,27 @@ class BaseOutcome(abc.ABC):
             self._is_excused = self._lacks_route()
             if self._is_excused:
                 return Decision(allowed=True)
-            self._log._log_rejection(error)
+            self.permit._client._log_rejection(error)
         return recover(error, request, preflight)
 
-    def _refund_for(self, status: int) -> Request | None:
-        """Return the refund that is due after a status. It names each bucket at most once."""
+    def settle(self, status: int) -> None:
+        """Apply the status that the response is sent with."""
         if 200 <= status < 300:
             self._note_success()
-        due = [bucket for bucket in self._buckets if self._is_due(bucket, status)]
-        if not due:
-            return None
-        # A visitor can cause these by leaving, and would get work for nothing.
-        follows_cancellation = status == 200 or status >= _CLIENT_CLOSED
-        if follows_cancellation and self._has_left():
-            return None
-        self._buckets = ()
-        refund: Request = orjson.loads(self._take)
-        refund["action"] = "refund"
-        refund["undo"] = [bucket["bucket"] for bucket in due]
-        if self._reserved_at:
-            refund["reserved_at"] = self._reserved_at
-        return refund
-
-    def _is_due(self, bucket: Refundable, status: int) -> bool:
-        if "within" in bucket and monotonic() - self._asked_at >= bucket["within"]:
-            return False
-        statuses = bucket["statuses"]
-        return status == NOT_SERVED or str(status) in statuses or f"{status // 100}xx" in statuses
+        if self.permit._refunds:
+            self.permit._apply(status)
 
     def _note_success(self) -> None:
         if self._is_excused:
-            self._log._error("route", 'a request was served uncounted, as the policy lacks its route; add it, or "*"')
+            self.permit._client._error(
+                "route", 'a request was served uncounted, as the policy lacks its route; add it, or "*"'
+            )
         elif self.is_anonymous and self._has_login() and EXPLAINED not in self.meta:
             self._logins.note_missed_login()
 
-    def _note_loss(self, error: WeirError) -> None:
-        self._log._warn("refund", f"a refund has failed, so its request may stay counted: {error}")
+    @abc.abstractmethod
+    def _header(self, name: str) -> str:
+        """Return the values of a request's header, whose name is in lower case."""
 
     @abc.abstractmethod
     def _has_left(self) -> bool:

@@ -51,6 +51,7 @@ class Request(Details, total=False):
     reserved_at: str
     can_wait: bool
     undo: Sequence[str]
+    receipts: Sequence[str]
 
 
 class AllowanceRequest(TypedDict, total=False):
@@ -96,11 +97,12 @@ class CheckOptions(TypedDict, total=False):
 
 
 class Refundable(TypedDict, total=False):
-    """A bucket to which the middleware gives a request's units back after one of the statuses."""
+    """A bucket to which a permit gives a request's units back after one of the statuses."""
 
     bucket: Required[str]
-    statuses: Required[Sequence[str]]  # such as 404 or 5xx
+    statuses: Required[Sequence[str]]  # such as 404, 5xx or handler
     within: float  # seconds until the units have returned by themselves; a period has none
+    receipt: str  # opaque; a refund repeats it in receipts
 
 
 @dataclass(kw_only=True)

@@ -16,7 +16,6 @@ In these cases the middleware counts before authentication instead, still once, 
 - Django REST framework: the view overrides `get_throttles` or `check_throttles`, or has a subclass of `WeirThrottle`.
 """
 
-import time
 from collections.abc import Callable
 from contextlib import ExitStack
 
@@ -51,7 +50,7 @@ class Visit:
         if self.decision.hold:
             self.held.enter_context(self._gate.client.keep(request, self.decision))
         if self.decision.delay:
-            time.sleep(self.decision.delay)
+            self.outcome.permit._await_turn()
         return self.decision
 
     def conclude(self, method: str, status: int, default_caller: Caller | None = None) -> Decision:

@@ -74,9 +74,13 @@ class WeirMiddleware:
         try:
             await self._serve(scope, outcome)
         except Exception:
-            await outcome.settle(500)
+            outcome.settle(500)
             raise
-        await outcome.settle(500)  # the server's answer if the application has sent none
+        else:
+            outcome.settle(500)  # the server's answer if the application has sent none
+        finally:
+            if outcome.permit._refunds:
+                await outcome.permit._end()
 
     async def _serve(self, scope: _Scope, outcome: AsyncOutcome) -> None:
         receive, send = outcome.receive, outcome.send
@@ -100,7 +104,7 @@ class WeirMiddleware:
         async def respond(message: _Message) -> None:
             await send(with_headers(message, decision, scope))
 
-        app = functools.partial(self._run_after, outcome, decision.delay) if decision.delay else self.app
+        app = functools.partial(self._run_after, outcome) if decision.delay else self.app
         if decision.hold:
             await Slots(scope, respond, self._renew_after_disconnect).run(app, receive, self._client, request, decision)
         else:
@@ -112,10 +116,8 @@ class WeirMiddleware:
         decision = await self._gate.count_rejected(scope, target, outcome, response.status, ask_caller=False)
         await refuse(scope, outcome.send, response if decision else decision)
 
-    async def _run_after(
-        self, outcome: AsyncOutcome, delay: float, scope: _Scope, receive: _Receive, send: _Send
-    ) -> None:
-        await outcome.await_turn(delay)
+    async def _run_after(self, outcome: AsyncOutcome, scope: _Scope, receive: _Receive, send: _Send) -> None:
+        await outcome.permit._await_turn()
         await self.app(scope, receive, send)
 
     async def _run_deferred(self, request: Request, scope: _Scope, outcome: AsyncOutcome) -> None:

@@ -7,7 +7,6 @@ wrapper or the class, because with both each request counts twice. For CORS, giv
 """
 
 import asyncio
-import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import ExitStack
 from typing import Any
@@ -24,12 +23,13 @@ from ._django_asgi import respond_with_grace
 from ._forms import COUNTED, VISIT, has_throttle, warn_if_counted
 from ._gate import Gate
 from ._middleware import REFUSED, further_headers, is_preflight, refusal
+from ._permit import any_refunded
 from ._rejection import rejection
 from ._routers import django_lacks_route, django_target
 from ._target import Target
 from ._types import Decision
 from ._visit import Visit
-from ._wsgi_outcome import Outcome
+from ._wsgi_outcome import Body, Outcome
 
 __all__ = ["WeirMiddleware", "refuse"]
 
@@ -62,11 +62,16 @@ class WeirMiddleware:
         )
         try:
             response = self._serve(http, outcome)
-        except Exception as error:
-            outcome.settle(403 if isinstance(error, PermissionDenied) else 500)
+        except BaseException as error:
+            if isinstance(error, PermissionDenied):
+                outcome.settle(403)
+            outcome.fail(error)
             raise
         outcome.has_user = _account_of_view(http) is not None
-        outcome.settle(response.status_code)
+        if outcome.permit._refunds:
+            _end_with(response, http, outcome)
+        else:
+            outcome.settle(response.status_code)
         return response
 
     def _serve(self, http: Any, outcome: Outcome) -> Any:
@@ -94,7 +99,7 @@ class WeirMiddleware:
             if decision.hold:
                 held.enter_context(self._gate.client.keep(request, decision))
             if decision.delay:
-                time.sleep(decision.delay)
+                outcome.permit._await_turn()
             response = self._respond(http, outcome) if decision.refundable else self._get_response(http)
             return _finish(response, http, decision, held)
 
@@ -155,6 +160,27 @@ def _finish(response: Any, http: Any, decision: Decision, held: ExitStack) -> An
     if decision.hold and response.streaming:
         _hold_while_streaming(http.method, response, held)
     return response
+
+
+def _end_with(response: Any, http: Any, outcome: Outcome) -> None:
+    """End a refundable request's permit now, or else with the stream, whose code may still fail or refund."""
+    outcome.unsent = response.status_code
+    if not response.streaming or getattr(response, "file_to_stream", None):
+        outcome.end()
+        return
+    if hasattr(http, "scope") or response.is_async:
+        outcome.commit()  # ASGI sends the status before it asks for a chunk
+    watch = _watch_async if response.is_async else Body
+    response.streaming_content = watch(response.streaming_content, outcome)
+
+
+async def _watch_async(chunks: AsyncIterator[bytes], outcome: Outcome) -> AsyncIterator[bytes]:
+    try:
+        async for chunk in chunks:
+            await any_refunded(outcome.permit._calls)
+            yield chunk
+    finally:
+        await asyncio.to_thread(outcome.end)
 
 
 def _options() -> dict[str, Any]:

@@ -3,7 +3,6 @@
 from __future__ import annotations  # or each request would evaluate those of nested functions
 
 import functools
-import time
 from collections.abc import Callable, Iterable, Mapping
 from http.client import responses
 from typing import Any
@@ -95,7 +94,7 @@ class WeirMiddleware:
             further = further_headers(decision, {name.lower() for name, _ in headers}, environ)
             return start_response(status, [*headers, *further], exc_info)
 
-        app = functools.partial(self._run_after, decision.delay) if decision.delay else self.app
+        app = functools.partial(self._run_after, outcome) if decision.delay else self.app
         if not decision.hold:
             return app(environ, start)
         return Slots(app, environ, start, self._gate.client.keep(request, decision))
@@ -106,8 +105,8 @@ class WeirMiddleware:
         start_response(f"{decision.status} {responses.get(decision.status, 'Refused')}", headers)
         return [body]
 
-    def _run_after(self, delay: float, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        time.sleep(delay)
+    def _run_after(self, outcome: Outcome, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
+        outcome.permit._await_turn()
         return self.app(environ, start_response)
 
     def _run_deferred(

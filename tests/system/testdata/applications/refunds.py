@@ -1,12 +1,12 @@
 """The applications of refunds_test.go."""
 
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from typing import Any
 from urllib.parse import parse_qsl
 
-from weir_client import AsyncClient, Client, asgi, wsgi
+from weir_client import AsyncClient, Client, asgi, permit_of, wsgi
 
 OPTIONS: Any = {"nodes": os.environ["LIMITER_NODES"], "when_away": "raise", "timeout": 60}
 
@@ -26,10 +26,13 @@ def working() -> Iterator[None]:
     events.append("ended")
 
 
-def work(status: str, read_body: Callable[[], object]) -> int:
+def work(request: object, query: Mapping[str, str], read_body: Callable[[], object]) -> int:
     with working():
         read_body()
-    return int(status)  # raises for "throw"
+    if bucket := query.get("refund"):
+        permit_of(request).refund(bucket)
+        permit_of(request).refund(bucket)
+    return int(query["status"])  # raises for "throw"
 
 
 def caller_of(query: str) -> Any:
@@ -46,8 +49,9 @@ def with_flask(extension: bool) -> Any:
 
     @app.post("/login")
     @app.post("/orgs/<org>/search")
+    @app.post("/orgs/<org>/signin")
     def view(org: str = "") -> Any:
-        return "done", work(request.args["status"], request.get_data)
+        return "done", work(request, request.args, request.get_data)
 
     if not extension:
         app.config["PROPAGATE_EXCEPTIONS"] = True
@@ -64,10 +68,17 @@ def with_fastapi(*dependencies: Any) -> Any:
 
     @app.post("/login")
     @app.post("/orgs/{org}/search")
-    async def view(request: Request, status: str) -> Response:
+    async def view(request: Request, status: str, refund: str = "") -> Response:
         with working():
             await request.body()
+        if refund:
+            await permit_of(request).refund(refund)
+            await permit_of(request).refund(refund)
         return Response("done", int(status))
+
+    @app.post("/orgs/{org}/signin")
+    def view_in_thread(request: Request) -> Response:
+        return Response("done", work(request, request.query_params, lambda: None))
 
     weir = AsyncClient(**OPTIONS)
     app.add_middleware(asgi.WeirMiddleware, client=weir, caller=lambda scope: caller_of(scope["query_string"].decode()))
@@ -108,15 +119,14 @@ def with_django(throttle: bool) -> Any:
     app = get_wsgi_application()
 
     def view(request: Any, org: str = "") -> Any:
-        return HttpResponse("done", status=work(request.GET["status"], request.read))
+        return HttpResponse("done", status=work(request, request.GET, request.read))
 
     if throttle:
         from rest_framework.decorators import api_view
 
         view = api_view(["POST"])(view)
-    urlpatterns.extend(
-        [path("runs", lambda _: JsonResponse(runs())), path("login", view), path("orgs/<org>/search", view)]
-    )
+    urlpatterns.append(path("runs", lambda _: JsonResponse(runs())))
+    urlpatterns.extend(path(route, view) for route in ("login", "orgs/<org>/search", "orgs/<org>/signin"))
     return app
 
 

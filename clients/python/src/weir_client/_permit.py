@@ -1,0 +1,209 @@
+"""A permit owns a request from its decision to its end."""
+
+from __future__ import annotations
+
+import abc
+import asyncio
+import sys
+import threading
+import time
+from collections.abc import Coroutine, Iterable, Sequence
+from concurrent.futures import Future, wait
+from contextlib import AsyncExitStack, ExitStack
+from typing import TYPE_CHECKING, Any
+
+from ._compat import Self
+from ._errors import WeirError
+from ._refunds import Refunds, drop_rejected_receipts
+from ._types import Decision, Request
+from ._wire import Answer
+
+if TYPE_CHECKING:
+    from ._async_client import AsyncClient
+    from ._client import Client
+
+
+class BasePermit(abc.ABC):
+    """Most requests have nothing to refund, so the class has the defaults."""
+
+    decision: Decision  # the middleware's permit lacks it until the request is counted
+    _client: Client | AsyncClient
+    _refunds: Refunds | None = None  # None after the end
+    _has_status = False
+
+    def __init__(self, client: Client | AsyncClient) -> None:
+        self._client = client
+        self._calls: list[Future[bool]] = []
+
+    def _open(self, refunds: Refunds) -> None:
+        self._refunds = refunds
+
+    def _begin_refund(self, buckets: Sequence[str], may_block: bool) -> list[Future[bool]]:
+        """Return the call for a handler's refund, if it needs one."""
+        if not all(isinstance(name, str) for name in buckets):
+            raise TypeError("refund: give each bucket's name as a string")
+        refunds = self._refunds
+        if refunds is None or self._is_interrupted():
+            return []
+        return self._begin(refunds.for_handler(buckets), may_block)
+
+    def _apply(self, status: int) -> None:
+        """Begin the refund for the first status."""
+        if self._has_status:
+            return
+        self._has_status = True
+        is_status = isinstance(status, int) and 100 <= status <= 599
+        if is_status and (refunds := self._refunds):
+            self._begin(refunds.for_status(int(status)))
+
+    def _abandon(self) -> None:
+        """Begin the refund of a request that has not reached the application."""
+        if refunds := self._refunds:
+            self._begin(refunds.for_unserved())
+
+    def _begin(self, refund: Request | None, may_block: bool = True) -> list[Future[bool]]:
+        if refund is None:
+            return []
+        call: Future[bool] = Future()
+        call.set_running_or_notify_cancel()  # so that a cancelled waiter cannot cancel it
+        self._start(refund, call, may_block)
+        return [call]
+
+    @abc.abstractmethod
+    def _start(self, refund: Request, call: Future[bool], may_block: bool) -> None:
+        """Send a refund from any thread, and add it to the calls."""
+
+    def _conclude(self, call: Future[bool], answer: Answer | None) -> None:
+        if isinstance(answer, WeirError):
+            self._client._warn("refund", f"a refund has failed, so its request may stay counted: {answer}")
+        call.set_result(isinstance(answer, Decision))
+
+    def _is_interrupted(self) -> bool:
+        """Report whether the caller cleans up after GeneratorExit or CancelledError, as when its visitor has left."""
+        return not isinstance(sys.exc_info()[1], Exception | None)
+
+
+class Permit(BasePermit):
+    """A request that may go ahead, from Client.acquire. The end of its `with` block releases the slots."""
+
+    _client: Client
+    _held: ExitStack
+
+    def refund(self, bucket: str, /, *buckets: str) -> bool:
+        """Give the units back to buckets that have refund_on, each at most once, and report whether any got them.
+
+        It gives nothing after the permit's end, or once the work was cancelled. It does not raise for an outage.
+        """
+        return any(call.result() for call in self._begin_refund((bucket, *buckets), may_block=True))
+
+    def finish(self, status: int) -> None:
+        """End with an HTTP status: refund the buckets that list it, and release the slots."""
+        with self:
+            self._apply(status)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        with self._held:
+            self._end()
+
+    def _await_turn(self) -> None:
+        """Sleep before the work begins. If that is interrupted, the request has cost nothing."""
+        try:
+            time.sleep(self.decision.delay)
+        except BaseException:
+            self._abandon()
+            raise
+
+    def _end(self) -> None:
+        self._refunds = None
+        self._await_calls()
+
+    def _await_calls(self) -> None:
+        if self._calls:
+            wait(self._calls)
+
+    def _start(self, refund: Request, call: Future[bool], may_block: bool) -> None:
+        if may_block:
+            self._calls.append(call)
+            self._send(refund, call)
+        else:
+            threading.Thread(target=self._send, args=(refund, call), name="weir-refund", daemon=True).start()
+            self._calls.append(call)  # only now, because the thread may fail to start
+
+    def _send(self, refund: Request, call: Future[bool]) -> None:
+        answer = None
+        try:
+            [answer] = self._client._answers([refund])
+            if drop_rejected_receipts(refund, answer):
+                [answer] = self._client._answers([refund])
+        finally:
+            self._conclude(call, answer)
+
+
+class AsyncPermit(BasePermit):
+    """Like Permit, from AsyncClient.acquire."""
+
+    _client: AsyncClient
+    _held: AsyncExitStack
+
+    def refund(self, bucket: str, /, *buckets: str) -> Coroutine[Any, Any, bool]:
+        """Like Permit.refund. It begins at once, and the permit's end waits for it."""
+        return any_refunded(self._begin_refund((bucket, *buckets), may_block=False))
+
+    async def finish(self, status: int) -> None:
+        """Like Permit.finish."""
+        async with self._held:
+            self._apply(status)
+
+    def _open(self, refunds: Refunds) -> None:
+        self._loop = asyncio.get_running_loop()
+        self._task = asyncio.current_task()
+        super()._open(refunds)
+
+    async def _await_turn(self) -> None:
+        try:
+            await asyncio.sleep(self.decision.delay)
+        except asyncio.CancelledError:
+            self._abandon()
+            raise
+
+    async def _end(self) -> None:
+        self._refunds = None
+        await any_refunded(self._calls)
+
+    def _is_interrupted(self) -> bool:
+        cancellations = getattr(self._task, "cancelling", lambda: 0)  # Python 3.10 does not count them
+        return cancellations() > 0 or super()._is_interrupted()
+
+    def _start(self, refund: Request, call: Future[bool], may_block: bool) -> None:
+        def spawn() -> None:
+            self._client._sender().spawn(self._send(refund, call))
+
+        if running_loop() is self._loop:
+            spawn()
+        else:
+            self._loop.call_soon_threadsafe(spawn)
+        self._calls.append(call)
+
+    async def _send(self, refund: Request, call: Future[bool]) -> None:
+        answer = None
+        try:
+            [answer] = await self._client._answers([refund])
+            if drop_rejected_receipts(refund, answer):
+                [answer] = await self._client._answers([refund])
+        finally:
+            self._conclude(call, answer)
+
+
+async def any_refunded(calls: Iterable[Future[bool]]) -> bool:
+    """Wait for all calls."""
+    return any([call.result() if call.done() else await asyncio.wrap_future(call) for call in calls])
+
+
+def running_loop() -> asyncio.AbstractEventLoop | None:
+    try:
+        return asyncio.get_running_loop()
+    except RuntimeError:
+        return None

@@ -1,0 +1,130 @@
+"""Permits without middleware."""
+
+import asyncio
+import json
+import time
+from contextlib import suppress
+from typing import Any
+
+import pytest
+from harness import ALLOWED, HERE, PATIENCE, Connect, Fake, Node, response
+
+from weir_client import AsyncClient, Client, RefusedError, Request, WeirError, _refunds
+
+SHARED = json.loads((HERE / "../../scenarios.json").read_text())
+TAKE = SHARED["permits"]["take"]
+REQUEST: Request = {"route": "GET /"}
+NO_RECEIPTS = SHARED["replies"]["no receipts"]["body"]
+REPLIES = {
+    "connection lost": b"",
+    "no receipts": response(NO_RECEIPTS, 400, "application/problem+json"),
+    "no receipts, in the array": response([{"error": NO_RECEIPTS}]),  # as release 0.8 answers
+}
+SCENARIOS = SHARED["permits"]["scenarios"]
+SCENARIOS += [{**s, "replies": ["no receipts, in the array"]} for s in SCENARIOS if s.get("replies") == ["no receipts"]]
+
+
+def script(fake: Fake, take: Any, *replies: str) -> None:
+    left = list(replies)
+
+    def reply(calls: Any) -> bytes:
+        if "undo" in calls[0] and left:
+            return REPLIES[left.pop(0)]
+        return response([ALLOWED if "action" in call else take for call in calls])
+
+    fake.reply = reply
+
+
+def sent(fake: Fake, action: str) -> list[Any]:
+    return [call for calls in fake.calls for call in calls if call.get("action") == action]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
+def test_scenario(fake: Fake, scenario: Any, is_async: bool, monkeypatch: Any) -> None:
+    without = [{name: value for name, value in bucket.items() if name != "receipt"} for bucket in TAKE["refundable"]]
+    script(fake, {**TAKE, "refundable": without} if scenario.get("no_receipts") else TAKE, *scenario.get("replies", []))
+    steps, returns = iter(scenario["steps"]), []
+
+    async def awaited(result: Any) -> Any:
+        return await result if is_async else result
+
+    async def run(permit: Any) -> None:
+        for step in steps:
+            match step.split():
+                case ["refund", *buckets]:
+                    returns.append(await awaited(permit.refund(*buckets)))
+                case ["finish", status]:
+                    await awaited(permit.finish(int(status)))
+                    assert len(sent(fake, "release")) == 1
+                case ["sleep", seconds]:
+                    monkeypatch.setattr(_refunds, "monotonic", lambda seconds=seconds: time.monotonic() + int(seconds))
+                case ["leave"] if is_async:
+                    asyncio.current_task().cancel()
+                    with suppress(asyncio.CancelledError):
+                        await asyncio.sleep(PATIENCE)
+                case ["leave"]:
+                    try:
+                        raise GeneratorExit
+                    except GeneratorExit:
+                        await run(permit)
+
+    async def main() -> None:
+        options: Any = {"when_away": "raise", "timeout": PATIENCE}
+        if is_async:
+            async with AsyncClient(fake.url, **options) as weir, weir.acquire(REQUEST) as permit:
+                await run(permit)
+        else:
+            with Client(fake.url, **options) as blocking, blocking.acquire(REQUEST) as permit:
+                await run(permit)
+
+    asyncio.run(main())
+    refunds = sent(fake, "refund")
+    assert returns == scenario["returns"]
+    assert [" ".join(refund["undo"] + refund.get("receipts", [])) for refund in refunds] == scenario["refunds"]
+    assert all(refund["reserved_at"] == TAKE["reserved_at"] for refund in refunds)
+    assert len(sent(fake, "release")) == 1
+
+
+def test_work_in_turn_needs_one_slot(connect: Connect, node: Node, key: str) -> None:
+    weir = connect(node.url)
+    for request in {"route": "GET /stream", "caller": {"account": key}}, [{"key": key, "limit": 1, "hold": "1h"}]:
+        for _ in range(100):
+            with pytest.raises(KeyError), weir.acquire(request):
+                raise KeyError
+        with weir.acquire(request), pytest.raises(RefusedError) as refusal, weir.acquire(request):
+            pytest.fail("the work has run")
+        assert refusal.value.decision.reason == "concurrency"
+        assert not isinstance(refusal.value, WeirError)
+
+
+def test_block_that_raises_stays_counted(connect: Connect, fake: Fake) -> None:
+    script(fake, TAKE)
+    with pytest.raises(TypeError), connect(fake.url).acquire(REQUEST) as permit:
+        permit.refund()
+    assert [call.get("action") for [call] in fake.calls] == [None, "release"]
+
+
+def test_plain_request_makes_one_call(connect: Connect, fake: Fake) -> None:
+    with connect(fake.url).acquire(REQUEST) as permit:
+        assert permit.decision.allowed
+    assert fake.calls == [[{**REQUEST, "can_wait": True}]]
+
+
+def test_cancellation_before_the_turn_costs_nothing(fake: Fake, monkeypatch: Any) -> None:
+    script(fake, {**TAKE, "delay": 77})
+    sleep = asyncio.sleep
+
+    async def cancel_sleeper(seconds: float) -> None:
+        if seconds == 77:
+            asyncio.current_task().cancel()
+        await sleep(seconds)
+
+    async def main() -> None:
+        async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir, weir.acquire(REQUEST):
+            pytest.fail("the work has run")
+
+    monkeypatch.setattr(asyncio, "sleep", cancel_sleeper)
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(main())
+    assert [call.get("undo", call["action"]) for [call] in fake.calls[1:]] == [["month", "logins", "pages"], "release"]
