@@ -110,7 +110,8 @@ def test_pools_ping_and_wait_beyond_the_share(fake: Fake, blocking: bool) -> Non
     assert answer.body == b"[true]"
 
 
-def test_charge_tries_a_node_that_has_hung(fake: Fake) -> None:
+def test_charge_tries_a_node_that_has_hung(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("weir_client._nodes.SKIP_TIME", math.inf)
     with Client(fake.url, when_away="open", timeout=PATIENCE) as client:
         client._health[0].timeouts = MAX_TIMEOUTS
         client._health[0].skip_until = math.inf

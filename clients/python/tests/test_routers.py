@@ -15,6 +15,7 @@ import flask_limiter
 import httpx
 import pytest
 import slowapi
+import werkzeug.test
 from django import test
 from django.conf import settings
 from django.core.asgi import get_asgi_application
@@ -250,7 +251,7 @@ def test_flask_hook_may_replace_view_args(weir: Client, key: str, convert: Any, 
         loaded.append(values["id"])
 
     Weir(app, client=weir, caller=lambda _: {"account": key})
-    assert [app.test_client().get(f"/items/{id}").status_code for id in ids.split()] == [200, 200, 429, 200]
+    assert [werkzeug.test.Client(app).get(f"/items/{id}").status_code for id in ids.split()] == [200, 200, 429, 200]
 
 
 def test_outer_middleware_sees_the_context_of_a_throttled_view(site: None) -> None:

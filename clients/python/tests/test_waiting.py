@@ -134,3 +134,27 @@ def test_scenario(serve: Connect, fake: Fake, script: Script, case: Any, monkeyp
         assert (answer.status_code, answer.text.strip('"')) == (case["status"], case["text"])  # FastAPI's ok is JSON
     assert ["can_wait" in call for call in sent] == case["can_wait"]
     assert sum(slept) == case["delay"] * case["requests"]
+
+
+def test_refusal_has_the_real_wait(connect: Connect, node: Node, dead: str, key: str) -> None:
+    weir = connect(node.url)
+    request = {"route": "POST /login", "caller": {"account": key}}
+    checks = [{"key": key, "limit": 1, "window": "10d", "wait": "1d"}]
+    assert [round(weir.decide(request).retry_after / DAY) for _ in range(3)] == [0, 0, 150]
+    assert [round(weir.wait(checks).retry_after / DAY) for _ in range(2)] == [0, 9]
+    closed = connect(f"http://{dead}", when_away="closed")
+    assert (closed.wait(checks).retry_after, closed.decide(request).retry_after) == (1, 1)
+
+
+@pytest.mark.parametrize(
+    ("results", "header", "want"),
+    [
+        ([{"retry_after": 1.5}, {"retry_after": 2.5}, {"retry_after": 9, "enforced": False}], "3", 2.5),
+        ([{"never": True}], "60", 60),
+        ([], "soon", 0),
+    ],
+)
+def test_wait_of_a_refusal(connect: Connect, fake: Fake, results: Any, header: str, want: float) -> None:
+    refusal = {"allowed": False, "buckets": [{"allowed": False, **result} for result in results]}
+    fake.reply = lambda _: response([{**refusal, "headers": {"Retry-After": header}}])
+    assert connect(fake.url).decide({"route": "GET /"}).retry_after == want

@@ -52,9 +52,9 @@ class Alone:
                 return None
             now = monotonic()
             if self._since is not None:
-                self._lasted += now - self._since
+                self._lasted += max(0, now - self._since)
                 self._since = None
-            if self._lasted < 1 and now - self._reported_at < _LOG_INTERVAL:
+            if self._lasted < 1 and 0 <= now - self._reported_at < _LOG_INTERVAL:
                 return None
             line = (
                 f"weir answers again after {self._lasted:.1f} s; "
@@ -67,8 +67,9 @@ class Alone:
 
 def _by_when_away(request: JSON, allowed: bool) -> Decision:
     decision = Decision(allowed=allowed, reason="" if allowed else "unreachable", degraded=True, away=True)
+    wait = 0 if allowed else 1
+    decision.retry_after = wait
     if "checks" in request:
-        wait = 0 if allowed else 1
         decision.checks = [
             Result(allowed=allowed, limit=c.get("limit", 0), retry_after=wait) for c in request["checks"]
         ]

@@ -156,6 +156,6 @@ class BaseClient(Generic[Owner, S]):
 
     def _warn(self, cause: str, message: str, level: int = logging.WARNING) -> None:
         now = monotonic()
-        if now - self._warned.get(cause, -math.inf) >= _LOG_INTERVAL:
+        if not 0 <= now - self._warned.get(cause, -math.inf) < _LOG_INTERVAL:
             self._warned[cause] = now
             _log.log(level, "%s", message if message.isprintable() else ascii(message))

@@ -50,7 +50,9 @@ class LocalLimiter:
             return None
         key = hash(name)
         now = monotonic_ns()
-        empty_at = max(now, self._recent.get(key, 0), self._older.get(key, 0))
+        empty_at = self._recent.get(key, self._older.get(key, now))
+        if not now <= empty_at <= now + self._capacity:  # it has drained, or a test's clock has jumped back
+            empty_at = now
         wait = empty_at + self._interval - self._capacity - now
         if wait <= 0:
             empty_at += self._interval
@@ -84,6 +86,7 @@ def _refusal(wait: float) -> Decision:
         status=429,
         headers={"Retry-After": str(math.ceil(wait))},
         body={"code": "RATE_LIMITED", "message": message, "global": False, "retry_after": wait},
+        retry_after=wait,
         degraded=True,
         away=True,
     )

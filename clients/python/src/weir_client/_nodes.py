@@ -50,6 +50,12 @@ class Health:
     timeouts: int = 0  # in a row
     timed_out: float = -math.inf  # when the latest of them was counted
 
+    def is_due(self) -> bool:
+        """Report whether the time to skip the node is over, or a test's clock has jumped back."""
+        skip_until = self.skip_until  # before the clock, because another thread may raise it
+        now = monotonic()
+        return not now < skip_until <= now + SKIP_TIME
+
     def begin_test(self) -> None:
         now = monotonic()
         if now - self.skip_until > STALE_TIME:  # this process has been idle or frozen, and the node may be back
@@ -199,7 +205,7 @@ class Nodes(Generic[P]):
         is healthy.
         """
         for node in self._nodes:
-            if 0 < node.health.skip_until <= monotonic():
+            if node.health.skip_until and node.health.is_due():
                 return None if once and not all(other.health.skip_until for other in self._nodes) else node
         return None
 

@@ -148,8 +148,9 @@ class Decision:
     hold_for: float = 0
     delay: float = 0  # seconds until the turn of a request that can wait
     refundable: Sequence[Refundable] = ()
-    # Only for a peek at slow mode:
+    # Seconds to wait after a refusal or a peek at slow mode. It is 0 if weir names no time, as for a check with never.
     retry_after: float = 0
+    # Only for a peek at slow mode:
     next_allowed_at: str | None = None
     can_bypass: bool = False
 

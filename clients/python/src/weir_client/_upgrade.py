@@ -22,14 +22,14 @@ class Feature:
     """Something that older nodes reject. After a rejection, callers leave it out for a while."""
 
     def __init__(self) -> None:
-        self._retry_at = -math.inf
+        self._rejected_at = -math.inf
 
     def is_worth_trying(self) -> bool:
-        return monotonic() >= self._retry_at
+        return not 0 <= monotonic() - self._rejected_at < RETRY_INTERVAL
 
     def postpone(self, error: RequestError) -> None:
         """Note that the cluster lacks the feature. Raise the error unless a request without it may succeed."""
         if needs_upgrade(error):
-            self._retry_at = monotonic() + RETRY_INTERVAL
+            self._rejected_at = monotonic()
         elif error.field != "can_wait":  # only the buckets of this request cannot wait together
             raise error

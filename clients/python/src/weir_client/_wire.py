@@ -117,7 +117,18 @@ def _answer(fields: dict[str, Any]) -> Answer:
     results = "checks" if "checks" in fields else "buckets"
     fields[results] = [_build(Result, result) for result in fields[results]]
     fields.setdefault("headers", {})  # the class has the other defaults
+    if not fields["allowed"]:
+        fields.setdefault("retry_after", _wait(fields[results], fields["headers"]))
     return _build(Decision, fields)
+
+
+def _wait(results: Sequence[Result], headers: Mapping[str, str]) -> float:
+    """Return the seconds until a refused request may pass. The header is rounded, and the policy may omit it."""
+    waits = [result.retry_after for result in results if result.enforced and not result.allowed]
+    if any(waits):
+        return max(waits)
+    header = next((value for name, value in headers.items() if name.lower() == "retry-after"), "")
+    return int(header) if header.isdecimal() else 0
 
 
 def _build(kind: type[T], fields: dict[str, Any]) -> T:
