@@ -8,11 +8,12 @@ import { type Fallback, LocalLimiter } from "./fallback.js";
 import { connectBy } from "./fetch.js";
 import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./mistakes.js";
 import { Nodes } from "./nodes.js";
+import { acquire, permitFor } from "./permit.js";
 import { type Kind, Queue } from "./queue.js";
 import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
 import { sleep, unlessAborted } from "./sleep.js";
 import { keep, type Release } from "./slots.js";
-import type { AllowanceDecision, AllowanceRequest, AnyCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Problem, WaitOptions } from "./types.js";
+import type { AllowanceDecision, AllowanceRequest, AnyCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Permit, Problem, WaitOptions } from "./types.js";
 import { verify } from "./verify.js";
 import { warner } from "./warn.js";
 
@@ -26,7 +27,7 @@ export interface ClientOptions {
    */
   whenAway: "open" | "closed" | "throw";
   /**
-   * With `open`, limits the takes of `decide`, `decideAll` and the middleware while no node answers. It counts in this process alone,
+   * With `open`, limits the takes of `decide`, `decideAll`, permits and the middleware while no node answers. It counts in this process alone,
    * on all routes alike, and weir never learns of these counts.
    */
   fallback?: Fallback;
@@ -100,7 +101,25 @@ export class Client extends DeprecatedClient {
     return verify(this.#nodes);
   }
 
-  /** Asks whether a request to the API may go ahead. Call it once for each request, before any costly work. */
+  /**
+   * Does for any work what the middleware does for a handler: takes the request's units, sleeps until its turn, and holds its slots
+   * until the work has ended. Only the permit's `refund` and `finish` give units back; returning or throwing does not.
+   *
+   * Pass the `signal` that tells when the visitor leaves, so that it cannot cause its own refund. If that aborts before the work
+   * begins, the method throws its reason.
+   *
+   * @throws RefusedError if the request is refused
+   */
+  async withPermit<T>(request: ApiRequest, work: (permit: Permit) => T | PromiseLike<T>, { signal }: WaitOptions = {}): Promise<T> {
+    const state = await acquire(this, request, signal);
+    try {
+      return await work(permitFor(() => [state]));
+    } finally {
+      await state.end();
+    }
+  }
+
+  /** Asks whether a request to the API may go ahead. Unlike `withPermit`, it leaves turns, slots and refunds to the caller. */
   decide(request: ApiRequest): Promise<Decision> {
     request = withoutPeek(request);
     const kind = { path: "v1/decide", action: request?.action ?? "take", mode: request?.mode };

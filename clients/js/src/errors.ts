@@ -1,4 +1,4 @@
-import type { Problem } from "./types.js";
+import type { Problem, Refused } from "./types.js";
 
 /** Weir rejected a request as invalid, or the token, and took no units. A retry does not help. */
 export class RequestError extends Error {
@@ -12,6 +12,18 @@ export class RequestError extends Error {
   constructor(problem: Problem) {
     super(problem.field === undefined ? problem.detail : `${problem.field}: ${problem.detail}`);
     this.problem = problem;
+  }
+}
+
+/** `Client.withPermit` got a refusal, so the work has not run. The message names the wait but no bucket, so visitors may see it. */
+export class RefusedError extends Error {
+  override readonly name = "RefusedError";
+  readonly decision: Refused;
+
+  constructor(decision: Refused) {
+    const wait = Number(decision.headers["Retry-After"]);
+    super(`The rate limiter has refused this request.${wait > 0 ? ` Try again in ${wait} s.` : ""}`);
+    this.decision = decision;
   }
 }
 

@@ -6,14 +6,16 @@ import { onDisconnect } from "./disconnect.js";
 import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./express-ws.js";
 import type { Held } from "./held.js";
 import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./limit.js";
-import { hasLostBody, refundByHandshake, refundByResponse } from "./node-refund.js";
+import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } from "./node-refund.js";
 import { holdUntilEnd } from "./node-slots.js";
+import type { PermitState } from "./permit.js";
+import { trackPermits } from "./permit-of.js";
 import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, urlOf } from "./plain-node.js";
-import type { Refund } from "./refund.js";
 import { matcher, named } from "./routes.js";
-import type { Refused } from "./types.js";
+import type { Allowed, Refused } from "./types.js";
 
 export type { LimitOptions } from "./limit.js";
+export { permitOf } from "./permit-of.js";
 
 /** The part of Express' `Request` that the middleware uses. */
 export interface ExpressRequest {
@@ -77,6 +79,7 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
     return async (req, res, next) => {
       const paused = isWebSocket(req) ? (req.socket as Socket).pause() : undefined; // messages must wait for their handler
       try {
+        trackPermits(req);
         if (!isResponse(req, res)) ignoreErrors(req.socket as Socket);
         let match: Target | undefined;
         if (isExpress(req)) {
@@ -100,15 +103,19 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
 
   async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target): Promise<boolean> {
     const acceptLanguage = req.headers["accept-language"];
-    const { optional, preflight } = excuses(req.method ?? "GET", (name) => Reflect.get(req.headers, name));
-    const decision = await decide(client, options, req, { target: match, ip: () => address(req), acceptLanguage, optional, preflight });
+    const header = (name: string) => Reflect.get(req.headers, name);
+    const hasLeft = () => hasDisconnected(req as NodeRequest as IncomingMessage);
+    const { optional, preflight } = excuses(req.method ?? "GET", header);
+    const permit = await decide(client, options, req, { target: match, ip: () => address(req), acceptLanguage, header, hasLeft, optional, preflight });
+    trackPermits(req).push(permit);
+    const { decision } = permit;
     if (!decision.allowed) {
       refuseAny(req, res, decision);
       return false;
     }
-    const goesAhead = admit(req, res, decision);
-    if (!goesAhead) void decision.refund?.cancel();
-    else if (decision.refund) watchStatus(req, res, decision.refund);
+    const goesAhead = admit(req, res, decision, permit.slots);
+    if (!goesAhead) void permit.cancel();
+    else if (decision.refundable) watchStatus(req, res, permit);
     return goesAhead;
   }
 
@@ -121,29 +128,26 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
 }
 
 /** Gives an allowed request its slots and headers. It returns false if the client has left, and the handler should not run. */
-function admit(req: NodeRequest, res: ExpressResponse | UpgradeSocket, decision: Awaited<ReturnType<typeof decide>> & { allowed: true }): boolean {
+function admit(req: NodeRequest, res: ExpressResponse | UpgradeSocket, decision: Allowed, slots: Held | undefined): boolean {
   const socket = req.socket as Socket;
   if (!isResponse(req, res)) {
-    if (decision.slots) holdUntilClose(socket, decision.slots);
+    if (slots) holdUntilClose(socket, slots);
     return !socket.destroyed;
   }
-  if (decision.refund && hasLostBody(req as IncomingMessage)) {
-    void decision.slots?.release();
-    return false;
-  }
-  if (decision.slots && !holdSlots(req, res, decision.slots)) return false;
+  if (decision.refundable && hasLostBody(req as IncomingMessage)) return false;
+  if (slots && !holdSlots(req, res, slots)) return false;
   if (decision.delay && socket.destroyed) return false; // the client has left while it waited
   for (const [name, value] of Object.entries(decision.headers)) res.setHeader(name, value);
   return true;
 }
 
-/** Settles the refund when the application has answered. */
-function watchStatus(req: NodeRequest, res: ExpressResponse | UpgradeSocket, refund: Refund): void {
+/** Tells the permit how the application has answered. */
+function watchStatus(req: NodeRequest, res: ExpressResponse | UpgradeSocket, permit: PermitState): void {
   const socket = req.socket as Socket;
-  if (!isResponse(req, res)) refundByHandshake(req as IncomingMessage, socket, refund);
-  else if (!isWebSocket(req)) refundByResponse(req as IncomingMessage, res as ServerResponse, refund);
-  else if (socket.destroyed) void refund.cancel();
-  else onDisconnect(socket, () => refund.settle(statusOfSocket(req, res as ServerResponse), true));
+  if (!isResponse(req, res)) refundByHandshake(socket, permit);
+  else if (!isWebSocket(req)) refundByResponse(res as ServerResponse, permit);
+  else if (socket.destroyed) void permit.cancel();
+  else onDisconnect(socket, () => permit.respond(statusOfSocket(req, res as ServerResponse)));
 }
 
 function isExpress(req: NodeRequest): req is ExpressRequest {
@@ -160,13 +164,10 @@ function refuseAny(req: NodeRequest, res: ExpressResponse | UpgradeSocket, refus
   else refuseUpgrade(req.socket as Socket, refused);
 }
 
-/** Holds the slots until the handler has ended or its WebSocket has closed. It releases them and returns false if the client has left. */
+/** Holds the slots until the handler has ended or its WebSocket has closed. It returns false if the client has left. */
 function holdSlots(req: NodeRequest, res: ExpressResponse, slots: Held): boolean {
   const socket = req.socket as Socket;
-  if (res.closed || socket.destroyed) {
-    void slots.release();
-    return false;
-  }
+  if (res.closed || socket.destroyed) return false;
   holdUntilEnd(res as ServerResponse, socket, slots);
   if (isWebSocket(req)) onDisconnect(socket, () => hasSocketHandler(req) && slots.release());
   return true;

@@ -1,5 +1,4 @@
-// The slots of a request that the middleware has admitted.
-import type { Client } from "./client.js";
+// The slots of a permit.
 import { type Release, warnOfLoss } from "./slots.js";
 import type { ApiRequest, Decision } from "./types.js";
 
@@ -16,8 +15,13 @@ export interface Held {
   limitRenewal(reason: string): () => void;
 }
 
-/** Renews the slots of a decision. `bound` is the option `renewAfterDisconnect`. */
-export function hold(client: Client, request: ApiRequest, decision: Decision, bound = 60_000): Held {
+/** The part of the client that renews slots. */
+export interface Keeper {
+  keep(request: ApiRequest, decision: Decision, signal: AbortSignal): Release;
+}
+
+/** Renews the slots of a decision. A release also calls `close`, and waits for it. `bound` is the option `renewAfterDisconnect`. */
+export function hold(client: Keeper, request: ApiRequest, decision: Decision, close: () => unknown, bound = 60_000): Held {
   const renewal = new AbortController();
   const free = client.keep(request, decision, renewal.signal);
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -32,7 +36,7 @@ export function hold(client: Client, request: ApiRequest, decision: Decision, bo
     release() {
       ended = true;
       cancel();
-      return free().then(resolveReleased);
+      return Promise.all([close(), free()]).then(() => resolveReleased());
     },
     limitRenewal(reason) {
       cancel();
@@ -40,7 +44,7 @@ export function hold(client: Client, request: ApiRequest, decision: Decision, bo
         renewal.abort();
         warnOfLoss(new Error(reason));
       };
-      if (!ended) timer = setTimeout(stop, Math.min(bound, 2 ** 31 - 1));
+      if (decision.hold && !ended) timer = setTimeout(stop, Math.min(bound, 2 ** 31 - 1));
       timer?.unref?.(); // only Node has it
       return cancel;
     },

@@ -1,15 +1,21 @@
 import type { HonoContext } from "./hono-context.js";
+import { serveWithSlots } from "./hono-slots.js";
 import { acceptsSocket } from "./hono-sockets.js";
-import { hasDisconnected, hasLostBody } from "./node-refund.js";
-import type { Refund } from "./refund.js";
+import { hasDisconnected, hasLostBody, refundByResponse } from "./node-refund.js";
+import type { PermitState } from "./permit.js";
 
-type Next = () => Promise<void>;
+/** Reports whether the client has closed its connection, or only its own half. */
+export function hasHungUp(c: HonoContext): boolean {
+  const { incoming } = c.env?.server ?? c.env ?? {};
+  return incoming ? hasDisconnected(incoming) : Boolean(c.req.raw?.signal.aborted);
+}
 
-/** Lets `serve` run the handler, and then settles the refund by the status of its response. */
-export async function serveWithRefund(c: HonoContext, next: Next, refund: Refund, serve: (next: Next) => Promise<void>): Promise<void> {
-  const { incoming } = c.env?.server ?? c.env ?? {}; // of @hono/node-server
+/** Runs the handler, and tells the permit the status of its response. A stream can still refund after that. */
+export async function serveWithRefund(c: HonoContext, next: () => Promise<void>, permit: PermitState): Promise<void> {
+  const { incoming, outgoing } = c.env?.server ?? c.env ?? {}; // of @hono/node-server
+  if (outgoing) refundByResponse(outgoing, permit);
   let reached = false;
-  await serve(async () => {
+  const handler = async () => {
     if (incoming && hasLostBody(incoming)) {
       c.res = new Response(null, { status: 499 });
       return;
@@ -20,10 +26,13 @@ export async function serveWithRefund(c: HonoContext, next: Next, refund: Refund
       await next();
       status = statusOf(c);
     } finally {
-      await refund.settle(status, incoming ? hasDisconnected(incoming) : Boolean(c.req.raw?.signal.aborted));
+      await permit.respond(status);
     }
-  });
-  if (!reached) await refund.cancel();
+  };
+  // Elsewhere only a wrapped body shows its end. Platforms send their own bodies faster, so the policy must ask for it.
+  const needsWrapper = !outgoing && permit.lists("handler");
+  await (permit.slots || needsWrapper ? serveWithSlots(c, handler, permit.hold()) : handler());
+  if (!reached) await permit.cancel();
 }
 
 function statusOf(c: HonoContext): number {

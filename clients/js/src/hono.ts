@@ -1,16 +1,18 @@
 import type { Candidate } from "./choice.js";
 import type { Client } from "./client.js";
 import type { HonoContext } from "./hono-context.js";
-import { serveWithRefund } from "./hono-refund.js";
+import { hasHungUp, serveWithRefund } from "./hono-refund.js";
 import { covers, type HonoRoute, isHandler, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./hono-routes.js";
 import { serveWithSlots } from "./hono-slots.js";
 import { type AnyId, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./limit.js";
+import { trackPermits } from "./permit-of.js";
 import { named } from "./routes.js";
 import type { Refused } from "./types.js";
 
 export type { HonoContext } from "./hono-context.js";
 export { holdWhileOpen } from "./hono-sockets.js";
 export type { LimitOptions } from "./limit.js";
+export { permitOf } from "./permit-of.js";
 
 /** `matchedRoutes` of `hono/route`. */
 export type MatchedRoutes = (context: any) => readonly { method: string; path: string }[];
@@ -44,19 +46,24 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
   return (route?: string | MatchedRoutes): HonoMiddleware<Context> => {
     const find = finder(route, `/${options.basePath ?? ""}/`.replace(/\/+/g, "/").slice(0, -1));
     const middleware: HonoMiddleware<Context> = async (c, next) => {
+      const permits = trackPermits(c);
       const match = find(c);
       if (!match) return next(); // a 404, or a preflight request
-      const connection = { ip: () => socketAddress(c), acceptLanguage: c.req.header("Accept-Language") };
-      const excused = excuses(c.req.method ?? "", (name) => c.req.header(name));
-      const decision = await decide(client, options, c, { target: match, ...connection, ...excused });
+      const header = (name: string) => c.req.header(name);
+      const { optional, preflight } = excuses(c.req.method ?? "", header);
+      const acceptLanguage = header("Accept-Language");
+      const info = { target: match, ip: () => socketAddress(c), acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight };
+      const permit = await decide(client, options, c, info);
+      permits.push(permit);
+      const { decision } = permit;
       if (!decision.allowed) return refuse(c, decision);
-      const { slots, refund } = decision;
+      const { slots } = permit;
       if (decision.delay && !slots && hasLeft(c)) {
-        await refund?.cancel();
+        await permit.cancel();
         return new Response(null, { status: 499 });
       }
-      const serve = (handler: typeof next) => (slots ? serveWithSlots(c, handler, slots) : handler());
-      await (refund ? serveWithRefund(c, next, refund, serve) : serve(next));
+      if (decision.refundable) await serveWithRefund(c, next, permit);
+      else await (slots ? serveWithSlots(c, next, slots) : next());
       if (refusals.has(c) || [...c.res.headers.keys()].some(isLimitHeader)) return;
       for (const [name, value] of Object.entries(decision.headers)) if (!c.res.headers.has(name)) c.header(name, value);
     };

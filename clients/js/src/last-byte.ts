@@ -5,15 +5,15 @@ import type { ServerResponse } from "node:http";
 /**
  * Calls `before` when the handler completes the response, and sends the last bytes when its result has resolved. The handler
  * completes it with `end`, or with the `write` that reaches its `Content-Length`. To the handler it seems to be sent at once.
- * While `applies` returns false, calls pass unchanged.
+ * If `before` returns nothing, the calls pass unchanged.
  */
-export function delayLastByte(res: ServerResponse, before: () => Promise<void>, applies = () => true): void {
+export function delayLastByte(res: ServerResponse, before: () => Promise<unknown> | undefined): void {
   const { write, end } = res;
   let written = 0;
   let delayed: (() => unknown)[] | undefined; // the calls since the response was completed
   let resumed = false;
 
-  const delay = () => {
+  const delay = (until: Promise<unknown>) => {
     if (!res.headersSent) res.writeHead(res.statusCode); // fixes the headers, but does not send them
     const calls: (() => unknown)[] = [];
     const restore = delayDestroy(res, calls);
@@ -23,26 +23,26 @@ export function delayLastByte(res: ServerResponse, before: () => Promise<void>, 
       Reflect.deleteProperty(res, "writableEnded");
       for (const call of calls) call();
     };
-    before()
-      .then(resume)
-      .catch((error) => res.destroy(error));
+    until.then(resume).catch((error) => res.destroy(error));
     return calls;
   };
 
   res.write = (...args: unknown[]) => {
-    if (!applies()) return Reflect.apply(write, res, args);
     written += sizeOf(args);
-    if (!delayed && written >= contentLength(res)) delayed = delay();
+    const until = !delayed && written >= contentLength(res) && before();
+    if (until) delayed = delay(until);
     if (!delayed || resumed) return Reflect.apply(write, res, args);
     delayed.push(() => Reflect.apply(write, res, args));
     return true;
   };
 
   res.end = (...args: unknown[]) => {
-    if (resumed || !applies()) return Reflect.apply(end, res, args);
+    if (resumed) return Reflect.apply(end, res, args);
     const size = sizeOf(args);
+    const until = before();
+    if (!until) return Reflect.apply(end, res, args);
     if (needsLength(res)) res.setHeader("Content-Length", size);
-    delayed ??= delay();
+    delayed ??= delay(until);
     delayed.push(() => Reflect.apply(end, res, args));
     return Object.defineProperty(res, "writableEnded", { value: true, configurable: true });
   };

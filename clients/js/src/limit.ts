@@ -12,10 +12,10 @@ import { aloneOf } from "./alone.js";
 import { type Candidates, choose, type Location } from "./choice.js";
 import type { Client } from "./client.js";
 import { RequestError } from "./errors.js";
-import { type Held, hold } from "./held.js";
+import { visitorOf } from "./grpc.js";
 import { accountText, idText, sha256 } from "./ids.js";
 import { logUnknownOptions } from "./mistakes.js";
-import { Refund } from "./refund.js";
+import { PermitState } from "./permit.js";
 import { type Match, wellFormed } from "./routes.js";
 import { sleep } from "./sleep.js";
 import { takeTurn } from "./turn.js";
@@ -79,6 +79,9 @@ export type RequestInfo = {
   /** Returns the client's address. */
   ip: () => string | undefined;
   acceptLanguage: string | undefined;
+  /** Returns a header by its name in lower case. */
+  header: (name: string) => unknown;
+  hasLeft: () => boolean;
 };
 
 /** Tells what a request may lack. Routers answer OPTIONS without a route. One with a body is no preflight: a handler might do its work. */
@@ -95,19 +98,20 @@ export const badPath: Refused = { ...uncounted, allowed: false, status: 400, bod
 
 const warnOfAddress = warner("get a 403");
 
-/** Asks weir about a request. If the decision demands it, revokes the session or sleeps before returning. The caller must release `slots`, and settle `refund`. */
+/** Asks weir about a request. If the decision demands it, revokes the session or sleeps before returning. The caller must end the permit. */
 export async function decide<Context>(
   client: Client,
   options: LimitOptions<Context, AnyId>,
   context: Context,
   info: RequestInfo,
-): Promise<Decision & { slots?: Held | undefined; refund?: Refund | undefined }> {
+): Promise<PermitState> {
+  const began = performance.now();
   const requestFor = await describe(options, context, info);
   const target = Array.isArray(info.target) ? await choose(client, info.target, requestFor) : info.target;
   if ("allowed" in target) {
     // No node has answered the peeks. A take would wait for them once more.
-    const { action, caller } = await requestFor({ route: "*", params: {} });
-    return aloneOf.get(client)?.decide(action, caller) ?? target;
+    const unsent = await requestFor({ route: "*", params: {} });
+    return new PermitState(client, unsent, aloneOf.get(client)?.decide(unsent.action, unsent.caller) ?? target, began);
   }
   const optional = info.optional || ("optional" in target && target.optional);
   const request = await requestFor(target);
@@ -123,16 +127,17 @@ export async function decide<Context>(
     warnOfAddress(new Error("they have no usable client address; return an ip from the option caller"));
   }
   if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
-  const refund = decision.refundable && new Refund(client, request, decision, askedAt);
+  const permit = new PermitState(client, request, decision, askedAt);
+  if (decision.refundable) permit.visitor = visitorOf(info.header, began, info.hasLeft);
   try {
     if (decision.effects.some((effect) => effect.startsWith("notify:"))) await options.onNotice?.(context, decision);
   } catch (error) {
-    await refund?.cancel();
+    await permit.cancel();
     throw error;
   }
   if (decision.allowed && decision.delay) await sleep(decision.delay);
-  const slots = decision.allowed && decision.hold ? hold(client, request, decision, options.renewAfterDisconnect) : undefined;
-  return slots || refund ? Object.assign({ slots, refund }, decision) : decision;
+  if (decision.allowed && decision.hold) permit.hold(options.renewAfterDisconnect);
+  return permit;
 }
 
 /**

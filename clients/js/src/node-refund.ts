@@ -4,7 +4,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { delayLastByte } from "./last-byte.js";
-import type { Refund } from "./refund.js";
+import type { PermitState } from "./permit.js";
 
 /** Reports whether the client has closed its connection, or its stream of HTTP/2. */
 export function hasDisconnected({ socket, aborted }: IncomingMessage): boolean {
@@ -17,23 +17,22 @@ export function hasLostBody(req: IncomingMessage): boolean {
   return Boolean(req.headers["transfer-encoding"] || Number(req.headers["content-length"]));
 }
 
-/** Settles the refund when the handler sends its status. If that is listed, the last byte waits. */
-export function refundByResponse(req: IncomingMessage, res: ServerResponse, refund: Refund): void {
-  let sent: number | undefined; // an error handler may still change statusCode
-  const settle = () => refund.settle(sent ?? res.statusCode, hasDisconnected(req));
+/** Tells the permit the status that the handler sends, and closes it with the response. The last byte waits for its refunds. */
+export function refundByResponse(res: ServerResponse, permit: PermitState): void {
   const { writeHead } = res;
   res.writeHead = (...args: unknown[]) => {
     const result = Reflect.apply(writeHead, res, args);
-    sent ??= res.statusCode;
-    void settle();
+    void permit.respond(res.statusCode);
     return result;
   };
-  const isListed = () => settle() !== undefined;
-  delayLastByte(res, async () => settle(), isListed);
+  delayLastByte(res, () => {
+    if (permit.lists(res.statusCode)) void permit.respond(res.statusCode); // outer middleware may still change another status
+    return permit.close();
+  });
 }
 
-/** Settles the refund when the handler of an upgrade writes its status line to the socket. */
-export function refundByHandshake(req: IncomingMessage, socket: Socket, refund: Refund): void {
+/** Tells the permit the status line that the handler of an upgrade writes to the socket. */
+export function refundByHandshake(socket: Socket, permit: PermitState): void {
   let isFirst = true;
   for (const method of ["write", "end"] as const) {
     const original = socket[method];
@@ -41,7 +40,7 @@ export function refundByHandshake(req: IncomingMessage, socket: Socket, refund: 
       if (isFirst && args[0]) {
         isFirst = false;
         const status = /^HTTP\/1\.[01] (\d{3})/.exec(String(args[0]))?.[1];
-        if (status) void refund.settle(Number(status), hasDisconnected(req));
+        if (status) void permit.respond(Number(status));
       }
       return Reflect.apply(original, socket, args);
     };

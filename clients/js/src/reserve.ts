@@ -15,6 +15,8 @@ export interface Reservation {
    *
    * If the reservation is `away`, it charges all units used. If it is `degraded` without `taken`, weir may not have counted
    * the estimate, so it charges an excess but refunds nothing.
+   *
+   * If `used` is invalid, as after an aborted stream, it releases the slots and throws a TypeError. The estimate stays spent.
    */
   settle(used: number): Promise<void>;
 }
@@ -41,10 +43,11 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
   const answer = await take(Object.fromEntries(reserved));
   let settled = false;
   const settle = async (used: Partial<Costs>) => {
-    if (typeof used !== "object" || !used) throw new TypeError("used: must be an object of costs, like the estimate");
-    for (const [name, units] of Object.entries(used)) {
-      if (!reserved.has(name)) throw new TypeError(`used.${name}: has no estimate; reserve 0 if it is unknown`);
-      if (units !== undefined) checkUnits(`used.${name}`, units);
+    try {
+      checkUsed(used, reserved);
+    } catch (error) {
+      await release(answer.hold, send);
+      throw error;
     }
     if (!answer.allowed || settled) return;
     settled = true;
@@ -65,6 +68,14 @@ export async function reserveCosts<Answer extends Decision | CheckAnswer>(
   return { ...answer, settle };
 }
 
+function checkUsed(used: Partial<Costs>, reserved: ReadonlyMap<string, number>): void {
+  if (typeof used !== "object" || !used) throw new TypeError("used: must be an object of costs, like the estimate");
+  for (const [name, units] of Object.entries(used)) {
+    if (!reserved.has(name)) throw new TypeError(`used.${name}: has no estimate; reserve 0 if it is unknown`);
+    if (units !== undefined) checkUnits(`used.${name}`, units);
+  }
+}
+
 /** Like `reserveCosts`, for a single cost. */
 export async function reserve<Answer extends Decision | CheckAnswer>(
   estimate: number,
@@ -74,7 +85,12 @@ export async function reserve<Answer extends Decision | CheckAnswer>(
   checkUnits("estimate", estimate);
   const reservation = await reserveCosts({ cost: estimate }, ({ cost }) => take(cost!), (fields, costs) => send(fields, costs?.cost));
   const settle = async (used: number) => {
-    checkUnits("used", used);
+    try {
+      checkUnits("used", used);
+    } catch (error) {
+      await release(reservation.hold, send);
+      throw error;
+    }
     await reservation.settle({ cost: used });
   };
   return { ...reservation, settle };

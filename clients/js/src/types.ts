@@ -88,8 +88,9 @@ export type DecideRequest = Details & { caller: Caller } & (
 /**
  * Any request to the API. Unlike a {@link DecideRequest} it may lack the `caller`, and may have a `method` and a percent-encoded
  * `path`, for which the node finds the route. With `undo`, a refund gives back what a take of the request spends in those buckets.
+ * `receipts` has the `receipt` of each, in the same order.
  */
-export type ApiRequest = Omit<Details, "action"> & Receipt & { action?: ApiAction; caller?: ApiCaller; undo?: readonly string[] } & (
+export type ApiRequest = Omit<Details, "action"> & Receipt & { action?: ApiAction; caller?: ApiCaller; undo?: readonly string[]; receipts?: readonly string[] } & (
     | { route: string; buckets?: never }
     | { buckets: readonly string[]; route?: never }
     | { method: string; path: string; route?: never; buckets?: never }
@@ -149,10 +150,12 @@ interface Answer extends Receipt {
 /** A bucket to which the middleware gives a request's units back if the application answers with one of the `statuses`. */
 export interface Refundable {
   bucket: string;
-  /** Such as `404` or `5xx`. */
+  /** Such as `404` or `5xx`. `handler` matches no status. */
   statuses: string[];
   /** Seconds until the units have returned by themselves. A period has none. */
   within?: number;
+  /** An opaque record of the take, for the `receipts` of its refund. */
+  receipt?: string;
 }
 
 /** The request may go ahead. */
@@ -186,6 +189,18 @@ export interface RefusalBody {
 
 /** The answer about a request: `allowed` is true or false. */
 export type Decision = Allowed | Refused;
+
+/** Owns a request from its decision to its end. It refunds each bucket at most once, and does not throw for an outage. */
+export interface Permit {
+  readonly decision: Decision;
+  /**
+   * Gives the request's units back to these buckets, which need `refund_on`, and reports whether a node has answered a refund.
+   * It gives nothing once the visitor has left, or the permit has ended. The end waits for it, even if you do not.
+   */
+  refund(...buckets: string[]): Promise<boolean>;
+  /** Ends the permit: refunds the buckets that list this HTTP status, and releases the slots. Only the first status counts. */
+  finish(status: number): Promise<void>;
+}
 
 /** The reason why weir rejected a request as invalid (RFC 9457). */
 export interface Problem {
