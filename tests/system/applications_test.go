@@ -71,23 +71,42 @@ func TestRealApplicationsOnNode(t *testing.T) {
 	// The build has a copy of its own, because other tests build in the client's folder.
 	shell(t, client, fmt.Sprintf("mkdir %q && cp -r src package.json tsconfig.json %[1]q && node_modules/.bin/tsc --noCheck -p %[1]q", installed))
 	t.Run("OpenAI", func(t *testing.T) { testOpenAIGivesUpOnQuota(t, folder) })
-	t.Run("Next.js", func(t *testing.T) { testNextFailsOpen(t, folder) })
+	t.Run("Next.js", func(t *testing.T) {
+		buildNext(t, folder)
+		t.Run("permits", func(t *testing.T) { testNextPermits(t, folder) })
+		t.Run("fails open", func(t *testing.T) { testNextFailsOpen(t, folder) })
+	})
 	for _, name := range []string{"Express", "Hono"} {
 		t.Run(name+" refunds", func(t *testing.T) { newRefundingSite(t).run(folder, "node", "refunds.js "+name+" HOST 3000").check() })
 	}
 	t.Run("other frameworks", func(t *testing.T) { testOtherFrameworks(t, folder) })
 }
 
-// testOtherFrameworks runs frameworks.js, which tests the lines of the client's README.
+// threeNodesWith starts a cluster, and returns the value of LIMITER_NODES.
+func threeNodesWith(t *testing.T, rules string) string {
+	return "http://" + strings.Join(nodetest.Start(t, 3, nodetest.ParsePolicy(t, rules), testclock.New()).Addresses(), ",http://")
+}
+
+// testOtherFrameworks runs frameworks.js, which tests the lines of the client's README and the recipe against brute force.
 func testOtherFrameworks(t *testing.T, folder string) {
-	const rules = `version: 1
-buckets:
+	const recipe = docs + "recipes/brute-force.md"
+	const additions = `
   two: {limit: 2, window: 1h, refund_on: [404]}
   monthly: {limit: 2, period: month, key: [params.org]}
-routes: {"ANY /:framework/login": [two], "GET /orgs/:org/search": [monthly], "*": []}
-`
-	node := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New()).Next()
-	shell(t, folder, fmt.Sprintf("node frameworks.js http://%s %q", node, absolute(t, client+"/README.md")))
+  signins: {limit: 1, window: 1h, refund_on: [handler]}
+  tools: {limit: 3, window: 1h, refund_on: [5xx]}
+  running: {limit: 1, hold: 1h}
+routes:
+  ANY /:framework/login: [two]
+  GET /orgs/:org/search: [monthly]
+  GET /signin: [signins]
+  POST /graphql/login: [bad_logins]
+  POST /tools/search: [tools]
+  POST /work: [running]
+  "*": []`
+	_, blocks := nodetest.ReadPage(t, recipe)
+	nodes := threeNodesWith(t, strings.Replace(blocks[0].Text, "\nroutes:", additions, 1))
+	shell(t, folder, fmt.Sprintf("node frameworks.js %s %q %q", nodes, absolute(t, client+"/README.md"), absolute(t, recipe)))
 }
 
 // testOpenAIGivesUpOnQuota checks that the SDK reports the refusal of the example's monthly budget.
@@ -101,35 +120,61 @@ func testOpenAIGivesUpOnQuota(t *testing.T, folder string) {
 	same(t, "the SDK", shell(t, folder, "node openai.js"), "429 spend after 1 call\n")
 }
 
-// nextPreamble has the names that the README's route handler uses.
-const nextPreamble = `import { Client } from "weir-client";
-const weir = new Client({ nodes: [process.env.LIMITER_NODES ?? "http://127.0.0.1:8080"], whenAway: "throw", timeout: 60_000 });
+// nextPreamble has the names that the README's route handler and server action use.
+const nextPreamble = `import { headers } from "next/headers";
+import { redirect } from "next/navigation";
+import { Client, RefusedError } from "weir-client";
+const weir = new Client({ nodes: (process.env.LIMITER_NODES ?? "http://127.0.0.1:8080").split(","), whenAway: "throw", timeout: 60_000 });
 const accountOf = (request) => request.text();
+const sendCode = (request) => ({ status: Number(request.nextUrl.searchParams.get("status")), body: {} });
+const checkPassword = (password) => password === "right";
 `
+
+// buildNext builds an application with the lines of the client's README.
+func buildNext(t *testing.T, folder string) {
+	_, blocks := nodetest.ReadPage(t, client+"/README.md")
+	blockWith := func(text string) string {
+		return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, text) })].Text
+	}
+	saveText(t, filepath.Join(folder, "middleware.js"), strings.Replace(blockWith("next/server"), "static/", "static/|own/", 1))
+	handlers := filepath.Join(folder, "app", "[kind]", "[id]", "route.js")
+	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+blockWith("function POST"))
+	saveText(t, filepath.Join(folder, "app", "actions.js"), blockWith("use server")+nextPreamble)
+	shell(t, folder, "NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build")
+}
+
+// startNext serves that application, and returns its URL.
+func startNext(t *testing.T, folder, nodes string) string {
+	host := nodetest.NewLoopback(t).Host(1)
+	next := exec.Command("node", "node_modules/next/dist/bin/next", "start", "--hostname", host, "--port", "3000")
+	next.Dir = folder
+	next.Env = append(os.Environ(), "NEXT_TELEMETRY_DISABLED=1", "LIMITER_NODES="+nodes)
+	beside(t, next)
+	site := "http://" + host + ":3000"
+	awaitServer(t, site+"/busy/1")
+	return site
+}
+
+func testNextPermits(t *testing.T, folder string) {
+	site := startNext(t, folder, threeNodesWith(t, `version: 1
+buckets:
+  once: {limit: 1, window: 1h, refund_on: [404]}
+  bad_logins: {limit: 2, window: 1h, key: [ip64], refund_on: [handler]}
+routes: {"POST /own/:id": [once], "POST /actions/login": [bad_logins], "*": []}
+`))
+	for _, step := range [][3]string{{"ann", "404", "404"}, {"ann", "200", "200"}, {"ann", "200", "429"}, {"bob", "200", "200"}} {
+		status, _ := request(t, "POST", site+"/own/2?status="+step[1], step[0])
+		same(t, "the route handler", fmt.Sprint(status), step[2])
+	}
+	shell(t, folder, "node next-action.js "+site)
+}
 
 // testNextFailsOpen runs the middleware of the client's README in the edge runtime.
 func testNextFailsOpen(t *testing.T, folder string) {
 	net := nodetest.NewLoopback(t)
-	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy+`  POST /own/:id: ["once::id"]`))...)
+	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy))...)
 	node.AwaitReady()
-	_, blocks := nodetest.ReadPage(t, client+"/README.md")
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, "next/server") })
-	saveText(t, filepath.Join(folder, "middleware.js"), strings.Replace(blocks[at].Text, "static/", "static/|own/", 1))
-	at = slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, "function POST") })
-	handlers := filepath.Join(folder, "app", "[kind]", "[id]", "route.js")
-	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+blocks[at].Text)
-	shell(t, folder, "NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build")
-	next := exec.Command("node", "node_modules/next/dist/bin/next", "start", "--hostname", net.Host(2), "--port", "3000")
-	next.Dir = folder
-	next.Env = append(os.Environ(), "NEXT_TELEMETRY_DISABLED=1", "LIMITER_NODES=http://"+net.At(1, 8080))
-	beside(t, next)
-	site := "http://" + net.At(2, 3000)
-	awaitServer(t, site+"/busy/1")
-
-	for _, step := range [][2]string{{"ann", "200"}, {"ann", "429"}, {"bob", "200"}} {
-		status, _ := request(t, "POST", site+"/own/2", step[0])
-		same(t, "the route handler", fmt.Sprint(status), step[1])
-	}
+	site := startNext(t, folder, "http://"+net.At(1, 8080))
 	isRefused := func() bool {
 		status, _ := request(t, "GET", site+"/once/1", "")
 		return status == http.StatusTooManyRequests

@@ -1,25 +1,34 @@
-// Runs lines of the client's README in real frameworks. The arguments are the URL of a node, and that page.
+// Runs lines of the manual in real frameworks. The arguments are the URLs of the nodes, and the pages.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { test } from "node:test";
+import { Client as McpClient } from "@modelcontextprotocol/sdk/client/index.js";
+import { StreamableHTTPClientTransport } from "@modelcontextprotocol/sdk/client/streamableHttp.js";
+import { McpServer } from "@modelcontextprotocol/sdk/server/mcp.js";
+import { StreamableHTTPServerTransport } from "@modelcontextprotocol/sdk/server/streamableHttp.js";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { FastifyAdapter } from "@nestjs/platform-fastify";
 import { createTRPCClient, httpBatchLink } from "@trpc/client";
 import { initTRPC, TRPCError } from "@trpc/server";
 import { createHTTPHandler } from "@trpc/server/adapters/standalone";
+import { getHTTPStatusCodeFromError } from "@trpc/server/http";
 import express from "express";
 import fastify from "fastify";
+import { buildSchema, GraphQLError, graphql } from "graphql";
 import Koa from "koa";
+import passport from "passport";
+import { Strategy } from "passport-local";
 import { Counter } from "prom-client";
-import { Client } from "weir-client";
-import { limiter } from "weir-client/express";
+import { Client, RefusedError } from "weir-client";
+import { limiter, permitOf } from "weir-client/express";
 
-const [node, page] = process.argv.slice(2);
-const weir = new Client({ nodes: [node], whenAway: "throw", timeout: 60_000 });
-const blocks = [...readFileSync(page, "utf8").matchAll(/^```js\n(.*?)^```$/gms)].map(([, code]) => code);
+const [urls, ...pages] = process.argv.slice(2);
+const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
+const manual = pages.map((page) => readFileSync(page, "utf8")).join("");
+const blocks = [...manual.matchAll(/^```js\n(.*?)^```$/gms)].map(([, code]) => code);
 
 /** Runs the block that contains the text, and returns one of its variables. */
 function run(text, names, result = "") {
@@ -44,10 +53,18 @@ async function statuses(url, users, method = "GET") {
   return all.join(" ");
 }
 
+/** Refunds without waiting, so the response must wait. */
+function signIn(req) {
+  permitOf(req).refund("signins");
+  return "welcome";
+}
+
 async function expectCountForEachUser(site, name) {
   const ann = `${name}-ann`;
   assert.equal(await statuses(`${site}/nothing/login`, [ann, ann, ann]), "404 404 404");
   assert.equal(await statuses(`${site}/app/login`, [ann, ann, ann, `${name}-bob`]), "200 200 429 200");
+  const right = Array(50).fill(ann);
+  assert.equal(await statuses(`${site}/signin`, right), right.map(() => 200).join(" "));
 }
 
 test("Fastify", async (t) => {
@@ -58,6 +75,7 @@ test("Fastify", async (t) => {
   });
   run("addHook", { app, weir, limiter });
   const handler = t.mock.fn(async () => "done");
+  app.get("/signin", async (request) => signIn(request.raw));
   await app.get("/app/login", handler).ready();
   const site = await serve(t, app.routing);
   await expectCountForEachUser(site, "fastify");
@@ -74,6 +92,7 @@ test("Koa", async (t) => {
   run("ctx.req", { app, weir, limiter });
   app.use((ctx) => {
     if (ctx.path === "/app/login") ctx.body = "done";
+    if (ctx.path === "/signin") ctx.body = signIn(ctx.req);
   });
   await expectCountForEachUser(await serve(t, app.callback()), "koa");
 });
@@ -89,18 +108,97 @@ test("NestJS on Fastify", async (t) => {
   const adapter = new FastifyAdapter();
   await (await NestFactory.create(Root, adapter, { logger: false })).init();
   const app = adapter.getInstance().get("/app/login", async () => "done");
-  await app.ready();
+  await app.get("/signin", async (request) => signIn(request.raw)).ready();
   await expectCountForEachUser(await serve(t, app.routing), "nest");
 });
 
 test("tRPC counts each call of a batch", async (t) => {
   const trpc = initTRPC.create();
-  const procedure = run("TRPCError", { t: trpc, weir, TRPCError }, "procedure");
-  const router = trpc.router({ login: procedure.mutation(() => 200) });
+  const procedure = run("TRPCError", { t: trpc, weir, TRPCError, RefusedError, getHTTPStatusCodeFromError }, "procedure");
+  const outcomes = {
+    missing: () => Promise.reject(new TRPCError({ code: "NOT_FOUND" })),
+    right: ({ permit }) => permit.refund("two"),
+  };
+  const router = trpc.router({ login: procedure.input(String).mutation(({ ctx, input }) => outcomes[input]?.(ctx) ?? 200) });
   const url = await serve(t, createHTTPHandler({ router, createContext: () => ({ user: { id: "trpc" } }) }));
   const client = createTRPCClient({ links: [httpBatchLink({ url })] });
+  await assert.rejects(client.login.mutate("missing"), /NOT_FOUND/);
+  assert.equal(await client.login.mutate("right"), true);
   const results = await Promise.all([1, 2, 3].map(() => client.login.mutate().catch((error) => error.data.httpStatus)));
   assert.deepEqual(results.sort(), [200, 200, 429]);
+});
+
+test("Passport checks only the limit of wrong passwords", async (t) => {
+  const check = t.mock.fn((name, password, done) => done(null, password === "right" && name));
+  passport.use(new Strategy(check)).serializeUser((name, done) => done(null, name));
+  const app = express().use(express.urlencoded(), (req, _, next) => {
+    req.session = { regenerate: (done) => done(), save: (done) => done() };
+    next();
+  });
+  run("passport", { app, passport, permitOf, limit: limiter(weir) });
+  const site = await serve(t, app);
+  const logIn = async (password) => {
+    const body = new URLSearchParams({ username: "ann", password });
+    const response = await fetch(`${site}/login`, { method: "POST", body, redirect: "manual" });
+    await response.text();
+    return response.headers.get("Location") ?? response.status;
+  };
+  for (let i = 0; i < 50; i++) assert.equal(await logIn("right"), "/");
+  const results = await Promise.all(Array(200).fill("wrong").map(logIn));
+  assert.deepEqual(results.sort(), [...Array(20).fill("/login"), ...Array(180).fill(429)]);
+  assert.equal(check.mock.callCount(), 70);
+});
+
+test("GraphQL counts each wrong password of one query", async () => {
+  const schema = buildSchema("type Query { me: ID } type Mutation { login(password: String): Boolean }");
+  const checkPassword = (password) => password === "right";
+  schema.getMutationType().getFields().login.resolve = run("GraphQLError", { weir, RefusedError, GraphQLError, checkPassword }, "login");
+  const passwords = [...Array(25).fill("right"), ...Array(21).fill("wrong")];
+  const source = `mutation { ${passwords.map((password, i) => `try${i}: login(password: "${password}")`)} }`;
+  const { data, errors } = await graphql({ schema, source, contextValue: { caller: { ip: "192.0.2.1" } } });
+  assert.deepEqual(Object.values(data), [...Array(25).fill(true), ...Array(20).fill(false), null]);
+  assert.equal(errors[0].extensions.code, "RATE_LIMITED");
+});
+
+test("MCP counts the tool calls that succeed or are cancelled", async (t) => {
+  const server = new McpServer({ name: "shop", version: "1" });
+  let outcome;
+  run("registerTool", { server, weir, accountOf: (auth) => auth.extra.user, search: (extra) => outcome(extra) });
+  const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: () => "session" });
+  await server.connect(transport);
+  const site = await serve(t, (req, res) => transport.handleRequest(Object.assign(req, { auth: { extra: { user: "ann" } } }), res));
+  const client = new McpClient({ name: "agent", version: "1" });
+  t.after(() => client.close());
+  await client.connect(new StreamableHTTPClientTransport(new URL(site)));
+  await client.listTools();
+  const call = async (tool, options) => {
+    outcome = tool;
+    const { isError, content } = await client.callTool({ name: "search" }, undefined, options);
+    return `${isError ? "error: " : ""}${content[0].text}`;
+  };
+
+  const visitor = new AbortController();
+  let cancelled;
+  const leave = ({ signal }) => {
+    cancelled = once(signal, "abort");
+    visitor.abort();
+    return cancelled.then(() => signal.throwIfAborted());
+  };
+  await assert.rejects(call(leave, { signal: visitor.signal }));
+  await cancelled;
+
+  const find = () => ({ content: [{ type: "text", text: "shoes" }] });
+  assert.equal(await call(() => assert.fail("broken")), "error: broken");
+  assert.equal(await call(() => ({ ...find(), isError: true })), "error: shoes");
+  assert.equal(await call(find), "shoes");
+  assert.equal(await call(find), "shoes");
+  assert.equal(await call(find), "error: The rate limiter has refused this request. Try again in 1200 s.");
+});
+
+test("200 pieces of work in turn fit into one slot", async () => {
+  const request = { route: "POST /work", caller: { account: "ann" } };
+  for (let i = 0; i < 200; i++) assert.equal(await weir.withPermit(request, () => i), i);
+  await weir.withPermit(request, () => assert.rejects(weir.withPermit(request, assert.fail), RefusedError));
 });
 
 test("a stranger spends nothing of an organisation", async (t) => {
