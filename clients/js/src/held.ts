@@ -8,6 +8,8 @@ export interface Held {
   release: Release;
   /** Resolves after that. */
   released: Promise<void>;
+  /** Accepts no more refunds from the handler, but keeps the slots. */
+  close(): unknown;
   /**
    * Stops the renewal after the bound, for work whose end may never show. The slots then expire, and a warning gives the reason.
    * It returns a function that cancels this.
@@ -33,6 +35,7 @@ export function hold(client: Keeper, request: ApiRequest, decision: Decision, cl
   const cancel = () => clearTimeout(timer);
   return {
     released,
+    close,
     release() {
       ended = true;
       cancel();

@@ -25,6 +25,7 @@ export async function releasingBody(
   let cancelled: Promise<void> | undefined;
   const cancel = (reason?: unknown) => {
     if (cancelled) return;
+    slots.close(); // the request's signal may abort later, or never
     slots.limitRenewal("a streamed response has not ended after its client left; raise renewAfterDisconnect");
     cancelled = reader.cancel(reason).then(slots.release, slots.release);
   };

@@ -29,9 +29,14 @@ export async function serveWithRefund(c: HonoContext, next: () => Promise<void>,
       await permit.respond(status);
     }
   };
-  // Elsewhere only a wrapped body shows its end. Platforms send their own bodies faster, so the policy must ask for it.
+  // Elsewhere only a wrapped body shows its end and a disconnect. It hides a file from the platform, so the policy must ask for it.
   const needsWrapper = !outgoing && permit.lists("handler");
-  await (permit.slots || needsWrapper ? serveWithSlots(c, handler, permit.hold()) : handler());
+  if (permit.slots || needsWrapper) {
+    await serveWithSlots(c, handler, permit.hold());
+  } else {
+    await handler();
+    if (!outgoing) await permit.close();
+  }
   if (!reached) await permit.cancel();
 }
 

@@ -238,3 +238,18 @@ test("the 504 of a timeout around Hono's limit is refunded, while the handler ke
   assert.equal(await send(await serve(t, getRequestListener(app.fetch)), "GET /"), 504);
   assert.deepEqual([node.refunds, node.releases], [["month M"], 0]);
 });
+
+test("a cancelled body earns no refund where the request's signal never aborts", async (t) => {
+  for (const statuses of [["handler"], ["5xx"]]) {
+    const { weir } = simulate(t, { ...withoutSlots, refundable: [{ bucket: "month", statuses }] });
+    let refunded: Promise<boolean> | undefined;
+    const app = new Hono().use(forHono.limiter(weir)()).get("/", (c) => {
+      const cancel = () => {
+        refunded = forHono.permitOf(c).refund("month");
+      };
+      return c.body(new ReadableStream({ cancel }));
+    });
+    await (await app.request("/")).body?.cancel();
+    assert.equal(await refunded, false);
+  }
+});
