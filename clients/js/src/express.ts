@@ -10,7 +10,7 @@ import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } fro
 import { holdUntilEnd } from "./node-slots.js";
 import type { PermitState } from "./permit.js";
 import { trackPermits } from "./permit-of.js";
-import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, urlOf } from "./plain-node.js";
+import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, splitAtMount, urlOf } from "./plain-node.js";
 import { matcher, named } from "./routes.js";
 import type { Allowed, Refused } from "./types.js";
 
@@ -75,7 +75,6 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
   let warned = false;
   return (route?: string | readonly string[]): Middleware<Request> => {
     const find = finder(route);
-    const findPlain = route === undefined ? ({ method, path }: Location) => ({ method, path }) : find; // weir counts each reading
     return async (req, res, next) => {
       const paused = isWebSocket(req) ? (req.socket as Socket).pause() : undefined; // messages must wait for their handler
       try {
@@ -89,7 +88,9 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
           const { method = "GET" } = req;
           const url = urlOf(req);
           if (route !== undefined && hasOtherReading(url)) return refuseAny(req, res, badPath);
-          match = findPlain({ method, path: pathOf(url), params: {} });
+          const path = pathOf(url);
+          if (route === undefined) match = { method, path }; // weir counts each reading
+          else match = find({ method, params: {}, ...splitAtMount(path, req.url) });
         }
         if (match && !(await isAllowed(req, res, match))) return;
       } catch (error) {
@@ -160,8 +161,9 @@ function isResponse(req: NodeRequest, res: ExpressResponse | UpgradeSocket): res
 }
 
 function refuseAny(req: NodeRequest, res: ExpressResponse | UpgradeSocket, refused: Refused): void {
-  if (isResponse(req, res)) refuse(res, refused);
-  else refuseUpgrade(req.socket as Socket, refused);
+  if (!isResponse(req, res)) refuseUpgrade(req.socket as Socket, refused);
+  else if (Object.keys(refused.headers).some(isLimitHeader)) refuse(res, refused);
+  else writeRefusal(res, refused); // an outer limit's headers stay
 }
 
 /** Holds the slots until the handler has ended or its WebSocket has closed. It returns false if the client has left. */
@@ -204,6 +206,10 @@ function isAmbiguous({ url = "/", path }: ExpressRequest): boolean {
 /** Writes a refusal. Handlers can use it after `Client.allowance`. */
 export function refuse(res: ExpressResponse, refused: Refused): void {
   for (const name of res.getHeaderNames()) if (isLimitHeader(name)) res.removeHeader(name);
+  writeRefusal(res, refused);
+}
+
+function writeRefusal(res: ExpressResponse, refused: Refused): void {
   res.statusCode = refused.status;
   for (const [name, value] of Object.entries(refusalHeaders(refused))) res.setHeader(name, value);
   res.end(refusalBody(refused));

@@ -56,7 +56,7 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const permit = await decide(client, options, c, info);
       permits.push(permit);
       const { decision } = permit;
-      if (!decision.allowed) return refuse(c, decision);
+      if (!decision.allowed) return responseFor(c, decision);
       const { slots } = permit;
       if (decision.delay && !slots && hasLeft(c)) {
         await permit.cancel();
@@ -64,8 +64,11 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       }
       if (decision.refundable) await serveWithRefund(c, next, permit);
       else await (slots ? serveWithSlots(c, next, slots) : next());
-      if (refusals.has(c) || [...c.res.headers.keys()].some(isLimitHeader)) return;
-      for (const [name, value] of Object.entries(decision.headers)) if (!c.res.headers.has(name)) c.header(name, value);
+      if ([...c.res.headers.keys()].some(isLimitHeader)) return;
+      for (const [name, value] of Object.entries(decision.headers)) {
+        if (refusals.has(c) && isLimitHeader(name)) continue;
+        if (!c.res.headers.has(name)) c.header(name, value);
+      }
     };
     if (typeof route === "string") single.add(middleware);
     return middleware;
@@ -75,6 +78,10 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
 /** Returns the response for a refusal. Handlers can use it after `Client.allowance`. */
 export function refuse(c: HonoContext, refused: Refused): Response {
   refusals.add(c);
+  return responseFor(c, refused);
+}
+
+function responseFor(c: HonoContext, refused: Refused): Response {
   return c.body(refusalBody(refused), refused.status, refusalHeaders(refused));
 }
 

@@ -159,21 +159,19 @@ async function describe<Context>(options: LimitOptions<Context, AnyId>, context:
   if (details.cost !== undefined) checkUnits("cost", details.cost); // omitting it would make the request cheap
   for (const [name, units] of Object.entries(details.costs ?? {})) checkUnits(`costs.${name}`, units);
   const caller = await callerOf(await options.caller?.(context));
-  const further = options.params && (await paramTexts(present(await options.params(context))));
+  const further = options.params ? await paramTexts(present(await options.params(context))) : undefined;
   return async (target: Match | Location): Promise<ApiRequest> => {
     // Spreads cost more CPU time than this literal. JSON omits undefined fields.
     const isRoute = "route" in target;
+    const location = isRoute ? { route: target.route } : { method: target.method, path: wellFormed(target.path) };
     const request = {
-      route: isRoute ? target.route : undefined,
-      method: isRoute ? undefined : target.method,
-      path: isRoute ? undefined : wellFormed(target.path),
       email: text(email),
       locale: text(locale),
       accept_language: text(accept_language) ?? info.acceptLanguage?.slice(0, maxLength), // clients may send more
       when: Array.isArray(when) ? when.filter((condition) => text(condition)).slice(0, maxLength) : undefined,
       params: isRoute || params || further ? await paramsOf(target, params, further) : {},
     };
-    return Object.assign(request, details, { caller: Object.assign({}, caller, { ip: caller?.ip || info.ip() }) }) as ApiRequest;
+    return Object.assign(request, location, details, { caller: Object.assign({}, caller, { ip: caller?.ip || info.ip() }) }) as ApiRequest;
   };
 }
 

@@ -13,6 +13,15 @@ export function urlOf(req: { url?: string | undefined; originalUrl?: string }): 
   return whole ?? req.url ?? "/";
 }
 
+/** Splits a path where that adapter has cut it. If nothing is left of `url`, its pattern may be a wildcard, which is no mount path. */
+export function splitAtMount(whole: string, url = "/"): { baseUrl: string; path: string } {
+  const rest = pathOf(url);
+  if (rest === whole || rest === "/") return { baseUrl: "", path: whole };
+  const depth = rest.split("/").filter(Boolean).length;
+  const cut = [...whole.matchAll(/\/[^/]/g)].at(-depth)?.index ?? 0;
+  return { baseUrl: whole.slice(0, cut), path: whole.slice(cut) };
+}
+
 /** Returns the path of a request's URL as the client has written it. */
 export function pathOf(url: string): string {
   return url.replace(/^\w+:\/\/[^/?#]*|[?#].*/gs, "") || "/";
