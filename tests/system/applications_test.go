@@ -79,6 +79,11 @@ func TestRealApplicationsOnNode(t *testing.T) {
 	for _, name := range []string{"Express", "Hono"} {
 		t.Run(name+" refunds", func(t *testing.T) { newRefundingSite(t).run(folder, "node", "refunds.js "+name+" HOST 3000").check() })
 	}
+	t.Run("fake timers", func(t *testing.T) {
+		nodes := threeNodesWith(t, `{version: 1, buckets: {all: {limit: 100, window: 1h}}, routes: {"*": [all]}}`)
+		shell(t, folder, "node timers.js node "+nodes)
+		shell(t, folder, "node timers.js sinon "+nodes)
+	})
 	t.Run("other frameworks", func(t *testing.T) { testOtherFrameworks(t, folder) })
 }
 

@@ -39,6 +39,7 @@ export class LocalLimiter {
     const key = hash(name, this.#seed);
     const now = Math.round(performance.now() * 1000);
     let emptyAt = Math.max(now, this.#recent.get(key) ?? this.#older.get(key) ?? 0);
+    if (emptyAt > now + this.#capacity) emptyAt = now; // a fake clock has gone back
     const wait = Math.max(emptyAt + this.#interval - this.#capacity - now, 0);
     if (wait === 0) emptyAt += this.#interval;
     if (this.#recent.size >= callersPerGeneration) {

@@ -71,8 +71,8 @@ export class Queue {
     return new Promise((resolve, reject) => {
       const queued = { kind, body, request, queuedAt: performance.now(), resolve, reject };
       if (isolated) return void this.#call([queued]);
-      // The microtask runs later, so that requests of the same moment share a call.
-      if (this.#waiting.length === 0) queueMicrotask(() => this.#start());
+      // The microtask runs later, so that requests of the same moment share a call. Fake timers would stop queueMicrotask.
+      if (this.#waiting.length === 0) void Promise.resolve().then(() => this.#start());
       this.#waiting.push(queued);
     });
   }

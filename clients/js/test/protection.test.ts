@@ -67,6 +67,19 @@ test("invented callers neither refill an abuser nor lock each other out", async 
   }
 });
 
+test("a fake clock locks nobody out of the fallback", async (t) => {
+  const { weir, clock } = simulate(t, () => undefined, { fallback });
+  for (const [now, want] of [
+    [1e12, true],
+    [1000, true],
+    [1000, true],
+    [1000, false],
+  ] as const) {
+    clock.now = now;
+    assert.equal((await weir.decide({ route: "*", caller: caller() })).allowed, want);
+  }
+});
+
 test("a bad fallback is an error", () => {
   assert.throws(() => new Client({ nodes, whenAway: "closed", fallback }), /fallback: needs whenAway/);
   for (const bad of [{ limit: 0 }, { limit: 1.5 }, { limit: 1e9 }, { windowMs: undefined }, { windowMs: "1000" }, { windowMs: 1e12 }]) {
