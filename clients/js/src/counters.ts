@@ -52,6 +52,7 @@ export class Counters {
   /** Applies an action, and returns the count after it. An older cluster counts in periods, and ignores `span` and `endsIn`. */
   apply(action: Action, counter: Counter, change: Change = {}): Promise<Count> {
     const operation = () => this.#apply(action, counter, change);
+    if (action === "refund") return this.#order.ahead(counter.name, operation);
     return action === "reset" ? this.#order.alone(counter.name, operation) : this.#order.together(counter.name, operation);
   }
 
