@@ -16,6 +16,7 @@ import { initTRPC, TRPCError } from "@trpc/server";
 import { createHTTPHandler } from "@trpc/server/adapters/standalone";
 import { getHTTPStatusCodeFromError } from "@trpc/server/http";
 import express from "express";
+import { rateLimit } from "express-rate-limit";
 import fastify from "fastify";
 import { buildSchema, GraphQLError, graphql } from "graphql";
 import Koa from "koa";
@@ -24,6 +25,7 @@ import { Strategy } from "passport-local";
 import { Counter } from "prom-client";
 import { Client, RefusedError } from "weir-client";
 import { limiter, permitOf } from "weir-client/express";
+import { WeirStore } from "weir-client/express-rate-limit";
 
 const [urls, ...pages] = process.argv.slice(2);
 const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
@@ -95,6 +97,32 @@ test("Koa", async (t) => {
     if (ctx.path === "/signin") ctx.body = signIn(ctx.req);
   });
   await expectCountForEachUser(await serve(t, app.callback()), "koa");
+});
+
+test("Koa and Fastify count the address that the proxy has appended", async (t) => {
+  const koa = new Koa({ proxy: true });
+  run("ctx.req", { app: koa, weir, limiter });
+  koa.use((ctx) => {
+    ctx.body = "done";
+  });
+  const app = fastify({ trustProxy: true });
+  run("addHook", { app, weir, limiter });
+  await app.get("/app/login", async () => "done").ready();
+  for (const [network, handler] of [koa.callback(), app.routing].entries()) {
+    const site = await serve(t, handler);
+    const got = [];
+    for (const [i, visitor] of [1, 1, 1, 2].entries()) {
+      const headers = { "X-Forwarded-For": `192.0.2.${i}, 203.0.113.${10 * network + visitor}` };
+      got.push((await fetch(`${site}/app/login`, { headers })).status);
+    }
+    assert.deepEqual(got, [200, 200, 429, 200]);
+  }
+});
+
+test("express-rate-limit refuses no success with one hit left", async (t) => {
+  const store = new WeirStore({ nodes: urls.split(","), timeout: 60_000 });
+  const app = express().use(rateLimit({ limit: 1, windowMs: 3_600_000, skipSuccessfulRequests: true, store }), (_, res) => res.end());
+  assert.equal(await statuses(await serve(t, app), Array(200).fill("")), Array(200).fill(200).join(" "));
 });
 
 test("NestJS on Fastify", async (t) => {
