@@ -78,7 +78,7 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
     return async (req, res, next) => {
       const paused = isWebSocket(req) ? (req.socket as Socket).pause() : undefined; // messages must wait for their handler
       try {
-        trackPermits(req);
+        const permits = trackPermits(req);
         if (!isResponse(req, res)) ignoreErrors(req.socket as Socket);
         let match: Target | undefined;
         if (isExpress(req)) {
@@ -92,7 +92,7 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
           if (route === undefined) match = { method, path }; // weir counts each reading
           else match = find({ method, params: {}, ...splitAtMount(path, req.url) });
         }
-        if (match && !(await isAllowed(req, res, match))) return;
+        if (match && !(await isAllowed(req, res, match, permits))) return;
       } catch (error) {
         return next(error); // Express 4 ignores rejected promises
       } finally {
@@ -102,13 +102,13 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
     };
   };
 
-  async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target): Promise<boolean> {
+  async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target, permits: PermitState[]): Promise<boolean> {
     const acceptLanguage = req.headers["accept-language"];
     const header = (name: string) => Reflect.get(req.headers, name);
     const hasLeft = () => hasDisconnected(req as NodeRequest as IncomingMessage);
     const { optional, preflight } = excuses(req.method ?? "GET", header);
     const permit = await decide(client, options, req, { target: match, ip: () => address(req), acceptLanguage, header, hasLeft, optional, preflight });
-    trackPermits(req).push(permit);
+    permits.push(permit);
     const { decision } = permit;
     if (!decision.allowed) {
       refuseAny(req, res, decision);
@@ -157,7 +157,7 @@ function isExpress(req: NodeRequest): req is ExpressRequest {
 
 /** Reports whether `res` can send a refusal. For an upgrade, Socket.IO passes an object that only looks like a response. */
 function isResponse(req: NodeRequest, res: ExpressResponse | UpgradeSocket): res is ExpressResponse {
-  return isExpress(req) || "getHeaderNames" in res;
+  return "getHeaderNames" in res || isExpress(req); // the second test takes microseconds
 }
 
 function refuseAny(req: NodeRequest, res: ExpressResponse | UpgradeSocket, refused: Refused): void {

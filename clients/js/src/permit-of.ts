@@ -10,8 +10,9 @@ type Carrier = { [key]?: PermitState[] };
 /** Notes that a limit has seen the request, and returns the list to which it adds its permit. */
 export function trackPermits(request: object): PermitState[] {
   const carrier: Carrier = request;
-  carrier[key] ??= [];
-  return carrier[key];
+  const permits = carrier[key] ?? [];
+  carrier[key] = permits;
+  return permits;
 }
 
 /**
