@@ -24,8 +24,8 @@ func addressOf(r *http.Request) string {
 var warnedOfAddress sync.Map
 
 // warnOfAddress explains the first refusal of a caller without an account or address.
-func warnOfAddress(log *slog.Logger, r *http.Request) {
+func warnOfAddress(log *slog.Logger, remote string) {
 	if _, warned := warnedOfAddress.LoadOrStore(log, true); !warned {
-		log.Warn("requests without an account or a usable address get a 403; set the IP in Options.Caller", "remote", r.RemoteAddr)
+		log.Warn("requests without an account or a usable address get a 403; set the IP in Options.Caller", "remote", remote)
 	}
 }

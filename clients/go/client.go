@@ -58,7 +58,7 @@ type Config struct {
 	OnAway func(error)
 
 	// Log receives a line when a node fails or returns, and every ten seconds while no node
-	// answers. Limit also logs requests that weir rejects. The default is slog.Default().
+	// answers. Limit and Acquire also log requests that weir rejects. The default is slog.Default().
 	Log *slog.Logger
 
 	// MaxConnectionAge is how long the client uses a connection, less up to a fifth at random.
@@ -76,7 +76,7 @@ type Config struct {
 	// CloseIdleConnections.
 	HTTPClient *http.Client
 
-	// Fallback, if set, limits the takes of Decide, DecideAll and Limit that would fail open.
+	// Fallback, if set, limits the takes of Decide, DecideAll, Acquire and Limit that would fail open.
 	// WhenAway must be Open.
 	Fallback Fallback
 }
@@ -99,10 +99,11 @@ type Client struct {
 
 	lostRefunds   throttle
 	warnOfSilence sync.Once
+	warnOfGRPC    sync.Once
 
 	maxAge     time.Duration
 	generation atomic.Pointer[generation]
-	givesBack  atomic.Bool // whether a decision of Limit has taken slots or refundable units
+	givesBack  atomic.Bool // whether a permit has taken slots or refundable units
 
 	canWaitRejected atomic.Pointer[time.Time] // when an older node last did
 }

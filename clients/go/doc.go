@@ -6,6 +6,9 @@
 // limits that are not in the policy. Call [Client.Reserve] if the cost of a request is
 // known only afterwards.
 //
+// A [Permit] owns a request from its decision to its end. A handler gets it from [PermitFrom], and
+// other work from [Client.Acquire]. The package weirgrpc has interceptors for gRPC.
+//
 // Concurrent requests share calls. An idle client sends a request to a node at once.
 // While two or three calls are under way, new requests wait and travel together in the next one.
 // Each caller still gets its own answer or error.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -74,7 +73,7 @@ type Options struct {
 // If a bucket with wait gives the request a later turn, Limit sleeps until then.
 //
 // If next answers with a status in a bucket's refund_on, Limit gives the units back before it sends
-// that status. A panic counts as a 500.
+// that status. A panic counts as a 500. The handler can also give them back through [PermitFrom].
 //
 // A request keeps its slots in concurrency limits until next returns or panics, even if its client
 // disconnects, and while a hijacked connection is open. The response ends only after their release.
@@ -97,17 +96,17 @@ const (
 )
 
 func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	arrivedAt := time.Now()
 	t := targetOf(m.next, r)
 	if m.StrippedPath && t.stripped {
 		t = target{params: t.params, path: safePath(r.URL.EscapedPath(), "")}
 	}
 	request, limited := m.request(r, t)
 	if !limited {
-		m.next.ServeHTTP(w, r)
+		m.serveUncounted(w, r)
 		return
 	}
-	request.Caller.Account = safeValue("account", request.Caller.Account)
-	request.Caller.Application = safeValue("application", request.Caller.Application)
+	request.cleanCaller()
 	if request.Route != t.route || request.Path != "" || request.Buckets != nil {
 		t = target{} // Prepare has chosen
 	}
@@ -115,71 +114,55 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, http.StatusText(http.StatusRequestURITooLong), http.StatusRequestURITooLong)
 		return
 	}
-	d, refund, err := m.take(r, &request, t)
-	if err == nil && m.OnNotice != nil && slices.ContainsFunc(d.Effects, isNotice) {
-		m.OnNotice(r, d)
+	p, err := m.client.take(r.Context(), &request, r.Method, t)
+	if err == nil && m.OnNotice != nil && slices.ContainsFunc(p.decision.Effects, isNotice) {
+		m.OnNotice(r, p.decision)
 	}
-	if err == nil && d.Delay.Duration > 0 {
-		err = m.client.awaitTurn(r.Context(), request, d)
-	}
-	if err != nil {
-		refund.settle(r.Context(), notServed)
+	if err == nil {
+		err = m.client.begin(r.Context(), p, &request)
 	}
 	switch {
 	case lacksRouteOrValue(err) && (t.missing || isPreflight(r, request.Caller)):
-		m.next.ServeHTTP(w, r)
+		m.serveUncounted(w, r)
 	case err != nil && m.Fail != nil:
 		m.Fail(w, r, err)
 	case err != nil:
 		m.client.fail(w, r, cmp.Or(t.route, request.Route), err)
-	case d.Allowed:
-		d.setHeaders(w)
-		if refund != nil {
-			m.serveWithRefund(w, r, &request, &d, refund)
-		} else {
-			m.serve(w, r, &request, &d)
-		}
+	case !p.decision.Allowed:
+		m.refuse(w, r, &p.decision)
+	case p.refund != nil:
+		m.serveWithRefund(w, r, p, arrivedAt)
 	default:
-		if d.Reason == "no_identity" {
-			warnOfAddress(m.client.log, r)
-		}
-		if m.RevokeSession != nil && slices.Contains(d.Effects, RevokeSession) {
-			m.RevokeSession(r, d)
-		}
-		d.Refuse(w)
+		m.serve(w, r, p)
 	}
 }
 
-// take asks for a decision. It waits for the answer even if the sender disconnects, because only the answer can
-// give slots and units back. A deadline ends the wait unless the policy is known to have such buckets.
-func (m *middleware) take(r *http.Request, request *Request, t target) (Decision, *refund, error) {
-	c := m.client
-	ctx := context.WithoutCancel(r.Context())
-	if deadline, ok := r.Context().Deadline(); ok && !c.givesBack.Load() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline)
-		defer cancel()
+func (m *middleware) refuse(w http.ResponseWriter, r *http.Request, d *Decision) {
+	if d.Reason == "no_identity" {
+		warnOfAddress(m.client.log, r.RemoteAddr)
 	}
-	askedAt := time.Now()
-	d, err := m.decide(ctx, request, r.Method, t)
-	refund := c.refundOf(request, &d, askedAt)
-	if d.Hold != "" || refund != nil {
-		c.givesBack.Store(true)
+	if m.RevokeSession != nil && slices.Contains(d.Effects, RevokeSession) {
+		m.RevokeSession(r, *d)
 	}
-	if r.Context().Err() != nil {
-		c.Keep(r.Context(), *request, d)()
-		return Decision{}, refund, context.Cause(r.Context())
-	}
-	return d, refund, err
+	d.Refuse(w)
 }
 
-// serve passes an allowed request to the handler.
-func (m *middleware) serve(w http.ResponseWriter, r *http.Request, request *Request, d *Decision) {
-	if d.Hold != "" {
-		m.serveWithSlots(w, r, *request, *d)
-	} else {
-		m.next.ServeHTTP(w, r)
+// serve passes an allowed request to the handler. A disconnect does not release its slots, because it does not stop the handler.
+func (m *middleware) serve(w http.ResponseWriter, r *http.Request, p *Permit) {
+	if p.release != nil {
+		holding := &slotWriter{ResponseWriter: w, isHead: r.Method == http.MethodHead, release: p.release}
+		defer holding.end()
+		w = holding
 	}
+	p.decision.setHeaders(w)
+	passOn(m.next, w, r, p)
+}
+
+// uncounted is the permit of requests that go ahead without a decision.
+var uncounted = new(Permit)
+
+func (m *middleware) serveUncounted(w http.ResponseWriter, r *http.Request) {
+	passOn(m.next, w, r, cmp.Or(permitIn(r.Context()), uncounted))
 }
 
 func isNotice(effect string) bool { return strings.HasPrefix(effect, "notify:") }
@@ -193,8 +176,7 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 		return request, false
 	}
 	request.Route, request.Params, request.CanWait = t.route, t.params, true
-	language := r.Header.Get("Accept-Language")
-	request.AcceptLanguage = language[:min(len(language), maxAcceptLanguage)]
+	request.AcceptLanguage = r.Header.Get("Accept-Language")
 	if o.Caller != nil {
 		request.Caller = o.Caller(r)
 	}
@@ -208,33 +190,26 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 		request.Params = make(map[string]string)
 	}
 	limited = o.Prepare(r, &request)
-	request.Params = maps.Clone(request.Params) // Prepare may share its map
-	for name, value := range request.Params {
-		if value == "" {
-			delete(request.Params, name)
-		} else if !isValid(value) {
-			request.Params[name] = hashed(value)
-		}
-	}
+	request.cleanParams()
 	return request, limited
 }
 
-// decide asks by the most exact name of the target that weir knows. A rejected request spends
-// nothing, so the request counts once. decide leaves that name in the request.
-func (m *middleware) decide(ctx context.Context, request *Request, method string, t target) (Decision, error) {
+// decideTarget asks by the most exact name of the target that weir knows. A rejected request spends
+// nothing, so the request counts once. It leaves that name in the request.
+func (c *Client) decideTarget(ctx context.Context, request *Request, method string, t target) (Decision, error) {
 	if t.path != "" {
 		byPath := *request
 		byPath.Route, byPath.Method, byPath.Path = "", method, t.path
-		d, err := m.client.decideCompatibly(ctx, byPath)
-		if t.route == "" || !isFromOldNode(err) {
+		d, err := c.decideCompatibly(ctx, byPath)
+		if t.route == "" || !isUnknownField(err, "method") {
 			*request = byPath
 			return d, err
 		}
 	}
-	d, err := m.client.decideCompatibly(ctx, *request)
+	d, err := c.decideCompatibly(ctx, *request)
 	if invalidField(err) == "route" {
 		for _, request.Route = range slices.Backward(t.mounts) {
-			if d, err := m.client.decideCompatibly(ctx, *request); invalidField(err) != "route" {
+			if d, err := c.decideCompatibly(ctx, *request); invalidField(err) != "route" {
 				return d, err
 			}
 		}
@@ -255,10 +230,10 @@ func lacksRouteOrValue(err error) bool {
 	return field == "route" || field == "params" || field == "caller" || field == "email"
 }
 
-// isFromOldNode reports whether a node has rejected a request because it cannot match paths.
-func isFromOldNode(err error) bool {
+// isUnknownField reports whether a node has rejected a request because it is older than the field.
+func isUnknownField(err error, field string) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && p.Field == "method" && p.Detail == "unknown member"
+	return ok && p.Field == field && p.Detail == "unknown member"
 }
 
 // isPreflight reports whether r is a CORS preflight. One with a body or an account is not:

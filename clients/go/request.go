@@ -46,13 +46,38 @@ type Request struct {
 
 	// Undo makes a Refund give back what a take of this request spends in these buckets. See [Refundable].
 	Undo []string `json:"undo,omitempty"`
+
+	// Receipts has the Receipt of each bucket in Undo, so that the refund is exact after an edit of the policy.
+	Receipts []string `json:"receipts,omitempty"`
 }
 
 // clone returns a copy with its own maps and slices.
 func (r Request) clone() Request {
 	r.Params, r.Costs, r.Limits = maps.Clone(r.Params), maps.Clone(r.Costs), maps.Clone(r.Limits)
 	r.Buckets, r.When, r.Caller.Flags = slices.Clone(r.Buckets), slices.Clone(r.When), slices.Clone(r.Caller.Flags)
+	if r.Cost != nil {
+		r.Cost = new(*r.Cost)
+	}
 	return r
+}
+
+// cleanCaller replaces a visitor's values that weir would reject.
+func (r *Request) cleanCaller() {
+	r.Caller.Account = safeValue("account", r.Caller.Account)
+	r.Caller.Application = safeValue("application", r.Caller.Application)
+	r.AcceptLanguage = r.AcceptLanguage[:min(len(r.AcceptLanguage), maxAcceptLanguage)]
+}
+
+// cleanParams drops empty values, and hashes those that weir would reject.
+func (r *Request) cleanParams() {
+	r.Params = maps.Clone(r.Params) // the application may share its map
+	for name, value := range r.Params {
+		if value == "" {
+			delete(r.Params, name)
+		} else if !isValid(value) {
+			r.Params[name] = hashed(value)
+		}
+	}
 }
 
 // MarshalJSON encodes the request for POST /v1/decide.
@@ -99,6 +124,7 @@ func (r *Request) appendJSON(to []byte) []byte {
 		w = append(w, `,"known":true`...)
 	}
 	w.texts("undo", r.Undo)
+	w.texts("receipts", r.Receipts)
 	return append(w, '}')
 }
 

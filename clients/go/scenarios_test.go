@@ -40,6 +40,15 @@ type scenarios struct {
 		Sent           []Request
 		Fails          bool
 	}
+	Permits struct {
+		Take      json.RawMessage
+		Scenarios []struct {
+			Name                    string
+			Steps, Replies, Refunds []string
+			Returns                 []bool
+			NoReceipts              bool `json:"no_receipts"`
+		}
+	}
 	Waiting []struct {
 		Name, Text       string
 		Replies          []string

@@ -3,7 +3,6 @@ package weir
 import (
 	"cmp"
 	"context"
-	"net/http"
 	"slices"
 	"time"
 )
@@ -90,16 +89,3 @@ func (c *Client) renew(ctx context.Context, s *slots) {
 }
 
 func (c *Caller) key() string { return cmp.Or(c.Account, c.IP) }
-
-// serveWithSlots serves a request that weir has allowed with slots. A disconnect does not release
-// them, because it does not stop the handler.
-func (m *middleware) serveWithSlots(w http.ResponseWriter, r *http.Request, request Request, d Decision) {
-	c := m.client
-	stop, released := c.keep(context.WithoutCancel(r.Context()), c.slotsOf(request, d))
-	holding := &slotWriter{ResponseWriter: w, isHead: r.Method == http.MethodHead, release: func() {
-		stop()
-		<-released.Done()
-	}}
-	defer holding.end()
-	m.next.ServeHTTP(holding, r)
-}

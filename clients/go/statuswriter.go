@@ -2,59 +2,118 @@ package weir
 
 import (
 	"bufio"
-	"context"
+	"errors"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
 	"reflect"
+	"slices"
+	"time"
 )
-
-// statusClientClosed is nginx's status for a client that has left. gRPC gateways send it, too.
-const statusClientClosed = 499
 
 // statusWriter settles a refund before it passes the status on, so that the client's next request finds the units.
 type statusWriter struct {
 	http.ResponseWriter
-	ctx     context.Context // of the request
-	refund  *refund
-	settled bool
+	permit *Permit
+	isGRPC bool // so a 200 may be a failure
+
+	status      int  // the first one; 0 until then
+	isBuffered  bool // by http.TimeoutHandler, so the status is open until the handler ends
+	isDiscarded bool // by http.TimeoutHandler
 }
 
 // serveWithRefund serves an allowed request, and refunds it if its status is listed.
-func (m *middleware) serveWithRefund(w http.ResponseWriter, r *http.Request, request *Request, d *Decision, refund *refund) {
-	watched := &statusWriter{ResponseWriter: w, ctx: r.Context(), refund: refund}
-	returned := false
+func (m *middleware) serveWithRefund(w http.ResponseWriter, r *http.Request, p *Permit, arrivedAt time.Time) {
+	p.refund.visitor = visitor{ctx: r.Context(), overHTTP: true, deadline: deadlineOf(r.Header, arrivedAt)}
+	watched := &statusWriter{
+		ResponseWriter: w, permit: p,
+		isGRPC:     slices.ContainsFunc(r.Header["Content-Type"], failsWith200),
+		isBuffered: wraps(w, "*http.timeoutWriter"),
+	}
+	panicked := true
 	defer func() {
-		if !returned {
-			watched.settleUnsent(http.StatusInternalServerError)
-		}
+		p.refund.endHandler()
+		watched.end(m.next, panicked, hasTimedOut(r.Context()))
 	}()
-	m.serve(watched, r, request, d)
-	returned = true
-	if watched.settled {
+	m.serve(watched, r, p)
+	panicked = false
+}
+
+// end settles what the handler has left open.
+func (w *statusWriter) end(next http.Handler, panicked, timedOut bool) {
+	if status, ok := statusOfGin(w.ResponseWriter); ok {
+		w.settle(status)
+	}
+	if timedOut && w.status != 0 && w.awaitDiscard() {
+		w.permit.refund.settleTimeout()
 		return
 	}
-	if silenceMeansOK(w, m.next) {
-		watched.settleUnsent(http.StatusOK)
-		return
-	}
-	if status, ok := statusOfGin(w); ok {
-		watched.settle(status)
-		return
-	}
-	// Echo sends the status of an error later, and still through watched. Its writer has Unwrap.
-	if _, wraps := w.(interface{ Unwrap() http.ResponseWriter }); !wraps {
-		m.client.warnOfSilence.Do(func() {
-			m.client.log.Warn("a handler has sent no status, so refund_on cannot apply; call WriteHeader, or use the README's lines for Fiber")
+	w.isBuffered = false
+	switch {
+	case w.status != 0:
+		w.settle(w.status)
+	case panicked:
+		w.settle(http.StatusInternalServerError)
+	case isFunction(next) && wraps(w.ResponseWriter, "*echo.Response"):
+		// Echo sends the status of an error later, and still through w.
+	case timedOut:
+		w.permit.refund.settleTimeout()
+	case silenceMeansOK(w.ResponseWriter, next):
+		w.settle(http.StatusOK)
+	case w.lists200() || unwrap(w.ResponseWriter) == nil: // without Unwrap, it may be the recorder of Fiber
+		c := w.permit.refund.client
+		c.warnOfSilence.Do(func() {
+			c.log.Warn("a handler has sent no status, so refund_on cannot apply; call WriteHeader, or use the README's lines for Fiber")
 		})
 	}
+}
+
+// discardTime is ample for the goroutine of http.TimeoutHandler to notice its deadline.
+const discardTime = 100 * time.Millisecond
+
+// awaitDiscard reports whether http.TimeoutHandler has discarded the response. Only a write can tell, because the
+// deadline that has passed may be that of other middleware.
+func (w *statusWriter) awaitDiscard() bool {
+	for began := time.Now(); w.isBuffered && !w.isDiscarded && time.Since(began) < discardTime; {
+		time.Sleep(time.Millisecond)
+		w.Write(nil)
+	}
+	return w.isDiscarded
+}
+
+func (w *statusWriter) lists200() bool {
+	return slices.ContainsFunc(w.permit.decision.Refundable, listing(http.StatusOK))
+}
+
+// wraps reports whether w, or a writer inside it, has the named type.
+func wraps(w http.ResponseWriter, typeName string) bool {
+	for ; w != nil; w = unwrap(w) {
+		if reflect.TypeOf(w).String() == typeName {
+			return true
+		}
+	}
+	return false
+}
+
+func unwrap(w http.ResponseWriter) http.ResponseWriter {
+	if wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter }); ok {
+		return wrapper.Unwrap()
+	}
+	return nil
+}
+
+// isFunction reports whether a handler may be a framework's. Those pass a function that continues their chain.
+func isFunction(next http.Handler) bool {
+	_, ok := next.(http.HandlerFunc)
+	return ok
 }
 
 // silenceMeansOK reports whether the response is a 200 if next writes nothing. Inside a framework it may be anything, and
 // to refund a wrong password as a 200 would allow any number of guesses.
 func silenceMeansOK(w http.ResponseWriter, next http.Handler) bool {
-	if _, isFunction := next.(http.HandlerFunc); !isFunction {
-		return true // frameworks pass a function that continues their chain
+	if !isFunction(next) {
+		return true
 	}
 	t := reflect.TypeOf(w)
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == "net/http"
@@ -72,26 +131,38 @@ func statusOfGin(w http.ResponseWriter) (status int, ok bool) {
 	return gin.Status(), gin.Written() || gin.Status() != http.StatusOK
 }
 
-// settleUnsent is settle for a handler that has ended without a status, unless Gin has sent one.
-func (w *statusWriter) settleUnsent(status int) {
-	if sent, ok := statusOfGin(w.ResponseWriter); ok {
-		status = sent
+// settle applies the first status of the response, and waits for a refund that is under way.
+func (w *statusWriter) settle(status int) {
+	if w.status == 0 {
+		w.status = status
 	}
-	w.settle(status)
+	refund := w.permit.refund
+	switch {
+	case w.isBuffered:
+	case w.isGRPC && w.status == http.StatusOK:
+		// The outcome is in the trailers. The handler can still state it with Finish.
+		if w.lists200() {
+			refund.client.warnOfGRPC.Do(func() {
+				refund.client.log.Warn("gRPC and Connect streams also fail with status 200, so it refunds nothing; use refund_on: [handler]")
+			})
+		}
+	default:
+		refund.settle(w.status)
+	}
 }
 
-// settle applies the first status of the response.
-func (w *statusWriter) settle(status int) {
-	if w.settled {
-		return
+// note learns from the error of a write, and returns it.
+func (w *statusWriter) note(err error) error {
+	switch {
+	case err == nil:
+	case errors.Is(err, http.ErrHandlerTimeout):
+		w.isDiscarded = true
+	case errors.Is(err, http.ErrBodyNotAllowed), errors.Is(err, http.ErrContentLength), errors.Is(err, http.ErrNotSupported):
+		// the handler's own mistake
+	default:
+		w.permit.refund.noteDisconnect()
 	}
-	w.settled = true
-	// A visitor can cause these by leaving, and would get work for nothing.
-	followsCancellation := status == http.StatusOK || status >= statusClientClosed
-	if followsCancellation && w.ctx.Err() != nil {
-		return
-	}
-	w.refund.settle(w.ctx, status)
+	return err
 }
 
 // WriteHeader implements [http.ResponseWriter].
@@ -105,21 +176,32 @@ func (w *statusWriter) WriteHeader(status int) {
 // Write implements [http.ResponseWriter].
 func (w *statusWriter) Write(p []byte) (int, error) {
 	w.settle(http.StatusOK)
-	return w.ResponseWriter.Write(p)
+	n, err := w.ResponseWriter.Write(p)
+	return n, w.note(err)
 }
 
 // ReadFrom implements [io.ReaderFrom], so that downloads use sendfile.
 func (w *statusWriter) ReadFrom(r io.Reader) (int64, error) {
-	if !w.settled { // the handler can still send an error if the first read fails
+	// The handler can still send an error if the first read fails. And only Write can tell a disconnect from a failed read.
+	if w.status == 0 || !isFile(r) {
 		return io.Copy(struct{ io.Writer }{w}, r)
 	}
-	return io.Copy(w.ResponseWriter, r)
+	n, err := io.Copy(w.ResponseWriter, r)
+	return n, w.note(err)
+}
+
+func isFile(r io.Reader) bool {
+	if part, ok := r.(*io.LimitedReader); ok {
+		r = part.R
+	}
+	_, ok := r.(fs.File)
+	return ok
 }
 
 // FlushError flushes for [http.ResponseController].
 func (w *statusWriter) FlushError() error {
 	w.settle(http.StatusOK)
-	return http.NewResponseController(w.ResponseWriter).Flush()
+	return w.note(http.NewResponseController(w.ResponseWriter).Flush())
 }
 
 // Flush implements [http.Flusher].

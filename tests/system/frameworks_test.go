@@ -3,6 +3,7 @@
 package system
 
 import (
+	"bufio"
 	"fmt"
 	"net"
 	"net/http"
@@ -29,7 +30,9 @@ buckets:
   two: {limit: 2, window: 1h}
   org: {limit: 2, window: 1h, key: [params.org]}
   running: {limit: 1, hold: 1h}
+  sockets: {limit: 2, hold: 1h}
 routes:
+  GET /socket: [sockets]
   GET /two: [two]
   GET /shop/whole: [two]
   GET /orgs/:org/search: [org]
@@ -70,11 +73,24 @@ func serveEcho(t *testing.T, limits *weir.Client, options weir.Options, handler 
 	return serveHandler(t, e)
 }
 
+// ginWriter lets a WebSocket keep its slots.
+type ginWriter struct {
+	gin.ResponseWriter
+	limited http.ResponseWriter
+}
+
+func (w ginWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w ginWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	return http.NewResponseController(w.limited).Hijack()
+}
+
 func limitedGin(limits *weir.Client, options weir.Options) *gin.Engine {
 	gin.SetMode(gin.TestMode)
 	router := gin.New()
 	router.Use(func(c *gin.Context) {
-		next := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		next := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			c.Request = r
+			c.Writer = ginWriter{c.Writer, w}
 			c.Next()
 			if len(c.Errors) == 0 {
 				w.WriteHeader(c.Writer.Status()) // for refund_on
@@ -107,13 +123,15 @@ func limitedFiber(limits *weir.Client, options weir.Options, first ...fiber.Hand
 		r.Pattern = ""              // weir finds the route by the path
 		w := httptest.NewRecorder() // collects weir's headers and refusal
 		allowed := false
-		limits.Limit(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		limits.Limit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			allowed = true
-			if err = c.Next(); err != nil {
+			c.SetContext(r.Context())
+			err = c.Next()
+			if err != nil && weir.PermitFrom(r.Context()).Decision().Refundable != nil {
 				err = c.App().ErrorHandler(c, err)
 			}
 			w.WriteHeader(c.Response().StatusCode()) // for refund_on
-		}), options).ServeHTTP(w, r)
+		}), options).ServeHTTP(w, r.WithContext(c.Context()))
 		for name, values := range w.Header() {
 			if !allowed || c.GetRespHeader(name) == "" { // the handler's own headers stay
 				c.Set(name, values[0])
@@ -249,4 +267,36 @@ func TestRealApplicationBehindStripPrefixIsLimited(t *testing.T) {
 		mux.Handle("/shop/", http.StripPrefix("/shop", frameworksClient(t).Limit(emptyChiRouter(), options)))
 		same(t, path, threeStatuses(serveHandler(t, mux)+path, ""), "[200 200 429]")
 	}
+}
+
+func TestRealApplicationInFiberPassesErrorsOutwards(t *testing.T) {
+	app := limitedFiber(frameworksClient(t), weir.Options{}, func(c fiber.Ctx) error { return c.SendString(fmt.Sprint("saw ", c.Next())) })
+	app.Get("/two", func(fiber.Ctx) error { return fiber.ErrGone })
+	same(t, "response", getForwarded(listenFiber(t, app)+"/two", ""), "200 1 saw Gone")
+}
+
+func TestRealApplicationInGinHoldsTheSlotsOfWebSockets(t *testing.T) {
+	router := limitedGin(frameworksClient(t), weir.Options{})
+	open := make(chan net.Conn, 5)
+	router.GET("/socket", func(c *gin.Context) {
+		conn, _, err := c.Writer.Hijack()
+		if err != nil {
+			panic(err)
+		}
+		t.Cleanup(func() { conn.Close() })
+		open <- conn
+		fmt.Fprint(conn, "HTTP/1.1 101 Switching Protocols\r\n\r\n")
+	})
+	returned := make(chan struct{}, 1)
+	site := serveHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		router.ServeHTTP(w, r)
+		returned <- struct{}{}
+	}))
+	for _, want := range []string{"101", "101", "429", "429"} {
+		same(t, "an upgrade", getForwarded(site+"/socket", "")[:3], want)
+		<-returned
+	}
+	(<-open).Close()
+	same(t, "after one has closed", getForwarded(site+"/socket", "")[:3], "101")
+	<-returned
 }

@@ -3,9 +3,12 @@
 package system
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -13,6 +16,7 @@ import (
 	"time"
 
 	"github.com/gin-gonic/gin"
+	"github.com/go-chi/chi/v5/middleware"
 	"github.com/gofiber/fiber/v3"
 	recovery "github.com/gofiber/fiber/v3/middleware/recover"
 	"github.com/labstack/echo/v5"
@@ -28,9 +32,13 @@ type goSite struct {
 
 var byUser = weir.Options{Caller: func(r *http.Request) weir.Caller { return weir.Caller{Account: r.URL.Query().Get("user")} }}
 
-func (s *goSite) work(status string, body io.Reader) int {
+func (s *goSite) work(ctx context.Context, status, refund string, body io.Reader) int {
 	s.begun.Add(1)
 	io.Copy(io.Discard, body)
+	if refund != "" {
+		weir.PermitFrom(ctx).Refund(refund)
+		weir.PermitFrom(ctx).Refund(refund)
+	}
 	s.ended.Add(1)
 	code, err := strconv.Atoi(status)
 	if err != nil {
@@ -45,10 +53,11 @@ func (s *goSite) runs() string {
 
 func (s *goSite) addHandlers(handle func(pattern string, handler http.Handler)) {
 	work := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.WriteHeader(s.work(r.URL.Query().Get("status"), r.Body))
+		w.WriteHeader(s.work(r.Context(), r.URL.Query().Get("status"), r.URL.Query().Get("refund"), r.Body))
 	})
 	handle("/login", work)
 	handle("/orgs/{org}/search", work)
+	handle("/orgs/{org}/signin", work)
 	handle("/runs", http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, s.runs()) }))
 }
 
@@ -68,7 +77,7 @@ func (s *goSite) withChi(t *testing.T) string {
 func (s *goSite) withEcho(t *testing.T) string {
 	e := limitedEcho(s.limits, byUser)
 	work := func(c *echo.Context) error {
-		status := s.work(c.QueryParam("status"), c.Request().Body)
+		status := s.work(c.Request().Context(), c.QueryParam("status"), c.QueryParam("refund"), c.Request().Body)
 		if status >= 400 {
 			return echo.NewHTTPError(status, "failed")
 		}
@@ -76,15 +85,19 @@ func (s *goSite) withEcho(t *testing.T) string {
 	}
 	e.POST("/login", work)
 	e.POST("/orgs/:org/search", work)
+	e.POST("/orgs/:org/signin", work)
 	e.GET("/runs", func(c *echo.Context) error { return c.String(http.StatusOK, s.runs()) })
 	return serveHandler(t, e)
 }
 
 func (s *goSite) withGin(t *testing.T) string {
 	router := limitedGin(s.limits, byUser)
-	work := func(c *gin.Context) { c.String(s.work(c.Query("status"), c.Request.Body), "done") }
+	work := func(c *gin.Context) {
+		c.String(s.work(c.Request.Context(), c.Query("status"), c.Query("refund"), c.Request.Body), "done")
+	}
 	router.POST("/login", work)
 	router.POST("/orgs/:org/search", work)
+	router.POST("/orgs/:org/signin", work)
 	router.GET("/runs", func(c *gin.Context) { c.String(http.StatusOK, s.runs()) })
 	return serveHandler(t, router)
 }
@@ -92,7 +105,7 @@ func (s *goSite) withGin(t *testing.T) string {
 func (s *goSite) withFiber(t *testing.T) string {
 	app := limitedFiber(s.limits, byUser, recovery.New())
 	work := func(c fiber.Ctx) error {
-		status := s.work(c.Query("status"), http.NoBody)
+		status := s.work(c.Context(), c.Query("status"), c.Query("refund"), http.NoBody)
 		if status >= 400 {
 			return fiber.NewError(status)
 		}
@@ -100,6 +113,7 @@ func (s *goSite) withFiber(t *testing.T) string {
 	}
 	app.Post("/login", work)
 	app.Post("/orgs/:org/search", work)
+	app.Post("/orgs/:org/signin", work)
 	app.Get("/runs", func(c fiber.Ctx) error { return c.SendString(s.runs()) })
 	return listenFiber(t, app)
 }
@@ -110,14 +124,84 @@ func TestRealApplicationsInGoRefund(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			site := newRefundingSite(t)
-			limits, err := weir.New(weir.Config{Nodes: site.urls(), WhenAway: weir.Failing, Timeout: time.Minute})
-			if err != nil {
-				t.Fatal(err)
-			}
-			t.Cleanup(limits.Close)
+			limits := newGoClient(t, weir.Config{Nodes: site.urls()})
 			site.address = strings.TrimPrefix(serve(&goSite{limits: limits}, t), "http://")
 			site.buffersBodies = name == "Fiber"
 			site.check()
 		})
 	}
+}
+
+// newGoClient returns a patient client.
+func newGoClient(t *testing.T, config weir.Config) *weir.Client {
+	config.WhenAway = cmp.Or(config.WhenAway, weir.Failing)
+	config.Timeout = time.Minute
+	limits, err := weir.New(config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(limits.Close)
+	return limits
+}
+
+// manualDeadline is a context whose deadline passes when the test closes the channel.
+type manualDeadline struct {
+	context.Context
+	passed chan struct{}
+}
+
+func (c manualDeadline) Done() <-chan struct{} { return c.passed }
+
+func (c manualDeadline) Err() error {
+	select {
+	case <-c.passed:
+		return context.DeadlineExceeded
+	default:
+		return nil
+	}
+}
+
+func TestRealApplicationsInGoRefundTheirOwnTimeouts(t *testing.T) {
+	site := newRefundingSite(t)
+	limits := newGoClient(t, weir.Config{Nodes: site.urls()})
+	standard := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, time.Hour, "") }
+	for name, c := range map[string]struct {
+		timeout            func(http.Handler) http.Handler
+		body, status, left string
+	}{
+		"chi-silent":      {middleware.Timeout(time.Hour), "", "504", "5000"},
+		"chi-late":        {middleware.Timeout(time.Hour), "late", "200", "4997"},
+		"standard-silent": {standard, "", "503", "5000"},
+		"standard-late":   {standard, "late", "503", "5000"},
+	} {
+		ctx := manualDeadline{context.Background(), make(chan struct{})}
+		answered := make(chan struct{})
+		router := limitedChi(limits, byUser)
+		router.Post("/orgs/{org}/search", func(w http.ResponseWriter, r *http.Request) {
+			close(ctx.passed)
+			<-r.Context().Done()
+			if c.status == "503" {
+				<-answered
+			}
+			if c.body != "" {
+				fmt.Fprint(w, c.body)
+			}
+		})
+		w := httptest.NewRecorder()
+		c.timeout(router).ServeHTTP(w, httptest.NewRequestWithContext(ctx, "POST", searchAs(name, ""), nil))
+		close(answered)
+		same(t, name, fmt.Sprint(w.Code), c.status)
+		eventually(t, name+" leaves "+c.left, func() bool { return site.left(name) == "user=19 monthly="+c.left })
+	}
+}
+
+// Middleware for timeouts cancels its context before Echo sends the status of an error.
+func TestRealApplicationInEchoRefundsBehindATimeout(t *testing.T) {
+	site := newRefundingSite(t)
+	e := limitedEcho(newGoClient(t, weir.Config{Nodes: site.urls()}), byUser)
+	e.Pre(echo.WrapMiddleware(middleware.Timeout(time.Hour)))
+	e.POST("/orgs/:org/search", func(*echo.Context) error { return echo.ErrBadGateway })
+	site.address = strings.TrimPrefix(serveHandler(t, e), "http://")
+	same(t, "status", site.post(searchAs("acme", "")), "502")
+	same(t, "left", site.left("acme"), "user=19 monthly=5000")
 }

@@ -1,0 +1,186 @@
+package weir
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// Permit owns an allowed request from its decision to its end. It holds the request's slots, and can give its units
+// back. Several goroutines can use it. The zero Permit is that of a request that was not counted.
+type Permit struct {
+	decision Decision
+	refund   *refund // nil without refundable buckets
+	release  func()  // nil without slots; waits for weir's answer, and may be called again
+
+	outer        *Permit // of the limit around this one
+	reachesOuter bool    // only for PermitFrom: a part of a request that has its own permit must not end the whole
+}
+
+// Refused is the error with which [Client.Acquire] reports a refusal.
+type Refused struct {
+	Decision Decision
+}
+
+func (r *Refused) Error() string {
+	if wait := r.Decision.RetryAfter(); wait > 0 {
+		return fmt.Sprintf("weir: refused (%s); retry in %s", r.Decision.Reason, wait)
+	}
+	return fmt.Sprintf("weir: refused (%s)", r.Decision.Reason)
+}
+
+// Acquire does for any work what [Client.Limit] does for an HTTP request: it asks for a decision, sleeps until the
+// request's turn, and renews its slots. The permit holds them until [Permit.Finish], even if ctx ends.
+//
+// A refusal is the error [*Refused]. Otherwise Acquire fails as [Client.Decide] does, and logs a [*Problem].
+// Once ctx has ended, the visitor counts as gone. Acquire may still wait for weir's answer then, to undo the take.
+func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) {
+	if len(request.Method)+len(request.Path) > maxTarget {
+		return nil, &Problem{Status: http.StatusBadRequest, Title: "Bad Request", Field: "path", Detail: "too long"}
+	}
+	request.CanWait = true
+	request.cleanCaller()
+	request.cleanParams()
+	p, err := c.take(ctx, &request, "", target{})
+	if err == nil {
+		err = c.begin(ctx, p, &request)
+	}
+	if problem, ok := err.(*Problem); ok && problem.Field != "path" { // a malformed path is the visitor's fault
+		c.log.Error("weir has rejected a request", withRemedy(err, "route", cmp.Or(request.Route, request.Path), "error", err)...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if p.decision.Reason == "no_identity" {
+		warnOfAddress(c.log, request.Caller.IP)
+	}
+	if !p.decision.Allowed {
+		return nil, &Refused{p.decision}
+	}
+	return p, nil
+}
+
+// take asks for a decision. It waits for the answer even if the visitor leaves, because only the answer can
+// give slots and units back. A deadline ends the wait unless the policy is known to have such buckets.
+func (c *Client) take(ctx context.Context, request *Request, method string, t target) (*Permit, error) {
+	patient := context.WithoutCancel(ctx)
+	if _, ok := ctx.Deadline(); ok && !c.givesBack.Load() {
+		if hasTimedOut(ctx) {
+			return nil, context.Cause(ctx)
+		}
+		limited, cancel := context.WithCancel(patient)
+		defer cancel()
+		// A timer of its own could fire before that of ctx, which would look like a failure of weir.
+		stop := context.AfterFunc(ctx, func() {
+			if hasTimedOut(ctx) {
+				cancel()
+			}
+		})
+		defer stop()
+		patient = limited
+	}
+	askedAt := time.Now()
+	d, err := c.decideTarget(patient, request, method, t)
+	p := &Permit{decision: d, refund: c.refundOf(ctx, request, &d, askedAt), outer: permitIn(ctx)}
+	if d.Hold != "" || p.refund != nil {
+		c.givesBack.Store(true)
+	}
+	if ctx.Err() != nil {
+		c.Keep(ctx, *request, d)()
+		p.refund.giveAll()
+		return nil, context.Cause(ctx)
+	}
+	return p, err
+}
+
+// begin sleeps until the turn of a permit, and starts to renew its slots.
+func (c *Client) begin(ctx context.Context, p *Permit, request *Request) error {
+	if err := c.awaitTurn(ctx, *request, p.decision); err != nil {
+		p.refund.giveAll()
+		return err
+	}
+	if p.decision.Allowed && p.decision.Hold != "" {
+		stop, released := c.keep(context.WithoutCancel(ctx), c.slotsOf(*request, p.decision))
+		p.release = func() {
+			stop()
+			<-released.Done()
+		}
+	}
+	return nil
+}
+
+var (
+	permitKey = (*Permit)(nil)
+
+	unseen       = new(Permit) // of a request that has passed no limit
+	warnOfUnseen sync.Once
+)
+
+func permitIn(ctx context.Context) *Permit {
+	p, _ := ctx.Value(permitKey).(*Permit)
+	return p
+}
+
+// PermitFrom returns the permit of the request that a handler serves. It is never nil. If the request has passed
+// several limits, Refund and Finish reach each, and Decision is that of the innermost.
+//
+// An interceptor of your own passes a permit on with context.WithValue(ctx, (*weir.Permit)(nil), permit).
+func PermitFrom(ctx context.Context) *Permit {
+	p := cmp.Or(permitIn(ctx), unseen)
+	if p.outer == nil {
+		return p
+	}
+	stacked := *p
+	stacked.reachesOuter = true
+	return &stacked
+}
+
+// each calls f for the permit, and for those that it reaches.
+func (p *Permit) each(f func(*Permit)) {
+	f(p)
+	for outer := p.outer; p.reachesOuter && outer != nil; outer = outer.outer {
+		f(outer)
+	}
+}
+
+// Decision returns the decision that has allowed the request. It has no Buckets if the request was not counted.
+func (p *Permit) Decision() Decision {
+	d := p.decision
+	d.Allowed = true
+	return d
+}
+
+// Refund gives the request's units back to those of the named buckets that have refund_on, at most once to each.
+// It reports whether a node has answered such a refund.
+//
+// It gives nothing back once the permit has ended, the visitor has left, or the visitor's own deadline has passed.
+func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
+	if p == unseen {
+		warnOfUnseen.Do(func() {
+			slog.Warn("weir cannot refund a request that no limit has seen; give PermitFrom the context of the request that Limit passes on")
+		})
+	}
+	names := append([]string{bucket}, more...)
+	p.each(func(p *Permit) {
+		if p.refund.giveNamed(names) {
+			refunded = true
+		}
+	})
+	return refunded
+}
+
+// Finish ends the permit. It refunds the buckets whose refund_on lists the HTTP status, releases the slots, and waits
+// for both. Only the first status counts. One outside 100 to 599 refunds nothing, and neither does 200, 499 or a 5xx
+// after the visitor has left. [Client.Limit] finishes its permits itself.
+func (p *Permit) Finish(status int) {
+	p.each(func(p *Permit) {
+		p.refund.finish(status)
+		if p.release != nil {
+			p.release()
+		}
+	})
+}

@@ -1,0 +1,89 @@
+package weir
+
+import (
+	"context"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// statusClientClosed is nginx's status for a client that has left. gRPC gateways send it, too.
+const statusClientClosed = 499
+
+// visitor tells whether the sender of a request may have caused its failure. A refund would give it work for nothing.
+type visitor struct {
+	ctx          context.Context
+	overHTTP     bool      // so a deadline of ctx is the server's, unless the visitor has sent one
+	deadline     time.Time // from the request's headers; may be zero
+	disconnected bool      // a write has failed. After its deadline, ctx cannot tell
+}
+
+func hasTimedOut(ctx context.Context) bool { return ctx.Err() == context.DeadlineExceeded }
+
+func (v *visitor) hasLeft() bool {
+	if v.disconnected || v.ctx.Err() == context.Canceled {
+		return true
+	}
+	if v.overHTTP {
+		return v.isOutOfTime()
+	}
+	// A call that has inherited the deadline may round it down, and fail before ctx ends.
+	if deadline, ok := v.ctx.Deadline(); ok && time.Until(deadline) < time.Millisecond {
+		return true
+	}
+	return v.ctx.Err() != nil
+}
+
+// isOutOfTime reports whether the deadline in the headers has passed. Outer middleware may have put it into ctx.
+func (v *visitor) isOutOfTime() bool {
+	if v.deadline.IsZero() {
+		return false
+	}
+	return time.Until(v.deadline) <= 0 || hasTimedOut(v.ctx)
+}
+
+func (v *visitor) mayHaveCaused(status int) bool {
+	if status == http.StatusOK || status >= statusClientClosed {
+		return v.hasLeft()
+	}
+	return v.isOutOfTime()
+}
+
+var grpcUnits = map[string]time.Duration{
+	"H": time.Hour, "M": time.Minute, "S": time.Second, "m": time.Millisecond, "u": time.Microsecond, "n": time.Nanosecond,
+}
+
+// deadlineOf returns the deadline that a caller of gRPC or Connect has chosen, if any. It is a tenth early, because
+// the caller's clock has started before ours. A malformed timeout has passed, because a framework may read anything into it.
+func deadlineOf(header http.Header, arrivedAt time.Time) time.Time {
+	var timeouts []time.Duration
+	for _, text := range header["Connect-Timeout-Ms"] {
+		timeouts = append(timeouts, parseTimeout(text+"m"))
+	}
+	for _, text := range header["Grpc-Timeout"] {
+		timeouts = append(timeouts, parseTimeout(text))
+	}
+	if timeouts == nil {
+		return time.Time{}
+	}
+	return arrivedAt.Add(slices.Min(timeouts) / 10 * 9)
+}
+
+// parseTimeout reads a timeout in the format of gRPC, such as 250m, or returns 0.
+func parseTimeout(text string) time.Duration {
+	unit := strings.TrimLeft(text, "0123456789")
+	n, err := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
+	if err != nil || grpcUnits[unit] == 0 {
+		return 0
+	}
+	return min(time.Duration(n), math.MaxInt64/grpcUnits[unit]) * grpcUnits[unit]
+}
+
+// failsWith200 reports whether a Content-Type is that of gRPC, gRPC-Web or a Connect stream.
+func failsWith200(contentType string) bool {
+	contentType = strings.ToLower(strings.TrimSpace(contentType))
+	return strings.HasPrefix(contentType, "application/grpc") || strings.HasPrefix(contentType, "application/connect+")
+}
