@@ -85,3 +85,15 @@ func TestImportsPointDown(t *testing.T) {
 		}
 	}
 }
+
+func TestGoClientImportsOnlyTheStandardLibrary(t *testing.T) {
+	p, err := build.ImportDir("../clients/go", 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, imported := range p.Imports {
+		if root, _, _ := strings.Cut(imported, "/"); root == "weir" || strings.Contains(root, ".") {
+			t.Errorf("clients/go imports %s", imported)
+		}
+	}
+}

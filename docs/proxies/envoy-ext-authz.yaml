@@ -38,6 +38,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
                       stat_prefix: each_address
+                      rate_limited_as_resource_exhausted: true # for gRPC
                       filter_enabled: {default_value: {numerator: 100}}
                       filter_enforced: {default_value: {numerator: 100}}
                       rate_limits: [{actions: [{remote_address: {}}]}]
@@ -55,7 +56,8 @@ static_resources:
                         concurrency_limit_params: {max_concurrency_limit: 2048, concurrency_update_interval: 60s}
                         min_rtt_calc_params: {min_concurrency: 2048, interval: 3600s}
                   # ext_authz takes every 5xx for a failure. So weir sends such a refusal as 429, and
-                  # this filter restores its status. Remove it if your policy sets no 401 or 5xx.
+                  # this filter restores its status. It also gives gRPC calls the code of their refusal.
+                  # Remove it if your policy sets no 401 or 5xx, and you serve no gRPC.
                   - name: lua
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
@@ -63,7 +65,12 @@ static_resources:
                         inline_string: |
                           function envoy_on_response(response)
                             local status = response:headers():get("x-weir-status")
-                            if status then
+                            if response:headers():get("x-weir-grpc") then
+                              local codes = {["429"] = "8", ["401"] = "16"}
+                              response:headers():replace("grpc-status", codes[status or "429"] or "14")
+                              response:headers():remove("x-weir-grpc")
+                              response:headers():remove("x-weir-status")
+                            elseif status then
                               response:headers():replace(":status", status)
                               response:headers():remove("x-weir-status")
                             end
@@ -104,9 +111,21 @@ static_resources:
                     - filter: {status_code_filter: {comparison: {value: {default_value: 401}}}}
                       status_code: 500
                       body: {inline_string: ""}
+                    # Marks the refusal of a gRPC call for the filter lua. Envoy would send UNAVAILABLE.
+                    - filter:
+                        and_filter:
+                          filters:
+                            - status_code_filter: {comparison: {value: {default_value: 429}}}
+                            - header_filter: {header: {name: content-type, string_match: {safe_regex: {regex: 'application/grpc(\+.*)?'}}}}
+                      headers_to_add: [{header: {key: x-weir-grpc, value: refused}}]
 
   clusters:
     - name: api
+      # For a gRPC service:
+      # typed_extension_protocol_options:
+      #   envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+      #     "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      #     explicit_http_config: {http2_protocol_options: {}}
       load_assignment:
         cluster_name: api
         endpoints:

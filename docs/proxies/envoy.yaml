@@ -44,6 +44,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
                       stat_prefix: each_address
+                      rate_limited_as_resource_exhausted: true # for gRPC
                       filter_enabled: {default_value: {numerator: 100}}
                       filter_enforced: {default_value: {numerator: 100}}
                       rate_limits: [{actions: [{remote_address: {}}]}]
@@ -64,6 +65,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
                       domain: shop
+                      rate_limited_as_resource_exhausted: true # for gRPC
                       # A request passes if no node answers in this time. A flood delays Envoy itself, so
                       # it is long. Limits held with 6,000 connections on two cores.
                       timeout: 5s
@@ -97,6 +99,11 @@ static_resources:
 
   clusters:
     - name: api
+      # For a gRPC service:
+      # typed_extension_protocol_options:
+      #   envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+      #     "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+      #     explicit_http_config: {http2_protocol_options: {}}
       load_assignment:
         cluster_name: api
         endpoints:

@@ -29,6 +29,7 @@ spec:
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
             stat_prefix: each_address
+            rate_limited_as_resource_exhausted: true # for gRPC
             filter_enabled: {default_value: {numerator: 100}}
             filter_enforced: {default_value: {numerator: 100}}
             rate_limits: [{actions: [{remote_address: {}}]}]

@@ -5,6 +5,8 @@ package system
 import (
 	"fmt"
 	"net"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +19,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -47,5 +50,56 @@ func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 		var trailer metadata.MD
 		_, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{}, grpc.Trailer(&trailer))
 		same(t, "a call", fmt.Sprint(status.Code(err), trailer.Get("retry-after")), want)
+	}
+}
+
+// withGRPCService starts a health service, and returns the edits that make it the API of an Envoy file.
+func withGRPCService(t *testing.T) [][2]string {
+	listener, err := net.Listen("tcp", nodetest.NewLoopback(t).At(1, 3001))
+	if err != nil {
+		t.Fatal(err)
+	}
+	api := grpc.NewServer()
+	grpc_health_v1.RegisterHealthServer(api, health.NewServer())
+	go api.Serve(listener)
+	t.Cleanup(api.Stop)
+	lines := regexp.MustCompile(`# typed_extension.*\n( +#.*\n)+`).FindString(nodetest.ReadFile(t, docs+"proxies/envoy.yaml"))
+	host, _, _ := net.SplitHostPort(listener.Addr().String())
+	return [][2]string{{lines, strings.ReplaceAll(lines, "# ", "")}, {envoyAddress("127.0.0.1", 3000), envoyAddress(host, 3001)}}
+}
+
+func TestEnvoyRefusesGRPCAsExhausted(t *testing.T) {
+	effort.Repetition(t)
+	needs(t, "envoy")
+	t.Parallel()
+	for _, c := range []struct{ file, status, want string }{
+		{"envoy.yaml", "429", "ResourceExhausted"},
+		{"envoy-ext-authz.yaml", "429", "ResourceExhausted"},
+		{"envoy-ext-authz.yaml", "503", "Unavailable"},
+	} {
+		t.Run(c.file+","+c.status, func(t *testing.T) {
+			p := &proxied{t: t, net: nodetest.NewLoopback(t)}
+			p.proxy = p.net.At(2, 8000)
+			rules := "version: 1\nbuckets: {calls: {limit: 3, window: 1d}}\nroutes: {'*': [calls]}\nresponse: {refusal: {status: " + c.status + "}}\n"
+			nodetest.Run(t, nil, p.net.Flags(1, "--policy", tempFile(t, "limits.yaml", rules), "--forward-auth",
+				"--envoy", p.net.At(1, 8082), "--envoy-config", filepath.Dir(tempFile(t, "shop.yaml", shopDomain)))...).AwaitReady()
+			edits := append(withGRPCService(t), [][2]string{
+				{"0.0.0.0", p.host(2)}, {"127.0.0.1,", p.host(1) + ","}, {"timeout: 5s", "timeout: 60s"}, {"0.5s", "60s"}, {": 3s", ": 60s"},
+			}...)
+			if c.file == "envoy.yaml" {
+				edits = append(edits, [][2]string{{"127.0.0.2,", p.host(2) + ","}, {"127.0.0.3,", p.host(3) + ","}}...)
+			}
+			p.startProxy([]string{c.file}, envoyCommand, edits)
+			conn, err := grpc.NewClient(p.proxy, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			ctx := metadata.AppendToOutgoingContext(t.Context(), "x-api-key", "k")
+			for _, want := range []string{"OK", "OK", "OK", c.want} {
+				_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
+				same(t, "a call", status.Code(err).String(), want)
+			}
+		})
 	}
 }

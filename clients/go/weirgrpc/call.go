@@ -1,0 +1,70 @@
+package weirgrpc
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+)
+
+// call is an allowed call or stream.
+type call struct {
+	ctx       context.Context   // with the permit
+	headers   map[string]string // of the policy
+	added     sync.Once
+	hasWorked atomic.Bool // the stream has sent a message, or received one of many
+}
+
+// addMetadata adds the policy's headers to the response. A call that fails without a reply gets them as trailers,
+// because clients never retry a call that has sent a header.
+func (c *call) addMetadata(replies bool) {
+	if len(c.headers) == 0 {
+		return
+	}
+	c.added.Do(func() {
+		md := metadata.New(c.headers)
+		if replies && grpc.SetHeader(c.ctx, md) == nil { // fails if the handler has sent the header
+			return
+		}
+		grpc.SetTrailer(c.ctx, md) // fails only if the call is over
+	})
+}
+
+// outcome returns the status for refund_on. It is 0 if a refund could give the caller work for nothing.
+func (c *call) outcome(err error) int {
+	failedLate := err != nil && c.hasWorked.Load()
+	if failedLate || c.ctx.Err() != nil {
+		return 0
+	}
+	return statusOf(err)
+}
+
+// watchedStream tells its call about messages.
+type watchedStream struct {
+	grpc.ServerStream
+	call           *call
+	isClientStream bool
+}
+
+func (s *watchedStream) Context() context.Context { return s.call.ctx }
+
+func (s *watchedStream) SendHeader(md metadata.MD) error {
+	s.call.addMetadata(true)
+	return s.ServerStream.SendHeader(md)
+}
+
+func (s *watchedStream) SendMsg(message any) error {
+	s.call.addMetadata(true)
+	s.call.hasWorked.Store(true)
+	return s.ServerStream.SendMsg(message)
+}
+
+func (s *watchedStream) RecvMsg(message any) error {
+	err := s.ServerStream.RecvMsg(message)
+	if err == nil && s.isClientStream {
+		s.call.hasWorked.Store(true)
+	}
+	return err
+}

@@ -1,0 +1,135 @@
+// Package weirgrpc limits the calls of a gRPC server, as [weir.Client.Limit] does for HTTP.
+//
+// A call's route is POST /package.Service/Method, and a stream is one request. Handlers get their permit
+// from [weir.PermitFrom]. docs/grpc.md has the codes of refusals, and the rules of refunds.
+package weirgrpc
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/peer"
+
+	weir "weir/clients/go"
+)
+
+// Options configure an interceptor. The zero value counts all calls by the address of their peer.
+type Options struct {
+	// Caller returns the sender of a call. If its IP is empty, the peer's address is used. Behind a proxy
+	// that is the proxy's address, which all clients share, so Caller must set the IP.
+	Caller func(context.Context) weir.Caller
+
+	// Prepare may change the request to weir, except for CanWait. Its Path is the call's full method, and Params is not nil.
+	// message is that of a unary call, and nil for a stream. If Prepare returns false, the call goes ahead without a decision.
+	Prepare func(ctx context.Context, message any, request *weir.Request) bool
+
+	// RevokeSession revokes the token of a call whose session the global limit has refused. It must be safe to repeat.
+	RevokeSession func(context.Context, weir.Decision)
+
+	// OnNotice gets a decision with an effect such as notify:monthly:80, before the handler runs or the refusal is sent.
+	OnNotice func(context.Context, weir.Decision)
+
+	// Fail returns the error for a call without a decision. err is a *weir.Problem, weir.ErrAway or the context's error.
+	// By default, or if Fail returns nil, they become INTERNAL, UNAVAILABLE, and CANCELLED or DEADLINE_EXCEEDED.
+	Fail func(ctx context.Context, err error) error
+}
+
+// UnaryServerInterceptor passes a call to its handler if weir allows it.
+func UnaryServerInterceptor(client *weir.Client, options Options) grpc.UnaryServerInterceptor {
+	return func(ctx context.Context, message any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (reply any, err error) {
+		err = options.limit(ctx, client, info.FullMethod, message, func(c *call) error {
+			reply, err = handler(c.ctx, message)
+			return err
+		})
+		return reply, err
+	}
+}
+
+// StreamServerInterceptor passes a stream to its handler if weir allows it. It holds its slots until the handler returns.
+func StreamServerInterceptor(client *weir.Client, options Options) grpc.StreamServerInterceptor {
+	return func(server any, stream grpc.ServerStream, info *grpc.StreamServerInfo, handler grpc.StreamHandler) error {
+		return options.limit(stream.Context(), client, info.FullMethod, nil, func(c *call) error {
+			return handler(server, &watchedStream{stream, c, info.IsClientStream})
+		})
+	}
+}
+
+// permitKey is the key under which weir.PermitFrom looks.
+var permitKey = (*weir.Permit)(nil)
+
+func (o *Options) limit(ctx context.Context, client *weir.Client, method string, message any, serve func(*call) error) error {
+	request, limited := o.request(ctx, method, message)
+	if !limited {
+		if ctx.Value(permitKey) == nil {
+			ctx = context.WithValue(ctx, permitKey, new(weir.Permit))
+		}
+		return serve(&call{ctx: ctx})
+	}
+	permit, err := client.Acquire(ctx, request)
+	if refused, ok := errors.AsType[*weir.Refused](err); ok {
+		o.applyEffects(ctx, refused.Decision)
+		return refuse(ctx, refused)
+	}
+	if err != nil {
+		return o.fail(ctx, err)
+	}
+	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: permit.Decision().Headers}
+	err = errPanic
+	defer func() {
+		c.addMetadata(err == nil)
+		permit.Finish(c.outcome(err))
+	}()
+	o.applyEffects(ctx, permit.Decision())
+	err = serve(c)
+	return err
+}
+
+var errPanic = errors.New("the handler has panicked")
+
+// request returns the request to weir, and whether the call is limited at all.
+func (o *Options) request(ctx context.Context, method string, message any) (weir.Request, bool) {
+	request := weir.Request{Method: http.MethodPost, Path: method}
+	if o.Caller != nil {
+		request.Caller = o.Caller(ctx)
+	}
+	if request.Caller.IP == "" {
+		request.Caller.IP = addressOf(ctx)
+	}
+	if o.Prepare == nil {
+		return request, true
+	}
+	prepared := request // only this copy moves to the heap
+	prepared.Params = make(map[string]string)
+	limited := o.Prepare(ctx, message, &prepared)
+	if prepared.Route != "" || prepared.Buckets != nil { // Prepare has chosen
+		prepared.Method = ""
+		prepared.Path = ""
+	}
+	return prepared, limited
+}
+
+// addressOf returns the IP address of a call's peer. It is empty for a Unix socket, whose name the peer can choose.
+func addressOf(ctx context.Context) string {
+	p, ok := peer.FromContext(ctx)
+	if !ok || p.Addr == nil || p.Addr.Network() == "unix" {
+		return ""
+	}
+	host, _, _ := net.SplitHostPort(p.Addr.String())
+	return host
+}
+
+func (o *Options) applyEffects(ctx context.Context, d weir.Decision) {
+	if o.OnNotice != nil && slices.ContainsFunc(d.Effects, isNotice) {
+		o.OnNotice(ctx, d)
+	}
+	if o.RevokeSession != nil && slices.Contains(d.Effects, weir.RevokeSession) {
+		o.RevokeSession(ctx, d)
+	}
+}
+
+func isNotice(effect string) bool { return strings.HasPrefix(effect, "notify:") }

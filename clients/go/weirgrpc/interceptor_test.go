@@ -1,0 +1,86 @@
+package weirgrpc
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	weir "weir/clients/go"
+)
+
+// tests/system has the tests with real servers and clients.
+
+// node gives one answer to all requests, and lists them.
+type node struct {
+	answer   string
+	requests []string
+}
+
+func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
+	body, err := io.ReadAll(r.Body)
+	n.requests = append(n.requests, string(body))
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(n.answer))}, err
+}
+
+func (n *node) call(ctx context.Context, options Options, method string, handler grpc.UnaryHandler) codes.Code {
+	client, _ := weir.New(weir.Config{Nodes: []string{"http://node"}, WhenAway: weir.Failing, HTTPClient: &http.Client{Transport: n}, Timeout: time.Minute})
+	_, err := UnaryServerInterceptor(client, options)(ctx, "acme", &grpc.UnaryServerInfo{FullMethod: method}, handler)
+	return status.Code(err)
+}
+
+func same[T comparable](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s:\n got %v\nwant %v", what, got, want)
+	}
+}
+
+func TestOptionsSeeTheMessageAndTheEffects(t *testing.T) {
+	n := &node{answer: `{"allowed":false,"status":429,"buckets":[],"effects":["notify:monthly:100","revoke_session"]}`}
+	var effects []string
+	code := n.call(t.Context(), Options{
+		Prepare: func(_ context.Context, message any, request *weir.Request) bool {
+			request.Buckets = []string{"monthly"}
+			request.Params["org"] = message.(string)
+			request.Params["empty"] = ""
+			return true
+		},
+		OnNotice:      func(context.Context, weir.Decision) { effects = append(effects, "notice") },
+		RevokeSession: func(context.Context, weir.Decision) { effects = append(effects, "revoke") },
+	}, "/a.B/C", nil)
+	same(t, "result", fmt.Sprint(code, effects), "ResourceExhausted [notice revoke]")
+	same(t, "requests", fmt.Sprint(n.requests), `[{"buckets":["monthly"],"params":{"org":"acme"},"caller":{},"can_wait":true}]`)
+}
+
+func TestOverlongMethodReachesNoNode(t *testing.T) {
+	n := new(node)
+	method := "/a.B/" + strings.Repeat("C", 9000)
+	same(t, "by default", n.call(t.Context(), Options{}, method, nil), codes.InvalidArgument)
+	fail := func(context.Context, error) error { return status.Error(codes.Aborted, "") }
+	same(t, "with Fail", n.call(t.Context(), Options{Fail: fail}, method, nil), codes.Aborted)
+	same(t, "requests", len(n.requests), 0)
+}
+
+func TestCallersDeadlineRefundsNothing(t *testing.T) {
+	for work, refunds := range map[time.Duration]int{990 * time.Millisecond: 1, time.Second - time.Microsecond: 0, 2 * time.Second: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &node{answer: `{"allowed":true,"buckets":[],"refundable":[{"bucket":"month","statuses":["504"]}]}`}
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			n.call(ctx, Options{}, "/a.B/C", func(context.Context, any) (any, error) {
+				time.Sleep(work)
+				return nil, context.DeadlineExceeded
+			})
+			same(t, fmt.Sprint("refunds after ", work), len(n.requests)-1, refunds)
+		})
+	}
+}
