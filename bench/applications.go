@@ -31,6 +31,7 @@ var applications = []application{
 	{"FastAPI, uvicorn", "slowapi", inPython + "uvicorn --port PORT --no-access-log --factory application:with_fastapi", 1000},
 	{"Express", "express-rate-limit", "NODE_ENV=production node bench/client/application.js PORT", 5000},
 	{"net/http", "redis_rate", "BIN/nethttp PORT", 10_000},
+	{grpcApplication, "redis_rate", "BIN/nethttp PORT grpc", 10_000},
 }
 
 const applicationPolicy = `version: 1
@@ -111,7 +112,7 @@ func (c *comparison) compareApplication(a application) (row string, _ error) {
 // siteFigures has the requests a second, and the application's CPU µs for a request, of each run.
 type siteFigures struct{ rates, cpu []float64 }
 
-// loadInTurn runs wrk against one site after another, for so many rounds after a warm-up.
+// loadInTurn loads one site after another, for so many rounds after a warm-up.
 func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites ...*site) (map[*site]siteFigures, error) {
 	all := make(map[*site]siteFigures)
 	for round := range 1 + rounds {

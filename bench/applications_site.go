@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/redis/rueidis"
+	"google.golang.org/grpc"
 
 	"weir/bench/process"
 	weir "weir/clients/go"
@@ -32,6 +33,7 @@ type site struct {
 	limiter, servers string // see client/application.js
 
 	url        string
+	conns      []*grpc.ClientConn // nil unless it serves gRPC
 	process    *process.Process
 	served     int64 // requests of customers
 	unfinished int64 // at most so many more were under way when wrk stopped
@@ -48,6 +50,11 @@ func (s *site) start(ctx context.Context, a application) error {
 	if s.process, err = process.Start(a.name, "", "env", strings.Fields(line)...); err != nil {
 		return err
 	}
+	if a.name == grpcApplication {
+		if err := s.dialGRPC("127.0.0.1:" + port); err != nil {
+			return err
+		}
+	}
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
 		if err = s.expect(ctx, customersOfSite.first, http.StatusOK); err == nil {
 			s.served++
@@ -58,6 +65,9 @@ func (s *site) start(ctx context.Context, a application) error {
 }
 
 func (s *site) stop() {
+	for _, conn := range s.conns {
+		conn.Close()
+	}
 	if s.process != nil {
 		s.process.Stop(time.Second)
 	}
@@ -65,6 +75,9 @@ func (s *site) stop() {
 
 // expect sends one request of a caller.
 func (s *site) expect(ctx context.Context, caller, status int) error {
+	if s.conns != nil {
+		return callGRPC(ctx, s.conns[0], caller, status != http.StatusOK)
+	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url, nil)
 	if err != nil {
 		return err
@@ -94,6 +107,9 @@ func (s *site) exhaust(ctx context.Context, limit int64) error {
 
 // load runs wrk for whole seconds, and returns the requests a second and the application's CPU µs for each.
 func (s *site) load(ctx context.Context, callers siteCallers, duration time.Duration) (rate, cpu float64, _ error) {
+	if s.conns != nil {
+		return s.loadGRPC(ctx, callers, duration)
+	}
 	before, errBefore := s.process.CPUWithChildren()
 	arguments := fmt.Sprintf("-t1 -c%d -d%d -s bench/client/application.lua %s -- %d %d", connections, max(duration/time.Second, 1), s.url, callers.first, callers.last)
 	out, errWrk := exec.CommandContext(ctx, "wrk", strings.Fields(arguments)...).CombinedOutput()

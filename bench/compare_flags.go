@@ -20,7 +20,7 @@ type compareFlags struct {
 
 	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
 
-	Frameworks []string      `enum:"Flask,Django,FastAPI,Express,net/http" help:"Run only these in the part applications: ${enum}." placeholder:"NAME"`
+	Frameworks []string      `enum:"Flask,Django,FastAPI,Express,net/http,gRPC" help:"Run only these in the part applications: ${enum}." placeholder:"NAME"`
 	Baseline   string        `help:"Compare with this other build of weir, instead of the peers." placeholder:"PATH"`
 	Loads      []string      `enum:"idle,900,new-callers,64,512,600,new-orgs" help:"Compare with peers or the baseline only under these loads: ${enum}." placeholder:"LOAD"`
 	Pairs      uint8         `help:"Pairs of runs for each ratio, instead of 5." placeholder:"N"`

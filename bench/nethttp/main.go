@@ -1,4 +1,5 @@
 // Nethttp is the application in Go of the part applications. Its arguments are those of ../client/application.js.
+// With the further argument grpc, it serves gRPC.
 package main
 
 import (
@@ -16,6 +17,9 @@ import (
 )
 
 func main() {
+	if len(os.Args) > 2 {
+		log.Fatal(serveGRPC("127.0.0.1:" + os.Args[1]))
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /items", func(http.ResponseWriter, *http.Request) {})
 	var api http.Handler = mux
@@ -28,15 +32,19 @@ func main() {
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+os.Args[1], api))
 }
 
-func withWeir(next http.Handler, nodes string) http.Handler {
+func newWeir(nodes string) *weir.Client {
 	limits, err := weir.New(weir.Config{Nodes: strings.Split(nodes, ","), WhenAway: weir.Closed})
 	if err != nil {
 		log.Fatal(err)
 	}
-	return limits.Limit(next, weir.Options{Caller: func(r *http.Request) weir.Caller { return weir.Caller{Account: r.Header.Get("X-User")} }})
+	return limits
 }
 
-func withRedis(next http.Handler, url string) http.Handler {
+func withWeir(next http.Handler, nodes string) http.Handler {
+	return newWeir(nodes).Limit(next, weir.Options{Caller: func(r *http.Request) weir.Caller { return weir.Caller{Account: r.Header.Get("X-User")} }})
+}
+
+func newRedis(url string) (*redis_rate.Limiter, redis_rate.Limit) {
 	options, err := redis.ParseURL(url)
 	if err != nil {
 		log.Fatal(err)
@@ -45,8 +53,11 @@ func withRedis(next http.Handler, url string) http.Handler {
 	if err != nil {
 		log.Fatal(err)
 	}
-	limiter := redis_rate.NewLimiter(redis.NewClient(options))
-	limit := redis_rate.Limit{Rate: n, Burst: n, Period: 365 * 24 * time.Hour}
+	return redis_rate.NewLimiter(redis.NewClient(options)), redis_rate.Limit{Rate: n, Burst: n, Period: 365 * 24 * time.Hour}
+}
+
+func withRedis(next http.Handler, url string) http.Handler {
+	limiter, limit := newRedis(url)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		result, err := limiter.Allow(r.Context(), r.Header.Get("X-User"), limit)
 		switch {
