@@ -237,11 +237,12 @@ func pages(t *testing.T) (pages []string) {
 
 func TestLinksBetweenPagesWork(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)\s]+))?\)`)
+	goCode := regexp.MustCompile("(?s)```go\n.*?```") // a generic call looks like a link
 	checked := 0
 	headings := map[string][]string{} // by file
 	for _, file := range pages(t) {
 		page, _ := nodetest.ReadPage(t, file)
-		for _, m := range link.FindAllStringSubmatch(page, -1) {
+		for _, m := range link.FindAllStringSubmatch(goCode.ReplaceAllString(page, ""), -1) {
 			checked++
 			target := file
 			if m[1] != "" {
