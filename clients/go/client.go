@@ -196,9 +196,16 @@ func newHTTPClient(d *dialer, secure *tls.Config) *http.Client {
 //
 // With the actions Charge, Refund and Reset, Decide fails as the methods of these names do.
 func (c *Client) Decide(ctx context.Context, request Request) (Decision, error) {
+	var d Decision
+	err := c.decideInto(ctx, &request, &d)
+	return d, err
+}
+
+// decideInto is Decide without copies. gRPC runs each call on a new goroutine, whose stack they would grow.
+func (c *Client) decideInto(ctx context.Context, request *Request, d *Decision) error {
 	r := c.newRequest(kind{"/v1/decide", cmp.Or(request.action(), Take), request.Mode, request.Path != ""})
-	r.body, r.hint = request.appendJSON(r.body), hintOf(&request)
-	return c.decide(ctx, r, request.action(), &request.Caller)
+	r.body, r.hint = request.appendJSON(r.body), hintOf(request)
+	return c.decide(ctx, r, request.action(), &request.Caller, d)
 }
 
 // Allowance asks about an operation of the policy, which limits something inside a
@@ -206,19 +213,23 @@ func (c *Client) Decide(ctx context.Context, request Request) (Decision, error) 
 func (c *Client) Allowance(ctx context.Context, operation string, request AllowanceRequest) (Decision, error) {
 	r := c.newRequest(kind{path: "/v1/allowances/" + url.PathEscape(operation)})
 	r.body = request.appendJSON(r.body)
-	return c.decide(ctx, r, request.Action, &Caller{})
+	var d Decision
+	err := c.decide(ctx, r, request.Action, &Caller{}, &d)
+	return d, err
 }
 
-func (c *Client) decide(ctx context.Context, r *queuedRequest, action Action, caller *Caller) (Decision, error) {
+func (c *Client) decide(ctx context.Context, r *queuedRequest, action Action, caller *Caller, d *Decision) error {
 	err := c.do(ctx, r, &r.decision)
 	switch {
 	case c.hasFallback(err) && !r.kind.action.needsNode():
-		return c.decideAlone(action, caller), nil
+		*d = c.decideAlone(action, caller)
 	case err != nil:
-		return Decision{}, err
+		return err
+	default:
+		*d = r.decision
+		c.reuse(r)
 	}
-	defer c.reuse(r)
-	return r.decision, nil
+	return nil
 }
 
 // DecideAll asks about 1 to 1000 requests in one call. Weir decides them in order, as if

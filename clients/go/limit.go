@@ -114,7 +114,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, http.StatusText(http.StatusRequestURITooLong), http.StatusRequestURITooLong)
 		return
 	}
-	p, err := m.client.take(r.Context(), &request, r.Method, t)
+	p, err := m.client.take(r.Context(), &request, r.Method, &t)
 	if err == nil && m.OnNotice != nil && slices.ContainsFunc(p.decision.Effects, isNotice) {
 		m.OnNotice(r, p.decision)
 	}
@@ -196,25 +196,25 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 
 // decideTarget asks by the most exact name of the target that weir knows. A rejected request spends
 // nothing, so the request counts once. It leaves that name in the request.
-func (c *Client) decideTarget(ctx context.Context, request *Request, method string, t target) (Decision, error) {
+func (c *Client) decideTarget(ctx context.Context, request *Request, method string, t *target, d *Decision) error {
 	if t.path != "" {
 		byPath := *request
 		byPath.Route, byPath.Method, byPath.Path = "", method, t.path
-		d, err := c.decideCompatibly(ctx, byPath)
+		err := c.decideCompatibly(ctx, &byPath, d)
 		if t.route == "" || !isUnknownField(err, "method") {
 			*request = byPath
-			return d, err
+			return err
 		}
 	}
-	d, err := c.decideCompatibly(ctx, *request)
+	err := c.decideCompatibly(ctx, request, d)
 	if invalidField(err) == "route" {
 		for _, request.Route = range slices.Backward(t.mounts) {
-			if d, err := c.decideCompatibly(ctx, *request); invalidField(err) != "route" {
-				return d, err
+			if err := c.decideCompatibly(ctx, request, d); invalidField(err) != "route" {
+				return err
 			}
 		}
 	}
-	return d, err
+	return err
 }
 
 // invalidField returns the field for which weir has rejected a request, if any.

@@ -45,7 +45,7 @@ func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) 
 	request.CanWait = true
 	request.cleanCaller()
 	request.cleanParams()
-	p, err := c.take(ctx, &request, "", target{})
+	p, err := c.take(ctx, &request, "", &target{})
 	if err == nil {
 		err = c.begin(ctx, p, &request)
 	}
@@ -66,7 +66,7 @@ func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) 
 
 // take asks for a decision. It waits for the answer even if the visitor leaves, because only the answer can
 // give slots and units back. A deadline ends the wait unless the policy is known to have such buckets.
-func (c *Client) take(ctx context.Context, request *Request, method string, t target) (*Permit, error) {
+func (c *Client) take(ctx context.Context, request *Request, method string, t *target) (*Permit, error) {
 	patient := context.WithoutCancel(ctx)
 	if _, ok := ctx.Deadline(); ok && !c.givesBack.Load() {
 		if hasTimedOut(ctx) {
@@ -84,13 +84,14 @@ func (c *Client) take(ctx context.Context, request *Request, method string, t ta
 		patient = limited
 	}
 	askedAt := time.Now()
-	d, err := c.decideTarget(patient, request, method, t)
-	p := &Permit{decision: d, refund: c.refundOf(ctx, request, &d, askedAt), outer: permitIn(ctx)}
-	if d.Hold != "" || p.refund != nil {
+	p := &Permit{outer: permitIn(ctx)}
+	err := c.decideTarget(patient, request, method, t, &p.decision)
+	p.refund = c.refundOf(ctx, request, &p.decision, askedAt)
+	if p.decision.Hold != "" || p.refund != nil {
 		c.givesBack.Store(true)
 	}
 	if ctx.Err() != nil {
-		c.Keep(ctx, *request, d)()
+		c.releaseUnused(ctx, request, &p.decision)
 		p.refund.giveAll()
 		return nil, context.Cause(ctx)
 	}
@@ -99,7 +100,7 @@ func (c *Client) take(ctx context.Context, request *Request, method string, t ta
 
 // begin sleeps until the turn of a permit, and starts to renew its slots.
 func (c *Client) begin(ctx context.Context, p *Permit, request *Request) error {
-	if err := c.awaitTurn(ctx, *request, p.decision); err != nil {
+	if err := c.awaitTurn(ctx, request, &p.decision); err != nil {
 		p.refund.giveAll()
 		return err
 	}

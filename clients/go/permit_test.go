@@ -280,21 +280,23 @@ func TestRefundsFollowWhatTheVisitorGets(t *testing.T) {
 		{header: "Grpc-Timeout: soon", steps: "401"},
 		{header: "Grpc-Timeout: 2S", around: "deadline", steps: "wait"},
 	} {
-		simulate(t, func(t *testing.T, w *world) {
-			refunds := serveRefundable(t, w, func() {})
-			h := w.client(Config{}, "a").Limit(handlerOfSteps(t, c.steps), Options{})
-			for _, name := range slices.Backward(strings.Fields(c.around)) {
-				h = wrap(name, h)
-			}
-			r := httptest.NewRequest("GET", "/a", nil)
-			if name, value, ok := strings.Cut(c.header, ": "); ok {
-				r.Header.Set(name, value)
-			}
-			serve(h, r)
-			time.Sleep(5 * time.Second)
-			synctest.Wait()
-			same(t, fmt.Sprint(c), strings.Join(*refunds, " "), c.want)
-			same(t, fmt.Sprint(c, " warnings"), strings.Count(w.logged(), cmp.Or(c.warning, "WARN")), min(len(c.warning), 1))
+		t.Run(c.around+","+c.header+","+c.steps, func(t *testing.T) {
+			simulate(t, func(t *testing.T, w *world) {
+				refunds := serveRefundable(t, w, func() {})
+				h := w.client(Config{}, "a").Limit(handlerOfSteps(t, c.steps), Options{})
+				for _, name := range slices.Backward(strings.Fields(c.around)) {
+					h = wrap(name, h)
+				}
+				r := httptest.NewRequest("GET", "/a", nil)
+				if name, value, ok := strings.Cut(c.header, ": "); ok {
+					r.Header.Set(name, value)
+				}
+				serve(h, r)
+				time.Sleep(5 * time.Second)
+				synctest.Wait()
+				same(t, "refunds", strings.Join(*refunds, " "), c.want)
+				same(t, "warnings", strings.Count(w.logged(), cmp.Or(c.warning, "WARN")), min(len(c.warning), 1))
+			})
 		})
 	}
 }

@@ -22,6 +22,12 @@ func (c *Client) KeepChecks(ctx context.Context, result Checked, checks ...Check
 	return release
 }
 
+// releaseUnused releases the slots of a request that will not be served, in the background.
+func (c *Client) releaseUnused(ctx context.Context, request *Request, d *Decision) {
+	release, _ := c.keep(ctx, c.slotsOf(*request, *d))
+	release()
+}
+
 // slots are those of one take.
 type slots struct {
 	holdFor time.Duration

@@ -25,7 +25,7 @@ func (c *Client) Wait(ctx context.Context, checks ...Check) (Checked, error) {
 func (c *Client) WaitRequest(ctx context.Context, request Request) (Decision, error) {
 	request.CanWait = true
 	d, err := c.Decide(ctx, request)
-	if err := c.awaitTurn(ctx, request, d); err != nil {
+	if err := c.awaitTurn(ctx, &request, &d); err != nil {
 		return Decision{}, err
 	}
 	return d, err
@@ -52,10 +52,10 @@ func (c *Client) Pause(ctx context.Context, d time.Duration, checks ...Check) er
 }
 
 // awaitTurn sleeps for the delay of a decision. If ctx ends first, it releases the decision's slots.
-func (c *Client) awaitTurn(ctx context.Context, request Request, d Decision) error {
+func (c *Client) awaitTurn(ctx context.Context, request *Request, d *Decision) error {
 	err := sleep(ctx, d.Delay)
 	if err != nil {
-		c.Keep(ctx, request, d)()
+		c.releaseUnused(ctx, request, d)
 	}
 	return err
 }
@@ -77,17 +77,17 @@ const canWaitRetry = 10 * time.Second
 
 // decideCompatibly is [Client.Decide], but does without CanWait while nodes reject it. A rejected
 // request spends nothing, so the request counts once.
-func (c *Client) decideCompatibly(ctx context.Context, request Request) (Decision, error) {
+func (c *Client) decideCompatibly(ctx context.Context, request *Request, d *Decision) error {
 	if at := c.canWaitRejected.Load(); at != nil && time.Since(*at) < canWaitRetry || !request.takes() {
 		request.CanWait = false
 	}
-	d, err := c.Decide(ctx, request)
+	err := c.decideInto(ctx, request, d)
 	if request.CanWait && err != nil && invalidField(err) == "can_wait" {
 		c.canWaitRejected.Store(new(time.Now()))
 		request.CanWait = false
-		return c.Decide(ctx, request)
+		return c.decideInto(ctx, request, d)
 	}
-	return d, err
+	return err
 }
 
 func (r *Request) takes() bool { return r.action() == "" || r.action() == Take }

@@ -63,37 +63,42 @@ func StreamServerInterceptor(client *weir.Client, options Options) grpc.StreamSe
 var permitKey = (*weir.Permit)(nil)
 
 func (o *Options) limit(ctx context.Context, client *weir.Client, method string, message any, serve func(*call) error) error {
-	request, limited := o.request(ctx, method, message)
-	if !limited {
+	request := o.request(ctx, method, message)
+	if request == nil {
 		if ctx.Value(permitKey) == nil {
 			ctx = context.WithValue(ctx, permitKey, new(weir.Permit))
 		}
 		return serve(&call{ctx: ctx})
 	}
-	permit, err := client.Acquire(ctx, request)
+	permit, err := client.Acquire(ctx, *request)
 	if refused, ok := errors.AsType[*weir.Refused](err); ok {
-		o.applyEffects(ctx, refused.Decision)
+		o.applyEffects(ctx, &refused.Decision)
 		return refuse(ctx, refused)
 	}
 	if err != nil {
 		return o.fail(ctx, err)
 	}
-	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: permit.Decision().Headers}
-	err = errPanic
+	return o.serveWith(ctx, permit, serve)
+}
+
+// serveWith serves an allowed call, and finishes its permit.
+func (o *Options) serveWith(ctx context.Context, permit *weir.Permit, serve func(*call) error) (err error) {
+	d := permit.Decision()
+	c := &call{ctx: context.WithValue(ctx, permitKey, permit), headers: d.Headers}
+	err = errPanic // unless serve returns
 	defer func() {
 		c.addMetadata(err == nil)
 		permit.Finish(c.outcome(err))
 	}()
-	o.applyEffects(ctx, permit.Decision())
-	err = serve(c)
-	return err
+	o.applyEffects(ctx, &d)
+	return serve(c)
 }
 
 var errPanic = errors.New("the handler has panicked")
 
-// request returns the request to weir, and whether the call is limited at all.
-func (o *Options) request(ctx context.Context, method string, message any) (weir.Request, bool) {
-	request := weir.Request{Method: http.MethodPost, Path: method}
+// request returns the request to weir, or nil if the call is not limited.
+func (o *Options) request(ctx context.Context, method string, message any) *weir.Request {
+	request := &weir.Request{Method: http.MethodPost, Path: method}
 	if o.Caller != nil {
 		request.Caller = o.Caller(ctx)
 	}
@@ -101,16 +106,17 @@ func (o *Options) request(ctx context.Context, method string, message any) (weir
 		request.Caller.IP = addressOf(ctx)
 	}
 	if o.Prepare == nil {
-		return request, true
+		return request
 	}
-	prepared := request // only this copy moves to the heap
-	prepared.Params = make(map[string]string)
-	limited := o.Prepare(ctx, message, &prepared)
-	if prepared.Route != "" || prepared.Buckets != nil { // Prepare has chosen
-		prepared.Method = ""
-		prepared.Path = ""
+	request.Params = make(map[string]string)
+	if !o.Prepare(ctx, message, request) {
+		return nil
 	}
-	return prepared, limited
+	if request.Route != "" || request.Buckets != nil { // Prepare has chosen
+		request.Method = ""
+		request.Path = ""
+	}
+	return request
 }
 
 // addressOf returns the IP address of a call's peer. It is empty for a Unix socket, whose name the peer can choose.
@@ -123,12 +129,12 @@ func addressOf(ctx context.Context) string {
 	return host
 }
 
-func (o *Options) applyEffects(ctx context.Context, d weir.Decision) {
+func (o *Options) applyEffects(ctx context.Context, d *weir.Decision) {
 	if o.OnNotice != nil && slices.ContainsFunc(d.Effects, isNotice) {
-		o.OnNotice(ctx, d)
+		o.OnNotice(ctx, *d)
 	}
 	if o.RevokeSession != nil && slices.Contains(d.Effects, weir.RevokeSession) {
-		o.RevokeSession(ctx, d)
+		o.RevokeSession(ctx, *d)
 	}
 }
 
