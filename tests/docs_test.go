@@ -187,7 +187,7 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 func TestPoliciesOnPagesAreValid(t *testing.T) {
 	recipes, _ := filepath.Glob("../docs/recipes/*.md") // the pattern is well-formed
 	reference := []string{policyPage, docs + "routes.md", docs + "responses.md", docs + "callers.md", docs + "allowances.md", docs + "built-in.md"}
-	guides := []string{readme, apiPage, allowancesPage, docs + "llm.md", proxiesPage, conceptsPage, startPage}
+	guides := []string{readme, apiPage, allowancesPage, docs + "llm.md", docs + "grpc.md", proxiesPage, conceptsPage, startPage}
 	for _, name := range slices.Concat(recipes, reference, guides) {
 		_, blocks := nodetest.ReadPage(t, name)
 		for _, b := range blocks {
@@ -237,11 +237,12 @@ func pages(t *testing.T) (pages []string) {
 
 func TestLinksBetweenPagesWork(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)\s]+))?\)`)
+	goCode := regexp.MustCompile("(?s)```go\n.*?```") // a generic call looks like a link
 	checked := 0
 	headings := map[string][]string{} // by file
 	for _, file := range pages(t) {
 		page, _ := nodetest.ReadPage(t, file)
-		for _, m := range link.FindAllStringSubmatch(page, -1) {
+		for _, m := range link.FindAllStringSubmatch(goCode.ReplaceAllString(page, ""), -1) {
 			checked++
 			target := file
 			if m[1] != "" {
