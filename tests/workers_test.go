@@ -2,8 +2,12 @@ package tests
 
 import (
 	"cmp"
+	"fmt"
+	"io"
 	"net/http"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -78,5 +82,68 @@ func TestEightWorkersOnThreeNodesTakeTurns(t *testing.T) {
 				t.Errorf("the turn at %v overtook the one at %v", this.Delay, later.Delay)
 			}
 		}
+	}
+}
+
+// timeTravel is a transport that moves the nodes' clock by each delay, as if the worker's sleep had taken that time.
+type timeTravel struct {
+	http.Transport
+	clock     *testclock.Clock
+	calls     int
+	meanwhile func() // runs during the next sleep
+}
+
+func (tt *timeTravel) RoundTrip(r *http.Request) (*http.Response, error) {
+	tt.calls++
+	response, err := tt.Transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	_, body := nodetest.ReadAnswer(response, nil)
+	response.Body = io.NopCloser(strings.NewReader(body))
+	if m := regexp.MustCompile(`"delay":([\d.]+)`).FindStringSubmatch(body); m != nil {
+		tt.meanwhile()
+		delay, _ := time.ParseDuration(m[1] + "s")
+		tt.clock.Advance(delay)
+	}
+	return response, nil
+}
+
+func TestWorkerThatWakesInAPauseLinesUpAgain(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	nodes := nodetest.Start(t, 1, nodetest.ParsePolicy(t, "version: 1"), testclock.New())
+	transport := &timeTravel{clock: nodes.Clock}
+	client, err := weir.New(weir.Config{
+		Nodes: []string{"http://" + nodes.Addresses()[0]}, WhenAway: weir.Failing, Timeout: time.Minute, HTTPClient: &http.Client{Transport: transport},
+	})
+	same(t, "error", err, nil)
+	defer client.Close()
+	for i, c := range []struct {
+		requeue bool
+		pause   time.Duration
+		want    string
+	}{
+		{false, 40 * ms, "true after 10ms, 3 calls"},
+		{true, 5 * ms, "true after 10ms, 4 calls"},
+		{true, 40 * ms, "true after 40ms, 6 calls"},
+		{true, 51 * ms, "false after 10ms, 5 calls"},
+	} {
+		key := fmt.Sprint(i)
+		checks := []weir.Check{
+			{Key: key, Limit: 9, Period: "month"},
+			{Key: key, Limit: 1, Window: 10 * ms, Wait: 50 * ms, Requeue: c.requeue},
+			{Key: key, Limit: 9, Window: time.Hour, Wait: time.Hour},
+		}
+		transport.calls = 0
+		transport.meanwhile = sync.OnceFunc(func() { same(t, "the pause", client.Pause(t.Context(), c.pause, checks...), nil) })
+		var turn weir.Checked
+		for range 2 {
+			turn, err = client.Wait(t.Context(), checks...)
+			same(t, "error", err, nil)
+		}
+		same(t, "the second turn", fmt.Sprintf("%t after %v, %d calls", turn.Allowed, turn.Delay.Duration, transport.calls), c.want)
+		month, _ := client.Peek(t.Context(), weir.All, checks[0])
+		same(t, "the period", month.Checks[0].Used, 2)
 	}
 }

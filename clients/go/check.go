@@ -35,6 +35,9 @@ type Check struct {
 	Wait  time.Duration `json:"-"`               // the longest Delay to accept; repeat it in Charge and Refund. See [Client.Wait]
 	Pause time.Duration `json:"-"`               // in a Charge; see [Client.Pause]
 
+	// Requeue makes [Client.Wait] line up again if its turn comes during a [Client.Pause]. It needs a Window.
+	Requeue bool `json:"-"`
+
 	// BlockFor shuts the key out for so long once it exceeds the limit, as in "15m". With several durations, as in
 	// "2m, 1h, 1d", each repeat takes the next. Repeat it in every call about the key.
 	BlockFor string `json:"block_for,omitempty"`

@@ -1,6 +1,7 @@
 package weir_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -267,23 +268,45 @@ func ExampleClient_Wait() {
 		log.Fatal(err)
 	}
 	defer limits.Close()
-	callProvider := func() time.Duration { fmt.Println("429 from the provider"); return time.Minute }
-
-	work := func() {
-		provider := weir.Check{Key: "provider", Limit: 600, Window: time.Minute, Burst: 1, Wait: 30 * time.Second}
-		turn, err := limits.Wait(ctx, provider)
-		if err != nil || !turn.Allowed { // ctx has ended, or the line is longer than 30 seconds
-			return
-		}
-		if retryAfter := callProvider(); retryAfter > 0 {
-			err = limits.Pause(ctx, retryAfter, provider)
-		}
-		fmt.Println(err)
+	statuses := []int{429, 200}
+	callProvider := func() (status int, retryAfter string) {
+		status, statuses = statuses[0], statuses[1:]
+		fmt.Println(status, "from the provider")
+		return status, "0.1"
 	}
-	work()
-	work() // gets no turn
+
+	work := func() error {
+		provider := weir.Check{Key: "provider", Limit: 600, Window: time.Minute, Burst: 1, Wait: 30 * time.Second, Requeue: true}
+		for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
+			turn, err := limits.Wait(ctx, provider)
+			if err != nil {
+				return err
+			}
+			if !turn.Allowed { // the line is longer than 30 seconds
+				select {
+				case <-time.After(cmp.Or(turn.Checks[0].RetryAfter.Duration, backoff)):
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+				continue
+			}
+			status, retryAfter := callProvider() // the header has seconds or a date, or is missing
+			if status != http.StatusTooManyRequests {
+				return nil
+			}
+			pause, _ := time.ParseDuration(retryAfter + "s")
+			if date, err := http.ParseTime(retryAfter); err == nil {
+				pause = max(time.Until(date), 0)
+			}
+			if err := limits.Pause(ctx, cmp.Or(pause, backoff), provider); err != nil {
+				return err
+			}
+		}
+	}
+	fmt.Println(work())
 	// Output:
 	// 429 from the provider
+	// 200 from the provider
 	// <nil>
 }
 

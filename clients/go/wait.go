@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -13,10 +14,22 @@ import (
 // Give the checks a Wait. If the turn is further away than that, Wait takes nothing and returns
 // at once with a result that is not Allowed. It fails as [Client.Decide] does. If ctx ends
 // during the sleep, Wait returns its error, and the turn passes unused.
+//
+// If a check has Requeue, a worker that wakes during a pause takes the windows again, within
+// what is left of their Wait. Periods count only once, and stay spent if that is refused.
 func (c *Client) Wait(ctx context.Context, checks ...Check) (Checked, error) {
 	result, err := c.Check(ctx, All, checks...)
-	if err := sleep(ctx, result.Delay); err != nil {
-		return Checked{}, err
+	requeues := slices.ContainsFunc(checks, func(check Check) bool { return check.Requeue })
+	for delay := result.Delay; delay.Duration > 0; {
+		if err := sleep(ctx, delay); err != nil {
+			return Checked{}, err
+		}
+		if !requeues {
+			break
+		}
+		if delay, err = c.requeue(ctx, checks, &result); err != nil {
+			return Checked{}, err
+		}
 	}
 	return result, err
 }
@@ -32,7 +45,7 @@ func (c *Client) WaitRequest(ctx context.Context, request Request) (Decision, er
 }
 
 // Pause makes all workers wait at least that long for their next turn, for example after the
-// provider has answered 429. Workers that already have a turn keep it.
+// provider has answered 429. Workers that already have a turn keep it, unless they have Requeue.
 //
 // Pass the checks of [Client.Wait]; Pause ignores those without a Window. It fails as
 // [Client.Charge] does.
@@ -47,7 +60,7 @@ func (c *Client) Pause(ctx context.Context, d time.Duration, checks ...Check) er
 	if len(windows) == 0 {
 		return errors.New("weir: cannot pause checks without a Window")
 	}
-	_, err := c.Charge(ctx, windows...)
+	_, err := c.Charge(ctx, append(windows, gatesOf(checks, 0, windows[0].Pause)...)...)
 	return err
 }
 

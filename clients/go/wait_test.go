@@ -77,10 +77,14 @@ func TestWaitSleepsUntilTheTurnOrTheEndOfItsContext(t *testing.T) {
 func TestPauseChargesOnlyWindows(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		var sent string
-		w.serve("a", answerEach(func(request string) string { sent = request; return delayedJSON }))
+		w.serve("a", answerEach(func(request string) string {
+			sent = request
+			return `{"allowed":true,"checks":[{},{}]}`
+		}))
 		c, daily := w.client(Config{}, "a"), Check{Key: "d", Limit: 9, Period: "day"}
 		same(t, "error", c.Pause(t.Context(), 30*time.Second, daily, provider), nil)
-		same(t, "request", sent, `{"checks":[{"key":"k","limit":6,"cost":0,"window":"1m0s","burst":1,"wait":"1h0m0s","pause":"30s"}],"action":"charge"}`)
+		same(t, "request", sent, `{"checks":[{"key":"k","limit":6,"cost":0,"window":"1m0s","burst":1,"wait":"1h0m0s","pause":"30s"},`+
+			`{"key":"k","limit":1,"cost":0,"window":"16m39.983s","pause":"30s"}],"action":"charge"}`)
 		same(t, "without a window", fmt.Sprint(c.Pause(t.Context(), time.Second, daily)), "weir: cannot pause checks without a Window")
 	})
 }

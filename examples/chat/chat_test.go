@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	weir "weir/clients/go"
+	"weir/clients/go/weirtest"
 	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 )
 
 const bot = "Bot demo"
@@ -63,23 +62,14 @@ func (v *visitor) logIn(name string) (token string) {
 }
 
 func TestChatKeepsTheContract(t *testing.T) {
-	clock := testclock.New()
-	var nodes []string
-	for _, address := range nodetest.Start(t, 3, nodetest.DefaultPolicy(t), clock).Addresses() {
-		nodes = append(nodes, "http://"+address)
-	}
-	limits, err := weir.New(weir.Config{Nodes: nodes, WhenAway: weir.Closed, Timeout: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer limits.Close()
-	v := &visitor{t: t, server: httptest.NewServer(newAPI(limits))}
+	node := weirtest.Start(t, "../../policy/file/default.yaml")
+	v := &visitor{t: t, server: httptest.NewServer(newAPI(node.Client()))}
 	defer v.server.Close()
 
 	v.expect("", "GET /favicon.ico", "404 404 page not found")
 	v.checkLogin()
 	v.checkRenaming()
-	v.checkSlowMode(clock)
+	v.checkSlowMode(node)
 	v.checkGlobalLimit()
 }
 
@@ -100,7 +90,7 @@ func (v *visitor) checkRenaming() {
 	v.expect(bot, "PATCH /users/@me?username=5", `200 Bucket=e3d95a3ed74b1b33 Limit=20 Remaining=13 Reset=1767225621 Reset-After=21 {"username":"5"}`)
 }
 
-func (v *visitor) checkSlowMode(clock *testclock.Clock) {
+func (v *visitor) checkSlowMode(node *weirtest.Node) {
 	const post, sent = "POST /channels/general/messages?content=hi", `200 {"content":"hi"}`
 	ann, moderator := v.logIn("ann"), v.logIn("mod")
 	v.expect(ann, "POST /channels/general/messages", `400 {"code":"INVALID_FORM_BODY"}`)
@@ -112,14 +102,14 @@ func (v *visitor) checkSlowMode(clock *testclock.Clock) {
 	v.send(bot, post)
 	v.expect(bot, post, `200 Bucket=147bdb3b2a76145f Limit=20 Remaining=18 Reset=1767225601 Reset-After=1 {"content":"hi"}`)
 
-	clock.Advance(1500 * time.Millisecond)
+	node.Advance(1500 * time.Millisecond)
 	v.expect(ann, post, `400 Retry-After=59 {"code":"SLOWMODE_RATE_LIMITED",…,"retry_after":58.5}`)
 	english := v.send(ann, post)
 	v.language = "de"
 	if v.send(ann, post) == english {
 		v.t.Errorf("the refusal is not translated: %s", english)
 	}
-	clock.Advance(58500 * time.Millisecond)
+	node.Advance(58500 * time.Millisecond)
 	v.expect(ann, post, sent)
 }
 

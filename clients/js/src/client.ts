@@ -10,10 +10,11 @@ import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./mistakes.j
 import { Nodes } from "./nodes.js";
 import { acquire, permitFor } from "./permit.js";
 import { type Kind, Queue } from "./queue.js";
+import { gatesOf, requeue } from "./requeue.js";
 import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
 import { sleep, unlessAborted } from "./sleep.js";
 import { keep, type Release } from "./slots.js";
-import type { AllowanceDecision, AllowanceRequest, AnyCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Permit, Problem, WaitOptions } from "./types.js";
+import type { AllowanceDecision, AllowanceRequest, AnyCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Permit, Problem, TurnOptions, WaitOptions } from "./types.js";
 import { verify } from "./verify.js";
 import { warner } from "./warn.js";
 
@@ -156,23 +157,24 @@ export class Client extends DeprecatedClient {
    * Takes a turn in checks or buckets that have a `wait`, and resolves when it has come. If the turn is further away than `wait`, it
    * resolves at once with the refusal, so look at `allowed`.
    */
-  wait(checks: readonly AnyCheck[], options?: WaitOptions): Promise<CheckAnswer>;
+  wait(checks: readonly AnyCheck[], options?: TurnOptions): Promise<CheckAnswer>;
   wait(request: ApiRequest, options?: WaitOptions): Promise<Decision>;
-  async wait(request: ApiRequest | readonly AnyCheck[], { signal }: WaitOptions = {}): Promise<Decision | CheckAnswer> {
+  async wait(request: ApiRequest | readonly AnyCheck[], { signal, requeue: requeues }: TurnOptions = {}): Promise<Decision | CheckAnswer> {
     signal?.throwIfAborted();
     const take = Array.isArray(request) ? this.check(request) : this.decide({ ...(request as ApiRequest), can_wait: true });
     const answer = await unlessAborted<Decision | CheckAnswer>(take, signal);
     if (answer.allowed) await sleep(answer.delay, signal);
-    return answer;
+    if (!requeues || !("checks" in answer) || !answer.delay) return answer;
+    return requeue((checks, options) => unlessAborted(this.check(checks, options), signal), request as AnyCheck[], answer, signal);
   }
 
   /**
    * Gives no caller a new turn in the windows among these checks for so many seconds, as after a provider's 429. Callers that
-   * already have a turn keep it. Like a charge, it throws an AwayError if no node answers.
+   * already have a turn keep it, unless they `requeue`. Like a charge, it throws an AwayError if no node answers.
    */
   async pause(checks: readonly AnyCheck[], seconds: number): Promise<void> {
     if (!(seconds >= 0 && Number.isFinite(seconds))) throw new TypeError(`seconds: ${seconds} is not a number, 0 or more`);
-    const windows = checks.filter((check) => check.window).map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
+    const windows = [...checks.filter((check) => check.window), ...gatesOf(checks)].map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
     if (windows.length === 0) throw new TypeError("checks: only a check with a window can pause");
     if (seconds > 0) await this.check(windows, { action: "charge" });
   }
@@ -214,7 +216,7 @@ export class Client extends DeprecatedClient {
    * The others take their `cost` and are not settled, so a check with a `cost` of 1 counts requests. If checks have a `wait`, it
    * resolves when their turn has come.
    */
-  async reserveChecks(checks: readonly AnyCheck[], estimate: number, options?: WaitOptions): Promise<CheckAnswer & Reservation> {
+  async reserveChecks(checks: readonly AnyCheck[], estimate: number, options?: TurnOptions): Promise<CheckAnswer & Reservation> {
     const copy = checks.map((check) => ({ ...check }));
     const estimated = copy.filter(({ cost, hold }) => cost == null && !hold);
     return reserve(

@@ -309,6 +309,15 @@ export interface WaitOptions {
   signal?: AbortSignal | undefined;
 }
 
+/** How to wait for a turn in checks. */
+export interface TurnOptions extends WaitOptions {
+  /**
+   * If the turn comes during a `pause`, takes the windows again, within what is left of their `wait`. Periods count only once, and
+   * stay spent if that is refused.
+   */
+  requeue?: boolean | undefined;
+}
+
 /** What to do with several checks. */
 export interface CheckOptions extends Receipt {
   /** The default is `take`. */

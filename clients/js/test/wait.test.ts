@@ -105,3 +105,52 @@ for (const [type, want] of [
     assert.deepEqual(got, [type ?? "application/json", want, want]);
   });
 }
+
+test("with requeue, a worker that wakes in a pause takes its windows again, within its wait", async (t) => {
+  const weir = new Client({ nodes, whenAway: "throw", timeout: 60_000 });
+  const key = fresh();
+  const month = { key, limit: 9, period: "360d" };
+  const checks = [month, { key, limit: 9, window: "9h", wait: "1 hour 500ms" }];
+  const check = weir.check.bind(weir);
+  const spy = t.mock.method(weir, "check");
+  assert.equal((await weir.wait(checks, { requeue: true })).allowed, true);
+  assert.equal(spy.mock.callCount(), 1);
+
+  spy.mock.mockImplementationOnce(async () => {
+    const answer = await check(checks);
+    await weir.pause(checks, 86_400);
+    return { ...answer, delay: 0.002 };
+  });
+  const turn = await weir.wait(checks, { requeue: true });
+  assert.deepEqual([turn.allowed, ...turn.checks.map(({ allowed }) => allowed)], [false, true, false]);
+  assert.deepEqual(spy.mock.calls.at(-1)?.arguments[0], [{ ...checks[1], wait: "3600498ms" }]);
+  assert.equal((await check([month], { action: "peek" })).checks[0]?.used, 2);
+});
+
+test("with requeue, a worker looks for a pause after each sleep", async (t) => {
+  const { weir, calls, pass, settle } = fake(t);
+  const waiting = weir.wait([turn], { requeue: true });
+  await settle();
+  for (const allowed of [false, true]) {
+    await calls.at(-1)?.answer([inLine]);
+    await pass(20);
+    await calls.at(-1)?.answer([{ allowed, degraded: false, checks: [] }]);
+  }
+  assert.deepEqual([await waiting, calls.length], [{ ...inLine, delay: 0.04 }, 4]);
+});
+
+test("the README's worker keeps its job through a refusal and each form of Retry-After", async (t) => {
+  const { callProvider } = await import("./examples/worker.js");
+  t.mock.method(Date, "now", () => 1_600_000);
+  const turns = [{ allowed: false, checks: [{ retry_after: 0.001 }] }];
+  t.mock.method(Client.prototype, "wait", async () => turns.pop() ?? { allowed: true });
+  const pause = t.mock.method(Client.prototype, "pause", async () => {});
+  const headers = [{ "Retry-After": "3000" }, { "Retry-After": "Thu, 01 Jan 1970 01:00:00 GMT" }, {}];
+  const refusals = headers.map((headers) => new Response("", { status: 429, headers }));
+  t.mock.method(globalThis, "fetch", async () => refusals.shift() ?? new Response());
+  assert.equal((await callProvider("http://127.0.0.1:1", t.signal)).status, 200);
+  assert.deepEqual(
+    pause.mock.calls.map((call) => call.arguments[1]),
+    [3000, 2000, 8],
+  );
+});

@@ -2,6 +2,7 @@ import re
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import fastapi
 import flask
@@ -79,10 +80,17 @@ def test_reservation(node: Node) -> None:
 
 
 def test_waiting(node: Node) -> None:
-    refusal = flask.Response(status=429, headers={"Retry-After": "3000"})
-    with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
-        names = run_example("pause", node, weir=weir, Check=Check, call_provider=lambda: refusal)
-        assert not weir.wait(names["provider"])
+    headers = [{"Retry-After": "3000"}, {"Retry-After": "Thu, 01 Jan 1970 01:00:00 GMT"}, {}]
+    responses = [*(flask.Response(status=429, headers=each) for each in headers), flask.Response()]
+    with Client(node.url, when_away="raise", timeout=PATIENCE) as client:
+        weir = Mock(wraps=client)
+        names = run_example("pause", node, weir=weir, Check=Check, call_provider=lambda _: responses.pop(0))
+        sleep = Mock(side_effect=lambda _: client.check(names["provider"], action="reset"))
+        names["time"] = SimpleNamespace(time=lambda: 1600, sleep=sleep)
+        weir.pause.side_effect = lambda checks, _: client.pause(checks, 3000)
+        assert names["run"]("job").status_code == 200
+    assert [call.args[1] for call in weir.pause.call_args_list] == [3000, 2000, 4]
+    assert [round(call.args[0], -3) for call in sleep.call_args_list] == [3000] * 3
 
 
 def test_permits(binary: str, tmp_path: Path) -> None:

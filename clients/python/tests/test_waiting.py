@@ -12,7 +12,7 @@ from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
 from test_middleware import serve
 from test_scenarios import SCENARIOS, Script, script
 
-from weir_client import AsyncClient, Check, Client, _permit, _upgrade
+from weir_client import AsyncClient, Check, Client, Decision, _permit, _turns, _upgrade
 
 __all__ = ["script", "serve"]
 
@@ -158,3 +158,29 @@ def test_wait_of_a_refusal(connect: Connect, fake: Fake, results: Any, header: s
     refusal = {"allowed": False, "buckets": [{"allowed": False, **result} for result in results]}
     fake.reply = lambda _: response([{**refusal, "headers": {"Retry-After": header}}])
     assert connect(fake.url).decide({"route": "GET /"}).retry_after == want
+
+
+@pytest.mark.parametrize(("pause", "want"), [(None, (True, [1])), (3, (False, [1, 3, 4]))])
+def test_requeue_takes_windows_again_within_the_wait(connect, node, key, sleeps, monkeypatch, pause, want) -> None:
+    """Sleeps take no time here, so a pause never ends, and each new turn is a day further away."""
+    weir = connect(node.url)
+    checks = [{**TURN, "key": key, "wait": "1 week 2d"}]
+    assert weir.wait(checks, requeue=True)
+    if pause:
+        gate_request = _turns.gate_request
+
+        def pause_first(asked):
+            with Client(node.url, when_away="raise", timeout=PATIENCE) as other:
+                assert len(other.pause(checks, pause * DAY).checks) == 1
+            return gate_request(asked)
+
+        for module in "_client", "_async_client":
+            monkeypatch.setattr(f"weir_client.{module}.gate_request", pause_first)
+    turn = weir.wait(checks, requeue=True)
+    assert (turn.allowed, [round(seconds / DAY) for seconds in sleeps]) == want
+
+
+def test_requeue_leaves_periods_alone() -> None:
+    turn = Decision(allowed=True, delay=0.5)
+    request = _turns.requeue_request([{"key": "k", "limit": 9, "period": "day"}, {**TURN, "wait": "1m30s"}], turn)
+    assert request == {"checks": [{**TURN, "wait": "89500ms"}]}

@@ -17,7 +17,7 @@ from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import AsyncSender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
-from ._turns import pause_request, turn_request
+from ._turns import gate_request, pause_request, renew_turn, requeue_request, turn_request, without_gates
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
@@ -63,16 +63,18 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
         """Take units from limits that are not in the policy, or apply another action to them."""
         return await self._ask(CHECK, {"checks": checks, **options})
 
-    async def wait(self, request: Request | Sequence[Check]) -> Decision:
+    async def wait(self, request: Request | Sequence[Check], *, requeue: bool = False) -> Decision:
         """Take a turn and sleep until it has come, as Client.wait does. A task that is cancelled loses its turn."""
         decision = await self._ask(*turn_request(request))
-        if decision.delay:
-            await asyncio.sleep(decision.delay)
+        delay = decision.delay
+        while delay:
+            await asyncio.sleep(delay)
+            delay = await self._requeue(request, decision) if requeue else 0
         return decision
 
     async def pause(self, checks: Sequence[Check], seconds: float) -> Decision:
         """Give no caller a new turn for that long, as Client.pause does."""
-        return await self._ask(CHECK, pause_request(checks, seconds))
+        return without_gates(await self._ask(CHECK, pause_request(checks, seconds)))
 
     async def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "AsyncReservation":
         """Take an estimate of a cost that is known only afterwards, as Client.reserve does."""
@@ -101,6 +103,12 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
+
+    async def _requeue(self, request: Request | Sequence[Check], turn: Decision) -> float:
+        """Take a new turn if the checks are paused, and return the further delay. Buckets have no pauses."""
+        if isinstance(request, Mapping) or await self._ask(CHECK, gate_request(request)):
+            return 0
+        return renew_turn(turn, request, await self._ask(CHECK, requeue_request(request, turn)))
 
     async def _take(self, request: Request) -> Decision:
         """Decide a request that can wait for its turn, if the nodes and its buckets allow that."""

@@ -18,7 +18,7 @@ from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import Sender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
-from ._turns import pause_request, turn_request
+from ._turns import gate_request, pause_request, renew_turn, requeue_request, turn_request, without_gates
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
@@ -67,22 +67,34 @@ class Client(BaseClient[int, Sender]):
         """Take units from limits that are not in the policy, or apply another action to them."""
         return self._ask(CHECK, {"checks": checks, **options})
 
-    def wait(self, request: Request | Sequence[Check], *, cancel: threading.Event | None = None) -> Decision:
+    def wait(
+        self, request: Request | Sequence[Check], *, cancel: threading.Event | None = None, requeue: bool = False
+    ) -> Decision:
         """Take a turn in checks or buckets that have a `wait`, and sleep until it has come.
 
         If the turn is further away than `wait`, it returns the refusal at once. If cancel is set, it returns a
         refusal with the reason "cancelled". A turn that was already taken is then lost.
+
+        With requeue, a worker that wakes during a pause takes the windows again, within what is left of their `wait`.
+        Periods count only once, and stay spent if that is refused.
         """
         cancel = cancel or threading.Event()
-        if not cancel.is_set():
-            decision = self._ask(*turn_request(request))
-            if not decision or not cancel.wait(decision.delay):
-                return decision
-        return Decision(allowed=False, reason="cancelled")
+        cancelled = Decision(allowed=False, reason="cancelled")
+        if cancel.is_set():
+            return cancelled
+        decision = self._ask(*turn_request(request))
+        delay = decision.delay
+        while decision:
+            if cancel.wait(delay):
+                return cancelled
+            if not delay or not requeue:
+                break
+            delay = self._requeue(request, decision)
+        return decision
 
     def pause(self, checks: Sequence[Check], seconds: float) -> Decision:
         """Give no caller a new turn in the windows among these checks for that long, as after a provider's 429."""
-        return self._ask(CHECK, pause_request(checks, seconds))
+        return without_gates(self._ask(CHECK, pause_request(checks, seconds)))
 
     def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "Reservation":
         """Take an estimate of a cost that is known only afterwards. A refusal spends nothing.
@@ -132,6 +144,12 @@ class Client(BaseClient[int, Sender]):
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+    def _requeue(self, request: Request | Sequence[Check], turn: Decision) -> float:
+        """Take a new turn if the checks are paused, and return the further delay. Buckets have no pauses."""
+        if isinstance(request, Mapping) or self._ask(CHECK, gate_request(request)):
+            return 0
+        return renew_turn(turn, request, self._ask(CHECK, requeue_request(request, turn)))
 
     def _take(self, request: Request) -> Decision:
         """Decide a request that can wait for its turn, if the nodes and its buckets allow that."""

@@ -1,9 +1,12 @@
 """The requests with which both clients wait for a turn and pause."""
 
+import re
 from collections.abc import Mapping, Sequence
 
-from ._types import JSON, Check, Request
+from ._types import JSON, Check, Decision, Request
 from ._wire import CHECK, DECIDE, duration
+
+_SECONDS = {"ms": 0.001, "mil": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
 
 
 def turn_request(request: Request | Sequence[Check]) -> tuple[str, JSON]:
@@ -15,7 +18,52 @@ def turn_request(request: Request | Sequence[Check]) -> tuple[str, JSON]:
 
 def pause_request(checks: Sequence[Check], seconds: float) -> JSON:
     """Return the charge that pauses the windows among the checks."""
-    windows = [{**check, "cost": 0, "pause": duration(seconds)} for check in checks if check.get("window")]
+    paused = [*checks, *_gates(checks)]
+    windows = [{**check, "cost": 0, "pause": duration(seconds)} for check in paused if check.get("window")]
     if not windows:
         raise ValueError("checks: only a check with a window can be paused")
     return {"checks": windows, "action": "charge"}
+
+
+def without_gates(pause: Decision) -> Decision:
+    pause.checks = pause.checks[: len(pause.checks) // 2]
+    return pause
+
+
+def gate_request(checks: Sequence[Check]) -> JSON:
+    """Return a peek that is refused during a pause."""
+    return {"checks": _gates(checks), "action": "peek", "mode": "each"}
+
+
+def _gates(checks: Sequence[Check]) -> list[Check]:
+    """A peek at a window cannot tell a pause from a queue, so a pause also closes a bucket from which nobody takes.
+
+    All clients give it this window, which sets it apart from the application's own buckets.
+    """
+    windows = (check for check in checks if check.get("window"))
+    return [
+        {"key": check["key"], "group": check.get("group", ""), "limit": 1, "window": "999983ms"} for check in windows
+    ]
+
+
+def requeue_request(checks: Sequence[Check], turn: Decision) -> JSON:
+    """Return the take of a new turn, within what is left of the wait."""
+    windows = (check for check in checks if check.get("wait"))
+    return {"checks": [{**check, "wait": duration(_seconds(check["wait"]) - turn.delay)} for check in windows]}
+
+
+def renew_turn(turn: Decision, checks: Sequence[Check], again: Decision) -> float:
+    """Update a turn with the answer to that take, and return the further delay."""
+    results = iter(again.checks)
+    turn.checks = [next(results) if check.get("wait") else old for check, old in zip(checks, turn.checks, strict=True)]
+    turn.allowed = again.allowed
+    turn.reason = again.reason
+    turn.retry_after = again.retry_after
+    turn.degraded |= again.degraded
+    turn.delay += again.delay
+    return again.delay
+
+
+def _seconds(text: str) -> float:
+    """Read a duration that a node has accepted, such as "1m30s" or "2 minutes". Ignore units below a millisecond."""
+    return sum(float(n) * _SECONDS[unit] for n, unit in re.findall(r"([\d.]+)\s*(ms|mil|[smhdw])", text.lower()))

@@ -1,0 +1,48 @@
+package weir
+
+import (
+	"context"
+	"time"
+)
+
+// A peek at a window cannot tell a pause from a queue. So a pause also closes a gate: a bucket with the same key, from which
+// nobody takes. All clients give it this window, which sets it apart from the application's own buckets.
+const gateWindow = 999_983 * time.Millisecond
+
+func gatesOf(checks []Check, cost int, pause time.Duration) (gates []Check) {
+	for _, check := range checks {
+		if check.Window != 0 {
+			gates = append(gates, Check{Key: check.Key, Group: check.Group, Limit: 1, Window: gateWindow, Cost: &cost, Pause: pause})
+		}
+	}
+	return gates
+}
+
+// requeue takes a new turn if the windows among the checks are paused. It updates the result, and returns the further delay.
+func (c *Client) requeue(ctx context.Context, checks []Check, result *Checked) (Delay, error) {
+	gates, err := c.Peek(ctx, Each, gatesOf(checks, 1, 0)...)
+	if err != nil || gates.Allowed {
+		return Delay{}, err
+	}
+	var windows []Check
+	var indexes []int
+	for i, check := range checks {
+		if check.Wait != 0 {
+			check.Wait = max(check.Wait-result.Delay.Duration, time.Millisecond)
+			windows = append(windows, check)
+			indexes = append(indexes, i)
+		}
+	}
+	again, err := c.Check(ctx, All, windows...)
+	if err != nil {
+		return Delay{}, err
+	}
+	for n, i := range indexes {
+		result.Checks[i] = again.Checks[n]
+	}
+	result.Allowed = again.Allowed
+	result.Reason = again.Reason
+	result.Degraded = result.Degraded || again.Degraded
+	result.Delay.Duration += again.Delay.Duration
+	return again.Delay, nil
+}
