@@ -122,10 +122,9 @@ static_resources:
   clusters:
     - name: api
       # For a gRPC service:
-      # typed_extension_protocol_options:
-      #   envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
-      #     "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-      #     explicit_http_config: {http2_protocol_options: {}}
+      # typed_extension_protocol_options: {envoy.extensions.upstreams.http.v3.HttpProtocolOptions: {
+      #  "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions,
+      #  explicit_http_config: {http2_protocol_options: {}}}}
       load_assignment:
         cluster_name: api
         endpoints:
