@@ -115,7 +115,7 @@ func TestCheckFindsWhatWouldMiscount(t *testing.T) {
 func TestWarnsOfSilentDefaults(t *testing.T) {
 	for rules, want := range map[string]string{
 		"global: {limit: 5, window: 1s}": "global lacks the field effect",
-		"buckets: {b: {limit: 5, window: 1s, key: [account, route]}}\nroutes: {'*': [b]}":            `all paths that fall to "*" are one route`,
+		"buckets: {b: {limit: 5, window: 1s, key: [account, route]}}\nroutes: {'*': [b]}":            `all paths that fall to "*" are one route; only requests that send a route instead of a path count apart`,
 		"forward_auth: {}\nbuckets: {b: {limit: 5, window: 1s, counts: cost}}\nroutes: {GET /: [b]}": "knows no costs",
 	} {
 		if _, warnings := accepted(t, "version: 1\n"+rules); len(warnings) == 0 || !strings.Contains(fmt.Sprint(warnings), want) {

@@ -110,7 +110,7 @@ func (r *reader) routeBuckets(route *policy.Route, v *value) {
 			r.warnOfPlaceholders(item, route, bucket)
 			r.warnOfKeyParams(item, route, bucket)
 			if route == r.policy.Fallback && slices.Contains(bucket.Key, policy.KeyRoute) {
-				r.warn(item.line, `bucket %q counts by route, but all paths that fall to "*" are one route; list each route that needs a count of its own`, name)
+				r.warn(item.line, `bucket %q counts by route, but all paths that fall to "*" are one route; only requests that send a route instead of a path count apart, so list each route that needs a count of its own`, name)
 			}
 			r.warnOfForwardAuth(item, route, bucket, condition)
 			r.warnOfProxiedRefund(item, bucket)
