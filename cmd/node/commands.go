@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"reflect"
@@ -41,6 +42,7 @@ type commandLine struct {
 	Ready   ask.Ready    `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
 	Policy  policyCmd    `cmd:"" help:"Work with policy files." group:"Other commands:"`
 	Replay  replayFlags  `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
+	Probe   probeFlags   `cmd:"" help:"Try from outside whether a limit holds." group:"Other commands:"`
 	Secret  secretCmd    `cmd:"" help:"Work with secret files." group:"Other commands:"`
 	Explain explainArgs  `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
 	Version versionFlags `cmd:"" help:"Print the version." group:"Other commands:"`
@@ -172,6 +174,8 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		return fmt.Errorf("unknown command %q; use weir decide --action %[1]s", args[0])
 	case slices.Contains(customerCommands, args[0]) && unknownCaller.MatchString(text):
 		return fmt.Errorf("%s; weir %s covers accounts and params, so give --account or --param", unknownCaller.FindString(text), args[0])
+	case args[0] == "probe" && unexpected: // the argument may be a credential
+		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
 	case strings.Contains(text, "applies to the default command"):
 		return fmt.Errorf("%w; write flags after the command", err)
 	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):

@@ -1,0 +1,170 @@
+package probe
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/text/english"
+)
+
+// causesOfNoLimit look alike from outside.
+var causesOfNoLimit = []string{
+	"the middleware comes after the route, or does not cover this path: add it before all routes",
+	"no node answers, and the application fails open: look in its log for a wrong address, token or certificate",
+	"the response is refunded: list in refund_on only statuses that an abuser cannot get",
+	"the policy gives this route or caller another limit, none, or one in shadow mode: see weir decide --action peek --path PATH",
+	"each connection, process or node counts alone: check the caller's key, and weir status",
+	"the limit is higher, or refills faster than one request after another can spend it: lower it while you probe",
+	"a refusal has the same status as a served request: answer it with 429",
+}
+
+// rejections are statuses that often precede the limiter, as for a missing CSRF token.
+var rejections = []int{400, 403, 404, 405, 415, 422}
+
+// reachLimit repeats the plain request, and reports whether the probed limit has refused it.
+func (p *prober) reachLimit(ctx context.Context) (bool, error) {
+	p.step = "limit"
+	if err := p.sendFirst(ctx); err != nil {
+		return false, err
+	}
+	most := p.Max
+	if p.Expect > 0 {
+		most = min(most, 2*p.Expect)
+	}
+	last := p.first
+	for p.report.Served < most {
+		got, err := p.sendPlain(ctx)
+		switch {
+		case err != nil:
+			return false, err
+		case p.isServed(got):
+			p.report.Served++
+			p.bodyVaries = p.bodyVaries || got.checksum != p.first.checksum
+			last = got
+		case got.isGlobal() && p.report.Served < p.Expect:
+			p.awaitGlobal = true
+		default:
+			p.refusal = got
+			p.awaitGlobal = !got.isGlobal()
+			p.reportRefusal()
+			return true, nil
+		}
+	}
+	p.reportNoRefusal(last)
+	return false, nil
+}
+
+func (p *prober) sendFirst(ctx context.Context) error {
+	got, err := p.send(ctx, p.plain)
+	switch {
+	case err != nil:
+		return err
+	case p.isRefused(got):
+		return fmt.Errorf("the first request was refused (%s). Wait, or reset the limit with weir decide --action reset", got)
+	case got.status == p.Served:
+	case p.Served != 0:
+		return fmt.Errorf("the first response has the status %d, not %d. Correct the request, or --served", got.status, p.Served)
+	case got.status >= 500, slices.Contains(rejections, got.status):
+		return fmt.Errorf("the first response has the status %d, so the request may not reach the handler. "+
+			"Correct it, as with a CSRF token, or give --served %[1]d", got.status)
+	}
+	p.first = got
+	p.report.Served = 1
+	return nil
+}
+
+// sendPlain returns a response that is either served or refused.
+func (p *prober) sendPlain(ctx context.Context) (response, error) {
+	got, err := p.send(ctx, p.plain)
+	if err != nil || p.isServed(got) || p.isRefused(got) {
+		return got, err
+	}
+	return got, fmt.Errorf("the status changed from %d to %d. If that is a refusal, add it to --status", p.first.status, got.status)
+}
+
+func (p *prober) servedText() string {
+	if p.report.Served == 1 {
+		return "1 request was served"
+	}
+	return english.Number(int64(p.report.Served)) + " requests were served"
+}
+
+func (p *prober) reportRefusal() {
+	served := p.report.Served
+	seen := fmt.Sprintf("%s, and the next was refused (%s)", p.servedText(), p.refusal)
+	expected := p.Expect + p.Expect/4 // some units return while the probe runs
+	if p.refusal.isGlobal() && served > expected {
+		p.report.add(Unsure, p.step, seen+", but by the global limit. Give the intended limit with --expect. If it is lower", causesOfNoLimit...)
+		return
+	}
+	p.report.add(OK, p.step, seen)
+	switch {
+	case p.refusal.isGlobal():
+		p.report.add(Note, p.step, "the global limit has refused. If you mean another one, raise global while you probe")
+	case p.Expect == 0:
+		p.report.skip("whether that is the intended limit; compare it with your policy, or give --expect")
+	case served < p.Expect:
+		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Earlier requests have spent some, or another limit has refused; weir why names it", p.Expect))
+	case served > p.Expect:
+		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Units have returned meanwhile, or another limit has refused; weir why names it", p.Expect))
+	}
+}
+
+func (p *prober) reportNoRefusal(last response) {
+	seen := fmt.Sprintf("%s (%d), and none was refused", p.servedText(), p.first.status)
+	before, announced := p.first.remaining()
+	after, stillAnnounced := last.remaining()
+	mayBeIntended := p.Expect == 0 || before < p.Expect
+	counts := announced && stillAnnounced && mayBeIntended
+	isQuick := p.first.refillsWithinSecond() && last.refillsWithinSecond() // later headers may be those of global
+	switch {
+	case p.report.Served < 2*p.Expect:
+		p.report.add(Unsure, p.step, fmt.Sprintf("%s. Units may have returned meanwhile; give --max %d", seen, 2*p.Expect))
+	case counts && isQuick:
+		p.report.add(Unsure, p.step, seen+". A limit counts, but refills too quickly. Lengthen its window while you probe")
+	case counts && after < before:
+		p.report.add(Unsure, p.step, fmt.Sprintf("%s. A limit counts (%d left), but was not reached. Lower it while you probe, or raise --max", seen, after))
+	case p.first.header.Get("Location") != "":
+		const redirect = "a redirect, as to https, precedes the limiter: probe its target"
+		p.report.add(Fault, p.step, seen+". Possible causes", slices.Concat([]string{redirect}, causesOfNoLimit)...)
+	default:
+		p.report.add(Fault, p.step, seen+". Possible causes", causesOfNoLimit...)
+	}
+}
+
+// remainder matches the units left in a header line: X-RateLimit-Remaining and its like, or a draft of RateLimit.
+var remainder = regexp.MustCompile(`(?i)(?:^[\w-]*(?:remaining|left)[\w-]*: |[; ](?:r|a|remaining)=)(\d+)`)
+
+// remaining returns the fewest units that any header says are left.
+func (r response) remaining() (units int, announced bool) {
+	var all []int
+	for name, values := range r.header {
+		line := name + ": " + strings.Join(values, ", ")
+		if name != "Ratelimit" {
+			line, _, _ = strings.Cut(line, "=") // a cookie may have the same parameters
+		}
+		for _, match := range remainder.FindAllStringSubmatch(line, -1) {
+			if n, err := strconv.Atoi(match[1]); err == nil {
+				all = append(all, n)
+			}
+		}
+	}
+	if all == nil {
+		return 0, false
+	}
+	return slices.Min(all), true
+}
+
+// windowOfSecond matches a RateLimit-Policy whose last limit, which is the route's, has a window of one second.
+var windowOfSecond = regexp.MustCompile(`;w=1(;[^,]*)?$`)
+
+func (r response) refillsWithinSecond() bool {
+	if seconds, err := strconv.ParseFloat(r.header.Get("X-RateLimit-Reset-After"), 64); err == nil {
+		return seconds <= 1
+	}
+	return windowOfSecond.MatchString(r.header.Get("RateLimit-Policy"))
+}

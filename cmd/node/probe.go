@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/cmd/node/internal/probe"
+)
+
+type probeFlags struct {
+	URL string `arg:"" help:"URL of a limited route, as visitors reach it."`
+
+	Expect int      `help:"The intended limit. It is a fault if twice as many requests are served." placeholder:"N" env:"-"`
+	Max    int      `help:"Give up if so many requests are served: by default 2000 for GET and HEAD, else 100." placeholder:"N" env:"-"`
+	Status []int    `help:"Statuses of a refusal." default:"429" placeholder:"STATUS" env:"-"`
+	Served int      `help:"Status of a served request, if it looks like an error, such as 403." placeholder:"STATUS" env:"-"`
+	Other  []string `help:"Header of a second user, to see whether both share a count." sep:"none" placeholder:"HEADER" env:"-"`
+	Yes    bool     `help:"Allow a host other than loopback, and a method other than GET and HEAD." env:"-"`
+
+	Request string   `short:"X" help:"Method: by default GET, or POST with -d." group:"As in curl:" placeholder:"METHOD" env:"-"`
+	Header  []string `short:"H" help:"Header, such as 'Authorization: Bearer TOKEN'." group:"As in curl:" sep:"none" placeholder:"HEADER" env:"-"`
+	Data    []string `short:"d" help:"Body, or @FILE. It is a form unless -H sets Content-Type." group:"As in curl:" sep:"none" placeholder:"DATA" env:"-"`
+	CACert  string   `name:"cacert" help:"CAs to trust instead of this machine's, PEM." group:"As in curl:" placeholder:"FILE" env:"-"`
+	MaxTime float64  `short:"m" help:"Longest time for one request." default:"10" group:"As in curl:" placeholder:"SECONDS" env:"-"`
+
+	JSON bool `help:"Print the report as JSON." group:"Output:" env:"-"`
+}
+
+// Help implements kong.HelpProvider.
+func (*probeFlags) Help() string {
+	return `It repeats one request until that is refused, and then sends it in disguises: with forged headers, other spellings of the path, and
+other methods. It needs no node, token or policy. It calls only the URL's host, and follows no redirect.
+
+The requests are real: they spend the limit, and can start a block. So use staging and a test account. The disguises take about 100 further
+requests. To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.
+
+Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
+
+Examples:
+
+	weir probe --expect 100 http://127.0.0.1:3000/search
+	weir probe --yes --expect 5 -d 'user=test&password=wrong' http://127.0.0.1:3000/login`
+}
+
+// run prints the report, and returns the exit status.
+func (f *probeFlags) run(stdout, stderr io.Writer) (status int, err error) {
+	report, err := f.probe(stderr)
+	if err != nil {
+		return exitUsage, err
+	}
+	if f.JSON {
+		err = json.MarshalWrite(stdout, report)
+		fmt.Fprintln(stdout)
+	} else {
+		_, err = fmt.Fprint(stdout, report)
+	}
+	if report.Verdict == probe.Unsure {
+		return exitUsage, err
+	}
+	return exitStatus(report.Verdict == probe.OK, err)
+}
+
+func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
+	roots, err := f.readRoots()
+	if err != nil {
+		return nil, fmt.Errorf("--cacert: %w", err)
+	}
+	data, err := f.readData()
+	if err != nil {
+		return nil, fmt.Errorf("-d: %w", err)
+	}
+	progress := io.Discard
+	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
+		progress = stderr
+	}
+	defer fmt.Fprintf(progress, "\r%60s\r", "")
+	return probe.Run(context.Background(), probe.Options{
+		URL: f.URL, Method: f.Request, Headers: f.Header, Data: data, Other: f.Other, Yes: f.Yes,
+		Expect: f.Expect, Max: f.Max, Refused: f.Status, Served: f.Served,
+		Timeout:   time.Duration(f.MaxTime * float64(time.Second)),
+		Transport: probe.NewTransport(roots),
+		Sleep:     time.Sleep,
+		Progress:  func(requests int, step string) { fmt.Fprintf(progress, "\rrequest %d: %-40s", requests, step) },
+	})
+}
+
+// readRoots returns nil for the CAs of this machine.
+func (f *probeFlags) readRoots() (*x509.CertPool, error) {
+	if f.CACert == "" {
+		return nil, nil
+	}
+	pem, err := os.ReadFile(f.CACert)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s has no certificate in PEM", f.CACert)
+	}
+	return roots, nil
+}
+
+// readData replaces each @FILE with its content. Like curl, it drops the file's line breaks.
+func (f *probeFlags) readData() (parts []string, err error) {
+	for _, part := range f.Data {
+		if name, isFile := strings.CutPrefix(part, "@"); isFile {
+			content, err := os.ReadFile(name)
+			if err != nil {
+				return nil, err
+			}
+			part = strings.NewReplacer("\r", "", "\n", "").Replace(string(content))
+		}
+		parts = append(parts, part)
+	}
+	return parts, nil
+}
