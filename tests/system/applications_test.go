@@ -74,6 +74,7 @@ func TestRealApplicationsOnNode(t *testing.T) {
 	t.Run("Next.js", func(t *testing.T) {
 		buildNext(t, folder)
 		t.Run("permits", func(t *testing.T) { testNextPermits(t, folder) })
+		t.Run("probe", func(t *testing.T) { probeNext(t, folder) })
 		t.Run("fails open", func(t *testing.T) { testNextFailsOpen(t, folder) })
 	})
 	for _, name := range []string{"Express", "Hono"} {
@@ -84,6 +85,7 @@ func TestRealApplicationsOnNode(t *testing.T) {
 		shell(t, folder, "node timers.js node "+nodes)
 		shell(t, folder, "node timers.js sinon "+nodes)
 	})
+	t.Run("probe", func(t *testing.T) { probeOnNode(t, folder) })
 	t.Run("other frameworks", func(t *testing.T) { testOtherFrameworks(t, folder) })
 }
 
@@ -141,7 +143,8 @@ func buildNext(t *testing.T, folder string) {
 	blockWith := func(text string) string {
 		return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, text) })].Text
 	}
-	saveText(t, filepath.Join(folder, "middleware.js"), strings.Replace(blockWith("next/server"), "static/", "static/|own/", 1))
+	edits := strings.NewReplacer("static/", "static/|own/", "whenAway:", "timeout: Number(process.env.LIMITER_TIMEOUT ?? 1000), whenAway:")
+	saveText(t, filepath.Join(folder, "middleware.js"), edits.Replace(blockWith("next/server")))
 	handlers := filepath.Join(folder, "app", "[kind]", "[id]", "route.js")
 	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+blockWith("function POST"))
 	saveText(t, filepath.Join(folder, "app", "actions.js"), blockWith("use server")+nextPreamble)
@@ -149,11 +152,12 @@ func buildNext(t *testing.T, folder string) {
 }
 
 // startNext serves that application, and returns its URL.
-func startNext(t *testing.T, folder, nodes string) string {
+func startNext(t *testing.T, folder, nodes string, env ...string) string {
 	host := nodetest.NewLoopback(t).Host(1)
 	next := exec.Command("node", "node_modules/next/dist/bin/next", "start", "--hostname", host, "--port", "3000")
 	next.Dir = folder
 	next.Env = append(os.Environ(), "NEXT_TELEMETRY_DISABLED=1", "LIMITER_NODES="+nodes)
+	next.Env = append(next.Env, env...)
 	beside(t, next)
 	site := "http://" + host + ":3000"
 	awaitServer(t, site+"/busy/1")

@@ -1,7 +1,6 @@
 // Runs lines of the manual in real frameworks. The arguments are the URLs of the nodes, and the pages.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { test } from "node:test";
 import { Client as McpClient } from "@modelcontextprotocol/sdk/client/index.js";
@@ -26,17 +25,11 @@ import { Counter } from "prom-client";
 import { Client, RefusedError } from "weir-client";
 import { limiter, permitOf } from "weir-client/express";
 import { WeirStore } from "weir-client/express-rate-limit";
+import { runnerFor } from "./manual.js";
 
 const [urls, ...pages] = process.argv.slice(2);
 const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
-const manual = pages.map((page) => readFileSync(page, "utf8")).join("");
-const blocks = [...manual.matchAll(/^```js\n(.*?)^```$/gms)].map(([, code]) => code);
-
-/** Runs the block that contains the text, and returns one of its variables. */
-function run(text, names, result = "") {
-  const code = blocks.find((block) => block.includes(text)).replace(/^export /, "");
-  return new Function(...Object.keys(names), `${code}return ${result}`)(...Object.values(names));
-}
+const run = runnerFor(pages);
 
 async function serve(t, handler) {
   const server = createServer(handler).listen(0, "127.0.0.1");

@@ -11,6 +11,7 @@ import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.stream.Stream;
 import org.apache.catalina.startup.Tomcat;
+import org.apache.catalina.valves.RemoteIpValve;
 
 /** Runs the filter of examples/servlet in Tomcat. The arguments are a directory, a token and the nodes. */
 public class App extends HttpServlet {
@@ -23,6 +24,7 @@ public class App extends HttpServlet {
     tomcat.setPort(0);
     tomcat.getConnector().setProperty("address", "127.0.0.1");
     org.apache.tomcat.util.modeler.Registry.disableRegistry();
+    tomcat.getHost().getPipeline().addValve(new RemoteIpValve());
     tomcat.addContext("", null).addServletContainerInitializer((classes, context) -> {
       var servlet = context.addServlet("app", new App());
       servlet.setAsyncSupported(true);

@@ -1,0 +1,183 @@
+//go:build system && !noslow
+
+package system
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	weir "weir/clients/go"
+	"weir/internal/program"
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
+)
+
+// probedPolicy leaves other paths free, so a spelling that weir does not recognise is served.
+const probedPolicy = `
+version: 1
+buckets:
+  five: {limit: 5, window: 100d}
+routes:
+  GET /two: [five]
+  GET /runs: [five]
+  POST /login: [five]
+  POST /trpc/login: [five]
+  GET /one/plain: [five]
+  POST /one/plain: [five]
+  POST /own/plain: [five]
+  "*": []
+`
+
+// probeHolds runs weir probe, which must find exactly that limit, and no way around it.
+func probeHolds(t *testing.T, limit int, args ...string) {
+	t.Helper()
+	probe := nodetest.Run(t, nil, append([]string{"probe", "--yes", "--max-time", "60", "--expect", fmt.Sprint(limit)}, args...)...)
+	clean := regexp.MustCompile(fmt.Sprintf(`^ok +%d requests were served.*\nok +\d+ (other )?disguises\n`+
+		`(Not examined: (method overrides|whether users).*\n)+$`, limit))
+	if exit := probe.Wait(); exit != 0 || !clean.MatchString(probe.Stdout.String()) {
+		t.Errorf("weir probe %s exits with %d:\n%s%s", args, exit, probe.Stdout, probe.Stderr)
+	}
+}
+
+var probeVisitors atomic.Int32
+
+// probeBehindProxy probes an application with each request, such as "GET /runs". Its proxy appends another visitor's
+// address for each, so the second fails if the application counts the proxy.
+func probeBehindProxy(t *testing.T, site string, requests ...string) {
+	t.Helper()
+	target, err := url.Parse(site)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport = &http.Transport{DisableKeepAlives: true}
+	for _, line := range requests {
+		n := probeVisitors.Add(1)
+		front := serveHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			r.RemoteAddr = fmt.Sprintf("203.0.%d.%d:1", 113+n/256, n%256)
+			proxy.ServeHTTP(w, r)
+		}))
+		method, path, _ := strings.Cut(line, " ")
+		args := []string{"-X", method, front + path}
+		if method == "POST" {
+			args = append(args, "-H", "Content-Type: application/json", "-d", `{"username":"ann","password":"wrong"}`)
+		}
+		probeHolds(t, 5, args...)
+	}
+}
+
+func startProbedNode(t *testing.T) string {
+	return "http://" + nodetest.Start(t, 1, nodetest.ParsePolicy(t, probedPolicy), testclock.New()).Next()
+}
+
+func serveMux(t *testing.T, limits *weir.Client, options weir.Options, handler func() string) string {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /two", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, handler()) })
+	return serveHandler(t, limits.Limit(mux, options))
+}
+
+func TestRealApplicationsInGoWithstandProbe(t *testing.T) {
+	behindOneProxy := func(r *http.Request) weir.Caller {
+		hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
+		return weir.Caller{IP: strings.TrimSpace(hops[len(hops)-1])}
+	}
+	limits := newGoClient(t, weir.Config{Nodes: []string{startProbedNode(t)}, WhenAway: weir.Failing})
+	for name, serve := range map[string]framework{"ServeMux": serveMux, "chi": serveChi, "Echo": serveEcho, "Gin": serveGin, "Fiber": serveFiber} {
+		t.Run(name, func(t *testing.T) {
+			site := serve(t, limits, weir.Options{Caller: behindOneProxy}, func() string { return "done" })
+			probeBehindProxy(t, site, "GET /two", "GET /two")
+		})
+	}
+}
+
+func TestRealApplicationsInPythonWithstandProbe(t *testing.T) {
+	python := findPython(t)
+	const gunicorn = "-B -m gunicorn --bind HOST:3000 probed:"
+	const uvicorn = "-B -m uvicorn --host HOST --port 3000 --forwarded-allow-ips 127.0.0.0/8 --factory "
+	for name, arguments := range map[string]string{
+		"WSGI":          gunicorn + "with_flask(False)",
+		"Flask":         gunicorn + "with_flask(True)",
+		"Django":        gunicorn + "with_django(False)",
+		"DRF":           gunicorn + "with_django(True)",
+		"Flask-Limiter": gunicorn + "with_flask_limiter()",
+		"ASGI":          uvicorn + "refunds:with_fastapi",
+		"FastAPI":       uvicorn + "refunds:with_dependency",
+		"slowapi":       uvicorn + "probed:with_slowapi",
+	} {
+		t.Run(name, func(t *testing.T) {
+			site := &refundingSite{t: t, nodes: nodetest.Start(t, 1, nodetest.ParsePolicy(t, probedPolicy), testclock.New())}
+			site.run("testdata/applications", python, arguments)
+			probeBehindProxy(t, "http://"+site.address, "GET /runs", "POST /login?status=401")
+		})
+	}
+}
+
+// probeOnNode probes the applications of probed.js, whose packages are installed in the folder.
+func probeOnNode(t *testing.T, folder string) {
+	list := nodetest.NewLoopback(t).Host(1)
+	node := exec.Command("node", "probed.js", list, absolute(t, client+"/README.md"), absolute(t, docs+"recipes/brute-force.md"))
+	node.Dir = folder
+	node.Env = append(os.Environ(), "LIMITER_NODES="+startProbedNode(t))
+	beside(t, node)
+	awaitServer(t, "http://"+list+":3000")
+	_, body := request(t, "GET", "http://"+list+":3000", "")
+	for name, site := range nodetest.Parse[map[string]string](t, body) {
+		t.Run(name, func(t *testing.T) {
+			if name == "tRPC" || name == "Passport" { // they have only a login
+				probeBehindProxy(t, site, "POST /login", "POST /login")
+				return
+			}
+			probeBehindProxy(t, site, "GET /runs", "POST /login")
+		})
+	}
+}
+
+// probeNext probes the middleware and the route handler of [buildNext].
+func probeNext(t *testing.T, folder string) {
+	site := startNext(t, folder, startProbedNode(t), "LIMITER_TIMEOUT=60000")
+	probeBehindProxy(t, site, "GET /one/plain", "GET /one/plain", "POST /own/plain?status=401")
+}
+
+func TestServletFilterWithstandsProbe(t *testing.T) {
+	needs(t, "java", "javac", "mvn")
+	api, _ := startServlet(t, startProbedNode(t))
+	probeBehindProxy(t, string(api), "GET /one/plain", "POST /one/plain")
+}
+
+func TestRealApplicationsBehindProxiesWithstandProbe(t *testing.T) {
+	for name, kind := range proxyKinds() {
+		t.Run(name, func(t *testing.T) {
+			probeHolds(t, 5, "http://"+startProxied(t, kind, nil, 1).proxy+orders)
+		})
+		t.Run(name+" with the optional lines and CORS", func(t *testing.T) {
+			p := startProxied(t, kind, slices.Concat(corsEdits(t, name, "https://app.example"), kind.others), kind.hops)
+			probeBehindProxy(t, "http://"+p.proxy, "GET "+orders, "GET "+orders)
+		})
+	}
+	t.Run("Envoy's rate limit filter", func(t *testing.T) {
+		probeHolds(t, 3, "-H", "X-Api-Key: a", "http://"+startEnvoy(t, 1, nil).proxy+orders)
+	})
+	t.Run("Envoy's rate limit filter by address", func(t *testing.T) {
+		// Only the API key has a limit in shopDomain, so the address that Envoy trusts takes its place.
+		e := startEnvoy(t, 1, nil, [2]string{"header_name: x-api-key", "header_name: x-envoy-external-address"}, [2]string{"# xff_num", "xff_num"})
+		probeHolds(t, 3, "-H", "X-Forwarded-For: 203.0.113.1", "http://"+e.proxy+orders)
+	})
+	t.Run("recipes", func(t *testing.T) {
+		start := func(recipe string) string {
+			_, blocks := nodetest.ReadPage(t, docs+"recipes/"+recipe)
+			node := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
+			return "http://" + startNginxWith(t, node.Next(), blocks[1].Text)
+		}
+		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", start("api-keys.md")+orders)
+		probeHolds(t, 10, "-d", "password=wrong", start("unchanged-app.md")+"/login")
+	})
+}
