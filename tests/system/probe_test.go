@@ -30,6 +30,7 @@ routes:
   GET /two: [five]
   GET /runs: [five]
   POST /login: [five]
+  POST /t.Two/Call: [five]
   POST /trpc/login: [five]
   GET /one/plain: [five]
   POST /one/plain: [five]
@@ -63,7 +64,7 @@ func probeBehindProxy(t *testing.T, site string, requests ...string) {
 	for _, line := range requests {
 		n := probeVisitors.Add(1)
 		front := serveHandler(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			r.RemoteAddr = fmt.Sprintf("203.0.%d.%d:1", 113+n/256, n%256)
+			r.RemoteAddr = fmt.Sprintf("203.0.113.%d:1", n%256)
 			proxy.ServeHTTP(w, r)
 		}))
 		method, path, _ := strings.Cut(line, " ")
@@ -97,9 +98,14 @@ func TestRealApplicationsInGoWithstandProbe(t *testing.T) {
 			probeBehindProxy(t, site, "GET /two", "GET /two")
 		})
 	}
+	t.Run("Connect", func(t *testing.T) {
+		site := serveHandler(t, new(rpcSite).connectHandler(limits))
+		probeHolds(t, 5, "-H", "Content-Type: application/json", "-d", `"0"`, site+"/t.Two/Call")
+	})
 }
 
 func TestRealApplicationsInPythonWithstandProbe(t *testing.T) {
+	t.Parallel()
 	python := findPython(t)
 	const gunicorn = "-B -m gunicorn --bind HOST:3000 probed:"
 	const uvicorn = "-B -m uvicorn --host HOST --port 3000 --forwarded-allow-ips 127.0.0.0/8 --factory "
@@ -148,18 +154,24 @@ func probeNext(t *testing.T, folder string) {
 }
 
 func TestServletFilterWithstandsProbe(t *testing.T) {
+	t.Parallel()
 	needs(t, "java", "javac", "mvn")
 	api, _ := startServlet(t, startProbedNode(t))
 	probeBehindProxy(t, string(api), "GET /one/plain", "POST /one/plain")
 }
 
 func TestRealApplicationsBehindProxiesWithstandProbe(t *testing.T) {
+	t.Parallel()
 	for name, kind := range proxyKinds() {
 		t.Run(name, func(t *testing.T) {
 			probeHolds(t, 5, "http://"+startProxied(t, kind, nil, 1).proxy+orders)
 		})
 		t.Run(name+" with the optional lines and CORS", func(t *testing.T) {
-			p := startProxied(t, kind, slices.Concat(corsEdits(t, name, "https://app.example"), kind.others), kind.hops)
+			withCORS := kind
+			withCORS.bind = func(host string) [][2]string { // bind changes a line that the others look for
+				return slices.Concat(corsEdits(t, name, "https://app.example"), kind.bind(host))
+			}
+			p := startProxied(t, withCORS, kind.others, kind.hops)
 			probeBehindProxy(t, "http://"+p.proxy, "GET "+orders, "GET "+orders)
 		})
 	}

@@ -76,7 +76,7 @@ async function withNest(adapter, guard) {
   Controller()(Pages);
   class Root {
     configure(consumer) {
-      if (!guard) consumer.apply(limiter(weir)()).forRoutes("*");
+      if (!guard) run("forRoutes", { consumer, weir, limiter, accountOf: () => undefined });
     }
   }
   Module({ controllers: [Pages], ...guard })(Root);
