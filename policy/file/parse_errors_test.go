@@ -217,7 +217,7 @@ var errorCases = []errorCase{
 	}},
 	{"parameters", "version: 1\nroutes:\n  \"GET /:\": []\n  GET /:a-b: []\n  GET /:1a: []\n  GET /:a.:b: []\n  GET /:a/:b/:a: []\n", []string{
 		`p.yaml:3: route "GET /:" has the malformed segment ":"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
-		`p.yaml:4: route "GET /:a-b" has the malformed segment ":a-b"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
+		`p.yaml:4: route "GET /:a-b" has "-" in the name of the parameter ":a-b"; use letters, digits and _. Any other name matches the same requests`,
 		`p.yaml:5: route "GET /:1a" has the malformed segment ":1a"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:6: route "GET /:a.:b" has the malformed segment ":a.:b"; write unescaped text, a parameter such as :guild_id, or * as the last segment`,
 		`p.yaml:7: route "GET /:a/:b/:a" has the parameter :a twice; rename one`,

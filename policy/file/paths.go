@@ -121,12 +121,30 @@ func (r *reader) route(v *value, name string) *policy.Route {
 		case strings.HasSuffix(strings.TrimSuffix(segment, "}"), "?"):
 			r.add(v.line, "%s has the optional segment %q; write one route with it and one without", v.name, segment)
 			return nil
+		case oddInName(segment) != "":
+			r.add(v.line, "%s has %q in the name of the parameter %q; use letters, digits and _. Any other name matches the same requests", v.name, oddInName(segment), segment)
+			return nil
 		default:
 			r.add(v.line, "%s has the malformed segment %q; write unescaped text, a parameter such as :guild_id, or * as the last segment", v.name, segment)
 			return nil
 		}
 	}
 	return route
+}
+
+// oddName matches a parameter such as {user-id} or :user-id. It leaves out {path+} and {name=shelves/*}, which
+// would match other requests under a plain name.
+var oddName = regexp.MustCompile(`^(?:\{([\pL\w.$@ -]*[\pL\w])\}(?:[.:][\w-]+)*|:([\pL\w-]+))$`)
+
+var notInName = regexp.MustCompile(`\W`)
+
+// oddInName returns the first character of a parameter's name that names cannot have, or "".
+func oddInName(segment string) string {
+	m := oddName.FindStringSubmatch(segment)
+	if m == nil {
+		return ""
+	}
+	return notInName.FindString(m[1] + m[2])
 }
 
 // tryRoute is like [reader.route], but reports no error.

@@ -1,16 +1,11 @@
 package file
 
 import (
-	"bytes"
-	"errors"
-	"io"
-	"regexp"
 	"slices"
-	"sort"
 	"strings"
 	"unicode/utf8"
 
-	"go.yaml.in/yaml/v3"
+	"weir/internal/text/yamlsyntax"
 )
 
 // document returns the only document of a policy, or nil after an error.
@@ -19,11 +14,10 @@ func (r *reader) document(source string) *value {
 	if !t.translate() {
 		return nil
 	}
-	input := bytes.NewReader(t.out)
-	documents, err := decode(byteReader{input})
+	documents, mistake := yamlsyntax.Parse(t.out)
 	switch {
-	case err != nil:
-		r.syntaxError(t.out[:len(t.out)-input.Len()], err)
+	case mistake != nil:
+		r.addSyntax(mistake.Line, mistake.Cause, mistake.Remedy)
 	case len(documents) == 0:
 		r.add(1, "the file is empty; write at least version: 1")
 	case len(documents) > 1:
@@ -36,69 +30,12 @@ func (r *reader) document(source string) *value {
 	return nil
 }
 
-// byteReader keeps the library from reading ahead, so that its position shows where an error is.
-type byteReader struct{ io.Reader }
-
-func (r byteReader) Read(p []byte) (int, error) { return r.Reader.Read(p[:min(len(p), 1)]) }
-
-// decode returns up to two documents that are not empty.
-func decode(input io.Reader) (documents []*yaml.Node, err error) {
-	for decoder := yaml.NewDecoder(input); err == nil && len(documents) < 2; {
-		var n yaml.Node
-		if err = decoder.Decode(&n); err == nil && n.Content[0].ShortTag() != "!!null" {
-			documents = append(documents, &n)
-		}
-	}
-	if errors.Is(err, io.EOF) {
-		err = nil
-	}
-	return documents, err
-}
-
-var messagePrefix = regexp.MustCompile(`^yaml: (line \d+: )?`)
-
-// syntaxError adds an error that the library found after reading so much, and what usually helps.
-func (r *reader) syntaxError(read []byte, err error) {
-	message, remedy := messagePrefix.ReplaceAllString(err.Error(), ""), "correct the YAML"
-	for _, known := range []struct{ message, remedy string }{
-		{"mapping values are not allowed", "indent names of one mapping alike, and put text with a colon in quotes"},
-		{"expected key", "indent names of one mapping alike, and put text with brackets in quotes"},
-		{"expected ','", "put commas between entries, and text with commas or brackets in quotes"},
-		{"tab character", "indent with spaces"},
-		{"expected ':'", "write a colon and a space after the name, as in limit: 60"},
-		{"cannot start any token", "put the text in quotes"},
-		{"unknown anchor", "define it further up with &, or put the text in quotes"},
-		{"document start", "write one document, and indent names of one mapping alike"},
-	} {
-		if strings.Contains(message, known.message) {
-			remedy = known.remedy
-		}
-	}
-	r.addSyntax(lineOf(read, err), message, remedy)
-}
-
 func (r *reader) addSyntax(line int, message, remedy string) {
 	if strings.HasPrefix(message, "exceeded max depth") {
 		r.add(line, tooDeep)
 	} else {
 		r.add(line, "%s; %s", message, remedy)
 	}
-}
-
-// lineOf returns the first line with which the library fails like this. Its own message often
-// names the start of the enclosing mapping, hundreds of lines earlier. Each try parses the file again,
-// so in a large one lineOf returns the last line read, which can be a token too late.
-func lineOf(read []byte, err error) int {
-	const lookahead = 2048 // more than the library reads past an error
-	if len(read) > MaxSource/16 {
-		return 1 + bytes.Count(read[:len(read)-1], []byte("\n"))
-	}
-	lines := slices.Collect(bytes.Lines(read))
-	skipped := bytes.Count(read[:max(0, len(read)-lookahead)], []byte("\n"))
-	return skipped + 1 + sort.Search(len(lines)-skipped-1, func(i int) bool {
-		_, again := decode(bytes.NewReader(bytes.Join(lines[:skipped+1+i], nil)))
-		return again != nil && again.Error() == err.Error()
-	})
 }
 
 var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n")
