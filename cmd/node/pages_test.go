@@ -168,7 +168,7 @@ func readFromEnvironment(t *testing.T, command []string, flag *kong.Flag) {
 func knownFlags(t *testing.T) map[string]bool {
 	t.Helper()
 	var help bytes.Buffer
-	for _, command := range []string{"serve", "replay", "override import", "override list"} {
+	for _, command := range []string{"serve", "replay", "override import", "override list", "policy check"} {
 		if _, _, err := parseFlags(append(strings.Fields(command), "--help"), &help); err != nil {
 			t.Fatal(err)
 		}

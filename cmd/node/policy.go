@@ -2,6 +2,7 @@ package main
 
 import (
 	_ "embed" // of the starter
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -46,7 +47,10 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 		}
 	}
 	if f.OpenAPI != "" {
-		return exitStatus(compareWithAPI(stdout, p, f.OpenAPI))
+		return exitStatus(f.compareWithAPI(stdout, p))
+	}
+	if len(f.BasePath) > 0 || len(f.Ignore) > 0 {
+		return exitStatus(false, errors.New("--base-path and --ignore need --openapi"))
 	}
 	return exitOK, nil
 }

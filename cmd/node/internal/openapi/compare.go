@@ -1,144 +1,154 @@
 package openapi
 
 import (
-	"regexp"
+	"fmt"
 	"slices"
-	"strings"
 
 	"weir/policy"
 )
 
+// Options has what the user knows, and the document does not say.
+type Options struct {
+	BasePaths []string // replace the paths of all servers
+	Ignored   []string // the names of routes that need no operation
+}
+
 // Compare matches each operation as a node matches the path of a request.
-func (d *Document) Compare(p *policy.Policy) *Report {
+func (d *Document) Compare(p *policy.Policy, options Options) *Report {
+	c := newComparison(d, p, options.BasePaths)
 	r := &Report{operations: len(d.operations), hasFallback: p.Fallback != nil, gaps: slices.Compact(slices.Clone(d.gaps))}
-	known := targetsOf(d.operations)
-	matched := make(map[*policy.Route]bool)
-	routed := make(map[*operation]bool)
-	for _, t := range known {
-		for _, route := range t.routes(p, t.method) {
-			matched[route] = true
-			routed[t.operation] = true
-		}
-		if t.method == "GET" { // servers answer HEAD there too, and documents seldom say so
-			for _, route := range t.routes(p, "HEAD") {
-				matched[route] = true
-			}
-		}
-	}
-	for i := range d.operations {
-		if o := &d.operations[i]; !routed[o] {
+	for i := range c.operations {
+		o := &c.operations[i]
+		switch {
+		case c.withBase.routed[o], c.withVersion.routed[o]:
+		case spans(o.path):
+			r.gaps = append(r.gaps, o.String()+", whose parameter can span segments")
+		default:
 			r.unrouted = append(r.unrouted, o.String())
 		}
 	}
-	unread := targetsOf(d.unread)
-	index := newIndex(known, p.StripPrefixes)
 	for _, route := range p.Routes {
-		if matched[route] {
+		if slices.Contains(options.Ignored, route.Name) || c.isCertain(route) {
 			continue
 		}
-		nearest, isTypo := index.nearest(route)
-		general := findServing(known, p, route)
-		meansAnother := isTypo && nearest != general
-		switch {
-		case general != nil && !meansAnother:
-			r.gaps = append(r.gaps, "the route "+route.Name+", which matches only some values of "+general.String())
-		case findServing(unread, p, route) != nil:
-			r.gaps = append(r.gaps, "the route "+route.Name+", whose path is behind a reference")
-		default:
-			r.misses = append(r.misses, miss{route.Name, nearest.String(), missingPrefix(p, route, nearest)})
+		nearest, isTypo := c.index.nearest(route)
+		if doubt := c.doubt(route, nearest, isTypo); doubt != "" {
+			r.gaps = append(r.gaps, "the route "+route.Name+", "+doubt)
+			continue
 		}
+		m := miss{route: route.Name, nearest: nearest.String()}
+		if o := c.withoutBase.reaching[route]; o != nil {
+			m.nearest = o.String()
+			m.prefix = o.bases[0]
+		}
+		r.misses = append(r.misses, m)
 	}
 	return r
 }
 
-// target is an operation on one of its servers.
-type target struct {
-	*operation
-	segments []string // a parameter such as {id} stands for its own value, since no literal of a route equals it
+// comparison holds the readings of a document. A proxy or a framework may remove a server's path before weir sees
+// a request, and the document does not say so.
+type comparison struct {
+	policy     *policy.Policy
+	operations []operation
+	knowsBase  bool
+	index      *index
+
+	withBase, withoutBase, withVersion matches
+	fixed, spanning, unread            []target // in every reading that is possible
 }
 
-// versionParam matches a segment whose values strip_prefixes may remove.
-var versionParam = regexp.MustCompile(`(?i)^(v\{[^{}]*\}|\{(api.?)?version\})$`)
-
-func targetsOf(operations []operation) (targets []target) {
-	for i := range operations {
-		o := &operations[i]
-		for _, base := range o.bases {
-			targets = append(targets, target{o, segmentsOf(base + o.path)})
+func newComparison(d *Document, p *policy.Policy, basePaths []string) *comparison {
+	c := &comparison{policy: p, operations: rebase(d.operations, basePaths), knowsBase: len(basePaths) > 0}
+	known := targetsOf(c.operations)
+	possible := c.readings(c.operations)
+	c.withBase = match(p, known)
+	c.withoutBase = match(p, bareTargetsOf(c.operations))
+	c.withVersion = match(p, withVersion(known))
+	for _, t := range possible {
+		if spans(t.path) {
+			c.spanning = append(c.spanning, t)
+		} else {
+			c.fixed = append(c.fixed, t)
 		}
 	}
-	return targets
+	c.unread = c.readings(rebase(d.unread, basePaths))
+	c.index = newIndex(slices.Concat(known, c.unread), p.StripPrefixes)
+	return c
 }
 
-func segmentsOf(path string) []string {
-	if end := strings.IndexAny(path, "?#"); end >= 0 { // some documents tell operations apart by these
-		path = path[:end]
-	}
-	return strings.Split(path[1:], "/")
-}
-
-// routes returns the routes that count a request for the target.
-func (t target) routes(p *policy.Policy, method string) []*policy.Route {
-	var path strings.Builder
-	for _, segment := range t.segments {
-		if versionParam.MatchString(segment) {
-			segment = "v1"
+// readings returns each form in which weir may see the operations.
+func (c *comparison) readings(operations []operation) []target {
+	targets := targetsOf(operations)
+	for _, t := range bareTargetsOf(operations) {
+		if !c.knowsBase && !slices.Contains(t.bases, "") {
+			targets = append(targets, t)
 		}
-		path.WriteString("/" + segment)
 	}
-	return p.RoutesFor(method, path.String())
+	versioned := slices.DeleteFunc(slices.Clone(targets), func(t target) bool { return !slices.ContainsFunc(t.segments, versionParam.MatchString) })
+	return append(targets, withVersion(versioned)...)
 }
 
-// findServing returns an operation that reaches the route with some values of its parameters, as /models/{name}
-// reaches /models/large, or nil.
-func findServing(targets []target, p *policy.Policy, route *policy.Route) *operation {
-	wanted := strings.Split(strings.TrimRight(route.Path[1:], "/*"), "/")
+// isCertain reports whether the route matches an operation, whatever happens to the server's path.
+func (c *comparison) isCertain(route *policy.Route) bool {
+	if c.withBase.reaching[route] == nil {
+		return false
+	}
+	return c.knowsBase || c.withoutBase.reaching[route] != nil
+}
+
+// doubt says why a route that is not certain may still match. It returns "" if the route cannot.
+func (c *comparison) doubt(route *policy.Route, nearest *operation, isTypo bool) string {
+	if o := c.withBase.reaching[route]; o != nil {
+		return fmt.Sprintf("which matches if weir sees paths with %[1]s (--base-path %[1]s), and limits nothing if it does not (--base-path /)", c.baseFor(route, o))
+	}
+	if o := c.withoutBase.reaching[route]; o != nil && !c.knowsBase {
+		return fmt.Sprintf("which limits nothing if weir sees paths with %[1]s (--base-path %[1]s), and matches if it does not (--base-path /)", o.bases[0])
+	}
+	if o := c.withVersion.reaching[route]; o != nil {
+		return "which matches " + o.String() + " only for a version such as v1"
+	}
+	general := findServing(c.fixed, c.policy, route)
+	if meansAnother := isTypo && nearest != general; general != nil && !meansAnother {
+		return "which matches only some values of " + general.String()
+	}
+	if o := findServing(c.spanning, c.policy, route); o != nil {
+		return "which matches " + o.String() + " only for values with the route's segments"
+	}
+	if o := findServing(c.unread, c.policy, route); o != nil {
+		return "whose path is behind " + o.hidden
+	}
+	return ""
+}
+
+// baseFor returns the path of the server on which an operation reaches the route.
+func (c *comparison) baseFor(route *policy.Route, o *operation) string {
+	for _, base := range o.bases {
+		if match(c.policy, []target{{o, segmentsOf(base + o.path)}}).reaching[route] != nil {
+			return base
+		}
+	}
+	return o.bases[0]
+}
+
+// matches is the result of one reading.
+type matches struct {
+	reaching map[*policy.Route]*operation // one of those that the route counts
+	routed   map[*operation]bool
+}
+
+func match(p *policy.Policy, targets []target) matches {
+	m := matches{make(map[*policy.Route]*operation), make(map[*operation]bool)}
 	for _, t := range targets {
-		method := t.method
-		if method == "" { // it may have any
-			method = route.Method
+		for _, route := range t.certainRoutes(p, t.method) {
+			m.reaching[route] = t.operation
+			m.routed[t.operation] = true
 		}
-		if method != route.Method && route.Method != policy.AnyMethod {
-			continue
-		}
-		for start := 0; start+len(wanted) <= len(t.segments); start++ { // the matcher may strip a prefix
-			if filled, ok := t.fill(start, wanted); ok && slices.Contains(filled.routes(p, method), route) {
-				return t.operation
+		if t.method == "GET" { // servers answer HEAD there too, and documents seldom say so
+			for _, route := range t.certainRoutes(p, "HEAD") {
+				m.reaching[route] = t.operation
 			}
 		}
 	}
-	return nil
-}
-
-// fill gives the parameters from a segment on the values that a route has there. It fails if their literals differ.
-func (t target) fill(start int, wanted []string) (_ target, ok bool) {
-	for i, want := range wanted {
-		have := t.segments[start+i]
-		areLiterals := !strings.Contains(have, "{") && !strings.HasPrefix(want, ":")
-		if areLiterals && !strings.EqualFold(have, want) {
-			return t, false
-		}
-	}
-	t.segments = slices.Clone(t.segments)
-	for i, want := range wanted {
-		if canBe(t.segments[start+i], want) {
-			t.segments[start+i] = want
-		}
-	}
-	return t, true
-}
-
-// canBe reports whether a segment has a parameter, and the value has the text around it.
-func canBe(segment, value string) bool {
-	before, _, hasParam := strings.Cut(segment, "{")
-	after := segment[strings.LastIndexByte(segment, '}')+1:]
-	return hasParam && strings.HasPrefix(value, before) && strings.HasSuffix(value, after)
-}
-
-// missingPrefix returns the path of the operation's server if only that keeps the route from matching.
-func missingPrefix(p *policy.Policy, route *policy.Route, o *operation) string {
-	if slices.Contains(target{o, segmentsOf(o.path)}.routes(p, o.method), route) {
-		return o.bases[0]
-	}
-	return ""
+	return m
 }

@@ -5,10 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 	"go.yaml.in/yaml/v3"
+
+	"weir/internal/text/yamlsyntax"
 )
 
 // object is a JSON object or a YAML mapping.
@@ -19,6 +22,9 @@ func as[T any](v any) T {
 	typed, _ := v.(T)
 	return typed
 }
+
+// versionDirective finds %YAML before a document. Package yaml refuses 1.2, so decode makes it a comment.
+var versionDirective = regexp.MustCompile(`^((?:\s|[#%].*\n)*)%YAML`)
 
 // decode returns the value of a text in JSON or YAML.
 func decode(text []byte) (value any, err error) {
@@ -31,7 +37,11 @@ func decode(text []byte) (value any, err error) {
 		return value, err
 	}
 	var root yaml.Node
-	if err := yaml.Unmarshal(bytes.ToValidUTF8(text, []byte("\ufffd")), &root); err != nil {
+	text = versionDirective.ReplaceAll(bytes.ToValidUTF8(text, []byte("\ufffd")), []byte("$1#"))
+	if err := yaml.Unmarshal(text, &root); err != nil {
+		if _, m := yamlsyntax.Parse(text); m != nil { // slower, but it finds the line
+			return nil, fmt.Errorf("invalid YAML in line %d: %s; %s", m.Line, m.Cause, m.Remedy)
+		}
 		return nil, err
 	}
 	c := converter{anchors: make(map[*yaml.Node]any)}

@@ -1,6 +1,6 @@
 // Package openapi compares the routes of a policy with the operations of an API.
 //
-// It reads OpenAPI 3 and Swagger 2, but only their paths, methods and servers. It opens no other file, and no URL.
+// It reads OpenAPI 3 and Swagger 2, but only their paths, methods, parameters and servers. It opens no other file, and no URL.
 package openapi
 
 import (
@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/text/english"
 	"weir/internal/text/textfile"
+	"weir/policy"
 )
 
 const (
@@ -21,6 +22,13 @@ const (
 	maxOperations = 100_000
 	maxPath       = 2048 // bytes of a path, a reference or a server's URL
 	maxReferences = 8    // that lead from one to the next
+)
+
+// Places with operations that are not read.
+const (
+	amazonAnyMethod = "x-amazon-apigateway-any-method"
+	azurePaths      = "x-ms-paths"
+	behindReference = "a reference"
 )
 
 var (
@@ -40,6 +48,7 @@ type operation struct {
 	method string
 	path   string   // such as /users/{id}
 	bases  []string // the paths of its servers, without a final slash; at least one
+	hidden string   // for an unread path, where its operations are
 }
 
 func (o *operation) String() string { return o.method + " " + o.bases[0] + o.path }
@@ -65,7 +74,7 @@ func parse(text []byte) (*Document, error) {
 	}
 	value, err := decode(text)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errOtherFile, err)
+		return nil, err
 	}
 	root := as[object](value)
 	d := new(Document)
@@ -85,7 +94,13 @@ func parse(text []byte) (*Document, error) {
 			return nil, fmt.Errorf("the document has more than %s operations", english.Number(maxOperations))
 		}
 	}
-	if len(d.operations) == 0 {
+	for _, path := range slices.Sorted(maps.Keys(as[object](root[azurePaths]))) {
+		if isPath(path) {
+			d.addUnread(spellOut(root, path), bases, azurePaths)
+		}
+	}
+	hasExtension := slices.ContainsFunc(d.unread, func(o operation) bool { return o.hidden != behindReference })
+	if len(d.operations) == 0 && !hasExtension {
 		return nil, errors.New("the document has no operations under paths; if it refers to other files, bundle them into one")
 	}
 	return d, nil
@@ -105,18 +120,22 @@ func (d *Document) addPath(root object, path string, value any, bases []string) 
 	if strings.HasPrefix(path, "x-") {
 		return
 	}
-	if !strings.HasPrefix(path, "/") || len(path) > maxPath {
+	if !isPath(path) {
 		d.gaps = append(d.gaps, fmt.Sprintf("%.80q, which is no path", path))
 		return
 	}
 	item, unresolved := resolve(root, as[object](value))
 	bases = d.basesOf(item, bases)
 	if unresolved != "" {
-		d.unread = append(d.unread, operation{path: path, bases: bases})
+		d.unread = append(d.unread, operation{policy.AnyMethod, spellOut(root, path, item), bases, behindReference})
 		d.gaps = append(d.gaps, fmt.Sprintf("%s, which refers to %.200s", path, unresolved))
 	}
+	if _, ok := item[amazonAnyMethod]; ok {
+		d.addUnread(spellOut(root, path, item), bases, amazonAnyMethod)
+	}
 	add := func(method string, value any) {
-		d.operations = append(d.operations, operation{strings.ToUpper(method), path, d.basesOf(as[object](value), bases)})
+		fields := as[object](value)
+		d.operations = append(d.operations, operation{method: strings.ToUpper(method), path: spellOut(root, path, item, fields), bases: d.basesOf(fields, bases)})
 	}
 	for _, method := range methods {
 		if value, ok := item[method]; ok {
@@ -129,11 +148,19 @@ func (d *Document) addPath(root object, path string, value any, bases []string) 
 	}
 }
 
+func isPath(text string) bool { return strings.HasPrefix(text, "/") && len(text) <= maxPath }
+
+// addUnread adds a path that has operations in a vendor's extension.
+func (d *Document) addUnread(path string, bases []string, extension string) {
+	d.unread = append(d.unread, operation{policy.AnyMethod, path, bases, extension})
+	d.gaps = append(d.gaps, path+", which uses "+extension)
+}
+
 // resolve returns the fields of a path and of the items that it refers to, and the reference that it cannot follow.
 func resolve(root, item object) (fields object, unresolved string) {
 	fields = make(object)
 	for range maxReferences {
-		for _, name := range slices.Concat(methods, []string{"servers", "additionalOperations"}) {
+		for _, name := range slices.Concat(methods, []string{"servers", "parameters", "additionalOperations", amazonAnyMethod}) {
 			if value, ok := item[name]; ok && fields[name] == nil {
 				fields[name] = value
 			}

@@ -59,6 +59,22 @@ func urlsOf(server object) []string {
 	return urls
 }
 
+// rebase returns the operations with these paths in place of those of their servers, if there are any.
+func rebase(operations []operation, paths []string) []operation {
+	if len(paths) == 0 {
+		return operations
+	}
+	var bases []string
+	for _, path := range paths {
+		bases = append(bases, strings.TrimRight(path, "/"))
+	}
+	operations = slices.Clone(operations)
+	for i := range operations {
+		operations[i].bases = bases
+	}
+	return operations
+}
+
 func clip(text string) string { return text[:min(len(text), maxPath)] }
 
 // pathOf returns the path of a URL, without a final slash. The URL may be relative, or lack its scheme.
