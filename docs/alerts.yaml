@@ -130,21 +130,28 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} has dropped about {{ $value | printf "%.0f" }} takes in five minutes'
           description: "The node was paused or overloaded, so its clients stopped waiting. Unless another node answered them, these requests were served or refused without being counted. weir status has the numbers of the last ten minutes. Look at the load, CPU limit and swapping of the node, and at the logs of your API servers."
-      # Line by line: the bucket has lost 98 % of its traffic; it was busy 20 and 40 minutes ago; the other buckets have
-      # kept half of theirs; it did not rest at about this time yesterday. The alert then lasts while the bucket counts
-      # nothing and is in the policy.
-      - alert: WeirBucketWentIdle
+      # Three recording rules for WeirBucketWentIdle. Keep them in this order.
+      - record: job_bucket:weir_decisions:rate10m
+        expr: sum by (job, bucket) (rate(weir_decisions_total[10m]))
+      # The former rate of a bucket that has just stopped. Line by line: it was busy 40 and 20 minutes ago; it has lost 98 %
+      # of its traffic; the other buckets have kept half of theirs; it did not rest within 30 minutes of this time yesterday.
+      - record: job_bucket:weir_decisions:lost_rate
         expr: |-
-          (
-            sum by (job, bucket) (rate(weir_decisions_total[10m])) < 0.02 * sum by (job, bucket) (rate(weir_decisions_total[10m] offset 15m))
-            and sum by (job, bucket) (rate(weir_decisions_total[10m] offset 15m)) > 0.1
-            and sum by (job, bucket) (rate(weir_decisions_total[10m] offset 35m)) > 0.1
-            and sum by (job) (rate(weir_decisions_total[10m] offset 35m)) - on (job) group_right () sum by (job, bucket) (rate(weir_decisions_total[10m] offset 35m))
-              < on (job) group_left () 2 * (sum by (job) (rate(weir_decisions_total[10m])) > 0.1)
-            unless sum by (job, bucket) (rate(weir_decisions_total[30m] offset 23h)) < 0.02 * sum by (job, bucket) (rate(weir_decisions_total[10m] offset 35m))
-            or sum by (job, bucket) (rate(weir_decisions_total[10m])) == 0 and on (job, bucket) ALERTS{alertname="WeirBucketWentIdle", alertstate="firing"}
-          ) and on (job, bucket) weir_decisions_total
-        for: 5m
+          job_bucket:weir_decisions:rate10m offset 35m > 0.1
+          and job_bucket:weir_decisions:rate10m offset 15m > 0.1
+          and job_bucket:weir_decisions:rate10m < 0.02 * job_bucket:weir_decisions:rate10m offset 15m
+          and sum by (job) (job_bucket:weir_decisions:rate10m offset 35m) - on (job) group_right () job_bucket:weir_decisions:rate10m offset 35m
+            < on (job) group_left () 2 * (sum by (job) (job_bucket:weir_decisions:rate10m) > 0.1)
+          unless min_over_time(sum by (job, bucket) (rate(weir_decisions_total[10m]))[1h:5m] offset 23h30m) < 0.02 * job_bucket:weir_decisions:rate10m offset 35m
+      # The rate that ends the alert. Line by line: five minutes after a stop, it is a tenth of the lost rate, or at most
+      # 6 a minute; it is 0 once the bucket exceeds it; otherwise it keeps its value, also after a gap of up to a day.
+      - record: job_bucket:weir_decisions:awaited_rate
+        expr: |-
+          (clamp_max(job_bucket:weir_decisions:lost_rate / 10, 0.1) and job_bucket:weir_decisions:lost_rate offset 5m)
+          or 0 * (job_bucket:weir_decisions:rate10m > last_over_time(job_bucket:weir_decisions:awaited_rate[1d]))
+          or (last_over_time(job_bucket:weir_decisions:awaited_rate[1d]) and job_bucket:weir_decisions:rate10m)
+      - alert: WeirBucketWentIdle
+        expr: job_bucket:weir_decisions:awaited_rate > 0
         labels: {severity: warning}
         annotations:
           summary: "the bucket {{ $labels.bucket }} was busy and has stopped counting, while other buckets go on"

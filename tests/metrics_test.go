@@ -82,10 +82,11 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, file := range files {
-		for _, name := range regexp.MustCompile(`\bweir_\w+(\.deb)?`).FindAllString(nodetest.ReadFile(t, file), -1) {
+		for _, name := range regexp.MustCompile(`\b(job_bucket:)?weir_\w+(\.deb)?`).FindAllString(nodetest.ReadFile(t, file), -1) {
 			isPackage := name == "weir_client" || strings.HasSuffix(name, ".deb")
 			isOfAPIServer := name == "weir_client_unanswered_total" // the clients' pages export it
-			if !exists[name] && !isPackage && !isOfAPIServer {
+			isRecorded := name == "job_bucket:weir_decisions"       // by alerts.yaml
+			if !exists[name] && !isPackage && !isOfAPIServer && !isRecorded {
 				t.Errorf("%s names %s, which no node has", file, name)
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -32,7 +33,14 @@ func TestAlertRulesFireInTheirTests(t *testing.T) {
 	t.Parallel()
 	promtool(t, "", "check", "config", docs+"prometheus.yaml")
 	promtool(t, "", "check", "rules", docs+"alerts.yaml")
-	promtool(t, "", "test", "rules", "testdata/alerts_test.yaml", "testdata/alerts_long_test.yaml")
+	promtool(t, "", "test", "rules", "testdata/alerts_test.yaml")
+}
+
+func TestAlertRulesHoldOverHours(t *testing.T) {
+	effort.Repetition(t)
+	needs(t, "promtool")
+	t.Parallel()
+	promtool(t, "", "test", "rules", "testdata/alerts_long_test.yaml")
 }
 
 // prometheus is a server that scrapes a fleet.
@@ -142,7 +150,10 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 			if rule.Health != "ok" {
 				t.Errorf("%s: %s %s", rule.Name, rule.Health, rule.LastError)
 			}
-			for _, selector := range regexp.MustCompile(`\b(up|weir_\w+)({.*?})?`).FindAllString(rule.Query, -1) {
+			for _, selector := range regexp.MustCompile(`\b(up|job_bucket:[\w:]+|weir_\w+)({.*?})?`).FindAllString(rule.Query, -1) {
+				if strings.HasPrefix(selector, "job_bucket:") {
+					continue // recorded, and mostly empty while all is well
+				}
 				s.has(selector)
 				expressions++
 			}

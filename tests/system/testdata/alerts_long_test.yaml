@@ -30,3 +30,36 @@ tests:
       - {series: 'weir_decisions_total{job="restart", bucket="user", outcome="allowed"}', values: "0+600x110"}
     promql_expr_test:
       - {expr: 'count by (alertname, job, bucket) (count_over_time(ALERTS{alertstate="firing"}[2h]))', eval_time: 90m, exp_samples: []}
+
+  - name: A route is renamed after 50 minutes, and corrected after 160. At 100 minutes, each job has the event that it names.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x200"}
+      - {series: 'weir_decisions_total{job="Prometheus is down", bucket="paid", outcome="allowed"}', values: "0+600x50 30000x48 _x30 30000x30 30600+600x9 36000x30"}
+      - {series: 'weir_decisions_total{job="Prometheus is down", bucket="user", outcome="allowed"}', values: "0+600x99 _x30 78000+600x70"}
+      - {series: 'weir_decisions_total{job="failed scrape", bucket="paid", outcome="allowed"}', values: "0+600x50 30000x48 stale 30000x59 30600+600x40"}
+      - {series: 'weir_decisions_total{job="failed scrape", bucket="user", outcome="allowed"}', values: "0+600x99 stale 60600+600x100"}
+      - {series: 'weir_decisions_total{job="stray request", bucket="paid", outcome="allowed"}', values: "0+600x50 30000x48 30001x60 30600+600x40"}
+      - {series: 'weir_decisions_total{job="stray request", bucket="user", outcome="allowed"}', values: "0+600x200"}
+      - {series: 'weir_decisions_total{job="removed", bucket="paid", outcome="allowed"}', values: "0+600x50 30000x48 stale"}
+      - {series: 'weir_decisions_total{job="removed", bucket="user", outcome="allowed"}', values: "0+600x200"}
+    promql_expr_test:
+      - {expr: 'count(ALERTS{alertstate="firing"})', eval_time: 100m, exp_samples: [{labels: '{}', value: 4}]}
+      - {expr: 'ALERTS{job="Prometheus is down"}', eval_time: 125m, exp_samples: []} # as after a restart, the alert's state is gone
+      - expr: *firing
+        eval_time: 155m
+        exp_samples:
+          - {labels: '{alertname="WeirBucketWentIdle", job="Prometheus is down", bucket="paid"}', value: 1}
+          - {labels: '{alertname="WeirBucketWentIdle", job="failed scrape", bucket="paid"}', value: 1}
+          - {labels: '{alertname="WeirBucketWentIdle", job="stray request", bucket="paid"}', value: 1}
+      - {expr: *firing, eval_time: 165m, exp_samples: []}
+      - {expr: *firing, eval_time: 200m, exp_samples: []} # a later rest does not revive it
+
+  - name: A job is busy for 35 minutes of each hour. From the second day on, that is no surprise.
+    interval: 5m
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x323"}
+      - {series: 'weir_decisions_total{job="weir", bucket="paid", outcome="allowed"}', values: "0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3 0+3000x7 21000x3"}
+      - {series: 'weir_decisions_total{job="weir", bucket="user", outcome="allowed"}', values: "0+3000x323"}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[2h])', eval_time: 26h55m, exp_samples: []}

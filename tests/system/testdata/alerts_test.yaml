@@ -240,12 +240,12 @@ tests:
       - {series: 'up{job="weir", instance="a"}', values: "1x95"}
       - {series: 'weir_decisions_total{job="weir", bucket="paid", outcome="allowed"}', values: "0+6000x50 300000x40 306000+6000x9"}
       - {series: 'weir_decisions_total{job="weir", bucket="user", outcome="allowed"}', values: "0+600x110"}
-      - {series: 'weir_decisions_total{job="old clients", bucket="paid", outcome="allowed"}', values: "0+600x50 30003+3x50"}
+      - {series: 'weir_decisions_total{job="old clients", bucket="paid", outcome="allowed"}', values: "0+600x50 30003+3x40 30723+600x9"}
       - {series: 'weir_decisions_total{job="old clients", bucket="user", outcome="allowed"}', values: "0+600x110"}
     promql_expr_test:
       - {expr: &buckets 'count by (alertname, job, bucket) (ALERTS{alertstate="firing"})', eval_time: 63m, exp_samples: []}
       - {expr: *buckets, eval_time: 66m, exp_samples: [{labels: '{alertname="WeirBucketWentIdle", job="weir", bucket="paid"}', value: 1}, {labels: '{alertname="WeirBucketWentIdle", job="old clients", bucket="paid"}', value: 1}]}
-      - {expr: *buckets, eval_time: 90m, exp_samples: [{labels: '{alertname="WeirBucketWentIdle", job="weir", bucket="paid"}', value: 1}]}
+      - {expr: *buckets, eval_time: 90m, exp_samples: [{labels: '{alertname="WeirBucketWentIdle", job="weir", bucket="paid"}', value: 1}, {labels: '{alertname="WeirBucketWentIdle", job="old clients", bucket="paid"}', value: 1}]}
       - {expr: *buckets, eval_time: 93m, exp_samples: []}
 
   - name: After 40 minutes, an edit makes a bucket refuse 36 %. Ten minutes later it is undone. The other jobs vary that.

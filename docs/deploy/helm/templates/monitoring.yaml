@@ -47,8 +47,8 @@ spec:
 {{- $alerts := .Files.Get "files/alerts.yaml" | fromYaml }}
 {{- range $alerts.groups }}
   {{- range .rules }}
-    {{- $expr := regexReplaceAll "(weir_\\w+)([^\\w{]|$)" .expr "${1}{}${2}" }}
-    {{- $expr = regexReplaceAll "(weir_\\w+)\\{" $expr "${1}{job=\"weir\"," | replace ",}" "}" }}
+    {{- $expr := regexReplaceAll "(weir_[\\w:]+)([^\\w:{]|$)" .expr "${1}{}${2}" }}
+    {{- $expr = regexReplaceAll "(weir_[\\w:]+)\\{" $expr "${1}{job=\"weir\"," | replace ",}" "}" }}
     {{- $_ := set . "expr" (replace "job=\"weir\"" (printf "job=%q" $job) $expr) }}
   {{- end }}
 {{- end }}
