@@ -28,7 +28,8 @@ func checkChart(k *kubernetes) {
 	k.addKind("istio.io/api@v1.28.0", "kubernetes/customresourcedefinitions.gen.yaml", "authorizationpolicies.security.istio.io")
 	k.addKind("istio.io/api@v1.28.0", "kubernetes/customresourcedefinitions.gen.yaml", "envoyfilters.networking.istio.io")
 	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_backendtrafficpolicies.yaml")
-	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_envoyproxies.yaml")
+	k.addKinds(gateway, "charts/gateway-helm/crds/generated/gateway.envoyproxy.io_clienttrafficpolicies.yaml")
+	k.addKinds("github.com/envoyproxy/gateway@v1.8.0", "charts/gateway-helm/charts/crds/crds/generated/gateway.envoyproxy.io_envoyproxies.yaml") // has mergeType
 	k.run("kubectl wait --for condition=Established --all customresourcedefinitions")
 	for _, file := range []string{"istio-flood.yaml", "envoy-gateway-flood.yaml"} {
 		k.run("sed s/istio-system/gateways/ " + here + "/../proxies/" + file + " | kubectl create --dry-run=server --warnings-as-errors -f -")

@@ -7,7 +7,7 @@ overload_manager:
     - name: envoy.resource_monitors.global_downstream_max_connections
       typed_config:
         "@type": type.googleapis.com/envoy.extensions.resource_monitors.downstream_connections.v3.DownstreamConnectionsConfig
-        max_active_downstream_connections: 50000
+        max_active_downstream_connections: 40000
 
 static_resources:
   listeners:
@@ -20,7 +20,7 @@ static_resources:
                 stat_prefix: api
                 # Append the client's address to X-Forwarded-For.
                 use_remote_address: true
-                # Behind a load balancer, add client_ip: {trusted_hops: 2} to weir's policy, and:
+                # Behind a load balancer ("Addresses" in ../proxies.md has the number, and the policy's):
                 # xff_num_trusted_hops: 1
                 # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
                 max_request_headers_kb: 12
@@ -46,11 +46,12 @@ static_resources:
                         - entries: [{key: remote_address}]
                           token_bucket: {max_tokens: 500, tokens_per_fill: 500, fill_interval: 1s}
                       max_dynamic_descriptors: 10000
-                  # The second bounds all requests in progress, including WebSockets. If your API holds more
-                  # open, raise both numbers alike, and the circuit breakers of both clusters.
+                  # The second bounds all requests in progress. It is off, because one address can fill it with
+                  # WebSockets, streams or slow uploads: see "Floods" in ../proxies.md. Keep both numbers equal.
                   - name: all_addresses
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.adaptive_concurrency.v3.AdaptiveConcurrency
+                      enabled: {default_value: false, runtime_key: all_addresses}
                       concurrency_limit_exceeded_status: {code: TooManyRequests}
                       gradient_controller_config:
                         concurrency_limit_params: {max_concurrency_limit: 2048, concurrency_update_interval: 60s}
@@ -121,6 +122,8 @@ static_resources:
 
   clusters:
     - name: api
+      # Each open response or WebSocket takes a connection, and a file descriptor. Envoy's default is 1,024.
+      circuit_breakers: {thresholds: [{max_connections: 20000, max_requests: 20000, max_pending_requests: 20000}]}
       # For a gRPC service:
       # typed_extension_protocol_options:
       #   envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
@@ -154,5 +157,5 @@ static_resources:
           healthy_threshold: 1
       # If all nodes have failed their checks, requests do not wait for the timeout.
       common_lb_config: {healthy_panic_threshold: {value: 0}}
-      # Envoy takes a full breaker for a failure of weir, so keep these above the bound of all_addresses.
-      circuit_breakers: {thresholds: [{max_requests: 8192, max_pending_requests: 8192, max_retries: 8192}]}
+      # Envoy takes a full breaker for a failure of weir, so keep these out of reach.
+      circuit_breakers: {thresholds: [{max_requests: 1000000, max_pending_requests: 1000000, max_retries: 1000000}]}

@@ -7,17 +7,28 @@ spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}]
   rateLimit:
     local:
-      # For each address and route. Raise them if many visitors share an address. Behind a load
-      # balancer, set clientIPDetection in a ClientTrafficPolicy.
+      # For each address and route. Raise them if many visitors share an address.
       rules:
         - clientSelectors: [{sourceCIDR: {type: Distinct, value: 0.0.0.0/0}}]
           limit: {requests: 500, unit: Second}
         - clientSelectors: [{sourceCIDR: {type: Distinct, value: "::/0"}}]
           limit: {requests: 500, unit: Second}
 ---
+# Otherwise the gateway adds its own X-RateLimit-* headers to those of weir.
+apiVersion: gateway.envoyproxy.io/v1alpha1
+kind: ClientTrafficPolicy
+metadata: {name: weir-flood, namespace: gateways}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}]
+  headers: {disableRateLimitHeaders: true}
+  # Behind a load balancer; see "Addresses" in ../proxies.md:
+  # clientIPDetection: {xForwardedFor: {numTrustedHops: 1}}
+---
 # Name this in the Gateway's spec.infrastructure.parametersRef. By default weir is asked first.
+# Before Envoy Gateway 1.8, or with mergeGateways, put filterOrder into the GatewayClass's EnvoyProxy instead.
 apiVersion: gateway.envoyproxy.io/v1alpha1
 kind: EnvoyProxy
 metadata: {name: weir-flood, namespace: gateways}
 spec:
+  mergeType: StrategicMerge # keeps the GatewayClass's EnvoyProxy, except for its filterOrder
   filterOrder: [{name: envoy.filters.http.local_ratelimit, before: envoy.filters.http.ext_authz}]

@@ -6,7 +6,8 @@ metadata: {name: weir-flood, namespace: istio-system}
 spec:
   workloadSelector: {labels: {istio: ingressgateway}}
   configPatches: # each goes to the front, so the last one runs first
-    # Requests in progress, including WebSockets. Raise both numbers if a pod of the gateway has more.
+    # Bounds a pod's requests in progress. It is off, because one address can fill it with WebSockets,
+    # streams or slow uploads: see "Floods" in ../proxies.md. Keep both numbers equal.
     - applyTo: HTTP_FILTER
       match: {context: GATEWAY}
       patch:
@@ -15,11 +16,12 @@ spec:
           name: all_addresses
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.filters.http.adaptive_concurrency.v3.AdaptiveConcurrency
+            enabled: {default_value: false, runtime_key: all_addresses}
             concurrency_limit_exceeded_status: {code: TooManyRequests}
             gradient_controller_config:
               concurrency_limit_params: {max_concurrency_limit: 2048, concurrency_update_interval: 60s}
               min_rtt_calc_params: {min_concurrency: 2048, interval: 3600s}
-    # Raise this if many visitors share an address. Behind a load balancer, set gatewayTopology.numTrustedProxies.
+    # Raise this if many visitors share an address. Behind a load balancer, see "Addresses" in ../proxies.md.
     - applyTo: HTTP_FILTER
       match: {context: GATEWAY}
       patch:

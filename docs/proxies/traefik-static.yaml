@@ -8,8 +8,8 @@ entryPoints:
     asDefault: true
     # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
     http: {maxHeaderBytes: 8000}
-    # If there is a load balancer in front of Traefik, list its addresses here, and add
-    # client_ip: {trusted_hops: 2} to weir's policy. In traefik.yaml, set depth to 1.
+    # If there is a load balancer in front of Traefik, list its addresses here, and set
+    # trusted_hops in weir's policy and depth in traefik.yaml: see "Addresses" in ../proxies.md.
     # forwardedHeaders: {trustedIPs: [10.0.0.0/8]}
   weir: # only for Traefik itself: keep it on loopback
     address: 127.0.0.1:8001

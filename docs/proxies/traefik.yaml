@@ -23,7 +23,7 @@ http:
     # Refuse a flood before it makes weir's answers late. Both count requests in progress, including
     # HTTP/2 streams and WebSockets. Raise the first if many visitors share an address, and the second
     # if your API holds more requests open.
-    weir-address: # behind a load balancer, set depth to 1
+    weir-address: # behind a load balancer, set depth: see "Addresses" in ../proxies.md
       inFlightReq: {amount: 500, sourceCriterion: {ipStrategy: {depth: 0}}}
     weir-all: # weir-clean has removed this header, so all requests have one source
       inFlightReq: {amount: 2048, sourceCriterion: {requestHeaderName: X-Forwarded-Uri}}

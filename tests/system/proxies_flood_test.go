@@ -116,7 +116,7 @@ func TestProxiesRefuseRequestsBeyondTheirBounds(t *testing.T) {
 	small := map[string][][2]string{
 		"nginx":   {{"address 500", "address 2"}, {"all 2048", "all 3"}},
 		"traefik": {{"amount: 500", "amount: 2"}, {"amount: 2048", "amount: 3"}},
-		"envoy":   {{"500, tokens_per_fill: 500, fill_interval: 1s", "2, tokens_per_fill: 1, fill_interval: 3600s"}, {": 2048", ": 3"}},
+		"envoy":   {{"500, tokens_per_fill: 500, fill_interval: 1s", "2, tokens_per_fill: 1, fill_interval: 3600s"}, {": 2048", ": 3"}, {"default_value: false", "default_value: true"}},
 	}
 	for name, kind := range proxyKinds() {
 		if small[name] == nil {
@@ -138,6 +138,41 @@ func TestProxiesRefuseRequestsBeyondTheirBounds(t *testing.T) {
 			same(t, "the fourth of all is refused", refused("192.0.2.3"), "true")
 			n.answer(3, http.StatusOK)
 		})
+	}
+}
+
+// Envoy's own default allows 1,024 connections to the API, and all_addresses 2,048 requests.
+func TestRealApplicationBehindEnvoyHoldsManyWebSockets(t *testing.T) {
+	t.Parallel()
+	rate := [2]string{"max_tokens: 500", "max_tokens: 5000"} // saves four seconds
+	for file, start := range map[string]func(*testing.T) *proxied{
+		"envoy.yaml":           func(t *testing.T) *proxied { return &startEnvoy(t, 1, nil, rate).proxied },
+		"envoy-ext-authz.yaml": func(t *testing.T) *proxied { return startSlowNode(t, proxyKinds()["envoy"], rate).proxied },
+	} {
+		t.Run(file, func(t *testing.T) {
+			p := start(t)
+			for i := range 2100 {
+				if status, _ := p.begin("GET /", webSocketHeaders); status != http.StatusSwitchingProtocols {
+					t.Fatalf("WebSocket %d: status %d", i+1, status)
+				}
+			}
+			same(t, "served requests of another visitor", fmt.Sprint(p.count(3, http.StatusOK, 20, "/")), "3")
+		})
+	}
+}
+
+// Google's load balancer appends the visitor's address and its own. The numbers are those of the manual's table.
+func TestEnvoyAndWeirFindTheVisitorBehindTwoHops(t *testing.T) {
+	effort.Repetition(t)
+	t.Parallel()
+	p := startProxied(t, proxyKinds()["envoy"], [][2]string{
+		{"# xff_num_trusted_hops: 1", "xff_num_trusted_hops: 2"},
+		{"500, tokens_per_fill: 500, fill_interval: 1s", "8, tokens_per_fill: 1, fill_interval: 3600s"},
+	}, 3)
+	for _, visitor := range []string{"192.0.2.1", "192.0.2.2"} {
+		hops := "203.0.113.9, " + visitor + ",198.51.100.1"
+		same(t, "allowed by weir", fmt.Sprint(p.count(6, http.StatusOK, 20, orders, "X-Forwarded-For", hops)), "5")
+		same(t, "left of Envoy's bound", fmt.Sprint(p.count(3, http.StatusOK, 20, "/", "X-Forwarded-For", hops)), "2")
 	}
 }
 
