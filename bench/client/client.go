@@ -77,6 +77,9 @@ func newWeir(address string, access credentials.Set) (Ask, error) {
 			}
 			request.Action = weir.Refund
 			request.Undo = []string{d.Refundable[0].Bucket}
+			if receipt := d.Refundable[0].Receipt; receipt != "" {
+				request.Receipts = []string{receipt}
+			}
 			request.ReservedAt = d.ReservedAt
 			d, err = client.Decide(ctx, request)
 		}

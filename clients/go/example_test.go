@@ -261,7 +261,7 @@ func ExampleClient_Verify() {
 }
 
 func ExampleClient_Wait() {
-	address, stop := startNode("version: 1")
+	address, stop := startNodeWithClock("version: 1", time.Now)
 	defer stop()
 	limits, err := weir.New(weir.Config{Nodes: []string{address}, WhenAway: weir.Closed, Timeout: time.Minute})
 	if err != nil {

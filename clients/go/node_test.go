@@ -2,6 +2,7 @@ package weir_test
 
 import (
 	"log"
+	"time"
 
 	"weir/internal/program"
 	"weir/internal/testkit/testclock"
@@ -11,6 +12,10 @@ import (
 
 // startNode starts a node with a policy and a stopped clock, and returns its address.
 func startNode(rules string) (address string, stop func()) {
+	return startNodeWithClock(rules, testclock.New().Now)
+}
+
+func startNodeWithClock(rules string, now func() time.Time) (address string, stop func()) {
 	must := func(err error) {
 		if err != nil {
 			log.Fatal(err)
@@ -18,7 +23,7 @@ func startNode(rules string) (address string, stop func()) {
 	}
 	parsed, _, err := file.Parse("example.yaml", []byte(rules))
 	must(err)
-	n, err := program.Open(ctx, program.Config{Config: node.Config{Policy: parsed, Now: testclock.New().Now}})
+	n, err := program.Open(ctx, program.Config{Config: node.Config{Policy: parsed, Now: now}})
 	must(err)
 	return "http://" + n.Self().HTTP, func() { must(n.Kill()) }
 }
