@@ -145,7 +145,7 @@ test("the README's worker keeps its job through a refusal and each form of Retry
   const turns = [{ allowed: false, checks: [{ retry_after: 0.001 }] }];
   t.mock.method(Client.prototype, "wait", async () => turns.pop() ?? { allowed: true });
   const pause = t.mock.method(Client.prototype, "pause", async () => {});
-  const headers = [{ "Retry-After": "3000" }, { "Retry-After": "Thu, 01 Jan 1970 01:00:00 GMT" }, {}];
+  const headers: Record<string, string>[] = [{ "Retry-After": "3000" }, { "Retry-After": "Thu, 01 Jan 1970 01:00:00 GMT" }, {}];
   const refusals = headers.map((headers) => new Response("", { status: 429, headers }));
   t.mock.method(globalThis, "fetch", async () => refusals.shift() ?? new Response());
   assert.equal((await callProvider("http://127.0.0.1:1", t.signal)).status, 200);
