@@ -70,7 +70,7 @@ func (g *gate) settled(view *ring.View, f *features.Feature) bool {
 	living := c.members.Load().living()
 	self, _ := view.Member(c.self.Name)
 	if mayHavePeers := f.Flag != 0 || self.State == ring.Joining; len(living) == 0 && mayHavePeers {
-		return !c.config.HasSeeds || time.Duration(c.now()-c.opened.Load()) >= firstView
+		return time.Duration(c.now()-c.opened.Load()) >= firstView
 	}
 	return !slices.ContainsFunc(living, func(p *peer) bool {
 		if f.Flag != 0 { // the next heartbeat may say that the feature is in use

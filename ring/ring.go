@@ -233,9 +233,6 @@ func (r *Ring) announce(change func(*Member)) {
 	_ = r.setSelf(m) // which fits: states and hashes are as long as others
 	r.mu.Unlock()
 	r.roster.touch()
-	if len(r.roster.all()) == 0 { // no changes of others are worth waiting for
-		r.publish()
-	}
 	_ = r.gossip.UpdateNode(announceTimeout) // the only error is the timeout
 }
 
