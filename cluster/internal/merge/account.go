@@ -103,8 +103,11 @@ func (a *account) catchUp(head Version, lapsed bool, until int64, count func(cel
 	}
 }
 
-// cancelsOut reports whether the account has only takes of the head, and refunds that have given exactly these back.
+// cancelsOut reports whether the count is 0, after takes of the head and refunds that have given exactly these back.
 func (a *account) cancelsOut(head uint64) bool {
+	if slices.ContainsFunc(a.cells, func(c cell) bool { return c.units != 0 }) {
+		return false
+	}
 	var asked, applied int64
 	for _, e := range a.entries {
 		switch {

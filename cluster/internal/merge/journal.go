@@ -190,10 +190,22 @@ func (j *Journal) Note(v Version, t *shard.Table, c *Change, action leaky.Action
 	}
 	a.dropReturned(c.present)
 	a.shorten(v.ID, len(j.accounts))
-	if empties && len(j.accounts) > calmAccounts && a.cancelsOut(v.ID) {
+	if empties && a.cancelsOut(v.ID) && j.isFlooded(v.ID) {
 		delete(j.accounts, a.fingerprint)
 	}
 	return true
+}
+
+// isFlooded reports whether many accounts cancel out. A few must stay: across a split, such a refund may have settled the
+// other side's take.
+func (j *Journal) isFlooded(head uint64) bool {
+	n := 0
+	for _, a := range j.accounts {
+		if a.cancelsOut(head) {
+			n++
+		}
+	}
+	return n > calmAccounts
 }
 
 // Ignore says that the counter has changed since its last entry only by units of other histories.

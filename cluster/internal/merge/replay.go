@@ -14,7 +14,8 @@ import (
 //   - More than 1,024 counts of one partition are corrected during the failure, or more than 256 whose span is below an
 //     hour.
 //   - A clock jumps during the failure.
-//   - Each side of a split settles reservations that the other side made, while one of them keeps no journal.
+//   - Each side of a split settles reservations that the other side made, while one of them keeps no journal, or
+//     has refunded that count and 16 others of its partition to 0.
 //
 // For a window, after a split:
 //
