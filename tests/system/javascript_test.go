@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -72,9 +73,9 @@ func npm(t *testing.T, env []string, args ...string) {
 	cmd.Env = append(cmd.Environ(), env...)
 	cmd.WaitDelay = 10 * time.Second // for the children of npm
 	out, err := cmd.CombinedOutput()
-	t.Logf("%s", out)
 	if err != nil {
-		t.Fatalf("npm %s: %v", strings.Join(args, " "), err)
+		first := regexp.MustCompile(`not ok .*|✖ .*|.*error TS.*`).Find(out)
+		t.Fatalf("npm %s: %v: %s\n%s", strings.Join(args, " "), err, first, out)
 	}
 }
 

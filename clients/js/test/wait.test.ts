@@ -134,9 +134,10 @@ test("with requeue, a worker looks for a pause after each sleep", async (t) => {
   for (const allowed of [false, true]) {
     await calls.at(-1)?.answer([inLine]);
     await pass(20);
+    assert.equal(calls.length, 1);
     await calls.at(-1)?.answer([{ allowed, degraded: false, checks: [] }]);
   }
-  assert.deepEqual([await waiting, calls.length], [{ ...inLine, delay: 0.04 }, 4]);
+  assert.deepEqual(await waiting, { ...inLine, delay: 0.04 });
 });
 
 test("the README's worker keeps its job through a refusal and each form of Retry-After", async (t) => {
