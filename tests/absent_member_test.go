@@ -21,6 +21,10 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 	first := nodetest.Start(t, 1, rules, testclock.New(), named("one"))
 	first.Add(named("two"))
 	first.Decide(`{"buckets":["monthly"],"params":{"org":"acme"}}`)
+	for _, action := range []string{"take", "refund"} {
+		first.Decide(`{"buckets":["monthly"],"params":{"org":"idle"},"action":"` + action + `"}`)
+	}
+	first.Nodes[0].Cluster().FlushNotes(t.Context())
 	for _, n := range first.Nodes {
 		if _, err := n.Cluster().Save(filepath.Join(dir, n.Self().Name)); err != nil {
 			t.Fatal(err)
@@ -39,9 +43,14 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 	const fault = "absent: two has not returned since the cluster stopped, and may have later counts, so lists of usage and backups are incomplete. " +
 		"Start it with its snapshot. If it is gone for good, run weir dismiss"
 	same(t, "faults", faultsAt(t, strings.TrimPrefix(admin, "http://")), fault)
+	purgesNames := func() bool {
+		return strings.Contains(postFields(t, strings.TrimPrefix(admin, "http://"), "purge", ""), `"names"`)
+	}
+	same(t, "a purge trusts counts of 0", purgesNames(), false)
 	nodetest.ReadAnswer(http.Post(admin+"/v1/dismiss", "application/json", strings.NewReader("{}")))
 	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, `"incomplete":[]`) {
 		t.Errorf("after a dismissal: %s", body)
 	}
+	same(t, "it does after a dismissal", purgesNames(), true)
 	same(t, "faults after a dismissal", faultsAt(t, strings.TrimPrefix(admin, "http://")), "")
 }

@@ -2,10 +2,12 @@ package engine
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"weir/cluster"
 	"weir/cluster/faults"
 	"weir/internal/features"
 	"weir/internal/records"
@@ -67,20 +69,21 @@ func (e *Engine) hasAllCounts(ctx context.Context) bool {
 	}
 	all := e.Cluster.StatusOfAll(ctx)
 	for _, s := range all {
-		switch {
-		case s.Loss.Partitions > 0, len(s.Attendance.Awaited) > 0, len(s.Slow) > 0:
-			return false
-		case s.Restoring: // a backup's names arrive before its counts
-			return false
-		case slices.ContainsFunc(s.Faults, func(f faults.Fault) bool { return f.Kind == faults.Snapshot }):
+		hasBadFile := slices.ContainsFunc(s.Faults, func(f faults.Fault) bool { return f.Kind == faults.Snapshot })
+		if lacksCounts(s) || hasBadFile || len(s.Slow) > 0 {
 			return false
 		}
 	}
 	return len(all) == len(e.Cluster.View().Members()) && e.allAreActive()
 }
 
+// lacksCounts reports whether a member knows of counts that may return. In a restore, they arrive after their names.
+func lacksCounts(s cluster.MemberStatus) bool {
+	return s.Loss.Partitions > 0 || len(s.Attendance.Awaited) > 0 || s.Restoring
+}
+
 // UnusedNames returns the names of the reported customers that have no override, and no usage in any period. unread is
-// the number of counts for which no holder has answered. It returns no names if the context ends.
+// the number of counts for which no holder has answered. It returns no names if counts are lost, or the context ends.
 func (e *Engine) UnusedNames(ctx context.Context) (unused []names.Name, unread int) {
 	r := e.NewReader(ctx)
 	var inUse uint64 // the last counter that has a count
@@ -96,7 +99,8 @@ func (e *Engine) UnusedNames(ctx context.Context) (unused []names.Name, unread i
 			unused = unused[:len(unused)-1]
 		}
 	}
-	if r.Err() != nil {
+	members := slices.Collect(maps.Values(e.Cluster.StatusOfAll(ctx)))
+	if r.Err() != nil || slices.ContainsFunc(members, lacksCounts) {
 		return nil, unread
 	}
 	return unused, unread
