@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/records"
@@ -130,9 +131,10 @@ func TestPurgeRemovesUnusedNamesOfAnEndedPeriod(t *testing.T) {
 }
 
 func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
-	withCrowd(t, func(t *testing.T, c *crowd) {
+	synctest.Test(t, func(t *testing.T) {
+		delay := func(_, _ string) time.Duration { return time.Millisecond }
+		c := &crowd{Nodes: limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, limitertest.Plans), Delay: delay})}
 		c.invent(60)
-		c.Network.Delay = func(_, _ string) time.Duration { return time.Millisecond }
 		var takes sync.WaitGroup
 		for i := range 60 {
 			takes.Go(func() {

@@ -41,6 +41,9 @@ type Config struct {
 	Room   func() *shard.Room // default: unbounded
 	Older  string             // the node that answers no queries about calendars and names
 
+	// Delay is that of the network. It may be nil.
+	Delay func(from, to string) time.Duration
+
 	// BeforeOpen is called with each cluster before it serves other nodes. It may be nil.
 	BeforeOpen func(*cluster.Cluster, *testclock.Clock)
 }
@@ -60,6 +63,7 @@ type Nodes struct {
 // StartNodes starts nodes in a bubble of package synctest.
 func StartNodes(t *testing.T, config Config) *Nodes {
 	n := &Nodes{T: t, Clock: testclock.New(), Network: fabric.New()}
+	n.Network.Delay = config.Delay
 	if config.Names == nil {
 		config.Names = []string{"a", "b", "c"}
 	}
