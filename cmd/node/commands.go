@@ -2,12 +2,9 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"reflect"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/alecthomas/kong"
@@ -156,40 +153,4 @@ func exitStatus(good bool, err error) (int, error) {
 		return exitFailed, nil
 	}
 	return exitOK, nil
-}
-
-var (
-	actionsOfDecide  = []string{"take", "peek", "charge", "refund", "reset", "release", "renew"}
-	customerCommands = []string{"history", "override", "usage"}
-
-	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
-	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
-)
-
-// explainUsage adds to an error of the parser what to write instead.
-func explainUsage(err error, args []string, parser *kong.Kong) error {
-	text := err.Error()
-	argument, unexpected := strings.CutPrefix(text, "unexpected argument ")
-	switch {
-	case len(args) == 0:
-		return err
-	case slices.Contains(actionsOfDecide, args[0]):
-		return fmt.Errorf("unknown command %q; use weir decide --action %[1]s", args[0])
-	case slices.Contains(customerCommands, args[0]) && unknownCaller.MatchString(text):
-		return fmt.Errorf("%s; weir %s covers accounts and params, so give --account or --param", unknownCaller.FindString(text), args[0])
-	case args[0] == "probe" && unexpected: // the argument may be a credential
-		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
-	case strings.Contains(text, "applies to the default command"):
-		return fmt.Errorf("%w; write flags after the command", err)
-	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):
-		return err
-	}
-	var names []string
-	for _, command := range parser.Model.Children {
-		names = append(names, command.Name)
-	}
-	if command := args[0]; slices.Contains(names, command) {
-		return fmt.Errorf("%w; see weir help %s", err, command)
-	}
-	return fmt.Errorf("unknown command %q; commands: %s", argument, strings.Join(names, ", "))
 }

@@ -135,6 +135,12 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	const commands = "; commands: serve, status, why, decide, top, block, unblock, reload, forget, dismiss, purge, override, history, usage, backup, restore, ready, policy, replay, probe, secret, help, version\n"
 	for _, tt := range []struct{ args, says string }{
 		{"status now", "unexpected argument now; see weir help status\n"},
+		{"stauts", `unknown command "stauts"; did you mean "status"?` + "\n"},
+		{"why 1001", "unexpected argument 1001; did you mean --account 1001?\n"},
+		{"why 16cf3b58ef59952c", "unexpected argument 16cf3b58ef59952c; did you mean --caller 16cf3b58ef59952c?\n"},
+		{"block 203.0.113.0/24", "unexpected argument 203.0.113.0/24; did you mean --ip 203.0.113.0/24?\n"},
+		{"override list org=acme", "unexpected argument org=acme; did you mean --param org=acme?\n"},
+		{"history 203.0.113.7", "unexpected argument 203.0.113.7; see weir help history\n"},
 		{"forget", `expected "<name>"; see weir help forget` + "\n"},
 		{"refund --account 1", `unknown command "refund"; use weir decide --action refund` + "\n"},
 		{"reset", `unknown command "reset"; use weir decide --action reset` + "\n"},

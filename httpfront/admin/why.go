@@ -18,6 +18,7 @@ import (
 	"weir/internal/counting/kinds"
 	"weir/internal/customers"
 	"weir/internal/records/override"
+	"weir/internal/text/spelling"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -234,11 +235,11 @@ type selector struct {
 }
 
 func (a *Admin) search(ctx context.Context, e *explanation, s *selector) server.Answer {
-	known := s.Bucket == ""
-	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = known || name == s.Bucket })
+	var known []string
+	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = append(known, name) })
 	switch {
-	case !known:
-		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q", s.Bucket)).Answer()
+	case s.Bucket != "" && !slices.Contains(known, s.Bucket):
+		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q%s", s.Bucket, spelling.Hint(s.Bucket, known))).Answer()
 	case s.Key != "" && (s.Bucket != "" || len(s.Params) > 0):
 		return badRequest("key", "a check has neither params nor a bucket; give its key alone").Answer()
 	}

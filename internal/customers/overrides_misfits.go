@@ -125,13 +125,9 @@ func suggestSubject(b *policy.Bucket, s *scope) string {
 
 // suggest returns the end of a message: the known name that was probably meant, or else all if they are few.
 func suggest(name string, known []string) string {
-	meant := spelling.Closest(name, known)
-	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
-		meant = known[i]
-	}
-	switch {
-	case meant != "":
-		return fmt.Sprintf("; did you mean %q?", meant)
+	switch hint := spelling.Hint(name, known); {
+	case hint != "":
+		return hint
 	case len(known) > 0 && len(known) <= 8:
 		return "; use " + strings.Join(known, " or ")
 	}

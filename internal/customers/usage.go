@@ -12,6 +12,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/records/override"
 	"weir/internal/system/fair"
+	"weir/internal/text/spelling"
 	"weir/policy"
 )
 
@@ -124,9 +125,10 @@ func (q *UsageQuery) room(counters int) int {
 }
 
 func checkUsage(p *policy.Policy, q UsageQuery) error {
-	var reported []string
+	var all, reported []string
 	var buckets []*policy.Bucket
 	for _, b := range p.Buckets {
+		all = append(all, b.Name)
 		if b.Report {
 			reported = append(reported, b.Name)
 		}
@@ -136,7 +138,8 @@ func checkUsage(p *policy.Policy, q UsageQuery) error {
 	}
 	switch _, known := p.BucketOrGlobal(q.Bucket); {
 	case q.Bucket != "" && !known:
-		return fieldError("bucket", "unknown bucket %.120q%s", q.Bucket, suggest(q.Bucket, reported))
+		hint := cmp.Or(spelling.Hint(q.Bucket, all), suggest(q.Bucket, reported), "; only buckets with report: true have a usage list")
+		return fieldError("bucket", "unknown bucket %.120q%s", q.Bucket, hint)
 	case q.Bucket != "" && len(buckets) == 0:
 		return fieldError("bucket", "the bucket %q is not reported; that needs a period and report: true", q.Bucket)
 	case len(buckets) == 0:

@@ -2,14 +2,28 @@
 package spelling
 
 import (
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 )
 
 // Closest returns the known name that was probably meant, or "" if none resembles the name.
 func Closest(name string, known []string) (found string) {
 	found, _ = nearestBelow(name, known, min(3, len(name)/3)+1)
 	return found
+}
+
+// Hint returns the end of a message about an unknown name: the known one that was probably meant, or "".
+func Hint(name string, known []string) string {
+	meant := Closest(name, known)
+	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
+		meant = known[i]
+	}
+	if meant == "" {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean %q?", meant)
 }
 
 // Nearest returns the known name that differs from the name in the fewest bytes, and their number.
