@@ -44,6 +44,7 @@ var served = []string{
 	"GET /refusals.js admin none",
 	"GET /search.js admin none",
 	"GET /subjects.js admin none",
+	"GET /top.js admin none",
 	"GET /values.js admin none",
 	"GET /v1/cluster admin admin",
 	"GET /v1/activity admin admin",

@@ -1798,6 +1798,9 @@ paths:
   /subjects.js:
     servers: [*admin]
     get: {operationId: getPageSubjectsScript, tags: [Status page], summary: Its script for names and URLs of customers, security: [], responses: *page}
+  /top.js:
+    servers: [*admin]
+    get: {operationId: getPageTopScript, tags: [Status page], summary: Its script for the most refused and the busiest, security: [], responses: *page}
   /values.js:
     servers: [*admin]
     get: {operationId: getPageValuesScript, tags: [Status page], summary: Its script for amounts and dates, security: [], responses: *page}

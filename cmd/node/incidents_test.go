@@ -32,6 +32,10 @@ func TestOperatorSolvesIncidents(t *testing.T) {
 	c.findsTheBusiest()
 	c.blocksNetworks()
 	c.namesAccounts()
+	for _, command := range []string{"usage usr", "why --bucket usr"} {
+		_, said, _ := strings.Cut(c.run(command), "bucket: ")
+		same(t, command, said, `unknown bucket "usr"; did you mean "user"?`+"\n")
+	}
 	for flags, want := range map[string]string{
 		"--path /api/once/7": "Route: GET /once/:id\n",
 		"--path /onse/7":     "Route: \"*\", since no other matches\n",
@@ -56,19 +60,19 @@ func squeezed(text string) string {
 }
 
 func (c withCustomers) findsTheBusiest() {
-	c.DecideMany(192, `{"route":"GET /a","caller":{"ip":"203.0.113.7"}}`)
-	c.DecideMany(64, `{"route":"GET /a","caller":{"ip":"203.0.113.8","account":"zoe\u001b"}}`) // at the other node
+	c.DecideMany(576, `{"route":"GET /a","caller":{"ip":"203.0.113.7"}}`)
+	c.DecideMany(192, `{"route":"GET /a","caller":{"ip":"203.0.113.8","account":"zoe\u001b"}}`) // at the other node
 	c.Clock.Advance(5 * time.Second)
 	same(c.T, "the busiest", squeezed(c.run("top --busiest")), `0 Most requests in the last 10m, on all nodes, estimated from a sample of 1 in 64
 
 NETWORK REQUESTS SHARE WITHOUT ACCOUNT
-203.0.113.0/24 256 100.0% 192
+203.0.113.0/24 768 100.0% 576
 
 To refuse those without an account: weir block --ip NETWORK --for 1h
 
 CALLER REQUESTS SHARE
-HASH (address 203.0.113.7) 192 75.0%
-HASH (account zoe\u001b) 64 25.0%
+HASH (address 203.0.113.7) 576 75.0%
+HASH (account zoe\u001b) 192 25.0%
 `)
 }
 

@@ -2,6 +2,7 @@ package activity
 
 import (
 	"hash/maphash"
+	"maps"
 	"math"
 	"net/netip"
 	"strings"
@@ -12,6 +13,9 @@ import (
 
 // sampleEvery is the number of requests for which a sampled one stands.
 const sampleEvery = 64
+
+// minSamples is how often a listed sender was sampled at least. Among many quiet ones, chance picks some once or twice.
+const minSamples = 3
 
 // Busiest lists who makes the most requests for routes, whether they are refused or not. Its numbers are estimates.
 type Busiest struct {
@@ -103,6 +107,9 @@ func (r *Recorder) AddBusiest(t *Top, others []string) {
 		networks.addAll(s.Networks)
 		anonymous.addAll(s.Anonymous)
 	}
+	isChance := func(_ string, n uint64) bool { return n < minSamples*sampleEvery }
+	maps.DeleteFunc(callers, isChance)
+	maps.DeleteFunc(networks, isChance)
 	for _, hash := range callers.ranked(20) {
 		account, address := r.nameOf(hash)
 		(*names)(&t.Accounts).set(hash, account)

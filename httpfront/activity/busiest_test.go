@@ -66,3 +66,17 @@ func TestPeersLearnAndForgetNamesAndDroppedTakes(t *testing.T) {
 	same(t, "account in memory", strings.Contains(fmt.Sprint(a.own, b.peers["a"].history), "ann"), false)
 	same(t, "dropped long ago", len(b.Activity(State{}, nil).Dropped), 0)
 }
+
+func TestBusiestLeaveOutWhomChanceHasPicked(t *testing.T) {
+	r, advance := stepper(Config{})
+	for caller := range uint64(4) {
+		for range caller {
+			r.addSample(caller, &policy.Caller{IP: fmt.Sprintf("10.0.%d.1", caller)}, false)
+		}
+	}
+	advance(1)
+	b := busiestOf(r).Busiest
+	same(t, "callers", fmt.Sprint(b.Callers), "[{0000000000000003 10.0.3.1 192 0}]")
+	same(t, "networks", fmt.Sprint(b.Networks), "[{ 10.0.3.0/24 192 192}]")
+	same(t, "requests", b.Requests, uint64(384))
+}

@@ -132,7 +132,7 @@ func (a *Admin) Endpoints() []server.Endpoint {
 		raw("/debug/pprof/symbol", server.RoleAdmin, pprof.Symbol),
 		raw("/debug/pprof/trace", server.RoleAdmin, pprof.Trace),
 	}
-	for _, name := range []string{"bars", "changes", "csv", "customer", "form", "history", "overrides", "quotas", "refund", "refusals", "search", "subjects", "values"} {
+	for _, name := range []string{"bars", "changes", "csv", "customer", "form", "history", "overrides", "quotas", "refund", "refusals", "search", "subjects", "top", "values"} {
 		endpoints = append(endpoints, get("/"+name+".js", server.RoleNone, page(name+".js", "text/javascript")))
 	}
 	for _, profile := range []string{"", "allocs", "block", "goroutine", "heap", "mutex", "threadcreate"} {

@@ -257,6 +257,7 @@ func (s *shop) keepsNamesAsText() {
 	s.focuses("#found a")
 	s.press("\r")
 	s.shows("#bars li:first-child .count", "98 of 5,000 (1 %)")
+	s.choose("bucket", "monthly")
 	s.enter("amount", "1")
 	s.shows("#overrides b", "1 more in monthly")
 	s.size(375, 760)
@@ -277,6 +278,7 @@ func (s *shop) checksAndRemovesOverrides() {
 	s.shows("#reason", `No answer: params.ogr: no limit counts by params.ogr; use org`)
 	s.enter("search", "org=new")
 	s.shows("#doubts p", "This view has no count and no override. Check the spelling: Acme is not acme.", "Not examined, apart from recent refusals: plans or limits that requests bring.")
+	s.choose("bucket", "monthly")
 	s.enter("amount", "10.000")
 	s.shows("#amount-error", "Write a whole number, such as 10,000.")
 	s.choose("kind", "P")
@@ -357,6 +359,7 @@ func (s *shop) admitsDoubts() {
 	s.shows("#reason, #bars li:first-child .count", "Unknown: a count could not be read.", "unknown, of 5,000")
 
 	answer("v1/overrides?effect", `throw new TypeError()`)
+	s.choose("bucket", "monthly")
 	s.enter("amount", "7")
 	s.shows("#saved", "No clear answer. The change may have been made; look at this view before you repeat it.")
 	answer("v1/usage", `answer.incomplete = ["a node did not answer"]`)

@@ -15,11 +15,10 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
-// lead returns the first lines of the page from top to bottom, with the sizes of their fonts.
-func (b *browser) lead() string {
+// after returns the ID of the element that follows another.
+func (b *browser) after(selector string) string {
 	b.t.Helper()
-	return seen[string](b, `[...document.querySelectorAll("#verdict, #harm")].filter((node) => node.checkVisibility())
-		.sort((a, b) => a.offsetTop - b.offsetTop).map((node) => node.id + " " + getComputedStyle(node).fontSize).join(", ")`)
+	return seen[string](b, `document.querySelector("`+selector+`").nextElementSibling.id`)
 }
 
 // showsEffects is a part of TestStatusPageChangesCustomers, whose 17 customers have quotas left.

@@ -150,11 +150,11 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
-		eventually(t, "the refusals come first", func() bool { return b.lead() == "harm 22px, verdict 14px" })
+		soon(b, "the members follow", b.after, "#glance", "decisions")
 		s.files.Write("policy-2", []byte("version: 2\n"))
 		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
-		eventually(t, "the fault comes first", func() bool { return b.lead() == "verdict 22px, harm 14px" })
+		soon(b, "the members move up", b.after, "#glance", "cluster")
 		same(t, "link", seen[string](b, `document.querySelector("#verdict a").href`), "https://"+s.net.At(2, 8081)+"/")
 	})
 

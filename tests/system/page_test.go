@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -91,7 +92,9 @@ func TestStatusPageShowsTheWholeCluster(t *testing.T) {
 	b.do(chromedp.Navigate("http://" + f.net.At(1, 8081) + "/"))
 	soon(b, "all is well", b.text, "#verdict", "All 3 members are well.")
 	soon(b, "the buckets are those that have refused", b.table, "#top-buckets tbody", cmp.Or(most(callers.buckets), "None|"))
-	soon(b, "the callers are those who were refused", b.table, "#top-callers tbody", cmp.Or(most(callers.callers), "None|"))
+	soon(b, "the callers are those who were refused", func(selector string) string {
+		return regexp.MustCompile(`\|.*\|`).ReplaceAllString(b.table(selector), "|") // without their routes
+	}, "#top-callers tbody", cmp.Or(most(callers.callers), "None|"))
 	soon(b, "all decisions are counted", func(selector string) string {
 		sum := b.table(selector)
 		return sum[:strings.LastIndex(sum, "|")] // without the latency

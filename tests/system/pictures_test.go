@@ -33,6 +33,7 @@ func TestScreenshots(t *testing.T) {
 	b := newBrowser(t)
 	s := b.scene(t, 3, func(c *program.Config) {
 		c.ForwardTimeout = 0 // the default
+		c.ShowAccounts = true
 		c.FailAfter = 5 * time.Second
 		c.Snapshot = filepath.Join(t.TempDir(), "state")
 	})
@@ -49,7 +50,7 @@ func TestScreenshots(t *testing.T) {
 	b.do(chromedp.Reload())
 	b.shows("#verdict", "All 3 members are well.")
 	b.shows("#quota-list tbody th", "org=acme", "org=globex", "org=initech")
-	b.picture("status-page", "#members")
+	b.picture("status-page", "#decisions")
 
 	b.enter("search", "org=acme")
 	b.shows("#bars li:first-child .count", "50,000 of 50,000 (100 %)")
@@ -64,15 +65,16 @@ func TestScreenshots(t *testing.T) {
 	}
 	b.shows("#verdict li:first-child", "weir-3 does not answer, so its replicas decide. Restart it or replace it.")
 	time.Sleep(2 * activity.Step) // until the charts show the present
-	b.picture("status-page-node-down", "#members")
+	b.picture("status-page-node-down", "#cluster")
 }
 
 // picture saves a screenshot of the page, from its top to the end of an element.
 func (b *browser) picture(name, last string) {
 	b.t.Helper()
 	seen[bool](b, "document.activeElement.blur(), scrollTo(0, 0), true")
+	b.size(1280, 900)
 	bottom := seen[float64](b, fmt.Sprintf("document.querySelector(%q).getBoundingClientRect().bottom", last))
-	b.size(1040, int64(bottom)+24)
+	b.size(1280, int64(bottom)+24)
 	data, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
 	if err != nil {
 		b.t.Fatal(err)

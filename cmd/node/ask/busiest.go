@@ -43,6 +43,9 @@ func (t *top) describeBusiest() string {
 		networks.write(&b)
 		b.WriteString("\nTo refuse those without an account: weir block --ip NETWORK --for 1h\n")
 	}
+	if len(busiest.Callers) == 0 {
+		return b.String() + "\nNo caller stands out\n"
+	}
 	callers := &table{numbers: []bool{false, true, true}}
 	callers.add("CALLER", "REQUESTS", "SHARE")
 	for _, c := range busiest.Callers {

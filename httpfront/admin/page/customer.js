@@ -94,6 +94,7 @@ function navigate() {
   $("customer").hidden = !subject;
   $("overview").hidden = Boolean(subject);
   if (location.hash === "#try") $("try").open = true;
+  if (location.hash === "#cluster") return $("cluster").scrollIntoView();
   if (!subject) return location.hash === "#try" || $("search").focus();
   $("try").open = false;
   $("standing").hidden = true;

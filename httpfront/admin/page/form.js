@@ -3,7 +3,7 @@
 import { attempt, clearErrors, confirmed, harmOf, send } from "./changes.js";
 import { allBuckets } from "./limits.js";
 import { bucketsOf, consequencesOf, effectOf } from "./overrides.js";
-import { $, children, create, mark, nodeTime, write } from "./shared.js";
+import { $, children, create, nodeTime, write } from "./shared.js";
 import { isCustomer, labelOf } from "./subjects.js";
 import { dateOf, InputError, parseAmount, parseEnd } from "./values.js";
 
@@ -13,13 +13,13 @@ const kinds = {
     title: "Extra units",
     fields: ["amount", "bucket"],
     hint: "They add to the limit, and to other extras.",
-    terms: () => ({ extra: { [$("bucket").value]: parseAmount($("amount")) } }),
+    terms: () => ({ extra: { [chosenBucket()]: parseAmount($("amount")) } }),
   },
   limit: {
     title: "Own limit",
     fields: ["amount", "bucket"],
     hint: "It beats the plan and the policy. 0 is a ban.",
-    terms: () => ({ limits: { [$("bucket").value]: parseAmount($("amount")) } }),
+    terms: () => ({ limits: { [chosenBucket()]: parseAmount($("amount")) } }),
   },
   plan: {
     title: "Plan",
@@ -47,6 +47,8 @@ function required({ id, value }, message, pattern = /./) {
   return value.trim();
 }
 
+const chosenBucket = () => required($("bucket"), "Choose a bucket.");
+
 function options(id, pairs) {
   const chosen = $(id).value;
   children(
@@ -54,7 +56,7 @@ function options(id, pairs) {
     pairs,
     () => create("option"),
     (option, [value, text]) => {
-      mark(option, "value", value);
+      option.value = value;
       write(option, text);
     },
   );
@@ -112,8 +114,8 @@ export function resetForm() {
   rename();
 }
 
-// showForm offers the changes that a subject can have. The limits of /v1/why put its fullest bucket first.
-export function showForm({ limits, refusals }, shown) {
+// showForm offers the changes that a subject can have. It preselects the bucket that refuses the subject, or has just done so.
+export function showForm({ verdict, refusals }, shown) {
   const isNew = subject !== shown;
   subject = shown;
   const buckets = isCustomer(subject) ? bucketsOf(subject) : [];
@@ -127,12 +129,12 @@ export function showForm({ limits, refusals }, shown) {
     "kind",
     offered.filter((kind) => kind !== "day" || buckets.some((b) => b.period === "month")).map((kind) => [kind, kinds[kind].title]),
   );
-  options("bucket", pairs(names));
+  options("bucket", names.length === 1 ? pairs(names) : [["", "Choose…"], ...pairs(names)]);
   options("as", pairs([...$("credential").options].map((option) => option.value)));
   if (isNew) {
-    const fullest = limits.find((l) => l.kind === "period") ?? limits[0];
+    const refusing = [...verdict.limits, ...refusals].find((cause) => names.includes(cause.bucket));
     $("kind").selectedIndex = 0;
-    $("bucket").selectedIndex = Math.max(0, names.indexOf(fullest?.bucket));
+    $("bucket").value = refusing?.bucket ?? $("bucket").options[0].value;
     $("as").selectedIndex = Math.max(
       0,
       [...$("as").options].findIndex((option) => option.value === refusals[0]?.credential),

@@ -6,9 +6,9 @@ import { learn } from "./limits.js";
 import { updateQuotas } from "./quotas.js";
 import "./search.js";
 import {
-  $, AccessError, authorOf, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
+  $, AccessError, children, clock, create, draw, duration, exact, get, list, login, mark, moment, number, percent, read, rows, setNodeTime, tenth, whole, write,
 } from "./shared.js";
-import { labelOf, linkTo, readable } from "./subjects.js";
+import { showTop } from "./top.js";
 
 const interval = 2000; // milliseconds between two updates
 
@@ -48,7 +48,8 @@ function verdict({ cluster, activity }) {
   }
   moving(activity.members.filter((m) => m.moving > 0), "Partitions are being copied or handed over.");
   const n = cluster.members.length;
-  if (messages.length === 0) messages.push({ kind: "", isWell: true, parts: [n === 1 ? "One member, and it is well." : `All ${n} members are well.`] });
+  const well = n === 1 ? "One member, and it is well." : `All ${n} members are well.`;
+  if (messages.length === 0) messages.push({ kind: "well", parts: [{ text: well, link: "#cluster" }] });
   return messages;
 }
 
@@ -56,7 +57,7 @@ function verdict({ cluster, activity }) {
 function explainFaults(faults, cluster, add) {
   for (const [text, [{ member: name }, ...others]] of Map.groupBy(faults, (f) => f.text)) {
     const member = cluster.members.find((m) => m.name === name);
-    const link = member && member.state !== "failed" && name !== cluster.name ? pageOf(member) : "";
+    const link = member && member.state !== "failed" && name !== cluster.name ? pageOf(member) : "#cluster";
     add({ text: name, link }, ` ${text}.`, others.length ? ` The same holds for ${list(others.map((f) => f.member))}.` : "");
   }
 }
@@ -100,11 +101,22 @@ const perSecond = (n) => number(n) + "\u00a0/s";
 
 let pointed = null; // the step under the pointer
 
-function strips({ activity: a }) {
+// charted returns the history from just before its first decision on, but at least 15 seconds of it.
+function charted(a) {
+  const first = a.allowed.findIndex((n, i) => n + a.refused[i] > 0);
+  const from = Math.max(0, Math.min(first - 1, a.allowed.length - 15 / a.step));
+  const series = ["allowed", "refused", "degraded", "p50", "p99"].map((name) => [name, a[name].slice(from)]);
+  return { ...a, ...Object.fromEntries(series) };
+}
+
+function strips({ activity }) {
+  const a = charted(activity);
+  const span = a.allowed.length * a.step;
+  if (pointed >= a.allowed.length) pointed = null;
   const rate = (counts) => counts.map((n) => n / a.step);
   const at = pointed ?? a.allowed.length - 1;
   const ended = a.end - (a.allowed.length - 1 - at) * a.step;
-  write($("when"), pointed === null ? "of the whole cluster: now, and over the last ten minutes" : "at " + clock(ended, exact));
+  write($("when"), pointed === null ? "of the whole cluster: now, and over the last " + duration(span) : "at " + clock(ended, exact));
   const [allowed, refused, degraded] = [rate(a.allowed), rate(a.refused), rate(a.degraded)];
   write($("allowed"), perSecond(allowed[at]));
   write($("refused"), perSecond(refused[at]));
@@ -120,12 +132,13 @@ function strips({ activity: a }) {
   chart($("time-chart"), [a.p99, a.p50], duration);
 
   const marks = [];
-  const from = a.end - a.allowed.length * a.step;
-  const edge = 36; // seconds; nearer marks would not fit
-  for (let t = Math.ceil((from + edge) / 120) * 120; t <= a.end - edge; t += 120) marks.push(t);
+  const from = a.end - span;
+  const apart = [10, 30, 60].find((seconds) => span <= 4 * seconds) ?? 120;
+  const edge = span / 12; // nearer marks would not fit
+  for (let t = Math.ceil((from + edge) / apart) * apart; t <= a.end - edge; t += apart) marks.push(t);
   children($("clock"), marks, () => create("span"), (node, t) => {
     node.style.left = (100 * (t - from)) / (a.end - from) + "%";
-    write(node, clock(t));
+    write(node, apart < 60 ? clock(t, exact) : clock(t));
   });
 }
 
@@ -147,13 +160,12 @@ function chart(svg, series, format, least = 0) {
 $("decisions").addEventListener("pointermove", ({ target, clientX }) => {
   const svg = target.closest("svg");
   const box = svg?.getBoundingClientRect();
-  point(svg && Math.floor(((clientX - box.left) / box.width) * last.activity.allowed.length));
+  point(svg && Math.floor(((clientX - box.left) / box.width) * charted(last.activity).allowed.length));
 });
 $("decisions").addEventListener("pointerleave", () => point(null));
 
 function point(step) {
-  const known = last?.activity.allowed.length ?? 0;
-  pointed = step >= 0 && step < known ? step : null;
+  pointed = step >= 0 ? step : null;
   if (last) strips(last);
 }
 
@@ -250,70 +262,6 @@ function members({ cluster, activity }) {
   children($("cluster-notes"), cluster.notes ?? [], () => create("p"), (node, note) => write(node, note.text + "."));
 }
 
-const cellOf = (subject) => ({ text: labelOf(subject), link: linkTo(subject) });
-
-// callerOf returns the cell that names a caller: by its account if nodes show it, or else by its hash.
-function callerOf(hash, accounts) {
-  const account = accounts?.[hash];
-  return account ? cellOf({ account }) : { text: hash, kind: "hash", link: linkTo({ caller_hash: hash }) };
-}
-
-function busiest({ top: { busiest: b, accounts } }) {
-  $("busiest").hidden = !b?.requests;
-  if (!b) return; // a node of an earlier release has answered
-  const counts = ({ requests }) => [number(requests), percent(requests, b.requests)];
-  $("networks").hidden = b.networks.length === 0;
-  rows("busy-networks", b.networks.slice(0, 10).map((n) => [{ text: n.ip, link: linkTo({ ip: n.ip }) }, ...counts(n), number(n.without_account ?? 0)]));
-  rows("busy-callers", b.callers.slice(0, 10).map((c) => [c.ip ? cellOf({ ip: c.ip }) : callerOf(c.caller_hash, accounts), ...counts(c)]));
-  const missing = b.missing.length ? ` Requests to ${list(b.missing)} may be missing: no answer, or an earlier release.` : "";
-  for (const node of document.querySelectorAll(".sample")) write(node, `Estimated from a sample of 1 in ${b.sample} requests.${missing}`);
-}
-
-// A phone shows one part at a time, so there the refusals come before the quotas. The elements move, so that keyboards
-// and screen readers follow the same order.
-const phone = matchMedia("(max-width: 44rem)");
-function arrange() {
-  const lists = [$("refusing"), $("busiest")];
-  if (phone.matches) $("overview").prepend(...lists);
-  else $("blocked").before(...lists);
-}
-phone.addEventListener("change", arrange);
-arrange();
-
-// blockedOf returns the cell that names the customer of some blocks, unless weir knows only a hash.
-function blockedOf(blocks) {
-  const [{ account, params, network }] = blocks;
-  if (network) return cellOf({ ip: network });
-  if (params) return { text: labelOf({ params }), link: linkTo({ params }) };
-  const credentials = blocks.map((b) => [b.credential, b.application].filter(Boolean).join(" ")).sort();
-  return account && { text: `${labelOf({ account })} (${credentials.join(", ")})`, link: linkTo({ account }) };
-}
-
-function top({ top: t, blocks }) {
-  const empty = [["None", ""]];
-  const caller = (hash) => callerOf(hash, t.accounts);
-  const refusing = t.buckets.slice(0, 10).map((b) => [{ text: b.bucket, link: linkTo({ bucket: b.bucket }) }, number(b.refused)]);
-  const shadows = (t.shadow ?? []).slice(0, 10).map((b) => [{ text: `${b.bucket} (shadow mode, so admitted)`, link: linkTo({ bucket: b.bucket }) }, number(b.refused)]);
-  const refused = ({ account, caller_hash: hash }) => (account ? { text: `${labelOf({ account })}, blocked`, link: linkTo({ account }) } : caller(hash));
-  rows("top-buckets", refusing.length + shadows.length ? [...refusing, ...shadows] : empty);
-  rows("top-callers", t.callers.length ? t.callers.slice(0, 10).map((c) => [refused(c), number(c.refused)]) : empty);
-  $("keys").hidden = !t.keys;
-  const keyRow = (k) => [{ text: readable(k.params), link: linkTo({ params: Object.fromEntries(new URLSearchParams(k.params)) }) }, number(k.refused)];
-  rows("top-keys", (t.keys ?? []).slice(0, 10).map(keyRow));
-  const shadowCallers = (t.shadow_callers ?? []).slice(0, 10).map((c) => [caller(c.caller_hash), number(c.refused)]);
-  $("shadowed").hidden = !t.shadow_callers && !t.shadow_keys;
-  rows("top-shadowed", [...shadowCallers, ...(t.shadow_keys ?? []).slice(0, 10).map(keyRow)]);
-  $("skipped").hidden = !t.shadow_skipped;
-  rows("top-skipped", (t.shadow_skipped ?? []).slice(0, 10).map((s) => [`${s.bucket} needs ${s.needs}`, number(s.requests)]));
-  $("unlisted").hidden = !t.unlisted;
-  rows("top-unlisted", (t.unlisted ?? []).slice(0, 10).map((u) => [u.route, number(u.requests)]));
-  $("blocked").hidden = blocks.length === 0;
-  const story = (b) => [authorOf(b), b.reason].filter(Boolean).join(": ") || "–";
-  const alike = Map.groupBy(blocks, (b) => JSON.stringify([b.account ?? b.caller_hash, moment(b.ends_at), story(b)]));
-  rows("blocks", [...alike.values()].map((all) => [blockedOf(all) ?? caller(all[0].caller_hash), moment(all[0].ends_at), { text: story(all[0]), kind: "word" }]));
-  for (const node of document.querySelectorAll(".span")) write(node, `in ${t.seconds / 60} minutes`);
-}
-
 // ---- regular updates ----
 
 let last = null; // the data of the last update
@@ -338,7 +286,14 @@ function show(data) {
 
 function showCluster(data) {
   showMessages(verdict(data));
-  for (const part of [harm, strips, minutes, ring, members, top, busiest]) part(data);
+  for (const part of [harm, strips, minutes, ring, members, showTop]) part(data);
+  arrange(data.cluster.faults.length > 0);
+}
+
+// arrange moves the members up during a fault. The elements move, so that keyboards and screen readers follow the same order.
+function arrange(hasFault) {
+  const above = $(hasFault ? "glance" : "blocked");
+  if (above.nextElementSibling !== $("cluster")) above.after($("cluster"));
 }
 
 // showAuthor fills in the name of the token, because the node then ignores any other.
@@ -348,7 +303,6 @@ function showAuthor(name) {
 }
 
 function showMessages(messages) {
-  mark($("lead"), "class", messages[0].isWell && "well");
   children($("verdict"), messages, () => create("li"), (node, { kind, parts }) => {
     mark(node, "class", kind);
     children(node, parts, () => create("a"), (part, item) => {
