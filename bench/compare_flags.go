@@ -86,8 +86,12 @@ func (f *compareFlags) check() error {
 	if f.Quick {
 		return errors.New("--update: the figures of --quick are not to be quoted")
 	}
-	_, err := readResults(resultsPage)
-	return err
+	for _, name := range pages {
+		if _, err := readResults(name); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // needed returns the names of the programs that must have been built.

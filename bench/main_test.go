@@ -109,9 +109,13 @@ func TestRedisGetsTheLimitsOfTheReadme(t *testing.T) {
 }
 
 func TestResultsHaveABlockForEachPart(t *testing.T) {
-	page, err := readResults(filepath.Join("..", resultsPage))
-	if err != nil {
-		t.Fatal(err)
+	var page string
+	for _, name := range pages {
+		text, err := readResults(filepath.Join("..", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += text
 	}
 	var r report.Report
 	for _, part := range namesOf(pageParts()) {
@@ -127,8 +131,10 @@ func TestResultsHaveABlockForEachPart(t *testing.T) {
 
 func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
 	t.Chdir(t.TempDir())
-	if err := errors.Join(os.Mkdir("bench", 0o700), os.WriteFile(resultsPage, []byte("<!-- measured: go -->\n<!-- end -->\n"), 0o600)); err != nil {
-		t.Fatal(err)
+	for _, name := range pages {
+		if err := errors.Join(os.MkdirAll("bench", 0o700), os.WriteFile(name, []byte("<!-- measured: go -->\n<!-- end -->\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
 	}
 	var r report.Report
 	for _, part := range []string{"go", "javascript", "python"} {
@@ -148,7 +154,7 @@ func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
 func TestUpdateOfASectionKeepsTheSummary(t *testing.T) {
 	const before = "<!-- measured: run -->\nold\n<!-- end -->\n<!-- measured: flood -->\n"
 	r := report.Report{Command: "c", Machine: "m", Took: "1s", Sections: []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}}
-	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m. It took 1s.\n\nnew\n\n<!-- end -->"
+	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n<!-- end -->"
 	if got := r.Update(before + "<!-- end -->"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

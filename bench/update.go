@@ -14,7 +14,9 @@ const (
 	resultsChart = "bench/results.svg"
 )
 
-// readResults returns the page of results, if its blocks are valid.
+var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md"}
+
+// readResults returns a page of results, if its blocks are valid.
 func readResults(name string) (string, error) {
 	page, err := os.ReadFile(name)
 	if err != nil {
@@ -26,14 +28,16 @@ func readResults(name string) (string, error) {
 	return string(page), nil
 }
 
-// updateResults writes a report into the page of results. It draws the chart if all its parts have run.
+// updateResults writes a report into the pages of results. It draws the chart if all its parts have run.
 func updateResults(r *report.Report) error {
-	page, err := readResults(resultsPage)
-	if err != nil {
-		return err
-	}
-	if err := os.WriteFile(resultsPage, []byte(r.Update(page)), 0o644); err != nil {
-		return err
+	for _, name := range pages {
+		page, err := readResults(name)
+		if err != nil {
+			return err
+		}
+		if err := os.WriteFile(name, []byte(withOverview(r.Update(page))), 0o644); err != nil {
+			return err
+		}
 	}
 	if err := writeSectionCharts(r, filepath.Dir(resultsPage)); err != nil {
 		return err

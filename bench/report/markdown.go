@@ -43,12 +43,12 @@ func (r *Report) Has(parts ...string) bool {
 func (r *Report) onlySections() bool { return len(r.Rows) == 0 && len(r.Sections) > 0 }
 
 func (r *Report) origin() string {
-	return fmt.Sprintf("`%s`, %s, %s. It took %s.\n", r.Command, r.Date.Format(time.DateOnly), r.Machine, r.Took)
+	return fmt.Sprintf("`%s`, %s, %s.", r.Command, r.Date.Format(time.DateOnly), r.Machine)
 }
 
 // summary says how the figures were made, and whether they were verified.
 func (r *Report) summary() string {
-	text := r.origin()
+	text := r.origin() + " It took " + r.Took + ".\n"
 	if wrong := r.Unverified(); len(wrong) > 0 {
 		return text + "\nNot verified:\n\n- " + strings.Join(wrong, "\n- ") + "\n"
 	}
@@ -59,7 +59,7 @@ func (r *Report) summary() string {
 func (r *Report) table(parts []string) string {
 	for _, s := range r.Sections {
 		if slices.Equal(parts, []string{s.Part}) {
-			return s.image() + r.origin() + "\n" + s.Text + r.peers(parts)
+			return s.image() + r.origin() + "\n\n" + s.Text + r.peers(parts)
 		}
 	}
 	var b strings.Builder

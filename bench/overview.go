@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"regexp"
+	"strconv"
+)
+
+// headlines are the rows of the overview. Each names the rows of the page that have its throughput and its latency. The
+// overview reads the page instead of a report, because the tables can come from several runs.
+var headlines = []struct{ peer, throughput, latency string }{
+	{"Redis with a replica, from Go", "Go, 64 concurrent:", "Go, 900 decisions/s: p50"},
+	{"the same, with TLS", "TLS, 64 concurrent", "TLS, 900 decisions/s: p50"},
+	{"the same, from JavaScript", "JavaScript, 64 concurrent", "JavaScript, 900 decisions/s: p50"},
+	{"the same, from Python", "Python, 64 concurrent", "Python, 900 decisions/s: p50"},
+	{"the same, in single calls", "single calls, 64 connections: decisions/s", ""},
+	{"the same, only new customers", "Go, 64 concurrent, all organisations new", ""},
+	{"the same, on a slow network", "", "README's request, returning callers: p50"},
+	{"Redis Cluster", "Redis Cluster, 64 concurrent", "Redis Cluster, 900 decisions/s: p50"},
+	{"Gubernator", "Gubernator, 64 concurrent", "Gubernator, 900 decisions/s: p50"},
+	{"envoyproxy/ratelimit", "3 | 1 |", ""},
+	{"Flask-Limiter", "Flask, gunicorn, 2", ""},
+	{"django-ratelimit", "Django,", ""},
+	{"slowapi, in FastAPI", "FastAPI,", ""},
+	{"express-rate-limit", "Express |", ""},
+	{"redis_rate, in net/http", "net/http |", ""},
+	{"redis_rate, in gRPC", "gRPC", ""},
+}
+
+const (
+	overviewBegins = "<!-- overview -->"
+	overviewEnds   = "<!-- end of overview -->"
+	notMeasured    = "not measured"
+)
+
+var overviewPattern = regexp.MustCompile("(?s)" + overviewBegins + ".*" + overviewEnds)
+
+// withOverview returns a page whose overview, if it has one, agrees with its tables.
+func withOverview(page string) string {
+	table := "| peer | throughput, 64 at a time | median latency, light load |\n|---|---|---|\n"
+	for _, h := range headlines {
+		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer, outcomeOf(page, h.throughput, "won", "**lost**"), outcomeOf(page, h.latency, "**lost**", "won"))
+	}
+	return overviewPattern.ReplaceAllLiteralString(page, overviewBegins+"\n\n"+table+"\n"+overviewEnds)
+}
+
+// outcomeOf returns the first ratio of a row, with the word for a spread that lies above 1 or below it.
+func outcomeOf(page, row, above, below string) string {
+	if row == "" {
+		return ""
+	}
+	found := regexp.MustCompile(`(?m)^\| ` + regexp.QuoteMeta(row) + `.*?\*\*([\d.]+×)\*\*[ |(]+([\d.]+)–([\d.]+)`).FindStringSubmatch(page)
+	if found == nil {
+		return notMeasured
+	}
+	lowest, _ := strconv.ParseFloat(found[2], 64)
+	highest, _ := strconv.ParseFloat(found[3], 64)
+	switch {
+	case lowest > 1:
+		return found[1] + ", " + above
+	case highest < 1:
+		return found[1] + ", " + below
+	}
+	return found[1] + ", tie"
+}
