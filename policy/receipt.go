@@ -1,6 +1,6 @@
 package policy
 
-// A receipt says what a take has spent in a bucket with refund_on. Its refund repeats it, so an edit of the route, the
+// A receipt says what a take has spent in a bucket with refund_on. Its refund repeats it, so an edit of the
 // cost or the limit in between changes nothing. The refund needs the policy only to find the count.
 //
 // The text is base64url of one share, or of several for a path that counts in several routes:
