@@ -10,11 +10,20 @@ import (
 // passOn calls the handler with the permit in the request's context. That takes a copy of the request. So passOn repeats
 // the handler's changes in the original: outer middleware reads them, and the server removes a multipart form's files.
 func passOn(next http.Handler, w http.ResponseWriter, r *http.Request, p *Permit) {
+	setPattern(next, r)
 	ctx := context.WithValue(r.Context(), permitKey, p)
 	inner := r.WithContext(ctx)
 	before := *inner
 	defer copyChanges(r, &before, inner)
 	next.ServeHTTP(w, inner)
+}
+
+// setPattern sets the pattern that a ServeMux will set only in the copy. Outer middleware may read it when the status is written.
+func setPattern(next http.Handler, r *http.Request) {
+	if mux, ok := next.(*http.ServeMux); ok {
+		next, r.Pattern = mux.Handler(r)
+		setPattern(next, r)
+	}
 }
 
 // copyChanges writes only the fields that have changed. Other goroutines may read the rest, and a framework may have

@@ -140,12 +140,13 @@ func PermitFrom(ctx context.Context) *Permit {
 	return &stacked
 }
 
-// each calls f for the permit, and for those that it reaches.
-func (p *Permit) each(f func(*Permit)) {
-	f(p)
+// reached returns the permits to which Refund and Finish apply.
+func (p *Permit) reached() []*Permit {
+	permits := []*Permit{p}
 	for outer := p.outer; p.reachesOuter && outer != nil; outer = outer.outer {
-		f(outer)
+		permits = append(permits, outer)
 	}
+	return permits
 }
 
 // Decision returns the decision that has allowed the request. It has no Buckets if the request was not counted.
@@ -166,11 +167,11 @@ func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
 		})
 	}
 	names := append([]string{bucket}, more...)
-	p.each(func(p *Permit) {
-		if p.refund.giveNamed(names) {
+	for _, p := range p.reached() {
+		if p.refund != nil && p.refund.giveNamed(names) {
 			refunded = true
 		}
-	})
+	}
 	return refunded
 }
 
@@ -178,10 +179,12 @@ func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
 // for both. Only the first status counts. One outside 100 to 599 refunds nothing, and neither does 200, 499 or a 5xx
 // after the visitor has left. [Client.Limit] finishes its permits itself.
 func (p *Permit) Finish(status int) {
-	p.each(func(p *Permit) {
-		p.refund.finish(status)
+	for _, p := range p.reached() {
+		if p.refund != nil {
+			p.refund.finish(status)
+		}
 		if p.release != nil {
 			p.release()
 		}
-	})
+	}
 }

@@ -13,7 +13,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -181,27 +180,27 @@ func TestThereIsAlwaysAPermit(t *testing.T) {
 	})
 }
 
-func TestResponseWaitsForARefundOfAnotherGoroutine(t *testing.T) {
-	var answered atomic.Bool
-	asked := make(chan struct{})
-	node := httptest.NewServer(answerEach(func(text string) string {
-		if strings.Contains(text, "undo") {
-			close(asked)
-			time.Sleep(10 * time.Millisecond) // virtual time stands still while a goroutine waits for a lock
-			answered.Store(true)
-		}
-		return refundableJSON
-	}))
-	defer node.Close()
-	c, _ := New(Config{Nodes: []string{node.URL}, WhenAway: Failing, Timeout: time.Minute})
-	defer c.Close()
-	serve(c.Limit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.WriteHeader(http.StatusCreated)
-		go PermitFrom(r.Context()).Refund("month")
-		<-asked
-		io.WriteString(w, "last")
-		same(t, "answered", answered.Load(), true)
-	}), Options{}), httptest.NewRequest("GET", "/a", nil))
+func TestResponseWaitsForRefundsOfOtherGoroutines(t *testing.T) {
+	for _, writes := range []bool{true, false} {
+		simulate(t, func(t *testing.T, w *world) {
+			w.serve("a", answerEach(func(text string) string {
+				if strings.Contains(text, `"undo":["month"]`) {
+					time.Sleep(10 * time.Millisecond)
+				}
+				return refundableJSON
+			}))
+			h := w.client(Config{}, "a").Limit(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				w.WriteHeader(http.StatusCreated)
+				go PermitFrom(r.Context()).Refund("month")
+				synctest.Wait()
+				same(t, "a repeated refund", elapsed(func() { PermitFrom(r.Context()).Refund("month") }), 0)
+				if writes {
+					same(t, "the write", elapsed(func() { io.WriteString(w, "last") }), 10*time.Millisecond)
+				}
+			}), Options{})
+			same(t, "the response", elapsed(func() { serve(h, httptest.NewRequest("GET", "/a", nil)) }), 10*time.Millisecond)
+		})
+	}
 }
 
 type (
@@ -344,5 +343,20 @@ func TestOuterMiddlewareSeesTheHandlersChanges(t *testing.T) {
 			same(t, "context", r.Context(), context.Background())
 		}()
 		serve(c.Limit(c.Limit(mux, Options{}), skipAll), r)
+	})
+}
+
+// Outer middleware may label a metric or a header when the status is written.
+func TestOuterMiddlewareSeesThePatternWhileTheHandlerRuns(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.serve("a", allowAll)
+		r := httptest.NewRequest("GET", "/orgs/acme", nil)
+		var pattern string
+		orgs := http.NewServeMux()
+		orgs.HandleFunc("GET /orgs/{org}", func(http.ResponseWriter, *http.Request) { pattern = r.Pattern })
+		mux := http.NewServeMux()
+		mux.Handle("/orgs/", orgs)
+		serve(w.client(Config{}, "a").Limit(mux, Options{}), r)
+		same(t, "pattern", pattern, "GET /orgs/{org}")
 	})
 }

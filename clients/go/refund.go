@@ -48,17 +48,19 @@ func listing(status int) func(Refundable) bool {
 	}
 }
 
-// refund is the part of a [Permit] that can undo its take. A nil refund does nothing.
+// refund is the part of a [Permit] that can undo its take.
 type refund struct {
 	client  *Client
 	request Request
 	askedAt time.Time
 
-	mu        sync.Mutex // held during a call, so that the response waits for a refund of another goroutine
+	mu        sync.Mutex
 	visitor   visitor
 	buckets   []Refundable // not yet refunded
 	hasStatus bool
 	isOver    bool // the handler has returned; Echo sends the status of an error only then
+	calls     int  // under way; the response waits for them
+	callEnded sync.Cond
 }
 
 // refundOf returns nil if the take has nothing to give back.
@@ -71,76 +73,123 @@ func (c *Client) refundOf(ctx context.Context, take *Request, d *Decision, asked
 	request.Mode = ""
 	request.CanWait = false
 	request.ReservedAt = d.ReservedAt
-	return &refund{client: c, request: request, askedAt: askedAt, visitor: visitor{ctx: ctx}, buckets: slices.Clone(d.Refundable)}
+	r := &refund{client: c, request: request, askedAt: askedAt, visitor: visitor{ctx: ctx}, buckets: slices.Clone(d.Refundable)}
+	r.callEnded.L = &r.mu
+	return r
 }
 
-// locked calls f with the lock held, unless r is nil.
-func (r *refund) locked(f func()) {
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	f()
-}
-
-// giveAll refunds a request that has not reached its handler.
+// giveAll refunds a request that has not reached its handler. r may be nil.
 func (r *refund) giveAll() {
-	r.locked(func() { r.give(func(Refundable) bool { return true }) })
+	if r != nil {
+		r.send(r.visitor.ctx, r.buckets)
+	}
 }
 
 // giveNamed refunds for the handler.
 func (r *refund) giveNamed(names []string) (answered bool) {
-	r.locked(func() {
-		if !r.isOver && !r.visitor.hasLeft() {
-			answered = r.give(func(b Refundable) bool { return slices.Contains(names, b.Bucket) })
-		}
-	})
-	return answered
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.isOver || r.visitor.hasLeft() {
+		return false
+	}
+	return r.give(func(b Refundable) bool { return slices.Contains(names, b.Bucket) })
 }
 
-// settle refunds the buckets that list the status, if that is the first.
+// settle refunds the buckets that list the status, if that is the first. It waits for the refunds of other goroutines.
 func (r *refund) settle(status int) {
-	r.locked(func() {
-		if !r.hasStatus && !r.visitor.mayHaveCaused(status) {
-			r.give(listing(status))
-		}
-		r.hasStatus = true
-	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.applyStatus(status)
 }
 
 // settleTimeout counts the request as a 503, even if it had a status. The server has answered in place of the handler.
 func (r *refund) settleTimeout() {
-	r.locked(func() { r.hasStatus = false })
-	r.settle(http.StatusServiceUnavailable)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.hasStatus = false
+	r.applyStatus(http.StatusServiceUnavailable)
 }
 
 // finish is settle, and rules out any further refund.
 func (r *refund) finish(status int) {
-	r.settle(status)
-	r.locked(func() { r.buckets = nil })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.applyStatus(status)
+	r.buckets = nil
 }
 
 // endHandler notes that the handler has returned.
 func (r *refund) endHandler() {
-	r.locked(func() {
-		r.isOver = true
-		if r.visitor.ctx.Err() == nil { // outer middleware may now cancel it, which is no disconnect
-			r.visitor.ctx = context.WithoutCancel(r.visitor.ctx)
-		}
-	})
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.isOver = true
+	r.awaitCalls()
+	if r.visitor.ctx.Err() == nil { // outer middleware may now cancel it, which is no disconnect
+		r.visitor.ctx = context.WithoutCancel(r.visitor.ctx)
+	}
 }
 
 func (r *refund) noteDisconnect() {
-	r.locked(func() { r.visitor.disconnected = true })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.visitor.disconnected = true
 }
 
-// give refunds the chosen buckets, and reports whether a node has answered. The caller must hold r.mu.
-func (r *refund) give(isChosen func(Refundable) bool) bool {
-	request := r.request
+// warnOfSilence warns once for each client, unless the request has got a status or a refund of all its buckets.
+func (r *refund) warnOfSilence() {
+	r.mu.Lock()
+	isSettled := r.hasStatus || len(r.buckets) == 0
+	r.mu.Unlock()
+	if isSettled {
+		return
+	}
+	r.client.warnOfSilence.Do(func() {
+		r.client.log.Warn("a handler has sent no status, so refund_on cannot apply; call WriteHeader, or use the README's lines for Fiber")
+	})
+}
+
+// Callers of the next three methods hold r.mu. The methods release it while they wait for a node.
+
+func (r *refund) applyStatus(status int) {
+	isFirst := !r.hasStatus
+	r.hasStatus = true
+	if isFirst && !r.visitor.mayHaveCaused(status) {
+		r.give(listing(status))
+	}
+	r.awaitCalls()
+}
+
+func (r *refund) awaitCalls() {
+	for r.calls > 0 {
+		r.callEnded.Wait()
+	}
+}
+
+func (r *refund) give(isChosen func(Refundable) bool) (answered bool) {
+	var chosen []Refundable
 	for _, b := range r.buckets {
+		if isChosen(b) {
+			chosen = append(chosen, b)
+		}
+	}
+	r.buckets = slices.DeleteFunc(r.buckets, isChosen)
+	ctx := r.visitor.ctx
+	r.calls++
+	r.mu.Unlock()
+	defer func() { // also if the application's OnAway or logger panics
+		r.mu.Lock()
+		r.calls--
+		r.callEnded.Broadcast()
+	}()
+	return r.send(ctx, chosen)
+}
+
+// send refunds the buckets whose units have not returned by themselves, and reports whether a node has answered.
+func (r *refund) send(ctx context.Context, buckets []Refundable) bool {
+	request := r.request
+	for _, b := range buckets {
 		hasDrained := b.Within.Duration > 0 && time.Since(r.askedAt) >= b.Within.Duration
-		if isChosen(b) && !hasDrained {
+		if !hasDrained {
 			request.Undo = append(request.Undo, b.Bucket)
 			request.Receipts = append(request.Receipts, b.Receipt)
 		}
@@ -148,11 +197,10 @@ func (r *refund) give(isChosen func(Refundable) bool) bool {
 	if len(request.Undo) == 0 {
 		return false
 	}
-	r.buckets = slices.DeleteFunc(r.buckets, isChosen)
 	if slices.Contains(request.Receipts, "") {
 		request.Receipts = nil
 	}
-	ctx := context.WithoutCancel(r.visitor.ctx)
+	ctx = context.WithoutCancel(ctx)
 	_, err := r.client.Decide(ctx, request)
 	if isUnknownField(err, "receipts") {
 		request.Receipts = nil

@@ -57,17 +57,20 @@ func (w *statusWriter) end(next http.Handler, panicked, timedOut bool) {
 		w.settle(http.StatusInternalServerError)
 	case isFunction(next) && wraps(w.ResponseWriter, "*echo.Response"):
 		// Echo sends the status of an error later, and still through w.
+		if w.lists200() {
+			time.AfterFunc(echoTime, w.permit.refund.warnOfSilence)
+		}
 	case timedOut:
 		w.permit.refund.settleTimeout()
 	case silenceMeansOK(w.ResponseWriter, next):
 		w.settle(http.StatusOK)
 	case w.lists200() || unwrap(w.ResponseWriter) == nil: // without Unwrap, it may be the recorder of Fiber
-		c := w.permit.refund.client
-		c.warnOfSilence.Do(func() {
-			c.log.Warn("a handler has sent no status, so refund_on cannot apply; call WriteHeader, or use the README's lines for Fiber")
-		})
+		w.permit.refund.warnOfSilence()
 	}
 }
+
+// echoTime is ample for Echo to send the status of an error. Only a warning depends on it.
+const echoTime = time.Second
 
 // discardTime is ample for the goroutine of http.TimeoutHandler to notice its deadline.
 const discardTime = 100 * time.Millisecond

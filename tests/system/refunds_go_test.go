@@ -7,12 +7,14 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -22,6 +24,8 @@ import (
 	"github.com/labstack/echo/v5"
 
 	weir "weir/clients/go"
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
 )
 
 // goSite has the handlers of a [refundingSite]. Each framework answers in its usual way.
@@ -204,4 +208,22 @@ func TestRealApplicationInEchoRefundsBehindATimeout(t *testing.T) {
 	site.address = strings.TrimPrefix(serveHandler(t, e), "http://")
 	same(t, "status", site.post(searchAs("acme", "")), "502")
 	same(t, "left", site.left("acme"), "user=19 monthly=5000")
+}
+
+func TestRealApplicationInEchoWarnsOfSilence(t *testing.T) {
+	policy := nodetest.ParsePolicy(t, `{version: 1, buckets: {logins: {limit: 5, window: 1h, refund_on: [200]}}, routes: {"*": [logins]}}`)
+	node := "http://" + nodetest.Start(t, 1, policy, testclock.New()).Next()
+	for result, warnings := range map[error]string{nil: "1", echo.ErrUnauthorized: "0"} {
+		synctest.Test(t, func(t *testing.T) {
+			var logged strings.Builder
+			limits := newGoClient(t, weir.Config{Nodes: []string{node}, Log: slog.New(slog.NewTextHandler(&logged, nil))})
+			e := limitedEcho(limits, byUser)
+			e.POST("/login", func(*echo.Context) error { return result })
+			e.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("POST", "/login", nil))
+			limits.Close() // virtual time stands still while a real connection is read
+			time.Sleep(time.Minute)
+			synctest.Wait()
+			same(t, fmt.Sprint("warnings after ", result), fmt.Sprint(strings.Count(logged.String(), "has sent no status")), warnings)
+		})
+	}
 }
