@@ -158,6 +158,7 @@ func listenFiber(t *testing.T, app *fiber.App) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	app.Server().MaxIdleWorkerDuration = 10 * time.Millisecond // a goroutine sleeps that long before it notices the shutdown
 	go app.Listener(listener, fiber.ListenConfig{DisableStartupMessage: true})
 	t.Cleanup(func() { app.Shutdown() })
 	return "http://" + listener.Addr().String()
