@@ -4,11 +4,26 @@ import com.google.gson.JsonArray;
 import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonPrimitive;
+import jakarta.servlet.http.HttpServletRequest;
+import java.util.Locale;
 
 /** Gives the units of one take back to the buckets whose refund_on lists the status of its response. */
-record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos) {
+record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos, boolean isGrpc, boolean hasDeadline) {
+  static Refund of(Weir weir, JsonObject take, JsonObject decision, HttpServletRequest request) {
+    String type = String.valueOf(request.getContentType()).toLowerCase(Locale.ROOT);
+    boolean isGrpc = type.startsWith("application/grpc") || type.startsWith("application/connect+");
+    boolean hasDeadline = request.getHeader("Grpc-Timeout") != null || request.getHeader("Connect-Timeout-Ms") != null;
+    return new Refund(weir, take, decision, System.nanoTime(), isGrpc, hasDeadline);
+  }
+
   void settle(int status) {
     if (!decision.has("refundable")) {
+      return;
+    }
+    if (hasDeadline) { // the visitor has chosen it, and could cause a failure to get work for nothing
+      return;
+    }
+    if (isGrpc && status == 200) { // gRPC, gRPC-Web and Connect's streams also fail with this status
       return;
     }
     var undo = new JsonArray();

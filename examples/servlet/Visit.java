@@ -30,11 +30,11 @@ final class Visit implements AsyncListener {
   private volatile Future<?> renewal;
   private volatile HttpServletResponse response;
 
-  Visit(Weir weir, JsonObject take, JsonObject decision) {
+  Visit(Weir weir, JsonObject take, JsonObject decision, Refund refund) {
     this.weir = weir;
     this.take = take;
     this.decision = decision;
-    this.refund = new Refund(weir, take, decision, System.nanoTime());
+    this.refund = refund;
   }
 
   void run(HttpServletRequest request, HttpServletResponse response, FilterChain chain, ScheduledExecutorService timer)

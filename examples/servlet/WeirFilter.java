@@ -66,7 +66,7 @@ public final class WeirFilter extends HttpFilter {
     if (!decision.get("allowed").getAsBoolean()) {
       refuse(response, decision);
     } else if (decision.has("hold") || decision.has("refundable")) {
-      new Visit(weir, take, decision).run(request, response, chain, renewals);
+      new Visit(weir, take, decision, Refund.of(weir, take, decision, request)).run(request, response, chain, renewals);
     } else {
       chain.doFilter(request, response);
     }

@@ -32,7 +32,9 @@ buckets:
   two: {limit: 2, hold: 600ms}
   one: {limit: 1, hold: 1h}
   quota: {limit: 1, period: month, refund_on: [302, 5xx]}
+  calls: {limit: 5, period: month, refund_on: [200, 5xx]}
 routes:
+  PUT /one/:kind: [calls]
   POST /one/:kind: [quota]
   POST /login: [login]
   GET /parked: [two]
@@ -99,6 +101,15 @@ func TestServletFilter(t *testing.T) {
 	t.Run("refunds by the status", func(t *testing.T) {
 		same(t, "listed", api.statuses(t, "POST /one/redirect", "POST /one/broken", "POST /one/timeout"), "302 500 500")
 		same(t, "not listed", api.statuses(t, "POST /one/async", "POST /one/plain"), "200 429")
+	})
+
+	t.Run("counts a 200 of gRPC, and a request with its own deadline", func(t *testing.T) {
+		same(t, "refunded", api.statuses(t, "PUT /one/plain Content-Type:application/proto", "PUT /one/broken Content-Type:application/grpc"), "200 500")
+		for _, contentType := range []string{"application/grpc", "Application/GRPC-Web+proto", "application/connect+json"} {
+			same(t, contentType, api.statuses(t, "PUT /one/plain Content-Type:"+contentType), "200")
+		}
+		same(t, "deadlines", api.statuses(t, "PUT /one/broken Grpc-Timeout:1n", "PUT /one/timeout Connect-Timeout-Ms:1"), "500 500")
+		same(t, "after five counted requests", api.statuses(t, "PUT /one/plain"), "429")
 	})
 
 	t.Run("logs why it cannot use a node", func(t *testing.T) {
@@ -199,14 +210,18 @@ func servletJars(t *testing.T) string {
 	return jars
 }
 
-// send makes a request such as "GET /path". It has a connection of its own, so it does not wait
+// send makes a request such as "GET /path" or "GET /path Header:value". It has a connection of its own, so it does not wait
 // for the server's thread of the request before.
 func (api servletAPI) send(t *testing.T, line string) *http.Response {
 	t.Helper()
 	method, path, _ := strings.Cut(line, " ")
+	path, header, _ := strings.Cut(path, " ")
 	request, err := http.NewRequestWithContext(t.Context(), method, string(api)+path, nil)
 	if err != nil {
 		t.Fatal(err)
+	}
+	if name, value, ok := strings.Cut(header, ":"); ok {
+		request.Header.Set(name, value)
 	}
 	transport := &http.Transport{}
 	t.Cleanup(transport.CloseIdleConnections)
