@@ -27,32 +27,32 @@ var statusOfCode = map[connect.Code]int{1: 499, 3: 400, 4: 504, 5: 404, 6: 409, 
 var codeOfRefusal = map[int]connect.Code{401: connect.CodeUnauthenticated, 403: connect.CodePermissionDenied, 503: connect.CodeUnavailable}
 
 func (w weirInterceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
-	return func(ctx context.Context, r connect.AnyRequest) (reply connect.AnyResponse, err error) {
+	return func(ctx context.Context, r connect.AnyRequest) (connect.AnyResponse, error) {
 		call, _ := connect.CallInfoForHandlerContext(ctx)
-		err = w.limit(ctx, r.Spec(), r.Peer(), call.ResponseHeader(), func(ctx context.Context) error {
-			reply, err = next(ctx, r)
-			return err
-		})
-		return reply, err
+		return w.limit(ctx, r.Spec(), r.Peer(), call.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return next(ctx, r) })
 	}
 }
 
 func (w weirInterceptor) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
 	return func(ctx context.Context, s connect.StreamingHandlerConn) error {
-		return w.limit(ctx, s.Spec(), s.Peer(), s.ResponseHeader(), func(ctx context.Context) error { return next(ctx, s) })
+		_, err := w.limit(ctx, s.Spec(), s.Peer(), s.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return nil, next(ctx, s) })
+		return err
 	}
 }
 
-func (w weirInterceptor) limit(ctx context.Context, spec connect.Spec, peer connect.Peer, header http.Header, serve func(context.Context) error) (err error) {
+func (w weirInterceptor) limit(ctx context.Context, spec connect.Spec, peer connect.Peer, header http.Header, serve func(context.Context) (connect.AnyResponse, error)) (_ connect.AnyResponse, err error) {
 	ip, _, _ := net.SplitHostPort(peer.Addr)
 	permit, err := w.limits.Acquire(ctx, weir.Request{Method: "POST", Path: spec.Procedure, Caller: weir.Caller{IP: ip}}) // add your Account
 	if refused, ok := errors.AsType[*weir.Refused](err); ok {
 		refusal := connect.NewError(cmp.Or(codeOfRefusal[refused.Decision.Status], connect.CodeResourceExhausted), err)
 		wait, _ := connect.NewErrorDetail(&errdetails.RetryInfo{RetryDelay: durationpb.New(refused.Decision.RetryAfter())})
 		refusal.AddDetail(wait)
-		return refusal
+		for name, value := range refused.Decision.Headers {
+			refusal.Meta().Set(name, value)
+		}
+		return nil, refusal
 	} else if err != nil { // the client has logged the cause
-		return cmp.Or[error](ctx.Err(), connect.NewError(connect.CodeInternal, nil))
+		return nil, cmp.Or[error](ctx.Err(), connect.NewError(connect.CodeInternal, nil))
 	}
 	for name, value := range permit.Decision().Headers {
 		header.Set(name, value)

@@ -62,8 +62,9 @@ func (s *rpcSite) play(ctx context.Context, steps *rpcSteps, send func(*rpcSteps
 	return code
 }
 
-func rpcResult(code codes.Code, left string, details ...any) string {
-	result := strings.TrimSpace(code.String() + " " + left)
+// rpcResult describes a call. header is X-Left after a success, and Retry-After after a failure.
+func rpcResult(code codes.Code, header string, details ...any) string {
+	result := strings.TrimSpace(code.String() + " " + header)
 	for _, detail := range details {
 		if wait := detail.(*errdetails.RetryInfo).RetryDelay.AsDuration(); wait > 0 {
 			result += fmt.Sprint(" in ", wait.Round(time.Second))
@@ -148,7 +149,7 @@ func serveGRPC(t *testing.T, server *grpc.Server, listener net.Listener, options
 			header, _ := stream.Header()
 			return rpcResult(codes.OK, strings.Join(header["x-left"], ","))
 		}
-		return rpcResult(status.Code(err), "", status.Convert(err).Details()...)
+		return rpcResult(status.Code(err), strings.Join(stream.Trailer()["retry-after"], ","), status.Convert(err).Details()...)
 	}
 	return s
 }
@@ -212,7 +213,7 @@ func serveConnect(t *testing.T, limits *weir.Client, listener net.Listener, prot
 			value, _ := detail.Value()
 			details = append(details, value)
 		}
-		return rpcResult(codes.Code(failure.Code()), "", details...)
+		return rpcResult(codes.Code(failure.Code()), failure.Meta().Get("Retry-After"), details...)
 	}
 	return s
 }

@@ -31,7 +31,7 @@ buckets:
   paid:   {limit: 100, window: 100d, refund_on: [400, 401, 499, 5xx]}
   one:    {limit: 1, hold: 1h}
   pair:   {limit: 2, hold: 1h}
-  logins: {limit: 1, window: 1h, refund_on: [handler]}
+  logins: {limit: 1, window: 1h, refund_on: [handler], refusal: {body: Wait.}} # its Content-Type must not reach the caller
 routes:
   POST /t.Two/:method: [two]
   POST /t.Paid/:method: [one, paid]
@@ -98,15 +98,15 @@ func TestRealApplicationsWithGRPC(t *testing.T) {
 func (t *rpcTest) checkLimits(s *rpcSite) {
 	t.expect(s, "/t.Two/Call", "", "OK 1")
 	t.expect(s, "/t.Two/Watch", "send send", "OK 0")
-	t.expect(s, "/t.Two/Call", "", "ResourceExhausted in 1h0m0s")
-	t.expect(s, "/t.Two/Watch", "", "ResourceExhausted in 1h0m0s")
+	t.expect(s, "/t.Two/Call", "", "ResourceExhausted 3600 in 1h0m0s")
+	t.expect(s, "/t.Two/Watch", "", "ResourceExhausted 3600 in 1h0m0s")
 	same(t.T, "the peer's count", t.left("two"), "two=0")
 
 	for range 50 {
 		t.expect(s, "/t.Login/Call", "refund", "OK 0")
 	}
 	t.expect(s, "/t.Login/Call", "16", "Unauthenticated")
-	t.expect(s, "/t.Login/Call", "16", "ResourceExhausted in 1h0m0s")
+	t.expect(s, "/t.Login/Call", "16", "ResourceExhausted 3600 in 1h0m0s")
 }
 
 // open starts a call whose handler waits, and returns a function that cancels it.
@@ -127,7 +127,7 @@ func (t *rpcTest) checkSlots(s *rpcSite) {
 	}
 	defer t.open(s, "/t.Pair/Watch", "wait")()
 	defer t.open(s, "/t.Pair/Watch", "wait")()
-	t.expect(s, "/t.Pair/Watch", "", "ResourceExhausted in 1s")
+	t.expect(s, "/t.Pair/Watch", "", "ResourceExhausted 1 in 1s")
 }
 
 func (t *rpcTest) checkRefunds(s *rpcSite) {
@@ -173,7 +173,7 @@ func (t *rpcTest) checkOutage() {
 	nodes := []string{serveHandler(t.T, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))}
 	quiet := slog.New(slog.DiscardHandler)
 	closed := t.serve(weir.Config{Nodes: nodes, Log: quiet, WhenAway: weir.Closed}, "tcp")
-	t.expect(closed, "/t.Two/Call", "", "Unavailable in 1s")
+	t.expect(closed, "/t.Two/Call", "", "Unavailable 1 in 1s")
 	if t.protocol == nil {
 		t.expect(closed, "/grpc.health.v1.Health/Check", "", "OK")
 		t.expect(t.serve(weir.Config{Nodes: nodes, Log: quiet}, "tcp"), "/t.Two/Call", "", "Unavailable")
@@ -192,7 +192,7 @@ func (t *rpcTest) checkRetries() {
 
 	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
 	defer cancel()
-	same(t.T, "the client waits after a refusal", s.call(ctx, "/t.Two/Call", ""), "DeadlineExceeded")
+	same(t.T, "the client waits after a refusal", strings.Fields(s.call(ctx, "/t.Two/Call", ""))[0], "DeadlineExceeded")
 }
 
 func TestRealApplicationsHaveTheLinesOfTheGRPCPage(t *testing.T) {
