@@ -12,12 +12,14 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/cmd/node/internal/probe"
+	"weir/policy"
 )
 
 type probeFlags struct {
 	URL string `arg:"" help:"URL of a limited route, as visitors reach it."`
 
-	Expect int      `help:"The intended limit. It is a fault if twice as many requests are served." placeholder:"N" env:"-"`
+	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if twice as many requests are served within its window." placeholder:"N" env:"-"`
+	Window string   `help:"The window of --expect, as in the policy. Without it, the limit may be for one second, so slow requests prove no fault." placeholder:"DURATION" env:"-"`
 	Max    int      `help:"Give up if so many requests are served: by default 2000 for GET and HEAD, else 100." placeholder:"N" env:"-"`
 	Status []int    `help:"Statuses of a refusal." default:"429" placeholder:"STATUS" env:"-"`
 	Served int      `help:"Status of a served request, if it looks like an error, such as 403." placeholder:"STATUS" env:"-"`
@@ -45,8 +47,8 @@ Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
 
 Examples:
 
-	weir probe --expect 100 http://127.0.0.1:3000/search
-	weir probe --yes --expect 5 -d 'user=test&password=wrong' http://127.0.0.1:3000/login`
+	weir probe --expect 100 --window 1m http://127.0.0.1:3000/search
+	weir probe --yes --expect 5 --window 15m -d 'user=test&password=wrong' http://127.0.0.1:3000/login`
 }
 
 // run prints the report, and returns the exit status.
@@ -76,6 +78,12 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 	if err != nil {
 		return nil, fmt.Errorf("-d: %w", err)
 	}
+	var window time.Duration
+	if f.Window != "" {
+		if window, err = policy.ParseWindow(f.Window); err != nil {
+			return nil, fmt.Errorf("--window: %w", err)
+		}
+	}
 	progress := io.Discard
 	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
 		progress = stderr
@@ -83,9 +91,10 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 	defer fmt.Fprintf(progress, "\r%60s\r", "")
 	return probe.Run(context.Background(), probe.Options{
 		URL: f.URL, Method: f.Request, Headers: f.Header, Data: data, Other: f.Other, Yes: f.Yes,
-		Expect: f.Expect, Max: f.Max, Refused: f.Status, Served: f.Served,
+		Expect: f.Expect, Window: window, Max: f.Max, Refused: f.Status, Served: f.Served,
 		Timeout:   time.Duration(f.MaxTime * float64(time.Second)),
 		Transport: probe.NewTransport(roots),
+		Now:       time.Now,
 		Sleep:     time.Sleep,
 		Progress:  func(requests int, step string) { fmt.Fprintf(progress, "\rrequest %d: %-40s", requests, step) },
 	})

@@ -45,10 +45,11 @@ func TestProbeTakesCurlsFlagsAndExitsByItsVerdict(t *testing.T) {
 		want string
 	}{
 		{[]string{"--yes", "--cacert", ca}, exitOK, "ok     2 requests were served, and the next was refused (429)\n"},
-		{[]string{"--yes", "--cacert", ca, "--expect", "1", "--json"}, exitFailed, `{"verdict":"fault","served":2,"requests":2,"findings":[{"level":"fault","subject":"limit","text":`},
+		{[]string{"--yes", "--cacert", ca, "--expect", "1", "--window", "1d", "--json"}, exitFailed, `{"verdict":"fault","served":2,"requests":2,"findings":[{"level":"fault","subject":"limit","text":`},
 		{[]string{"--yes"}, exitUsage, "UNSURE the certificate is not trusted"},
 		{[]string{"--cacert", form}, exitUsage, "weir: --cacert: " + form + " has no certificate"},
 		{[]string{"-H", "Key:", "secret"}, exitUsage, "weir: unexpected argument; give one URL"},
+		{[]string{"--window=-1s"}, exitUsage, "weir: --window: "},
 		{nil, exitUsage, "weir: PUT may change data"},
 	} {
 		requests.Store(0)

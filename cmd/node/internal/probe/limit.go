@@ -1,12 +1,14 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"weir/internal/text/english"
 )
@@ -28,6 +30,7 @@ var rejections = []int{400, 403, 404, 405, 415, 422}
 // reachLimit repeats the plain request, and reports whether the probed limit has refused it.
 func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 	p.step = "limit"
+	start := p.Now()
 	if err := p.sendFirst(ctx); err != nil {
 		return false, err
 	}
@@ -47,6 +50,10 @@ func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 			last = got
 		case got.isGlobal() && p.report.Served < p.Expect:
 			p.awaitGlobal = true
+		case got.isGlobal() && p.report.Served > p.Expect+p.Expect/4: // some units return while the probe runs
+			p.report.add(Unsure, p.step, p.servedText()+", and then only the global limit refused. "+
+				"Give the route's limit with --expect. If that limit is lower, it has not applied. Possible causes", causesOfNoLimit...)
+			return false, nil
 		default:
 			p.refusal = got
 			p.awaitGlobal = !got.isGlobal()
@@ -54,7 +61,7 @@ func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 	}
-	p.reportNoRefusal(last)
+	p.reportNoRefusal(last, p.Now().Sub(start))
 	return false, nil
 }
 
@@ -95,13 +102,7 @@ func (p *prober) servedText() string {
 
 func (p *prober) reportRefusal() {
 	served := p.report.Served
-	seen := fmt.Sprintf("%s, and the next was refused (%s)", p.servedText(), p.refusal)
-	expected := p.Expect + p.Expect/4 // some units return while the probe runs
-	if p.refusal.isGlobal() && served > expected {
-		p.report.add(Unsure, p.step, seen+", but by the global limit. Give the intended limit with --expect. If it is lower", causesOfNoLimit...)
-		return
-	}
-	p.report.add(OK, p.step, seen)
+	p.report.add(OK, p.step, fmt.Sprintf("%s, and the next was refused (%s)", p.servedText(), p.refusal))
 	switch {
 	case p.refusal.isGlobal():
 		p.report.add(Note, p.step, "the global limit has refused. If you mean another one, raise global while you probe")
@@ -110,30 +111,58 @@ func (p *prober) reportRefusal() {
 	case served < p.Expect:
 		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Earlier requests have spent some, or another limit has refused; weir why names it", p.Expect))
 	case served > p.Expect:
-		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Units have returned meanwhile, or another limit has refused; weir why names it", p.Expect))
+		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. The limit is higher, units have returned meanwhile, or another limit has refused; weir why names it", p.Expect))
 	}
 }
 
-func (p *prober) reportNoRefusal(last response) {
-	seen := fmt.Sprintf("%s (%d), and none was refused", p.servedText(), p.first.status)
+func (p *prober) reportNoRefusal(last response, took time.Duration) {
+	level := Fault
+	text := fmt.Sprintf("%s (%d), one at a time in %.1f s, and none was refused", p.servedText(), p.first.status, took.Seconds())
+	if doubt := p.doubt(last, took); doubt != "" {
+		level = Unsure
+		text += ". " + doubt
+	}
+	causes := causesOfNoLimit
+	if p.first.header.Get("Location") != "" {
+		causes = append([]string{"a redirect, as to https, precedes the limiter: probe its target"}, causes...)
+	}
+	p.report.add(level, p.step, text+". Possible causes", causes...)
+	p.report.skip("concurrency limits, and limits that only delay, because they never refuse one request at a time")
+	if p.Expect == 0 {
+		p.report.skip("whether the intended limit was exceeded; give --expect")
+	}
+}
+
+// usualLimit stands for a missing --expect. It is the global limit of weir policy init, for each second.
+const usualLimit = 50
+
+// doubt says why a working limit may have served every request, or returns "".
+func (p *prober) doubt(last response, took time.Duration) string {
 	before, announced := p.first.remaining()
 	after, stillAnnounced := last.remaining()
 	mayBeIntended := p.Expect == 0 || before < p.Expect
 	counts := announced && stillAnnounced && mayBeIntended
-	isQuick := p.first.refillsWithinSecond() && last.refillsWithinSecond() // later headers may be those of global
+
+	limit := cmp.Or(p.Expect, usualLimit)
+	window := time.Second // the shortest usual one
+	if counts && p.Expect > 0 {
+		window = max(window, p.first.resetAfter())
+	}
+	window = cmp.Or(p.Window, window)
+	// A full bucket explains half of twice --expect, so returned units must explain the rest. Timers get a tenth of slack.
+	returned := 1.1 * float64(limit) * took.Seconds() / window.Seconds()
+
 	switch {
 	case p.report.Served < 2*p.Expect:
-		p.report.add(Unsure, p.step, fmt.Sprintf("%s. Units may have returned meanwhile; give --max %d", seen, 2*p.Expect))
-	case counts && isQuick:
-		p.report.add(Unsure, p.step, seen+". A limit counts, but refills too quickly. Lengthen its window while you probe")
+		return fmt.Sprintf("Units may have returned meanwhile; give --max %d", 2*p.Expect)
+	case counts && p.first.refillsWithinSecond() && last.refillsWithinSecond(): // later headers may be those of global
+		return "Some limit counts, but refills too quickly. Lengthen its window while you probe"
 	case counts && after < before:
-		p.report.add(Unsure, p.step, fmt.Sprintf("%s. A limit counts (%d left), but was not reached. Lower it while you probe, or raise --max", seen, after))
-	case p.first.header.Get("Location") != "":
-		const redirect = "a redirect, as to https, precedes the limiter: probe its target"
-		p.report.add(Fault, p.step, seen+". Possible causes", slices.Concat([]string{redirect}, causesOfNoLimit)...)
-	default:
-		p.report.add(Fault, p.step, seen+". Possible causes", causesOfNoLimit...)
+		return fmt.Sprintf("Some limit counts (%d left), but was not reached. If it is the intended one, lower it or raise --max", after)
+	case returned >= float64(p.report.Served)/2:
+		return fmt.Sprintf("That is too slow to test a limit such as %d in %s. Give your limit with --expect and --window, or lengthen its window while you probe", limit, window)
 	}
+	return ""
 }
 
 // remainder matches the units left in a header line: X-RateLimit-Remaining and its like, or a draft of RateLimit.
@@ -162,9 +191,15 @@ func (r response) remaining() (units int, announced bool) {
 // windowOfSecond matches a RateLimit-Policy whose last limit, which is the route's, has a window of one second.
 var windowOfSecond = regexp.MustCompile(`;w=1(;[^,]*)?$`)
 
+// resetAfter returns the time until the bucket is full, which is at most its window, or 0 without the header.
+func (r response) resetAfter() time.Duration {
+	after, _ := time.ParseDuration(r.header.Get("X-RateLimit-Reset-After") + "s")
+	return after
+}
+
 func (r response) refillsWithinSecond() bool {
-	if seconds, err := strconv.ParseFloat(r.header.Get("X-RateLimit-Reset-After"), 64); err == nil {
-		return seconds <= 1
+	if after := r.resetAfter(); after > 0 {
+		return after <= time.Second
 	}
 	return windowOfSecond.MatchString(r.header.Get("RateLimit-Policy"))
 }

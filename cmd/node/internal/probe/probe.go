@@ -25,13 +25,15 @@ type Options struct {
 	Other   []string // headers that make the request another user's
 	Yes     bool     // allows other hosts than loopback, and other methods than GET and HEAD
 
-	Expect  int   // the intended limit; 0 if unknown
-	Max     int   // most requests before the first refusal; 0 for the method's default
-	Refused []int // statuses of a refusal
-	Served  int   // status of a served request; 0 for that of the first response
+	Expect  int           // the intended limit; 0 if unknown
+	Window  time.Duration // of Expect; 0 if unknown
+	Max     int           // most requests before the first refusal; 0 for the method's default
+	Refused []int         // statuses of a refusal
+	Served  int           // status of a served request; 0 for that of the first response
 
 	Timeout   time.Duration // of one request, with its response's body
 	Transport http.RoundTripper
+	Now       func() time.Time
 	Sleep     func(time.Duration)
 	Progress  func(requests int, step string) // called before each request
 }
@@ -72,21 +74,18 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	p := &prober{Options: o, plain: plain, serial: rand.IntN(1 << 30), report: Report{Verdict: OK}}
 	if err := p.run(ctx, other); err != nil {
 		p.report.add(Unsure, p.step, err.Error())
-		p.report.skip("the remaining disguises, and whether users share a count")
 	}
 	return &p.report, nil
 }
 
 func (p *prober) run(ctx context.Context, other http.Header) error {
 	reached, err := p.reachLimit(ctx)
-	if err != nil {
-		return err
-	}
 	if !reached {
 		p.report.skip("disguises, and whether users share a count")
-		return nil
+		return err
 	}
 	if err := p.tryDisguises(ctx); err != nil {
+		p.report.skip("the remaining disguises, and whether users share a count")
 		return err
 	}
 	return p.tryOtherUser(ctx, other)
@@ -97,6 +96,8 @@ func (o Options) checkNumbers() error {
 	switch {
 	case o.Expect < 0:
 		return errors.New("--expect is negative")
+	case o.Window > 0 && o.Expect == 0:
+		return errors.New("--window needs --expect")
 	case o.Max < 2:
 		return errors.New("--max must be at least 2")
 	case o.Expect >= o.Max:

@@ -53,6 +53,9 @@ func complete(o Options, transport http.RoundTripper) Options {
 	if o.Refused == nil {
 		o.Refused = []int{429}
 	}
+	if o.Now == nil {
+		o.Now = testclock.New().Now
+	}
 	o.Timeout = time.Minute
 	o.Transport = transport
 	o.Progress = func(int, string) {}
@@ -110,6 +113,7 @@ func newClient(t *testing.T, config weir.Config) *weir.Client {
 func (s *site) probe(app http.Handler, o Options) *Report {
 	s.clock.Advance(2 * time.Hour)
 	o.Yes = true
+	o.Now = s.clock.Now
 	o.Sleep = s.clock.Advance
 	return mustRun(s.t, o, inMemory(func(w http.ResponseWriter, r *http.Request) {
 		s.clock.Advance(s.delay/2 + time.Duration(s.random.Int64N(int64(s.delay))))
@@ -209,18 +213,19 @@ func TestFindsFailingOpen(t *testing.T) {
 	contains(t, report, "the application fails open")
 }
 
+func refundingStarter(t *testing.T) string {
+	return strings.Replace(starter(t), "key: [ip64]", "key: [ip64], refund_on: [401]", 1)
+}
+
 func TestFindsRefundedFailures(t *testing.T) {
-	refunding := strings.Replace(starter(t), "key: [ip64]", "key: [ip64], refund_on: [401]", 1)
 	for name, c := range map[string]struct {
 		rules  string
 		expect int
 		want   string
 	}{
-		"alone":                    {policyWith(five+", refund_on: [401]") + withHeaders, 0, "fault; fault: limit"},
-		"with a block":             {policyWith(five + ", refund_on: [401], block_for: 1h"), 5, "fault; fault: limit"},
-		"under global":             {refunding, 10, "fault; fault: limit"},
-		"above global":             {policyWith("limit: 80, window: 1h, refund_on: [401]") + withGlobal, 80, "fault; fault: limit"},
-		"global without an expect": {refunding, 0, "unsure; unsure: limit"},
+		"alone":        {policyWith(five+", refund_on: [401]") + withHeaders, 0, "fault; fault: limit"},
+		"with a block": {policyWith(five + ", refund_on: [401], block_for: 1h"), 5, "fault; fault: limit"},
+		"under global": {refundingStarter(t), 10, "fault; fault: limit"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t, c.rules)
@@ -229,6 +234,48 @@ func TestFindsRefundedFailures(t *testing.T) {
 			contains(t, report, "the response is refunded")
 		})
 	}
+}
+
+func TestFindsRefundedFailuresAboveGlobal(t *testing.T) {
+	s := newSite(t, policyWith("limit: 80, window: 1h, refund_on: [401]")+withGlobal)
+	same(t, summary(s.probe(s.limited(login), Options{Expect: 80, Window: time.Hour})), "fault; fault: limit")
+}
+
+func TestGlobalDoesNotVouchForARefundedLogin(t *testing.T) {
+	s := newSite(t, refundingStarter(t))
+	for _, ms := range []time.Duration{1, 11, 200} {
+		s.delay = ms * time.Millisecond
+		report := s.probe(s.limited(login), Options{Method: "POST"})
+		same(t, summary(report), "unsure; unsure: limit")
+		same(t, len(report.Findings), 1) // none is ok
+		contains(t, report, "the response is refunded")
+		contains(t, report, "--expect")
+		same(t, summary(s.probe(s.limited(login), Options{Method: "POST", Expect: 10})), "fault; fault: limit")
+	}
+}
+
+func TestSlowRequestsNeedAWindowForAFault(t *testing.T) {
+	s := newSite(t, policyWith(five))
+	s.delay = 300 * time.Millisecond
+	for window, want := range map[time.Duration]Level{0: Unsure, 2 * time.Second: Unsure, time.Minute: Fault} {
+		report := s.probe(http.HandlerFunc(login), Options{Expect: 5, Window: window})
+		same(t, report.Verdict, want)
+		contains(t, report, "the middleware comes after the route")
+	}
+}
+
+// A bucket of 5 a second with wait gives the tenth request its turn after a second, and a timer may end early.
+func TestWaitingForATurnIsNoFault(t *testing.T) {
+	clock := testclock.New()
+	report := mustRun(t, Options{Expect: 5, Now: clock.Now}, inMemory(func(http.ResponseWriter, *http.Request) { clock.Advance(99 * time.Millisecond) }))
+	same(t, report.Verdict, Unsure)
+	contains(t, report, "limits that only delay")
+}
+
+func TestSaysThatConcurrencyWasNotExamined(t *testing.T) {
+	report := mustRun(t, Options{Expect: 2}, inMemory(anyPage))
+	contains(t, report, "FAULT  4 requests were served (200), one at a time")
+	contains(t, report, "Not examined: concurrency limits")
 }
 
 func TestFindsQueriesAndMethodsThatAreFree(t *testing.T) {
@@ -267,6 +314,9 @@ func probeRightSetUps(t *testing.T, runs int) {
 		"one page for every path":    {policyWith(five), 5, ms, anyPage, "ok"},
 		"50 a second":                {quick, 50, ms, login, "ok unsure"},
 		"50 a second, 7 ms":          {quick, 50, 7 * ms, login, "ok unsure"},
+		"50 a second, no headers":    {quick, 50, 30 * ms, login, "unsure"},
+		"50 a second, no expect":     {quick, 0, 30 * ms, login, "unsure"},
+		"10 a second, 70 ms":         {policyWith("limit: 10, window: 1s"), 10, 70 * ms, login, "ok unsure"},
 		"50 a second, 30 ms":         {quick + withHeaders, 50, 30 * ms, login, "unsure"},
 		"50 a second, 30 ms, drafts": {quick + "ratelimit_headers: draft-10", 50, 30 * ms, login, "unsure"},
 	} {
@@ -287,12 +337,12 @@ func probeRightSetUps(t *testing.T, runs int) {
 func TestComparesTheLimitWithExpectAndMax(t *testing.T) {
 	s := newSite(t, policyWith("limit: 20, window: 1h")+withHeaders)
 	for want, o := range map[string]Options{
-		"Not examined: whether that is the intended limit":                                         {},
-		"note   you expect 30. Earlier requests":                                                   {Expect: 30},
-		"note   you expect 15. Units have returned":                                                {Expect: 15},
-		"FAULT  20 requests were served (401), and none":                                           {Expect: 10},
-		"UNSURE 12 requests were served (401), and none was refused. Units may have returned":      {Expect: 10, Max: 12},
-		"UNSURE 12 requests were served (401), and none was refused. A limit counts (8 left), but": {Max: 12},
+		"Not examined: whether that is the intended limit":    {},
+		"note   you expect 30. Earlier requests":              {Expect: 30},
+		"note   you expect 15. The limit is higher":           {Expect: 15},
+		"FAULT  20 requests were served (401), one at a time": {Expect: 10},
+		"none was refused. Units may have returned":           {Expect: 10, Max: 12},
+		"none was refused. Some limit counts (8 left), but":   {Max: 12},
 	} {
 		contains(t, s.probe(s.limited(login), o), want)
 	}
@@ -340,6 +390,18 @@ func TestQuickRefillIsNoFault(t *testing.T) {
 		}))
 		same(t, summary(report), want)
 	}
+}
+
+func TestStopsSoonIfTheLimitEndsDuringTheRun(t *testing.T) {
+	n := 0
+	report := mustRun(t, Options{}, inMemory(func(w http.ResponseWriter, _ *http.Request) {
+		n++
+		if n == 6 {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	}))
+	contains(t, report, "UNSURE the refusals have stopped")
+	same(t, report.Requests, 26)
 }
 
 func TestNotesUsersWhoShareACount(t *testing.T) {

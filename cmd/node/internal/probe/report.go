@@ -50,17 +50,14 @@ func (r *Report) skip(what string) {
 
 // String returns the report for a terminal.
 func (r *Report) String() string {
-	labels := map[Level]string{OK: "ok", Note: "note", Unsure: "UNSURE", Fault: "FAULT"}
 	var b strings.Builder
+	labels := map[Level]string{OK: "ok", Note: "note", Unsure: "UNSURE", Fault: "FAULT"}
 	for _, f := range r.Findings {
-		fmt.Fprintf(&b, "%-6s %s", labels[f.Level], f.Text)
+		const bullet = "\n       - "
 		if len(f.Causes) > 0 {
-			b.WriteString(":")
+			f.Text += ":" + bullet + strings.Join(f.Causes, bullet)
 		}
-		b.WriteString("\n")
-		for _, cause := range f.Causes {
-			fmt.Fprintf(&b, "       - %s\n", cause)
-		}
+		fmt.Fprintf(&b, "%-6s %s\n", labels[f.Level], f.Text)
 	}
 	for _, what := range r.NotExamined {
 		fmt.Fprintf(&b, "Not examined: %s\n", what)

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 
 	"golang.org/x/net/http/httpguts"
@@ -24,13 +25,9 @@ type request struct {
 }
 
 func newRequest(o Options) (request, error) {
-	errURL := errors.New("the URL is invalid; write for example http://127.0.0.1:3000/login")
 	u, err := url.Parse(o.URL)
-	if err != nil || u.Hostname() == "" {
-		return request{}, errURL
-	}
-	if u.Scheme != "http" && u.Scheme != "https" {
-		return request{}, errURL
+	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
+		return request{}, errors.New("the URL is invalid; write for example http://127.0.0.1:3000/login")
 	}
 	u.Path = cmp.Or(u.Path, "/")
 	u.RawQuery = strings.ReplaceAll(u.RawQuery, " ", "%20")

@@ -33,6 +33,7 @@ func TestBadOptionsSendNothing(t *testing.T) {
 		{Options{Other: []string{"A: secret\r\nB: 1"}}, "--other needs a header"},
 		{Options{Expect: -1}, "--expect is negative"},
 		{Options{Expect: 2000}, "give --max 4000"},
+		{Options{Window: time.Hour}, "--window needs --expect"},
 		{Options{Max: 1}, "--max must be at least 2"},
 		{Options{Refused: []int{42}}, "--status needs"},
 		{Options{Served: 42}, "--served needs"},

@@ -21,14 +21,17 @@ var errRefills = errors.New("the limit refills too quickly to tell a disguise fr
 
 // exhaust sends plain requests until one is refused.
 func (p *prober) exhaust(ctx context.Context) error {
-	for p.refills < p.Max {
+	for range 2*max(p.report.Served, p.Expect) + 10 { // a new window may begin
+		if p.refills >= p.Max {
+			return errRefills
+		}
 		got, err := p.sendPlain(ctx)
 		if err != nil || p.isRefused(got) {
 			return err
 		}
 		p.refills++
 	}
-	return errRefills
+	return errors.New("the refusals have stopped. The application may fail open: look in its log. If the limit has only refilled, lengthen its window while you probe")
 }
 
 // checkRefill runs the trials without a disguise.
@@ -118,7 +121,7 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 		case err != nil:
 			return 0, err
 		case o.failure != nil:
-			p.report.skip(d.name + ": " + o.failure.Error())
+			p.report.skip(d.name + ", which got no response")
 		case o.served > 0 && servesAnything:
 			p.report.skip(f.unexamined)
 		case o.served == trials:
@@ -183,7 +186,7 @@ func (p *prober) tryOtherUser(ctx context.Context, header http.Header) error {
 	case err != nil:
 		return err
 	case o.failure != nil:
-		p.report.skip(question + ": " + o.failure.Error())
+		p.report.skip(question + ", because the other user got no response")
 	case o.served == n:
 		p.report.add(OK, p.step, "the other user is still served")
 	case !p.isRefused(o.last):
