@@ -21,7 +21,7 @@ func TestBasePathAndIgnoreSettleACheck(t *testing.T) {
 		{"GET /search", "--base-path=/shop", exitFailed, "GET /search; the nearest is GET /shop/search, so add /shop to strip_prefixes\n"},
 		{"GET /search", "--base-path=shop", exitUsage, `"shop" is no path`},
 		{"GET /search,OPTIONS /*,GET /ws/{room}", "--base-path=/,--ignore=OPTIONS /*,--ignore=GET /ws/{room}", exitOK, fits},
-		{"OPTIONS /*,GET /ws/{room}", "--ignore=GET /ws/:room", exitFailed, "no operation: 1\n  OPTIONS /*;"},
+		{"OPTIONS /*,GET /ws/{room}", "--ignore=GET /ws/:room", exitFailed, "no operation: 1\n  OPTIONS /*; documents seldom list OPTIONS, so check the path and give --ignore 'OPTIONS /*'\n"},
 		{"GET /search", "--ignore=GET /ws", exitUsage, `the policy has no route "GET /ws"`},
 		{"GET /search", "--openapi=,--base-path=/", exitUsage, "need --openapi"},
 	} {

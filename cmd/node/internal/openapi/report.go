@@ -50,6 +50,8 @@ func (r *Report) String() string {
 		line := m.route + "; the nearest is " + m.nearest
 		if m.prefix != "" {
 			line += ", so add " + m.prefix + " to strip_prefixes"
+		} else if strings.HasPrefix(m.route, "OPTIONS ") {
+			line = fmt.Sprintf("%s; documents seldom list OPTIONS, so check the path and give --ignore '%[1]s'", m.route)
 		}
 		lines = append(lines, line)
 	}
