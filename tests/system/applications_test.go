@@ -86,6 +86,7 @@ func TestRealApplicationsOnNode(t *testing.T) {
 		shell(t, folder, "node timers.js sinon "+nodes)
 	})
 	t.Run("probe", func(t *testing.T) { probeOnNode(t, folder) })
+	t.Run("probe sockets", func(t *testing.T) { probeSockets(t, folder) })
 	t.Run("other frameworks", func(t *testing.T) { testOtherFrameworks(t, folder) })
 }
 

@@ -15,9 +15,8 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-// The program on the page about embedding compiles, and admits what it says.
-func TestEmbeddedNodeLimitsItsServer(t *testing.T) {
-	t.Parallel()
+// startEmbedded runs the program on the page about embedding, with pairs of old and new text, and returns its address.
+func startEmbedded(t *testing.T, edits ...string) string {
 	page, err := os.ReadFile("../../docs/embedding.md")
 	if err != nil {
 		t.Fatal(err)
@@ -29,7 +28,7 @@ func TestEmbeddedNodeLimitsItsServer(t *testing.T) {
 	}
 	dir := t.TempDir()
 	source, binary := filepath.Join(dir, "main.go"), filepath.Join(dir, "api")
-	if err := os.WriteFile(source, []byte(program), 0o600); err != nil {
+	if err := os.WriteFile(source, []byte(strings.NewReplacer(edits...).Replace(program)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	// The overlay puts the program into this module, where it finds its imports.
@@ -53,12 +52,14 @@ func TestEmbeddedNodeLimitsItsServer(t *testing.T) {
 	address := nodetest.NewLoopback(t).At(1, 3000)
 	api := exec.Command(binary)
 	api.Env = append(os.Environ(), "ADDRESS="+address)
-	if err := api.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer api.Wait()
-	defer api.Process.Kill()
+	beside(t, api)
+	return address
+}
 
+// The program on the page about embedding compiles, and admits what it says.
+func TestEmbeddedNodeLimitsItsServer(t *testing.T) {
+	t.Parallel()
+	address := startEmbedded(t)
 	get := func() int {
 		r, err := http.Get("http://" + address + "/orders")
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,6 +29,7 @@ buckets:
   five: {limit: 5, window: 100d}
 routes:
   GET /two: [five]
+  GET /chat: [five]
   GET /runs: [five]
   POST /login: [five]
   POST /t.Two/Call: [five]
@@ -145,6 +147,56 @@ func probeOnNode(t *testing.T, folder string) {
 			probeBehindProxy(t, site, "GET /runs", "POST /login")
 		})
 	}
+}
+
+// probeSockets probes the handshakes of the README's lines for ws and Socket.IO. The folder has the client installed.
+func probeSockets(t *testing.T, folder string) {
+	const main = `
+import { createServer } from "node:http";
+const server = createServer((req, res) => res.writeHead(req.url === "/ready" ? 200 : 404).end());
+// Socket.IO would hang up on other paths, and the probe would list those spellings as not examined.
+if (process.argv[2] === "withSocketIO")
+  server.on("upgrade", (req, socket) => req.url.startsWith("/socket.io/") || socket.on("error", () => {}).end("HTTP/1.1 404 Not Found\r\n\r\n"));
+({ withWs, withSocketIO })[process.argv[2]](server.listen(3000, process.argv[3]));
+`
+	_, recipe, _ := strings.Cut(nodetest.ReadFile(t, client+"/README.md"), "```ts sockets.ts\n")
+	recipe, _, _ = strings.Cut(recipe, "```")
+	folder = filepath.Join(folder, "sockets")
+	tools := absolute(t, client+"/node_modules")
+	shell(t, ".", fmt.Sprintf("mkdir -p %q/node_modules && ln -s %q/ws %[2]q/socket.io %[1]q/node_modules", folder, tools))
+	saveText(t, filepath.Join(folder, "sockets.ts"), strings.Replace(recipe, "whenAway:", "timeout: 60_000, whenAway:", 1)+main)
+	saveText(t, filepath.Join(folder, "tsconfig.json"), `{"compilerOptions": {"module": "nodenext", "noCheck": true, "noResolve": true}}`)
+	shell(t, folder, fmt.Sprintf("%q/.bin/tsc", tools))
+
+	upgrade := []string{"-H", "Connection: Upgrade", "-H", "Upgrade: websocket", "-H", "Sec-WebSocket-Version: 13", "-H", "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA=="}
+	for name, c := range map[string]struct {
+		function, path string
+		flags          []string
+	}{
+		"ws":                     {"withWs", "/chat", upgrade},
+		"Socket.IO":              {"withSocketIO", "/socket.io/?EIO=4&transport=websocket", upgrade},
+		"Socket.IO with polling": {"withSocketIO", "/socket.io/?EIO=4&transport=polling", nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			host := nodetest.NewLoopback(t).Host(1)
+			node := exec.Command("node", filepath.Join(folder, "sockets.js"), c.function, host)
+			node.Env = append(os.Environ(), "LIMITER_NODES="+startProbedNode(t))
+			beside(t, node)
+			site := "http://" + host + ":3000"
+			awaitServer(t, site+"/ready")
+			probeHolds(t, 5, append([]string{site + c.path}, c.flags...)...)
+		})
+	}
+}
+
+func TestRealApplicationWithEmbeddedNodeWithstandsProbe(t *testing.T) {
+	t.Parallel()
+	site := "http://" + startEmbedded(t, `"1m"`, `"100d"`) // so that no unit returns on a slow machine
+	eventually(t, "the API answers", func() bool {
+		status, _ := nodetest.Get(t, site)
+		return status == http.StatusNotFound
+	})
+	probeHolds(t, 10, site+"/orders")
 }
 
 // probeNext probes the middleware and the route handler of [buildNext].
