@@ -128,6 +128,9 @@ func (p *prober) reportNoRefusal(last response, took time.Duration) {
 	}
 	p.report.add(level, p.step, text+". Possible causes", causes...)
 	p.report.skip("concurrency limits, and limits that only delay, because they never refuse one request at a time")
+	if p.isLikeLogin() && p.Window == 0 {
+		p.report.skip("a limit whose window is shorter than a minute; give --window")
+	}
 	if p.Expect == 0 {
 		p.report.skip("whether the intended limit was exceeded; give --expect")
 	}
@@ -135,6 +138,10 @@ func (p *prober) reportNoRefusal(last response, took time.Duration) {
 
 // usualLimit stands for a missing --expect. It is the global limit of weir policy init, for each second.
 const usualLimit = 50
+
+// isLikeLogin reports whether the probe expects few requests that change data. A password's hash makes them slow, but
+// their window is long.
+func (p *prober) isLikeLogin() bool { return !p.plain.isSafe() && p.Expect > 0 && p.Expect <= 10 }
 
 // doubt says why a working limit may have served every request, or returns "".
 func (p *prober) doubt(last response, took time.Duration) string {
@@ -145,6 +152,9 @@ func (p *prober) doubt(last response, took time.Duration) string {
 
 	limit := cmp.Or(p.Expect, usualLimit)
 	window := time.Second // the shortest usual one
+	if p.isLikeLogin() {
+		window = time.Minute
+	}
 	if counts && p.Expect > 0 {
 		window = max(window, p.first.resetAfter())
 	}

@@ -264,6 +264,14 @@ func TestSlowRequestsNeedAWindowForAFault(t *testing.T) {
 	}
 }
 
+func TestFindsASlowLoginWithoutALimit(t *testing.T) {
+	s := newSite(t, policyWith(five))
+	s.delay = 300 * time.Millisecond
+	report := s.probe(http.HandlerFunc(login), Options{Method: "POST", Expect: 5})
+	same(t, report.Verdict, Fault)
+	contains(t, report, "Not examined: a limit whose window is shorter than a minute")
+}
+
 // A bucket of 5 a second with wait gives the tenth request its turn after a second, and a timer may end early.
 func TestWaitingForATurnIsNoFault(t *testing.T) {
 	clock := testclock.New()
