@@ -19,7 +19,7 @@ type probeFlags struct {
 	URL string `arg:"" help:"URL of a limited route, as visitors reach it."`
 
 	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if twice as many requests are served within its window." placeholder:"N" env:"-"`
-	Window string   `help:"The window of --expect, as in the policy. Without it, the limit may be for one second, so slow requests prove no fault." placeholder:"DURATION" env:"-"`
+	Window string   `help:"The window of --expect, as in the policy. Without it, a second; a minute for an --expect below 10 with a method such as POST." placeholder:"DURATION" env:"-"`
 	Max    int      `help:"Give up if so many requests are served: by default 2000 for GET and HEAD, else 100." placeholder:"N" env:"-"`
 	Status []int    `help:"Statuses of a refusal." default:"429" placeholder:"STATUS" env:"-"`
 	Served int      `help:"Status of a served request, if it looks like an error, such as 403." placeholder:"STATUS" env:"-"`

@@ -141,7 +141,7 @@ const usualLimit = 50
 
 // isLikeLogin reports whether the probe expects few requests that change data. A password's hash makes them slow, but
 // their window is long.
-func (p *prober) isLikeLogin() bool { return !p.plain.isSafe() && p.Expect > 0 && p.Expect <= 10 }
+func (p *prober) isLikeLogin() bool { return !p.plain.isSafe() && p.Expect > 0 && p.Expect < 10 }
 
 // doubt says why a working limit may have served every request, or returns "".
 func (p *prober) doubt(last response, took time.Duration) string {
