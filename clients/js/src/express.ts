@@ -91,6 +91,7 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
           const path = pathOf(url);
           if (route === undefined) match = { method, path }; // weir counts each reading
           else match = find({ method, params: {}, ...splitAtMount(path, req.url) });
+          if (!match && pathOf(req.url ?? "/") === "/") match = find({ method, params: {}, path: "/" }); // the bare mount path
         }
         if (match && !(await isAllowed(req, res, match, permits))) return;
       } catch (error) {

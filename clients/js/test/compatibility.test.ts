@@ -34,6 +34,21 @@ test("under Fastify's adapter, routes may lack the middleware's prefix", async (
   }
 });
 
+test("under Fastify's adapter, the bare prefix is a list's root, unless the list has the whole path", async () => {
+  for (const [originalUrl, url, want] of [
+    ["/api", "/", "GET /"],
+    ["/api/?a=1", "/?a=1", "GET /"],
+    ["/api/a/b/c", "/a/b/c", undefined],
+    ["/ann/shop", "/", "GET /:owner/:name"], // a wildcard has matched
+  ]) {
+    const { weir, sent } = recorder();
+    const limit = forExpress.limiter<forExpress.NodeRequest>(weir)(["GET /", "GET /:owner/:name"]);
+    const req = { ips: undefined, originalUrl, url, headers: {}, socket: {} };
+    await limit(req, { getHeaderNames: () => [] } as never, assert.ifError);
+    assert.equal(sent[0]?.route, want, originalUrl);
+  }
+});
+
 test("a handler's refusal in Hono keeps the policy's other headers", async () => {
   const { weir } = recorder(() => ({ ...allowed, headers: { "X-Plan": "free" } }));
   const app = new Hono().use(forHono.limiter(weir)()).get("/", (c) => forHono.refuse(c, refused));
