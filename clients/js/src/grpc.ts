@@ -8,6 +8,7 @@ export function visitorOf(header: (name: string) => unknown, began: number, hasL
   const connect = timeoutOf(header("connect-timeout-ms"), /^(\d{1,10})$/);
   const grpc = timeoutOf(header("grpc-timeout"), /^(\d{1,8})([HMSmun])$/);
   // Other clocks for this deadline may have started before ours.
+  // A share alone is no margin, because the visitor can choose a short timeout.
   const deadline = began + 0.9 * Math.min(connect, grpc) - 100;
   return { hasLeft, deadline, failsWith200: /^application\/(grpc|connect\+)/i.test(String(header("content-type"))) };
 }

@@ -217,9 +217,9 @@ for (const [name, form] of Object.entries(forms)) {
     };
     const port = await serve(t, form(weir, { status: 500, first }));
     for (const [header, values, want] of [
-      ["Connect-Timeout-Ms", ["1000", "1100", "+5000", "9999999999"], []],
+      ["Connect-Timeout-Ms", ["1000", "1222", "+5000", "9999999999"], []],
       ["Grpc-Timeout", ["1S", "5000u", "5000", "99999999H"], []],
-      ["Connect-Timeout-Ms", ["2000"], ["logins L", "month M"]],
+      ["Connect-Timeout-Ms", ["1223"], ["logins L", "month M"]],
       ["Grpc-Timeout", ["2S", "1M"], ["logins L", "month M"]],
     ] as const) {
       for (const value of values) {

@@ -269,11 +269,12 @@ def test_200_of_grpc_is_no_success(site: Site, form: str, caplog: Any) -> None:
 @pytest.mark.parametrize(
     ("name", "values", "age", "is_refunded"),
     [
-        ("grpc-timeout", "1M", 58.9, True),
-        ("grpc-timeout", "1M", 59, False),
+        ("grpc-timeout", "1M", 53.89, True),
+        ("grpc-timeout", "1M", 53.91, False),
         ("grpc-timeout", "1H 1n", 0, False),
-        ("connect-timeout-ms", "100", 0.049, True),
-        ("connect-timeout-ms", "100", 0.05, False),
+        ("connect-timeout-ms", "200", 0.079, True),
+        ("connect-timeout-ms", "200", 0.081, False),
+        ("connect-timeout-ms", "50", 0, False),
         ("connect-timeout-ms", "+1_0", 0, False),
     ],
 )

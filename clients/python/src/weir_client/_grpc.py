@@ -7,7 +7,7 @@ from collections.abc import Callable
 _CONTENT_TYPE = re.compile(r"(^|,)\s*application/(grpc|connect\+)", re.IGNORECASE)
 _TIMEOUT = re.compile(r"([0-9]{1,10})([HMSmun])")
 _SECONDS = {"H": 3600, "M": 60, "S": 1, "m": 1e-3, "u": 1e-6, "n": 1e-9}
-_HEAD_START = 1.0  # seconds by which the clock of the caller or a framework may have started earlier
+_HEAD_START = 0.1  # seconds by which the clock of the caller or a framework may have started earlier
 
 
 def fails_with_200(header: Callable[[str], str]) -> bool:
@@ -20,7 +20,7 @@ def time_for_refunds(header: Callable[[str], str]) -> float:
     for name, unit in ("grpc-timeout", ""), ("connect-timeout-ms", "m"):
         if text := header(name):
             timeout = min(timeout, _seconds(text + unit))
-    return timeout - min(timeout / 2, _HEAD_START)
+    return 0.9 * timeout - _HEAD_START  # a share alone is no margin, because the caller can choose a short timeout
 
 
 def _seconds(text: str) -> float:
