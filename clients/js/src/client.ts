@@ -74,6 +74,8 @@ export class Client extends DeprecatedClient {
   readonly #queue: Queue;
   readonly #whenAway: ClientOptions["whenAway"];
   readonly #onAway: (error: AwayError) => void;
+  /** Takes the place of `#onAway` for the actions that `whenAway` does not answer. */
+  readonly #onLoss: (error: AwayError) => void;
   readonly #alone: Alone;
   readonly #logMistake = mistakeLogger();
 
@@ -90,6 +92,7 @@ export class Client extends DeprecatedClient {
     this.#whenAway = whenAway;
     const whenOpen = fallback ? "count in the fallback limit" : "go ahead uncounted";
     this.#onAway = onAway ?? (whenAway === "throw" ? () => {} : warner(whenAway === "open" ? whenOpen : "are refused"));
+    this.#onLoss = onAway ?? (whenAway === "throw" ? () => {} : warner("to charge, refund, reset, renew or release may be lost"));
   }
 
   /**
@@ -245,7 +248,8 @@ export class Client extends DeprecatedClient {
   /** Returns the fallback if there is one, no node answered and `whenAway` permits it. Throws the error otherwise. */
   #recover<T>(error: unknown, fallback?: () => T): T {
     if (!(error instanceof AwayError)) throw error;
-    this.#onAway(error);
+    if (fallback) this.#onAway(error);
+    else this.#onLoss(error);
     if (this.#whenAway === "throw" || !fallback) throw error;
     return fallback();
   }

@@ -160,6 +160,15 @@ test("the client warns once that requests are not counted", async (t) => {
   assert.match(warned.mock.calls[0]!.arguments[0], /^weir: requests go ahead uncounted: no weir node answered: .* ECONNREFUSED$/);
 });
 
+test("the warning of a lost refund claims no outage of takes, and hides none", async (t) => {
+  const warned = t.mock.method(console, "warn", () => {});
+  const open = new Client({ nodes: [await unusedAddress()], whenAway: "open" });
+  await assert.rejects(open.decide({ ...emojis("1"), action: "refund" }), AwayError);
+  await open.decide(emojis("1"));
+  const effects = warned.mock.calls.map((call) => call.arguments[0].split(": ")[1]);
+  assert.deepEqual(effects, ["requests to charge, refund, reset, renew or release may be lost", "requests go ahead uncounted"]);
+});
+
 test("a token is sent without the line break at its end", async (t) => {
   const sent: unknown[] = [];
   const node = createHTTPServer(({ headers }, response) => {
