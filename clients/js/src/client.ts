@@ -10,7 +10,7 @@ import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./mistakes.j
 import { Nodes } from "./nodes.js";
 import { acquire, permitFor } from "./permit.js";
 import { type Kind, Queue } from "./queue.js";
-import { gatesOf, requeue } from "./requeue.js";
+import { requeue, withGates } from "./requeue.js";
 import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
 import { sleep, unlessAborted } from "./sleep.js";
 import { keep, type Release } from "./slots.js";
@@ -177,7 +177,7 @@ export class Client extends DeprecatedClient {
    */
   async pause(checks: readonly AnyCheck[], seconds: number): Promise<void> {
     if (!(seconds >= 0 && Number.isFinite(seconds))) throw new TypeError(`seconds: ${seconds} is not a number, 0 or more`);
-    const windows = [...checks.filter((check) => check.window), ...gatesOf(checks)].map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
+    const windows = withGates(checks.filter((check) => check.window)).map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
     if (windows.length === 0) throw new TypeError("checks: only a check with a window can pause");
     if (seconds > 0) await this.check(windows, { action: "charge" });
   }

@@ -4,12 +4,33 @@ import type { AnyCheck, CheckAnswer, CheckOptions } from "./types.js";
 
 type Ask = (checks: readonly AnyCheck[], options?: CheckOptions) => Promise<CheckAnswer>;
 
+const maxChecks = 1000;
+
+/** Seconds by which the answers about a window and its gate may differ. */
+const tolerance = 1;
+
 /**
  * A peek at a window cannot tell a pause from a queue. So a pause also closes a gate: a bucket with the same key, from which
  * nobody takes. All clients give it this window, which sets it apart from the application's own buckets.
  */
-export function gatesOf(checks: readonly AnyCheck[]): AnyCheck[] {
+function gatesOf(checks: readonly AnyCheck[]): AnyCheck[] {
   return checks.filter((check) => check.window).map(({ key, group = "" }) => ({ key, group, limit: 1, window: "999983ms" }));
+}
+
+/** Adds as many gates as fit into the same call. */
+export function withGates(windows: readonly AnyCheck[]): AnyCheck[] {
+  const capacity = Math.max(maxChecks - windows.length, 0);
+  return [...windows, ...gatesOf(windows).slice(0, capacity)];
+}
+
+/** A reset ends the pause of a window, but leaves its gate closed. So a gate counts only if its window stays in use for as long. */
+async function isPaused(ask: Ask, windows: readonly AnyCheck[]): Promise<boolean> {
+  const plain = windows.map((check) => ({ ...check, wait: undefined }) as AnyCheck);
+  const { checks } = await ask([...gatesOf(windows), ...plain], { action: "peek", mode: "each" });
+  return checks.slice(0, windows.length).some((gate, i) => {
+    const inUseFor = checks[windows.length + i]?.reset_after ?? 0;
+    return !gate.allowed && gate.retry_after <= inUseFor + tolerance;
+  });
 }
 
 /** Takes the windows again while the worker wakes in a pause. It has slept for the answer's delay. */
@@ -19,10 +40,9 @@ export async function requeue(
   answer: CheckAnswer,
   signal: AbortSignal | undefined,
 ): Promise<CheckAnswer> {
-  const gates = await ask(gatesOf(checks), { action: "peek", mode: "each" });
-  if (gates.allowed) return answer;
-  const slept = answer.delay ?? 0;
   const windows = checks.filter(waitOf);
+  if (!(await isPaused(ask, windows))) return answer;
+  const slept = answer.delay ?? 0;
   const restOf = (wait = "") => `${Math.max(Math.round(millisecondsOf(wait) - slept * 1000), 1)}ms`;
   const again = await ask(windows.map((check) => ({ ...check, wait: restOf(waitOf(check)) }) as AnyCheck));
   const merged = {

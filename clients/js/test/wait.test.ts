@@ -127,6 +127,23 @@ test("with requeue, a worker that wakes in a pause takes its windows again, with
   assert.equal((await check([month], { action: "peek" })).checks[0]?.used, 2);
 });
 
+test("with requeue, a worker keeps its turn if a reset has ended the pause", async (t) => {
+  const weir = new Client({ nodes, whenAway: "throw", timeout: 60_000 });
+  const checks = [{ key: fresh(), limit: 1, window: "1h", wait: "1s" }];
+  await weir.pause(checks, 86_400);
+  await weir.check(checks, { action: "reset" });
+  const answer = { ...(await weir.check(checks)), delay: 0.002 };
+  t.mock.method(weir, "check").mock.mockImplementationOnce(async () => answer);
+  assert.deepEqual(await weir.wait(checks, { requeue: true }), answer);
+});
+
+test("pause takes as many checks as a call", async () => {
+  const weir = new Client({ nodes, whenAway: "throw", timeout: 60_000 });
+  const checks = Array.from({ length: 501 }, () => ({ key: fresh(), group: "many", limit: 1, window: "1h" }));
+  await weir.pause(checks, 3600);
+  assert.equal((await weir.check(checks.slice(-1))).allowed, false);
+});
+
 test("with requeue, a worker looks for a pause after each sleep", async (t) => {
   const { weir, calls, pass, settle } = fake(t);
   const waiting = weir.wait([turn], { requeue: true });
@@ -135,7 +152,7 @@ test("with requeue, a worker looks for a pause after each sleep", async (t) => {
     await calls.at(-1)?.answer([inLine]);
     await pass(20);
     assert.equal(calls.length, 1);
-    await calls.at(-1)?.answer([{ allowed, degraded: false, checks: [] }]);
+    await calls.at(-1)?.answer([{ allowed, degraded: false, checks: [{ allowed, retry_after: 4 }, { reset_after: 4 }] }]);
   }
   assert.deepEqual(await waiting, { ...inLine, delay: 0.04 });
 });

@@ -180,6 +180,20 @@ def test_requeue_takes_windows_again_within_the_wait(connect, node, key, sleeps,
     assert (turn.allowed, [round(seconds / DAY) for seconds in sleeps]) == want
 
 
+def test_requeue_keeps_a_turn_after_the_pause_was_reset(connect: Connect, node: Node, key: str, sleeps: Any) -> None:
+    weir = connect(node.url)
+    checks = [{**TURN, "key": key}]
+    weir.pause(checks, 5 * DAY)
+    weir.check(checks, action="reset")
+    assert [weir.wait(checks, requeue=True).allowed for _ in range(2)] == [True, True]
+    assert [round(seconds / DAY) for seconds in sleeps] == [1]
+
+
+def test_pause_takes_as_many_checks_as_a_call(connect: Connect, node: Node, key: str) -> None:
+    checks = [{**TURN, "key": f"{key}/{n}", "group": key} for n in range(501)]
+    assert len(connect(node.url).pause(checks, 1).checks) == 501
+
+
 def test_requeue_leaves_periods_alone() -> None:
     turn = Decision(allowed=True, delay=0.5)
     request = _turns.requeue_request([{"key": "k", "limit": 9, "period": "day"}, {**TURN, "wait": "1m30s"}], turn)

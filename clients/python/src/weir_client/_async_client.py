@@ -17,7 +17,7 @@ from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import AsyncSender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
-from ._turns import gate_request, pause_request, renew_turn, requeue_request, turn_request, without_gates
+from ._turns import gate_request, is_paused, pause_request, renew_turn, requeue_request, turn_request, without_gates
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
@@ -74,7 +74,7 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def pause(self, checks: Sequence[Check], seconds: float) -> Decision:
         """Give no caller a new turn for that long, as Client.pause does."""
-        return without_gates(await self._ask(CHECK, pause_request(checks, seconds)))
+        return without_gates(await self._ask(CHECK, pause_request(checks, seconds)), checks)
 
     async def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "AsyncReservation":
         """Take an estimate of a cost that is known only afterwards, as Client.reserve does."""
@@ -106,7 +106,7 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def _requeue(self, request: Request | Sequence[Check], turn: Decision) -> float:
         """Take a new turn if the checks are paused, and return the further delay. Buckets have no pauses."""
-        if isinstance(request, Mapping) or await self._ask(CHECK, gate_request(request)):
+        if isinstance(request, Mapping) or not is_paused(await self._ask(CHECK, gate_request(request))):
             return 0
         return renew_turn(turn, request, await self._ask(CHECK, requeue_request(request, turn)))
 

@@ -18,7 +18,7 @@ from ._refunds import Refunds
 from ._reserve import Costs, Estimate, snapshot, with_hold
 from ._sender import Sender
 from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
-from ._turns import gate_request, pause_request, renew_turn, requeue_request, turn_request, without_gates
+from ._turns import gate_request, is_paused, pause_request, renew_turn, requeue_request, turn_request, without_gates
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
@@ -94,7 +94,7 @@ class Client(BaseClient[int, Sender]):
 
     def pause(self, checks: Sequence[Check], seconds: float) -> Decision:
         """Give no caller a new turn in the windows among these checks for that long, as after a provider's 429."""
-        return without_gates(self._ask(CHECK, pause_request(checks, seconds)))
+        return without_gates(self._ask(CHECK, pause_request(checks, seconds)), checks)
 
     def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "Reservation":
         """Take an estimate of a cost that is known only afterwards. A refusal spends nothing.
@@ -147,7 +147,7 @@ class Client(BaseClient[int, Sender]):
 
     def _requeue(self, request: Request | Sequence[Check], turn: Decision) -> float:
         """Take a new turn if the checks are paused, and return the further delay. Buckets have no pauses."""
-        if isinstance(request, Mapping) or self._ask(CHECK, gate_request(request)):
+        if isinstance(request, Mapping) or not is_paused(self._ask(CHECK, gate_request(request))):
             return 0
         return renew_turn(turn, request, self._ask(CHECK, requeue_request(request, turn)))
 

@@ -7,6 +7,8 @@ from ._types import JSON, Check, Decision, Request
 from ._wire import CHECK, DECIDE, duration
 
 _SECONDS = {"ms": 0.001, "mil": 0.001, "s": 1, "m": 60, "h": 3600, "d": 86400, "w": 604800}
+_MAX_CHECKS = 1000
+_TOLERANCE = 1  # seconds by which the answers about a window and its gate may differ
 
 
 def turn_request(request: Request | Sequence[Check]) -> tuple[str, JSON]:
@@ -18,21 +20,34 @@ def turn_request(request: Request | Sequence[Check]) -> tuple[str, JSON]:
 
 def pause_request(checks: Sequence[Check], seconds: float) -> JSON:
     """Return the charge that pauses the windows among the checks."""
-    paused = [*checks, *_gates(checks)]
-    windows = [{**check, "cost": 0, "pause": duration(seconds)} for check in paused if check.get("window")]
+    windows = _windows(checks)
     if not windows:
         raise ValueError("checks: only a check with a window can be paused")
-    return {"checks": windows, "action": "charge"}
+    capacity = max(_MAX_CHECKS - len(windows), 0)
+    paused = windows + _gates(windows)[:capacity]
+    return {"checks": [{**check, "cost": 0, "pause": duration(seconds)} for check in paused], "action": "charge"}
 
 
-def without_gates(pause: Decision) -> Decision:
-    pause.checks = pause.checks[: len(pause.checks) // 2]
+def without_gates(pause: Decision, checks: Sequence[Check]) -> Decision:
+    pause.checks = pause.checks[: len(_windows(checks))]
     return pause
 
 
 def gate_request(checks: Sequence[Check]) -> JSON:
-    """Return a peek that is refused during a pause."""
-    return {"checks": _gates(checks), "action": "peek", "mode": "each"}
+    """Return a peek at the gates, and then at their windows."""
+    windows = [{name: value for name, value in check.items() if name != "wait"} for check in _windows(checks)]
+    return {"checks": [*_gates(checks), *windows], "action": "peek", "mode": "each"}
+
+
+def is_paused(peek: Decision) -> bool:
+    """A reset ends a window's pause, but leaves its gate closed. So the window must stay in use for as long."""
+    half = len(peek.checks) // 2
+    pairs = zip(peek.checks[:half], peek.checks[half:], strict=True)
+    return any(not gate.allowed and gate.retry_after <= window.reset_after + _TOLERANCE for gate, window in pairs)
+
+
+def _windows(checks: Sequence[Check]) -> list[Check]:
+    return [check for check in checks if check.get("window")]
 
 
 def _gates(checks: Sequence[Check]) -> list[Check]:
@@ -40,7 +55,7 @@ def _gates(checks: Sequence[Check]) -> list[Check]:
 
     All clients give it this window, which sets it apart from the application's own buckets.
     """
-    windows = (check for check in checks if check.get("window"))
+    windows = _windows(checks)
     return [
         {"key": check["key"], "group": check.get("group", ""), "limit": 1, "window": "999983ms"} for check in windows
     ]
