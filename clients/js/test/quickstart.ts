@@ -55,7 +55,7 @@ test("the README's first example prints what the README shows", async (t) => {
   await listening(port);
 
   const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-  const command = between(readme, "The policy admits one of these in 30 seconds:\n\n```sh\n", "```");
+  const command = between(readme, "The policy admits one such request in 30 seconds:\n\n```sh\n", "```");
   const printed = between(readme, `${command}\`\`\`\n\`\`\`text\n`, "```");
   const here = command.replace("curl", `curl --interface ${freshAddress()}`).replace("127.0.0.1:3000/", `${host}:${port}/`);
   assert.equal(execFileSync("bash", ["-c", here], { encoding: "utf8" }).trim(), printed.trim());
