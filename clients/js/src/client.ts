@@ -10,7 +10,7 @@ import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./mistakes.j
 import { Nodes } from "./nodes.js";
 import { acquire, permitFor } from "./permit.js";
 import { type Kind, Queue } from "./queue.js";
-import { gatesOf, requeue } from "./requeue.js";
+import { requeue, withGates } from "./requeue.js";
 import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
 import { sleep, unlessAborted } from "./sleep.js";
 import { keep, type Release } from "./slots.js";
@@ -74,6 +74,8 @@ export class Client extends DeprecatedClient {
   readonly #queue: Queue;
   readonly #whenAway: ClientOptions["whenAway"];
   readonly #onAway: (error: AwayError) => void;
+  /** Takes the place of `#onAway` for the actions that `whenAway` does not answer. */
+  readonly #onLoss: (error: AwayError) => void;
   readonly #alone: Alone;
   readonly #logMistake = mistakeLogger();
 
@@ -90,6 +92,7 @@ export class Client extends DeprecatedClient {
     this.#whenAway = whenAway;
     const whenOpen = fallback ? "count in the fallback limit" : "go ahead uncounted";
     this.#onAway = onAway ?? (whenAway === "throw" ? () => {} : warner(whenAway === "open" ? whenOpen : "are refused"));
+    this.#onLoss = onAway ?? (whenAway === "throw" ? () => {} : warner("to charge, refund, reset, renew or release may be lost"));
   }
 
   /**
@@ -174,7 +177,7 @@ export class Client extends DeprecatedClient {
    */
   async pause(checks: readonly AnyCheck[], seconds: number): Promise<void> {
     if (!(seconds >= 0 && Number.isFinite(seconds))) throw new TypeError(`seconds: ${seconds} is not a number, 0 or more`);
-    const windows = [...checks.filter((check) => check.window), ...gatesOf(checks)].map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
+    const windows = withGates(checks.filter((check) => check.window)).map((check) => ({ ...check, cost: 0, pause: `${Math.ceil(seconds * 1000)}ms` }));
     if (windows.length === 0) throw new TypeError("checks: only a check with a window can pause");
     if (seconds > 0) await this.check(windows, { action: "charge" });
   }
@@ -245,7 +248,8 @@ export class Client extends DeprecatedClient {
   /** Returns the fallback if there is one, no node answered and `whenAway` permits it. Throws the error otherwise. */
   #recover<T>(error: unknown, fallback?: () => T): T {
     if (!(error instanceof AwayError)) throw error;
-    this.#onAway(error);
+    if (fallback) this.#onAway(error);
+    else this.#onLoss(error);
     if (this.#whenAway === "throw" || !fallback) throw error;
     return fallback();
   }
