@@ -148,7 +148,7 @@ func (s *snapshots) start() {
 	if s.path == "" {
 		return
 	}
-	s.timer.start(snapshotEvery, func(ctx context.Context) { _ = s.save(ctx) })
+	s.timer.start(time.Second, s.saveWhenDue())
 	if s.changes != nil {
 		s.changesTimer.start(cluster.SaveChangesEvery, s.saveChanges)
 	}

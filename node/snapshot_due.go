@@ -1,0 +1,32 @@
+package node
+
+import (
+	"context"
+	"os"
+	"time"
+)
+
+// smallLog is the size of a change log that is not worth an early snapshot.
+const smallLog = 5_000_000
+
+// saveWhenDue returns a function that saves the buckets after snapshotEvery. It saves them sooner if a flood of
+// short-lived counts has inflated the change log, which each snapshot trims.
+func (s *snapshots) saveWhenDue() func(context.Context) {
+	last := time.Now()
+	var err error
+	return func(ctx context.Context) {
+		isUrgent := err == nil && sizeOf(s.path+".changes") > max(smallLog, 2*sizeOf(s.path))
+		if isUrgent || time.Since(last) >= snapshotEvery {
+			err = s.save(ctx)
+			last = time.Now()
+		}
+	}
+}
+
+func sizeOf(path string) int64 {
+	info, err := os.Stat(path)
+	if err != nil {
+		return 0
+	}
+	return info.Size()
+}
