@@ -146,4 +146,14 @@ func TestWorkerThatWakesInAPauseLinesUpAgain(t *testing.T) {
 		month, _ := client.Peek(t.Context(), weir.All, checks[0])
 		same(t, "the period", month.Checks[0].Used, 2)
 	}
+
+	window := weir.Check{Key: "reset", Limit: 1, Window: 10 * ms, Wait: 50 * ms, Requeue: true}
+	same(t, "a long pause", client.Pause(t.Context(), time.Minute, window), nil)
+	_, err = client.Reset(t.Context(), window)
+	same(t, "its reset", err, nil)
+	for _, want := range []string{"true 0s <nil>", "true 10ms <nil>"} {
+		turn, err := client.Wait(t.Context(), window)
+		same(t, "a turn after the reset", fmt.Sprint(turn.Allowed, turn.Delay.Duration, err), want)
+	}
+	same(t, "a pause of many windows", client.Pause(t.Context(), ms, slices.Repeat([]weir.Check{window}, 501)...), nil)
 }

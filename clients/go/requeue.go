@@ -18,12 +18,34 @@ func gatesOf(checks []Check, cost int, pause time.Duration) (gates []Check) {
 	return gates
 }
 
+const (
+	maxChecks = 1000        // in one call
+	tolerance = time.Second // by which the answers about a window and its gate may differ
+)
+
+// isPaused peeks at the gates. A reset ends the pause of a window, but leaves its gate closed. So a gate counts only if its
+// window stays in use for as long.
+func (c *Client) isPaused(ctx context.Context, windows []Check) (bool, error) {
+	peeks := gatesOf(windows, 1, 0)
+	for _, window := range windows {
+		window.Wait = 0
+		peeks = append(peeks, window)
+	}
+	seen, err := c.Peek(ctx, Each, peeks...)
+	if err != nil {
+		return false, err
+	}
+	for i, gate := range seen.Checks[:len(windows)] {
+		inUseFor := seen.Checks[len(windows)+i].ResetAfter.Duration
+		if !gate.Allowed && gate.RetryAfter.Duration <= inUseFor+tolerance {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
 // requeue takes a new turn if the windows among the checks are paused. It updates the result, and returns the further delay.
 func (c *Client) requeue(ctx context.Context, checks []Check, result *Checked) (Delay, error) {
-	gates, err := c.Peek(ctx, Each, gatesOf(checks, 1, 0)...)
-	if err != nil || gates.Allowed {
-		return Delay{}, err
-	}
 	var windows []Check
 	var indexes []int
 	for i, check := range checks {
@@ -32,6 +54,9 @@ func (c *Client) requeue(ctx context.Context, checks []Check, result *Checked) (
 			windows = append(windows, check)
 			indexes = append(indexes, i)
 		}
+	}
+	if paused, err := c.isPaused(ctx, windows); !paused {
+		return Delay{}, err
 	}
 	again, err := c.Check(ctx, All, windows...)
 	if err != nil {

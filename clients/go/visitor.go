@@ -49,14 +49,17 @@ func (v *visitor) mayHaveCaused(status int) bool {
 	if status == http.StatusOK || status >= statusClientClosed {
 		return v.hasLeft()
 	}
-	return v.isOutOfTime()
+	return v.isOutOfTime() && !slices.Contains(denials, status)
 }
+
+// denials refund even after the deadline. A stranger could otherwise spend a customer's quota by sending a timeout.
+var denials = []int{http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}
 
 var grpcUnits = map[string]time.Duration{
 	"H": time.Hour, "M": time.Minute, "S": time.Second, "m": time.Millisecond, "u": time.Microsecond, "n": time.Nanosecond,
 }
 
-// deadlineOf returns the deadline that a caller of gRPC or Connect has chosen, if any. It is a tenth early, because
+// deadlineOf returns the deadline that a caller of gRPC or Connect has chosen, if any. It is a tenth and 100 ms early, because
 // the caller's clock has started before ours. A malformed timeout has passed, because a framework may read anything into it.
 func deadlineOf(header http.Header, arrivedAt time.Time) time.Time {
 	var timeouts []time.Duration
@@ -69,7 +72,7 @@ func deadlineOf(header http.Header, arrivedAt time.Time) time.Time {
 	if timeouts == nil {
 		return time.Time{}
 	}
-	return arrivedAt.Add(slices.Min(timeouts) / 10 * 9)
+	return arrivedAt.Add(slices.Min(timeouts)/10*9 - 100*time.Millisecond)
 }
 
 // parseTimeout reads a timeout in the format of gRPC, such as 250m, or returns 0.

@@ -60,7 +60,9 @@ func (c *Client) Pause(ctx context.Context, d time.Duration, checks ...Check) er
 	if len(windows) == 0 {
 		return errors.New("weir: cannot pause checks without a Window")
 	}
-	_, err := c.Charge(ctx, append(windows, gatesOf(checks, 0, windows[0].Pause)...)...)
+	gates := gatesOf(windows, 0, windows[0].Pause)
+	capacity := max(maxChecks-len(windows), 0)
+	_, err := c.Charge(ctx, append(windows, gates[:min(capacity, len(gates))]...)...)
 	return err
 }
 

@@ -20,7 +20,8 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
     if (!decision.has("refundable")) {
       return;
     }
-    if (hasDeadline) { // the visitor has chosen it, and could cause a failure to get work for nothing
+    boolean isDenial = status == 401 || status == 403 || status == 404; // a stranger must not spend a customer's quota
+    if (hasDeadline && !isDenial) { // the visitor has chosen it, and could cause a failure to get work for nothing
       return;
     }
     if (isGrpc && status == 200) { // gRPC, gRPC-Web and Connect's streams also fail with this status

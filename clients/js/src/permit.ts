@@ -8,6 +8,9 @@ import { warner, warnOnce } from "./warn.js";
 
 const warnOfLoss = warner("may stay counted, because their refund has failed");
 
+/** These refund even after the visitor's deadline. A stranger could otherwise spend a customer's quota by sending a timeout. */
+const denials = [401, 403, 404];
+
 /** What a permit needs to know about the sender of its request. */
 export interface Visitor {
   hasLeft(): boolean;
@@ -96,7 +99,8 @@ export class PermitState {
   #applyStatus(status: number): void {
     if (this.#hasStatus) return;
     this.#hasStatus = true;
-    if (!Number.isInteger(status) || this.#isOverdue()) return;
+    if (!Number.isInteger(status)) return;
+    if (this.#isOverdue() && !denials.includes(status)) return;
     // A visitor can cause these by leaving, and would get work for nothing.
     const followsCancellation = status === 200 || status >= 499;
     if (followsCancellation && this.visitor?.hasLeft()) return;

@@ -209,7 +209,13 @@ for (const [name, form] of Object.entries(forms)) {
     assert.deepEqual([node.refunds, node.releases], [["logins L", "logins L", "pages P", "pages P"], 2]);
   });
 
-  test(`${name}: nothing refunds after the visitor's deadline`, async (t) => {
+  test(`${name}: a stranger's timeout does not make its 401 count`, async (t) => {
+    const { weir, node } = simulate(t);
+    await send(await serve(t, form(weir, { status: 401 })), "GET /", { "Grpc-Timeout": "0n" });
+    assert.deepEqual(node.refunds, ["month M"]);
+  });
+
+  test(`${name}: nothing else refunds after the visitor's deadline`, async (t) => {
     const { weir, node } = simulate(t);
     const first = (permit: Permit) => {
       node.now += 1000;

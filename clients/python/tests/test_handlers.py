@@ -286,3 +286,9 @@ def test_visitors_deadline_ends_refunds(
     headers = [(name, value) for value in values.split()]
     events = site.get(form, lambda request: [str(permit_of(request).refund("logins"))], headers)
     assert events == (["logins", "pages", "True"] if is_refunded else ["False"])
+
+
+@pytest.mark.parametrize(("status", "is_refunded"), [(401, True), (408, False)])
+def test_strangers_timeout_does_not_make_its_401_count(site: Site, status: int, is_refunded: bool) -> None:
+    events = site.get("wsgi", lambda _: flask.abort(status), [("grpc-timeout", "0n")])
+    assert ("month" in events) == is_refunded

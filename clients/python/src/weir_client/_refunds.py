@@ -13,6 +13,8 @@ from ._upgrade import UNKNOWN
 from ._wire import Answer, encode
 
 _CLIENT_CLOSED = 499
+# These refund even after the deadline. A stranger could otherwise spend a customer's quota by sending a timeout.
+_DENIALS = (401, 403, 404)
 _NO_SUCCESS = (
     "gRPC and Connect streams report failures with status 200, too, so it refunds nothing there; "
     "use refund_on: [handler], and refund in the handler"
@@ -40,7 +42,9 @@ class Refunds:
     def for_status(self, status: int) -> Request | None:
         spellings = {str(status), f"{status // 100}xx"}
         names = [name for name, bucket in self._buckets.copy().items() if spellings.intersection(bucket["statuses"])]
-        if not names or monotonic() >= self.deadline:
+        if not names:
+            return None
+        if monotonic() >= self.deadline and status not in _DENIALS:
             return None
         if status == 200 and self.fails_with_200:
             warn_once(_NO_SUCCESS)
