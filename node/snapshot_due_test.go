@@ -28,13 +28,14 @@ func TestLargeChangeLogGetsAnEarlySnapshot(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
 			var saves []time.Duration
-			s := stubSnapshots(path, new([]string), func() error {
+			s := stubSnapshots(path, new([]string))
+			s.write = func() error {
 				saves = append(saves, time.Since(began))
 				if c.fails {
 					return errors.New("full")
 				}
 				return os.Truncate(path+".changes", 0)
-			})
+			}
 			s.start()
 			time.Sleep(40 * time.Second)
 			s.timer.stop()
