@@ -16,10 +16,17 @@ import (
 var (
 	actionsOfDecide  = []string{"take", "peek", "charge", "refund", "reset", "release", "renew"}
 	customerCommands = []string{"history", "override", "usage"}
+	methods          = []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"}
+
+	// verbs are more likely meant as a subcommand than as an account, as in weir block list.
+	verbs = []string{"add", "all", "delete", "get", "help", "list", "ls", "remove", "rm", "set", "show", "status"}
 
 	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
 	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
 	callerHash    = regexp.MustCompile(`^[0-9a-f]{16}$`)
+	namedValue    = regexp.MustCompile(`^[^=]+=[^=]`) // but not the padding of Base64
+	subjectFlag   = regexp.MustCompile(`^--(account|caller|ip|param)(=|$)`)
+	plainWord     = regexp.MustCompile(`^[\w@%+=:,./-]+$`)
 )
 
 // explainUsage adds to an error of the parser what to write instead.
@@ -45,8 +52,9 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		names = append(names, command.Name)
 	}
 	if command := args[0]; slices.Contains(names, command) {
-		if flag := flagFor(argument); unexpected && hasFlag(err, flag) {
-			return fmt.Errorf("%w; did you mean --%s %s?", err, flag, argument)
+		flag := flagFor(argument)
+		if unexpected && hasFlag(err, flag) && !isSecondSubject(flag, args) {
+			return fmt.Errorf("%w; did you mean --%s %s?", err, flag, shellWord(argument))
 		}
 		return fmt.Errorf("%w; see weir help %s", err, command)
 	}
@@ -56,20 +64,44 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 	return fmt.Errorf("unknown command %q; commands: %s", argument, strings.Join(names, ", "))
 }
 
-// flagFor returns the flag that a value without one was probably meant for.
+// flagFor returns the flag that a value without one was probably meant for, or "".
 func flagFor(value string) string {
 	address, _, _ := strings.Cut(value, "/")
 	switch _, err := netip.ParseAddr(address); {
 	case err == nil:
 		return "ip"
-	case strings.Contains(value, "="):
-		return "param"
+	case slices.Contains(verbs, value), strings.Contains(value, "://"):
+		return ""
+	case slices.Contains(actionsOfDecide, value):
+		return "action"
+	case slices.Contains(methods, value):
+		return "method"
 	case strings.HasPrefix(value, "/"):
 		return "path"
+	case namedValue.MatchString(value):
+		return "param"
 	case callerHash.MatchString(value):
 		return "caller"
 	}
 	return "account"
+}
+
+// isSecondSubject reports whether a flag would name a customer or caller although the arguments already name one.
+// The value then belongs to some other flag, as in weir block --ip 203.0.113.7 1h.
+func isSecondSubject(flag string, args []string) bool {
+	combinesParams := args[0] == "why" || args[0] == "decide"
+	if flag == "param" && combinesParams {
+		return false
+	}
+	return subjectFlag.MatchString("--"+flag) && slices.ContainsFunc(args, subjectFlag.MatchString)
+}
+
+// shellWord quotes a value if a shell would split or expand it.
+func shellWord(value string) string {
+	if plainWord.MatchString(value) {
+		return value
+	}
+	return "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 }
 
 // hasFlag reports whether the command whose parsing has failed has a flag.
