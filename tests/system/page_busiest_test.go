@@ -4,6 +4,7 @@ package system
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,4 +66,41 @@ routes: {POST /register: [register], GET /search: [search]}`)
 	s.shows("#add", "Add the override")
 	s.enter("amount", "1")
 	s.shows("#bucket-error", "Choose a bucket.")
+}
+
+func TestStatusPageKeepsItsFirstScreenTrue(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	// flooded returns a page that was open before a caller sent 256 requests.
+	flooded := func(t *testing.T, caller string) *shop {
+		s := newShop(t, func(c *program.Config) {
+			c.Policy = nodetest.ParsePolicy(t, "version: 1\nbuckets: {search: {limit: 6, window: 1h}}\nroutes: {GET /search: [search]}")
+			c.ShowAccounts = true
+		})
+		s.open("")
+		s.shows("#harm", "No request was decided in the last minute.")
+		seen[bool](s.browser, `(performance.now = () => 0, true)`) // so that no interval passes
+		s.post("/v1/decide", nodetest.Array(256, `{"route":"GET /search","caller":`+caller+`}`))
+		s.nodes.Clock.Advance(5 * time.Second)
+		s.shows("#first-bucket p", "250 refusals")
+		return s
+	}
+	t.Run("the first lines agree with the lists", func(t *testing.T) {
+		t.Parallel()
+		s := flooded(t, `{"ip":"203.0.113.7"}`)
+		s.shows("#harm", "Refused in the last minute: 250 of 256 requests (97.7 %).")
+	})
+	t.Run("a network claims nothing about its accounts", func(t *testing.T) {
+		t.Parallel()
+		s := flooded(t, `{"account":"1001","ip":"203.0.113.7"}`)
+		s.click("#busy-networks a")
+		s.shows("#reason", "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.")
+	})
+	t.Run("a long name leaves space for the rest", func(t *testing.T) {
+		t.Parallel()
+		s := flooded(t, `{"account":"`+strings.Repeat("W", 250)+`"}`)
+		s.size(390, 664)
+		fits := seen[bool](s.browser, `document.querySelector("#glance").getBoundingClientRect().bottom + scrollY <= innerHeight`)
+		same(t, "the answers are on the first screen", strconv.FormatBool(fits), "true")
+	})
 }

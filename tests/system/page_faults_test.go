@@ -182,6 +182,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		defer s.callers.steady()()
 		s.says(first, "weir-3 answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network.")
 		s.says(second, "N of the last minute's decisions were made without their owner (weir-3 is slow).")
+		same(t, "link, since its own page would hang", seen[string](b, `document.querySelector("#verdict a").hash`), "#cluster")
 	})
 
 	t.Run("caller", func(t *testing.T) {

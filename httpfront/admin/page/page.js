@@ -57,7 +57,8 @@ function verdict({ cluster, activity }) {
 function explainFaults(faults, cluster, add) {
   for (const [text, [{ member: name }, ...others]] of Map.groupBy(faults, (f) => f.text)) {
     const member = cluster.members.find((m) => m.name === name);
-    const link = member && member.state !== "failed" && name !== cluster.name ? pageOf(member) : "#cluster";
+    const answers = member && member.state !== "failed" && !faultsOf(member, cluster).includes("slow");
+    const link = answers && name !== cluster.name ? pageOf(member) : "#cluster";
     add({ text: name, link }, ` ${text}.`, others.length ? ` The same holds for ${list(others.map((f) => f.member))}.` : "");
   }
 }
@@ -66,6 +67,7 @@ function explainFaults(faults, cluster, add) {
 
 const harmInterval = 10000; // milliseconds; the node reads the counts of customers for it
 let harmAskedAt = -Infinity;
+let harmTraffic = ""; // the result of trafficOf at that time
 
 function harmOf({ decided, refused, shadow, exhausted: e }) {
   const share = `${whole.format(refused)} of ${whole.format(decided)} requests (${percent(refused, decided)})`;
@@ -85,8 +87,18 @@ function asideOf({ policy, dropped_takes: dropped }) {
   ];
 }
 
-async function harm() {
-  if ($("overview").hidden || performance.now() - harmAskedAt < harmInterval) return;
+// trafficOf sums up the last minute. When that changes, old lines would contradict the lists below them.
+function trafficOf({ allowed, refused, step }) {
+  const hasAny = (counts) => counts.slice(-60 / step).some((n) => n > 0);
+  if (hasAny(refused)) return "refused";
+  return hasAny(allowed) ? "allowed" : "none";
+}
+
+async function harm({ activity }) {
+  const traffic = trafficOf(activity);
+  const isCurrent = traffic === harmTraffic && performance.now() - harmAskedAt < harmInterval;
+  if ($("overview").hidden || isCurrent) return;
+  harmTraffic = traffic;
   harmAskedAt = performance.now();
   const { answer } = await read("v1/cluster?refusals=true");
   write($("harm"), answer ? harmOf(answer.refusals) : "");

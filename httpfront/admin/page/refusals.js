@@ -66,14 +66,17 @@ function refusedNow({ verdict: { state, limits, refusals }, blocks }, subject) {
   return r ? `One unit passes, but a cost of ${number(r.oversized)} is ${recurs(r)}` : "";
 }
 
-function notRefused({ verdict, refusals: [r], missing, incomplete }) {
+function notRefused({ verdict, refusals: [r], missing, incomplete }, subject) {
   const last = r && `Last refused at ${hour(r.last)} ${cause(r)} ${details(r)}.`;
   if (r?.reason === "no_identity") return last; // without an address, weir refuses whatever comes
   if (!verdict.state) return "Unknown: a node of an earlier release has answered. Refresh, or use weir why.";
   if (verdict.state === "unsure") return `Unknown: a count could not be read. ${last ?? ""}`.trim();
   const isUnsure = missing.length || incomplete.length;
   if (isUnsure) return `Not limited now, as far as weir knows. ${last ?? ""}`.trim();
-  return r ? `Not limited now. ${last}` : "Not limited now, and not refused in the last ten minutes.";
+  if (r) return `Not limited now. ${last}`;
+  const isNetwork = subject.ip?.includes("/");
+  if (isNetwork) return "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.";
+  return "Not limited now, and not refused in the last ten minutes.";
 }
 
 let shown = { refusals: [] };
@@ -82,7 +85,7 @@ let shown = { refusals: [] };
 export function showRefusals(answer, subject) {
   shown = { refusals: answer.refusals, account: subject.account };
   const refused = refusedNow(answer, subject);
-  write($("reason"), refused || notRefused(answer));
+  write($("reason"), refused || notRefused(answer, subject));
   mark($("reason"), "class", refused && "refusal");
   $("recent").hidden = answer.refusals.length === 0;
   const hasAccounts = !subject.account && answer.refusals.some((r) => r.account);
