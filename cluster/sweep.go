@@ -16,19 +16,24 @@ const (
 	collectAt = 8 << 20
 )
 
-// sweep frees the memory of expired buckets. When there is no room for new buckets, it
-// visits all tables at once.
+// sweep frees the memory of expired buckets. When there is no room for new buckets, or they arrive
+// quickly enough to use it up within one round, it visits all tables at once.
 func (c *Cluster) sweep() {
 	freed := 0
+	room := c.config.Room
 	for part := 0; ; part = (part + 1) % sweepParts {
+		before := room.Anonymous()
 		select {
 		case <-c.stop:
 			return
 		case <-time.After(c.untilNext(sweepEvery)):
 		}
 		first, step := part, sweepParts
+		if room.Capacity() > 0 && room.Anonymous()-before > room.Capacity()/(4*sweepParts) {
+			first, step = 0, 1
+		}
 		select {
-		case <-c.config.Room.Full():
+		case <-room.Full():
 			first, step = 0, 1
 		default:
 		}
