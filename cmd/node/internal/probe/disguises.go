@@ -151,6 +151,6 @@ func overrides(r request) family {
 		remedy:     "Apply the override before the limiter, or write the route with ANY",
 		reroutes:   true,
 		control:    &carrier,
-		unexamined: fmt.Sprintf("method overrides, because %s is served without one, too", carrier.method),
+		unexamined: fmt.Sprintf("method overrides, because %s is served beyond the limit without one. If it reaches the same handler, write the route with ANY", carrier.method),
 	}
 }

@@ -17,7 +17,7 @@ import (
 var causesOfNoLimit = []string{
 	"the middleware comes after the route, or does not cover this path: add it before all routes",
 	"no node answers, and the application fails open: look in its log for a wrong address, token or certificate",
-	"the response is refunded: list in refund_on only statuses that an abuser cannot get",
+	"the response is refunded: list in refund_on only statuses that an abuser cannot get, and let a handler refund only after a success",
 	"the policy gives this route or caller another limit, none, or one in shadow mode: see weir decide --action peek --path PATH",
 	"each connection, process or node counts alone: check the caller's key, and weir status",
 	"the limit is higher, or refills faster than one request after another can spend it: lower it while you probe",
