@@ -112,7 +112,7 @@ test("a skipped request has a permit, and only an unseen one warns", async (t) =
 /** A handler behind so many `limits`. It sends the status and "a", runs `midway`, and sends "b". */
 interface Site {
   limits?: number;
-  status?: 200 | 201 | 500;
+  status?: 200 | 201 | 401 | 500;
   first?(permit: Permit): unknown;
   midway?(permit: Permit): unknown;
 }
