@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/counting/tally"
+	"weir/internal/testkit/effort"
 	"weir/leaky"
 )
 
@@ -123,6 +124,7 @@ func TestLongCrashLoopEmptiesTheChangeLog(t *testing.T) {
 }
 
 func TestCrashLoopOfAClusterDoesNotPileUpHistories(t *testing.T) {
+	effort.Repetition(t)
 	withFleet(t, 2, func(t *testing.T, f *fleet) {
 		same(t, "copies", crashLoop(f, "n1", "n2"), "[1 2 3 3 3]")
 	})

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cluster/holder"
+	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -86,6 +87,7 @@ func TestQuotasSurviveTheLossOfAZone(t *testing.T) {
 
 // While n1 hands partitions over to n2, these two are holder and backup. The revoked copies remain.
 func TestQuotasSurviveTheLossOfAZoneDuringAHandover(t *testing.T) {
+	effort.Repetition(t)
 	for _, after := range []time.Duration{4 * hop, 8 * hop, 12 * hop} {
 		long(t, func(t *testing.T, w *world) {
 			w.inZones("aabbcc")

@@ -15,12 +15,13 @@ import { RateLimiterWeir } from "weir-client/rate-limiter-flexible";
 import { hour, hours, storeCluster } from "./store-cluster.js";
 
 const window = 3.5 * hour; // time passes in whole hours, so no call comes at an end
+const numRuns = process.env.WEIR_TEST_EFFORT === "once" ? 20 : 80;
 const keys = ["alice", "bob"];
 
 /** Returns the steps for a seed. Operations that are listed twice are twice as likely. */
 function steps<const Operation extends string>(seed: number, ...operations: Operation[]) {
   const step = fc.record({ operation: fc.constantFrom(...operations), key: fc.constantFrom(...keys), n: fc.constantFrom(1, 2, 3) });
-  return fc.sample(step, { seed, numRuns: 80, unbiased: true }).entries();
+  return fc.sample(step, { seed, numRuns, unbiased: true }).entries();
 }
 
 test("express-rate-limit", async (t) => {
