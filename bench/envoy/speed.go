@@ -34,7 +34,7 @@ func (o *options) compareSpeed(ctx context.Context) error {
 
 func cell(weir, original []float64) string {
 	r := report.Ratio("", weir, original)
-	return fmt.Sprintf("**%.2f x** (%s): %s against %s", r.Value, r.Spread, report.Figure(report.Median(weir)), report.Figure(report.Median(original)))
+	return fmt.Sprintf("**%.2f×** (%s): %s against %s", r.Value, r.Spread, report.Figure(report.Median(weir)), report.Figure(report.Median(original)))
 }
 
 // measure starts a service, and adds one round to its figures.
