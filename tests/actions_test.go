@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -35,6 +36,9 @@ func onOneAndThree(t *testing.T, test func(t *testing.T, c *nodetest.Cluster)) {
 	t.Parallel()
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
+			if nodes > 1 {
+				effort.Long(t)
+			}
 			test(t, nodetest.Start(t, nodes, nodetest.ParsePolicy(t, soldLimits), testclock.New(), exact))
 		})
 	}

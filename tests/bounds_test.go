@@ -15,6 +15,7 @@ import (
 )
 
 func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 9, period: month, key: [params.org], report: true}}")
 	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.MaxBuckets = 100 }).Nodes[0]

@@ -8,10 +8,12 @@ import (
 	"time"
 
 	weir "weir/clients/go"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
 func TestGoClientVerifiesProtectedNode(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	loopback, credentials := nodetest.NewLoopback(t), nodetest.NewCredentials(t)
 	nodetest.Run(t, nil, loopback.Flags(1, credentials.Flags(true)...)...).AwaitReady()

@@ -12,6 +12,7 @@ import (
 
 	weir "weir/clients/go"
 	"weir/internal/testkit/apitest"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -74,6 +75,7 @@ func TestExactUnderConcurrency(t *testing.T) {
 // On the real clock a caller is admitted after the delay in the body, and after the one in the
 // header, which is in whole seconds.
 func TestWaitingIsEnough(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const callers = 50
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {a: {limit: 1, window: 300ms}}\nroutes: {GET /a: [a]}\n")

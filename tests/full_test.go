@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -14,6 +15,7 @@ import (
 // Callers without an account can fill at most half of the memory for buckets. When all of it is
 // full, on_full in the policy decides.
 func TestFloodOfNewKeysKeepsExistingBuckets(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const room, others = 1000, 100
 	for _, onFull := range []string{"admit", "refuse"} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/ring"
@@ -18,6 +19,7 @@ import (
 // The seed of each node is the next one, and that of the last the first. The first node to start
 // finds no seed.
 func TestNodesStartedBeforeTheirSeedsBecomeOneCluster(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c, l := nodetest.Start(t, 0, nodetest.DefaultPolicy(t), testclock.New()), nodetest.NewLoopback(t)
 	for node := range 3 {
@@ -45,6 +47,7 @@ func TestNodesStartedBeforeTheirSeedsBecomeOneCluster(t *testing.T) {
 }
 
 func TestLeavingNodeLosesNoDecisionAndNoCount(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c := three(t)
 	leaver := c.Nodes[2]

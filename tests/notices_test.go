@@ -146,6 +146,7 @@ func TestEachThresholdGivesOneEventAmongConcurrentCallers(t *testing.T) {
 }
 
 func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	r, log, secrets := startWebhookReceiver(t), new(nodetest.Output), filepath.Join(t.TempDir(), "secret")
 	key := strings.Repeat("k", 24)

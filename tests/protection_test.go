@@ -106,6 +106,7 @@ func TestNodesReplaceCredentialsWhileTheyRun(t *testing.T) {
 
 // Strangers have no TLS, an invalid certificate, or a node with another secret or label.
 func TestRefusesStrangers(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	p := nodetest.NewCredentials(t)
 	log := new(nodetest.Output)

@@ -10,6 +10,7 @@ import (
 	"weir/internal/api/overview"
 	"weir/internal/program"
 	"weir/internal/records"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/node"
@@ -25,6 +26,7 @@ func writeRecord(t *testing.T, n *node.Node, r records.Record) cluster.Storage {
 }
 
 func TestStatusKnowsOfOverridesInMemory(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New())
 	n := c.Nodes[0]

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -59,6 +60,7 @@ var fifthLists = append([]string{
 const fifthRestored = "[{buckets 140 0 0 0} {blocks 2 0 0 0} {overrides 6 0 0 0} {names 6 0 0 0} {history 17 0 0 0}]"
 
 func TestBackupsOfReleasesRestoreWhole(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	for release, s := range storedBy {
 		if s.restored == "" {

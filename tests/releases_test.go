@@ -181,6 +181,7 @@ var storedBy = map[string]stored{
 // A node finds spent units only under the same fingerprint in the same partition, so this test also
 // pins the hashing of every kind of key.
 func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	for release, s := range storedBy {
 		t.Run(release, func(t *testing.T) {

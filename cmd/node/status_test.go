@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/node"
@@ -17,6 +18,7 @@ import (
 
 // The third member has another policy, and then dies.
 func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	rules, other := nodetest.DefaultPolicy(t), nodetest.ParsePolicy(t, "version: 1\nbuckets: {a: {limit: 20, window: 10h}}\n")
 	c := nodetest.Start(t, 0, rules, testclock.New()) // no bucket expires

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -79,6 +80,7 @@ func TestUnblockNamesTheCommandThatEndsABlockOfABucket(t *testing.T) {
 }
 
 func TestWhyNamesTheResetForEachKey(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const request = `{"buckets":["b"],"params":{"org":"a b","route":"x"},"caller":{"account":"ann","credential":"bearer","application":"7","ip":"192.0.2.1"}}`
 	for _, tt := range []struct{ key, why, reset string }{
@@ -97,6 +99,7 @@ func TestWhyNamesTheResetForEachKey(t *testing.T) {
 }
 
 func TestWhyKnowsWhatAnEditHasFreed(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const free = "0 Address 203.0.113.7 (without an account) is not limited now. It was last refused at 00:00:00 UTC by bucket bad_logins"
 	for name, edited := range map[string]string{
