@@ -70,7 +70,9 @@ func npm(t *testing.T, env []string, args ...string) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "npm", args...)
 	cmd.Dir = client
-	cmd.Env = append(cmd.Environ(), env...)
+	// The tests stay on loopback, and each process would spend 0.1 s on parsing the machine's certificates.
+	cmd.Env = append(cmd.Environ(), "NODE_EXTRA_CA_CERTS=")
+	cmd.Env = append(cmd.Env, env...)
 	cmd.WaitDelay = 10 * time.Second // for the children of npm
 	out, err := cmd.CombinedOutput()
 	if err != nil {
