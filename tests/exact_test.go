@@ -72,7 +72,7 @@ func TestExactUnderConcurrency(t *testing.T) {
 	same(t, "while the clock moves, and afterwards", fmt.Sprint(moving+rest), "200")
 }
 
-// On the real clock a caller is admitted after the delay in the body, and after the one in the
+// On the real clock a caller is admitted after the delay in the body, and after the delay in the
 // header, which is in whole seconds.
 func TestWaitingIsEnough(t *testing.T) {
 	effort.Long(t)
