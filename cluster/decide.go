@@ -139,7 +139,7 @@ func (c *Cluster) decideHeld(groups [][]leaky.Check, opts Options, memory *Memor
 			c.stats.Degraded[ReasonNoHolder].Add(1)
 			continue
 		}
-		if inOrder && placement.Owns(number, c.self) {
+		if inOrder && placement.Owns(number, c.self) && !c.peers.Bypassed(number) {
 			if inOrder = c.partitions[number].decideNow(opts.Action, checks, &result.Results, at, c.now); inOrder {
 				local++
 				continue

@@ -358,8 +358,8 @@ type gossipNode struct {
 	once sync.Once
 }
 
-// start starts a node with real gossip, and waits until it holds its partitions.
-func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
+// newGossipNode returns a node with real gossip that has neither joined nor opened.
+func (w *world) newGossipNode(name string, boot uint64, seeds ...string) *gossipNode {
 	w.t.Helper()
 	for i, s := range seeds {
 		seeds[i] = hostOf(s) + ":7946"
@@ -380,6 +380,14 @@ func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
 	config.RPC.Self.Boot = boot
 	n := &gossipNode{Cluster: w.newCluster(config), ring: r}
 	w.t.Cleanup(n.close)
+	return n
+}
+
+// start starts a node with real gossip, and waits until it holds its partitions.
+func (w *world) start(name string, boot uint64, seeds ...string) *gossipNode {
+	w.t.Helper()
+	n := w.newGossipNode(name, boot, seeds...)
+	r := n.ring
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 	if err := r.Join(ctx); err != nil {

@@ -66,9 +66,13 @@ type Replication struct {
 	Admitted     int64         // units that no copy has; without them callers could exceed their limits after a crash
 	Unreplicated int           // partitions without a copy; a crash would lose them
 	Held         int           // partitions that this node holds
+	Unheld       int           // partitions for which it has looked for a holder for five seconds or more
 	Moving       int           // partitions that are being copied or handed over
 	Inherited    int           // words kept apart since a failure, until the missing copies are merged
 }
+
+// unheldFor is longer than a partition lacks a holder after any failure that nodes can handle.
+const unheldFor = 5 * time.Second
 
 // Replication returns the current state of the copies.
 func (c *Cluster) Replication() Replication {
@@ -84,6 +88,9 @@ func (c *Cluster) Replication() Replication {
 		}
 		if s.Holds {
 			r.Held++
+		}
+		if s.Unheld >= unheldFor {
+			r.Unheld++
 		}
 		if s.Moving {
 			r.Moving++

@@ -15,6 +15,7 @@ import (
 type absence struct {
 	broken   bool  // some member has
 	brokenAt int64 // the last time
+	ended    bool  // a run of a member has ended for certain, or this node has loaded a disk or a backup
 
 	awaited    []uint32 // members from before this node's start that it has not seen since
 	awaitUntil int64
@@ -51,6 +52,7 @@ func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.absence.noteBreak(now - int64(ago))
+	d.absence.ended = true
 	d.absence.awaited = slices.DeleteFunc(slices.Clone(roster), func(m uint32) bool { return m == nameHash(d.self) })
 	d.absence.awaitUntil = now + int64(forgetAfter)
 	d.setMissing(now, d.absence.awaitedAt(now))
@@ -110,21 +112,46 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
-// compare notes which members have died or arrived between two views.
+// compare notes which members have gone or arrived between two views. One that leaves counts like one that dies,
+// because its hand-over may be cut short.
 func (a *absence) compare(now int64, before, after []Member) {
-	for _, m := range after {
-		died := func(old Member) bool {
-			return old.Name == m.Name && old.State == Active && (m.State == Failed || old.Boot != m.Boot)
+	for _, old := range before {
+		i := slices.IndexFunc(after, func(m Member) bool { return m.Node == old.Node })
+		if i < 0 {
+			a.ended = true
 		}
-		if slices.ContainsFunc(before, died) {
+		stays := i >= 0 && after[i].State == Active
+		if old.State == Active && !stays {
 			a.noteBreak(now)
 		}
+	}
+	for _, m := range after {
 		inactive := func(old Member) bool { return old.Name == m.Name && old.State != Active }
 		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, nameHash(m.Node))) {
 			a.returnedAt = now
 			a.awaited = slices.DeleteFunc(a.awaited, func(hash uint32) bool { return hash == nameHash(m.Node) })
 		}
 	}
+}
+
+// noteRestore notes that partitions may have the losses of another cluster.
+func (d *Detector) noteRestore() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.absence.ended = true
+}
+
+// intact reports whether no count can have vanished: every run that any member has known is still there, and has had
+// time to offer its copies. A member that seemed dead has then only stalled.
+func (d *Detector) intact(now int64) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.absence.ended || d.missesMembers() {
+		return false
+	}
+	return !slices.ContainsFunc(d.members, func(m Member) bool {
+		return m.State != Active || d.contact(m.Node, now).pongFlags&flagIntact == 0
+	})
 }
 
 func (d *Detector) lastBreak() (at int64, ok bool) {

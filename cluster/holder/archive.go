@@ -24,6 +24,7 @@ func (p *Partition) Unarchive(now int64, sealed *merge.History, apply bool, out 
 	}
 	overlap := p.history.Overlap(p.table, sealed, p.clock())
 	if apply && overlap == merge.Adds {
+		p.peers.noteRestore()
 		p.merge(sealed)
 		p.flush()
 	}

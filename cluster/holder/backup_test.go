@@ -222,7 +222,7 @@ func TestForgottenCopyIsDropped(t *testing.T) {
 	h.run(500 * time.Millisecond)
 	h.expectRoles("C is the backup", "A", 1, "C")
 	expect(t, "role of B", h.nodes["B"].p.role, roleCopy)
-	h.nodes["A"].p.lease.obsolete = map[rpc.Node]int64{} // A forgets the copy
+	h.nodes["A"].p.lease.obsolete = map[rpc.Node]backOff{} // A forgets the copy
 	h.lose = nil
 	h.run(800 * time.Millisecond)
 	expect(t, "role of B", h.nodes["B"].p.role, roleNone)

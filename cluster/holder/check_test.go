@@ -42,6 +42,18 @@ func (w *world) check(n *node) {
 	}
 }
 
+// checkOpening checks that a partition which a node has opened has no other holder, if only surveys are slow.
+func (w *world) checkOpening(n *node, p *Partition) {
+	if w.surveys == 0 {
+		return
+	}
+	for _, other := range w.nodes {
+		if other != n && other.up && other.parts[p.id].hasLease() {
+			w.fault("%s opens partition %d, which %s holds", n.id.Name, p.id, other.id.Name)
+		}
+	}
+}
+
 // settle waits until nothing happens any more, and checks the final state.
 func (w *world) settle() {
 	w.run(w.now + 2500*ms)

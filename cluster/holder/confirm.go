@@ -8,16 +8,22 @@ import "weir/rpc"
 // all nodes.
 type inquiry struct {
 	number uint64 // 0 if there is no question
-	sentAt int64
 	pauses uint64 // of this node, when it asked
+	backOff
 }
 
 func (i *inquiry) answeredBy(m *rpc.Message) bool { return m.Number == i.number && i.number != 0 }
 
-// inquire asks another node.
+// inquire asks another node, unless the last question may still be answered, and no pause has outdated it.
 func (p *Partition) inquire(to rpc.Node, kind rpc.MessageKind) {
-	p.inquiry = inquiry{p.nextNumber(), p.now, p.peers.CountPauses(p.now)}
-	p.send(to, kind, p.inquiry.number)
+	i, pauses := &p.inquiry, p.peers.CountPauses(p.now)
+	if i.number == 0 || i.pauses != pauses {
+		*i = inquiry{pauses: pauses}
+	}
+	if i.try(p.now) {
+		i.number = p.nextNumber()
+		p.send(to, kind, i.number)
+	}
 }
 
 // confirm reports whether this holder can be sure that no other node has taken over. If not, it
@@ -50,11 +56,9 @@ func (p *Partition) confirmLease() {
 // confirmBackup asks the holder whether this node still is the backup, if it was paused since
 // it knew.
 func (p *Partition) confirmBackup() {
-	pauses := p.peers.CountPauses(p.now)
-	if p.confirmedAtPause == pauses || p.inquiry.number != 0 && p.inquiry.pauses == pauses && p.now-p.inquiry.sentAt < int64(retryAfter) {
-		return
+	if p.confirmedAtPause != p.peers.CountPauses(p.now) {
+		p.inquire(p.holder, askCopyNeeded)
 	}
-	p.inquire(p.holder, askCopyNeeded)
 }
 
 func (p *Partition) onStillHolder(_ rpc.Node, m *rpc.Message) {
@@ -99,9 +103,7 @@ func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	}
 	for n := range s.awaited {
 		if !p.gone(n) && !p.peers.unreachable(n) && (len(s.found) == 0 || !p.peers.Silent(p.now, n)) {
-			s.startedAt = p.now
-			p.survey = *s // late answers still count
-			p.askAwaited()
+			p.continueSurvey(s)
 			return
 		}
 	}
@@ -132,6 +134,7 @@ func (p *Partition) endSurveyAsBackup(s *survey, f *findings) {
 	}
 	for n := range s.awaited {
 		if !p.gone(n) && !((n == p.holder || len(s.found) > 0) && p.peers.unreachable(n)) {
+			p.awaitSlowNodes(s)
 			return
 		}
 	}

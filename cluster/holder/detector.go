@@ -44,6 +44,7 @@ type Detector struct {
 	suspected  atomic.Bool                           // at the last beat this node suspected itself
 	overloaded atomic.Bool                           // see SetOverloaded
 	circuits   atomic.Pointer[map[rpc.Node]struct{}] // the open ones
+	critics    atomic.Pointer[[]rpc.Node]            // the members that found this node slow at the last beat; nil if none did
 	reach      atomic.Pointer[reachability]          // at the last beat; replaced only when it changes
 	missing    atomic.Pointer[[]uint32]              // see missingMembers; nil unless missesMembers
 
@@ -69,6 +70,7 @@ type contact struct {
 	answered   int64 // when the latest answered heartbeat was sent
 	lateness   lateness
 	hasty      bool     // its last answer lacked flagPatient
+	pongFlags  uint8    // of its last answer
 	flags      uint8    // of its last ping
 	activity   activity // according to its last ping
 }
@@ -178,6 +180,7 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 		}
 	}
 	d.circuits.Store(&open)
+	d.reviewCritics(now)
 	d.setMissing(now, missing)
 	if old := d.reach.Load(); !slices.Equal(old.with, reach.with) || !slices.Equal(old.without, reach.without) {
 		d.reach.Store(&reach)
@@ -194,13 +197,14 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 	switch c := d.contact(from, now); m.Kind {
 	case ping:
 		c.flags, c.activity = m.Flags, activity(m.Epoch)
-		out.send(from, rpc.Message{Kind: pong, Flags: flagPatient, Number: m.Number})
+		out.send(from, rpc.Message{Kind: pong, Flags: d.pongFlags(now, c), Number: m.Number})
 	case pong:
 		c.answered = max(c.answered, int64(m.Number))
 		if int64(m.Number) >= c.unanswered {
 			c.unanswered = 0
 		}
 		c.hasty = m.Flags&flagPatient == 0
+		c.pongFlags = m.Flags
 		d.noteTrip(now, c, now-int64(m.Number))
 	}
 }

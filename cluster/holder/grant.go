@@ -13,17 +13,26 @@ const answerTimeout = 30 * time.Millisecond
 type grant struct {
 	message rpc.Message
 	madeAt  int64
-	sentAt  int64 // last
+	sending backOff
 }
 
 // maxJournalsSent bounds how often a handover waits for the journal, or a busy partition would never move.
 const maxJournalsSent = 4
 
+// avoids reports whether the owner must not get the lease for now. A slow one gets it only from a holder that leaves,
+// whose partitions it would otherwise take over a little later.
+func (p *Partition) avoids(owner rpc.Node) bool {
+	if p.peers.Placement().Leaving {
+		return p.peers.Silent(p.now, owner)
+	}
+	return p.peers.unresponsive(p.now, owner)
+}
+
 // handOver gives the lease to the owner, which is the backup by now, as soon as the owner's own
 // view agrees.
 func (p *Partition) handOver(owner rpc.Node) {
 	l := &p.lease
-	if owner == p.takeover.from && p.now < p.takeover.until || p.peers.unresponsive(p.now, owner) {
+	if owner == p.takeover.from && p.now < p.takeover.until {
 		return
 	}
 	if !l.wanted {
@@ -49,7 +58,7 @@ func (p *Partition) handOver(owner rpc.Node) {
 	p.role, p.holder, p.ableSince = roleGranting, owner, p.now
 	p.epoch++
 	m := p.nextUpdate(s, grantLease, rpc.MaxWords)
-	p.grant = grant{m, p.now, p.now}
+	p.grant = grant{m, p.now, firstTry(p.now)}
 	p.sendMessage(owner, m)
 }
 
@@ -59,8 +68,7 @@ func (p *Partition) maintainGrant() {
 	switch {
 	case p.gone(p.holder):
 		p.takeOver()
-	case p.now-p.grant.sentAt >= int64(p.peers.RelayTimeout()):
-		p.grant.sentAt = p.now
+	case p.grant.sending.try(p.now):
 		p.sendMessage(p.holder, p.grant.message)
 	}
 }

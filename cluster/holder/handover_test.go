@@ -231,7 +231,7 @@ func TestLeavingNodeIsSoonEmpty(t *testing.T) {
 			h.run(10 * time.Millisecond)
 		}
 		took := time.Duration(h.now - began)
-		want := map[rpc.MessageKind]time.Duration{0: 20 * time.Millisecond, dropCopy: 220 * time.Millisecond, copyDropped: 20 * time.Millisecond}[lost]
+		want := map[rpc.MessageKind]time.Duration{0: 20 * time.Millisecond, dropCopy: 320 * time.Millisecond, copyDropped: 20 * time.Millisecond}[lost]
 		what := messageNames[lost] + " is lost"
 		expect(t, what+": time until A is empty", took, want)
 		h.run(time.Second)

@@ -102,6 +102,9 @@ func (p *Partition) Tidy(now int64) bool {
 	if p.reviewLost(); at >= p.history.Loss.Until {
 		p.Dismiss(now)
 	}
+	if p.history.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) { // the partition was a new one
+		p.Dismiss(now)
+	}
 	calm := now-p.calmSince >= int64(foldAfter) && len(p.lease.arrivals) == 0 && p.situation == p.peers.situationWithoutPauses()
 	if calm && p.history.Fold(p.peers.reachesAll) {
 		p.revised()

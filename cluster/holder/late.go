@@ -21,6 +21,10 @@ import (
 const (
 	// flagPatient marks the pongs of a node that follows these rules. Older releases take over one beat sooner.
 	flagPatient = 1
+	// flagTooSlow marks the pongs to a peer that is slow.
+	flagTooSlow = 2
+	// flagIntact marks the pongs of a node that knows of no way in which counts could have vanished, see absence.go.
+	flagIntact = 4
 
 	slowEvents = 4                     // fewer may be lost packets
 	timerSlack = 15 * time.Millisecond // a tick that is later shows a stall of this node
@@ -75,6 +79,33 @@ func (c *contact) isSlow(now int64) bool { return now < c.lateness.slowUntil }
 
 // slow reports whether the peer is slow, and not this node. The caller must hold mu.
 func (d *Detector) slow(now int64, c *contact) bool { return !d.checkItself(now) && c.isSlow(now) }
+
+// pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
+func (d *Detector) pongFlags(now int64, c *contact) uint8 {
+	flags := uint8(flagPatient)
+	if c.isSlow(now) && d.slow(now, c) { // the first test is cheaper
+		flags |= flagTooSlow
+	}
+	if !d.absence.ended {
+		flags |= flagIntact
+	}
+	return flags
+}
+
+// reviewCritics notes which members find this node slow. The caller must hold mu.
+func (d *Detector) reviewCritics(now int64) {
+	var critics []rpc.Node
+	for _, m := range d.members {
+		if c := d.contact(m.Node, now); c.pongFlags&flagTooSlow != 0 && !d.silent(now, c) {
+			critics = append(critics, m.Node)
+		}
+	}
+	if critics == nil {
+		d.critics.Store(nil)
+		return
+	}
+	d.critics.Store(new(critics))
+}
 
 // deaf reports whether the peer has long owed the answer to a heartbeat, as on a link that fails one way.
 func (d *Detector) deaf(now int64, c *contact) bool {

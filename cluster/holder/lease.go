@@ -7,18 +7,18 @@ import (
 	"weir/rpc"
 )
 
-// retryAfter is the time between two attempts at most things: offers, revocations, and surveys that
-// the owner starts by itself.
+// retryAfter is the time of the first attempt at most things, see [backOff]. It is also the time between two offers,
+// and between two surveys that the owner starts by itself.
 const retryAfter = 100 * time.Millisecond
 
 // lease is what the holder keeps: its backup, and other copies of the partition.
 type lease struct {
-	backup       stream             // to the backup
-	next         stream             // to a new copy that will replace the backup
-	obsolete     map[rpc.Node]int64 // other copies, and when each was last asked to drop it
-	askedAt      int64              // when the last offer or revocation was sent
-	wanted       bool               // the owner has accepted the offer
-	journalsSent int                // for the handover
+	backup       stream               // to the backup
+	next         stream               // to a new copy that will replace the backup
+	obsolete     map[rpc.Node]backOff // other copies, with the requests to drop them
+	askedAt      int64                // when the last offer was sent; the answer to any counts
+	wanted       bool                 // the owner has accepted the offer
+	journalsSent int                  // for the handover
 	uncopied     uncopied
 	arrivals     []*arrival // copies that other nodes offer for merging
 }
@@ -37,7 +37,7 @@ func (p *Partition) maintainLease() {
 		}
 	}
 	if l.next.exists() && !l.next.completing && (l.next.to != want || l.backup.to == want && l.backup.revocation == 0) {
-		l.obsolete[l.next.to] = 0
+		l.obsolete[l.next.to] = backOff{}
 		l.next = stream{}
 	}
 	switch {
@@ -52,7 +52,7 @@ func (p *Partition) maintainLease() {
 		l.next = newCopy(want)
 		p.markAll(&l.next)
 		p.buildBackup()
-	case owns:
+	case owns, p.avoids(want):
 		p.dropObsolete()
 	default:
 		p.handOver(want)
@@ -134,15 +134,15 @@ func (p *Partition) removeBackup() {
 		p.revoke()
 		return
 	}
-	l.obsolete[l.backup.to] = 0
+	l.obsolete[l.backup.to] = backOff{}
 	p.replaceBackup(l.backup.lost())
 }
 
 // revoke orders the backup not to take over any more, and repeats that until it confirms.
 func (p *Partition) revoke() {
 	l := &p.lease
-	if l.backup.revocation == 0 || p.now-l.askedAt >= int64(retryAfter) {
-		l.backup.revocation, l.askedAt = p.nextNumber(), p.now
+	if l.backup.revoking.try(p.now) {
+		l.backup.revocation = p.nextNumber()
 		p.send(l.backup.to, revokeBackup, l.backup.revocation)
 	}
 }
@@ -160,19 +160,19 @@ func (p *Partition) sendUpdate(s *stream) {
 }
 
 // dropObsolete asks the nodes with copies that are not needed any more to drop them. It must be
-// called only while the lease and the backup are where the view wants them.
+// called only while the lease and the backup stay where they are.
 func (p *Partition) dropObsolete() {
 	obsolete := p.lease.obsolete
 	if len(obsolete) == 0 {
 		return
 	}
 	for _, n := range inOrder(obsolete) {
-		switch last := obsolete[n]; {
+		switch asking := obsolete[n]; {
 		case n == p.lease.backup.to:
 			delete(obsolete, n)
 		case p.logged && p.now-p.calmSince < int64(KeepCleared): // no other disk may have it yet
-		case last == 0 || p.now-last >= int64(retryAfter):
-			obsolete[n] = p.now
+		case asking.try(p.now):
+			obsolete[n] = asking
 			p.sendMessage(n, rpc.Message{Kind: dropCopy, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()})
 		}
 	}
@@ -199,7 +199,7 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 		p.out.Copied += sent
 		if l.next.makesBackup {
 			if l.backup.exists() && l.backup.to != from {
-				l.obsolete[l.backup.to] = 0
+				l.obsolete[l.backup.to] = backOff{}
 			}
 			p.replaceBackup(l.next)
 			l.next, p.calmSince = stream{}, p.now
@@ -253,7 +253,7 @@ func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 		p.sendMessage(from, reply)
 		l := &p.lease
 		if _, known := l.obsolete[from]; from != l.backup.to && from != l.next.to && !known {
-			l.obsolete[from] = 0
+			l.obsolete[from] = backOff{}
 			p.maintain()
 		}
 	case p.hasLease():

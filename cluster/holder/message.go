@@ -44,10 +44,11 @@ const (
 	lastKind
 )
 
-// Flags of messages. The last two share a value, because no message can have both. The other bits of
+// Flags of messages. Some share a value, because no message can have both. The other bits of
 // a statusReply are the sender's role.
 const (
 	flagNewCopy    = 1  // update: discard the copy that there was
+	flagMayOpen    = 1  // askStatus: the sender opens the partition if no node has it
 	flagBackup     = 2  // update, currentHolder: the receiver is the backup
 	flagWantsLease = 4  // updateReceived: the sender's view makes it the owner
 	flagLast       = 8  // mergeBuckets: there are no more words; mergeReceived: the holder has the copy

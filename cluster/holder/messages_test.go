@@ -7,14 +7,14 @@ import (
 	"weir/rpc"
 )
 
-func TestLateSurveyReplyIsIgnored(t *testing.T) {
+func TestReplyToAnEndedSurveyIsIgnored(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 6)
 	h.add("J")
 	h.view("J", "J", "", "A")
 	h.hold = func(m packet) bool { return m.Kind == statusReply && m.to == "J" } // A is not silent
 	expect(t, "call at J", h.call("J", Call{}).Action, Fail)
-	h.run(time.Second)
+	h.run(longestSurvey)
 	expect(t, "J is the holder", h.holds("J"), false)
 	late := h.held[0]
 	h.waitFor("J starts a survey", func() bool { return h.nodes["J"].p.survey.number != 0 })

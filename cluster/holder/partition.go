@@ -85,6 +85,8 @@ type Partition struct {
 	suggested   rpc.Node // according to the last survey, this node can probably decide
 	suggestedAt int64
 	doubt       uint64 // number of the question to a holder that may have failed; 0: no question
+	doubting    backOff
+	unheldSince int64 // see reviewUnheld
 
 	newcomers map[uint64]newcomer // see Junk
 
@@ -184,7 +186,7 @@ func (p *Partition) demote() {
 // becomeHolder changes the role and nothing else.
 func (p *Partition) becomeHolder(epoch uint64) {
 	p.role, p.epoch, p.holder, p.degradeNext = roleHolder, epoch, p.peers.self, false
-	p.lease, p.calmSince = lease{obsolete: make(map[rpc.Node]int64)}, p.now
+	p.lease, p.calmSince = lease{obsolete: make(map[rpc.Node]backOff)}, p.now
 	p.grant, p.recovery, p.copy = grant{}, recovery{}, replica{}
 	p.inquiry, p.survey, p.doubt = inquiry{}, survey{}, 0
 }

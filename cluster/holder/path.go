@@ -1,6 +1,10 @@
 package holder
 
-import "weir/rpc"
+import (
+	"slices"
+
+	"weir/rpc"
+)
 
 // Path is the way of one call from the node that received it to the holder: first to the owner,
 // then to the node that the owner names, and after a failure once more to another node. So a
@@ -18,17 +22,33 @@ type Path struct {
 	lastResort bool
 }
 
-// Path returns the way of a call to the partition. It skips the owner if its circuit is open.
+// Path returns the way of a call to the partition. It skips the owner if its circuit is open, or if this node
+// is the owner and [Peers.Bypassed].
 func (p *Peers) Path(partition uint32) Path {
 	owner, backup := p.Placement().assigned(partition)
 	if owner.IsZero() {
 		owner = p.self // the last node of a cluster goes on alone
 	}
 	path := Path{To: owner, owner: owner, backup: backup}
-	if owner != p.self && p.CircuitOpen(owner) && path.Fail() {
+	skip := p.CircuitOpen(owner)
+	if owner == p.self {
+		skip = p.Bypassed(partition)
+	}
+	if skip && path.Fail() {
 		path.skipped = owner
 	}
 	return path
+}
+
+// Bypassed reports whether the backup of a partition finds this node slow. It then takes over with the first call, and
+// this node learns of that only later. So this node sends its own calls there too, or both would decide meanwhile.
+func (p *Peers) Bypassed(partition uint32) bool {
+	critics := p.critics.Load()
+	if critics == nil {
+		return false
+	}
+	_, backup := p.Placement().assigned(partition)
+	return slices.Contains(*critics, backup)
 }
 
 // Redirect moves on to the node that the last one has named. It returns false if there is no

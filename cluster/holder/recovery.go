@@ -14,7 +14,7 @@ const recoveryTimeout = time.Second
 type recovery struct {
 	awaited   map[rpc.Node]bool // nodes that have not sent their whole copy
 	startedAt int64
-	askedAt   int64 // last
+	asking    backOff
 }
 
 // recoverFrom asks all nodes that have a copy to send it.
@@ -22,7 +22,7 @@ func (p *Partition) recoverFrom(found map[rpc.Node]finding, epoch uint64) {
 	p.fork()
 	p.becomeHolder(epoch)
 	p.role = roleRecovering
-	p.recovery = recovery{awaited: make(map[rpc.Node]bool), startedAt: p.now}
+	p.recovery = recovery{awaited: make(map[rpc.Node]bool), startedAt: p.now, asking: firstTry(p.now)}
 	for n, f := range found {
 		if f.role == roleCopy {
 			p.recovery.awaited[n] = true
@@ -32,7 +32,6 @@ func (p *Partition) recoverFrom(found map[rpc.Node]finding, epoch uint64) {
 }
 
 func (p *Partition) askForBuckets() {
-	p.recovery.askedAt = p.now
 	for _, n := range inOrder(p.recovery.awaited) {
 		p.send(n, askBuckets, 0)
 	}
@@ -49,7 +48,7 @@ func (p *Partition) maintainRecovery() {
 	switch {
 	case len(r.awaited) == 0 || p.now-r.startedAt >= int64(recoveryTimeout):
 		p.open(p.epoch)
-	case p.now-r.askedAt >= int64(retryAfter):
+	case r.asking.try(p.now):
 		p.askForBuckets()
 	}
 }

@@ -11,6 +11,7 @@ type Status struct {
 	BackupLags   bool          // this node has the lease, and the backup lacks changes
 	Unreplicated bool          // this node has the lease, and there is no backup
 	Lag          time.Duration // age of the oldest change that the backup lacks, or 0
+	Unheld       time.Duration // for which this node has looked in vain for one that may decide, or 0
 	Admitted     int64         // units admitted that the backup may not know of
 	LostAt       int64         // since when it lacks counts, if this node has the lease; or 0
 	LostUntil    int64         // when those will have expired
@@ -28,6 +29,9 @@ func (p *Partition) Status(now int64) Status {
 
 		Inherited: p.history.Words(),
 	}
+	if p.unheldSince != 0 {
+		s.Unheld = time.Duration(now - p.unheldSince)
+	}
 	if p.role == roleHolder {
 		b := &p.lease.backup
 		s.Unreplicated = !b.exists() || b.revoked
@@ -38,6 +42,28 @@ func (p *Partition) Status(now int64) Status {
 		}
 	}
 	return s
+}
+
+// isUnheld reports whether no node decides the partition, as far as this one is responsible for it: as the owner that
+// knows no living holder, or as a holder that cannot find out whether it still is one.
+func (p *Partition) isUnheld() bool {
+	if p.role == roleHolder {
+		return p.survey.number != 0 && p.confirmedAtPause != p.peers.pauses.Load()
+	}
+	if p.hasLease() || !p.isOwner() {
+		return false
+	}
+	return p.holder.IsZero() || p.gone(p.holder)
+}
+
+// reviewUnheld notes since when the partition has been unheld.
+func (p *Partition) reviewUnheld() {
+	switch {
+	case !p.isUnheld():
+		p.unheldSince = 0
+	case p.unheldSince == 0:
+		p.unheldSince = p.now
+	}
 }
 
 // BackupHas reports whether the backup has the present state of the bucket. It is also true if

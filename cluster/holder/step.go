@@ -21,6 +21,7 @@ func (p *Partition) endStep(out *Out) {
 		p.reroute = false
 		p.routeWaiting(true)
 	}
+	p.reviewUnheld()
 	*out, p.out = p.out, Out{}
 }
 
@@ -110,7 +111,7 @@ func (p *Partition) IdleUntil() int64 {
 
 // maintain does everything that is due in the present role.
 func (p *Partition) maintain() {
-	if p.survey.number != 0 && p.now-p.survey.startedAt >= int64(p.peers.RelayTimeout()) {
+	if p.survey.number != 0 && p.now-p.survey.reviewedAt >= int64(p.peers.RelayTimeout()) {
 		p.endSurvey()
 	}
 	if s := p.peers.situationWithoutPauses(); s != p.situation {

@@ -33,6 +33,7 @@ type stream struct {
 	completing  bool   // such a batch was sent to a future backup, which may have it
 	revocation  uint64 // number of the message that revokes the backup at this end, 0 if there is none
 	revoked     bool   // the backup has confirmed that
+	revoking    backOff
 
 	changedAt    int64  // when the oldest unacknowledged change was made, 0 if there is none
 	admitted     int64  // units admitted in unacknowledged changes

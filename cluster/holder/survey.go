@@ -7,18 +7,26 @@ import (
 	"weir/rpc"
 )
 
-// surveyPause is the shortest time between two surveys of a partition, whatever starts them.
-const surveyPause = 10 * time.Millisecond
+const (
+	// surveyPause is the shortest time between two surveys of a partition, whatever starts them.
+	surveyPause = 10 * time.Millisecond
+	// longestSurvey bounds the age of the answers on which a node opens a partition or takes it over.
+	longestSurvey = unreachableAfter
+)
 
-// survey asks all nodes that may have a partition about it, to find its holder.
+// survey asks all nodes that may have a partition about it, to find its holder. A node looks at the answers so far
+// after each [Detector.RelayTimeout]. If they lead nowhere, the survey keeps them and goes on, but its calls do not wait.
 type survey struct {
-	number    uint64 // 0 if none is under way
-	pauses    uint64 // of this node, when it began
-	startedAt int64
-	endedAt   int64 // of the last survey
-	awaited   map[rpc.Node]bool
-	found     map[rpc.Node]finding
-	noRoute   bool // a node named a holder that this node cannot send to yet
+	number     uint64 // 0 if none is under way
+	pauses     uint64 // of this node, when it began
+	startedAt  int64
+	reviewedAt int64 // when this node last looked at the answers
+	endedAt    int64 // of the last survey
+	asking     backOff
+	awaited    map[rpc.Node]bool
+	found      map[rpc.Node]finding
+	noRoute    bool // a node named a holder that this node cannot send to yet
+	mayOpen    bool // this node began it as the owner, and has not given way to another one, see onAskStatus
 }
 
 // finding is the answer of one node to a survey.
@@ -35,7 +43,10 @@ func (p *Partition) startSurvey() {
 	if s.number != 0 || s.endedAt != 0 && p.now-s.endedAt < int64(surveyPause) {
 		return
 	}
-	*s = survey{number: p.nextNumber(), pauses: p.peers.CountPauses(p.now), startedAt: p.now, awaited: make(map[rpc.Node]bool), found: make(map[rpc.Node]finding)}
+	*s = survey{
+		number: p.nextNumber(), pauses: p.peers.CountPauses(p.now), startedAt: p.now, reviewedAt: p.now, asking: firstTry(p.now),
+		awaited: make(map[rpc.Node]bool), found: make(map[rpc.Node]finding), mayOpen: p.role <= roleCopy && p.shouldOpen(),
+	}
 	for _, n := range p.peers.possibleHolders(p.now) {
 		s.awaited[n] = true
 	}
@@ -43,24 +54,74 @@ func (p *Partition) startSurvey() {
 		s.awaited[n] = true
 	}
 	p.askAwaited()
+	if !p.expectsAnswer(s) {
+		p.endSurvey()
+	}
+}
+
+// expectsAnswer reports whether the survey awaits a node that is neither silent nor gone.
+func (p *Partition) expectsAnswer(s *survey) bool {
 	for n := range s.awaited {
-		if !p.peers.Silent(p.now, n) {
-			return
+		if !p.peers.Silent(p.now, n) && !p.gone(n) {
+			return true
 		}
 	}
-	p.endSurvey() // no node would answer now
+	return false
+}
+
+// continueSurvey takes up a survey that has just ended, so that late answers still count.
+func (p *Partition) continueSurvey(s *survey) {
+	p.survey = *s
+	p.survey.reviewedAt = p.now
+	if p.survey.asking.try(p.now) {
+		p.askAwaited()
+	}
+}
+
+// awaitSlowNodes continues a survey whose answers lead nowhere, if further ones may come in time.
+func (p *Partition) awaitSlowNodes(s *survey) {
+	if p.expectsAnswer(s) && p.now-s.startedAt < int64(longestSurvey) {
+		p.continueSurvey(s)
+	}
+}
+
+// awaitNewMembers adds the nodes that have become possible holders during the survey.
+func (p *Partition) awaitNewMembers(s *survey) {
+	for _, n := range p.peers.possibleHolders(p.now) {
+		if _, answered := s.found[n]; !answered && !s.awaited[n] {
+			s.awaited[n] = true
+			p.askStatusOf(n, s)
+		}
+	}
 }
 
 // askAwaited asks all nodes that have not answered the survey.
 func (p *Partition) askAwaited() {
 	for _, n := range inOrder(p.survey.awaited) {
-		p.sendMessage(n, rpc.Message{Kind: askStatus, Number: p.survey.number})
+		p.askStatusOf(n, &p.survey)
 	}
+}
+
+func (p *Partition) askStatusOf(n rpc.Node, s *survey) {
+	m := rpc.Message{Kind: askStatus, Number: s.number}
+	if s.mayOpen {
+		m.Flags = flagMayOpen
+	}
+	p.sendMessage(n, m)
 }
 
 // onAskStatus also tells whether the cluster has lost members, so that a node that finds no copy knows whether
 // counts are lost. Then the stamp has the time of that, and as its number how long the counts would last.
+//
+// While views differ, two owners may ask each other. Both would open the partition, each on an answer that the other
+// has outdated. So the one with the higher name answers only after its survey, and the other gives way.
 func (p *Partition) onAskStatus(from rpc.Node, m *rpc.Message) {
+	if rivals := p.survey.mayOpen && m.Flags&flagMayOpen != 0; rivals {
+		if p.isOwner() && p.peers.self.Name > from.Name {
+			return
+		}
+		p.survey.mayOpen = false
+	}
 	reply := rpc.Message{Kind: statusReply, Number: m.Number, Epoch: p.epoch, Node: p.holder, Flags: uint8(p.role)}
 	if p.peers.replaced(p.holder) {
 		reply.Flags |= flagReplaced
@@ -93,7 +154,7 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	if _, answered := s.found[f.holder]; !answered && !s.awaited[f.holder] && !f.replaced && p.isPeer(f.holder) {
 		if p.peers.hasRoute(f.holder) {
 			s.awaited[f.holder] = true
-			p.sendMessage(f.holder, rpc.Message{Kind: askStatus, Number: s.number})
+			p.askStatusOf(f.holder, s)
 		} else {
 			s.noRoute = true
 		}
@@ -158,6 +219,9 @@ func (p *Partition) endSurvey() {
 		p.endSurveyAsBackup(&s, f)
 		return
 	}
+	if len(s.awaited) == 0 {
+		p.awaitNewMembers(&s)
+	}
 	complete := len(s.awaited) == 0 && !s.noRoute
 	switch {
 	case p.hasLease():
@@ -181,16 +245,36 @@ func (p *Partition) endSurvey() {
 		// The holder that others named has not answered. If it does not know this node yet, it
 		// cannot send to it, but it can answer a call.
 		p.learnHolder(f.latest)
+		p.awaitSlowNodes(&s)
 	case !complete:
-	case !p.isOwner() && !p.leavesLast():
+		p.awaitSlowNodes(&s)
+		if p.survey.number != 0 {
+			return // calls wait for their time
+		}
+	case !s.mayOpen || !p.shouldOpen():
+	case p.isOutdated(&s, f.latest):
+		p.learnHolder(f.latest)
 	case f.copies:
 		p.recoverFrom(s.found, f.latest.epoch+1)
 		return
 	default:
+		if f.latest.epoch > 0 && !p.peers.HasBroken() { // it had a holder that left before this node saw it active
+			p.peers.learnBreak(p.now, 0)
+		}
 		p.open(f.latest.epoch + 1)
 	}
 	p.reroute = true
 }
+
+// isOutdated reports whether a node may have got the lease after its answer: another answer names it as the holder in
+// an epoch that is news to both. The next survey asks it again.
+func (p *Partition) isOutdated(s *survey, latest claim) bool {
+	own, answered := s.found[latest.node]
+	return answered && latest.epoch > max(own.epoch, p.epoch)
+}
+
+// shouldOpen reports whether it is for this node to open the partition if no node has it.
+func (p *Partition) shouldOpen() bool { return p.isOwner() || p.leavesLast() }
 
 // leavesLast reports whether this node leaves a cluster in which no other can hold partitions.
 func (p *Partition) leavesLast() bool {
@@ -215,6 +299,12 @@ func (p *Partition) onSuggestTakeover(_ rpc.Node, m *rpc.Message) {
 
 // askHolder asks the holder of this backup whether it really is the holder.
 func (p *Partition) askHolder() {
+	if p.doubt == 0 {
+		p.doubting = backOff{}
+	}
+	if !p.doubting.try(p.now) {
+		return
+	}
 	p.doubt = p.nextNumber()
 	p.sendMessage(p.holder, rpc.Message{Kind: askStatus, Number: p.doubt})
 }

@@ -86,6 +86,7 @@ type world struct {
 	apart   [][2]*node // pairs that cannot reach each other, except by gossip
 	loss    float64    // share of messages and calls that are lost
 	hold    float64    // share of messages that are delayed by up to 3 s
+	surveys int64      // messages of surveys are delayed by up to this time
 	faults  []string
 	log     []string
 	logging bool
@@ -249,6 +250,7 @@ func (n *node) step(f func(*Out)) {
 			n.took[i] = n.w.now
 			if out.Opened > 0 { // holder and backup were lost
 				n.took[i] = math.MaxInt64
+				n.w.checkOpening(n, p)
 			}
 			n.w.openings = append(n.w.openings, opening{n.w.now, n, p.id, p.epoch})
 		}
@@ -314,6 +316,9 @@ func (w *world) send(from *node, m Outgoing) {
 	d := w.delay(from, to)
 	if w.hold > 0 && w.rand.Float64() < w.hold {
 		d += w.rand.Int64N(3000 * ms)
+	}
+	if w.surveys > 0 && (m.Kind == askStatus || m.Kind == statusReply) {
+		d += w.rand.Int64N(w.surveys)
 	}
 	words := slices.Clone(m.Words)
 	msg := m.Message
