@@ -33,7 +33,7 @@ func (c *Cluster) adoptView() {
 	c.peers.SetPlacement(now, placement(current.view, c.self, current.sidelined))
 	c.tick(now, func(int) bool { return true })
 	c.notify()
-	current.closeReplaced(old)
+	c.closeReplaced(old, current)
 }
 
 // untilNext returns the time until periodic work is due again. All periods count from one instant, so

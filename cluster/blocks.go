@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/blocks"
+	"weir/cluster/internal/mesh"
 	"weir/rpc"
 )
 
@@ -81,6 +82,8 @@ func (c *Cluster) AwaitBlocks(ctx context.Context) error {
 
 // spreadBlocks exchanges blocks with all other members at the same time, beginning with the changes.
 func (c *Cluster) spreadBlocks(ctx context.Context, changes ...blocks.Entry) (reached, unreached int) {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
 	var succeeded atomic.Int64
 	var calls sync.WaitGroup
 	members := c.members.Load()
@@ -107,10 +110,8 @@ const _ = uint(rpc.MaxQuery - blocks.MaxText) // compiles only if one query can 
 // exchangeBlocksWith sends changes to another member. If the two sets still differ, both nodes
 // exchange the missing entries.
 func (c *Cluster) exchangeBlocksWith(ctx context.Context, p *peer, changes []blocks.Entry) error {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
 	for range 2 {
-		answer, err := p.messages.Query(ctx, subjectBlocks, c.blocks.Encode(changes, c.clock()))
+		answer, err := mesh.QueryPatiently(ctx, meshPeer{c, p}, subjectBlocks, c.blocks.Encode(changes, c.clock()))
 		if err != nil || answer == "" {
 			return err
 		}

@@ -51,12 +51,16 @@ func (m *members) living() []*peer {
 	return living
 }
 
-// closeReplaced closes the peers of old that m does not use. Their calls fail at once.
-func (m *members) closeReplaced(old *members) {
+// closeReplaced closes the peers of old that current does not use. Their calls fail at once.
+func (c *Cluster) closeReplaced(old, current *members) {
 	for name, p := range old.byName {
-		if m.byName[name] != p {
-			p.close()
+		if current.byName[name] == p {
+			continue
 		}
+		if c.peers.Silent(c.now(), p.node) {
+			p.calls.Abort() // its takes were repeated elsewhere
+		}
+		p.close()
 	}
 }
 

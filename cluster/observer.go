@@ -204,7 +204,7 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 	case failed:
 		switch {
 		case !o.active:
-			w.log.Warn("a node ended while it was starting; look for the reason in its log", "node", o.Name)
+			w.log.Warn("a node that was starting does not answer; look at the load of its machine, and at its log", "node", o.Name)
 		case w.replicas == 0:
 			w.log.Error("a node does not answer, and its counts are lost, because --replicas is 0; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Unheard)))
 		default:
@@ -213,9 +213,9 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 	case slow:
 		w.log.Warn("a node answers too slowly, so its replicas decide; look at its load, its CPU limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
 	case callsFail:
-		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its --rpc port and its load", "node", o.Name, "error", c.err)
+		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port", "node", o.Name, "error", c.err)
 	case gossipFails:
-		w.log.Warn("a node answers calls but no gossip, so it counts as failed; open its --gossip port for TCP and UDP", "node", o.Name)
+		w.log.Warn("a node answers calls but no gossip, so it counts as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for TCP and UDP", "node", o.Name)
 	}
 }
 

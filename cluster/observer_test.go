@@ -152,7 +152,7 @@ func TestLogsNodeThatOnlyGossipReaches(t *testing.T) {
 		time.Sleep(20500 * time.Millisecond)
 		synctest.Wait()
 		line, _, _ := strings.Cut(log.next(), ` error="rpc: n2: `) // a call and a connection have failed
-		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its --rpc port and its load" node=n2`)
+		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port" node=n2`)
 		w.net.Heal(hostOf("n1"), hostOf("n2"))
 		time.Sleep(20 * time.Second)
 		log.want(`level=INFO msg="a node answers again" node=n2 after=19s`)
@@ -184,7 +184,7 @@ func TestLogsNodeThatCannotStart(t *testing.T) {
 		_, d := w.node("n1", "n1:joining n2:joining", logInto(&log.log))
 		d.set(view("n1:joining n2:failed"))
 		time.Sleep(time.Second)
-		log.want(`level=WARN msg="a node ended while it was starting; look for the reason in its log" node=n2`)
+		log.want(`level=WARN msg="a node that was starting does not answer; look at the load of its machine, and at its log" node=n2`)
 		d.set(view("n1:active n2:failed"))
 		time.Sleep(10 * time.Second)
 		log.want(`level=INFO msg="no other node held these partitions, so this one opened them" partitions=1021`)
@@ -196,7 +196,7 @@ func TestLogsNodeThatOnlyCallsReach(t *testing.T) {
 		log, views := w.journalOfFirst()
 		views[0].set(view("n1:active n2:failed n3:active"))
 		time.Sleep(20 * time.Second)
-		log.want(`level=WARN msg="a node answers calls but no gossip, so it counts as failed; open its --gossip port for TCP and UDP" node=n2`)
+		log.want(`level=WARN msg="a node answers calls but no gossip, so it counts as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for TCP and UDP" node=n2`)
 	})
 }
 

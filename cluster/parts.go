@@ -68,6 +68,10 @@ func (p meshPeer) Query(ctx context.Context, subject, text string) (string, erro
 	return p.peer.messages.Query(ctx, subject, text)
 }
 
+func (p meshPeer) QueryWithin(ctx context.Context, within time.Duration, subject, text string) (string, error) {
+	return p.peer.messages.QueryWithin(ctx, max(within, p.c.QueryTimeout()), subject, text)
+}
+
 // diskNode implements [disk.Node].
 type diskNode struct{ c *Cluster }
 

@@ -257,17 +257,27 @@ func (f *slowFleet) lost() (partitions int) {
 	return partitions
 }
 
-// messages returns how many messages the running nodes send in a time.
-func (f *slowFleet) messages(during time.Duration) (sent uint64) {
+// traffic returns how many messages the running nodes send in five seconds, and how many new Views they get.
+func (f *slowFleet) traffic() (sent, views uint64) {
 	nodes := f.running()
-	for _, n := range nodes {
+	seen := make([]*ring.View, len(nodes))
+	for i, n := range nodes {
 		sent -= n.RPC().MessagesSent.Load()
+		seen[i] = n.View()
 	}
-	time.Sleep(during)
+	for range 50 {
+		time.Sleep(100 * time.Millisecond)
+		for i, n := range nodes {
+			if v := n.View(); v != seen[i] {
+				seen[i] = v
+				views++
+			}
+		}
+	}
 	for _, n := range nodes {
 		sent += n.RPC().MessagesSent.Load()
 	}
-	return sent
+	return sent, views
 }
 
 // quotas returns a monthly quota of each of n customers, spread over the partitions. Another series has other customers.

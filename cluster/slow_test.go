@@ -12,6 +12,7 @@ import (
 	"weir/internal/storage/backup"
 	"weir/internal/testkit/effort"
 	"weir/leaky"
+	"weir/ring"
 )
 
 // forwardTimeout is the default.
@@ -31,6 +32,14 @@ func (c cell) String() string {
 
 // subject returns the node that joins, leaves, dies or is cut off.
 func (c cell) subject() string { return fmt.Sprint("n", c.size) }
+
+// patience returns how long the event may take.
+func (c cell) patience() time.Duration {
+	if c.event == restoring && c.trip < time.Second {
+		return 20*time.Second + 100*c.trip // it sends one partition after the other, twice
+	}
+	return 20 * time.Second
+}
 
 func (c cell) lag() *lag {
 	return &lag{c.trip, map[string]string{"all": "", "subject": c.subject(), "bystander": "n2"}[c.to]}
@@ -67,6 +76,9 @@ func TestSweepOfSlowClusters(t *testing.T) {
 		for _, size := range []int{3, 5} {
 			for _, ms := range []time.Duration{5, 45, 90, 300, 1500} {
 				for _, to := range places {
+					if to == "bystander" && size > 3 && !effort.Soaking() {
+						continue
+					}
 					c := cell{event, size, ms * time.Millisecond, to}
 					t.Run(c.String(), func(t *testing.T) {
 						t.Parallel()
@@ -90,7 +102,7 @@ func (c cell) run(t *testing.T, f *slowFleet) {
 	unfinished := c.begin(f, file)
 
 	began := time.Now()
-	why := poll(20*time.Second, unfinished)
+	why := poll(c.patience(), unfinished)
 	switch {
 	case c.trip < forwardTimeout && why != "":
 		t.Fatalf("not finished after %s: %s", time.Since(began), why)
@@ -238,20 +250,31 @@ func (c cell) expectExact(f *slowFleet) {
 	f.t.Logf("%d of 600 are degraded", degraded)
 }
 
-// expectFault checks a cluster that has not finished: it says so, and its messages do not grow.
+// perMove bounds the messages that move one partition on a slow network.
+const perMove = 30
+
+// expectFault checks a cluster that has not finished: it says so, and its messages do not grow. Beyond a second,
+// gossip keeps reporting living nodes as dead, and each new View may move all partitions.
 func (c cell) expectFault(f *slowFleet, unfinished func() string) {
-	fault := f.fault()
-	before, why := f.messages(5*time.Second), unfinished()
-	after := f.messages(5 * time.Second)
-	f.t.Logf("%s; fault %q; %d and then %d messages", why, fault, before, after)
-	if why == "" || unfinished() != why {
-		return
-	}
-	if fault == "" {
+	var fault string
+	why := poll(5*time.Second, func() string {
+		if fault = f.fault(); fault != "" {
+			return ""
+		}
+		return unfinished()
+	})
+	if why != "" {
 		f.t.Errorf("no fault, although %s", why)
 	}
-	if after > before*3/2 {
-		f.t.Errorf("%d messages after %d, although %s", after, before, why)
+	if fault == "" {
+		return
+	}
+	before, earlierViews := f.traffic()
+	after, views := f.traffic()
+	views += earlierViews
+	f.t.Logf("fault %q; %d and then %d messages, with %d new Views", fault, before, after, views)
+	if most := before*5/4 + views*perMove*ring.Partitions; after > most && unfinished() != "" {
+		f.t.Errorf("%d messages after %d, want at most %d", after, before, most)
 	}
 }
 

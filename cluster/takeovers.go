@@ -70,6 +70,8 @@ func (c *Cluster) logTakeovers(now int64, view *ring.View) {
 			c.config.Log.Info("this node has taken over partitions of a node that did not answer", "node", name, "partitions", n)
 		case len(dead) > 0:
 			c.config.Log.Error("no reachable node has the counts of some partitions, so their limits begin anew", "node", strings.Join(dead, ","), "partitions", n)
+		case c.Loss().Partitions > 0:
+			c.config.Log.Error("no reachable node has the counts of some partitions, so their limits begin anew", "partitions", n)
 		default:
 			c.config.Log.Info("no other node held these partitions, so this one opened them", "partitions", n)
 		}

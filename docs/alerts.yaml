@@ -189,6 +189,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} decides partitions without their earlier counts"
           description: "Their quotas began anew. weir status shows when, and which share. Restart the missing nodes with their snapshots, and the counts add up. If they are gone for good, run weir dismiss."
+      - alert: WeirPartitionsHaveNoHolder
+        expr: weir_fault{kind="unheld"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found no holder for some of its partitions"
+          description: "No node counts in them, so the policy's on_unreachable decides. The node waits for answers of the others. Look at their load and their network, and at weir status. It goes on by itself once they answer."
       - alert: WeirLacksCapacity
         expr: weir_fault{kind="full"} == 1
         labels: {severity: warning}

@@ -112,6 +112,7 @@ weir_fault{kind="overloaded"} 0
 weir_fault{kind="policy"} 0
 weir_fault{kind="records"} 0
 weir_fault{kind="snapshot"} 0
+weir_fault{kind="unheld"} 0
 weir_fault{kind="webhook"} 0
 weir_full_total{policy="admit"} 0
 weir_full_total{policy="refuse"} 0

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"slices"
 	"time"
 
 	"weir/ring"
@@ -105,10 +106,21 @@ func (n *Node) keep(ctx context.Context) *lastSave {
 	if err := n.cluster.Retire(retiring); err != nil {
 		n.log.Warn("stopped before another node had the last counts, so callers may exceed their limits a little")
 	}
-	if bare := n.cluster.Replication().Unreplicated; bare > 0 && n.config.Snapshot == "" {
+	switch bare := n.cluster.Replication().Unreplicated; {
+	case bare == 0 || n.config.Snapshot != "":
+	case n.othersStay():
+		n.log.Warn("this node stops before another has a copy of some partitions, so their counts are lost; raise --drain-timeout, or set --snapshot", "partitions", bare)
+	default:
 		n.log.Warn("the last node stops without a snapshot, so all counts are lost; set --snapshot to keep them", "partitions", bare)
 	}
 	return n.snapshot.saveLast(ctx)
+}
+
+// othersStay reports whether another member is active.
+func (n *Node) othersStay() bool {
+	return slices.ContainsFunc(n.ring.View().Members(), func(m ring.Member) bool {
+		return m.Name != n.self.Name && m.State == ring.Active
+	})
 }
 
 // leave announces to the other members that this one leaves. A failure is a warning only if
@@ -116,10 +128,8 @@ func (n *Node) keep(ctx context.Context) *lastSave {
 func (n *Node) leave(ctx context.Context) {
 	if err := n.ring.Leave(ctx); err != nil {
 		level := slog.LevelInfo
-		for _, m := range n.ring.View().Members() {
-			if m.Name != n.self.Name && m.State == ring.Active {
-				level = slog.LevelWarn
-			}
+		if n.othersStay() {
+			level = slog.LevelWarn
 		}
 		n.log.Log(ctx, level, "could not announce that this node leaves; the others may show it as failed for an hour", "error", err)
 	}

@@ -5,7 +5,18 @@ import (
 	"time"
 
 	"weir/cluster/faults"
+	"weir/ring"
 )
+
+// checkHolders reports a fault while no node decides some partitions that are this one's to find.
+func (n *Node) checkHolders() {
+	text := ""
+	if unheld := n.cluster.Replication().Unheld; unheld > 0 {
+		text = fmt.Sprintf("has found no holder for %d of %d partitions for several seconds, so the policy's on_unreachable decides their counts. "+
+			"It waits for answers of other nodes: look at their load, their network and their --rpc ports", unheld, ring.Partitions)
+	}
+	n.setVaryingFault(faults.Unheld, text)
+}
 
 // checkLoss reports a fault while partitions of this node lack counts.
 func (n *Node) checkLoss() {

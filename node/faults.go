@@ -45,6 +45,7 @@ func (n *Node) check(ctx context.Context) {
 	n.checkDomains()
 	n.checkMembers()
 	n.checkExpected()
+	n.checkHolders()
 	n.checkLoss()
 	n.checkFull()
 	n.checkLoad()

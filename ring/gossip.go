@@ -183,7 +183,7 @@ func (l libraryLog) missedProbe(node slog.Attr) {
 		l.log.Warn("a node answers gossip late, although UDP reaches it; look at the CPU load of both nodes, and for lost packets", node)
 		return
 	}
-	l.log.Warn("gossip reaches a node by TCP only, so it may count as failed; unless a node is overloaded, open its --gossip port for UDP", node)
+	l.log.Warn("a node answers gossip in time only by TCP, so it may count as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for UDP", node)
 }
 
 // culprit returns the host or member that a line of the library names, or else the line.

@@ -230,7 +230,7 @@ func TestLogsWarningsOfLibrary(t *testing.T) {
 		_, rest, _ := strings.Cut(line, " ") // the time
 		says.WriteString(rest)
 	}
-	const want = `level=WARN msg="gossip reaches a node by TCP only, so it may count as failed; unless a node is overloaded, open its --gossip port for UDP" node=n2
+	const want = `level=WARN msg="a node answers gossip in time only by TCP, so it may count as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for UDP" node=n2
 level=WARN msg="gossip of another cluster is refused; nodes of one cluster have the same label" peer=10.0.0.2:1
 `
 	if says.String() != want {

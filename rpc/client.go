@@ -31,6 +31,8 @@ type Client struct {
 	failure *Error        // why the last connection or attempt ended
 	retry   time.Time     // no attempt before
 	delay   time.Duration // between the last attempt and retry
+
+	handshakeTime time.Duration // of the next attempt; only attempts use it
 }
 
 // attempt is an attempt to connect. Its fields are set before done is closed.
@@ -42,7 +44,7 @@ type attempt struct {
 
 // NewClient returns a client of the peer at the address.
 func NewClient(cfg Config, peer Node, address string) *Client {
-	c := &Client{cfg: cfg.complete(), peer: peer, address: address}
+	c := &Client{cfg: cfg.complete(), peer: peer, address: address, handshakeTime: handshakeTimeout}
 	c.calls.New = func() any { return newCall(c.cfg.Clock) }
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
@@ -171,9 +173,11 @@ func (c *Client) run(a *attempt) {
 	}
 }
 
-// open dials and does the handshake.
+// open dials and does the handshake. If the peer can be dialled but answers too late, the next attempt gets more time.
 func (c *Client) open() (*link, *Error) {
-	ctx, cancel := context.WithTimeout(c.ctx, handshakeTimeout)
+	allowed := c.handshakeTime
+	c.handshakeTime = handshakeTimeout
+	ctx, cancel := context.WithTimeout(c.ctx, allowed)
 	defer cancel()
 	nc, err := c.cfg.Dial(ctx, c.address)
 	if err != nil {
@@ -186,6 +190,9 @@ func (c *Client) open() (*link, *Error) {
 	sent, received, clock, err := h.greetServer(c.peer)
 	if err != nil {
 		_ = nc.Close()
+		if !time.Now().Before(by) {
+			c.handshakeTime = min(2*allowed, maxHandshakeTimeout)
+		}
 		if e, ok := errors.AsType[*Error](err); ok {
 			return nil, c.error(e.Code, e.Text, e.Err)
 		}
@@ -241,15 +248,22 @@ func (c *Client) measured(sent, received, peer int64) {
 // Close ends the connection, and the calls that wait fail. It returns nil once all
 // goroutines of the client have ended, and may be called again.
 func (c *Client) Close() error {
+	c.close((*link).fail)
+	return nil
+}
+
+// Abort is Close for a peer that has stalled. It discards the requests and messages that have not arrived.
+func (c *Client) Abort() { c.close((*link).abort) }
+
+func (c *Client) close(end func(*link, *Error)) {
 	c.mu.Lock()
 	c.cancel()
 	l := c.live.Load()
 	c.mu.Unlock()
 	if l != nil {
-		l.fail(c.closedError())
+		end(l, c.closedError())
 	}
 	c.running.Wait()
-	return nil
 }
 
 func (c *Client) closedError() *Error {

@@ -79,6 +79,8 @@ const (
 	closeTimeout     = time.Second     // to send the replies that are queued when a server closes
 	stallTimeout     = 2 * time.Second // silence after which a call that gives up ends the connection
 
+	maxHandshakeTimeout = 4 * handshakeTimeout // of a client whose attempts have timed out
+
 	minBackOff = 50 * time.Millisecond
 	maxBackOff = time.Second
 

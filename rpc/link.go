@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/system/socket"
 )
 
 // link is one connection of a client, after the handshake.
@@ -152,9 +154,15 @@ func (l *link) abandon(c *call, paused bool) bool {
 	stalled := now.Sub(l.silent) >= stallTimeout
 	l.mu.Unlock()
 	if stalled {
-		l.fail(l.client.error(CodeUnavailable, "no answer for "+stallTimeout.String(), nil))
+		l.abort(l.client.error(CodeUnavailable, "no answer for "+stallTimeout.String(), nil))
 	}
 	return true
+}
+
+// abort is fail for a link that has stalled. It discards the requests that have not arrived: their callers have gone
+// elsewhere, so takes would count twice when the network works again.
+func (l *link) abort(err *Error) {
+	l.end(err, socket.Abort)
 }
 
 // silence returns how long the link has owed a reply without getting any.
@@ -172,7 +180,7 @@ func (l *link) run() {
 	var writing sync.WaitGroup
 	writing.Go(func() {
 		if err := l.w.run(); err != nil {
-			l.fail(l.client.error(CodeUnavailable, "connection lost", err))
+			l.abort(l.client.error(CodeUnavailable, "connection lost", err)) // it has stalled, or is broken anyway
 		}
 	})
 	l.fail(l.read())
@@ -182,6 +190,10 @@ func (l *link) run() {
 
 // fail ends the link and all its calls. The first error wins.
 func (l *link) fail(err *Error) {
+	l.end(err, func(nc net.Conn) { _ = nc.Close() })
+}
+
+func (l *link) end(err *Error, closeConn func(net.Conn)) {
 	// Before broken is set: a caller that sees broken must not get this link again.
 	l.client.forget(l, err)
 	lost := *err
@@ -195,7 +207,7 @@ func (l *link) fail(err *Error) {
 	calls := l.calls
 	l.calls = nil
 	l.mu.Unlock()
-	_ = l.nc.Close()
+	closeConn(l.nc)
 	for _, c := range calls {
 		c.complete(&lost)
 	}

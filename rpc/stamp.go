@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"math"
+	"time"
 
 	"weir/leaky"
 )
@@ -18,10 +19,11 @@ type Stamp struct {
 	Revised uint64 // number of the last change of the history itself
 	Number  uint64 // of the last change
 
-	Clock  leaky.Word // the instant of the encoding; converted like a word
-	Size   uint32     // of the whole encoding
-	Offset uint32     // of the chunk in it
-	Chunk  []byte     // a receiver must copy it
+	Clock  leaky.Word    // the instant of the encoding; converted like a word
+	Late   time.Duration // by which the receiver has made Clock later still, because the frame seemed late; it is not sent
+	Size   uint32        // of the whole encoding
+	Offset uint32        // of the chunk in it
+	Chunk  []byte        // a receiver must copy it
 }
 
 func (s *Stamp) size() int {
@@ -63,6 +65,7 @@ func (d *decoder) stamp(shift int64) Stamp {
 	}
 	if size > shortStamp {
 		s.Clock = shifted(leaky.Word(d.uint("encoded at", maxInt64)), shift)
+		s.Late = time.Duration(max(shift, 0))
 		s.Size, s.Offset = uint32(d.uint("size", math.MaxUint32)), uint32(d.uint("offset", math.MaxUint32))
 		if chunk := d.bytes("chunk", MaxChunk); len(chunk) > 0 {
 			s.Chunk = chunk

@@ -65,7 +65,7 @@ func TestNodeThatIsStoppedWhileItStartsHasLeft(t *testing.T) {
 	t.Parallel()
 	for reason, want := range map[error]string{
 		context.Canceled:         `level=INFO msg="a node has left" node=late`,
-		context.DeadlineExceeded: `level=WARN msg="a node ended while it was starting; look for the reason in its log" node=late`,
+		context.DeadlineExceeded: `level=WARN msg="a node that was starting does not answer; look at the load of its machine, and at its log" node=late`,
 	} {
 		t.Run(reason.Error(), func(t *testing.T) {
 			t.Parallel()

@@ -27,6 +27,7 @@ const (
 	Policy      Kind = "policy"      // it refused a policy file, or has no files for Envoy
 	Records     Kind = "records"     // it cannot save its records, or their file was damaged
 	Snapshot    Kind = "snapshot"    // it cannot save its buckets
+	Unheld      Kind = "unheld"      // it has found no holder for some of its partitions for seconds
 	Webhook     Kind = "webhook"     // it cannot deliver notices, or has dropped some
 )
 
@@ -41,7 +42,7 @@ const (
 
 // Own returns the kinds that a node notices about itself.
 func Own() []Kind {
-	return []Kind{Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, NearBound, Overloaded, Policy, Records, Snapshot, Webhook}
+	return []Kind{Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, NearBound, Overloaded, Policy, Records, Snapshot, Unheld, Webhook}
 }
 
 // Fault is one thing that is wrong with a member.

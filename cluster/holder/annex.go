@@ -36,7 +36,10 @@ func (a *assembly) add(s *rpc.Stamp) bool {
 	return true
 }
 
-// decode returns the history, given the stamp of the last chunk.
+// decode returns the history, given the stamp of the last chunk. A late frame makes counts last longer, which is safe. But
+// its takes and corrections happened when they did, and a merge orders them by those times.
 func (a assembly) decode(s *rpc.Stamp) (merge.History, error) {
-	return merge.Decode(a, int64(s.Clock))
+	h, err := merge.Decode(a, int64(s.Clock))
+	h.Journal.Backdate(s.Late)
+	return h, err
 }

@@ -17,6 +17,7 @@ import (
 const (
 	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
 	minJournalPause = 4 * Beat             // a new backup is complete only in such a pause
+	journalTrips    = 3                    // round trips to a slow copy in that pause
 
 	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
 	// just when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns.
@@ -126,6 +127,7 @@ func (p *Partition) shareJournal() {
 	p.lease.backup.revise()
 	p.lease.next.revise()
 	pause := max(time.Duration(p.history.Words()+p.history.Journal.Entries())*journalPace, minJournalPause)
+	pause = max(pause, journalTrips*max(p.lease.backup.trip, p.lease.next.trip))
 	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 

@@ -7,8 +7,7 @@ import (
 	"weir/rpc"
 )
 
-// retryAfter is the time of the first attempt at most things, see [backOff]. It is also the time between two offers,
-// and between two surveys that the owner starts by itself.
+// retryAfter is the time of the first attempt at most things, see [backOff]. It is also the time between two offers.
 const retryAfter = 100 * time.Millisecond
 
 // lease is what the holder keeps: its backup, and other copies of the partition.

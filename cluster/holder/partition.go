@@ -82,6 +82,7 @@ type Partition struct {
 
 	inquiry     inquiry
 	survey      survey
+	searching   backOff  // the surveys that the owner starts by itself, since the situation has changed
 	suggested   rpc.Node // according to the last survey, this node can probably decide
 	suggestedAt int64
 	doubt       uint64 // number of the question to a holder that may have failed; 0: no question

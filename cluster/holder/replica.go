@@ -48,7 +48,7 @@ func (p *Partition) maintainCopy() {
 	}
 	owner := p.isOwner()
 	if owner && p.role != roleBackup && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
-		if p.now-p.survey.endedAt >= int64(retryAfter) || p.survey.endedAt == 0 {
+		if p.survey.number == 0 && p.searching.try(p.now) {
 			p.startSurvey()
 		}
 		return

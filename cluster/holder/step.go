@@ -116,6 +116,7 @@ func (p *Partition) maintain() {
 	}
 	if s := p.peers.situationWithoutPauses(); s != p.situation {
 		p.situation, p.calmSince = s, p.now
+		p.searching = backOff{}
 		for _, s := range []*stream{&p.lease.backup, &p.lease.next, &p.copy.merging.stream, &p.localStream.stream} {
 			s.hurry()
 		}

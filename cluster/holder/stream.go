@@ -41,8 +41,9 @@ type stream struct {
 	carriesAll   bool   // the batch in flight has every dirty bucket
 	acknowledged uint64 // number of the last such batch that was acknowledged
 
-	timed   uint64 // a batch whose answer shows how long the receiver takes
-	timedAt int64  // when it was sent
+	timed   uint64        // a batch whose answer shows how long the receiver takes
+	timedAt int64         // when it was sent
+	trip    time.Duration // what the last answer has shown
 
 	stale bool  // the receiver is a copy that lacks the present history
 	annex annex // of the history
@@ -165,5 +166,6 @@ func (s *stream) measure(number uint64, now int64) {
 
 // learnTimeout sets the timeout to twice the time that the receiver took, and at least least.
 func (s *stream) learnTimeout(least time.Duration, took int64) {
-	s.timeout = max(least, min(2*time.Duration(took), longestWait))
+	s.trip = min(time.Duration(took), longestWait/2)
+	s.timeout = max(least, 2*s.trip)
 }

@@ -44,6 +44,18 @@ func TestSurveyEndsWhenTheRestIsSilent(t *testing.T) {
 	expect(t, "A holds the partition", h.holds("A"), false)
 }
 
+func TestOwnerAsksLessOftenWhileANodeIsSilent(t *testing.T) {
+	h := newUnheld(t)
+	h.nodes["C"].down = true
+	h.run(10 * time.Second)
+	before := h.sent[askStatus]
+	h.run(30 * time.Second)
+	expect(t, "questions in 30 seconds", h.sent[askStatus]-before, 2*10)
+	h.nodes["C"].down = false
+	h.run(100 * time.Millisecond)
+	expect(t, "A holds the partition once C is back", h.holds("A"), true)
+}
+
 func TestOwnerKnowsHowLongItHasFoundNoHolder(t *testing.T) {
 	h := newUnheld(t)
 	h.lose = answersOf("C")

@@ -61,7 +61,9 @@ func (a *Archive) askHolder(ctx context.Context, op byte, partition uint32, fram
 		if !p.Has(features.Backups) || p.Silent() {
 			continue
 		}
-		ask := func(piece string) (string, error) { return p.Query(ctx, subjectPartition, piece) }
+		ask := func(piece string) (string, error) { // a piece must not be repeated
+			return p.QueryWithin(ctx, mesh.Patience, subjectPartition, piece)
+		}
 		answer, err := pieces.Ask(ask, query) // package rpc counts errors
 		if len(answer) > 0 {
 			return answer, nil

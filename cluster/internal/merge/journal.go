@@ -70,6 +70,22 @@ func (j *Journal) Forget(since int64) {
 	j.drop(func(a *account) bool { return a.at < since })
 }
 
+// Backdate makes all changes earlier by a time.
+func (j *Journal) Backdate(by time.Duration) {
+	backdate := func(at *int64) {
+		if *at != 0 { // else it is unknown
+			*at -= int64(by)
+		}
+	}
+	backdate(&j.Since)
+	for _, a := range j.accounts {
+		backdate(&a.at)
+		for i := range a.entries {
+			backdate(&a.entries[i].at)
+		}
+	}
+}
+
 func (j *Journal) drop(unwanted func(*account) bool) {
 	maps.DeleteFunc(j.accounts, func(_ uint64, a *account) bool { return unwanted(a) })
 	if len(j.accounts) == 0 {

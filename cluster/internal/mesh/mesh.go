@@ -29,6 +29,7 @@ type Peer interface {
 	Has(features.Set) bool   // it is known to have all of them
 	Lacks(features.Set) bool // it lives, and is known to lack one
 	Query(ctx context.Context, subject, text string) (string, error)
+	QueryWithin(ctx context.Context, within time.Duration, subject, text string) (string, error)
 }
 
 // Living returns the peers that have not failed.
@@ -44,14 +45,14 @@ func Named(m Members, name string) Peer {
 	return nil
 }
 
-// QueryPatiently repeats a query that times out for up to five seconds, as long as the peer is not silent.
+// Patience is how long work in the background waits for the answer of a peer that is only slow.
+const Patience = 4 * time.Second
+
+// QueryPatiently repeats a query that has timed out with more time, unless the peer is silent.
 func QueryPatiently(ctx context.Context, p Peer, subject, text string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	for {
-		answer, err := p.Query(ctx, subject, text) // package rpc counts errors
-		if rpc.CodeOf(err) != rpc.CodeTimeout || ctx.Err() != nil || p.Silent() {
-			return answer, err
-		}
+	answer, err := p.Query(ctx, subject, text) // package rpc counts errors
+	if rpc.CodeOf(err) != rpc.CodeTimeout || ctx.Err() != nil || p.Silent() {
+		return answer, err
 	}
+	return p.QueryWithin(ctx, Patience, subject, text)
 }

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,6 +17,7 @@ type conn struct {
 	host          string // that has this end
 	in, out       *stream
 	local, remote addr
+	discards      atomic.Bool // see SetLinger
 }
 
 func (c *conn) Read(p []byte) (int, error)         { return c.in.read(p) }
@@ -41,7 +43,16 @@ func (c *conn) Closed() bool {
 	return c.in.readerGone || c.in.writerGone
 }
 
+// SetLinger with 0 has Close discard the bytes that a cut holds back, as it does for TCP.
+func (c *conn) SetLinger(seconds int) error {
+	c.discards.Store(seconds == 0)
+	return nil
+}
+
 func (c *conn) Close() error {
+	if passable, _ := c.network.passable(c.out.from, c.out.to); !passable && c.discards.Load() {
+		c.out.change(func() { c.out.chunks, c.out.size = nil, 0 })
+	}
 	c.network.mu.Lock()
 	delete(c.network.conns, c)
 	c.network.mu.Unlock()

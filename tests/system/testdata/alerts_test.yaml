@@ -161,6 +161,7 @@ tests:
       - {series: 'weir_fault{job="weir", instance="a", kind="credentials"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="full"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="lost"}', values: "0x3 1x12 0x4"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="unheld"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="policy"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="snapshot"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="records"}', values: "0x7 1x8 0x4"}
@@ -177,6 +178,7 @@ tests:
           - {labels: '{alertname="WeirHasTooFewNodes", instance="a"}', value: 1}
           - {labels: '{alertname="WeirNodeIsAlone", instance="a"}', value: 1}
           - {labels: '{alertname="WeirHasLostCounts", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirPartitionsHaveNoHolder", instance="a"}', value: 1}
           - {labels: '{alertname="WeirLacksCapacity", instance="a"}', value: 1}
           - {labels: '{alertname="WeirCertificateExpires", instance="a"}', value: 1}
           - {labels: '{alertname="WeirClockIsWrong", instance="a"}', value: 1}
