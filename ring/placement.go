@@ -62,7 +62,7 @@ func place(members []Member) (owners, successors [Partitions]int16) {
 	return owners, successors
 }
 
-// recentPlacements spares most views the work of placing, which takes half a second for a hundred members. Most
+// recentPlacements spares most views the work of placing, which takes some milliseconds for 20 members. Most
 // news of gossip, such as a member's new policy, leaves the active names as they were.
 var recentPlacements = placementCache{byNames: map[string]*placement{}}
 
@@ -102,9 +102,11 @@ func newPlacement(names []string) *placement {
 	}
 	index := make(map[string]int16, len(names))
 	var active []consistent.Member
+	var members []Member
 	for i, name := range names {
 		index[name] = int16(i)
 		active = append(active, placed(name))
+		members = append(members, Member{Name: name, State: Active})
 	}
 	if len(active) == 0 {
 		return result
@@ -123,16 +125,14 @@ func newPlacement(names []string) *placement {
 	if len(active) == 1 {
 		return result
 	}
-	// To remove a member and add it again leaves the ring as it was, and costs a fraction of
-	// making another one.
-	for _, m := range active {
-		c.Remove(m.String())
+	ring := newCircle(members)
+	for gone := range int16(len(names)) {
+		without := ring.placeWithout(gone, len(names))
 		for p, owner := range owners {
-			if owner == index[m.String()] {
-				successors[p] = index[c.GetPartitionOwner(p).String()]
+			if owner == gone {
+				successors[p] = without[p]
 			}
 		}
-		c.Add(m)
 	}
 	return result
 }

@@ -1,9 +1,7 @@
 package ring
 
 import (
-	"encoding/binary"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 )
@@ -42,7 +40,7 @@ func (v *View) WithZones(zoneOf func(Member) string) *View {
 // zones expect them.
 func (v *View) placeBackups() {
 	v.backups = v.successors
-	var all []candidate
+	var ring *circle
 	for p, successor := range v.successors {
 		if successor == noOwner {
 			continue
@@ -51,51 +49,11 @@ func (v *View) placeBackups() {
 		if zone == "" || zone != v.members[successor].Zone {
 			continue
 		}
-		if all == nil {
-			all = candidates(v.members)
+		if ring == nil {
+			ring = newCircle(v.members)
 		}
-		if next := v.nextOutside(zone, p, all); next != noOwner {
+		if next := ring.next(p, func(m int16) bool { return v.members[m].Zone != zone }); next != noOwner {
 			v.backups[p] = next
 		}
 	}
-}
-
-// candidate is an active member with its points on the hash ring.
-type candidate struct {
-	member int16
-	points [points]uint64
-}
-
-// candidates returns the active members. Their points equal those of the ring library, which would be
-// too slow to place all partitions again for each zone.
-func candidates(members []Member) (all []candidate) {
-	for i, m := range members {
-		if m.State != Active {
-			continue
-		}
-		c := candidate{member: int16(i)}
-		for n := range c.points {
-			c.points[n] = hasher{}.Sum64(fmt.Appendf(nil, "%d:%s", n, m.Name))
-		}
-		all = append(all, c)
-	}
-	return all
-}
-
-// nextOutside returns the first member after the partition on the hash ring that is not in the zone,
-// or noOwner.
-func (v *View) nextOutside(zone string, partition int, all []candidate) int16 {
-	start := hasher{}.Sum64(binary.LittleEndian.AppendUint64(nil, uint64(partition)))
-	next, least := int16(noOwner), uint64(math.MaxUint64)
-	for i := range all {
-		if v.members[all[i].member].Zone == zone {
-			continue
-		}
-		for _, point := range &all[i].points {
-			if distance := point - start; distance < least { // it wraps around like the ring
-				next, least = all[i].member, distance
-			}
-		}
-	}
-	return next
 }
