@@ -12,6 +12,7 @@ var ErrSecret = errors.New("it has another secret")
 
 var (
 	errUnresolved = errors.New("the name does not resolve")
+	errLateLookup = errors.New("DNS has not answered yet")
 	errNoAnswer   = errors.New("no answer")
 )
 

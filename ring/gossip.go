@@ -2,6 +2,7 @@ package ring
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	stdlog "log"
@@ -58,7 +59,27 @@ func listenGossip(ip net.IP, port int, log *slog.Logger) (Transport, int, error)
 	if err != nil {
 		return nil, 0, fmt.Errorf("ring: cannot listen for gossip at %s: %w", net.JoinHostPort(ip.String(), strconv.Itoa(port)), err)
 	}
-	return t, t.GetAutoBindPort(), nil
+	s := &sockets{Transport: t}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s, t.GetAutoBindPort(), nil
+}
+
+// sockets is the library's transport, except that Shutdown also ends attempts to connect.
+type sockets struct {
+	Transport
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+// DialTimeout implements memberlist.Transport.
+func (s *sockets) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
+	return (&net.Dialer{Timeout: timeout}).DialContext(s.ctx, "tcp", address)
+}
+
+// Shutdown implements memberlist.Transport.
+func (s *sockets) Shutdown() error {
+	s.cancel()
+	return s.Transport.Shutdown()
 }
 
 // startGossip starts the library under the name and label of the config. From here on
@@ -80,7 +101,7 @@ func startGossip(config Config, advertise net.IP, port int, transport Transport,
 	c.AdvertiseAddr = advertise.String()
 	c.AdvertisePort = port
 	c.BindPort = port
-	c.TCPTimeout = 2 * time.Second
+	c.TCPTimeout = joinTimeout
 	// With these values all members of a small cluster see a death after about two seconds.
 	c.ProbeInterval = probeInterval
 	c.ProbeTimeout = 100 * time.Millisecond

@@ -25,6 +25,7 @@ type guard struct {
 	log      *slog.Logger
 	accepted chan net.Conn
 	open     fair.Conns // opened by peers
+	extra    sync.Map   // time.Duration by address, see extend
 
 	ctx     context.Context // ends with Shutdown
 	cancel  context.CancelFunc
@@ -43,11 +44,21 @@ func (g *guard) StreamCh() <-chan net.Conn { return g.accepted }
 
 // DialTimeout implements memberlist.Transport.
 func (g *guard) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	c, err := g.Transport.DialTimeout(address, timeout)
+	var extra time.Duration
+	if d, ok := g.extra.Load(address); ok && timeout == joinTimeout { // a probe has less, and must stay quick
+		extra = d.(time.Duration)
+	}
+	c, err := g.Transport.DialTimeout(address, timeout+extra)
 	if err != nil {
 		return nil, err
 	}
-	return g.newStream(c), nil
+	return g.newStream(c, extra), nil
+}
+
+// extend adds to the timeouts of joins at an address until undo is called. The library has one timeout for all addresses.
+func (g *guard) extend(address string, extra time.Duration) (undo func()) {
+	g.extra.Store(address, extra)
+	return func() { g.extra.Delete(address) }
 }
 
 // Shutdown implements memberlist.Transport. It may be called again.
@@ -80,7 +91,7 @@ func (g *guard) accept() {
 		case <-g.ctx.Done():
 			return
 		case c := <-g.Transport.StreamCh():
-			s := g.newStream(c)
+			s := g.newStream(c, 0)
 			if cut := g.open.Add(s); cut != nil {
 				g.log.Warn("too many gossip connections, so the oldest is closed; let only nodes reach the --gossip port", "peer", cut.RemoteAddr().String())
 			}
@@ -100,10 +111,25 @@ type stream struct {
 	guard *guard
 	timer *time.Timer // closes it
 	left  int         // bytes that may still be read
+
+	extra  time.Duration // is added to its time
+	forget func() bool   // keeps Shutdown from closing it
 }
 
-func (g *guard) newStream(c net.Conn) *stream {
-	return &stream{Conn: c, guard: g, timer: time.AfterFunc(maxStreamTime, func() { c.Close() }), left: maxStreamSize}
+func (g *guard) newStream(c net.Conn, extra time.Duration) *stream {
+	cut := func() { c.Close() }
+	return &stream{
+		Conn: c, guard: g, timer: time.AfterFunc(maxStreamTime+extra, cut), left: maxStreamSize,
+		extra: extra, forget: context.AfterFunc(g.ctx, cut),
+	}
+}
+
+// SetDeadline implements net.Conn.
+func (s *stream) SetDeadline(t time.Time) error {
+	if !t.IsZero() {
+		t = t.Add(s.extra)
+	}
+	return s.Conn.SetDeadline(t)
 }
 
 var errStreamSize = fmt.Errorf("a gossip stream of more than %d bytes", maxStreamSize)
@@ -121,6 +147,7 @@ func (s *stream) Read(b []byte) (int, error) {
 // Close implements net.Conn.
 func (s *stream) Close() error {
 	s.timer.Stop()
+	s.forget()
 	s.guard.open.Remove(s)
 	return s.Conn.Close()
 }

@@ -3,12 +3,14 @@ package ring
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"time"
+
+	"weir/internal/system/hosts"
 )
 
 const (
@@ -16,13 +18,18 @@ const (
 	nameTimeout = 10 * time.Second       // for a name in use to become free
 	rejoinLeast = time.Second            // between two attempts to reach missing members
 	rejoinMost  = 2 * time.Second
-	maxJoins    = 8                // at the same time
+	maxJoins    = 32               // at the same time
 	aliasFor    = 10 * time.Second // between two attempts to join an address of known members
+
+	// A join may take joinTimeout to connect, and again for the answer. That grows at an address where it runs out. With
+	// more than maxJoinTimeout, TCP would send its SYN so seldom that a split would heal late.
+	joinTimeout    = 2 * time.Second
+	maxJoinTimeout = 8 * time.Second
 )
 
 // Join tries the seeds until it knows another member, or until the join timeout is over. Then
 // this node may be alone, and keeps trying in the background. Join fails if the cluster refuses
-// this node, or if ctx ends.
+// this node, if seeds on other machines could not reach it, or if ctx ends.
 func (r *Ring) Join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -33,6 +40,9 @@ func (r *Ring) Join(ctx context.Context) error {
 		complete, err := r.joinMissing(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if err := r.checkPeers(); err != nil {
+			return err
 		}
 		refusal, waited := r.refusedBy(err), time.Since(began)
 		switch {
@@ -61,8 +71,9 @@ func (r *Ring) rejoin() {
 		case <-r.leaving.Done():
 			return
 		case address := <-r.doubts:
-			_, err = r.gossip.Join([]string{address})
-			if !pause(r.leaving, joinPause) { // so that many doubts cause few attempts
+			r.collectJoins()
+			r.beginJoin(address, maxJoinTimeout) // it answers calls, so there is no reason to give up early
+			if !pause(r.leaving, joinPause) {    // so that many doubts cause few attempts
 				return
 			}
 		case <-time.After(rejoinLeast + rand.N(rejoinMost-rejoinLeast)):
@@ -76,32 +87,35 @@ func (r *Ring) rejoin() {
 }
 
 // joinMissing tries once to join all seeds and members that this node does not see. It
-// returns true if there are none.
+// returns true if there are none. It does not wait for an address that has timed out before, but
+// reports the last result there.
 func (r *Ring) joinMissing(ctx context.Context) (complete bool, err error) {
-	addresses, failures := r.missing(ctx)
-	complete = len(addresses)+len(failures) == 0 // a name that does not resolve now may do so later
-	errs := make([]error, len(addresses))
-	slots := make(chan struct{}, maxJoins)
-	var joins sync.WaitGroup
-	for i, address := range addresses {
-		slots <- struct{}{}
-		if ctx.Err() != nil {
-			break
-		}
-		joins.Go(func() {
-			_, errs[i] = r.gossip.Join([]string{address})
-			<-slots
-		})
+	r.resolveSeeds(ctx)
+	r.collectJoins()
+	needed, spare, failures := r.missing()
+	complete = len(needed)+len(failures) == 0 // a name that does not resolve now may do so later
+	addresses := slices.Concat(needed, spare)
+	maps.DeleteFunc(r.joins, func(address string, a *attempt) bool { return !a.running() && !slices.Contains(addresses, address) })
+	if ctx.Err() != nil {
+		return false, nil
 	}
-	joins.Wait()
-	maps.DeleteFunc(r.aliases, func(_ string, since time.Time) bool { return time.Since(since) >= aliasFor })
-	members := r.roster.all()
-	for i, address := range addresses {
-		switch {
-		case errs[i] != nil:
-			failures = append(failures, newJoinError(address, errs[i]))
-		case !slices.ContainsFunc(members, func(m Member) bool { return m.Gossip == address }):
-			r.aliases[address] = time.Now()
+	var awaited []string
+	for _, address := range addresses {
+		if r.beginJoin(address, joinTimeout) && r.joins[address].timeout == joinTimeout {
+			awaited = append(awaited, address)
+		}
+	}
+	for _, address := range awaited {
+		if r.joins[address].await(ctx.Done()) {
+			r.noteJoin(address)
+		}
+	}
+	var errs []error
+	for _, address := range addresses {
+		failure := r.joins[address].err
+		errs = append(errs, failure)
+		if failure != nil && slices.Contains(needed, address) {
+			failures = append(failures, newJoinError(address, failure))
 		}
 	}
 	if ctx.Err() == nil {
@@ -110,25 +124,113 @@ func (r *Ring) joinMissing(ctx context.Context) (complete bool, err error) {
 	return complete, errors.Join(errs...)
 }
 
+// beginJoin begins to join an address, and reports false if that is under way already. first is the timeout of the
+// first attempt there.
+func (r *Ring) beginJoin(address string, first time.Duration) bool {
+	a := r.joins[address]
+	if a == nil {
+		a = &attempt{timeout: first, most: maxJoinTimeout, err: errNoAnswer}
+		r.joins[address] = a
+	}
+	if a.running() {
+		return false
+	}
+	a.begin(&r.attempts, func(timeout time.Duration) error {
+		r.joinSlots <- struct{}{}
+		defer func() { <-r.joinSlots }()
+		if err := r.leaving.Err(); err != nil {
+			return err
+		}
+		defer r.guard.extend(address, timeout-joinTimeout)()
+		_, err := r.gossip.Join([]string{address})
+		return err
+	})
+	return true
+}
+
+// collectJoins takes the results of the attempts that have ended in the background.
+func (r *Ring) collectJoins() {
+	maps.DeleteFunc(r.aliases, func(_ string, since time.Time) bool { return time.Since(since) >= aliasFor })
+	for address, a := range r.joins {
+		if a.poll() {
+			r.noteJoin(address)
+		}
+	}
+}
+
+// noteJoin remembers an address that has answered although no member has it.
+func (r *Ring) noteJoin(address string) {
+	isThere := func(m Member) bool { return m.Gossip == address }
+	if r.joins[address].err == nil && !slices.ContainsFunc(r.roster.all(), isThere) {
+		r.aliases[address] = time.Now()
+	}
+}
+
 // missing returns the gossip addresses of seeds and failed members at which this node sees no
-// living member, and the seeds that do not resolve.
-func (r *Ring) missing(ctx context.Context) (addresses []string, unresolved []*JoinError) {
-	wanted, unresolved := r.config.resolveSeeds(ctx)
-	seen := map[string]bool{r.Self().Gossip: true}
+// living member, and the seeds that it cannot try. A failure at a spare address is no fault, see [seed.addresses].
+func (r *Ring) missing() (needed, spare []string, failures []*JoinError) {
+	self := r.Self().Gossip
+	for _, s := range r.seeds {
+		if len(s.ips) == 0 {
+			failures = append(failures, s.unresolved())
+		}
+		own, other := s.addresses(self)
+		needed = append(needed, own...)
+		spare = append(spare, other...)
+	}
+	seen := map[string]bool{self: true}
 	for _, m := range r.roster.all() {
 		if m.State == Failed {
-			wanted = append(wanted, m.Gossip)
+			needed = append(needed, m.Gossip)
 		} else {
 			seen[m.Gossip] = true
 		}
 	}
-	for _, address := range wanted {
-		if !seen[address] && time.Since(r.aliases[address]) >= aliasFor {
-			seen[address] = true
-			addresses = append(addresses, address)
+	skip := func(address string) bool {
+		if seen[address] || time.Since(r.aliases[address]) < aliasFor {
+			return true
+		}
+		seen[address] = true
+		err := r.checkWayBack(address)
+		if err != nil {
+			failures = append(failures, &JoinError{Address: address, Err: err})
+		}
+		return err != nil
+	}
+	needed = slices.DeleteFunc(needed, skip)
+	spare = slices.DeleteFunc(spare, skip)
+	return needed, spare, failures
+}
+
+// checkWayBack returns an error if a node at the address could not reach this one. They would join, declare each
+// other dead, and join again, while both decide all partitions.
+func (r *Ring) checkWayBack(address string) error {
+	self := ipOf(r.Self().Gossip)
+	if !self.IsLoopback() || !hosts.Remote(ipOf(address)) {
+		return nil
+	}
+	return fmt.Errorf("this node advertises %s, and %w", self, hosts.ErrLoopback)
+}
+
+// checkPeers returns an error if a seed, or a member that has found this node first, could not reach it.
+func (r *Ring) checkPeers() error {
+	if len(r.seeds) == 0 {
+		return nil
+	}
+	var addresses []string
+	for _, s := range r.seeds {
+		needed, spare := s.addresses(r.Self().Gossip)
+		addresses = slices.Concat(addresses, needed, spare)
+	}
+	for _, m := range r.roster.all() {
+		addresses = append(addresses, m.Gossip)
+	}
+	for _, address := range addresses {
+		if err := r.checkWayBack(address); err != nil {
+			return fmt.Errorf("cannot join %s: %w", address, err)
 		}
 	}
-	return addresses, unresolved
+	return nil
 }
 
 // refusedBy returns the latest refusal, if it has caused the failure of an attempt to join:

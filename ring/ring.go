@@ -14,6 +14,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"weir/internal/system/hosts"
 )
 
 // The gossip port accepts 64 connections, each for 1 MiB and 5 s. Beyond that it closes the oldest of the host with the
@@ -29,9 +31,10 @@ type Config struct {
 	Self          Member        // Name may be empty: then the advertised gossip address. Gossip is filled in.
 	Label         string        // of the cluster; gossip with other labels is ignored
 	Protocol      uint32        // version of the calls between nodes; members with another one are refused
-	Seeds         []string      // host:port, or dns+name:port for all addresses of a name
+	Seeds         []string      // host:port; a name stands for all its addresses, with or without dns+ before it
 	Bind          string        // host:port of gossip, TCP and UDP; port 0 picks a free one
 	AdvertiseHost string        // the address at which others reach this node; default: the host of Bind
+	AdvertiseIP   net.IP        // of AdvertiseHost, if the caller has resolved that
 	JoinTimeout   time.Duration // how long Join tries before it goes on alone
 	FailAfter     time.Duration // how long a member may be silent before it counts as failed; default 1 s
 	Keys          []Key         // of the secret: the first encrypts, all decrypt. None: gossip is plain
@@ -64,6 +67,7 @@ type Ring struct {
 	config Config
 	roster *roster
 	gossip *gossip
+	guard  *guard
 
 	mu       sync.Mutex // guards self, and changes of metadata
 	self     Member
@@ -75,7 +79,14 @@ type Ring struct {
 
 	refusal atomic.Pointer[error] // the latest reason not to join others
 	doubts  chan string           // capacity 1: the gossip address of a member in doubt
-	aliases map[string]time.Time  // when an address has led to known members only; used by Join, then by rejoin
+
+	// These are used by Join, then by rejoin.
+	seeds   []*seed
+	joins   map[string]*attempt  // by gossip address
+	aliases map[string]time.Time // when an address has led to known members only
+
+	attempts  sync.WaitGroup // the runs of look-ups and joins
+	joinSlots chan struct{}  // has an element for each join under way
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -107,19 +118,22 @@ func New(config Config) (*Ring, error) {
 			return nil, err
 		}
 	}
-	transport = newGuard(transport, config.Log)
-	r, err := start(config, transport, bind, port)
+	guard := newGuard(transport, config.Log)
+	r, err := start(config, guard, bind, port)
 	if err != nil {
-		return nil, errors.Join(err, transport.Shutdown())
+		return nil, errors.Join(err, guard.Shutdown())
 	}
 	return r, nil
 }
 
-func start(config Config, transport Transport, bind net.IP, port int) (*Ring, error) {
+func start(config Config, transport *guard, bind net.IP, port int) (*Ring, error) {
 	host, advertise := config.AdvertiseHost, bind
-	if host == "" {
+	switch {
+	case host == "":
 		host = bind.String()
-	} else {
+	case config.AdvertiseIP != nil:
+		advertise = config.AdvertiseIP
+	default:
 		var err error
 		if advertise, _, err = config.resolve(net.JoinHostPort(host, "0")); err != nil {
 			return nil, err
@@ -135,7 +149,10 @@ func start(config Config, transport Transport, bind net.IP, port int) (*Ring, er
 	if err := CheckZone(config.Self.Zone); err != nil {
 		return nil, fmt.Errorf("ring: the availability zone: %w", err)
 	}
-	r := &Ring{config: config, roster: newRoster(), changed: make(chan struct{}, 1), doubts: make(chan string, 1), aliases: make(map[string]time.Time)}
+	r := &Ring{
+		config: config, roster: newRoster(), guard: transport, changed: make(chan struct{}, 1), doubts: make(chan string, 1),
+		seeds: newSeeds(config.Seeds), joins: make(map[string]*attempt), aliases: make(map[string]time.Time), joinSlots: make(chan struct{}, maxJoins),
+	}
 	if err := r.setSelf(config.Self); err != nil {
 		return nil, err
 	}
@@ -177,7 +194,7 @@ func (c *Config) resolve(address string) (net.IP, int, error) {
 		}
 		return net.IPv4zero, int(port), nil
 	}
-	ips, err := c.lookup(context.Background(), host)
+	ips, err := c.lookup(context.Background(), host, hosts.LookupTimeout)
 	if err != nil {
 		return nil, 0, fmt.Errorf("ring: address %q: %w", address, err)
 	}
@@ -289,6 +306,7 @@ func (r *Ring) Close() error {
 	}
 	r.stopped = true
 	r.workers.Wait()
+	defer r.attempts.Wait() // Shutdown ends the joins
 	return r.gossip.Shutdown()
 }
 

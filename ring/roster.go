@@ -189,6 +189,11 @@ func (r *roster) joinErrors() []*JoinError {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	errs := slices.Clone(r.missing)
+	for _, m := range r.members {
+		if m.State != Failed { // it has arrived since the last attempt
+			errs = slices.DeleteFunc(errs, func(e *JoinError) bool { return e.Address == m.Gossip })
+		}
+	}
 	for name := range r.failed {
 		address := r.members[name].Gossip
 		if !slices.ContainsFunc(errs, func(e *JoinError) bool { return e.Address == address }) {

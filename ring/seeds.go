@@ -5,16 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/system/hosts"
 )
 
-// dnsPrefix marks a seed that stands for all addresses of its name.
+// dnsPrefix may precede a seed, and changes nothing. Up to release 0.9, a name without it stood for only one address.
 const dnsPrefix = "dns+"
 
-// lookupTimeout limits one lookup of one name.
-const lookupTimeout = 2 * time.Second
+const (
+	lookupWait    = 2 * time.Second  // for look-ups, before the node tries the addresses that it has
+	lookupTimeout = 30 * time.Second // of a look-up, until one times out
+	keepAddresses = 24 * time.Hour   // while look-ups fail, as in RFC 8767
+)
 
 // CheckSeeds returns an error if a seed is neither host:port nor dns+name:port.
 func CheckSeeds(seeds []string) error {
@@ -30,38 +36,118 @@ func CheckSeeds(seeds []string) error {
 	return nil
 }
 
-// resolveSeeds returns the addresses, ip:port, that the seeds stand for now, and an error for each
-// seed whose name does not resolve.
-func (c *Config) resolveSeeds(ctx context.Context) (addresses []string, unresolved []*JoinError) {
-	for _, seed := range c.Seeds {
-		name, all := strings.CutPrefix(seed, dnsPrefix)
-		host, port, _ := net.SplitHostPort(name) // CheckSeeds has accepted it
-		ips, err := c.lookup(ctx, host)
-		if err != nil {
-			c.Log.Debug("a seed does not resolve", "seed", seed, "error", err)
-			unresolved = append(unresolved, &JoinError{Address: name, Err: errUnresolved})
+// seed is an entry of Config.Seeds, with the result of its look-ups.
+type seed struct {
+	host, port string
+	lookup     attempt
+	found      []string  // by the run of lookup, which owns it until it ends
+	ips        []string  // of the last look-up that DNS has answered
+	at         time.Time // of that answer
+}
+
+func newSeeds(list []string) []*seed {
+	var seeds []*seed
+	for _, text := range list {
+		s := &seed{lookup: attempt{timeout: lookupTimeout, most: hosts.LookupTimeout, err: errLateLookup}}
+		s.host, s.port, _ = net.SplitHostPort(strings.TrimPrefix(text, dnsPrefix)) // CheckSeeds has accepted it
+		seeds = append(seeds, s)
+	}
+	return seeds
+}
+
+// resolveSeeds looks up all seeds that are not being looked up. It waits only for those without addresses, and only
+// for lookupWait. A later call takes the other results, so DNS never holds up the search for known addresses.
+func (r *Ring) resolveSeeds(ctx context.Context) {
+	var awaited []*seed
+	for _, s := range r.seeds {
+		if net.ParseIP(s.host) != nil {
+			s.ips = []string{s.host}
 			continue
 		}
-		if !all {
-			ips = ips[:1]
+		if s.lookup.poll() {
+			r.noteLookup(s)
 		}
-		for _, ip := range ips {
-			addresses = append(addresses, net.JoinHostPort(ip, port))
+		if s.lookup.running() {
+			continue
+		}
+		s.lookup.begin(&r.attempts, func(timeout time.Duration) (err error) {
+			s.found, err = r.config.lookup(r.leaving, s.host, timeout)
+			return err
+		})
+		if len(s.ips) == 0 {
+			awaited = append(awaited, s)
 		}
 	}
-	return addresses, unresolved
+	ctx, cancel := context.WithTimeout(ctx, lookupWait)
+	defer cancel()
+	for _, s := range awaited {
+		if s.lookup.await(ctx.Done()) {
+			r.noteLookup(s)
+		}
+	}
+}
+
+// noteLookup takes the result of a look-up. The seed keeps its addresses while DNS fails, but not if the name is gone.
+func (r *Ring) noteLookup(s *seed) {
+	err := s.lookup.err
+	if err == nil {
+		s.ips = s.found
+		s.at = time.Now()
+		return
+	}
+	if r.leaving.Err() != nil {
+		return // this node has ended the look-up
+	}
+	failure, ok := errors.AsType[*net.DNSError](err)
+	gone := ok && failure.IsNotFound
+	if gone || time.Since(s.at) >= keepAddresses {
+		s.ips = nil
+	}
+	r.config.Log.Warn("the name of a seed does not resolve; check --join and DNS", "seed", s.host, "error", err, "known_addresses", len(s.ips))
+}
+
+// addresses returns the addresses of the seed, ip:port. If it has some in the IP version of this node, those in the other
+// version are spare: the same nodes may have them, and need not listen there.
+func (s *seed) addresses(self string) (needed, spare []string) {
+	for _, ip := range s.ips {
+		address := net.JoinHostPort(ip, s.port)
+		if ipOf(address).Is4() == ipOf(self).Is4() {
+			needed = append(needed, address)
+		} else {
+			spare = append(spare, address)
+		}
+	}
+	if len(needed) == 0 {
+		return spare, nil
+	}
+	return needed, spare
+}
+
+// unresolved returns the error of a seed without addresses. The log has the cause.
+func (s *seed) unresolved() *JoinError {
+	err := errUnresolved
+	if errors.Is(s.lookup.err, errLateLookup) {
+		err = errLateLookup
+	}
+	return &JoinError{Address: net.JoinHostPort(s.host, s.port), Err: err}
+}
+
+// ipOf returns the IP of ip:port.
+func ipOf(address string) netip.Addr {
+	parsed, _ := netip.ParseAddrPort(address)
+	return parsed.Addr().Unmap()
 }
 
 // lookup returns the addresses of a host, at least one.
-func (c *Config) lookup(ctx context.Context, host string) ([]string, error) {
+func (c *Config) lookup(ctx context.Context, host string, timeout time.Duration) ([]string, error) {
 	if net.ParseIP(host) != nil {
 		return []string{host}, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	ips, err := c.LookupHost(ctx, host)
 	if err == nil && len(ips) == 0 {
-		err = errors.New("the name has no address")
+		err = &net.DNSError{Err: "the name has no address", Name: host, IsNotFound: true}
 	}
 	return ips, err
 }

@@ -1,0 +1,81 @@
+// Package hosts turns what an operator writes for a host, a name or a network, into an IP address of this machine.
+package hosts
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+)
+
+// LookupTimeout is the most that a look-up ever gets. It exceeds the timeouts of the system's resolver, which waits 5 s
+// for each silent name server, and does so again for each search domain.
+const LookupTimeout = 4 * time.Minute
+
+// ErrLoopback means that a node tells other machines to reach it at a loopback address.
+var ErrLoopback = errors.New("other machines cannot reach a loopback address")
+
+// Resolve returns the addresses of a name or an IP address, at least one.
+func Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip.Unmap()}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, LookupTimeout)
+	defer cancel()
+	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for i, ip := range ips {
+		ips[i] = ip.Unmap()
+	}
+	return ips, err
+}
+
+// Choose returns the address of a host at which others best reach a listener: the one that it is bound to, or else
+// the first that is not loopback, or else the first.
+func Choose(ips []netip.Addr, listener string) netip.Addr {
+	bound, _ := netip.ParseAddrPort(listener)
+	if slices.Contains(ips, bound.Addr()) {
+		return bound.Addr()
+	}
+	first := slices.IndexFunc(ips, func(ip netip.Addr) bool { return !ip.IsLoopback() })
+	return ips[max(first, 0)]
+}
+
+// Own returns the addresses of this machine's interfaces, sorted and without repetitions.
+func Own() ([]netip.Addr, error) {
+	addresses, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the addresses of this machine: %w", err)
+	}
+	var own []netip.Addr
+	for _, address := range addresses {
+		if network, err := netip.ParsePrefix(address.String()); err == nil {
+			own = append(own, network.Addr())
+		}
+	}
+	slices.SortFunc(own, netip.Addr.Compare)
+	return slices.Compact(own), nil
+}
+
+// In returns the one address among those of this machine that lies in the network.
+func In(network netip.Prefix, own []netip.Addr) (netip.Addr, error) {
+	inside := slices.DeleteFunc(slices.Clone(own), func(ip netip.Addr) bool { return !network.Contains(ip) })
+	switch len(inside) {
+	case 0:
+		return netip.Addr{}, fmt.Errorf("this machine has no address in %s, only %v", network, own)
+	case 1:
+		return inside[0], nil
+	}
+	return netip.Addr{}, fmt.Errorf("this machine has several addresses in %s: %v; give a smaller network", network, inside)
+}
+
+// Remote reports whether an address belongs to another machine. It is false if that is unknown.
+func Remote(ip netip.Addr) bool {
+	if ip.IsLoopback() || ip.IsUnspecified() {
+		return false
+	}
+	own, err := Own()
+	return err == nil && !slices.Contains(own, ip.WithZone(""))
+}
