@@ -5,6 +5,7 @@ package node
 
 import (
 	"log/slog"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -25,7 +26,7 @@ type Config struct {
 	Gossip    string
 	RPC       string
 	Envoy     string // for Envoy's rate limit protocol; default: no such listener
-	Advertise string // host at which others reach this node; default: the hosts of the listeners
+	Advertise string // host at which others reach this node, or a network with one of its addresses; default: the hosts of the listeners
 
 	Join           []string      // gossip addresses of some members, the Seeds of [ring.Config]
 	JoinTimeout    time.Duration // how long to wait for them before the node serves alone; default: 10 s
@@ -88,7 +89,8 @@ type Node struct {
 	snapshot *snapshots
 	webhook  *webhook.Sender // nil without a receiver
 	self     ring.Member
-	envoy    string // advertised address
+	envoy    string       // advertised address
+	ips      []netip.Addr // of config.Advertise, at the start
 
 	hashKey      [16]byte      // of the secret; never changes
 	keyring      *rpc.Keyring  // nil without a secret

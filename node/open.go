@@ -52,6 +52,9 @@ func (n *Node) open(ctx context.Context) error {
 	if err := ring.CheckZone(n.config.AvailabilityZone); err != nil {
 		return &ConfigError{"availability-zone", err}
 	}
+	if err := n.resolveAdvertise(ctx); err != nil {
+		return &ConfigError{"advertise", err}
+	}
 	if err := n.openPolicy(); err != nil {
 		return err
 	}
@@ -82,11 +85,7 @@ func (n *Node) open(ctx context.Context) error {
 		Envoy: n.certificates.listenHTTP(ports.envoy, "h2"),
 	})
 	if err := n.ring.Join(ctx); err != nil {
-		field := "join"
-		if errors.Is(err, ring.ErrNameTaken) {
-			field = "name"
-		}
-		return errors.Join(&ConfigError{field, err}, ports.rpc.Close())
+		return errors.Join(n.joinError(err), ports.rpc.Close())
 	}
 	n.serveWebhooks()
 	n.cluster.Open(n.certificates.listenRPC(ports.rpc))
@@ -193,7 +192,7 @@ func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 			Name:    c.Name,
 			Boot:    rand.Uint64(),
 			State:   ring.Joining,
-			RPC:     advertised(c.Advertise, ports.rpc),
+			RPC:     n.rpcAddress(ports.rpc),
 			HTTP:    advertised(c.Advertise, ports.http),
 			Admin:   advertised(c.Advertise, ports.admin),
 			Version: c.Version,
@@ -207,6 +206,7 @@ func (n *Node) newRing(ports ports, keys []ring.Key) (err error) {
 		FailAfter:     c.FailAfter,
 		Bind:          c.Gossip,
 		AdvertiseHost: c.Advertise,
+		AdvertiseIP:   n.gossipIP(),
 		Keys:          keys,
 		InStep:        true,
 		Log:           n.log,

@@ -28,11 +28,11 @@ type serveFlags struct {
 	Admin     string `help:"Metrics, status page and operators' API." default:"127.0.0.1:8081" placeholder:"HOST:PORT" group:"Name and addresses:"`
 	Gossip    string `help:"Membership, over TCP and UDP." default:"127.0.0.1:7946" placeholder:"HOST:PORT" group:"Name and addresses:"`
 	RPC       string `name:"rpc" help:"Calls from node to node." default:"127.0.0.1:7947" placeholder:"HOST:PORT" group:"Name and addresses:"`
-	Advertise string `help:"Host at which others reach this node; required if an address is unspecified, such as 0.0.0.0." placeholder:"HOST" group:"Name and addresses:"`
+	Advertise string `help:"Host at which others reach this node, or a network such as 10.0.0.0/8 for its one address there; required if an address is unspecified, such as 0.0.0.0." placeholder:"HOST" group:"Name and addresses:"`
 
 	IdleTimeout time.Duration `help:"Close idle HTTP connections after this time; set it above that of your load balancer." default:"2m" placeholder:"DURATION" group:"Name and addresses:"`
 
-	Join           []string      `help:"Gossip addresses of some members: host:port, or dns+name:port for all addresses of a name." placeholder:"SEED" group:"Cluster:"`
+	Join           []string      `help:"Gossip addresses of some members: host:port. A name stands for all its addresses." placeholder:"SEED" group:"Cluster:"`
 	JoinTimeout    time.Duration `help:"If no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
 	Expect         int           `help:"Do not decide before this node sees this many members, itself included; 2 is right for three nodes." default:"1" placeholder:"N" group:"Cluster:"`
 	Cluster        string        `help:"Label of the cluster; nodes with different labels never form one cluster." default:"weir" placeholder:"LABEL" group:"Cluster:"`
@@ -194,7 +194,7 @@ func (l listener) open() bool { return l.protection != "" && l.file == "" && rea
 // strangers can use.
 func (f *serveFlags) checkAddresses() error {
 	if f.Advertise != "" {
-		if err := checkHost(f.Advertise); err != nil {
+		if err := checkAdvertise(f.Advertise); err != nil {
 			return fmt.Errorf("--advertise: %w", err)
 		}
 	}
@@ -220,6 +220,17 @@ func (f *serveFlags) checkAddresses() error {
 		if a.open() && !f.Insecure {
 			return fmt.Errorf("--%s: other machines can reach %s; protect it with --%s, or allow that with --insecure", a.flag, a.address, a.protection)
 		}
+	}
+	return nil
+}
+
+// checkAdvertise is checkHost, but also accepts a network.
+func checkAdvertise(host string) error {
+	if !strings.Contains(host, "/") {
+		return checkHost(host)
+	}
+	if _, err := netip.ParsePrefix(host); err != nil {
+		return fmt.Errorf("%q is neither a host nor a network, such as 10.0.0.0/8", host)
 	}
 	return nil
 }

@@ -108,6 +108,8 @@ func TestImpossibleStartEndsWithOneLine(t *testing.T) {
 		{"seed with a bad port", ports("--join", "127.0.0.1:abc"), `--join: "127.0.0.1:abc": the port must be a number from 1 to 65535`},
 		{"seed with a port beyond all", ports("--join", "127.0.0.1:99999"), "--join"},
 		{"unspecified advertise", ports("--advertise", "0.0.0.0"), "--advertise"},
+		{"bad network", ports("--advertise", "10.0.0.0/33"), `--advertise: "10.0.0.0/33" is neither a host nor a network, such as 10.0.0.0/8`},
+		{"foreign network", ports("--advertise", "203.0.113.0/24"), "--advertise: this machine has no address in 203.0.113.0/24, only ["},
 		{"advertise with a port", ports("--advertise", "10.0.0.1:7946"), "--advertise"},
 		{"zone", []string{"--gossip", "[::1%lo]:0"}, "--gossip"},
 		{"drain delay beyond the timeout", []string{"--drain-delay", "30s"}, "--drain-timeout"},
