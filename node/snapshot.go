@@ -58,6 +58,10 @@ type snapshots struct {
 // empty, and saves nothing as long as the file is there. It adds the former windows of the file to
 // the configured policy, so it comes before the limiter.
 func (n *Node) openSnapshots() (*snapshots, error) {
+	link, err := n.followSnapshotLink()
+	if err != nil {
+		return nil, err
+	}
 	s := &snapshots{
 		path:  n.config.Snapshot,
 		saved: n.cluster.Saved,
@@ -101,12 +105,13 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 	if s.path == "" {
 		return s, nil
 	}
-	s.lock = flock.New(s.path+".lock", flock.SetPermissions(0o600))
-	switch locked, err := s.lock.TryLock(); {
-	case err != nil:
+	if s.lock, err = lockSnapshot(s.path); err != nil {
 		return nil, err
-	case !locked:
-		return nil, fmt.Errorf("%s is in use by another node; give each node its own file", s.path)
+	}
+	if link != "" {
+		if err := n.moveSideFiles(link); err != nil {
+			return nil, errors.Join(err, s.lock.Unlock())
+		}
 	}
 	loaded, err := n.cluster.Restore(s.path)
 	switch {

@@ -2,7 +2,6 @@ package ask
 
 import (
 	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -89,7 +88,7 @@ func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 	if exists && !old.Mode().IsRegular() {
 		return backupFile{}, fmt.Errorf("%s is not a regular file; name one, or - for standard output", b.File)
 	}
-	path, err := followLinks(b.File)
+	path, err := atomicfile.FollowLinks(b.File)
 	if err != nil {
 		return backupFile{}, fileError(b.File, err)
 	}
@@ -116,27 +115,6 @@ func (b *Backup) replaceFile(stderr io.Writer) (backupFile, error) {
 		return w, fileError(w.File, err)
 	}
 	return w, nil
-}
-
-// followLinks returns the file to which a path leads, even if that does not exist yet.
-func followLinks(path string) (string, error) {
-	const maxLinks = 40
-	for range maxLinks {
-		dir, name := filepath.Split(path)
-		dir, err := filepath.EvalSymlinks(cmp.Or(dir, "."))
-		if err != nil {
-			return "", err
-		}
-		target, err := os.Readlink(path)
-		if err != nil { // it is no link
-			return filepath.Join(dir, name), nil
-		}
-		path = target
-		if !filepath.IsAbs(target) {
-			path = filepath.Join(dir, target)
-		}
-	}
-	return "", errors.New("too many links")
 }
 
 // fileError names the operator's file in place of a temporary one.
