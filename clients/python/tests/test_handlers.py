@@ -205,7 +205,7 @@ def test_view_in_a_thread_cannot_refund_after_a_disconnect(site: Site, form: str
 
 def test_django_cancels_a_throttled_view_that_has_nothing_to_refund(site: Site, monkeypatch: Any) -> None:
     async def handler(request: Any) -> Any:  # as an async view of adrf
-        request.META["weir.visit"].admit("GET", False)
+        request.META["weir.visit"].content.admit("GET", False)
         site.leave()
         await asyncio.sleep(PATIENCE / 2)
         site.events.append("went on")

@@ -7,6 +7,7 @@ from ._asgi_outcome import AsyncOutcome
 from ._asgi_response import refuse, with_headers
 from ._asgi_slots import Application, Message, Receive, Scope, Send, Slots
 from ._forms import VISIT, warn_of_cause
+from ._opaque import attach
 from ._routers import asgi_target
 from ._types import Caller, Decision
 
@@ -46,7 +47,7 @@ class AsyncVisit:
         self._has_refused = False
 
     async def run(self) -> None:
-        self._scope[VISIT] = self
+        attach(self._scope, VISIT, self)
         async with self._held:
             try:
                 await self._app(self._scope, lambda: self._receive(), self._respond)  # admit may replace _receive

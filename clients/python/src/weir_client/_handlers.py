@@ -6,6 +6,7 @@ from typing import Any
 
 from ._forms import PERMITS
 from ._middleware import warn_once
+from ._opaque import attached
 from ._permit import BasePermit, any_refunded, running_loop
 from ._types import Decision
 
@@ -41,6 +42,6 @@ def permit_of(request: object) -> HandlerPermit:
     permits: list[BasePermit] = []
     for place in (*places, request):
         if isinstance(place, Mapping):
-            permits += place.get("asgi.scope", {}).get(PERMITS, ())  # a2wsgi runs a WSGI application under ASGI
-            permits += place.get(PERMITS, ())
+            permits += attached(place.get("asgi.scope", {}), PERMITS, ())  # a2wsgi runs a WSGI application under ASGI
+            permits += attached(place, PERMITS, ())
     return HandlerPermit(list(dict.fromkeys(permits)))

@@ -10,6 +10,7 @@ from ._errors import RequestError
 from ._forms import EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
 from ._middleware import recover, warn_once
+from ._opaque import attach, attached
 from ._permit import BasePermit
 from ._refunds import Refunds
 from ._types import Decision, Request
@@ -47,7 +48,7 @@ class BaseOutcome(abc.ABC):
         self._lacks_route = lacks_route
         self._logins = logins
         self._began = monotonic()
-        meta[PERMITS] = (*meta.get(PERMITS, ()), permit)
+        attach(meta, PERMITS, (*attached(meta, PERMITS, ()), permit))
 
     def note_take(self, request: Request, decision: Decision, asked_at: float) -> None:
         self.is_anonymous = request["caller"].get("account") in (None, "")

@@ -23,6 +23,7 @@ from ._django_asgi import respond_with_grace
 from ._forms import COUNTED, VISIT, has_throttle, warn_if_counted
 from ._gate import Gate
 from ._middleware import REFUSED, further_headers, is_preflight, refusal
+from ._opaque import attach
 from ._permit import any_refunded
 from ._rejection import rejection
 from ._routers import django_lacks_route, django_target
@@ -110,7 +111,7 @@ class WeirMiddleware:
 
     def _run_with_throttle(self, http: Any, target: Target, outcome: Outcome) -> Any:
         visit = Visit(self._gate, http, outcome, lambda: target)
-        http.META[VISIT] = visit
+        attach(http.META, VISIT, visit)
         with visit.held:
             response = self._respond(http, outcome)
             decision = visit.conclude(http.method, response.status_code, {"account": _account_of_view(http)})

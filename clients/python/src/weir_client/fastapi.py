@@ -8,6 +8,7 @@ from fastapi.requests import HTTPConnection
 
 from ._forms import COUNTED, VISIT, warn_of_early_count
 from ._middleware import REFUSED, refusal
+from ._opaque import attached
 from ._types import Decision
 
 __all__ = ["limit", "refuse"]
@@ -22,7 +23,8 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
 
     async def admit(connection: HTTPConnection, sender: Annotated[Any, Depends(caller)]) -> None:
         scope = connection.scope
-        if VISIT not in scope:
+        visit = attached(scope, VISIT)
+        if not visit:
             if COUNTED not in scope:
                 raise RuntimeError("limit needs the middleware: app.add_middleware(asgi.WeirMiddleware, client=...)")
             warn_of_early_count(
@@ -31,7 +33,7 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
                 "and avoid FastAPI 0.137.0 and 0.138.0, which hide some routes",
             )
             return
-        decision = await scope[VISIT].admit(scope, sender)
+        decision = await visit.admit(scope, sender)
         if decision:
             return
         # These only stop the handler. The middleware replaces their response.

@@ -13,6 +13,7 @@ from ._cors import cors_headers
 from ._forms import COUNTED, VISIT, warn_of_early_count
 from ._gate import Gate
 from ._middleware import REFUSED, Params, further_headers, is_preflight, refusal
+from ._opaque import attach, attached
 from ._paths import wsgi_path
 from ._routers import wsgi_target
 from ._target import REDIRECTS, Target
@@ -102,7 +103,7 @@ class _Wrapper:
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         visit = Visit(self._gate, request, self._gate.outcome(environ, _lacks_route), _target)
-        environ[VISIT] = visit
+        attach(environ, VISIT, visit)
         slots = Slots(functools.partial(visit.outcome.run, self.app), environ, start_response, visit.held)
         if visit.is_counted:
             environ.pop(VISIT, None)  # breaks a reference cycle
@@ -138,7 +139,8 @@ def _visit(http: Request) -> Visit | None:
         return None
     if _is_preflight(http) and getattr(http.url_rule, "provide_automatic_options", False):
         return None
-    return http.environ.get(VISIT)
+    visit: Visit | None = attached(http.environ, VISIT)
+    return visit
 
 
 def _admit_at(blueprint: Blueprint | None = None) -> Response | None:
@@ -165,8 +167,8 @@ def _admit(http: Request) -> Response | None:
     if not visit or _will_redirect(http):
         return None
     decision = visit.admit(http.method, _is_preflight(http))
-    if visit.outcome.is_anonymous:
-        http.environ.setdefault(_USER_AT_COUNT, g.get("user"))
+    if visit.outcome.is_anonymous and _USER_AT_COUNT not in http.environ:
+        attach(http.environ, _USER_AT_COUNT, g.get("user"))
     return None if decision else _refusal(decision)
 
 
@@ -178,7 +180,7 @@ def _conclude(response: Response) -> Response:
     if _will_redirect(http) and response.status_code in REDIRECTS:
         return response
     if _USER_AT_COUNT in http.environ:
-        visit.outcome.has_user = g.get("user") is not http.environ[_USER_AT_COUNT]
+        visit.outcome.has_user = g.get("user") is not attached(http.environ, _USER_AT_COUNT)
     decision = visit.conclude(http.method, response.status_code)
     if decision:
         present = {name.lower() for name, _ in response.headers}

@@ -9,6 +9,7 @@ from rest_framework.throttling import BaseThrottle
 
 from ._forms import COUNTED, VISIT, warn_of_early_count
 from ._middleware import is_preflight
+from ._opaque import attached
 from .django import WeirMiddleware
 
 __all__ = ["WeirThrottle"]
@@ -22,7 +23,7 @@ class WeirThrottle(BaseThrottle):  # type: ignore[misc]
     """
 
     def allow_request(self, request: Any, view: Any) -> bool:
-        if visit := request.META.get(VISIT):
+        if visit := attached(request.META, VISIT):
             preflight = is_preflight(request.method, request.headers.get)
             return bool(visit.admit(request.method, preflight, {"account": getattr(request.user, "pk", None)}))
         if COUNTED in request.META:
