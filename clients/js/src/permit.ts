@@ -96,6 +96,11 @@ export class PermitState {
     await (this.slots?.release() ?? this.close());
   }
 
+  /** Keeps the decision out of logs: the middleware attaches this object to a request, which applications print. */
+  [Symbol.for("nodejs.util.inspect.custom")](): string {
+    return "[Permit]";
+  }
+
   #applyStatus(status: number): void {
     if (this.#hasStatus) return;
     this.#hasStatus = true;

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { get, type RequestListener } from "node:http";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
+import { inspect } from "node:util";
 import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import { Hono } from "hono";
@@ -258,4 +259,16 @@ test("a cancelled body earns no refund where the request's signal never aborts",
     await (await app.request("/")).body?.cancel();
     assert.equal(await refunded, false);
   }
+});
+
+test("a request can be copied and logged, and shows nothing of its permit", async (t) => {
+  const { weir } = simulate(t, withoutSlots);
+  const req = { url: "/", headers: {}, socket: {} };
+  const before = structuredClone(req);
+  const res = { getHeaderNames: () => [], setHeader() {} };
+  await forExpress.limiter<forExpress.NodeRequest>(weir)()(req, res as never, assert.ifError);
+  assert.deepEqual([structuredClone(req), JSON.parse(JSON.stringify(req))], [before, before]);
+  assert.doesNotMatch(inspect(req, { depth: null }), /logins/);
+  for (const copy of [{ ...req }, Object.create(req)])
+    assert.deepEqual(forExpress.permitOf(copy).decision.refundable, permits.take.refundable);
 });
