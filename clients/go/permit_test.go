@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -359,5 +360,19 @@ func TestOuterMiddlewareSeesThePatternWhileTheHandlerRuns(t *testing.T) {
 		mux.Handle("/orgs/", orgs)
 		serve(w.client(Config{}, "a").Limit(mux, Options{}), r)
 		same(t, "pattern", pattern, "GET /orgs/{org}")
+	})
+}
+
+func TestLoggedRequestShowsNothingOfItsPermit(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.serve("a", respond(200, "application/json", `{"allowed":true,"buckets":[],"refundable":[{"bucket":"logins","statuses":["handler"]}]}`))
+		var logged strings.Builder
+		serve(w.client(Config{Token: "hunter2"}, "a").Limit(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			fmt.Fprintf(&logged, "%+v %#[1]v %+v %#[2]v", r, r.Context())
+			slog.New(slog.NewJSONHandler(&logged, nil)).Info("served", "context", r.Context())
+			same(t, "refundable buckets of a clone", len(PermitFrom(r.Clone(r.Context()).Context()).Decision().Refundable), 1)
+		}), Options{}), httptest.NewRequest("GET", "/a", nil))
+		same(t, "the handler has logged", logged.Len() > 0, true)
+		same(t, "in the log", regexp.MustCompile(`logins|hunter2|PANIC|ERROR`).FindString(logged.String()), "")
 	})
 }
