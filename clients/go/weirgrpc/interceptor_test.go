@@ -31,9 +31,13 @@ func (n *node) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(n.answer))}, err
 }
 
-func (n *node) call(ctx context.Context, options Options, method string, handler grpc.UnaryHandler) codes.Code {
+func (n *node) client() *weir.Client {
 	client, _ := weir.New(weir.Config{Nodes: []string{"http://node"}, WhenAway: weir.Failing, HTTPClient: &http.Client{Transport: n}, Timeout: time.Minute})
-	_, err := UnaryServerInterceptor(client, options)(ctx, "acme", &grpc.UnaryServerInfo{FullMethod: method}, handler)
+	return client
+}
+
+func (n *node) call(ctx context.Context, options Options, method string, handler grpc.UnaryHandler) codes.Code {
+	_, err := UnaryServerInterceptor(n.client(), options)(ctx, "acme", &grpc.UnaryServerInfo{FullMethod: method}, handler)
 	return status.Code(err)
 }
 
@@ -82,5 +86,35 @@ func TestCallersDeadlineRefundsNothing(t *testing.T) {
 			})
 			same(t, fmt.Sprint("refunds after ", work), len(n.requests)-1, refunds)
 		})
+	}
+}
+
+// stream accepts and delivers any number of messages.
+type stream struct{ grpc.ServerStream }
+
+func (stream) Context() context.Context { return context.Background() }
+func (stream) SendMsg(any) error        { return nil }
+func (stream) RecvMsg(any) error        { return nil }
+
+func TestStreamThatFailsAfterItsMessagesStaysCounted(t *testing.T) {
+	for _, c := range []struct {
+		name           string
+		isClientStream bool
+		work           func(grpc.ServerStream, any) error
+		refunds        int
+	}{
+		{"no message", true, func(grpc.ServerStream, any) error { return nil }, 1},
+		{"received its only request", false, grpc.ServerStream.RecvMsg, 1},
+		{"received one of many", true, grpc.ServerStream.RecvMsg, 0},
+		{"sent a message", false, grpc.ServerStream.SendMsg, 0},
+	} {
+		n := &node{answer: `{"allowed":true,"buckets":[],"refundable":[{"bucket":"month","statuses":["5xx"]}]}`}
+		info := &grpc.StreamServerInfo{FullMethod: "/a.B/C", IsClientStream: c.isClientStream}
+		err := StreamServerInterceptor(n.client(), Options{})(nil, stream{}, info, func(_ any, s grpc.ServerStream) error {
+			same(t, c.name, c.work(s, nil), nil)
+			return status.Error(codes.Internal, "")
+		})
+		same(t, c.name+": code", status.Code(err), codes.Internal)
+		same(t, c.name+": refunds", len(n.requests)-1, c.refunds)
 	}
 }
