@@ -1,0 +1,146 @@
+// Package dnstest is a small DNS server for tests. It answers queries for A and AAAA records over UDP, and fails on demand.
+package dnstest
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+
+	"golang.org/x/net/dns/dnsmessage"
+)
+
+// Mode says how a server treats queries.
+type Mode int
+
+// The modes. A server starts in Answer.
+const (
+	Answer   Mode = iota // with the addresses of the name, or NXDOMAIN if it has none
+	ServFail             // SERVFAIL for every name
+	NXDomain             // NXDOMAIN for every name
+	Silent               // no reply
+)
+
+// Server is a running DNS server. It is safe for concurrent use.
+type Server struct {
+	conn net.PacketConn
+
+	mu      sync.Mutex
+	mode    Mode
+	records map[string][]netip.Addr // by canonical name
+	queries map[string]int          // the same
+}
+
+// Start runs a server on a free port of 127.0.0.1 until the test ends.
+func Start(t testing.TB) *Server {
+	t.Helper()
+	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Serve(t, conn)
+}
+
+// Serve runs a server on conn, such as port 53 in a network namespace. It closes conn when the test ends.
+func Serve(t testing.TB, conn net.PacketConn) *Server {
+	s := &Server{conn: conn, records: map[string][]netip.Addr{}, queries: map[string]int{}}
+	var serving sync.WaitGroup
+	serving.Go(s.serve)
+	t.Cleanup(func() {
+		_ = conn.Close()
+		serving.Wait()
+	})
+	return s
+}
+
+// Addr returns the server's address, ip:port.
+func (s *Server) Addr() string { return s.conn.LocalAddr().String() }
+
+// Resolver returns a resolver that asks this server instead of the system's name servers.
+func (s *Server) Resolver() *net.Resolver {
+	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "udp", s.Addr())
+	}}
+}
+
+// Set replaces the IPv4 and IPv6 addresses of a name. Without addresses the name does not exist. Set panics if an address is invalid.
+func (s *Server) Set(name string, addresses ...string) {
+	var ips []netip.Addr
+	for _, address := range addresses {
+		ips = append(ips, netip.MustParseAddr(address))
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.records[canonical(name)] = ips
+}
+
+// SetMode changes how the server treats further queries.
+func (s *Server) SetMode(mode Mode) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mode = mode
+}
+
+// Queries returns how many queries for a name have arrived, in any mode. A look-up usually sends two, for A and AAAA.
+func (s *Server) Queries(name string) int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.queries[canonical(name)]
+}
+
+func canonical(name string) string { return strings.ToLower(strings.TrimSuffix(name, ".")) }
+
+func (s *Server) serve() {
+	packet := make([]byte, 4096)
+	for {
+		n, client, err := s.conn.ReadFrom(packet)
+		if err != nil {
+			return
+		}
+		var query dnsmessage.Message
+		if query.Unpack(packet[:n]) != nil || len(query.Questions) != 1 {
+			continue
+		}
+		reply := s.reply(query.ID, query.Questions[0])
+		if reply == nil {
+			continue
+		}
+		if packed, err := reply.Pack(); err == nil {
+			_, _ = s.conn.WriteTo(packed, client) // the client asks again
+		}
+	}
+}
+
+// reply returns the reply to a question, or nil if the server is silent. Records have a TTL of 0, so that no resolver keeps them.
+func (s *Server) reply(id uint16, q dnsmessage.Question) *dnsmessage.Message {
+	name := canonical(q.Name.String())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.queries[name]++
+	m := &dnsmessage.Message{
+		Header:    dnsmessage.Header{ID: id, Response: true, Authoritative: true, RecursionDesired: true, RecursionAvailable: true},
+		Questions: []dnsmessage.Question{q},
+	}
+	switch {
+	case s.mode == Silent:
+		return nil
+	case s.mode == ServFail:
+		m.RCode = dnsmessage.RCodeServerFailure
+		return m
+	case s.mode == NXDomain || len(s.records[name]) == 0:
+		m.RCode = dnsmessage.RCodeNameError
+		return m
+	}
+	header := dnsmessage.ResourceHeader{Name: q.Name, Class: dnsmessage.ClassINET}
+	for _, ip := range s.records[name] {
+		switch {
+		case q.Type == dnsmessage.TypeA && ip.Is4():
+			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: ip.As4()}})
+		case q.Type == dnsmessage.TypeAAAA && ip.Is6():
+			m.Answers = append(m.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AAAAResource{AAAA: ip.As16()}})
+		}
+	}
+	return m
+}
