@@ -62,8 +62,8 @@ type Config struct {
 	Log *slog.Logger
 
 	// MaxConnectionAge is how long the client uses a connection, less up to a fifth at random.
-	// It then looks the node's name up again, so that new nodes get calls. The default is
-	// DefaultMaxConnectionAge.
+	// It then looks the node's name up again, so that new nodes get calls. While DNS fails, it
+	// uses the last addresses. The default is DefaultMaxConnectionAge.
 	MaxConnectionAge time.Duration
 
 	// TLS configures connections to https:// addresses. Set its RootCAs to trust your own CA.
@@ -159,6 +159,7 @@ func New(config Config) (*Client, error) {
 	if c.log == nil {
 		c.log = slog.Default()
 	}
+	c.dialer.useNames(c.timeout, c.log)
 	if c.http == nil {
 		c.http = newHTTPClient(&c.dialer, config.TLS)
 	}

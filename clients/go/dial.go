@@ -1,13 +1,15 @@
 package weir
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"log/slog"
 	"net"
+	"net/http/httptrace"
+	"net/netip"
 	"slices"
 	"sync"
-	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -16,15 +18,26 @@ const (
 	dialTimeout = 10 * time.Second
 	// maxFailed is how many failed addresses a dialer remembers.
 	maxFailed = 8
+	// allDialedAfter is when the last address of a name is dialed, if the others hang.
+	allDialedAfter = 300 * time.Millisecond
 )
 
 // dialer tries the IP addresses that failed lately after all others. A name can stand for several
 // nodes, and one that hangs still accepts connections, so net.Dialer would choose it every time.
 type dialer struct {
 	net.Dialer
+	names names
 
 	mu     sync.Mutex
 	failed []string // IP addresses with ports, the latest last
+}
+
+// useNames lets the dialer resolve names. A late look-up takes at most a fifth of a node's share of the timeout.
+func (d *dialer) useNames(timeout time.Duration, log *slog.Logger) {
+	d.names = names{wait: min(lateAfter, timeout/20), log: log, byHost: make(map[string]*name)}
+	d.names.find = func(ctx context.Context, host string) ([]net.IPAddr, error) {
+		return lookUp(ctx, cmp.Or(d.Resolver, net.DefaultResolver), host)
+	}
 }
 
 func (d *dialer) avoid(conn net.Conn) {
@@ -43,41 +56,87 @@ func (d *dialer) note(address string, failed bool) {
 	}
 }
 
-// dial skips the failed addresses. If it cannot connect without them, it admits one after another,
-// beginning with the one that failed first.
+// dial connects to an IP address, or to one of those of a name.
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	d.mu.Lock()
-	skip := slices.Clone(d.failed)
-	d.mu.Unlock()
-	for {
-		conn, firstSkipped, err := d.dialExcept(ctx, network, address, skip)
-		if err == nil || firstSkipped == len(skip) {
-			return conn, err
-		}
-		skip = skip[firstSkipped+1:]
+	host, port, _ := net.SplitHostPort(address)
+	if _, err := netip.ParseAddr(host); err == nil || host == "" {
+		return d.DialContext(ctx, network, address)
 	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	found, err := d.resolve(ctx, host)
+	if err != nil {
+		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
+	}
+	return d.race(ctx, network, d.order(found, port))
 }
 
-// dialExcept dials all but some IP addresses. It returns the lowest index of those that it has
-// skipped, or len(skip).
-func (d *dialer) dialExcept(ctx context.Context, network, address string, skip []string) (net.Conn, int, error) {
-	skipped := make([]atomic.Bool, len(skip))
-	others := d.Dialer
-	others.Control = func(_, address string, _ syscall.RawConn) error {
-		if i := slices.Index(skip, address); i >= 0 {
-			skipped[i].Store(true)
-			return errors.New("this address has failed lately")
+// resolve shows a trace of the call how long the connection has waited for its addresses.
+func (d *dialer) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
+	trace := httptrace.ContextClientTrace(ctx)
+	if trace != nil && trace.DNSStart != nil {
+		trace.DNSStart(httptrace.DNSStartInfo{Host: host})
+	}
+	found, err := d.names.resolve(ctx, host)
+	if trace != nil && trace.DNSDone != nil {
+		trace.DNSDone(httptrace.DNSDoneInfo{Addrs: slices.Clone(found), Err: err})
+	}
+	return found, err
+}
+
+// order returns the addresses with the port. Those that have failed come last, in the order of their failures.
+func (d *dialer) order(found []net.IPAddr, port string) []string {
+	var addresses []string
+	for _, ip := range found {
+		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	slices.SortStableFunc(addresses, func(a, b string) int { return slices.Index(d.failed, a) - slices.Index(d.failed, b) })
+	return addresses
+}
+
+// race returns the first connection that succeeds. It dials the next address when one fails or is slow, as in RFC 8305.
+// The caller must cancel ctx, which ends the other dials.
+func (d *dialer) race(ctx context.Context, network string, addresses []string) (net.Conn, error) {
+	type result struct {
+		conn net.Conn
+		err  error
+	}
+	results, over := make(chan result), make(chan struct{})
+	defer close(over)
+	headStart := allDialedAfter / time.Duration(max(1, len(addresses)-1))
+	var firstErr error
+	for next, failures := 0, 0; failures < len(addresses); {
+		var slow <-chan time.Time
+		if next < len(addresses) {
+			address := addresses[next]
+			next++
+			slow = time.After(headStart)
+			if ctx.Err() == nil {
+				d.note(address, true) // until it has accepted the connection
+			}
+			go func() {
+				conn, err := d.DialContext(ctx, network, address)
+				select {
+				case results <- result{conn, err}:
+				case <-over:
+					if err == nil {
+						conn.Close()
+					}
+				}
+			}()
 		}
-		d.note(address, true) // until it has accepted the connection
-		return nil
+		select {
+		case <-slow:
+		case r := <-results:
+			if r.err == nil {
+				d.note(r.conn.RemoteAddr().String(), false)
+				return r.conn, nil
+			}
+			firstErr = cmp.Or(firstErr, r.err)
+			failures++
+		}
 	}
-	conn, err := others.DialContext(ctx, network, address)
-	if err == nil {
-		d.note(conn.RemoteAddr().String(), false)
-	}
-	first := 0
-	for first < len(skip) && !skipped[first].Load() {
-		first++
-	}
-	return conn, first, err
+	return nil, cmp.Or(firstErr, errors.New("the name has no address"))
 }

@@ -1,0 +1,141 @@
+package weir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// scriptedDNS answers look-ups in virtual time.
+type scriptedDNS struct {
+	t       *testing.T
+	names   *names
+	log     strings.Builder
+	answer  string // an IP address, SERVFAIL or NXDOMAIN
+	takes   time.Duration
+	lookups int
+}
+
+func withScriptedDNS(t *testing.T, timeout time.Duration, test func(*scriptedDNS)) {
+	synctest.Test(t, func(t *testing.T) {
+		dns := &scriptedDNS{t: t, answer: "192.0.2.1"}
+		c, _ := New(Config{Nodes: []string{"http://weir.test"}, WhenAway: Failing, Timeout: timeout, Log: slog.New(slog.NewTextHandler(&dns.log, nil))})
+		dns.names = &c.dialer.names
+		dns.names.find = dns.find
+		dns.expect("192.0.2.1 after 0s")
+		test(dns)
+		time.Sleep(lookupTimeout)
+	})
+}
+
+func (dns *scriptedDNS) find(ctx context.Context, _ string) ([]net.IPAddr, error) {
+	dns.lookups++
+	answer := dns.answer
+	select {
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(dns.takes):
+	}
+	if ip := net.ParseIP(answer); ip != nil {
+		return []net.IPAddr{{IP: ip}}, nil
+	}
+	return nil, &net.DNSError{Err: answer, IsNotFound: answer == "NXDOMAIN"}
+}
+
+// resolve returns what a connection with a timeout of a second gets, and when.
+func (dns *scriptedDNS) resolve() string {
+	ctx, cancel := context.WithTimeout(dns.t.Context(), time.Second)
+	defer cancel()
+	began := time.Now()
+	found, err := dns.names.resolve(ctx, "weir.test")
+	if failure, ok := errors.AsType[*net.DNSError](err); ok {
+		return fmt.Sprint(failure.Err, " after ", time.Since(began))
+	}
+	return fmt.Sprint(found[0].IP, " after ", time.Since(began))
+}
+
+func (dns *scriptedDNS) expect(want string) {
+	dns.t.Helper()
+	same(dns.t, "result", dns.resolve(), want)
+	synctest.Wait()
+}
+
+func (dns *scriptedDNS) warnings() int { return strings.Count(dns.log.String(), "\n") }
+
+func TestSilentDNSDelaysOnlyTheFirstConnections(t *testing.T) {
+	for timeout, wait := range map[time.Duration]string{time.Minute: "50ms", time.Second: "50ms", 100 * time.Millisecond: "5ms"} {
+		withScriptedDNS(t, timeout, func(dns *scriptedDNS) {
+			dns.takes = time.Hour
+			var connections sync.WaitGroup
+			for range 20 {
+				connections.Go(func() { same(t, "result", dns.resolve(), "192.0.2.1 after "+wait) })
+			}
+			connections.Wait()
+			for range 599 {
+				time.Sleep(time.Second)
+				dns.expect("192.0.2.1 after 0s")
+			}
+			same(t, "look-ups, of which one runs at a time", dns.lookups, 1+5)
+			same(t, "warnings", dns.warnings(), 1)
+		})
+	}
+}
+
+func TestSlowLookupStillCounts(t *testing.T) {
+	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
+		dns.takes = 5 * time.Second
+		dns.answer = "192.0.2.2"
+		dns.expect("192.0.2.1 after 50ms")
+		dns.answer = "NXDOMAIN"
+		time.Sleep(6 * time.Second)
+		dns.expect("192.0.2.2 after 0s")
+		time.Sleep(6 * time.Second)
+		dns.expect("context deadline exceeded after 1s")
+		same(t, "warnings", dns.warnings(), 1)
+	})
+}
+
+func TestLastAddressesServeForADay(t *testing.T) {
+	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
+		dns.answer = "SERVFAIL"
+		for range 24 {
+			time.Sleep(time.Hour)
+			dns.expect("192.0.2.1 after 0s")
+		}
+		time.Sleep(time.Second)
+		dns.expect("SERVFAIL after 0s")
+		same(t, "warnings", dns.warnings(), 1)
+	})
+}
+
+func TestAnswerInTimeReplacesTheAddresses(t *testing.T) {
+	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
+		dns.takes = 49 * time.Millisecond
+		for _, dns.answer = range []string{"192.0.2.2", "NXDOMAIN", "SERVFAIL", "192.0.2.3"} {
+			dns.expect(dns.answer + " after 49ms")
+		}
+		same(t, "warnings", dns.warnings(), 0)
+	})
+}
+
+func TestConnectionsWaitAgainOnceDNSHasRecovered(t *testing.T) {
+	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
+		for _, dns.answer = range []string{"SERVFAIL", "192.0.2.1", "SERVFAIL", "192.0.2.1"} {
+			dns.expect("192.0.2.1 after 0s")
+		}
+		same(t, "warnings within ten seconds", dns.warnings(), 1)
+		time.Sleep(logInterval)
+		dns.answer = "192.0.2.2"
+		dns.expect("192.0.2.2 after 0s")
+		dns.answer = "SERVFAIL"
+		dns.expect("192.0.2.2 after 0s")
+		same(t, "warnings", dns.warnings(), 2)
+	})
+}
