@@ -37,7 +37,7 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
       const sent = performance.now();
       let connecting = false;
       let address: string | undefined;
-      const call = request({ ...node, path: node.path + path }, (response) => {
+      const call = request({ ...node, path: node.path + path, lookup: pool.lookup(ms) }, (response) => {
         const { socket } = response;
         let text = "";
         response.setEncoding("utf8").on("data", (part: string) => (text += part)).on("error", fail);

@@ -1,9 +1,9 @@
 /// <reference types="node" />
-import dns from "node:dns";
 import http from "node:http";
 import https from "node:https";
 import type { LookupFunction } from "node:net";
 import type { Response } from "./connect.js";
+import { resolve } from "./names.js";
 import type { Extend } from "./timeout.js";
 
 /** Proxies and nodes close idle connections. The client closes them first, so that it never uses a closing connection. */
@@ -37,7 +37,7 @@ export class Pool {
   #failed: string[] = []; // IP addresses, the latest last
 
   constructor(Agent: typeof http.Agent) {
-    this.agent = new Agent({ keepAlive: true, timeout: idleTimeout, lookup: this.lookup });
+    this.agent = new Agent({ keepAlive: true, timeout: idleTimeout });
   }
 
   /** Notes that a connection, direct or of the agent, has got an answer. */
@@ -58,10 +58,16 @@ export class Pool {
     for (const connection of this.idle.filter(isSuspect)) connection.close();
   }
 
-  readonly lookup: LookupFunction = (host, options, done) =>
-    dns.lookup(host, { ...options, all: true }, (error, found = []) => {
-      const sorted = found.toSorted((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
-      if (options.all || !sorted[0]) done(error, sorted);
-      else done(error, sorted[0].address, sorted[0].family);
-    });
+  /** Returns the option `lookup` for a new connection whose call has `ms` milliseconds. */
+  lookup(ms: number): LookupFunction {
+    return (host, options, done) =>
+      resolve(host, options, ms).then(
+        (found) => {
+          const sorted = found.toSorted((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
+          if (options.all || !sorted[0]) done(null, sorted);
+          else done(null, sorted[0].address, sorted[0].family);
+        },
+        (error) => done(error, []),
+      );
+  }
 }

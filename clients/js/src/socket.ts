@@ -22,7 +22,7 @@ export const connect: Connect = (url, headers, maxAge) => {
   const fields = Object.entries({ host: node.host, ...login, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
   const [before, after] = [`POST ${node.pathname}`, ` HTTP/1.1\r\n${fields.join("")}content-length: `];
   const send = (request: string, ms: number, extend?: Extend) =>
-    (pool.idle.pop() ?? new Connection(node, pool)).send(request, ms, maxAge, extend);
+    (pool.idle.pop() ?? new Connection(node, pool, ms)).send(request, ms, maxAge, extend);
   return (path, body, ms, extend) => {
     const request = `${before}${path}${after}${Buffer.byteLength(body)}\r\n\r\n${body}`;
     const next = pool.idle.at(-1);
@@ -43,11 +43,11 @@ class Connection {
   #ready = false; // whether it is connected, with TLS if the node needs it
   #call: { resolve(response: Response): void; reject(error: Error): void; cancel(): void; maxAge: number } | undefined;
 
-  constructor({ protocol, hostname, port }: URL, pool: Pool) {
+  constructor({ protocol, hostname, port }: URL, pool: Pool, ms: number) {
     this.#pool = pool;
     const secure = protocol === "https:";
     const host = hostname.replace(/^\[|\]$/g, "");
-    const lookup = "Deno" in globalThis ? undefined : pool.lookup; // --allow-net=NAME:PORT permits only Deno's own
+    const lookup = "Deno" in globalThis ? undefined : pool.lookup(ms); // --allow-net=NAME:PORT permits only Deno's own
     const options = { host, port: Number(port || (secure ? 443 : 80)), lookup };
     this.#socket = (secure ? tls.connect({ ...options, servername: net.isIP(host) ? undefined : host }) : net.connect(options))
       .setNoDelay(true)

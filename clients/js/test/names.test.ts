@@ -1,0 +1,99 @@
+// The client keeps its nodes while DNS fails. tests/system repeats this with the system's resolver.
+import assert from "node:assert/strict";
+import dns from "node:dns";
+import { type TestContext, test } from "node:test";
+import { setImmediate as turn } from "node:timers/promises";
+import { Client } from "weir-client";
+import { allowed } from "./fake.js";
+import { serve } from "./harness.js";
+
+const [old, moved] = ["127.0.0.1", "127.0.0.2"];
+const day = 24 * 3_600_000;
+let names = 0; // the process remembers each, so a test needs its own
+
+/** Starts two nodes, and a client that has had an answer from the old one. Each call needs a new connection. */
+async function start(t: TestContext, password: string) {
+  const listen = (pod: string, port?: number) => {
+    const body = JSON.stringify([{ ...allowed, headers: { pod } }]);
+    return serve(t, (_, response) => response.setHeader("Connection", "close").end(body), pod, port);
+  };
+  const port = await listen(moved, await listen(old));
+  // `answer` is an address or the code of an error. While it is empty, look-ups wait in `pending`.
+  const world = { now: 1000, answer: old, pending: [] as (() => void)[], log: [] as string[] };
+  t.mock.method(performance, "now", () => world.now);
+  t.mock.method(console, "warn", (line: string) => world.log.push(line));
+  t.mock.method(dns, "lookup", (_host: string, _options: object, done: (error: Error | null, found?: dns.LookupAddress[]) => void) => {
+    const reply = ({ answer } = world) =>
+      answer.startsWith("E") ? done(Object.assign(new Error(answer), { code: answer })) : done(null, [{ address: answer, family: 4 }]);
+    if (world.answer) setImmediate(reply);
+    else world.pending.push(reply);
+  });
+  const weir = new Client({ nodes: [`http://${password}weir${++names}.test:${port}`], whenAway: "throw", timeout: 60_000 });
+  const ask = async () => (await weir.decide({ route: "GET /" })).headers.pod;
+  /** Ends the waiting look-ups with an answer, five seconds later. Further ones wait again. */
+  const answerLate = async (answer: string) => {
+    world.now += 5000;
+    world.answer = answer;
+    for (const reply of world.pending.splice(0)) reply();
+    world.answer = "";
+    await turn();
+  };
+  assert.equal(await ask(), old);
+  return { world, ask, answerLate };
+}
+
+// With a password, as with TLS, the client uses Node's HTTP client.
+for (const [transport, password] of Object.entries({ sockets: "", "node:http": ":secret@" })) {
+  for (const [failure, answer, pending] of [
+    ["fails", "EAI_AGAIN", 0],
+    ["is silent", "", 1],
+  ] as const) {
+    test(`${transport}: new connections open while DNS ${failure}`, async (t) => {
+      const { world, ask } = await start(t, password);
+      world.answer = answer;
+      for (let minute = 0; minute < 10; minute++) {
+        assert.deepEqual([await ask(), await ask()], [old, old]);
+        world.now += 60_000;
+      }
+      assert.deepEqual([world.pending.length, world.log.length], [pending, 1]);
+      assert.match(world.log.join(), /^weir: requests use the last addresses of weir\d+\.test, because DNS fails or is slow: /);
+    });
+  }
+
+  test(`${transport}: a late look-up brings a new address, or takes the old one away`, async (t) => {
+    const { world, ask, answerLate } = await start(t, password);
+    world.answer = "";
+    assert.equal(await ask(), old);
+    await answerLate(moved);
+    assert.equal(await ask(), moved);
+    await answerLate("ENOTFOUND");
+    for (world.answer of ["ENOTFOUND", "EAI_AGAIN"]) await assert.rejects(ask(), new RegExp(world.answer));
+    assert.equal(world.log.length, 1);
+  });
+
+  test(`${transport}: a name that does not exist fails at once`, async (t) => {
+    const { world, ask } = await start(t, password);
+    world.answer = "ENOTFOUND";
+    await assert.rejects(ask(), /ENOTFOUND/);
+    assert.deepEqual(world.log, []);
+  });
+
+  test(`${transport}: the last addresses serve for a day`, async (t) => {
+    const { world, ask } = await start(t, password);
+    world.answer = "EAI_AGAIN";
+    world.now += day;
+    assert.equal(await ask(), old);
+    world.now++;
+    await assert.rejects(ask(), /EAI_AGAIN/);
+  });
+
+  test(`${transport}: connections wait for their look-up again once DNS has recovered`, async (t) => {
+    const { world, ask } = await start(t, password);
+    const pods = [];
+    for (world.answer of ["EAI_AGAIN", old, moved]) {
+      pods.push(await ask());
+      await turn();
+    }
+    assert.deepEqual(pods, [old, old, moved]);
+  });
+}
