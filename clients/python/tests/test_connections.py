@@ -19,6 +19,7 @@ Resolve = Callable[..., None]
 @pytest.fixture
 def resolve(monkeypatch: pytest.MonkeyPatch) -> Resolve:
     """Gives every name the addresses of these local ports."""
+    monkeypatch.setattr("weir_client._names.LATE_AFTER", PATIENCE)  # on a busy machine, too
 
     def resolve(*ports: int) -> None:
         def getaddrinfo(*_: Any, flags: int = 0, **__: Any) -> Any:

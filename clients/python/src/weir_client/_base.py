@@ -81,6 +81,9 @@ class BaseClient(Generic[Owner, S]):
         self._addresses = [Address(url.strip(), token, tls, max_connection_age) for url in urls if url.strip()]
         if not self._addresses:
             raise ValueError("nodes: must contain at least one address")
+        names = {address.host: address.name for address in self._addresses}
+        for address in self._addresses:
+            address.name = names[address.host]  # the ports of a host share its look-ups
         self._health = [Health() for _ in self._addresses]
         self._when_away = when_away
         self._timeout = timeout

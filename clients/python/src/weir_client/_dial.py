@@ -1,6 +1,5 @@
 """Opens a TCP connection to a name that may have several addresses, some of which hang."""
 
-import asyncio
 import os
 import selectors
 import socket
@@ -16,7 +15,7 @@ T = TypeVar("T")
 
 def dial(address: Address, turn: int, seconds: float) -> socket.socket:
     """Return the first connection that succeeds. The caller counts its connections in turn."""
-    waiting = _rotated(socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM), turn)
+    waiting = _rotated(address.name.resolve(address.port, seconds), turn)
     delay, failure = _head_start(seconds, len(waiting)), OSError("the name has no address")
     with ExitStack() as attempts, selectors.DefaultSelector() as selector:
         while waiting or selector.get_map():
@@ -44,10 +43,7 @@ def dial(address: Address, turn: int, seconds: float) -> socket.socket:
 
 async def dial_async(address: Address, turn: int, seconds: float) -> socket.socket:
     """Like dial, without a timeout. The loop's own create_connection cannot do this under uvloop."""
-    try:  # a numeric address needs no thread, of which the loop may have none to spare
-        found = socket.getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM, flags=socket.AI_NUMERICHOST)
-    except socket.gaierror:
-        found = await asyncio.get_running_loop().getaddrinfo(address.host, address.port, type=socket.SOCK_STREAM)
+    found = await address.name.resolve_async(address.port, seconds)
     delay = _head_start(seconds, len(found))
     return await aiohappyeyeballs.start_connection(_rotated(found, turn), happy_eyeballs_delay=delay)
 

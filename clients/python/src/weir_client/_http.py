@@ -13,6 +13,7 @@ import httptools
 
 from ._distance import MAX_SINGLES
 from ._errors import NotWeirError
+from ._names import Name
 
 MAX_IDLE = MAX_SINGLES  # connections to a node
 IDLE_TIME = 30.0  # seconds; nodes and load balancers close idle connections later than that
@@ -40,6 +41,7 @@ class Address:
         self.url = url
         self.tls = (tls or ssl.create_default_context()) if parts.scheme == "https" else None
         self.host = parts.hostname or ""
+        self.name = Name(self.host)
         self.port = parts.port or (443 if self.tls else 80)
         self._max_age = max_age
         self._prefix = parts.path.rstrip("/")

@@ -65,7 +65,7 @@ class Pool:
         return None
 
     def _connect(self, seconds: float) -> Connection:
-        """Connect in a thread, because name resolution has no timeout."""
+        """Connect in a thread, because the look-up, the dial and the handshake share one timeout."""
         address, turn = self._address, next(self._turns)
         result: Future[Connection] = Future()
 
