@@ -31,6 +31,13 @@ export const connect: Connect = (url, headers, maxAge) => {
   };
 };
 
+/** Reports whether the client may resolve names itself. Deno's `--allow-net=NAME:PORT` permits only Deno's own look-up. */
+function mayLookUp(): boolean {
+  if (!("Deno" in globalThis)) return true;
+  const permission = Reflect.get(globalThis, "Deno").permissions?.querySync?.({ name: "net" });
+  return permission?.state === "granted" && !permission.partial;
+}
+
 /** A socket that makes one call at a time, and waits in its pool in between. */
 class Connection {
   idleSince = 0;
@@ -47,7 +54,7 @@ class Connection {
     this.#pool = pool;
     const secure = protocol === "https:";
     const host = hostname.replace(/^\[|\]$/g, "");
-    const lookup = "Deno" in globalThis ? undefined : pool.lookup(ms); // --allow-net=NAME:PORT permits only Deno's own
+    const lookup = mayLookUp() ? pool.lookup(ms) : undefined;
     const options = { host, port: Number(port || (secure ? 443 : 80)), lookup };
     this.#socket = (secure ? tls.connect({ ...options, servername: net.isIP(host) ? undefined : host }) : net.connect(options))
       .setNoDelay(true)

@@ -97,3 +97,17 @@ for (const [transport, password] of Object.entries({ sockets: "", "node:http": "
     assert.deepEqual(pods, [old, old, moved]);
   });
 }
+
+for (const [permission, remembers] of [
+  [{ state: "granted" }, true],
+  [{ state: "granted", partial: true }, false],
+  [{ state: "prompt" }, false],
+] as const) {
+  test(`Deno ${remembers ? "gets the last addresses" : "resolves names itself"} with the permission ${JSON.stringify(permission)}`, async (t) => {
+    Reflect.set(globalThis, "Deno", { permissions: { querySync: () => permission } });
+    t.after(() => Reflect.deleteProperty(globalThis, "Deno"));
+    const { world, ask } = await start(t, "");
+    world.answer = "EAI_AGAIN";
+    assert.equal(await ask().catch(() => "away"), remembers ? old : "away");
+  });
+}
