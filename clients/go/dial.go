@@ -105,7 +105,7 @@ func (d *dialer) race(ctx context.Context, network string, addresses []string) (
 	}
 	results, over := make(chan result), make(chan struct{})
 	defer close(over)
-	headStart := allDialedAfter / time.Duration(max(1, len(addresses)-1))
+	headStart := cmp.Or(d.FallbackDelay, allDialedAfter) / time.Duration(max(1, len(addresses)-1))
 	var firstErr error
 	for next, failures := 0, 0; failures < len(addresses); {
 		var slow <-chan time.Time

@@ -180,6 +180,7 @@ func TestNameWithTwoFailedAddressesReachesTheThird(t *testing.T) {
 	c, _ := New(Config{Nodes: []string{"http://weir.test.:" + port}, WhenAway: Open, Timeout: time.Minute, Log: slog.New(slog.DiscardHandler)})
 	defer c.Close()
 	c.dialer.Resolver = toThree
+	c.dialer.FallbackDelay = time.Hour // one address at a time, also on a busy machine
 	for _, away := range []bool{true, false} {
 		d, _ := c.Decide(t.Context(), request)
 		same(t, "away", d.Away, away)
