@@ -45,8 +45,8 @@ func TestClientsKeepCountingWhileDNSFails(t *testing.T) {
 	needsNetworks(t)
 	needs(t, "mount")
 	t.Parallel()
-	script := version{dir: absolute(t, "../..")}.buildJavaScript(t) + "/names.mjs"
-	saveText(t, script, nodetest.ReadFile(t, "testdata/applications/names.mjs"))
+	script := version{dir: absolute(t, "../..")}.buildJavaScript(t) + "/by-name.mjs"
+	saveText(t, script, nodetest.ReadFile(t, "testdata/applications/by-name.mjs"))
 	const setUp = `ip link set lo up && mount --bind "$0" /etc/resolv.conf && exec "$@"`
 	resolvConf := tempFile(t, "resolv.conf", "search cluster.test\nnameserver 127.0.0.1\nnameserver 127.0.0.2\n")
 	outputIn(t, ".", "env", dnsTestJavaScript+"="+script, dnsTestPython+"="+findPython(t),
@@ -65,8 +65,8 @@ func checkClientsWhileDNSFails(t *testing.T) {
 	clients := []namedClient{
 		goClientByName(t),
 		programByName(t, "JavaScript", "node", os.Getenv(dnsTestJavaScript)),
-		programByName(t, "Python", os.Getenv(dnsTestPython), "testdata/applications/names.py", "sync"),
-		programByName(t, "asyncio", os.Getenv(dnsTestPython), "testdata/applications/names.py", "asyncio"),
+		programByName(t, "Python", os.Getenv(dnsTestPython), "testdata/applications/by_name.py", "sync"),
+		programByName(t, "asyncio", os.Getenv(dnsTestPython), "testdata/applications/by_name.py", "asyncio"),
 	}
 	// ask returns the address at which a client has got its answer, or else "away".
 	ask := func(c namedClient) string {
