@@ -30,7 +30,8 @@
 // are dead or have been silent for three seconds.
 //
 // If neither the holder nor the backup is known, the owner asks all nodes. It opens the partition
-// only when all of them have answered or are dead, with the copies that are left.
+// only when all of them have answered or are dead, with the copies that are left. Calls do not
+// wait for slow nodes, but the survey does, and every repeated question backs off.
 //
 // # What cannot be guaranteed
 //
