@@ -111,7 +111,7 @@ func (a *apiClient) execute(run client.Run) (*load.Result, error) {
 	result.ServerCPU = float64((after - before).Microseconds()) / float64(max(result.Admitted+result.Refused, 1))
 	a.orgs[run.FirstOrg] = run.Orgs
 	a.charged += result.Admitted
-	if a.servers.isGubernator() { // it decides the limits of a call one by one
+	if a.servers.isGubernator() || a.servers.kind == client.RedisIncrex { // they decide the limits of a call one by one
 		a.charged += result.Refused
 	}
 	verify(run, result)

@@ -41,6 +41,7 @@ type comparison struct {
 	frameworks    []string // empty: all
 	profiles      string   // a directory; "": none are taken
 	customerCount uint64
+	nodeCounts    []int // of the part sizes
 	floods        floodFlags
 }
 
@@ -63,11 +64,13 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		candidates: f.Redis, loads: f.Loads, frameworks: f.Frameworks, profiles: f.Profiles,
 		warmup: 200 * time.Millisecond, duration: time.Second, pairs: 5, keys: 20_000, inTable: 10_000_000, drain: time.Minute,
 	}
+	c.nodeCounts = []int{3, 9, 20}
 	c.floods = f.Flood
 	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 10)
 	if f.Quick {
 		c.floods.Seconds = cmp.Or(f.Flood.Seconds, 2)
 		c.customerCount /= 10
+		c.nodeCounts = []int{3}
 		c.warmup, c.duration, c.pairs, c.keys, c.inTable, c.drain = 50*time.Millisecond, 100*time.Millisecond, 3, 2_000, 600_000, 12*time.Second
 	}
 	c.pairs = cmp.Or(int(f.Pairs), c.pairs)

@@ -16,6 +16,7 @@ var headlines = []struct{ peer, throughput, latency string }{
 	{"the same, in single calls", "single calls, 64 connections: decisions/s", ""},
 	{"the same, only new customers", "Go, 64 concurrent, all organisations new", ""},
 	{"the same, on a slow network", "", "README's request, returning callers: p50"},
+	{"Redis with `INCREX`, from Go", "INCREX, 64 concurrent", "INCREX, 900 decisions/s: p50"},
 	{"Redis Cluster", "Redis Cluster, 64 concurrent", "Redis Cluster, 900 decisions/s: p50"},
 	{"Gubernator", "Gubernator, 64 concurrent", "Gubernator, 900 decisions/s: p50"},
 	{"envoyproxy/ratelimit", "3 | 1 |", ""},

@@ -49,10 +49,10 @@ func newShared(name, address string, access credentials.Set) (Ask, error) {
 	switch name {
 	case "weir":
 		return newWeir(address, access)
-	case Redis, RedisCluster, RedisClusterTagged:
+	case Redis, RedisIncrex, RedisCluster, RedisClusterTagged:
 		return newRueidis(name, address, access)
 	}
-	return nil, fmt.Errorf("%q is none of weir, %s, %s, %s", name, Redis, RedisCluster, RedisClusterTagged)
+	return nil, fmt.Errorf("%q is none of weir, %s, %s, %s, %s", name, Redis, RedisIncrex, RedisCluster, RedisClusterTagged)
 }
 
 func newWeir(address string, access credentials.Set) (Ask, error) {

@@ -16,6 +16,7 @@ import (
 // The clients of Redis.
 const (
 	Redis              = "redis"                // one script decides both limits
+	RedisIncrex        = "redis-increx"         // two commands in one round trip, without a script
 	RedisCluster       = "redis-cluster"        // the keys lie in different slots, so each has its own script
 	RedisClusterTagged = "redis-cluster-tagged" // the organisation is a hash tag of both keys
 )
@@ -51,6 +52,8 @@ func newRueidis(name, address string, access credentials.Set) (Ask, error) {
 	}
 	s := &scripts{redis, rueidis.NewLuaScript(gcraScript), rueidis.NewLuaScript(monthScript), rueidis.NewLuaScript(quotaScript)}
 	switch name {
+	case RedisIncrex:
+		return s.askIncrex, nil
 	case RedisCluster:
 		return s.askInTurn, nil
 	case RedisClusterTagged:
@@ -69,6 +72,25 @@ func (s *scripts) ask(ctx context.Context, run *Run, account uint64) (bool, erro
 func (s *scripts) askTagged(ctx context.Context, run *Run, account uint64) (bool, error) {
 	tag := "{" + run.OrgOf(account) + "}"
 	return s.takeBoth(ctx, run, Users+tag+NameOf(account), Counters+tag)
+}
+
+// askIncrex counts the user in a fixed window. It counts the month even if that refuses the request.
+func (s *scripts) askIncrex(ctx context.Context, run *Run, account uint64) (bool, error) {
+	take := func(key string, limit int64, expiry string, at int64) rueidis.Completed {
+		return s.redis.B().Arbitrary("INCREX").Keys(key).Args("BYINT", "1", "UBOUND", decimal(limit), expiry, decimal(at), "ENX").Build()
+	}
+	allowed := true
+	for _, result := range s.redis.DoMulti(ctx,
+		take(Users+NameOf(account), run.Limit, "PX", run.Every*run.Limit/1000),
+		take(Counters+run.OrgOf(account), run.Quota, "EXAT", run.MonthEnds),
+	) {
+		answer, err := result.AsIntSlice() // the count, and what was added
+		if err != nil {
+			return false, err
+		}
+		allowed = allowed && len(answer) == 2 && answer[1] == 1
+	}
+	return allowed, nil
 }
 
 // askInTurn counts the month only if the user's bucket allows the request, as weir does.

@@ -27,6 +27,9 @@ size:
 api:
   # Peers that may reach port 8080. Default: all pods of the namespace, or none with envoyGateway.
   from: []
+  # PreferSameZone (PreferClose before Kubernetes 1.34) keeps the calls of API servers in their zone. Nodes still forward across zones.
+  # A zone's nodes then get all its calls, however many, and a call that one of them fails is repeated in the same zone.
+  trafficDistribution: ""
 
 admin:
   from: [] # peers that may reach port 8081, such as a billing system, or the proxy in front of the status page

@@ -8,6 +8,9 @@ metadata:
   labels: {{ $nodes }}
 spec:
   selector: {{ $nodes }}
+  {{- with .Values.api.trafficDistribution }}
+  trafficDistribution: {{ . }}
+  {{- end }}
   ports:
     {{- if .Values.envoy.limits }}
     - {name: grpc, port: 8082, targetPort: grpc} # Istio reads the protocol from the name
