@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -122,33 +123,38 @@ func TestHandoverThatIsCutShortKeepsCountsOrReportsThem(t *testing.T) {
 	})
 }
 
+// No node has opened a partition when each takes the others for dead. A loss stays if a node has really ended.
 func TestClusterThatStallsWhileItFormsLosesNothing(t *testing.T) {
-	effort.Long(t)
-	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
-		f.configure = func(c *Config) {
-			c.Expect = 3
-			c.CountsLast = func() time.Duration { return time.Until(f.end) }
-		}
-		f.lag.Store(&lag{trip: 30 * time.Millisecond})
-		f.launch(namesOf(3)...)
-		n1 := f.process("n1")
-		f.await("all are active", n1.gossipNode, func(v *ring.View) bool {
-			_, hasReplica := v.Backup(0)
-			return hasReplica
+	for _, restarts := range []bool{false, true} {
+		long(t, func(t *testing.T, w *world) {
+			w.configure = func(c *Config) { c.CountsLast = func() time.Duration { return 30 * 24 * time.Hour } }
+			for _, name := range namesOf(3) {
+				w.net.Isolate(hostOf(name))
+			}
+			nodes, views := w.nodes(three, namesOf(3)...)
+			lost := func() int { return nodes[0].Loss().Add(nodes[1].Loss()).Add(nodes[2].Loss()).Partitions }
+			for i, sees := range []string{"n1:active n2:failed n3:failed", "n1:failed n2:active n3:failed", "n1:failed n2:failed n3:active"} {
+				views[i].set(view(sees))
+			}
+			time.Sleep(4 * time.Second)
+			same(t, "lost while nodes are missing", lost(), 3*ring.Partitions)
+
+			want, again := 0, view(three)
+			if restarts {
+				members := slices.Clone(again.Members())
+				members[2].Boot++
+				want, again = ring.Partitions, ring.NewView(members)
+				nodes[2].Close()
+				nodes[2], views[2] = w.node("n3", "", func(c *Config) { c.RPC.Self.Boot++ })
+			}
+			for i, name := range namesOf(3) {
+				w.net.Reconnect(hostOf(name))
+				views[i].set(again)
+			}
+			time.Sleep(25 * time.Second)
+			same(t, fmt.Sprint("lost in the end, with a restart: ", restarts), lost(), want)
 		})
-		for _, name := range f.names() {
-			f.net.Isolate(hostOf(name))
-		}
-		time.Sleep(6 * time.Second)
-		same(t, "a loss is reported while nodes are missing", f.lost() > 0, true)
-		for _, name := range f.names() {
-			f.net.Reconnect(hostOf(name))
-		}
-		time.Sleep(agreeing)
-		f.finish("the start")
-		time.Sleep(25 * time.Second)
-		same(t, "partitions that are reported as lost", f.lost(), 0)
-	})
+	}
 }
 
 func TestPartitionsWithoutAHolderAreReported(t *testing.T) {
