@@ -114,7 +114,7 @@ func TestStatusSaysHowFarBackTheClusterCanGo(t *testing.T) {
 	for fields, want := range map[string]string{
 		"period: day, report: true":        "Can go back to release 0.4, but 0.3 would refuse report in the policy",
 		"period: day, refund_on: [4xx]":    "Can go back to release 0.8, but 0.7 would refuse refund_on in the policy",
-		"window: 1m, refund_on: [handler]": "Cannot go back to any release: 0.8 would refuse refund_on: [handler] in the policy",
+		"window: 1m, refund_on: [handler]": "Can go back to release 0.9, but 0.8 would refuse refund_on: [handler] in the policy",
 	} {
 		c.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 3, "+fields+"}}\n"))
 		same(t, fields, overviewOf(t, c.Nodes[0]).Rollback.Text, want)

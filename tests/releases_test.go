@@ -50,6 +50,7 @@ type stored struct {
 	restored   string      // the contents of its backup; a release without backups has none
 
 	roll bool // the release saves the names of the members, and whether an author is verified
+	gaps bool // the release records that a list of usage lacks customers
 }
 
 // sample is a request. The release got it with the further fields in spend.
@@ -175,6 +176,11 @@ var storedBy = map[string]stored{
 		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
 		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: fifthRestored,
 		roll: true,
+	},
+	"9a8d3a5": {
+		format: 3, buckets: fifthBuckets, routes: `, "POST /parts": [parts]`, domain: secondDomain, samples: fifthSamples, tallies: true,
+		overrides: fourthOverrides, changes: fifthChanges, lists: fifthLists, operations: fifthOperations, restored: fifthRestored,
+		roll: true, gaps: true,
 	},
 }
 

@@ -107,8 +107,8 @@ var table = [...]Feature{
 		Rollback: "ignore the blocks of networks that exist",
 	},
 	{Bit: PolicyAges, Name: "the time of the policy's last change", Since: release08},
-	{Bit: Receipts, Name: "receipts of refunds"},
-	{Bit: NameChecks, Name: "the removal of unused names"},
+	{Bit: Receipts, Name: "receipts of refunds", Since: release09},
+	{Bit: NameChecks, Name: "the removal of unused names", Since: release09},
 }
 
 // All has the features of this build.
