@@ -19,7 +19,9 @@ func (c *Cluster) seeMembers(view *ring.View) {
 	var others []roster.Member
 	for _, m := range view.Members() {
 		if m.Name != c.self.Name {
-			others = append(others, roster.Member{Name: m.Name, Decides: m.State == ring.Active, Leaves: m.State == ring.Leaving})
+			others = append(others, roster.Member{Name: m.Name, Decides: m.State == ring.Active})
+		} else if m.State == ring.Active {
+			c.roll.Arrive()
 		}
 	}
 	c.roll.See(others)

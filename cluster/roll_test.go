@@ -193,3 +193,22 @@ func TestForgottenMemberIsNotAwaitedAfterAStopOfAllNodes(t *testing.T) {
 		same(t, "awaited", f.awaited("n1"), "[]")
 	})
 }
+
+// Gossip may skip a state, so a node can first hear of a member when that leaves.
+func TestMemberThatIsStoppedWhileItJoinsIsStillAwaited(t *testing.T) {
+	for before, want := range map[string]string{"joining": `["n2"]`, "active": "[]"} {
+		t.Run(before, func(t *testing.T) {
+			virtually(t, func(t *testing.T, w *world) {
+				_, n2Sees := w.node("n2", "n2:"+before)
+				synctest.Wait()
+				n2Sees.set(view("n1:active n2:leaving"))
+				w.beforeOpen = func(c *Cluster) { c.roll.Resume(roster.Saved{Self: "n1", Members: []string{"n2"}}) }
+				n1, sees := w.node("n1", "n1:active n2:leaving")
+				time.Sleep(2 * sweepEvery)
+				sees.set(view("n1:active"))
+				synctest.Wait()
+				same(t, "awaited", fmt.Sprintf("%q", roster.Absent([]roster.Attendance{n1.Status().Attendance})), want)
+			})
+		})
+	}
+}

@@ -18,7 +18,6 @@ type Roll struct {
 
 	mu      sync.Mutex
 	members []string          // all others in the view, also failed ones
-	idle    []string          // those of them that neither decide nor hand counts over
 	awaited map[uint32]string // with their names, where known; none of them is in met
 	met     []uint32          // by this node or by another one, the latest last; also those that need not return
 	renamed bool              // see Attendance.Renamed
@@ -29,7 +28,6 @@ type Roll struct {
 type Member struct {
 	Name    string
 	Decides bool // it is active, so the others get the counts of its disk
-	Leaves  bool // it has decided, unless it was stopped while it started
 }
 
 // NewRoll returns the roll of a node that awaits nobody.
@@ -85,18 +83,21 @@ func (r *Roll) See(members []Member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.members = r.members[:0]
-	var idle []string
 	for _, m := range members {
 		r.members = append(r.members, m.Name)
-		handsOver := m.Leaves && !slices.Contains(r.idle, m.Name)
-		if m.Decides || handsOver {
+		if m.Decides {
 			r.meet(ID(m.Name))
-		} else {
-			idle = append(idle, m.Name)
 		}
 	}
-	r.idle = idle
 	r.review(nil)
+}
+
+// Arrive notes that this node decides, so that it tells the others. One that first sees it leaving cannot know whether
+// it hands its counts over, or was stopped while it started.
+func (r *Roll) Arrive() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.meet(ID(r.self))
 }
 
 // Learn takes over whom other nodes have met, and whom they await.

@@ -52,12 +52,13 @@ func TestWaitEndsWhenTheCountsHaveExpired(t *testing.T) {
 	expectAbsent(t, "afterwards", r, "[]")
 }
 
-func TestMemberThatLeavesWhileItStartsIsStillAwaited(t *testing.T) {
+func TestMemberThatIsOnlySeenLeavingIsAwaitedUnlessItHasDecided(t *testing.T) {
 	r := resumed("a", Saved{Self: "a", Members: []string{"b", "c"}})
-	r.See([]Member{{Name: "b", Leaves: true}, {Name: "c"}})
-	for range 2 {
-		r.See([]Member{{Name: "c", Leaves: true}})
-	}
+	b := resumed("b", Saved{Self: "b", Members: []string{"a", "c"}})
+	c := resumed("c", Saved{Self: "c", Members: []string{"a", "b"}})
+	b.Arrive()
+	r.See([]Member{{Name: "b"}, {Name: "c"}})
+	r.Learn([]Attendance{b.Attendance(), c.Attendance()})
 	r.See(nil)
 	expectAbsent(t, "afterwards", r, `["c"]`)
 }
