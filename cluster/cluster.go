@@ -86,6 +86,8 @@ type Cluster struct {
 	observer   observer
 	takeovers  takeovers
 
+	onDrop atomic.Pointer[func(fingerprint uint64)] // see WatchDrops
+
 	opened   atomic.Int64  // when Open was called
 	reassign chan struct{} // receives when the set of sidelined members changes, or the zone of a member
 

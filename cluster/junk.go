@@ -138,6 +138,16 @@ func (c *Cluster) Purge(ctx context.Context, upTo int64, dryRun bool) (counters,
 	return c.dropEverywhere(ctx, drop{UpTo: upTo, Last: rank{math.MinInt64, math.MaxUint64}, Purge: true, DryRun: dryRun})
 }
 
+// WatchDrops makes the node call watcher with the fingerprint of each count above 0, just before it drops that as junk.
+// The watcher must not wait.
+func (c *Cluster) WatchDrops(watcher func(fingerprint uint64)) { c.onDrop.Store(&watcher) }
+
+func (c *Cluster) reportDrop(p *holder.Partition, fingerprint uint64) {
+	if watcher := c.onDrop.Load(); watcher != nil && tally.Count(p.Table().Get(fingerprint)) > 0 {
+		(*watcher)(fingerprint)
+	}
+}
+
 func (c *Cluster) dropEverywhere(ctx context.Context, d drop) (counters, unreached int) {
 	text, _ := json.Marshal(d) // it has only numbers and booleans
 	return c.sumOfAll(ctx, subjectJunk, string(text))
@@ -158,6 +168,7 @@ func (c *Cluster) answerJunk(_ context.Context, text string) (string, error) {
 					continue
 				}
 				if total++; !d.DryRun {
+					c.reportDrop(p, s.Fingerprint)
 					p.Drop(s.Fingerprint, at)
 				}
 			}

@@ -1175,7 +1175,8 @@ paths:
       summary: Drop the counts that a flood has left
       description: |-
         All members drop the counters of periods that began while a node was filling up, and have counted no more than their first
-        request. Counts of accounts stay. A real customer whose count is dropped gets its units back.
+        request. Counts of accounts stay. A real customer whose count is dropped gets its units back. If its bucket is
+        reported, the usage list of that period is incomplete.
       requestBody:
         required: true
         content:
@@ -1198,6 +1199,7 @@ paths:
                 properties:
                   counters: {description: Their number., type: integer, minimum: 0}
                   names: {description: 'The number of removed names of customers without usage or override, if there are any. A dry run counts those that are unused already.', type: integer, minimum: 1}
+                  names_kept: {description: 'Why no name is removed, if there are names. The text is for people.', type: string}
                   dry_run: {description: Whether they were only counted., type: boolean}
                   unreached: {description: The number of living members that did not answer. Repeat the call for them., type: integer, minimum: 0}
               example: {counters: 0, dry_run: true, unreached: 0}

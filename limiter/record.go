@@ -169,6 +169,9 @@ func (l *Limiter) recordNames(item *Item) {
 	for i := range item.plan.Periods {
 		s := &item.plan.Periods[i]
 		o := &item.txn.Outcomes[s.At]
+		if s.Name != "" && item.goesUncounted(s.At) {
+			l.engine.NoteGap(s.Name)
+		}
 		if s.Name == "" || !o.Computed() {
 			continue
 		}
@@ -180,6 +183,14 @@ func (l *Limiter) recordNames(item *Item) {
 			l.recordName(item, s)
 		}
 	}
+}
+
+// goesUncounted reports whether a full node has not stored the units of a check, although they are spent.
+func (i *Item) goesUncounted(at int) bool {
+	if i.txn.Outcomes[at].Cause != txn.Full || i.plan.Checks[at].Cost == 0 {
+		return false
+	}
+	return i.plan.Action == leaky.Charge || i.Decision.Allowed()
 }
 
 func (l *Limiter) recordName(item *Item, s *policy.PeriodStep) {

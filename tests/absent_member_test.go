@@ -49,6 +49,8 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 		return strings.Contains(postFields(t, strings.TrimPrefix(admin, "http://"), "purge", ""), `"names"`)
 	}
 	same(t, "a purge trusts counts of 0", purgesNames(), false)
+	same(t, "it says why", postFields(t, strings.TrimPrefix(admin, "http://"), "purge", ""), `{"counters":0,"dry_run":false,"unreached":0,"names_kept":`+
+		`"a node has not returned since the cluster stopped; start it with its snapshot, or run weir dismiss"}`+"\n")
 	nodetest.ReadAnswer(http.Post(admin+"/v1/dismiss", "application/json", strings.NewReader("{}")))
 	if _, body := nodetest.Get(t, admin+"/v1/usage"); !strings.Contains(body, `"incomplete":[]`) {
 		t.Errorf("after a dismissal: %s", body)

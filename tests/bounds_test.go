@@ -61,7 +61,9 @@ func TestUsageStaysIncompleteAfterAPurgeUntilItIsDismissed(t *testing.T) {
 		_, body := nodetest.Get(t, "http://"+admin+"/v1/usage")
 		return fmt.Sprint(nodetest.Parse[map[string]any](t, body)["incomplete"])
 	}
-	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because there was no capacity for their names; see weir dismiss]`)
+	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because there was no capacity for their names or counts; see weir dismiss]`)
+	_, ofOne := nodetest.Get(t, "http://"+admin+"/v1/usage?account=real")
+	same(t, "the list of one customer", fmt.Sprint(nodetest.Parse[map[string]any](t, ofOne)["incomplete"]), incomplete())
 	nodetest.Eventually(t, "the fault", func() bool { return strings.Contains(faultsAt(t, admin), "left out of weir usage") })
 	same(t, "the dismissal", postFields(t, admin, "dismiss", ""), `{"partitions":0,"unreached":0,"gaps":1}`+"\n")
 	same(t, "after that", incomplete(), "[]")

@@ -20,11 +20,8 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 		return badRequest("up_to", "below 0; give the highest count to drop, or leave it out").Answer()
 	}
 	counters, unreached := a.Cluster.Purge(r.Context, req.UpTo, req.DryRun)
-	var names int
-	if req.DryRun {
-		names = a.Limiter.UnusedNames(r.Context)
-	} else {
-		names, _ = a.Limiter.PurgeNames(r.Context) // it fails with an older member, which has none, or if the client has left
+	names, whyNone := a.Limiter.PurgeNamesOrExplain(r.Context, req.DryRun)
+	if !req.DryRun {
 		a.Log.Info("junk counts are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
 	return answer(struct {
@@ -32,7 +29,9 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 		DryRun    bool `json:"dry_run"`
 		Unreached int  `json:"unreached"` // living members that may still have some
 		Names     int  `json:"names,omitzero"`
-	}{counters, req.DryRun, unreached, names})
+
+		NamesKept string `json:"names_kept,omitzero"` // why it removes no names
+	}{counters, req.DryRun, unreached, names, whyNone})
 }
 
 // dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts, and customers that lists lack.

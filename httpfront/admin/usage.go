@@ -178,22 +178,20 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 	if counts.Unread > 0 {
 		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}
-	if len(q.Subjects) == 0 {
-		list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting)...)
-	}
+	list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting)...)
 	return list, nil
 }
 
-// missingNames says why the answer to a query may lack customers, while so many names wait for their records.
+// missingNames says why the answer to a query may lack customers or units, while so many names wait for their records.
 func (a *Admin) missingNames(q limiter.UsageQuery, waiting int) (reasons []string) {
-	if a.Limiter.NamesAreFull() {
+	if len(q.Subjects) == 0 && a.Limiter.NamesAreFull() {
 		reasons = append(reasons, "weir keeps no further names, so new customers without an override are missing; see weir purge")
 	} else if waiting > 0 {
 		reasons = append(reasons, "weir is still looking at the counts of "+english.Plural(int64(waiting), "name")+"; try again in a moment")
 	}
 	for _, bucket := range a.Limiter.UsageGaps(q.Previous) {
 		if q.Bucket == "" || q.Bucket == bucket {
-			reasons = append(reasons, fmt.Sprintf("customers of %q were left out in this period, because there was no capacity for their names; see weir dismiss", bucket))
+			reasons = append(reasons, fmt.Sprintf("customers of %q were left out in this period, because there was no capacity for their names or counts; see weir dismiss", bucket))
 		}
 	}
 	return reasons

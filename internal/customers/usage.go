@@ -77,6 +77,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
+	list.Waiting += sv.engine.LearnGaps(ctx)
 	list.rank(q.Top)
 	if len(list.rows) < cap(list.rows)*3/4 {
 		list.rows = slices.Clone(list.rows)

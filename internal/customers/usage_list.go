@@ -16,7 +16,7 @@ import (
 // UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {
 	Unread  int // counts that no holder has answered for; the list lacks them
-	Waiting int // names that have no record yet; the list may lack them
+	Waiting int // names that have no record yet, and dropped counts that may have had one; the list may lack them
 	Omitted int // counts after the [UsageQuery].Top fullest
 
 	policy    *policy.Policy

@@ -47,7 +47,10 @@ type Engine struct {
 
 	waiting waitingNames
 	sweeps  sweeps
+	doubts  doubts
+	drops   drops
 	gaps    sync.Map // of gap, by the key of its record
+	noted   sync.Map // the keys of the gaps whose records are on their way
 
 	executors sync.Pool // of *txn.Executor
 	store     txn.Store // only for Lacks; each executor has its own
@@ -64,6 +67,7 @@ func New(p *policy.Policy, config Config) *Engine {
 	e.executors.New = func() any { return txn.NewExecutor(e.NewStore()) }
 	e.inForce.Store(newInForce(p, nil))
 	e.watchNames()
+	e.watchDrops()
 	e.watchOverrides()
 	e.Cluster.Room().SetRefuse(p.OnFull == policy.FullRefuse)
 	return e

@@ -7,6 +7,9 @@ package engine
 //   - A name that finds no capacity waits at its node, which looks at its count later. So does a removed name, at
 //     every node, because a take may have raced with the removal (names_waiting.go).
 //   - If a name with a count waits in vain, a record says that the list of its period is incomplete (names_gaps.go).
+//     So it does if a full node drops a reported count (names_drops.go), or has no capacity for one.
+//
+// A count can read 0 although it is not, as during a split. One function says when that may be so (names_doubt.go).
 
 import (
 	"context"
@@ -44,7 +47,7 @@ func (e *Engine) watchNames() {
 func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now time.Time) {
 	if !s.Recorded && e.mustWait(s) {
 		if !e.waiting.add(n, isNew) {
-			e.noteGap(n)
+			e.NoteGap(n)
 		}
 		return
 	}
@@ -59,6 +62,11 @@ func (e *Engine) mustWait(s *policy.PeriodStep) bool {
 		return e.tableIsFull()
 	}
 	e.sweeps.wanted.Store(true)
+	return e.newNamesWait()
+}
+
+// newNamesWait reports whether the names of new customers wait, at this node and so probably at all.
+func (e *Engine) newNamesWait() bool {
 	isFlooded := e.Cluster.Records().Size(records.Names).Markers >= e.MostCustomers() // each further name might leave another
 	return isFlooded || e.NamesAreFull()
 }
@@ -72,22 +80,43 @@ func expiryOf(b *policy.Bucket, n names.Name) time.Time {
 	return time.Unix(n.Ends(), 0).Add(b.Period.Length() + calendar.LongestShift)
 }
 
-// TidyNames removes unused names if that is due, and records those that wait. With last, none waits any longer, and
-// none is removed. Calls must not overlap.
+// TidyNames looks up dropped counts, removes unused names if that is due, and records those that wait. With last, none
+// waits any longer, and none is removed. Calls must not overlap.
 func (e *Engine) TidyNames(ctx context.Context, last bool) {
-	if !last {
-		e.sweepNames(ctx)
+	hasDropped := len(e.drops.list()) > 0
+	e.lookUpDrops(ctx)
+	if last {
 		e.admitNames(ctx)
+		e.endWaiting()
+		if hasDropped || e.waiting.used.Load() {
+			e.Cluster.FlushNotes(ctx)
+		}
+		return
+	}
+	e.sweepNames(ctx)
+	began := time.Now()
+	if began.Before(e.waiting.restsUntil) {
 		return
 	}
 	e.admitNames(ctx)
-	for _, w := range e.waiting.list() {
-		if w.cause == isNew { // the other nodes look at a removed one, too
-			e.noteGap(w.name)
-		}
+	if e.isUnsettled() { // the same names may wait for hours, so a node rests between long looks
+		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
 	}
-	if e.waiting.used.Load() {
-		e.Cluster.FlushNotes(ctx)
+}
+
+// endWaiting records the names that still wait, or else gaps. While counts of 0 are in doubt, a stranger's name looks
+// like a customer's, and no sweep frees capacity. So the names then exceed their bound, until a sweep can tell.
+func (e *Engine) endWaiting() {
+	mayExceed := e.isUnsettled() && !e.tableIsFull()
+	for _, w := range e.waiting.list() {
+		b := e.Policy().BucketOf(w.name)
+		if b == nil || w.cause == wasRemoved { // the other nodes look at a removed one, too
+			continue
+		}
+		if !mayExceed || !e.noteName(w.name, expiryOf(b, w.name)) {
+			e.NoteGap(w.name)
+		}
+		e.waiting.remove(w)
 	}
 }
 

@@ -17,27 +17,32 @@ const (
 	gapKey    = gapPrefix + "%d %q"
 )
 
-// gap says that the list of a period lacks a customer.
+// gap says that the list of a period lacks a customer, or some of its units.
 type gap struct {
 	bucket string
 	ends   int64 // in Unix seconds
 }
 
-// noteGap records that a name with a count is left out.
-func (e *Engine) noteGap(n names.Name) {
+// NoteGap records that the list of a name's period lacks the name, or some of its units. It asks no other node.
+func (e *Engine) NoteGap(n names.Name) {
 	p := e.Policy()
 	b := p.BucketOf(n)
 	if b == nil || !b.Report {
 		return
 	}
-	key := fmt.Sprintf(gapKey, n.Ends(), b.Name)
-	if _, known := e.gaps.Load(key); !known {
-		expires := p.PeriodEnd(b, n.Fields().Day, time.Unix(n.Ends(), 0))
+	ends := p.Ends(b, n)
+	key := fmt.Sprintf(gapKey, ends, b.Name)
+	if _, known := e.gaps.Load(key); known {
+		return
+	}
+	if _, isOnItsWay := e.noted.LoadOrStore(key, true); !isOnItsWay {
+		expires := p.PeriodEnd(b, n.Fields().Day, time.Unix(ends, 0))
 		e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: key, Expires: expires, Urgent: true})
 	}
 }
 
 func (e *Engine) watchGap(r records.Record) {
+	defer e.noted.Delete(r.Key)
 	var g gap
 	if _, err := fmt.Sscanf(r.Key, gapKey, &g.ends, &g.bucket); err != nil || r.Removed {
 		e.gaps.Delete(r.Key)
@@ -62,6 +67,7 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 
 // DismissGaps makes all nodes forget that lists lack customers, and returns the number of such periods.
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
+	e.LearnGaps(ctx) // or an earlier loss would be reported after the dismissal
 	var batch []records.Record
 	for key := range e.gaps.Range {
 		batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})

@@ -2,94 +2,86 @@ package engine
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
 
-	"weir/cluster"
-	"weir/cluster/faults"
-	"weir/internal/features"
 	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/internal/records/override"
 	"weir/internal/system/fair"
 	"weir/policy"
-	"weir/ring"
 )
 
-const (
-	// markerLasts must outlast the pushes and pulls that are under way. A name that comes back later does no harm.
-	markerLasts = time.Minute
-	// mergeTime is how long the counts of a member that is back may take to arrive.
-	mergeTime = 10 * time.Second
-)
+// markerLasts must outlast the pushes and pulls that are under way. A name that comes back later does no harm.
+const markerLasts = time.Minute
 
 // sweeps says when a node looks for unused names by itself.
 type sweeps struct {
-	wanted    atomic.Bool // a new customer has come since the last sweep
+	wanted    atomic.Bool // a new customer or a doubt has come since the last sweep
 	notBefore time.Time
 }
 
 // sweepNames removes the unused names from seven eighths of the bound on, so before the fault near_bound begins.
 func (e *Engine) sweepNames(ctx context.Context) {
 	s, began := &e.sweeps, time.Now()
-	if hasJustJoined := s.notBefore.IsZero(); hasJustJoined || !e.allAreActive() {
-		s.notBefore = began.Add(mergeTime)
+	if e.isUnsettled() {
+		s.wanted.Store(true) // the node that has met the strangers may be gone by the end of it
+		return
 	}
 	held := e.Names.Len()
 	isCrowded := held >= e.MostCustomers()/8*7 || e.tableIsFull()
-	if !isCrowded || !s.wanted.Load() || began.Before(s.notBefore) {
+	if !isCrowded || began.Before(s.notBefore) || !s.wanted.Swap(false) {
 		return
 	}
-	if !e.hasAllCounts(ctx) {
-		s.notBefore = began.Add(mergeTime)
-		return
-	}
-	s.wanted.Store(false)
-	unused, unread := e.UnusedNames(ctx)
-	if unread > 0 || !e.hasAllCounts(ctx) || e.RemoveNames(ctx, unused) != nil {
+	found := e.findUnused(ctx, byNode)
+	if found.doubt != "" || found.unread > 0 || e.removeNames(ctx, found.names) != nil {
 		s.wanted.Store(true)
 		return
 	}
-	if len(unused) < held/100 { // the customers are real, so searches may take only a twentieth of the time
+	if len(found.names) < held/100 { // the customers are real, so searches may take only a twentieth of the time
 		s.notBefore = began.Add(20 * time.Since(began))
 	}
 }
 
-func (e *Engine) allAreActive() bool {
-	isAway := func(m ring.Member) bool { return m.State != ring.Active || e.Cluster.Circuit(m.Name) }
-	return !e.Cluster.Alone() && !slices.ContainsFunc(e.Cluster.View().Members(), isAway)
-}
-
-// hasAllCounts reports whether a count of 0 is true, and all members would notice a take that races with a removal.
-func (e *Engine) hasAllCounts(ctx context.Context) bool {
-	if older, _ := e.Cluster.Features().Lacking(features.NameChecks); older != "" {
-		return false
-	}
-	all := e.Cluster.StatusOfAll(ctx)
-	for _, s := range all {
-		hasBadFile := slices.ContainsFunc(s.Faults, func(f faults.Fault) bool { return f.Kind == faults.Snapshot })
-		if lacksCounts(s) || hasBadFile || len(s.Slow) > 0 {
-			return false
+// PurgeNames removes the unused names for an operator, or only counts them. If there are names but it finds none to remove,
+// it says why.
+func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string, err error) {
+	e.settleDrops(ctx) // a purge has just dropped counts, and their gaps must outlast a crash
+	found := e.findUnused(ctx, byOperator)
+	if !dryRun {
+		if err := e.removeNames(ctx, found.names); err != nil {
+			return 0, "", err
 		}
 	}
-	return len(all) == len(e.Cluster.View().Members()) && e.allAreActive()
+	switch {
+	case len(found.names) > 0 || e.Names.Len() == 0:
+		return len(found.names), "", nil
+	case found.doubt != "":
+		return 0, found.doubt, nil
+	case found.unread > 0:
+		return 0, "their counts could not be read, because a node did not answer; see weir status", nil
+	}
+	return 0, "each has usage or an override, or its bucket is not reported", nil
 }
 
-// lacksCounts reports whether a member knows of counts that may return. In a restore, they arrive after their names.
-func lacksCounts(s cluster.MemberStatus) bool {
-	return s.Loss.Partitions > 0 || len(s.Attendance.Awaited) > 0 || s.Restoring
+// unusedNames are the names of the reported customers that have no override, and no usage in any period.
+type unusedNames struct {
+	names  []names.Name // none if there is a doubt
+	unread int          // counts for which no holder has answered
+	doubt  string       // why a count of 0 may be false
 }
 
-// UnusedNames returns the names of the reported customers that have no override, and no usage in any period. unread is
-// the number of counts for which no holder has answered. It returns no names if counts are lost, or the context ends.
-func (e *Engine) UnusedNames(ctx context.Context) (unused []names.Name, unread int) {
+func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {
+	if why := e.doubtZeros(ctx, who); why != "" {
+		return unusedNames{doubt: why}
+	}
 	r := e.NewReader(ctx)
+	var unused []names.Name
 	var inUse uint64 // the last counter that has a count
 	for c := range r.Read(r.withoutOverrides) {
 		if c.Unread() {
-			unread++
+			found.unread++
 		}
 		if !c.isEmpty() {
 			inUse = c.Name.Fingerprint()
@@ -99,11 +91,14 @@ func (e *Engine) UnusedNames(ctx context.Context) (unused []names.Name, unread i
 			unused = unused[:len(unused)-1]
 		}
 	}
-	members := slices.Collect(maps.Values(e.Cluster.StatusOfAll(ctx)))
-	if r.Err() != nil || slices.ContainsFunc(members, lacksCounts) {
-		return nil, unread
+	found.doubt = e.doubtZeros(ctx, who)
+	if r.Err() != nil {
+		found.doubt = "the node ran out of time"
 	}
-	return unused, unread
+	if found.doubt == "" {
+		found.names = unused
+	}
+	return found
 }
 
 // withoutOverrides yields all periods of the reported customers without an override, customer by customer.
@@ -133,8 +128,8 @@ func countOf(b *policy.Bucket, n names.Name) Count {
 
 func (c *Count) isEmpty() bool { return !c.Unread() && c.Used() == 0 }
 
-// RemoveNames removes names on all nodes. Each brings back those whose counts are not 0 by then.
-func (e *Engine) RemoveNames(ctx context.Context, list []names.Name) error {
+// removeNames removes names on all nodes. Each brings back those whose counts are not 0 by then.
+func (e *Engine) removeNames(ctx context.Context, list []names.Name) error {
 	for part := range slices.Chunk(list, 1<<14) {
 		batch := make([]records.Record, len(part))
 		for i, n := range part {

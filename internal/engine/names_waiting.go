@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/features"
 	"weir/internal/records/names"
 	"weir/policy"
 )
@@ -16,7 +17,7 @@ import (
 const (
 	subjectAdmit = "names.admit" // the answer is the number of names that still wait
 
-	patience = 30 * time.Second // for a request to be refunded, or a sweep to free capacity
+	patience = 30 * time.Second // for a request to be refunded, or a sweep to free capacity; a doubt starts it anew
 )
 
 // cause says why a name waits.
@@ -40,6 +41,8 @@ type waitingName struct {
 // waitingNames has the names without a record whose counts this node has yet to look at.
 type waitingNames struct {
 	used atomic.Bool // it has had a name
+
+	restsUntil time.Time // only TidyNames uses it
 
 	mu     sync.Mutex
 	byKey  map[string]*waitingName // by the key of the record
@@ -89,16 +92,67 @@ func (q *waitingNames) list() []*waitingName {
 	return slices.Collect(maps.Values(q.byKey))
 }
 
-// admitNames forgets the waiting names whose counts are 0, and records the others as far as they fit. It returns how many
-// of them still wait.
+// admitNames forgets the waiting names whose counts are 0, and records the others as far as they fit. A count that is unread,
+// or a 0 that is in doubt, may be a customer's: such a name is recorded last if it is new, and otherwise waits on.
+//
+// It returns how many names still wait that a list may lack. A list would have no units for one that reads 0.
 func (e *Engine) admitNames(ctx context.Context) (left int) {
 	list := e.waiting.list()
-	left = len(list)
-	done := func(w *waitingName) {
-		e.waiting.remove(w)
-		left--
+	if len(list) == 0 {
+		return 0
 	}
+	isTrusted := e.doubtZeros(ctx, byNode) == ""
+	found := e.readWaiting(ctx, list)
+	if isTrusted && len(found.empty) > 0 {
+		isTrusted = e.doubtZeros(ctx, byNode) == ""
+	}
+	capacity := e.MostCustomers() - e.Names.Len()
+	record := func(w *waitingName) bool {
+		fits := capacity > 0 || w.cause == wasRemoved
+		if !fits || e.tableIsFull() || !e.noteName(w.name, expiryOf(found.policy.BucketOf(w.name), w.name)) {
+			return false
+		}
+		capacity--
+		e.waiting.remove(w)
+		return true
+	}
+	mayGiveUp := isTrusted && time.Since(e.doubts.latest()) >= patience
+	for _, w := range found.used {
+		switch {
+		case record(w):
+		case mayGiveUp && time.Since(w.since) >= patience:
+			e.NoteGap(w.name)
+			e.waiting.remove(w)
+		default:
+			left++
+		}
+	}
+	for _, w := range found.unread {
+		if w.cause == wasRemoved || !record(w) {
+			left++
+		}
+	}
+	for _, w := range found.empty {
+		if isTrusted {
+			e.waiting.remove(w)
+		} else if w.cause == isNew && ctx.Err() == nil {
+			record(w)
+		}
+	}
+	return left + found.skipped
+}
+
+// waitingCounts has waiting names by their counts.
+type waitingCounts struct {
+	policy              *InForce // it has their buckets
+	used, unread, empty []*waitingName
+	skipped             int // because the context has ended
+}
+
+// readWaiting reads the counts of waiting names. It ends the wait of those that have a record, or no bucket.
+func (e *Engine) readWaiting(ctx context.Context, list []*waitingName) waitingCounts {
 	r := &Reader{Policy: e.InForce(), Now: e.Now(), ctx: ctx, engine: e}
+	found := waitingCounts{policy: r.Policy, skipped: len(list)}
 	type look struct {
 		*waitingName
 		Count
@@ -107,28 +161,27 @@ func (e *Engine) admitNames(ctx context.Context) (left int) {
 		for _, w := range list {
 			b := r.Policy.BucketOf(w.name)
 			if b == nil || r.hasRecordFor(b, w.name) {
-				done(w)
+				e.waiting.remove(w)
+				found.skipped--
 			} else if !yield(look{w, countOf(b, w.name)}) {
 				return
 			}
 		}
 	}
-	capacity := e.MostCustomers() - e.Names.Len()
 	for l := range Read(r, looks, func(l *look) *Count { return &l.Count }, func(*look) {}) {
-		fits := capacity > 0 || l.cause == wasRemoved
-		mayRecord := fits && !l.Unread() && !e.tableIsFull()
 		switch {
-		case l.isEmpty():
-		case mayRecord && e.noteName(l.name, expiryOf(l.Bucket, l.name)):
-			capacity--
-		case time.Since(l.since) >= patience:
-			e.noteGap(l.name)
-		default:
+		case l.Unread() && ctx.Err() != nil:
 			continue
+		case l.Unread():
+			found.unread = append(found.unread, l.waitingName)
+		case l.isEmpty():
+			found.empty = append(found.empty, l.waitingName)
+		default:
+			found.used = append(found.used, l.waitingName)
 		}
-		done(l.waitingName)
+		found.skipped--
 	}
-	return left
+	return found
 }
 
 // hasRecordFor reports whether a record has the name's period, or one that has replaced it.
@@ -140,13 +193,11 @@ func (r *Reader) hasRecordFor(b *policy.Bucket, n names.Name) bool {
 // AdmitNames has all members record their waiting names, and returns how many still wait. A list may lack these.
 func (e *Engine) AdmitNames(ctx context.Context) (left int) {
 	left = e.admitNames(ctx)
-	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout())
-	defer cancel()
-	for _, answer := range e.Cluster.QueryAll(ctx, subjectAdmit, "") {
-		n, _ := strconv.Atoi(answer)
-		left += n
+	others, silent := e.sumOfOthers(ctx, features.NameChecks, subjectAdmit, "")
+	if e.newNamesWait() {
+		left += silent
 	}
-	return left
+	return left + others
 }
 
 func (e *Engine) answerAdmit(ctx context.Context, _ string) (string, error) {

@@ -27,6 +27,10 @@ type Proposal struct {
 func (e *Engine) ServeNames() {
 	e.Cluster.Features().QueriesNeed(subjectAdmit, features.NameChecks)
 	e.Cluster.HandleQueries(subjectAdmit, e.answerAdmit)
+	e.Cluster.Features().QueriesNeed(subjectDropped, features.DropChecks)
+	e.Cluster.HandleQueries(subjectDropped, e.answerDropped)
+	e.Cluster.Features().QueriesNeed(subjectSettle, features.DropChecks)
+	e.Cluster.HandleQueries(subjectSettle, e.answerSettle)
 	e.Cluster.Features().QueriesNeed(subjectPropose, features.Records)
 	e.Cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
 		list, ok := decodeProposals(text)

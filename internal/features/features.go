@@ -52,6 +52,8 @@ const (
 	// NameChecks stands for the check of removed and waiting names, and the query for it. While a member lacks it, only
 	// weir purge removes names.
 	NameChecks
+	// DropChecks stands for the queries by which members find the names of dropped counts. A peer without it is not asked.
+	DropChecks
 )
 
 // Feature is a row of the table.
@@ -109,6 +111,7 @@ var table = [...]Feature{
 	{Bit: PolicyAges, Name: "the time of the policy's last change", Since: release08},
 	{Bit: Receipts, Name: "receipts of refunds", Since: release09},
 	{Bit: NameChecks, Name: "the removal of unused names", Since: release09},
+	{Bit: DropChecks, Name: "the report of dropped counts"},
 }
 
 // All has the features of this build.

@@ -23,7 +23,8 @@ const (
 func (s *Store) Note(r records.Record) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.notes) >= maxNotes || s.noteBytes >= maxNoteBytes {
+	isFull := len(s.notes) >= maxNotes || s.noteBytes >= maxNoteBytes
+	if isFull && !r.Urgent { // a caller notes each urgent record only once
 		s.stats.DroppedNotes.Add(1)
 		return false
 	}

@@ -15,7 +15,7 @@ type Purge struct {
 
 // Help implements kong.HelpProvider.
 func (*Purge) Help() string {
-	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. Counts of accounts stay. A real customer whose count is dropped gets its units back. It then removes the names of reported customers that have neither usage nor an override.
+	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. Counts of accounts stay. A real customer whose count is dropped gets its units back, and weir usage calls the list of that period incomplete. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.
 
 Examples:
 
@@ -45,15 +45,21 @@ type purged struct {
 	Names     int  `json:"names"`
 	DryRun    bool `json:"dry_run"`
 	Unreached int  `json:"unreached"`
+
+	NamesKept string `json:"names_kept"`
 }
 
 func (p *purged) isComplete() bool { return p.Counters != nil }
 
 func (p *purged) describe() string {
+	text := fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + lineIfAny("Unused names removed", p.Names)
 	if p.DryRun {
-		return fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + lineIfAny("Unused names that would be removed", p.Names) + repeatFor(p.Unreached)
+		text = fmt.Sprintf("Counts that would be dropped: %d\n", *p.Counters) + lineIfAny("Unused names that would be removed", p.Names)
 	}
-	return fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + lineIfAny("Unused names removed", p.Names) + repeatFor(p.Unreached)
+	if p.NamesKept != "" {
+		text += "All names stay: " + printable(p.NamesKept) + "\n"
+	}
+	return text + repeatFor(p.Unreached)
 }
 
 // Dismiss ends the fault that counts are lost.

@@ -41,6 +41,9 @@ type Config struct {
 	Room   func() *shard.Room // default: unbounded
 	Older  string             // the node that answers no queries about calendars and names
 
+	// Replicas is the number of replicas of each partition, 0 or 1.
+	Replicas int
+
 	// Delay is that of the network. It may be nil.
 	Delay func(from, to string) time.Duration
 
@@ -57,7 +60,8 @@ type Nodes struct {
 	Clusters []*cluster.Cluster  // with the same indexes
 	Notify   func(limiter.Event) // gets the notices of all; it may be nil
 
-	turn int
+	turn    int
+	gossips []*gossip // with the same indexes
 }
 
 // StartNodes starts nodes in a bubble of package synctest.
@@ -88,9 +92,11 @@ func (n *Nodes) open(config *Config, m ring.Member, view *ring.View) {
 	if config.Room != nil {
 		room = config.Room()
 	}
+	members := newGossip(view)
+	n.gossips = append(n.gossips, members)
 	c := cluster.New(cluster.Config{
 		RPC:     rpc.Config{Self: rpc.Node{Name: m.Name, Boot: 1}, Clock: n.Clock.Nanoseconds, Dial: n.Network.Dialer(m.Name)},
-		Members: fixedMembers{view}, Wall: n.Clock.Now, Room: room,
+		Members: members, Wall: n.Clock.Now, Room: room, Replicas: config.Replicas,
 	})
 	l, err := limiter.New(limiter.Config{Policy: config.Policy, Keys: Keys, Cluster: c, Now: n.Clock.Now, Notify: func(e limiter.Event) {
 		if n.Notify != nil {
