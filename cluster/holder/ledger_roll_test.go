@@ -19,6 +19,7 @@ func (l *ledger) startRoll(n *node, d *disk) {
 	if d.saved != 0 {
 		n.roll.Resume(d.roll)
 	}
+	n.roll.Arrive() // the nodes of a world are active from their start
 	ready := false
 	var ask func()
 	ask = func() {
@@ -36,7 +37,7 @@ func (l *ledger) startRoll(n *node, d *disk) {
 func (n *node) showRoll(others []Member) {
 	var members []roster.Member
 	for _, m := range others {
-		members = append(members, roster.Member{Name: m.Name, Decides: m.State == Active, Leaves: m.State == Leaving})
+		members = append(members, roster.Member{Name: m.Name, Decides: m.State == Active})
 	}
 	n.roll.See(members)
 }
