@@ -89,7 +89,7 @@ func TestSurvivorLogsDeathAndReturnOnce(t *testing.T) {
 		}
 		time.Sleep(10 * time.Second)
 		log.want(
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.2s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.1s`,
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n2 partitions=%d`, backedUp("n2", "n1")),
 		)
 
@@ -152,7 +152,7 @@ func TestLogsNodeThatOnlyGossipReaches(t *testing.T) {
 		time.Sleep(20500 * time.Millisecond)
 		synctest.Wait()
 		line, _, _ := strings.Cut(log.next(), ` error="rpc: n2: `) // a call and a connection have failed
-		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its --rpc port and its load" node=n2`)
+		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port" node=n2`)
 		w.net.Heal(hostOf("n1"), hostOf("n2"))
 		time.Sleep(20 * time.Second)
 		log.want(`level=INFO msg="a node answers again" node=n2 after=19s`)
@@ -184,7 +184,7 @@ func TestLogsNodeThatCannotStart(t *testing.T) {
 		_, d := w.node("n1", "n1:joining n2:joining", logInto(&log.log))
 		d.set(view("n1:joining n2:failed"))
 		time.Sleep(time.Second)
-		log.want(`level=WARN msg="a node ended while it was starting; look for the reason in its log" node=n2`)
+		log.want(`level=WARN msg="a node that was starting does not answer; look at the load of its machine, and at its log" node=n2`)
 		d.set(view("n1:active n2:failed"))
 		time.Sleep(10 * time.Second)
 		log.want(`level=INFO msg="no other node held these partitions, so this one opened them" partitions=1021`)
@@ -196,7 +196,7 @@ func TestLogsNodeThatOnlyCallsReach(t *testing.T) {
 		log, views := w.journalOfFirst()
 		views[0].set(view("n1:active n2:failed n3:active"))
 		time.Sleep(20 * time.Second)
-		log.want(`level=WARN msg="a node answers calls but no gossip, so it counts as failed; open its --gossip port for TCP and UDP" node=n2`)
+		log.want(`level=WARN msg="a node answers calls but no gossip, so it counts as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for TCP and UDP" node=n2`)
 	})
 }
 
@@ -209,8 +209,8 @@ func TestLogsLostCounts(t *testing.T) {
 		views[0].set(view("n1:active n2:failed n3:failed"))
 		time.Sleep(10 * time.Second)
 		log.want(
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.2s`,
-			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n3 silent_for=2.2s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n2 silent_for=2.1s`,
+			`level=WARN msg="a node does not answer, so its replicas decide; restart it or replace it" node=n3 silent_for=2.1s`,
 			fmt.Sprintf(`level=ERROR msg="no reachable node has the counts of some partitions, so their limits begin anew" node=n2,n3 partitions=%d`, backedUp("n2", "n3")+backedUp("n3", "n2")),
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n2 partitions=%d`, backedUp("n2", "n1")),
 			fmt.Sprintf(`level=INFO msg="this node has taken over partitions of a node that did not answer" node=n3 partitions=%d`, backedUp("n3", "n1")),
