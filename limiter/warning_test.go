@@ -65,6 +65,43 @@ func TestIgnoredCostIsWarnedOf(t *testing.T) {
 	})
 }
 
+func TestCostThatNoBucketCountsIsWarnedOf(t *testing.T) {
+	const forgetful = `
+version: 1
+global: {limit: 9000, window: 1h}
+buckets:
+  tokens: {limit: 30, window: 1h}
+  prompt: {limit: 9000, window: 1h, counts: costs.prompt}
+  monthly: {limit: 9000, period: month}
+routes: {POST /chat: [tokens], POST /both: [tokens, prompt], POST /prompt: [prompt], GET /search: [monthly]}
+`
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		l, _, _ := limitertest.StartWith(t, limiter.Config{Log: slog.New(slog.NewTextHandler(&log, nil))}, forgetful, "n1")
+		const detail = "has ignored the request's cost, because no bucket of the policy has counts: cost; add that to the bucket that should count it"
+		for fields, want := range map[string]string{
+			`"route":"POST /chat","cost":900`:                      "the bucket tokens " + detail,
+			`"route":"POST /chat","cost":900,"action":"charge"`:    "the bucket tokens " + detail,
+			`"buckets":["tokens"],"cost":900,"action":"charge"`:    "the bucket tokens " + detail,
+			`"route":"POST /both","cost":900,"costs":{"prompt":5}`: "the bucket tokens " + detail,
+			`"route":"POST /prompt","cost":900`:                    "the bucket prompt has ignored the request's cost; send it in costs, under the name that the bucket counts",
+			`"route":"POST /chat"`:                                 "",
+			`"route":"POST /chat","costs":{"prompt":5}`:            "",
+			`"buckets":["monthly"],"cost":5,"action":"charge"`:     "",
+		} {
+			var answer struct{ Warning string }
+			d := decideText(t, l, fields)
+			same(t, "error", json.Unmarshal(d.AppendJSON(nil), &answer), nil)
+			same(t, fields, answer.Warning, want)
+			same(t, fields+" is allowed", d.Allowed(), true)
+		}
+		same(t, "log lines", strings.Count(log.String(), `bucket=tokens detail="`+detail), 1)
+
+		_, err := l.Decide(t.Context(), &policy.Request{Route: "POST /chat", Caller: policy.Caller{Account: "1"}, Costs: map[string]int64{"reply": 5}})
+		same(t, "a name in costs that no bucket counts", fmt.Sprint(err), "costs.reply: no bucket of the policy counts this cost")
+	})
+}
+
 func TestRefundUndoesTheChargeOfANamedPeriod(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, _, _ := limitertest.Start(t, costly, "n1")

@@ -20,6 +20,7 @@ type planner struct {
 func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 	plan, req := p.plan, p.req
 	ordinary := len(req.Caller.Flags) == 0 && len(req.Limits) == 0 && req.Test == nil && len(plan.arrival.Overrides.Params()) == 0
+	p.warnOfUncountedCost(buckets)
 	for _, b := range buckets {
 		if req.Costs != nil || req.Cost != nil {
 			p.warnOfCost(b, buckets)

@@ -46,6 +46,7 @@ type Policy struct {
 	operationNamed map[string]*Operation
 	conditions     map[string]bool // of all routes
 	costs          map[string]bool // names that buckets count
+	countsCost     bool            // a bucket counts the field cost
 	matcher        matcher
 	formers        map[string]time.Duration   // former windows by bucket, see After
 	formerPlans    map[string][]time.Duration // those of its plans; nil if no bucket has any
@@ -65,6 +66,7 @@ func New(p Policy, source []byte) *Policy {
 	p.source = source
 	p.bucketNamed = make(map[string]*Bucket, len(p.Buckets))
 	p.costs = make(map[string]bool)
+	p.countsCost = slices.ContainsFunc(p.Buckets, func(b *Bucket) bool { return b.CountsCost() && b.Cost == "" })
 	for i, b := range p.Buckets {
 		p.costs[b.Cost] = b.Cost != ""
 		b.Index, b.ID = i, shortHash([]byte(b.Name))

@@ -12,6 +12,22 @@ type Warning struct {
 	Detail string // continues the name of the bucket
 }
 
+// warnOfUncountedCost warns if a request has a cost that no bucket of the policy counts. If one does, even
+// on another route, the application may send a cost with all its requests.
+func (p *planner) warnOfUncountedCost(buckets []*Bucket) {
+	if p.req.Cost == nil || p.policy.countsCost || len(buckets) == 0 {
+		return
+	}
+	if p.req.Undo != nil || slices.ContainsFunc(buckets, p.req.restores) {
+		return
+	}
+	b := buckets[0]
+	if b == p.policy.Global && len(buckets) > 1 {
+		b = buckets[1]
+	}
+	p.plan.Warning = Warning{b, "has ignored the request's cost, because no bucket of the policy has counts: cost; add that to the bucket that should count it"}
+}
+
 // warnOfCost warns if a request with costs has none for b, one of its buckets, and they seem meant for it.
 func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	req, settles := p.req, p.plan.Action == leaky.Charge || p.plan.Action == leaky.Refund
