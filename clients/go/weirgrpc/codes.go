@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math"
 	"strconv"
 	"time"
 
@@ -44,13 +45,24 @@ func refuse(ctx context.Context, refused *weir.Refused) error {
 	trailers := metadata.New(d.Headers)
 	if wait := d.RetryAfter(); wait > 0 {
 		// Retry policies read this trailer, and not RetryInfo.
-		trailers.Set("grpc-retry-pushback-ms", strconv.FormatInt((wait+time.Millisecond-1).Milliseconds(), 10))
+		trailers.Set("grpc-retry-pushback-ms", strconv.FormatInt(pushback(ctx, wait), 10))
 		if detailed, err := s.WithDetails(&errdetails.RetryInfo{RetryDelay: durationpb.New(wait)}); err == nil {
 			s = detailed
 		}
 	}
 	grpc.SetTrailer(ctx, trailers) // fails only if the call is over
 	return s.Err()
+}
+
+// pushback returns the milliseconds until a retry, or -1 to forbid it.
+func pushback(ctx context.Context, wait time.Duration) int64 {
+	if wait > math.MaxInt32*time.Millisecond { // the protocol has 32 bits
+		return -1
+	}
+	if deadline, ok := ctx.Deadline(); ok && wait >= time.Until(deadline) {
+		return -1 // the client would sleep until its deadline, and lose the refusal
+	}
+	return (wait + time.Millisecond - 1).Milliseconds()
 }
 
 // fail returns the error for a call without a decision. The client has logged the cause, which callers must not see.

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	weir "weir/clients/go"
@@ -85,6 +86,44 @@ func TestCallersDeadlineRefundsNothing(t *testing.T) {
 				return nil, context.DeadlineExceeded
 			})
 			same(t, fmt.Sprint("refunds after ", work), len(n.requests)-1, refunds)
+		})
+	}
+}
+
+// trailers records those of a call.
+type trailers struct {
+	grpc.ServerTransportStream
+	metadata.MD
+}
+
+func (s *trailers) SetTrailer(md metadata.MD) error {
+	s.MD = md
+	return nil
+}
+
+func TestPushbackForbidsARetryThatCannotSucceed(t *testing.T) {
+	for _, c := range []struct {
+		waitMS  int64
+		timeout time.Duration // 0 for none
+		want    string
+	}{
+		{9999, 10 * time.Second, "9999"},
+		{10000, 10 * time.Second, "-1"},
+		{1<<31 - 1, 0, "2147483647"},
+		{1 << 31, 0, "-1"},
+		{1 << 31, 1000 * time.Hour, "-1"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			sent := new(trailers)
+			ctx := grpc.NewContextWithServerTransportStream(t.Context(), sent)
+			if c.timeout > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = context.WithTimeout(ctx, c.timeout)
+				defer cancel()
+			}
+			n := &node{answer: fmt.Sprintf(`{"allowed":false,"status":429,"buckets":[],"body":{"retry_after":%d.%03d}}`, c.waitMS/1000, c.waitMS%1000)}
+			same(t, "code", n.call(ctx, Options{}, "/a.B/C", nil), codes.ResourceExhausted)
+			same(t, fmt.Sprint(c.waitMS, " ms within ", c.timeout), strings.Join(sent.Get("grpc-retry-pushback-ms"), ","), c.want)
 		})
 	}
 }
