@@ -3,8 +3,12 @@
 package system
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -51,6 +55,29 @@ func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 		_, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{}, grpc.Trailer(&trailer))
 		same(t, "a call", fmt.Sprint(status.Code(err), trailer.Get("retry-after")), want)
 	}
+	same(t, "on the wire", rawGRPCCall(t, proxy, "application/grpc"), "200 application/grpc 8")
+	same(t, "gRPC-Web", rawGRPCCall(t, proxy, "application/grpc-web+proto"), "200 application/grpc-web+proto 8")
+}
+
+// rawGRPCCall returns the HTTP status, the Content-Type and the grpc-status of a health check.
+// The protocol demands a 200. Current grpc-go overlooks another status, but 1.75 does not.
+func rawGRPCCall(t *testing.T, proxy, contentType string) string {
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	defer transport.CloseIdleConnections()
+	request, _ := http.NewRequest("POST", "http://"+proxy+grpc_health_v1.Health_Check_FullMethodName, bytes.NewReader(make([]byte, 5)))
+	request.Header = http.Header{"Content-Type": {contentType}, "Te": {"trailers"}, "X-Api-Key": {"k"}}
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer response.Body.Close()
+	io.Copy(io.Discard, response.Body)
+	code := response.Header.Get("Grpc-Status")
+	if contentType == "application/grpc" { // browsers cannot read trailers
+		code = cmp.Or(response.Trailer.Get("Grpc-Status"), code)
+	}
+	return fmt.Sprint(response.StatusCode, " ", response.Header.Get("Content-Type"), " ", code)
 }
 
 // withGRPCService starts a health service, and returns the edits that make it the API of an Envoy file.
@@ -100,6 +127,8 @@ func TestEnvoyRefusesGRPCAsExhausted(t *testing.T) {
 				_, err := grpc_health_v1.NewHealthClient(conn).Check(ctx, &grpc_health_v1.HealthCheckRequest{})
 				same(t, "a call", status.Code(err).String(), want)
 			}
+			code := map[string]string{"429": "8", "503": "14"}[c.status]
+			same(t, "on the wire", rawGRPCCall(t, p.proxy, "application/grpc"), "200 application/grpc "+code)
 		})
 	}
 }
