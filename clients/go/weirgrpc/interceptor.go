@@ -7,10 +7,12 @@ package weirgrpc
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/peer"
@@ -70,6 +72,10 @@ func (o *Options) limit(ctx context.Context, client *weir.Client, method string,
 		}
 		return serve(&call{ctx: ctx})
 	}
+	if request.Caller.Account == "" && request.Caller.IP == "" && isBufconn(ctx) {
+		request.Caller.IP = "127.0.0.1"
+		warnOfBufconn(client)
+	}
 	permit, err := client.Acquire(ctx, *request)
 	if refused, ok := errors.AsType[*weir.Refused](err); ok {
 		o.applyEffects(ctx, &refused.Decision)
@@ -127,6 +133,21 @@ func addressOf(ctx context.Context) string {
 	}
 	host, _, _ := net.SplitHostPort(p.Addr.String())
 	return host
+}
+
+// isBufconn reports whether a call has come over the connection in memory that gRPC has for tests.
+func isBufconn(ctx context.Context) bool {
+	p, ok := peer.FromContext(ctx)
+	return ok && p.Addr != nil && p.Addr.Network() == "bufconn"
+}
+
+// warnedOfBufconn is the set of clients that have the warning.
+var warnedOfBufconn sync.Map
+
+func warnOfBufconn(client *weir.Client) {
+	if _, warned := warnedOfBufconn.LoadOrStore(client, true); !warned {
+		slog.Warn("weir counts all calls over bufconn without an account as 127.0.0.1; outside tests, set the IP in Options.Caller")
+	}
 }
 
 func (o *Options) applyEffects(ctx context.Context, d *weir.Decision) {
