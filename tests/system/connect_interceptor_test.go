@@ -16,11 +16,13 @@ import (
 	weir "weir/clients/go"
 )
 
-// The interceptor of docs/grpc.md.
+// The interceptor for connect-go 1, from 1.19, to which docs/grpc.md links. Copy it, and pass
+// connect.WithInterceptors(weirInterceptor{limits: limits, accountOf: accountOf}) to each handler except health checks.
 
 type weirInterceptor struct {
 	connect.UnaryInterceptorFunc // supplies the method for clients
 	limits                       *weir.Client
+	accountOf                    func(context.Context, http.Header) string
 }
 
 var statusOfCode = map[connect.Code]int{1: 499, 3: 400, 4: 504, 5: 404, 6: 409, 7: 403, 8: 429, 9: 400, 10: 409, 11: 400, 12: 501, 14: 503, 16: 401}
@@ -29,20 +31,20 @@ var codeOfRefusal = map[int]connect.Code{401: connect.CodeUnauthenticated, 403: 
 func (w weirInterceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, r connect.AnyRequest) (connect.AnyResponse, error) {
 		call, _ := connect.CallInfoForHandlerContext(ctx)
-		return w.limit(ctx, r.Spec(), r.Peer(), call.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return next(ctx, r) })
+		return w.limit(ctx, r.Spec(), r.Peer(), w.accountOf(ctx, r.Header()), call.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return next(ctx, r) })
 	}
 }
 
 func (w weirInterceptor) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
 	return func(ctx context.Context, s connect.StreamingHandlerConn) error {
-		_, err := w.limit(ctx, s.Spec(), s.Peer(), s.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return nil, next(ctx, s) })
+		_, err := w.limit(ctx, s.Spec(), s.Peer(), w.accountOf(ctx, s.RequestHeader()), s.ResponseHeader(), func(ctx context.Context) (connect.AnyResponse, error) { return nil, next(ctx, s) })
 		return err
 	}
 }
 
-func (w weirInterceptor) limit(ctx context.Context, spec connect.Spec, peer connect.Peer, header http.Header, serve func(context.Context) (connect.AnyResponse, error)) (_ connect.AnyResponse, err error) {
+func (w weirInterceptor) limit(ctx context.Context, spec connect.Spec, peer connect.Peer, account string, header http.Header, serve func(context.Context) (connect.AnyResponse, error)) (_ connect.AnyResponse, err error) {
 	ip, _, _ := net.SplitHostPort(peer.Addr)
-	permit, err := w.limits.Acquire(ctx, weir.Request{Method: "POST", Path: spec.Procedure, Caller: weir.Caller{IP: ip}}) // add your Account
+	permit, err := w.limits.Acquire(ctx, weir.Request{Method: "POST", Path: spec.Procedure, Caller: weir.Caller{Account: account, IP: ip}})
 	if refused, ok := errors.AsType[*weir.Refused](err); ok {
 		refusal := connect.NewError(cmp.Or(codeOfRefusal[refused.Decision.Status], connect.CodeResourceExhausted), err)
 		wait, _ := connect.NewErrorDetail(&errdetails.RetryInfo{RetryDelay: durationpb.New(refused.Decision.RetryAfter())})

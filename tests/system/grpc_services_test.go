@@ -23,6 +23,7 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	weir "weir/clients/go"
@@ -55,6 +56,7 @@ func (s *rpcSite) play(ctx context.Context, steps *rpcSteps, send func(*rpcSteps
 			weir.PermitFrom(ctx).Refund("logins", "paid")
 		case "panic":
 			panic(step)
+		case "relayed": // see connect2Handler
 		default:
 			code, _ = strconv.Atoi(step)
 		}
@@ -155,6 +157,9 @@ func serveGRPC(t *testing.T, server *grpc.Server, listener net.Listener, options
 }
 
 func dialListener(l net.Listener) (net.Conn, error) {
+	if memory, ok := l.(*bufconn.Listener); ok {
+		return memory.Dial()
+	}
 	return net.Dial(l.Addr().Network(), l.Addr().String())
 }
 
@@ -168,7 +173,7 @@ func connectError(code int) error {
 func (s *rpcSite) connectHandler(limits *weir.Client) http.Handler {
 	options := connect.WithHandlerOptions(
 		connect.WithRecover(func(context.Context, connect.Spec, http.Header, any) error { return connectError(13) }),
-		connect.WithInterceptors(weirInterceptor{limits: limits}),
+		connect.WithInterceptors(weirInterceptor{limits: limits, accountOf: func(_ context.Context, h http.Header) string { return h.Get("User") }}),
 	)
 	call := func(ctx context.Context, steps *rpcSteps) (*rpcSteps, error) {
 		return steps, connectError(s.play(ctx, steps, nil))
@@ -190,11 +195,14 @@ func (s *rpcSite) connectHandler(limits *weir.Client) http.Handler {
 	return mux
 }
 
-func serveConnect(t *testing.T, limits *weir.Client, listener net.Listener, protocol connect.ClientOption) *rpcSite {
+// connectServer is the handler of one major version of connect-go.
+type connectServer func(*rpcSite, *weir.Client) http.Handler
+
+func serveConnect(t *testing.T, handler connectServer, limits *weir.Client, listener net.Listener, protocol connect.ClientOption) *rpcSite {
 	s := &rpcSite{waits: make(chan struct{}, 9)}
 	h2c := new(http.Protocols)
 	h2c.SetUnencryptedHTTP2(true)
-	server := &http.Server{Handler: s.connectHandler(limits), Protocols: h2c}
+	server := &http.Server{Handler: handler(s, limits), Protocols: h2c}
 	go server.Serve(listener)
 	t.Cleanup(func() { server.Close() })
 	dial := func(context.Context, string, string) (net.Conn, error) { return dialListener(listener) }
@@ -202,6 +210,9 @@ func serveConnect(t *testing.T, limits *weir.Client, listener net.Listener, prot
 	s.call = func(ctx context.Context, method, steps string) string {
 		request := connect.NewRequest(wrapperspb.String(steps))
 		request.Header().Set("X-Forwarded-For", "192.0.2.1")
+		if md, ok := metadata.FromOutgoingContext(ctx); ok {
+			request.Header()["User"] = md["user"]
+		}
 		client := connect.NewClient[rpcSteps, rpcSteps](transport, "http://api"+method, protocol)
 		header, err := callConnect(ctx, client, request, strings.HasSuffix(method, "/Call"))
 		failure, failed := errors.AsType[*connect.Error](err)

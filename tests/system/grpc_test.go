@@ -5,6 +5,8 @@ package system
 import (
 	"context"
 	"fmt"
+	"io"
+	"log"
 	"log/slog"
 	"net"
 	"net/http"
@@ -18,6 +20,7 @@ import (
 	"connectrpc.com/connect"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/test/bufconn"
 
 	weir "weir/clients/go"
 	"weir/internal/testkit/nodetest"
@@ -45,6 +48,7 @@ response: {headers: {X-Left: "{remaining}"}}
 type rpcTest struct {
 	*testing.T
 	protocol connect.ClientOption // nil for grpc-go
+	server   connectServer
 	nodes    *nodetest.Cluster
 	urls     []string
 }
@@ -61,7 +65,7 @@ func (t *rpcTest) serve(config weir.Config, network string, options ...grpc.Dial
 	if t.protocol == nil {
 		return serveGRPC(t.T, limitedGRPC(newGoClient(t.T, config)), listener, options...)
 	}
-	return serveConnect(t.T, newGoClient(t.T, config), listener, t.protocol)
+	return serveConnect(t.T, t.server, newGoClient(t.T, config), listener, t.protocol)
 }
 
 func (t *rpcTest) expect(s *rpcSite, method, steps, want string) {
@@ -74,11 +78,17 @@ func (t *rpcTest) left(bucket string) string {
 }
 
 func TestRealApplicationsWithGRPC(t *testing.T) {
+	tests := map[string]*rpcTest{"grpc-go": {}}
 	for name, protocol := range map[string]connect.ClientOption{
-		"grpc-go": nil, "Connect": connect.WithClientOptions(), "Connect-gRPC": connect.WithGRPC(), "gRPC-Web": connect.WithGRPCWeb(),
+		"Connect": connect.WithClientOptions(), "gRPC": connect.WithGRPC(), "gRPC-Web": connect.WithGRPCWeb(),
 	} {
+		tests["connect-go 1,"+name] = &rpcTest{protocol: protocol, server: (*rpcSite).connectHandler}
+		tests["connect-go 2,"+name] = &rpcTest{protocol: protocol, server: (*rpcSite).connect2Handler}
+	}
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			test := &rpcTest{T: t, protocol: protocol, nodes: nodetest.Start(t, 3, nodetest.ParsePolicy(t, rpcPolicy), testclock.New())}
+			test.T = t
+			test.nodes = nodetest.Start(t, 3, nodetest.ParsePolicy(t, rpcPolicy), testclock.New())
 			for _, address := range test.nodes.Addresses() {
 				test.urls = append(test.urls, "http://"+address)
 			}
@@ -88,8 +98,9 @@ func TestRealApplicationsWithGRPC(t *testing.T) {
 			test.checkRefunds(site)
 			test.checkMistakes()
 			test.checkOutage()
-			if protocol == nil {
+			if test.protocol == nil {
 				test.checkRetries()
+				test.checkBufconn()
 			}
 		})
 	}
@@ -101,6 +112,9 @@ func (t *rpcTest) checkLimits(s *rpcSite) {
 	t.expect(s, "/t.Two/Call", "", "ResourceExhausted 3600 in 1h0m0s")
 	t.expect(s, "/t.Two/Watch", "", "ResourceExhausted 3600 in 1h0m0s")
 	same(t.T, "the peer's count", t.left("two"), "two=0")
+	eve := metadata.AppendToOutgoingContext(t.Context(), "user", "eve")
+	same(t.T, "an account's call", s.call(eve, "/t.Two/Call", ""), "OK 1")
+	same(t.T, "an account's stream", s.call(eve, "/t.Two/Watch", "send"), "OK 0")
 
 	for range 50 {
 		t.expect(s, "/t.Login/Call", "refund", "OK 0")
@@ -139,6 +153,7 @@ func (t *rpcTest) checkRefunds(s *rpcSite) {
 	if t.protocol == nil {
 		t.expect(s, "/t.Paid/Watch", "3", "InvalidArgument")
 	}
+	t.expect(s, "/t.Paid/Call", "13 relayed", "Internal")
 	same(t.T, "after listed failures", t.left("paid"), "paid=100")
 
 	t.expect(s, "/t.Paid/Call", "5", "NotFound")
@@ -190,13 +205,36 @@ func (t *rpcTest) checkRetries() {
 	same(t.T, "a handler's failure", s.call(ctx, "/t.Two/Call", "14"), "Unavailable")
 	same(t.T, "the client has retried it", t.nodes.Left(`{"buckets":["two"],"caller":{"account":"ann"}}`), "two=0")
 
-	ctx, cancel := context.WithTimeout(ctx, 300*time.Millisecond)
+	hurried, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	same(t.T, "the client waits after a refusal", strings.Fields(s.call(ctx, "/t.Two/Call", ""))[0], "DeadlineExceeded")
+	same(t.T, "a wait beyond the deadline", s.call(hurried, "/t.Two/Call", ""), "ResourceExhausted 3600 in 1h0m0s")
+
+	patient, cancel := context.WithCancel(ctx)
+	defer time.AfterFunc(300*time.Millisecond, cancel).Stop()
+	same(t.T, "without a deadline, the client waits", strings.Fields(s.call(patient, "/t.Two/Call", ""))[0], "Canceled")
+}
+
+func (t *rpcTest) checkBufconn() {
+	var log strings.Builder
+	defer captureDefaultLog(&log)()
+	s := serveGRPC(t.T, limitedGRPC(newGoClient(t.T, weir.Config{Nodes: t.urls})), bufconn.Listen(1<<16))
+	same(t.T, "with an account", s.call(metadata.AppendToOutgoingContext(t.Context(), "user", "bob"), "/t.Paid/Call", ""), "OK 0")
+	same(t.T, "its log", log.String(), "")
+	t.expect(s, "/t.Paid/Call", "", "OK 0")
+	t.expect(s, "/t.Paid/Watch", "send", "OK 0")
+	same(t.T, "loopback's count", t.left("paid"), "paid=92")
+	same(t.T, "warnings", fmt.Sprint(strings.Count(log.String(), "bufconn")), "1")
+}
+
+// captureDefaultLog redirects slog's default logger, which writes through package log.
+func captureDefaultLog(w io.Writer) (restore func()) {
+	former := log.Writer()
+	log.SetOutput(w)
+	return func() { log.SetOutput(former) }
 }
 
 func TestRealApplicationsHaveTheLinesOfTheGRPCPage(t *testing.T) {
-	code := nodetest.ReadFile(t, "grpc_services_test.go") + nodetest.ReadFile(t, "connect_interceptor_test.go")
+	code := nodetest.ReadFile(t, "grpc_services_test.go") + nodetest.ReadFile(t, "connect2_interceptor_test.go") + nodetest.ReadFile(t, "grpc_gateway_test.go")
 	_, blocks := nodetest.ReadPage(t, docs+"grpc.md")
 	unindent := strings.NewReplacer("\t", "").Replace
 	for _, b := range blocks {
