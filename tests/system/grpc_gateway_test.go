@@ -95,13 +95,13 @@ routes:
   "*": []
 `
 
-// refundingService refunds a call that asks for it.
+// refundingService refunds a call with credentials, as a login does.
 type refundingService struct {
 	traces.UnimplementedTraceServiceServer
 }
 
 func (refundingService) Export(ctx context.Context, _ *traces.ExportTraceServiceRequest) (*traces.ExportTraceServiceResponse, error) {
-	if metadata.ValueFromIncomingContext(ctx, "refund") != nil {
+	if metadata.ValueFromIncomingContext(ctx, "authorization") != nil {
 		weir.PermitFrom(ctx).Refund("two")
 	}
 	return new(traces.ExportTraceServiceResponse), nil
@@ -157,7 +157,7 @@ func (g *gatewayTest) checkVisitors() {
 		"X-Forwarded-For": {"192.0.2.9"}, "Grpc-Metadata-X-Forwarded-For": {"192.0.2.9"}, "Grpc-Metadata-Gateway-Visitor": {"192.0.2.9 guess"},
 	}
 	for _, ip := range []string{"192.0.2.1", "192.0.2.2", "2001:db8::1"} {
-		same(g.T, ip+", refunded", g.visit(ip, "/v1/traces", http.Header{"Grpc-Metadata-Refund": {"yes"}}), "200")
+		same(g.T, ip+", refunded", g.visit(ip, "/v1/traces", http.Header{"Authorization": {"right"}}), "200")
 		same(g.T, ip+", first", g.visit(ip, "/v1/traces", nil), "200")
 		same(g.T, ip+", second", g.visit(ip, "/v1/traces", forged), "200")
 		same(g.T, ip+", third", g.visit(ip, "/v1/traces", forged), "429 3600")
