@@ -100,6 +100,8 @@ type Client struct {
 	lostRefunds   throttle
 	warnOfSilence sync.Once
 	warnOfGRPC    sync.Once
+	warnOfBucket  sync.Once
+	warnOfEnd     sync.Once
 
 	maxAge     time.Duration
 	generation atomic.Pointer[generation]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 )
@@ -13,6 +14,7 @@ import (
 // Permit owns an allowed request from its decision to its end. It holds the request's slots, and can give its units
 // back. Several goroutines can use it. The zero Permit is that of a request that was not counted.
 type Permit struct {
+	client   *Client // nil if the request was not counted
 	decision Decision
 	refund   *refund // nil without refundable buckets
 	release  func()  // nil without slots; waits for weir's answer, and may be called again
@@ -84,7 +86,7 @@ func (c *Client) take(ctx context.Context, request *Request, method string, t *t
 		patient = limited
 	}
 	askedAt := time.Now()
-	p := &Permit{outer: permitIn(ctx)}
+	p := &Permit{client: c, outer: permitIn(ctx)}
 	err := c.decideTarget(patient, request, method, t, &p.decision)
 	p.refund = c.refundOf(ctx, request, &p.decision, askedAt)
 	if p.decision.Hold != "" || p.refund != nil {
@@ -160,6 +162,7 @@ func (p *Permit) Decision() Decision {
 // It reports whether a node has answered such a refund.
 //
 // It gives nothing back once the permit has ended, the visitor has left, or the visitor's own deadline has passed.
+// The client logs its first refund that names a wrong bucket, and the first that comes after the end.
 func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
 	if p == unseen {
 		warnOfUnseen.Do(func() {
@@ -167,12 +170,38 @@ func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
 		})
 	}
 	names := append([]string{bucket}, more...)
-	for _, p := range p.reached() {
+	permits := p.reached()
+	for _, name := range names {
+		warnIfWrongBucket(permits, name)
+	}
+	for _, p := range permits {
 		if p.refund != nil && p.refund.giveNamed(names) {
 			refunded = true
 		}
 	}
 	return refunded
+}
+
+// warnIfWrongBucket warns of a name that is misspelt, or whose bucket lacks refund_on.
+func warnIfWrongBucket(permits []*Permit, name string) {
+	var client *Client
+	for _, p := range permits {
+		d := &p.decision
+		isRefundable := slices.ContainsFunc(d.Refundable, func(b Refundable) bool { return b.Bucket == name })
+		if isRefundable || d.Degraded || d.Away || p.refund.hasLostVisitor() {
+			return
+		}
+		// Without either sign, the caller may only be exempt.
+		if len(d.Refundable) > 0 || slices.ContainsFunc(d.Buckets, func(b Bucket) bool { return b.Bucket == name }) {
+			client = p.client
+		}
+	}
+	if client == nil {
+		return
+	}
+	client.warnOfBucket.Do(func() {
+		client.log.Warn("Refund gives nothing back, because the request has spent nothing in such a bucket with refund_on; check the name and the policy", "bucket", name)
+	})
 }
 
 // Finish ends the permit. It refunds the buckets whose refund_on lists the HTTP status, releases the slots, and waits

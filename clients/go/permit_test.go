@@ -3,11 +3,13 @@ package weir
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"regexp"
@@ -30,6 +32,10 @@ func TestPermitScenarios(t *testing.T) {
 					if c.NoReceipts {
 						node.take = regexp.MustCompile(`, "receipt": "."`).ReplaceAllString(node.take, "")
 					}
+					take := decode[map[string]json.RawMessage](t, []byte(node.take))
+					maps.Copy(take, c.Changes)
+					changed, _ := json.Marshal(take)
+					node.take = string(changed)
 					w.serve("a", node.serve)
 					client := w.client(Config{}, "a")
 					ctx, leave := context.WithCancel(t.Context())
@@ -48,10 +54,28 @@ func TestPermitScenarios(t *testing.T) {
 					same(t, "returns", fmt.Sprint(returns), fmt.Sprint(c.Returns))
 					same(t, "refunds", strings.Join(node.refunds, ","), strings.Join(c.Refunds, ","))
 					same(t, "releases", node.releases, 1)
+					log := w.logged()
+					same(t, "warnings", strings.Count(log, "Refund gives nothing back"), len(c.Warns))
+					for _, part := range c.Warns {
+						same(t, part, strings.Contains(log, part), true)
+					}
 				})
 			})
 		}
 	}
+}
+
+func TestRefundAfterTheHandlerWarns(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		serveRefundable(t, w, func() {})
+		var permit *Permit
+		keep := http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { permit = PermitFrom(r.Context()) })
+		ctx, cancel := context.WithCancel(t.Context())
+		serve(w.client(Config{}, "a").Limit(keep, Options{}), httptest.NewRequestWithContext(ctx, "GET", "/a", nil))
+		cancel() // as the server does after each request
+		same(t, "refunded", permit.Refund("month"), false)
+		same(t, "warnings", strings.Count(w.logged(), "has ended"), 1)
+	})
 }
 
 func playSteps(t *testing.T, p *Permit, steps []string, leave func()) (returns []bool) {

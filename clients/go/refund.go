@@ -54,13 +54,14 @@ type refund struct {
 	request Request
 	askedAt time.Time
 
-	mu        sync.Mutex
-	visitor   visitor
-	buckets   []Refundable // not yet refunded
-	hasStatus bool
-	isOver    bool // the handler has returned; Echo sends the status of an error only then
-	calls     int  // under way; the response waits for them
-	callEnded sync.Cond
+	mu         sync.Mutex
+	visitor    visitor
+	buckets    []Refundable // not yet refunded
+	hasStatus  bool
+	isOver     bool // the handler may not refund. A status may: Echo sends that of an error after the handler has returned
+	isFinished bool // nothing may refund
+	calls      int  // under way; the response waits for them
+	callEnded  sync.Cond
 }
 
 // refundOf returns nil if the take has nothing to give back.
@@ -89,10 +90,29 @@ func (r *refund) giveAll() {
 func (r *refund) giveNamed(names []string) (answered bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.isOver || r.visitor.hasLeft() {
+	if r.visitor.hasLeft() {
 		return false
 	}
-	return r.give(func(b Refundable) bool { return slices.Contains(names, b.Bucket) })
+	isNamed := func(b Refundable) bool { return slices.Contains(names, b.Bucket) }
+	if !r.isOver {
+		return r.give(isNamed)
+	}
+	if at := slices.IndexFunc(r.buckets, isNamed); at >= 0 {
+		r.client.warnOfEnd.Do(func() {
+			r.client.log.Warn("Refund gives nothing back, because its permit has ended; call it before Finish, and before the handler returns", "bucket", r.buckets[at].Bucket)
+		})
+	}
+	return false
+}
+
+// hasLostVisitor reports whether the visitor has left. r may be nil.
+func (r *refund) hasLostVisitor() bool {
+	if r == nil {
+		return false
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.visitor.hasLeft()
 }
 
 // settle refunds the buckets that list the status, if that is the first. It waits for the refunds of other goroutines.
@@ -106,7 +126,7 @@ func (r *refund) settle(status int) {
 func (r *refund) settleTimeout() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.hasStatus = false
+	r.hasStatus = r.isFinished
 	r.applyStatus(http.StatusServiceUnavailable)
 }
 
@@ -115,18 +135,15 @@ func (r *refund) finish(status int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.applyStatus(status)
-	r.buckets = nil
+	r.isFinished = true
+	r.end()
 }
 
 // endHandler notes that the handler has returned.
 func (r *refund) endHandler() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.isOver = true
-	r.awaitCalls()
-	if r.visitor.ctx.Err() == nil { // outer middleware may now cancel it, which is no disconnect
-		r.visitor.ctx = context.WithoutCancel(r.visitor.ctx)
-	}
+	r.end()
 }
 
 func (r *refund) noteDisconnect() {
@@ -148,7 +165,15 @@ func (r *refund) warnOfSilence() {
 	})
 }
 
-// Callers of the next three methods hold r.mu. The methods release it while they wait for a node.
+// Callers of the next four methods hold r.mu. The methods release it while they wait for a node.
+
+func (r *refund) end() {
+	r.isOver = true
+	r.awaitCalls()
+	if r.visitor.ctx.Err() == nil { // outer middleware may now cancel it, which is no disconnect
+		r.visitor.ctx = context.WithoutCancel(r.visitor.ctx)
+	}
+}
 
 func (r *refund) applyStatus(status int) {
 	isFirst := !r.hasStatus

@@ -45,6 +45,8 @@ type scenarios struct {
 		Scenarios []struct {
 			Name                    string
 			Steps, Replies, Refunds []string
+			Warns                   []string
+			Changes                 map[string]json.RawMessage
 			Returns                 []bool
 			NoReceipts              bool `json:"no_receipts"`
 		}
