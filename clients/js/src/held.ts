@@ -8,8 +8,8 @@ export interface Held {
   release: Release;
   /** Resolves after that. */
   released: Promise<void>;
-  /** Accepts no more refunds from the handler, but keeps the slots. */
-  close(): unknown;
+  /** Closes the permit because the visitor will read no more, but keeps the slots. */
+  leave(): void;
   /**
    * Stops the renewal after the bound, for work whose end may never show. The slots then expire, and a warning gives the reason.
    * It returns a function that cancels this.
@@ -22,8 +22,15 @@ export interface Keeper {
   keep(request: ApiRequest, decision: Decision, signal: AbortSignal): Release;
 }
 
-/** Renews the slots of a decision. A release also calls `close`, and waits for it. `bound` is the option `renewAfterDisconnect`. */
-export function hold(client: Keeper, request: ApiRequest, decision: Decision, close: () => unknown, bound = 60_000): Held {
+/** The permit that has the slots. */
+interface Owner {
+  /** A release calls this, and waits for it. */
+  close(): unknown;
+  leave(): void;
+}
+
+/** Renews the slots of a decision. `bound` is the option `renewAfterDisconnect`. */
+export function hold(client: Keeper, request: ApiRequest, decision: Decision, { close, leave }: Owner, bound = 60_000): Held {
   const renewal = new AbortController();
   const free = client.keep(request, decision, renewal.signal);
   let timer: ReturnType<typeof setTimeout> | undefined;
@@ -35,7 +42,7 @@ export function hold(client: Keeper, request: ApiRequest, decision: Decision, cl
   const cancel = () => clearTimeout(timer);
   return {
     released,
-    close,
+    leave,
     release() {
       ended = true;
       cancel();

@@ -21,9 +21,9 @@ export async function serveWithSlots(c: HonoContext, next: () => Promise<void>, 
     await next();
     if (outgoing?.headersSent && !outgoing.writableEnded) return holdUntilEnd(outgoing, socket, slots); // the handler writes to it
     if (isHandshake && acceptsSocket(c.res)) return holdUntilClosed(c, slots, socket && left);
-    if (outgoing?.headersSent || !c.res.body || c.req.method === "HEAD") return slots.release();
+    if (outgoing?.headersSent || !c.res.body) return slots.release();
     const length = Number(c.res.headers.get("Content-Length") ?? Number.NaN);
-    c.res = new Response(await releasingBody(c.res.body, length, slots, left), c.res);
+    c.res = new Response(await releasingBody(c.res.body, length, slots, left, c.req.method === "HEAD"), c.res);
   } catch (error) {
     await slots.release();
     throw error;

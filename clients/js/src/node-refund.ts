@@ -19,7 +19,11 @@ export function hasLostBody(req: IncomingMessage): boolean {
 
 /** Tells the permit the status that the handler sends, and closes it with the response. The last byte waits for its refunds. */
 export function refundByResponse(res: ServerResponse, permit: PermitState): void {
-  const { writeHead } = res;
+  const { writeHead, destroy } = res;
+  res.destroy = (error) => {
+    if (error) permit.fail(); // as `pipeline` does if its source fails
+    return destroy.call(res, error);
+  };
   res.writeHead = (...args: unknown[]) => {
     const result = Reflect.apply(writeHead, res, args);
     void permit.respond(res.statusCode);

@@ -33,6 +33,9 @@ export class PermitState {
   #held: Held | undefined;
   #hasStatus = false;
   #isClosed = false;
+  #hasFailed = false;
+  /** Whether the visitor had left when the response ended. A later disconnect means nothing. */
+  #hadLeft: boolean | undefined;
 
   constructor(client: Decider & Keeper, take: ApiRequest, decision: Decision, askedAt: number) {
     this.decision = decision;
@@ -48,9 +51,14 @@ export class PermitState {
     return this.decision.hold ? this.hold() : undefined;
   }
 
-  /** Starts to renew the slots, if there are any. The release also closes the permit. `bound` is the option `renewAfterDisconnect`. */
+  /** Starts to renew the slots, if there are any. The release closes the permit, except after `fail`. `bound` is the option `renewAfterDisconnect`. */
   hold(bound?: number): Held {
-    this.#held ??= hold(this.#client, this.#take, this.decision, () => this.close(), bound);
+    const close = () => (this.#hasFailed ? this.#refunds : this.close());
+    const leave = () => {
+      this.#hadLeft ??= true;
+      void this.close();
+    };
+    this.#held ??= hold(this.#client, this.#take, this.decision, { close, leave }, bound);
     return this.#held;
   }
 
@@ -69,9 +77,34 @@ export class PermitState {
     return this.#refunds;
   }
 
+  /** Notes that the handler is about to close the connection for an error. That is a 500, and the handler can still refund. */
+  fail(): void {
+    if (this.#isClosed || this.#hasLeft()) return;
+    this.#hasFailed = true;
+    this.#hadLeft = false;
+    this.#applyStatus(500);
+  }
+
   async refund(names: readonly string[]): Promise<boolean> {
-    if (this.#isClosed || this.visitor?.hasLeft() || this.#isOverdue()) return false;
-    return this.#giveBack(({ bucket }) => names.includes(bucket));
+    if (this.#hasLeft() || this.#isOverdue()) return false;
+    const isNamed = ({ bucket }: Refundable) => names.includes(bucket);
+    if (!this.#isClosed) return this.#giveBack(isNamed);
+    const missed = this.#unrefunded.find(isNamed);
+    if (missed) this.#warn(missed.bucket, "its permit has ended; call it before the response ends, and before finish");
+    return false;
+  }
+
+  /** Reports whether a refund of this name is no mistake, even if it gives nothing back. */
+  excuses(name: string): boolean {
+    const { refundable = [], degraded, away } = this.decision;
+    return Boolean(degraded || away) || this.#hasLeft() || refundable.some(({ bucket }) => bucket === name);
+  }
+
+  /** Warns of a name that no permit of the request excuses: it is misspelt, or its bucket lacks `refund_on`. */
+  warnOfBucket(name: string): void {
+    const { refundable = [], buckets } = this.decision;
+    const mayBeExempt = refundable.length === 0 && !buckets.some(({ bucket }) => bucket === name);
+    if (!mayBeExempt) this.#warn(name, "the request has spent nothing in such a bucket with refund_on; check the name and the policy");
   }
 
   finish(status: number): Promise<void> {
@@ -88,12 +121,13 @@ export class PermitState {
   /** Accepts no more refunds from the handler, but keeps the slots. It returns the refunds to wait for, if there are any. */
   close(): Promise<unknown> | undefined {
     this.#isClosed = true;
+    this.#hadLeft ??= this.#hasLeft();
     return this.#refunds;
   }
 
   /** Closes the permit, releases the slots, and waits for both. */
   async end(): Promise<void> {
-    await (this.slots?.release() ?? this.close());
+    await Promise.all([this.close(), this.slots?.release()]);
   }
 
   /** Keeps the decision out of logs: the middleware attaches this object to a request, which applications print. */
@@ -110,6 +144,14 @@ export class PermitState {
     const followsCancellation = status === 200 || status >= 499;
     if (followsCancellation && this.visitor?.hasLeft()) return;
     void this.#giveBack((bucket) => lists(bucket, status));
+  }
+
+  #hasLeft(): boolean {
+    return this.#hadLeft ?? Boolean(this.visitor?.hasLeft());
+  }
+
+  #warn(name: string, cause: string): void {
+    warnOnce(`refund(${JSON.stringify(name)}) gives nothing back, because ${cause}`, cause, this.#client);
   }
 
   #isOverdue(): boolean {
@@ -163,6 +205,9 @@ export function permitFor(states: () => readonly PermitState[] | undefined): Per
     refund(...buckets) {
       // It throws at once, because a rejection that nobody awaits would end the process.
       if (typeof buckets[0] !== "string") throw new TypeError('refund: needs the name of a bucket, as in refund("bad_logins")');
+      const all = states() ?? [];
+      const wrong = buckets.filter((name) => !all.some((state) => state.excuses(name)));
+      for (const name of wrong) for (const state of all) state.warnOfBucket(name);
       return each((state) => state.refund(buckets)).then((results) => results.includes(true));
     },
     async finish(status) {

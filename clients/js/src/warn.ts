@@ -8,11 +8,12 @@ export function warner(effect: string): (error: Error) => void {
   };
 }
 
-const warnedOf = new Set<string>();
+const warnedOf = new WeakMap<object, Set<string>>();
 
-/** Writes the first warning about a topic to the console. */
-export function warnOnce(message: string, topic: string): void {
-  if (warnedOf.has(topic)) return;
-  warnedOf.add(topic);
+/** Writes the first warning about a topic to the console. Each source, such as a client, has its own topics. */
+export function warnOnce(message: string, topic: string, source: object = globalThis): void {
+  const topics = warnedOf.get(source) ?? new Set();
+  if (topics.has(topic)) return;
+  warnedOf.set(source, topics.add(topic));
   console.warn(`weir: ${message}`);
 }

@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { EventEmitter, once } from "node:events";
 import { readFileSync } from "node:fs";
 import { get, type RequestListener } from "node:http";
+import { Readable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { inspect } from "node:util";
@@ -14,10 +16,12 @@ import { type ApiRequest, Client, type Permit, type Refundable, RefusedError } f
 import * as forExpress from "weir-client/express";
 import * as forHono from "weir-client/hono";
 import { allowed } from "./fake.js";
-import { send, serve, until } from "./harness.js";
+import { expresses, send, serve, until } from "./harness.js";
 
 const { replies, permits } = JSON.parse(readFileSync("../scenarios.json", "utf8"));
 const request = { route: "GET /" };
+const lateWarning =
+  'weir: refund("month") gives nothing back, because its permit has ended; call it before the response ends, and before finish';
 const withoutSlots = { ...permits.take, hold: undefined };
 
 /** Returns a client whose takes get this answer, and whose refunds get the named replies. The clock stands still. */
@@ -41,7 +45,7 @@ function simulate(t: TestContext, take: object = permits.take, names: string[] =
 
 for (const scenario of permits.scenarios) {
   test(`scenario: ${scenario.name}`, async (t) => {
-    const take = structuredClone(permits.take);
+    const take = structuredClone({ ...permits.take, ...scenario.changes });
     if (scenario.no_receipts) for (const bucket of take.refundable as Refundable[]) delete bucket.receipt;
     const { weir, node } = simulate(t, take, scenario.replies);
     const visitor = new AbortController();
@@ -58,6 +62,9 @@ for (const scenario of permits.scenarios) {
     await weir.withPermit(request, work, { signal: visitor.signal });
     assert.deepEqual([returns, node.refunds, node.releases], [scenario.returns, scenario.refunds, 1]);
     assert.doesNotMatch(node.log.join(), /set-up/);
+    const warnings = node.log.filter((line) => line.includes("gives nothing back"));
+    assert.equal(warnings.length, scenario.warns?.length ?? 0);
+    for (const part of scenario.warns ?? []) assert.match(warnings.join(), new RegExp(part));
   });
 }
 
@@ -184,6 +191,7 @@ for (const [name, form] of Object.entries(forms)) {
       await once(response.resume(), "end");
       assert.deepEqual(node.refunds, ["logins L"]);
       assert.equal(await kept?.refund("month"), false);
+      assert.deepEqual(node.log, [lateWarning]);
     });
 
     test(`${title}: a visitor who leaves a stream stays counted`, async (t) => {
@@ -198,7 +206,7 @@ for (const [name, form] of Object.entries(forms)) {
         ),
       );
       get({ host: "127.0.0.1", port }, (response) => response.once("data", () => response.destroy()));
-      assert.deepEqual([await once(events, "result"), node.refunds], [[false], []]);
+      assert.deepEqual([await once(events, "result"), node.refunds, node.log], [[false], [], []]);
       await until(() => node.releases === (take.hold ? 1 : 0));
     });
   }
@@ -237,6 +245,71 @@ for (const [name, form] of Object.entries(forms)) {
   });
 }
 
+for (const [name, express] of expresses) {
+  for (const take of [permits.take, withoutSlots]) {
+    for (const [ending, wanted] of [
+      ["the source fails before the first byte", [true, ["month M", "logins L"]]],
+      ["the source fails midway", [true, ["logins L"]]],
+      ["the visitor leaves", [false, []]],
+      ["the server closes the socket", [false, []]],
+      ["the response is destroyed without an error", [false, []]],
+    ] as const) {
+      test(`${name} ${take.hold ? "with" : "without"} slots, pipeline: ${ending}`, async (t) => {
+        const { weir, node } = simulate(t, take);
+        const events = new EventEmitter();
+        const app = express().use(forExpress.limiter(weir)(), async (req, res) => {
+          const source = new Readable({ read() {} });
+          const piped = pipeline(source, res.status(201)).catch(() => {});
+          if (ending === "the source fails midway") {
+            source.push("a");
+            await once(source, "data");
+          }
+          if (ending === "the visitor leaves") {
+            call.destroy();
+            await once(res, "close");
+          }
+          if (ending === "the server closes the socket") req.socket.destroy();
+          if (ending === "the response is destroyed without an error") res.destroy();
+          source.destroy(new Error("broken"));
+          await piped;
+          await until(() => req.socket.closed && node.releases === (take.hold ? 1 : 0));
+          events.emit("result", await forExpress.permitOf(req).refund("logins"));
+        });
+        const call = get({ host: "127.0.0.1", port: await serve(t, app) }).on("error", () => {});
+        const [refunded] = await once(events, "result");
+        assert.deepEqual([refunded, node.refunds], wanted);
+      });
+    }
+  }
+}
+
+for (const name of ["Hono", "Hono elsewhere"]) {
+  test(`${name}: HEAD aborts a stream before its slot is free, and earns no refund`, async (t) => {
+    const { weir, node } = simulate(t);
+    const aborts: Promise<unknown>[] = [];
+    const app = new Hono().use(forHono.limiter(weir)()).get("/", (c) => {
+      c.status(201);
+      return stream(c, async (body) => {
+        body.onAbort(() => void aborts.push(Promise.all([node.releases, forHono.permitOf(c).refund("logins")])));
+        await new Promise(() => {});
+      });
+    });
+    const port = await serve(t, getRequestListener(name === "Hono" ? app.fetch : (request) => app.fetch(request)));
+    assert.equal(await send(port, "HEAD /"), 201);
+    assert.deepEqual([await Promise.all(aborts), node.releases, node.log], [[[0, false]], 1, []]);
+  });
+}
+
+test("Hono: HEAD does not wait for a stream that is slow to cancel, which keeps its slot", async (t) => {
+  const { weir, node } = simulate(t);
+  const events = new EventEmitter();
+  const cancel = async () => void (await once(events, "stopped"));
+  const app = new Hono().use(forHono.limiter(weir)()).get("/", (c) => c.body(new ReadableStream({ cancel })));
+  assert.deepEqual([(await app.request("/", { method: "HEAD" })).status, node.releases], [200, 0]);
+  events.emit("stopped");
+  await until(() => node.releases === 1);
+});
+
 test("the 504 of a timeout around Hono's limit is refunded, while the handler keeps its slot", async (t) => {
   const { weir, node } = simulate(t);
   const events = new EventEmitter();
@@ -248,7 +321,7 @@ test("the 504 of a timeout around Hono's limit is refunded, while the handler ke
 
 test("a cancelled body earns no refund where the request's signal never aborts", async (t) => {
   for (const statuses of [["handler"], ["5xx"]]) {
-    const { weir } = simulate(t, { ...withoutSlots, refundable: [{ bucket: "month", statuses }] });
+    const { weir, node } = simulate(t, { ...withoutSlots, refundable: [{ bucket: "month", statuses }] });
     let refunded: Promise<boolean> | undefined;
     const app = new Hono().use(forHono.limiter(weir)()).get("/", (c) => {
       const cancel = () => {
@@ -257,7 +330,7 @@ test("a cancelled body earns no refund where the request's signal never aborts",
       return c.body(new ReadableStream({ cancel }));
     });
     await (await app.request("/")).body?.cancel();
-    assert.equal(await refunded, false);
+    assert.deepEqual([await refunded, node.log], [false, statuses.includes("handler") ? [] : [lateWarning]]);
   }
 });
 
