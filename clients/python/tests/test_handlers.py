@@ -131,7 +131,7 @@ pytestmark = pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consu
 
 @every_form
 @pytest.mark.parametrize("is_async", [False, True])
-def test_handler_refunds_once_and_only_until_its_end(site: Site, form: str, is_async: bool) -> None:
+def test_handler_refunds_once_and_only_until_its_end(site: Site, form: str, is_async: bool, caplog: Any) -> None:
     permits = []
 
     def handler(request: Any) -> Any:
@@ -144,7 +144,47 @@ def test_handler_refunds_once_and_only_until_its_end(site: Site, form: str, is_a
 
     assert site.get(form, async_handler if is_async else handler) == ["logins", "pages", "True", "False"]
     assert permits[0].decision.refundable == TAKE["refundable"]
+    assert caplog.messages == []
     assert permits[0].refund("month") is False
+    assert ["its permit has ended" in line for line in caplog.messages] == [True]
+
+
+@every_form
+@pytest.mark.parametrize("is_async", [False, True])
+def test_handler_finishes(site: Site, form: str, is_async: bool, monkeypatch: Any) -> None:
+    def call(_: Any, batch: Any) -> Any:
+        for job in batch:
+            if action := job.requests[0].get("action"):
+                site.events.extend(job.requests[0].get("undo", [action]))
+            job.answers = [Decision(allowed=True, refundable=TAKE["refundable"], hold="h", hold_for=600)]
+        yield from ()
+
+    def handler(request: Any) -> Any:
+        permit_of(request).finish(500)
+        permit_of(request).finish(200)
+        site.events.append("finished")
+        return [str(permit_of(request).refund("logins"))]
+
+    async def async_handler(request: Any) -> Any:
+        await permit_of(request).finish(500)
+        await permit_of(request).finish(200)
+        site.events.append("finished")
+        return [str(await permit_of(request).refund("logins"))]
+
+    monkeypatch.setattr(Queue, "call", call)
+    assert site.get(form, async_handler if is_async else handler) == ["month", "release", "finished", "False"]
+
+
+@every_form
+def test_cancelled_handler_earns_no_refund_by_finish(site: Site, form: str) -> None:
+    def handler(request: Any) -> Any:
+        try:
+            raise asyncio.CancelledError
+        except asyncio.CancelledError:
+            permit_of(request).finish(500)
+        return ["a"]
+
+    assert site.get(form, handler) == ["a"]
 
 
 @every_form

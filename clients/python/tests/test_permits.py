@@ -2,6 +2,8 @@
 
 import asyncio
 import json
+import sys
+import threading
 import time
 from contextlib import suppress
 from typing import Any
@@ -9,7 +11,7 @@ from typing import Any
 import pytest
 from harness import ALLOWED, HERE, PATIENCE, Connect, Fake, Node, response
 
-from weir_client import AsyncClient, Client, RefusedError, Request, WeirError, _refunds
+from weir_client import AsyncClient, Client, RefusedError, Request, WeirError, _refunds, asgi
 
 SHARED = json.loads((HERE / "../../scenarios.json").read_text())
 TAKE = SHARED["permits"]["take"]
@@ -41,9 +43,10 @@ def sent(fake: Fake, action: str) -> list[Any]:
 
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
-def test_scenario(fake: Fake, scenario: Any, is_async: bool, monkeypatch: Any) -> None:
+def test_scenario(fake: Fake, scenario: Any, is_async: bool, monkeypatch: Any, caplog: Any) -> None:
     without = [{name: value for name, value in bucket.items() if name != "receipt"} for bucket in TAKE["refundable"]]
-    script(fake, {**TAKE, "refundable": without} if scenario.get("no_receipts") else TAKE, *scenario.get("replies", []))
+    changes = {"refundable": without} if scenario.get("no_receipts") else scenario.get("changes", {})
+    script(fake, TAKE | changes, *scenario.get("replies", []))
     steps, returns = iter(scenario["steps"]), []
 
     async def awaited(result: Any) -> Any:
@@ -84,6 +87,8 @@ def test_scenario(fake: Fake, scenario: Any, is_async: bool, monkeypatch: Any) -
     assert [" ".join(refund["undo"] + refund.get("receipts", [])) for refund in refunds] == scenario["refunds"]
     assert all(refund["reserved_at"] == TAKE["reserved_at"] for refund in refunds)
     assert len(sent(fake, "release")) == 1
+    warnings = [line for line in caplog.messages if "gives nothing back" in line]
+    assert all(part in line for part, line in zip(scenario.get("warns", []), warnings, strict=True))
 
 
 def test_work_in_turn_needs_one_slot(connect: Connect, node: Node, key: str) -> None:
@@ -128,3 +133,66 @@ def test_cancellation_before_the_turn_costs_nothing(fake: Fake, monkeypatch: Any
     with pytest.raises(asyncio.CancelledError):
         asyncio.run(main())
     assert [call.get("undo", call["action"]) for [call] in fake.calls[1:]] == [["month", "logins", "pages"], "release"]
+
+
+@pytest.mark.parametrize("form", ["acquire", "middleware", "decide"])
+def test_cancellation_during_the_take_costs_nothing(fake: Fake, form: str) -> None:
+    """Only decide stays counted: its caller may have done the work already."""
+    arrived, cancelled = threading.Event(), threading.Event()
+
+    def reply(calls: Any) -> bytes:
+        arrived.set()
+        cancelled.wait(PATIENCE)
+        return response([ALLOWED if "action" in call else TAKE for call in calls])
+
+    async def fail(*_: Any) -> Any:
+        pytest.fail("the work has run")
+
+    async def work(weir: AsyncClient) -> None:
+        if form == "middleware":
+            await asgi.WeirMiddleware(fail, weir)({"type": "http", "path": "/", "headers": []}, fail, fail)
+        elif form == "decide":
+            await weir.decide(REQUEST)
+        else:
+            async with weir.acquire(REQUEST):
+                await fail()
+
+    async def main() -> None:
+        async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir:
+            task = asyncio.create_task(work(weir))
+            await asyncio.to_thread(arrived.wait, PATIENCE)
+            task.cancel()
+            await asyncio.wait([task])
+            assert task.cancelled()
+            cancelled.set()
+
+    fake.reply = reply
+    asyncio.run(main())
+    refunds = [] if form == "decide" else [["month", "logins", "pages"]]
+    assert ([call["undo"] for call in sent(fake, "refund")], len(sent(fake, "release"))) == (refunds, 1)
+
+
+@pytest.mark.skipif(sys.version_info < (3, 11), reason="needs TaskGroup")
+@pytest.mark.parametrize("visitor_leaves", [False, True])
+def test_task_group_in_its_own_task_refunds_only_its_own_failure(fake: Fake, visitor_leaves: bool) -> None:
+    """The README's advice. In the permit's task, Python 3.11 and 3.12 would leave cancelling() at 1 in both cases."""
+    script(fake, TAKE)
+
+    async def child(handler: Any) -> None:
+        if visitor_leaves:
+            handler.cancel()
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(PATIENCE)
+        raise KeyError
+
+    async def fan_out(handler: Any) -> None:
+        async with asyncio.TaskGroup() as group:
+            group.create_task(child(handler))
+
+    async def main() -> bool:
+        async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir, weir.acquire(REQUEST) as permit:
+            with pytest.raises(Exception, match="TaskGroup"):
+                await asyncio.create_task(fan_out(asyncio.current_task()))
+            return await permit.refund("logins")
+
+    assert asyncio.run(main()) is not visitor_leaves

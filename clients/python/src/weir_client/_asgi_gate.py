@@ -71,11 +71,13 @@ class AsyncGate:
             await asyncio.sleep(decision.delay)
         return decision
 
-    async def decide(self, scope: Scope, request: Request, outcome: AsyncOutcome) -> Decision:
+    async def decide(
+        self, scope: Scope, request: Request, outcome: AsyncOutcome, *, precedes_work: bool = False
+    ) -> Decision:
         """Take the request's units, and run the hooks for the decision's effects."""
         asked_at = monotonic()
         try:
-            decision = await self.client._take(request)
+            decision = await self.client._take(request, precedes_work)
         except RequestError as error:
             headers = dict(scope["headers"])
             preflight = is_preflight(request["method"], lambda name: headers.get(name.encode(), b"").decode("latin-1"))

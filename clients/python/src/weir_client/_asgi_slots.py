@@ -12,6 +12,7 @@ from typing import Any
 from ._async_client import AsyncClient
 from ._completion import Completion, split
 from ._disconnect import Listener
+from ._permit import AsyncPermit
 from ._types import Decision, Request
 
 Scope = MutableMapping[str, Any]
@@ -31,9 +32,10 @@ class Slots:
     stops renew_after_disconnect seconds later. A handler that has not begun to respond keeps its slots.
     """
 
-    def __init__(self, scope: Scope, send: Send, renew_after_disconnect: float) -> None:
+    def __init__(self, scope: Scope, send: Send, renew_after_disconnect: float, permit: AsyncPermit) -> None:
         self._scope, self._send, self._renew_after_disconnect = scope, send, renew_after_disconnect
         self._held = AsyncExitStack()  # closing it releases the slots, once
+        permit._hold(self._held)
         self._completion = Completion("GET", 200, ())
         self._head: Message | None = None  # the start of a response to HEAD, which waits for the first chunk
         self._has_trailers = False

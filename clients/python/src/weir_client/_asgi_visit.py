@@ -66,11 +66,11 @@ class AsyncVisit:
         parts["caller"] = {**(parts.get("caller") or {}), **(caller or {})}
         request = await self._gate.request(parts, scope, self._target)
         self._is_counted = True
-        decision = self._decision = await self._gate.decide(scope, request, self._outcome)
+        decision = self._decision = await self._gate.decide(scope, request, self._outcome, precedes_work=True)
         if not decision:
             return decision
         if decision.hold:
-            slots = Slots(scope, self._send, self._renew_after_disconnect)
+            slots = Slots(scope, self._send, self._renew_after_disconnect, self._outcome.permit)
             holding = slots.hold(self._receive, self._gate.client, request, decision)
             self._receive, self._send = await self._held.enter_async_context(holding)
         if decision.delay:

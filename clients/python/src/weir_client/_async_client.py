@@ -1,10 +1,12 @@
 """The client for asyncio."""
 
 import asyncio
-from collections.abc import AsyncIterator, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from time import monotonic
 from urllib.parse import quote
+
+import orjson
 
 from ._async_pool import AsyncPool
 from ._base import RENEWALS, BaseClient
@@ -29,7 +31,8 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
     async def acquire(self, request: Request | Sequence[Check]) -> AsyncIterator[AsyncPermit]:
         """Like Client.acquire, for `async with`."""
         asked_at = monotonic()
-        decision = await (self._take(request) if isinstance(request, Mapping) else self.check(request))
+        asking = self._take(request, precedes_work=True) if isinstance(request, Mapping) else self.check(request)
+        decision = await asking
         if not decision:
             raise RefusedError(decision)
         permit = AsyncPermit(self)
@@ -110,17 +113,29 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
             return 0
         return renew_turn(turn, request, await self._ask(CHECK, requeue_request(request, turn)))
 
-    async def _take(self, request: Request) -> Decision:
-        """Decide a request that can wait for its turn, if the nodes and its buckets allow that."""
+    async def _take(self, request: Request, precedes_work: bool) -> Decision:
+        """Decide a request that can wait for its turn, if the nodes and its buckets allow that.
+
+        If it precedes the work, a cancellation means that the work will not run, so the take is undone.
+        """
+        undo = self._undo if precedes_work else None
         if self._waiting.is_worth_trying():
             try:
-                return await self.decide({"can_wait": True, **request})
+                return await self._ask(DECIDE, {"can_wait": True, **request}, undo)
             except RequestError as error:
                 self._waiting.postpone(error)
-        return await self.decide(request)
+        return await self._ask(DECIDE, request, undo)
 
-    async def _ask(self, path: str, request: JSON) -> Decision:
-        await self._sender().send(job := Job(path, request))
+    def _undo(self, job: Job, decision: Decision) -> None:
+        """Begin the refund of a take whose caller was cancelled."""
+        permit = AsyncPermit(self)
+        permit._open(Refunds(orjson.loads(job.bodies[0]), decision, job.since, lambda: True))
+        permit._abandon()
+
+    async def _ask(self, path: str, request: JSON, undo: Callable[[Job, Decision], None] | None = None) -> Decision:
+        job = Job(path, request)
+        job.undo = undo
+        await self._sender().send(job)
         return self._decision(job)
 
     async def _answers(self, requests: Sequence[Request]) -> Sequence[Answer]:

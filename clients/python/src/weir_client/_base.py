@@ -12,6 +12,7 @@ from ._alone import Alone
 from ._errors import AwayError, RequestError
 from ._fallback import Fallback
 from ._http import MAX_AGE, Address
+from ._middleware import lacks_route_or_value
 from ._nodes import Health
 from ._queue import Job
 from ._setup import TOKEN_REMEDY
@@ -92,6 +93,7 @@ class BaseClient(Generic[Owner, S]):
         self._waiting = Feature()
         self._alone: dict[int, Alone] = {}  # by process, from its first outage on
         self._warned: dict[object, float] = {}  # when, by cause
+        self._warned_once: set[str] = set()
         self._senders: dict[Owner, S] = {}  # processes and event loops cannot share connections
 
     def _decision(self, job: Job) -> Decision:
@@ -113,8 +115,8 @@ class BaseClient(Generic[Owner, S]):
                 self._error("token", f"weir rejected the token: {answer}; {TOKEN_REMEDY}")
             elif needs_upgrade(answer) and (self._tolerates_old_nodes or "can_wait" in request):
                 pass  # the storage and the middleware ask again without the new fields
-            elif answer.field == "route" and "can_wait" in request:
-                pass  # the middleware logs it, unless the application lacks the route, too
+            elif lacks_route_or_value(answer) and "can_wait" in request and "path" in request:
+                pass  # the middleware logs it, unless the application lacks the route
             elif answer.field != "path" and request.get("method") != "OPTIONS":  # the middleware expects these
                 self._log_rejection(answer)
             return Decision(allowed=False, error=answer)
@@ -156,6 +158,11 @@ class BaseClient(Generic[Owner, S]):
     def _error(self, cause: str, message: str) -> None:
         """Log a mistake in the set-up. Unlike an outage it does not pass, so on_away does not replace this."""
         self._warn(cause, message, logging.ERROR)
+
+    def _warn_once(self, cause: str, message: str) -> None:
+        if cause not in self._warned_once:
+            self._warned_once.add(cause)
+            self._warn(cause, message)
 
     def _warn(self, cause: str, message: str, level: int = logging.WARNING) -> None:
         now = monotonic()

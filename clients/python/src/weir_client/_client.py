@@ -42,10 +42,10 @@ class Client(BaseClient[int, Sender]):
         if decision.refundable and isinstance(request, Mapping):
             permit._open(Refunds(request, decision, asked_at, permit._is_interrupted))
         with ExitStack() as held:
-            held.enter_context(self.keep(request, decision))
+            held.enter_context(permit._keep(request))
             if decision.delay:
                 permit._await_turn()
-            permit._held = held.pop_all()
+            held.pop_all()
         return permit
 
     def decide(self, request: Request) -> Decision:

@@ -86,13 +86,17 @@ def is_preflight(method: str, header: Callable[[str], str | None]) -> bool:
     return method == "OPTIONS" and bool(header("origin") and header("access-control-request-method")) and not has_body
 
 
+def lacks_route_or_value(error: RequestError) -> bool:
+    return error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email")
+
+
 def recover(error: RequestError, request: Request, preflight: bool) -> Decision:
     """Return the decision for a rejected request, or raise the error if it is the application's fault."""
     if error.field == "path":
         return Decision(allowed=False, status=400, body={"code": "BAD_REQUEST", "message": "The path is malformed."})
     # Browsers send preflight requests without credentials.
     preflight = preflight and request["caller"].get("account") in (None, "")
-    if preflight and error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email"):
+    if preflight and lacks_route_or_value(error):
         return Decision(allowed=True)
     raise error
 

@@ -9,7 +9,7 @@ from typing import Any
 from ._errors import RequestError
 from ._forms import EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
-from ._middleware import recover, warn_once
+from ._middleware import lacks_route_or_value, recover, warn_once
 from ._opaque import attach, attached
 from ._permit import BasePermit
 from ._refunds import Refunds
@@ -37,7 +37,7 @@ class LoginWatch:
 class BaseOutcome(abc.ABC):
     """Learns of a request's take, and then of its status."""
 
-    _is_excused = False  # the policy lacks the route, and so does the application's router
+    _excused: RequestError | None = None  # weir's rejection of a request for which the application has no route
     is_anonymous = False
 
     def __init__(
@@ -61,9 +61,9 @@ class BaseOutcome(abc.ABC):
 
     def recover(self, error: RequestError, request: Request, preflight: bool) -> Decision:
         """Return the decision for a request that weir has rejected, or raise the error."""
-        if error.field == "route" and not preflight:
-            self._is_excused = self._lacks_route()
-            if self._is_excused:
+        if lacks_route_or_value(error) and not preflight:
+            if self._lacks_route():
+                self._excused = error
                 return Decision(allowed=True)
             self.permit._client._log_rejection(error)
         return recover(error, request, preflight)
@@ -76,10 +76,10 @@ class BaseOutcome(abc.ABC):
             self.permit._apply(status)
 
     def _note_success(self) -> None:
-        if self._is_excused:
-            self.permit._client._error(
-                "route", 'a request was served uncounted, as the policy lacks its route; add it, or "*"'
-            )
+        if error := self._excused:
+            no_route = 'the policy lacks its route; add it, or "*"'
+            cause = no_route if error.field == "route" else f"weir rejected it: {error}"
+            self.permit._client._error("route", f"a request was served uncounted, as {cause}")
         elif self.is_anonymous and self._has_login() and EXPLAINED not in self.meta:
             self._logins.note_missed_login()
 

@@ -9,13 +9,13 @@ import threading
 import time
 from collections.abc import Coroutine, Iterable, Sequence
 from concurrent.futures import Future, wait
-from contextlib import AsyncExitStack, ExitStack
+from contextlib import AsyncExitStack, ExitStack, nullcontext
 from typing import TYPE_CHECKING, Any
 
 from ._compat import Self
 from ._errors import WeirError
 from ._refunds import Refunds, drop_rejected_receipts
-from ._types import Decision, Request
+from ._types import Check, Decision, Request
 from ._wire import Answer
 
 if TYPE_CHECKING:
@@ -29,7 +29,10 @@ class BasePermit(abc.ABC):
     decision: Decision  # the middleware's permit lacks it until the request is counted
     _client: Client | AsyncClient
     _refunds: Refunds | None = None  # None after the end
+    _held: ExitStack | AsyncExitStack | None = None  # closing it releases the slots
     _has_status = False
+    _had_left = False  # the visitor, at the end. A later disconnect means nothing
+    _missed: Sequence[str] = ()  # the buckets that were not refunded by the end
 
     def __init__(self, client: Client | AsyncClient) -> None:
         self._client = client
@@ -40,21 +43,47 @@ class BasePermit(abc.ABC):
 
     def _begin_refund(self, buckets: Sequence[str], may_block: bool) -> list[Future[bool]]:
         """Return the call for a handler's refund, if it needs one."""
-        if not all(isinstance(name, str) for name in buckets):
-            raise TypeError("refund: give each bucket's name as a string")
-        refunds = self._refunds
-        if refunds is None or self._is_interrupted():
+        if self._had_left or self._is_interrupted():
             return []
-        return self._begin(refunds.for_handler(buckets), may_block)
+        if refunds := self._refunds:
+            return self._begin(refunds.for_handler(buckets), may_block)
+        for name in buckets:
+            if name in self._missed:
+                self._warn(name, "its permit has ended; call it before the response ends, and before finish")
+        return []
 
-    def _apply(self, status: int) -> None:
+    def _excuses(self, name: str) -> bool:
+        """Report whether a refund of this name is no mistake, even if it gives nothing back."""
+        if self.decision.degraded or self.decision.away:
+            return True
+        if any(bucket["bucket"] == name for bucket in self.decision.refundable):
+            return True
+        if refunds := self._refunds:
+            return refunds.has_lost_visitor() or self._is_interrupted()
+        return self._had_left or self._is_interrupted()
+
+    def _warn(self, name: str, cause: str) -> None:
+        self._client._warn_once(cause, f"refund({name!r}) gives nothing back, because {cause}")
+
+    def _close(self) -> None:
+        """Accept no more refunds."""
+        if refunds := self._refunds:
+            self._had_left = refunds.has_lost_visitor()
+            self._missed = refunds.unclaimed()
+            self._refunds = None
+
+    @abc.abstractmethod
+    def _begin_finish(self, may_block: bool) -> Future[None]:
+        """End a permit of the middleware from any thread."""
+
+    def _apply(self, status: int, may_block: bool = True, is_interrupted: bool = False) -> None:
         """Begin the refund for the first status."""
         if self._has_status:
             return
         self._has_status = True
         is_status = isinstance(status, int) and 100 <= status <= 599
         if is_status and (refunds := self._refunds):
-            self._begin(refunds.for_status(int(status)))
+            self._begin(refunds.for_status(int(status), is_interrupted), may_block)
 
     def _abandon(self) -> None:
         """Begin the refund of a request that has not reached the application."""
@@ -87,14 +116,14 @@ class Permit(BasePermit):
     """A request that may go ahead, from Client.acquire. The end of its `with` block releases the slots."""
 
     _client: Client
-    _held: ExitStack
+    _held: ExitStack | None
 
     def refund(self, bucket: str, /, *buckets: str) -> bool:
         """Give the units back to buckets that have refund_on, each at most once, and report whether any got them.
 
         It gives nothing after the permit's end, or once the work was cancelled. It does not raise for an outage.
         """
-        return any(call.result() for call in self._begin_refund((bucket, *buckets), may_block=True))
+        return any(call.result() for call in begin_refunds([self], (bucket, *buckets), may_block=True))
 
     def finish(self, status: int) -> None:
         """End with an HTTP status: refund the buckets that list it, and release the slots."""
@@ -105,8 +134,30 @@ class Permit(BasePermit):
         return self
 
     def __exit__(self, *_: object) -> None:
-        with self._held:
+        with self._held or nullcontext():
             self._end()
+
+    def _keep(self, request: Request | Sequence[Check]) -> ExitStack:
+        """Renew the slots until the result is closed, or the permit is finished."""
+        self._held = ExitStack()
+        self._held.enter_context(self._client.keep(request, self.decision))
+        return self._held
+
+    def _begin_finish(self, may_block: bool) -> Future[None]:
+        ended: Future[None] = Future()
+        ended.set_running_or_notify_cancel()
+
+        def end() -> None:
+            try:
+                self.__exit__()
+            finally:
+                ended.set_result(None)
+
+        if may_block:
+            end()
+        else:
+            threading.Thread(target=end, name="weir-finish", daemon=True).start()
+        return ended
 
     def _await_turn(self) -> None:
         """Sleep before the work begins. If that is interrupted, the request has cost nothing."""
@@ -117,7 +168,7 @@ class Permit(BasePermit):
             raise
 
     def _end(self) -> None:
-        self._refunds = None
+        self._close()
         self._await_calls()
 
     def _await_calls(self) -> None:
@@ -146,21 +197,34 @@ class AsyncPermit(BasePermit):
     """Like Permit, from AsyncClient.acquire."""
 
     _client: AsyncClient
-    _held: AsyncExitStack
+    _held: AsyncExitStack | None
+    _task: asyncio.Task[Any] | None = None
 
     def refund(self, bucket: str, /, *buckets: str) -> Coroutine[Any, Any, bool]:
         """Like Permit.refund. It begins at once, and the permit's end waits for it."""
-        return any_refunded(self._begin_refund((bucket, *buckets), may_block=False))
+        return any_refunded(begin_refunds([self], (bucket, *buckets), may_block=False))
 
     async def finish(self, status: int) -> None:
         """Like Permit.finish."""
-        async with self._held:
-            self._apply(status)
+        self._apply(status)
+        await self._exit()
+
+    async def _exit(self) -> None:
+        async with self._held or nullcontext():
+            await self._end()
+
+    def _begin_finish(self, may_block: bool) -> Future[None]:
+        return asyncio.run_coroutine_threadsafe(self._exit(), self._loop)
 
     def _open(self, refunds: Refunds) -> None:
         self._loop = asyncio.get_running_loop()
         self._task = asyncio.current_task()
         super()._open(refunds)
+
+    def _hold(self, held: AsyncExitStack) -> None:
+        """Let a handler's finish release the middleware's slots."""
+        self._loop = asyncio.get_running_loop()
+        self._held = held
 
     async def _await_turn(self) -> None:
         try:
@@ -170,7 +234,7 @@ class AsyncPermit(BasePermit):
             raise
 
     async def _end(self) -> None:
-        self._refunds = None
+        self._close()
         await any_refunded(self._calls)
 
     def _is_interrupted(self) -> bool:
@@ -195,6 +259,27 @@ class AsyncPermit(BasePermit):
                 [answer] = await self._client._answers([refund])
         finally:
             self._conclude(call, answer)
+
+
+def begin_refunds(permits: Sequence[BasePermit], buckets: Sequence[str], may_block: bool) -> list[Future[bool]]:
+    """Return the calls for a handler's refund to the permits of its request."""
+    if not all(isinstance(name, str) for name in buckets):
+        raise TypeError("refund: give each bucket's name as a string")
+    for name in buckets:
+        if _is_wrong_bucket(permits, name):
+            cause = "the request has spent nothing in such a bucket with refund_on; check the name and the policy"
+            permits[-1]._warn(name, cause)
+    return [call for permit in permits for call in permit._begin_refund(buckets, may_block)]
+
+
+def _is_wrong_bucket(permits: Sequence[BasePermit], name: str) -> bool:
+    """Report whether a name is misspelt, or its bucket lacks refund_on."""
+    if any(permit._excuses(name) for permit in permits):
+        return False
+    # Without either sign, the caller may only be exempt.
+    if any(permit.decision.refundable for permit in permits):
+        return True
+    return any(result.bucket == name for permit in permits for result in permit.decision.buckets)
 
 
 async def any_refunded(calls: Iterable[Future[bool]]) -> bool:

@@ -1,14 +1,14 @@
 """Batching, without I/O, so that both clients share it."""
 
 import copy
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import Generic
 
 from ._distance import Load, singles_at
 from ._errors import AwayError, ProxyError, RequestError, WeirError
 from ._nodes import Nodes, P, Steps
-from ._types import JSON
+from ._types import JSON, Decision
 from ._wire import ALLOWANCES, MUST_NOT_REPEAT, NEEDS_NODE, Answer, encode
 
 MAX_CALLS = 2  # under way while nodes are near and answer fast
@@ -20,7 +20,19 @@ MAX_BYTES = 64 << 10
 class Job:
     """The requests of one caller, usually one, which wait for their answers."""
 
-    __slots__ = ("answers", "bodies", "failed", "kind", "needs_node", "once", "path", "requests", "since", "size")
+    __slots__ = (
+        "answers",
+        "bodies",
+        "failed",
+        "kind",
+        "needs_node",
+        "once",
+        "path",
+        "requests",
+        "since",
+        "size",
+        "undo",
+    )
 
     def __init__(self, path: str, *requests: JSON) -> None:
         first, actions = requests[0], {request.get("action") or "take" for request in requests}
@@ -35,6 +47,7 @@ class Job:
         self.since = monotonic()
         self.answers: Sequence[Answer] = ()
         self.failed = False  # whether the answers are the error of the whole call
+        self.undo: Callable[[Job, Decision], None] | None = None  # refunds a take if the caller is cancelled
 
     def fail(self, error: WeirError) -> None:
         self.failed = True

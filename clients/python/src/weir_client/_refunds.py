@@ -35,11 +35,15 @@ class Refunds:
         self._has_left = has_left
 
     def for_handler(self, names: Iterable[str]) -> Request | None:
-        if self._has_left() or monotonic() >= self.deadline:
-            return None
-        return self._claim(names)
+        return None if self.has_lost_visitor() else self._claim(names)
 
-    def for_status(self, status: int) -> Request | None:
+    def has_lost_visitor(self) -> bool:
+        return self._has_left() or monotonic() >= self.deadline
+
+    def unclaimed(self) -> list[str]:
+        return list(self._buckets)
+
+    def for_status(self, status: int, is_interrupted: bool = False) -> Request | None:
         spellings = {str(status), f"{status // 100}xx"}
         names = [name for name, bucket in self._buckets.copy().items() if spellings.intersection(bucket["statuses"])]
         if not names:
@@ -51,12 +55,14 @@ class Refunds:
             return None
         # A visitor can cause these by leaving, and would get work for nothing.
         follows_cancellation = status == 200 or status >= _CLIENT_CLOSED
+        if follows_cancellation and is_interrupted:
+            return None
         if follows_cancellation and self._has_left():
             return None
         return self._claim(names)
 
     def for_unserved(self) -> Request | None:
-        return self._claim(list(self._buckets))
+        return self._claim(self.unclaimed())
 
     def _claim(self, names: Iterable[str]) -> Request | None:
         claimed = [self._buckets.pop(name, None) for name in names]  # pop is atomic, so only one thread gets each

@@ -79,9 +79,17 @@ def asgi_lacks_route(app: object, scope: Mapping[str, Any]) -> bool:
     """Like wsgi_lacks_route."""
     if scope["type"] == "http" and _is_django(app, "asgi"):
         return django_lacks_route(asgi_path(app, scope).decode(errors="replace"))
+    return _router_lacks_route(app, scope)
+
+
+def _router_lacks_route(app: object, scope: Mapping[str, Any]) -> bool:
     with suppress(Exception):  # such as another router than Starlette's
         router = next(layer for layer in layers(app) if hasattr(layer, "routes"))
-        return not any(route.matches(dict(scope))[0].name == "FULL" for route in router.routes)
+        for route in router.routes:
+            match, child_scope = route.matches(dict(scope))
+            if match.name == "FULL":
+                return _is_mount(route) and _router_lacks_route(route.app, {**scope, **child_scope})
+        return True
     return False
 
 
@@ -122,11 +130,14 @@ def _router_redirects(app: object, scope: dict[str, Any]) -> bool:
         return False
     if found := _first_match(router.routes, scope):
         route, child_scope = found
-        is_mount = hasattr(route, "routes") and hasattr(route, "app")
-        return is_mount and _router_redirects(route.app, scope | child_scope)
+        return _is_mount(route) and _router_redirects(route.app, scope | child_scope)
     path = scope["path"]
     other = path.rstrip("/") if path.endswith("/") else f"{path}/"
     return bool(router.redirect_slashes and _first_match(router.routes, scope | {"path": other}))
+
+
+def _is_mount(route: object) -> bool:
+    return hasattr(route, "routes") and hasattr(route, "app")
 
 
 def _first_match(routes: Iterable[Any], scope: dict[str, Any]) -> tuple[Any, dict[str, Any]] | None:

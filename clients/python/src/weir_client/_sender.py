@@ -190,7 +190,11 @@ class AsyncSender:
                 self._loop.call_soon(self._start)
 
     def _release(self, job: Job) -> None:
-        """Free the slots that a job has taken, if its answers have arrived. Its caller was cancelled."""
+        """Give back what a job has taken, if its answers have arrived. Its caller was cancelled."""
         for body, answer in zip(job.bodies, job.answers, strict=False):
-            if isinstance(answer, Decision) and answer.hold:
+            if not isinstance(answer, Decision):
+                continue
+            if answer.refundable and job.undo:
+                job.undo(job, answer)
+            if answer.hold:
                 self.spawn(self.send(Job(job.path, with_hold(orjson.loads(body), "release", answer))))

@@ -48,7 +48,7 @@ class Visit:
         self.is_counted = True
         self.decision = self._gate.decide(self._subject, request, self.outcome, preflight)
         if self.decision.hold:
-            self.held.enter_context(self._gate.client.keep(request, self.decision))
+            self.held.enter_context(self.outcome.permit._keep(request))
         if self.decision.delay:
             self.outcome.permit._await_turn()
         return self.decision

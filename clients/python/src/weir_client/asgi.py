@@ -97,7 +97,7 @@ class WeirMiddleware:
         request, is_deferred = await self._gate.describe(parts, scope, target, self._may_defer)
         if is_deferred:
             return await self._run_deferred(request, scope, outcome)
-        decision = await self._gate.decide(scope, request, outcome)
+        decision = await self._gate.decide(scope, request, outcome, precedes_work=True)
         if not decision:
             return await refuse(scope, send, decision)
 
@@ -106,7 +106,8 @@ class WeirMiddleware:
 
         app = functools.partial(self._run_after, outcome) if decision.delay else self.app
         if decision.hold:
-            await Slots(scope, respond, self._renew_after_disconnect).run(app, receive, self._client, request, decision)
+            slots = Slots(scope, respond, self._renew_after_disconnect, outcome.permit)
+            await slots.run(app, receive, self._client, request, decision)
         else:
             await app(scope, receive, respond)
 

@@ -98,7 +98,7 @@ class WeirMiddleware:
 
         with ExitStack() as held:
             if decision.hold:
-                held.enter_context(self._gate.client.keep(request, decision))
+                held.enter_context(outcome.permit._keep(request))
             if decision.delay:
                 outcome.permit._await_turn()
             response = self._respond(http, outcome) if decision.refundable else self._get_response(http)

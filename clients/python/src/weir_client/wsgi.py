@@ -97,7 +97,7 @@ class WeirMiddleware:
         app = functools.partial(self._run_after, outcome) if decision.delay else self.app
         if not decision.hold:
             return app(environ, start)
-        return Slots(app, environ, start, self._gate.client.keep(request, decision))
+        return Slots(app, environ, start, outcome.permit._keep(request))
 
     def _refuse(self, decision: Decision, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         headers, body = refusal(decision, environ["REQUEST_METHOD"])
