@@ -104,6 +104,7 @@ func testOtherFrameworks(t *testing.T, folder string) {
   signins: {limit: 1, window: 1h, refund_on: [handler]}
   tools: {limit: 3, window: 1h, refund_on: [5xx]}
   running: {limit: 1, hold: 1h}
+  visitors: {limit: 3, window: 1h}
 routes:
   ANY /:framework/login: [two]
   GET /orgs/:org/search: [monthly]
@@ -111,6 +112,7 @@ routes:
   POST /graphql/login: [bad_logins]
   POST /tools/search: [tools]
   POST /work: [running]
+  GET /visitors: [visitors]
   "*": []`
 	_, blocks := nodetest.ReadPage(t, recipe)
 	nodes := threeNodesWith(t, strings.Replace(blocks[0].Text, "\nroutes:", additions, 1))

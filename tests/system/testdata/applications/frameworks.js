@@ -3,10 +3,12 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { test } from "node:test";
-import { Client as McpClient } from "@modelcontextprotocol/sdk/client/index.js";
-import { StreamableHTTPClientTransport } from "@modelcontextprotocol/sdk/client/streamableHttp.js";
-import { McpServer } from "@modelcontextprotocol/sdk/server/mcp.js";
+import jwt from "@fastify/jwt";
+import { Client as McpClient, StreamableHTTPClientTransport } from "@modelcontextprotocol/client";
+import { NodeStreamableHTTPServerTransport } from "@modelcontextprotocol/node";
+import { McpServer as McpServer1 } from "@modelcontextprotocol/sdk/server/mcp.js";
 import { StreamableHTTPServerTransport } from "@modelcontextprotocol/sdk/server/streamableHttp.js";
+import { McpServer } from "@modelcontextprotocol/server";
 import { Module } from "@nestjs/common";
 import { NestFactory } from "@nestjs/core";
 import { FastifyAdapter } from "@nestjs/platform-fastify";
@@ -20,7 +22,7 @@ import fastify from "fastify";
 import { buildSchema, GraphQLError, graphql } from "graphql";
 import Koa from "koa";
 import passport from "passport";
-import { Strategy } from "passport-local";
+import { Strategy as LocalStrategy } from "passport-local";
 import { Counter } from "prom-client";
 import { Client, RefusedError } from "weir-client";
 import { limiter, permitOf } from "weir-client/express";
@@ -77,6 +79,36 @@ test("Fastify", async (t) => {
   const refusal = await fetch(`${site}/app/login`, { headers: { user: "fastify-ann" } });
   assert.equal(refusal.headers.get("Access-Control-Allow-Origin"), "*");
   assert.equal(handler.mock.callCount(), 3);
+});
+
+async function withJwt(t, addLimits) {
+  const app = await fastify({ trustProxy: true }).register(jwt, { secret: "secret" });
+  addLimits(app);
+  await app.post("/app/login", { onRequest: [(request) => request.jwtVerify()] }, async (request) => request.body).ready();
+  const site = await serve(t, app.routing);
+  return async (ip, ids) => {
+    const got = [];
+    for (const id of ids) {
+      const headers = { "X-Forwarded-For": ip, Authorization: `Bearer ${id ? app.jwt.sign({ id }) : "forged"}` };
+      const response = await fetch(`${site}/app/login`, { method: "POST", headers, body: "read" });
+      got.push(response.ok ? await response.text() : response.status);
+    }
+    return got.join(" ");
+  };
+}
+
+test("Fastify counts the user of a route's own onRequest", async (t) => {
+  const post = await withJwt(t, (app) => run("addHook", { app, weir, limiter }));
+  assert.equal(await post("198.18.0.1", ["a", "b", "c", "d", "a", "a"]), "read read read read read 429");
+});
+
+test("Fastify limits wrong tokens with the second hook", async (t) => {
+  const post = await withJwt(t, (app) => {
+    run("addHook", { app, weir, limiter });
+    run("GET /visitors", { app, weir, limiter });
+  });
+  assert.equal(await post("198.18.0.2", ["e", "", "", ""]), "read 401 401 429");
+  assert.equal(await post("198.18.0.3", ["e", "e"]), "read 429");
 });
 
 test("Koa", async (t) => {
@@ -149,26 +181,38 @@ test("tRPC counts each call of a batch", async (t) => {
   assert.deepEqual(results.sort(), [200, 200, 429]);
 });
 
-test("Passport checks only the limit of wrong passwords", async (t) => {
-  const check = t.mock.fn((name, password, done) => done(null, password === "right" && name));
-  passport.use(new Strategy(check)).serializeUser((name, done) => done(null, name));
-  const app = express().use(express.urlencoded(), (req, _, next) => {
-    req.session = { regenerate: (done) => done(), save: (done) => done() };
-    next();
+// The handler that follows, the options of Passport's starter, and a callback.
+const passportStyles = [
+  (name, options) => [passport.authenticate(name, { failureRedirect: options.failureRedirect }), (_, res) => res.redirect("/")],
+  (name, options) => passport.authenticate(name, options),
+  (name) => (req, res, next) => passport.authenticate(name, (_, user) => res.redirect(user ? "/" : "/login"))(req, res, next),
+];
+
+for (const [style, authenticate] of passportStyles.entries()) {
+  test(`Passport checks only the limit of wrong passwords, in style ${style}`, async (t) => {
+    const checkPassword = t.mock.fn(async (name, password) => (password === "right" ? name : undefined));
+    passport.serializeUser((name, done) => done(null, name));
+    const app = express().use(express.urlencoded(), (req, _, next) => {
+      req.session = { regenerate: (done) => done(), save: (done) => done() };
+      req.user = "eve"; // she is logged in, and guesses Ann's password
+      next();
+    });
+    const limit = limiter(weir, { caller: () => ({ ip: `198.18.1.${style}` }) });
+    const styled = { use: (strategy) => passport.use(strategy), authenticate };
+    run("passport", { app, passport: styled, LocalStrategy, checkPassword, permitOf, limit });
+    const site = await serve(t, app);
+    const logIn = async (password) => {
+      const body = new URLSearchParams({ username: "ann", password });
+      const response = await fetch(`${site}/login`, { method: "POST", body, redirect: "manual" });
+      await response.text();
+      return response.headers.get("Location") ?? response.status;
+    };
+    for (let i = 0; i < 25; i++) assert.equal(await logIn("right"), "/");
+    const results = await Promise.all(Array(200).fill("wrong").map(logIn));
+    assert.deepEqual(results.sort(), [...Array(20).fill("/login"), ...Array(180).fill(429)]);
+    assert.equal(checkPassword.mock.callCount(), 45);
   });
-  run("passport", { app, passport, permitOf, limit: limiter(weir) });
-  const site = await serve(t, app);
-  const logIn = async (password) => {
-    const body = new URLSearchParams({ username: "ann", password });
-    const response = await fetch(`${site}/login`, { method: "POST", body, redirect: "manual" });
-    await response.text();
-    return response.headers.get("Location") ?? response.status;
-  };
-  for (let i = 0; i < 50; i++) assert.equal(await logIn("right"), "/");
-  const results = await Promise.all(Array(200).fill("wrong").map(logIn));
-  assert.deepEqual(results.sort(), [...Array(20).fill("/login"), ...Array(180).fill(429)]);
-  assert.equal(check.mock.callCount(), 70);
-});
+}
 
 test("GraphQL counts each wrong password of one query", async () => {
   const schema = buildSchema("type Query { me: ID } type Mutation { login(password: String): Boolean }");
@@ -181,20 +225,32 @@ test("GraphQL counts each wrong password of one query", async () => {
   assert.equal(errors[0].extensions.code, "RATE_LIMITED");
 });
 
-test("MCP counts the tool calls that succeed or are cancelled", async (t) => {
-  const server = new McpServer({ name: "shop", version: "1" });
+test("MCP 2 counts the tool calls that succeed or are cancelled", (t) => testMcp(t, McpServer, NodeStreamableHTTPServerTransport));
+
+test("MCP 1 does so with the README's change", (t) => {
+  const edit = (code) => code.replace(/const \{ http.*/, "const { authInfo, signal } = args.at(-1);");
+  return testMcp(t, McpServer1, StreamableHTTPServerTransport, edit);
+});
+
+async function testMcp(t, Server, Transport, edit) {
+  const server = new Server({ name: "shop", version: "1" });
   let outcome;
-  run("registerTool", { server, weir, accountOf: (auth) => auth.extra.user, search: (extra) => outcome(extra) });
-  const transport = new StreamableHTTPServerTransport({ sessionIdGenerator: () => "session" });
+  run(
+    "registerTool",
+    { server, weir, accountOf: (auth) => auth.extra.user, search: (context) => outcome(context.mcpReq ?? context) },
+    "",
+    edit,
+  );
+  const transport = new Transport({ sessionIdGenerator: () => "session" });
   await server.connect(transport);
-  const site = await serve(t, (req, res) => transport.handleRequest(Object.assign(req, { auth: { extra: { user: "ann" } } }), res));
+  const site = await serve(t, (req, res) => transport.handleRequest(Object.assign(req, { auth: { extra: { user: t.name } } }), res));
   const client = new McpClient({ name: "agent", version: "1" });
   t.after(() => client.close());
   await client.connect(new StreamableHTTPClientTransport(new URL(site)));
   await client.listTools();
   const call = async (tool, options) => {
     outcome = tool;
-    const { isError, content } = await client.callTool({ name: "search" }, undefined, options);
+    const { isError, content } = await client.callTool({ name: "search" }, options);
     return `${isError ? "error: " : ""}${content[0].text}`;
   };
 
@@ -214,7 +270,7 @@ test("MCP counts the tool calls that succeed or are cancelled", async (t) => {
   assert.equal(await call(find), "shoes");
   assert.equal(await call(find), "shoes");
   assert.equal(await call(find), "error: The rate limiter has refused this request. Try again in 1200 s.");
-});
+}
 
 test("200 pieces of work in turn fit into one slot", async () => {
   const request = { route: "POST /work", caller: { account: "ann" } };

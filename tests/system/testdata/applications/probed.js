@@ -19,7 +19,7 @@ import { matchedRoutes } from "hono/route";
 import { rateLimiter } from "hono-rate-limiter";
 import Koa from "koa";
 import passport from "passport";
-import { Strategy } from "passport-local";
+import { Strategy as LocalStrategy } from "passport-local";
 import { Client, RefusedError } from "weir-client";
 import { limiter, permitOf } from "weir-client/express";
 import { WeirStore } from "weir-client/express-rate-limit";
@@ -94,9 +94,8 @@ function withTRPC() {
 }
 
 function withPassport() {
-  passport.use(new Strategy((_name, _password, done) => done(null, false)));
   const app = newExpress().use(express.json());
-  run("passport", { app, passport, permitOf, limit: limiter(weir) });
+  run("passport", { app, passport, LocalStrategy, checkPassword: async () => undefined, permitOf, limit: limiter(weir) });
   return app;
 }
 
