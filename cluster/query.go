@@ -117,6 +117,10 @@ type MemberStatus struct {
 // Status returns the status of this node.
 func (c *Cluster) Status() MemberStatus {
 	s := MemberStatus{LiveBuckets: int64(c.LiveBuckets()), Faults: c.currentFaults(), Clock: c.config.Wall(), Loss: c.Loss()}
+	if lag := c.peers.Lag(c.now()); lag > 0 { // if all are slow, none finds another slow
+		text := fmt.Sprintf("waits up to %s for answers of the other nodes, so some calls fail. Look at their load and their network", lag.Round(time.Millisecond))
+		s.Faults = append(s.Faults, faults.Fault{Kind: faults.Slow, Text: text})
+	}
 	s.Attendance = c.roll.Attendance()
 	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()

@@ -157,6 +157,30 @@ func TestClusterThatStallsWhileItFormsLosesNothing(t *testing.T) {
 	}
 }
 
+func TestStatusSaysWhenAllAnswerTooLateForCalls(t *testing.T) {
+	effort.Long(t)
+	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+		f.launch(namesOf(3)...)
+		f.finish("the start")
+		for _, c := range []struct {
+			trip time.Duration
+			want string
+		}{
+			{290 * time.Millisecond, "[]"},
+			{700 * time.Millisecond, "[slow: waits up to 700ms for answers of the other nodes, so some calls fail. Look at their load and their network]"},
+			{2 * hop, "[]"},
+		} {
+			f.lag.Store(&lag{trip: c.trip})
+			time.Sleep(5 * time.Second)
+			var texts []string
+			for _, fault := range f.process("n1").Status().Faults {
+				texts = append(texts, fmt.Sprint(fault.Kind, ": ", fault.Text))
+			}
+			same(t, fmt.Sprint("faults at ", c.trip), fmt.Sprint(texts), c.want)
+		}
+	})
+}
+
 func TestPartitionsWithoutAHolderAreReported(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		const sees = "n1:active n2:active"

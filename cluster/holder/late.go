@@ -38,6 +38,7 @@ type lateness struct {
 	last      int64 // when the latest arrived
 	trip      int64 // how long that one took
 	slowUntil int64
+	improved  bool // an answer has been quick since the peer was last found slow
 }
 
 // SetOverloaded says whether calls wait long for their turn at this node. Its next heartbeats tell the others.
@@ -59,6 +60,7 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	if trip < int64(d.limits(c).Late) {
 		if !together { // else the heartbeat was only sent at the end of the same stall
 			l.since = 0
+			l.improved = true
 		}
 		return
 	}
@@ -70,8 +72,11 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 		l.events++
 	}
 	l.last, l.trip = now, trip
-	if l.events >= slowEvents && now-l.since >= int64(d.limits(c).Slow) {
+	isProven := l.events >= slowEvents && now-l.since >= int64(d.limits(c).Slow)
+	isStill := c.isSlow(now) && !l.improved // a stall of this node does not make it quick
+	if isProven || isStill {
 		l.slowUntil = now + int64(slowFor)
+		l.improved = false
 	}
 }
 
@@ -184,6 +189,21 @@ func (d *Detector) reviewPauseLimit() {
 
 // pause is a time in which this node did not tick.
 type pause struct{ from, to int64 }
+
+// Lag returns the longest round trip of a node that suspects itself, if that lets its calls fail, and otherwise 0.
+func (d *Detector) Lag(now int64) (longest time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.contacts {
+		if c.alive && c.isSlow(now) {
+			longest = max(longest, time.Duration(c.lateness.trip))
+		}
+	}
+	if !d.SuspectsItself() || longest < d.MaxTimeout() {
+		return 0
+	}
+	return longest
+}
 
 // StoodStill returns the length of a pause of this node that has just ended, or 0.
 func (d *Detector) StoodStill(now int64) time.Duration {

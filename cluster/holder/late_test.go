@@ -159,3 +159,17 @@ func TestSilenceBeginsAtOneTimeForTakeoversCallsAndPings(t *testing.T) {
 	expect(t, "silent, patience and heard before the limit", state(1040), "false 10ms true")
 	expect(t, "at the limit", state(1050), "true 0s false")
 }
+
+// This node's ticks come 20 ms late, as on a busy machine.
+func TestSlowPeerStaysSlowWhileThisNodeStalls(t *testing.T) {
+	b := calmHeartbeats()
+	b.trip["B"] = 90
+	b.until(2000)
+	for range 30 {
+		b.now += 70
+		b.p.Tick(b.at(), &Out{})
+		b.p.Receive(b.at(), id("B"), &rpc.Message{Kind: pong, Flags: flagPatient, Number: uint64(b.at() - 90*ms)}, &Out{})
+		b.p.Receive(b.at(), id("C"), &rpc.Message{Kind: pong, Flags: flagPatient, Number: uint64(b.at())}, &Out{})
+		expect(t, "unresponsive", b.unresponsive("B", "C"), "B")
+	}
+}
