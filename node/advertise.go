@@ -46,12 +46,17 @@ func (n *Node) gossipIP() net.IP {
 	return hosts.Choose(n.ips, n.config.Gossip).AsSlice()
 }
 
-// rpcAddress returns ip:port at which other nodes call this one.
+// rpcAddress returns ip:port at which other nodes call this one. A name for loopback stays, because other machines may
+// know a better address for it.
 func (n *Node) rpcAddress(l net.Listener) string {
 	if len(n.ips) == 0 {
 		return advertised("", l)
 	}
-	return advertised(hosts.Choose(n.ips, l.Addr().String()).String(), l)
+	ip := hosts.Choose(n.ips, l.Addr().String())
+	if ip.IsLoopback() {
+		return advertised(n.config.Advertise, l)
+	}
+	return advertised(ip.String(), l)
 }
 
 // joinError returns the error of a failed join, with the field to change.

@@ -33,14 +33,18 @@ func Resolve(ctx context.Context, host string) ([]netip.Addr, error) {
 }
 
 // Choose returns the address of a host at which others best reach a listener: the one that it is bound to, or else
-// the first that is not loopback, or else the first.
+// the first of this machine that is not loopback, or else any other, or else the first.
 func Choose(ips []netip.Addr, listener string) netip.Addr {
 	bound, _ := netip.ParseAddrPort(listener)
 	if slices.Contains(ips, bound.Addr()) {
 		return bound.Addr()
 	}
-	first := slices.IndexFunc(ips, func(ip netip.Addr) bool { return !ip.IsLoopback() })
-	return ips[max(first, 0)]
+	outer := slices.DeleteFunc(slices.Clone(ips), netip.Addr.IsLoopback)
+	if len(outer) == 0 {
+		return ips[0]
+	}
+	own := slices.IndexFunc(outer, func(ip netip.Addr) bool { return !Remote(ip) })
+	return outer[max(own, 0)]
 }
 
 // Own returns the addresses of this machine's interfaces, sorted and without repetitions.

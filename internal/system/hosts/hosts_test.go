@@ -62,3 +62,15 @@ func TestOwnAddressesAreNotRemote(t *testing.T) {
 		t.Error("an address for documentation is not remote")
 	}
 }
+
+func TestChoosePrefersAnAddressOfThisMachine(t *testing.T) {
+	own, err := Own()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, ip := range own {
+		if got := Choose(append(parse("203.0.113.77"), ip), ":7946"); !ip.IsLoopback() && got != ip {
+			t.Errorf("got %s, want %s", got, ip)
+		}
+	}
+}
