@@ -176,7 +176,7 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 		list.total += q.Except.Len()
 	}
 	if counts.Unread > 0 {
-		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer; see weir status", english.Plural(int64(counts.Unread), "count")))
+		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer or is full; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}
 	list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting)...)
 	return list, nil
@@ -191,7 +191,7 @@ func (a *Admin) missingNames(q limiter.UsageQuery, waiting int) (reasons []strin
 	}
 	for _, bucket := range a.Limiter.UsageGaps(q.Previous) {
 		if q.Bucket == "" || q.Bucket == bucket {
-			reasons = append(reasons, fmt.Sprintf("customers of %q were left out in this period, because there was no capacity for their names or counts; see weir dismiss", bucket))
+			reasons = append(reasons, fmt.Sprintf("customers of %q were left out in this period, because their names or counts found no capacity, or were purged; see weir dismiss", bucket))
 		}
 	}
 	return reasons

@@ -60,7 +60,7 @@ func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyN
 	case found.doubt != "":
 		return 0, found.doubt, nil
 	case found.unread > 0:
-		return 0, "their counts could not be read, because a node did not answer; see weir status", nil
+		return 0, "their counts could not be read, because a node did not answer or is full; see weir status", nil
 	}
 	return 0, "each has usage or an override, or its bucket is not reported", nil
 }
