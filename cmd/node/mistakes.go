@@ -23,6 +23,7 @@ var (
 
 	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
 	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
+	unknownFlag   = regexp.MustCompile(`^unknown flag -[\w.#:-]*`)
 	callerHash    = regexp.MustCompile(`^[0-9a-f]{16}$`)
 	namedValue    = regexp.MustCompile(`^[^=]+=[^=]`) // but not the padding of Base64
 	subjectFlag   = regexp.MustCompile(`^--(account|caller|ip|param)(=|$)`)
@@ -42,6 +43,8 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		return fmt.Errorf("%s; weir %s covers accounts and params, so give --account or --param", unknownCaller.FindString(text), args[0])
 	case args[0] == "probe" && unexpected: // the argument may be a credential
 		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
+	case args[0] == "probe" && unknownFlag.MatchString(text): // the parser's guess would mislead, as -h does for -k
+		return fmt.Errorf("%s; curl's other flags are not supported, and weir help probe lists the probe's", unknownFlag.FindString(text))
 	case strings.Contains(text, "applies to the default command"):
 		return fmt.Errorf("%w; write flags after the command", err)
 	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):

@@ -3,12 +3,15 @@ package main
 import (
 	"context"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/alecthomas/kong"
 	"github.com/go-json-experiment/json"
 
 	"weir/cmd/node/internal/probe"
@@ -18,21 +21,38 @@ import (
 type probeFlags struct {
 	URL string `arg:"" help:"URL of a limited route, as visitors reach it."`
 
-	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if twice as many requests are served within its window." placeholder:"N" env:"-"`
+	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if more than twice as many requests are served within its window." placeholder:"N" env:"-"`
 	Window string   `help:"The window of --expect, as in the policy. Without it, a second; a minute for an --expect below 10 with a method such as POST." placeholder:"DURATION" env:"-"`
 	Max    int      `help:"Give up if so many requests are served: by default 2000 for GET and HEAD, else 100." placeholder:"N" env:"-"`
 	Status []int    `help:"Statuses of a refusal." default:"429" placeholder:"STATUS" env:"-"`
-	Served int      `help:"Status of a served request, if it looks like an error, such as 403." placeholder:"STATUS" env:"-"`
+	Served int      `help:"Status of a served request, if it looks like an error, such as 403 for a wrong password." placeholder:"STATUS" env:"-"`
 	Other  []string `help:"Header of a second user, to see whether both share a count." sep:"none" placeholder:"HEADER" env:"-"`
 	Yes    bool     `help:"Allow a host other than loopback, and a method other than GET and HEAD." env:"-"`
 
-	Request string   `short:"X" help:"Method: by default GET, or POST with -d." group:"As in curl:" placeholder:"METHOD" env:"-"`
-	Header  []string `short:"H" help:"Header, such as 'Authorization: Bearer TOKEN'." group:"As in curl:" sep:"none" placeholder:"HEADER" env:"-"`
-	Data    []string `short:"d" help:"Body, or @FILE. It is a form unless -H sets Content-Type." group:"As in curl:" sep:"none" placeholder:"DATA" env:"-"`
-	CACert  string   `name:"cacert" help:"CAs to trust instead of this machine's, PEM." group:"As in curl:" placeholder:"FILE" env:"-"`
-	MaxTime float64  `short:"m" help:"Longest time for one request." default:"10" group:"As in curl:" placeholder:"SECONDS" env:"-"`
+	Request    string    `short:"X" help:"Method: by default GET, or POST with -d." group:"As in curl:" placeholder:"METHOD" env:"-"`
+	Header     []string  `short:"H" help:"Header, such as 'Authorization: Bearer TOKEN'." group:"As in curl:" sep:"none" placeholder:"HEADER" env:"-"`
+	Data       bodyParts `short:"d" help:"Body, or @FILE. It is a form unless -H sets Content-Type." group:"As in curl:" sep:"none" placeholder:"DATA" env:"-"`
+	DataRaw    bodyParts `help:"Body, in which @ has no meaning." group:"As in curl:" placeholder:"DATA" env:"-"`
+	DataBinary bodyParts `help:"Body, or @FILE with its line breaks." group:"As in curl:" placeholder:"DATA" env:"-"`
+	Cookie     []string  `short:"b" help:"Cookies, such as 'session=ann; theme=dark'." group:"As in curl:" sep:"none" placeholder:"COOKIES" env:"-"`
+	Compressed bool      `help:"Compare the responses uncompressed: the probe then sends no Accept-Encoding." group:"As in curl:" env:"-"`
+	CACert     string    `name:"cacert" help:"CAs to trust instead of this machine's, PEM." group:"As in curl:" placeholder:"FILE" env:"-"`
+	MaxTime    float64   `short:"m" help:"Longest time for one request." default:"10" group:"As in curl:" placeholder:"SECONDS" env:"-"`
 
 	JSON bool `help:"Print the report as JSON." group:"Output:" env:"-"`
+}
+
+// bodyParts are the values of a repeated flag. Unlike other values they may begin with a hyphen, as a multipart body does.
+type bodyParts []string
+
+// Decode implements kong.MapperValue.
+func (b *bodyParts) Decode(ctx *kong.DecodeContext) error {
+	token := ctx.Scan.Pop()
+	if token.IsEOL() {
+		return errors.New("the body is missing")
+	}
+	*b = append(*b, fmt.Sprint(token.Value))
+	return nil
 }
 
 // Help implements kong.HelpProvider.
@@ -76,7 +96,11 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 	}
 	data, err := f.readData()
 	if err != nil {
-		return nil, fmt.Errorf("-d: %w", err)
+		return nil, err
+	}
+	headers, err := f.headers()
+	if err != nil {
+		return nil, err
 	}
 	var window time.Duration
 	if f.Window != "" {
@@ -90,7 +114,7 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 	}
 	defer fmt.Fprintf(progress, "\r%60s\r", "")
 	return probe.Run(context.Background(), probe.Options{
-		URL: f.URL, Method: f.Request, Headers: f.Header, Data: data, Other: f.Other, Yes: f.Yes,
+		URL: f.URL, Method: f.Request, Headers: headers, Data: data, Other: f.Other, Yes: f.Yes,
 		Expect: f.Expect, Window: window, Max: f.Max, Refused: f.Status, Served: f.Served,
 		Timeout:   time.Duration(f.MaxTime * float64(time.Second)),
 		Transport: probe.NewTransport(roots),
@@ -116,15 +140,45 @@ func (f *probeFlags) readRoots() (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// readData replaces each @FILE with its content. Like curl, it drops the file's line breaks.
-func (f *probeFlags) readData() (parts []string, err error) {
-	for _, part := range f.Data {
+// headers returns those of -H, as -b and --compressed change them.
+func (f *probeFlags) headers() ([]string, error) {
+	headers := slices.Clone(f.Header)
+	if f.Compressed {
+		headers = slices.DeleteFunc(headers, func(line string) bool { return strings.HasPrefix(strings.ToLower(line), "accept-encoding:") })
+	}
+	for _, cookies := range f.Cookie {
+		if !strings.Contains(cookies, "=") {
+			return nil, errors.New("-b needs cookies, such as 'session=ann'; a file of cookies is not supported")
+		}
+	}
+	if len(f.Cookie) > 0 {
+		headers = append(headers, "Cookie: "+strings.Join(f.Cookie, "; "))
+	}
+	return headers, nil
+}
+
+// readData returns the parts of the body. Like curl, it drops the line breaks of a file only for -d.
+func (f *probeFlags) readData() ([]string, error) {
+	text, err := f.Data.read(strings.NewReplacer("\r", "", "\n", ""))
+	if err != nil {
+		return nil, fmt.Errorf("-d: %w", err)
+	}
+	binary, err := f.DataBinary.read(strings.NewReplacer())
+	if err != nil {
+		return nil, fmt.Errorf("--data-binary: %w", err)
+	}
+	return slices.Concat(text, f.DataRaw, binary), nil
+}
+
+// read replaces each @FILE with its filtered content.
+func (b bodyParts) read(filter *strings.Replacer) (parts []string, err error) {
+	for _, part := range b {
 		if name, isFile := strings.CutPrefix(part, "@"); isFile {
 			content, err := os.ReadFile(name)
 			if err != nil {
 				return nil, err
 			}
-			part = strings.NewReplacer("\r", "", "\n", "").Replace(string(content))
+			part = filter.Replace(string(content))
 		}
 		parts = append(parts, part)
 	}

@@ -17,6 +17,7 @@ func TestProbeTakesCurlsFlagsAndExitsByItsVerdict(t *testing.T) {
 	var requests atomic.Int32
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if requests.Add(1) > 2 {
+			w.Header().Set("Retry-After", "43200") // as from a leaky bucket of 2 a day
 			w.WriteHeader(http.StatusTooManyRequests)
 			return
 		}
@@ -44,11 +45,17 @@ func TestProbeTakesCurlsFlagsAndExitsByItsVerdict(t *testing.T) {
 		exit int
 		want string
 	}{
-		{[]string{"--yes", "--cacert", ca}, exitOK, "ok     2 requests were served, and the next was refused (429)\n"},
-		{[]string{"--yes", "--cacert", ca, "--expect", "1", "--window", "1d", "--json"}, exitFailed, `{"verdict":"fault","served":2,"requests":2,"findings":[{"level":"fault","subject":"limit","text":`},
+		{[]string{"--yes", "--cacert", ca}, exitOK, "ok     2 requests were served, and the next was refused (429, Retry-After: 43200)\n"},
+		{[]string{"--yes", "--cacert", ca, "--expect", "1", "--window", "1d", "--json"}, exitFailed, `{"verdict":"fault","served":2,"requests":3,"findings":[{"level":"fault","subject":"limit","text":`},
 		{[]string{"--yes"}, exitUsage, "UNSURE the certificate is not trusted"},
 		{[]string{"--cacert", form}, exitUsage, "weir: --cacert: " + form + " has no certificate"},
 		{[]string{"-H", "Key:", "secret"}, exitUsage, "weir: unexpected argument; give one URL"},
+		{[]string{"-k"}, exitUsage, "weir: unknown flag -k; curl's other flags are not supported"},
+		{[]string{"-uann:secret"}, exitUsage, "weir: unknown flag -u; curl's other flags are not supported"},
+		{[]string{"--user=ann:secret"}, exitUsage, "weir: unknown flag --user; curl's other flags are not supported"},
+		{[]string{"--key", "secret"}, exitUsage, "weir: unknown flag --key; curl's other flags are not supported"},
+		{[]string{"-b", "secret.txt"}, exitUsage, "weir: -b needs cookies"},
+		{[]string{"--data-raw"}, exitUsage, "weir: --data-raw: the body is missing"},
 		{[]string{"--window=-1s"}, exitUsage, "weir: --window: "},
 		{nil, exitUsage, "weir: PUT may change data"},
 	} {
@@ -56,6 +63,37 @@ func TestProbeTakesCurlsFlagsAndExitsByItsVerdict(t *testing.T) {
 		exit, stdout, stderr := command(append(common, c.args...)...)
 		if got := stdout + stderr; exit != c.exit || !strings.HasPrefix(got, c.want) || strings.Contains(got, "secret") {
 			t.Errorf("%s: exit %d, %q; want %d, %q", c.args, exit, got, c.exit, c.want)
+		}
+	}
+}
+
+func TestProbeTakesABrowsersCopyAsCurl(t *testing.T) {
+	requests := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		requests <- fmt.Sprintf("%s %s %s %s", r.Method, r.Header["Cookie"], r.Header["Accept-Encoding"], body)
+		w.WriteHeader(http.StatusTooManyRequests)
+	}))
+	defer server.Close()
+	file := filepath.Join(t.TempDir(), "body")
+	if err := os.WriteFile(file, []byte("a\r\nb\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for want, args := range map[string][]string{
+		"POST [] [] @a,b":           {"--data-raw", "@a,b"},
+		"POST [] [] ":               {"--data-raw", ""},
+		"POST [] [] a=1":            {"--data-raw=a=1"},
+		"POST [] [] ----form\r\n":   {"--data-raw", "----form\r\n"},
+		"POST [] [] a\r\nb\n":       {"--data-binary", "@" + file},
+		"GET [a=1,2; b=2; c=3] [] ": {"-b", "a=1,2; b=2", "--cookie", "c=3"},
+		"GET [] [br] ":              {"-H", "Accept-Encoding: br"},
+		"GET [] [] ":                {"-H", "Accept-Encoding: br", "--compressed"},
+	} {
+		_, _, stderr := command(append([]string{"probe", server.URL, "--yes", "-m", "60"}, args...)...)
+		if stderr != "" {
+			t.Errorf("%q: %s", args, stderr)
+		} else if got := <-requests; got != want {
+			t.Errorf("%q: the server got %q, want %q", args, got, want)
 		}
 	}
 }

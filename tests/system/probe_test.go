@@ -40,12 +40,19 @@ routes:
   "*": []
 `
 
+// envoysKey is counted by Envoy's example, which leaves its verification to others.
+const envoysKey = "X-Api-Key: a"
+
 // probeHolds runs weir probe, which must find exactly that limit, and no way around it.
 func probeHolds(t *testing.T, limit int, args ...string) {
 	t.Helper()
 	probe := nodetest.Run(t, nil, append([]string{"probe", "--yes", "--max-time", "60", "--expect", fmt.Sprint(limit)}, args...)...)
-	clean := regexp.MustCompile(fmt.Sprintf(`^ok +%d requests were served.*\nok +\d+ (other )?disguises\n`+
-		`(Not examined: (method overrides|whether users).*\n)+$`, limit))
+	note := ""
+	if slices.Contains(args, envoysKey) {
+		note = `note +a new X-API-Key .*\n`
+	}
+	clean := regexp.MustCompile(fmt.Sprintf(`^ok +%d requests were served.*\n%sok +\d+ (other )?disguises\n`+
+		`(Not examined: (keys from the body|method overrides|whether users).*\n)+$`, limit, note))
 	if exit := probe.Wait(); exit != 0 || !clean.MatchString(probe.Stdout.String()) {
 		t.Errorf("weir probe %s exits with %d:\n%s%s", args, exit, probe.Stdout, probe.Stderr)
 	}
@@ -228,7 +235,7 @@ func TestRealApplicationsBehindProxiesWithstandProbe(t *testing.T) {
 		})
 	}
 	t.Run("Envoy's rate limit filter", func(t *testing.T) {
-		probeHolds(t, 3, "-H", "X-Api-Key: a", "http://"+startEnvoy(t, 1, nil).proxy+orders)
+		probeHolds(t, 3, "-H", envoysKey, "http://"+startEnvoy(t, 1, nil).proxy+orders)
 	})
 	t.Run("Envoy's rate limit filter by address", func(t *testing.T) {
 		// Only the API key has a limit in shopDomain, so the address that Envoy trusts takes its place.

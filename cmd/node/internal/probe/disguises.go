@@ -16,9 +16,10 @@ type disguise struct {
 
 // A family has disguises with a common remedy.
 type family struct {
-	disguises []disguise
-	remedy    string
-	reroutes  bool // a disguise may reach another handler, so its status proves too little
+	disguises    []disguise
+	remedy       string
+	reroutes     bool // a disguise may reach another handler, so its status proves too little
+	isCredential bool // a disguise may be rejected before the limit, or count by address
 
 	// control, if set, cannot reach the probed handler. If it is served anyway, a served disguise proves nothing, and
 	// the report has unexamined.
@@ -27,7 +28,8 @@ type family struct {
 }
 
 func familiesOf(r request) []family {
-	return []family{addresses(r), identities(r), forwardedPaths(r), queries(r), spellings(r), head(r), overrides(r)}
+	agents := family{disguises: forge(r, forgedName, "User-Agent"), remedy: "Leave that header out of the key"}
+	return []family{addresses(r), identities(r), agents, credentials(r), forwardedPaths(r), queries(r), spellings(r), head(r), overrides(r)}
 }
 
 func fixed(name string, r request) disguise {
@@ -69,6 +71,12 @@ func identities(r request) family {
 	return family{disguises: list, remedy: "Let your proxy set or remove that header on every request"}
 }
 
+func credentials(r request) family {
+	bearer := func(serial int) string { return "Bearer " + forgedName(serial) }
+	list := append(forge(r, bearer, "Authorization"), forge(r, forgedName, "X-API-Key")...)
+	return family{disguises: list, remedy: "Count by a credential only after you have verified it, and otherwise by address", isCredential: true}
+}
+
 func forwardedPaths(r request) family {
 	forgedPath := func(serial int) string { return "/" + forgedName(serial) }
 	return family{
@@ -91,7 +99,7 @@ func spellings(r request) family {
 	slash := whole[len(trimmed):]
 	parent, last := path.Split(trimmed)
 	f := family{
-		remedy:     "Put the limiter before all routes, and let weir match the path; or reject that spelling",
+		remedy:     "Put the limiter before all routes, and count the route, not the path as it is spelt; or reject that spelling",
 		reroutes:   true,
 		control:    new(r.withPath(path.Join("/", parent, "weir-probe-no-such-page") + slash)),
 		unexamined: "other spellings, because a path that cannot exist is served, too",
@@ -148,9 +156,9 @@ func overrides(r request) family {
 	}
 	return family{
 		disguises:  list,
-		remedy:     "Apply the override before the limiter, or write the route with ANY",
+		remedy:     "Apply the override before the limiter, or limit every method of the path",
 		reroutes:   true,
 		control:    &carrier,
-		unexamined: fmt.Sprintf("method overrides, because %s is served beyond the limit without one. If it reaches the same handler, write the route with ANY", carrier.method),
+		unexamined: fmt.Sprintf("method overrides, because %s is served beyond the limit without one. If it reaches the same handler, limit every method of the path", carrier.method),
 	}
 }

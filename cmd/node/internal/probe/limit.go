@@ -13,13 +13,15 @@ import (
 	"weir/internal/text/english"
 )
 
+const countsAlone = "each process, machine or connection counts alone: keep the counts in a shared store, and check their key"
+
 // causesOfNoLimit look alike from outside.
 var causesOfNoLimit = []string{
 	"the middleware comes after the route, or does not cover this path: add it before all routes",
-	"no node answers, and the application fails open: look in its log for a wrong address, token or certificate",
-	"the response is refunded: list in refund_on only statuses that an abuser cannot get, and let a handler refund only after a success",
-	"the policy gives this route or caller another limit, none, or one in shadow mode: see weir decide --action peek --path PATH",
-	"each connection, process or node counts alone: check the caller's key, and weir status",
+	"the limiter or its store does not answer, and the application fails open: look in its log for a wrong address, token or certificate",
+	"the response is refunded: refund, or leave uncounted, only outcomes that an abuser cannot get",
+	"this route or caller has another limit, none, or one that only logs: check the limiter's rules",
+	countsAlone,
 	"the limit is higher, or refills faster than one request after another can spend it: lower it while you probe",
 	"a refusal has the same status as a served request: answer it with 429",
 }
@@ -30,7 +32,6 @@ var rejections = []int{400, 403, 404, 405, 415, 422}
 // reachLimit repeats the plain request, and reports whether the probed limit has refused it.
 func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 	p.step = "limit"
-	start := p.Now()
 	if err := p.sendFirst(ctx); err != nil {
 		return false, err
 	}
@@ -61,7 +62,7 @@ func (p *prober) reachLimit(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 	}
-	p.reportNoRefusal(last, p.Now().Sub(start))
+	p.reportNoRefusal(ctx, last, p.elapsed())
 	return false, nil
 }
 
@@ -71,26 +72,39 @@ func (p *prober) sendFirst(ctx context.Context) error {
 	case err != nil:
 		return err
 	case p.isRefused(got):
-		return fmt.Errorf("the first request was refused (%s). Wait, or reset the limit with weir decide --action reset", got)
+		return fmt.Errorf("the first request was refused (%s). Wait, or reset the limit", got)
 	case got.status == p.Served:
 	case p.Served != 0:
 		return fmt.Errorf("the first response has the status %d, not %d. Correct the request, or --served", got.status, p.Served)
+	case got.status == 503: // the refusal of nginx
+		return fmt.Errorf("the first response has the status 503. %s. Otherwise look in the server's log", p.adviseStatus(got))
 	case got.status >= 500, slices.Contains(rejections, got.status):
 		return fmt.Errorf("the first response has the status %d, so the request may not reach the handler. "+
-			"Correct it, as with a CSRF token, or give --served %[1]d", got.status)
+			"Correct it, as with a CSRF token and its cookie. Give --served %[1]d only if the handler itself answers so, as to a wrong password", got.status)
 	}
 	p.first = got
 	p.report.Served = 1
+	p.early = 1
 	return nil
 }
 
 // sendPlain returns a response that is either served or refused.
 func (p *prober) sendPlain(ctx context.Context) (response, error) {
 	got, err := p.send(ctx, p.plain)
-	if err != nil || p.isServed(got) || p.isRefused(got) {
-		return got, err
+	switch {
+	case err != nil:
+		return got, fmt.Errorf("%s, and then: %w", p.servedText(), err)
+	case !p.isServed(got) && !p.isRefused(got):
+		return got, fmt.Errorf("the status changed from %d to %d. %s", p.first.status, got.status, p.adviseStatus(got))
+	case p.isServed(got) && p.elapsed() < p.Window/4:
+		p.early++
 	}
-	return got, fmt.Errorf("the status changed from %d to %d. If that is a refusal, add it to --status", p.first.status, got.status)
+	return got, nil
+}
+
+func (p *prober) adviseStatus(got response) string {
+	statuses := strings.ReplaceAll(strings.Trim(fmt.Sprint(p.Refused), "[]"), " ", ",")
+	return fmt.Sprintf("If that is a refusal, the limit is spent: wait for its whole window, or reset it, and run again with --status %s,%d", statuses, got.status)
 }
 
 func (p *prober) servedText() string {
@@ -107,20 +121,53 @@ func (p *prober) reportRefusal() {
 	case p.refusal.isGlobal():
 		p.report.add(Note, p.step, "the global limit has refused. If you mean another one, raise global while you probe")
 	case p.Expect == 0:
-		p.report.skip("whether that is the intended limit; compare it with your policy, or give --expect")
+		p.report.skip("whether that is the intended limit; compare it with your rules, or give --expect")
 	case served < p.Expect:
-		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Earlier requests have spent some, or another limit has refused; weir why names it", p.Expect))
+		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. Earlier requests have spent some, or another limit has refused", p.Expect))
 	case served > p.Expect:
-		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. The limit is higher, units have returned meanwhile, or another limit has refused; weir why names it", p.Expect))
+		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. The limit is higher, units have returned meanwhile, or another limit has refused", p.Expect))
+	}
+	// Once a full limit is spent, no unit returns sooner than a leaky bucket's first. The header may be rounded down.
+	seconds, err := strconv.Atoi(p.refusal.header.Get("Retry-After"))
+	returnsAfter := p.elapsed() + time.Duration(seconds+1)*time.Second
+	if err == nil && p.Window > 0 && served >= p.Expect && returnsAfter < p.Window/time.Duration(p.Expect) {
+		p.report.add(Note, p.step, fmt.Sprintf("Retry-After: %d does not fit --window. The window is shorter, a fixed one is about to end, or another limit has refused", seconds))
 	}
 }
 
-func (p *prober) reportNoRefusal(last response, took time.Duration) {
+// reportExcess compares the plain requests that were served, also after a refusal, with Expect. In a quarter of its
+// window, a leaky bucket serves a quarter more, and a fixed window that ends serves twice as many.
+func (p *prober) reportExcess() {
+	if p.Window == 0 || p.early <= p.Expect+p.Expect/4+1 {
+		return
+	}
+	level := Fault
+	causes := []string{countsAlone, "the window is shorter, or the limit or its burst higher, than you expect"}
+	if p.early <= 2*p.Expect {
+		level = Unsure
+		causes = append(causes, "a fixed window has ended during the run: run again")
+	}
+	p.report.Findings[0].Level = Note // the first refusal was no proof
+	p.report.add(level, "limit", fmt.Sprintf("in all, %d undisguised requests were served within a quarter of --window, but you expect %d. Likely causes", p.early, p.Expect), causes...)
+}
+
+// mayBeTwoWindows sends one more request, and reports whether it is refused as in a fixed window that has just begun.
+func (p *prober) mayBeTwoWindows(ctx context.Context) bool {
+	got, err := p.sendPlain(ctx)
+	endsAfter := p.elapsed() + time.Duration(got.retryAfter()+1)*time.Second
+	endsTooSoon := got.retryAfter() > 0 && endsAfter < p.Window
+	return err == nil && p.isRefused(got) && !endsTooSoon
+}
+
+func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.Duration) {
 	level := Fault
 	text := fmt.Sprintf("%s (%d), one at a time in %.1f s, and none was refused", p.servedText(), p.first.status, took.Seconds())
 	if doubt := p.doubt(last, took); doubt != "" {
 		level = Unsure
 		text += ". " + doubt
+	} else if p.Window > 0 && p.mayBeTwoWindows(ctx) {
+		level = Unsure
+		text += ", but the next was. A fixed window may have ended meanwhile, so run again"
 	}
 	causes := causesOfNoLimit
 	if p.first.header.Get("Location") != "" {
@@ -167,6 +214,8 @@ func (p *prober) doubt(last response, took time.Duration) string {
 		return fmt.Sprintf("Units may have returned meanwhile; give --max %d", 2*p.Expect)
 	case counts && p.first.refillsWithinSecond() && last.refillsWithinSecond(): // later headers may be those of global
 		return "Some limit counts, but refills too quickly. Lengthen its window while you probe"
+	case counts && after == 0 && before > 0 && p.report.Served > before+1:
+		return "A header says that 0 are left, so the limiter probably only logs, the application ignores its refusal, or the refusal has the same status"
 	case counts && after < before:
 		return fmt.Sprintf("Some limit counts (%d left), but was not reached. If it is the intended one, lower it or raise --max", after)
 	case returned >= float64(p.report.Served)/2:

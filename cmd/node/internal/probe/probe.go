@@ -46,11 +46,13 @@ type prober struct {
 	step   string // for Progress
 	serial int    // makes each forged value new
 
-	first       response // shows what a served request looks like
-	bodyVaries  bool     // plain requests get different bodies
-	refusal     response // the first one by the probed limit
-	awaitGlobal bool     // weir's global limit is not the probed one
-	refills     int      // plain requests served since refusal
+	first       response  // shows what a served request looks like
+	bodyVaries  bool      // plain requests get different bodies
+	refusal     response  // the first one by the probed limit
+	awaitGlobal bool      // weir's global limit is not the probed one
+	refills     int       // plain requests served since refusal
+	start       time.Time // of the run
+	early       int       // plain requests served in the first quarter of Window
 }
 
 // Run probes a URL. After an error in the options it has sent nothing. Later errors are findings of the report.
@@ -71,7 +73,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := errors.Join(o.checkNumbers(), o.checkConsent(plain)); err != nil {
 		return nil, err
 	}
-	p := &prober{Options: o, plain: plain, serial: rand.IntN(1 << 30), report: Report{Verdict: OK}}
+	p := &prober{Options: o, plain: plain, serial: rand.IntN(1 << 30), start: o.Now(), report: Report{Verdict: OK}}
 	if err := p.run(ctx, other); err != nil {
 		p.report.add(Unsure, p.step, err.Error())
 	}
@@ -84,12 +86,16 @@ func (p *prober) run(ctx context.Context, other http.Header) error {
 		p.report.skip("disguises, and whether users share a count")
 		return err
 	}
+	defer p.reportExcess()
+	p.report.skip("keys from the body or a path parameter, and whether visitors share a proxy's address")
 	if err := p.tryDisguises(ctx); err != nil {
 		p.report.skip("the remaining disguises, and whether users share a count")
 		return err
 	}
 	return p.tryOtherUser(ctx, other)
 }
+
+func (p *prober) elapsed() time.Duration { return p.Now().Sub(p.start) }
 
 func (o Options) checkNumbers() error {
 	isInvalid := func(status int) bool { return status < 100 || status > 599 }

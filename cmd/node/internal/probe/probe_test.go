@@ -318,6 +318,7 @@ func probeRightSetUps(t *testing.T, runs int) {
 	}{
 		"the starter":                {starter(t), 10, ms, login, "ok"},
 		"30 ms":                      {policyWith(five), 5, 30 * ms, login, "ok"},
+		"a burst":                    {policyWith(five + ", burst: 20"), 20, ms, login, "ok"},
 		"a block":                    {policyWith(five + ", block_for: 1h"), 5, ms, login, "ok"},
 		"one page for every path":    {policyWith(five), 5, ms, anyPage, "ok"},
 		"50 a second":                {quick, 50, ms, login, "ok unsure"},
@@ -340,6 +341,7 @@ func probeRightSetUps(t *testing.T, runs int) {
 			}
 		})
 	}
+	probeRightSetUpsWithWindows(t, runs)
 }
 
 func TestComparesTheLimitWithExpectAndMax(t *testing.T) {
@@ -373,12 +375,12 @@ func TestDoubtfulSpellingsAreNoFaults(t *testing.T) {
 	same(t, summary(s.probe(app, Options{Method: "POST"})), "ok; note: a slash at the end")
 }
 
-func TestNotesASpellingWithItsOwnSmallCount(t *testing.T) {
-	counts := map[bool]int{}
+func TestNotesASpellingWithASmallerCount(t *testing.T) {
+	left := map[bool]int{false: 4, true: 3}
 	report := mustRun(t, Options{}, inMemory(func(w http.ResponseWriter, r *http.Request) {
 		key := r.URL.Path == "/login/"
-		counts[key]++
-		if counts[key] > 3 {
+		left[key]--
+		if left[key] < 0 {
 			w.WriteHeader(http.StatusTooManyRequests)
 		}
 	}))
@@ -427,11 +429,14 @@ func TestUnclearStatusesNeedAFlag(t *testing.T) {
 		want         string
 	}{
 		{429, 429, Options{}, "UNSURE the first request was refused (429)"},
-		{403, 429, Options{}, "or give --served 403"},
-		{502, 429, Options{}, "or give --served 502"},
+		{403, 429, Options{}, "CSRF token and its cookie. Give --served 403 only if the handler itself answers so, as to a wrong password"},
+		{502, 429, Options{}, "Give --served 502 only if"},
+		{503, 503, Options{}, "UNSURE the first response has the status 503. If that is a refusal, the limit is spent: wait"},
 		{403, 429, Options{Served: 403}, "ok     1 request was served, and the next was refused (429)"},
 		{200, 429, Options{Served: 403}, "UNSURE the first response has the status 200, not 403"},
-		{200, 503, Options{}, "UNSURE the status changed from 200 to 503"},
+		{200, 503, Options{}, "UNSURE the status changed from 200 to 503. If that is a refusal, the limit is spent: " +
+			"wait for its whole window, or reset it, and run again with --status 429,503\n"},
+		{200, 503, Options{Refused: []int{403, 429}}, "with --status 403,429,503\n"},
 		{200, 503, Options{Refused: []int{503}}, "ok     1 request was served, and the next was refused (503)"},
 	} {
 		status := c.first

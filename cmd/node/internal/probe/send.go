@@ -73,7 +73,7 @@ func (p *prober) send(ctx context.Context, r request) (response, error) {
 		got, err = p.sendOnce(ctx, r)
 	}
 	if p.isMasked(got) {
-		return got, fmt.Errorf("another limit, such as global, refuses first (%s). Raise it while you probe", got)
+		return got, fmt.Errorf("another limit refuses first (%s). Raise it while you probe", got)
 	}
 	return got, err
 }
@@ -89,6 +89,8 @@ func (p *prober) sendOnce(ctx context.Context, r request) (response, error) {
 		return got, nil
 	case ctx.Err() != nil:
 		return response{}, fmt.Errorf("no complete response within %s. Probe a route whose response ends, or raise --max-time", p.Timeout)
+	case p.report.Served > 0:
+		return response{}, errors.New("the connection was dropped. If that is how the server refuses, let it answer 429 while you probe; otherwise look in its log")
 	}
 	return response{}, explain(err)
 }

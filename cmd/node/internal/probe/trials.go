@@ -13,11 +13,11 @@ import (
 // A trial sends plain requests until one is refused, and then one in disguise. A unit may return between the two, so a
 // single trial proves nothing.
 const (
-	trials        = 5  // a disguise must be served in all
+	trials        = 5  // a disguise must be served in all, or as often as a smaller limit allows
 	controlTrials = 10 // without a disguise; at most one may be served
 )
 
-var errRefills = errors.New("the limit refills too quickly to tell a disguise from luck. Lengthen its window while you probe")
+var errRefills = errors.New("the limit refills too quickly to tell a disguise from luck, or each process counts alone. Lengthen its window while you probe, or share the counts")
 
 // exhaust sends plain requests until one is refused.
 func (p *prober) exhaust(ctx context.Context) error {
@@ -31,7 +31,7 @@ func (p *prober) exhaust(ctx context.Context) error {
 		}
 		p.refills++
 	}
-	return errors.New("the refusals have stopped. The application may fail open: look in its log. If the limit has only refilled, lengthen its window while you probe")
+	return errors.New("the refusals have stopped. The application may fail open: look in its log. Or each process counts alone. If the limit has only refilled, lengthen its window while you probe")
 }
 
 // checkRefill runs the trials without a disguise.
@@ -59,6 +59,7 @@ func (p *prober) checkRefill(ctx context.Context) error {
 // An outcome is the result of a disguise's trials.
 type outcome struct {
 	served  int      // trials in a row
+	sample  response // the last served one
 	last    response // to the disguise
 	failure error    // why the disguise got no response; a firewall may drop only those
 }
@@ -77,6 +78,7 @@ func (p *prober) runTrials(ctx context.Context, d disguise, n int) (outcome, err
 			break
 		}
 		o.served++
+		o.sample = o.last
 	}
 	return o, nil
 }
@@ -124,13 +126,13 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 			p.report.skip(d.name + ", which got no response")
 		case o.served > 0 && servesAnything:
 			p.report.skip(f.unexamined)
-		case o.served == trials:
+		case o.served == trials, p.hasOwnCount(o):
 			if err := p.checkRefill(ctx); err != nil { // the server may have slowed down since the first control
 				return 0, err
 			}
-			p.reportServed(f, d, o.last)
-		case o.served > 1 && p.refills == 0:
-			p.report.add(Note, d.name, fmt.Sprintf("%s was served %d times beyond the limit, so it may have a count of its own. %s", d.name, o.served, f.remedy))
+			p.reportServed(ctx, f, d, o.sample)
+		case o.served >= min(2, p.report.Served) && p.refills == 0:
+			p.report.add(Note, d.name, fmt.Sprintf("%s was served %s beyond the limit, so it may have a count of its own. %s", d.name, english.Plural(int64(o.served), "time"), f.remedy))
 		default:
 			useless++
 		}
@@ -138,7 +140,40 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 	return useless, nil
 }
 
-func (p *prober) reportServed(f family, d disguise, got response) {
+// hasOwnCount reports whether a disguise was served as often as the plain request, which returning units do not explain.
+func (p *prober) hasOwnCount(o outcome) bool {
+	if o.served < max(2, p.report.Served) { // once is too little, because a fixed window may have ended
+		return false
+	}
+	if p.Window > 0 {
+		return p.elapsed() < p.Window
+	}
+	return p.refills == 0
+}
+
+// isKey reports whether a forged credential selects a count: one value is refused in the end, and new ones are still served.
+func (p *prober) isKey(ctx context.Context, d disguise) bool {
+	most := p.Max              // keys often have a higher limit
+	if p.first.status >= 300 { // the credential may be rejected, and many failures can start a block
+		most = 2*max(p.report.Served, p.Expect) + 10
+	}
+	spent, err := p.runTrials(ctx, fixed(d.name, d.apply(p.serial)), most)
+	if err != nil || !p.isRefused(spent.last) {
+		return false
+	}
+	fresh, err := p.runTrials(ctx, d, trials)
+	return err == nil && fresh.served == trials
+}
+
+func (p *prober) reportServed(ctx context.Context, f family, d disguise, got response) {
+	addsHeader := len(d.apply(0).header) > len(p.plain.header) // otherwise -H gives it
+	if f.isCredential && !(addsHeader && p.isKey(ctx, d)) {
+		p.report.add(Note, d.name, fmt.Sprintf("%s is served beyond the limit (%d), but may be rejected before it, or count by address. If not: %s", d.name, got.status, f.remedy))
+		return
+	}
+	if d.name == "a new X-Forwarded-For" && isLoopback(p.plain.url.Hostname()) {
+		f.remedy += ". Some servers trust it from loopback: start uvicorn with --no-proxy-headers"
+	}
 	isSame := got.header.Get("Content-Type") == p.first.header.Get("Content-Type")
 	if f.reroutes {
 		isSame = isSame && p.hasSameTarget(got) && p.hasSameBody(got, d.apply(0).method)
