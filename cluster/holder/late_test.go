@@ -164,7 +164,7 @@ func TestSilenceBeginsAtOneTimeForTakeoversCallsAndPings(t *testing.T) {
 func TestSlowPeerStaysSlowWhileThisNodeStalls(t *testing.T) {
 	b := calmHeartbeats()
 	b.trip["B"] = 90
-	b.until(2000)
+	b.until(2010)
 	for range 30 {
 		b.now += 70
 		b.p.Tick(b.at(), &Out{})
