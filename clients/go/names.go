@@ -16,6 +16,8 @@ const (
 	maxStale = 24 * time.Hour
 	// lookupTimeout leaves the resolver time to pass a silent name server for each search domain.
 	lookupTimeout = 2 * time.Minute
+	// resolverTimeout is the least that resolv.conf can set.
+	resolverTimeout = time.Second
 )
 
 // names remembers the addresses of each name, so that a failure of DNS does not cut the client off from its nodes.
@@ -41,6 +43,7 @@ type lookup struct {
 	done      chan struct{} // closed once the other fields are set
 	addresses []net.IPAddr
 	err       error
+	isAnswer  bool // it has found addresses, or that the name does not exist
 }
 
 var errLate = errors.New("the look-up is late")
@@ -62,7 +65,7 @@ func (ns *names) resolve(ctx context.Context, host string) ([]net.IPAddr, error)
 	case <-ctx.Done():
 		return nil, &net.DNSError{Name: host, Err: context.Cause(ctx).Error(), UnwrapErr: ctx.Err()}
 	case <-l.done:
-		if last == nil || isAnswer(l.err) {
+		if last == nil || l.isAnswer {
 			return l.addresses, l.err
 		}
 		cause = l.err
@@ -99,11 +102,12 @@ func (ns *names) run(host string, n *name, l *lookup) {
 	defer cancel()
 	began := time.Now()
 	l.addresses, l.err = ns.find(ctx, host)
+	l.isAnswer = l.err == nil || isRemoved(l.err, time.Since(began))
 
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
 	n.running = nil
-	if isAnswer(l.err) {
+	if l.isAnswer {
 		n.addresses = l.addresses
 		n.expires = time.Now().Add(maxStale)
 		n.isFailing = n.isFailing && time.Since(began) > ns.wait
@@ -129,8 +133,9 @@ func (ns *names) markFailing(n *name) bool {
 	return isNew
 }
 
-// isAnswer reports whether a look-up has found addresses, or that the name has none.
-func isAnswer(err error) bool { return err == nil || isNotFound(err) }
+// isRemoved reports whether a failed look-up shows that the name does not exist.
+// glibc also says so after a search domain has timed out.
+func isRemoved(err error, took time.Duration) bool { return isNotFound(err) && took < resolverTimeout }
 
 func isNotFound(err error) bool {
 	failure, ok := errors.AsType[*net.DNSError](err)
@@ -139,10 +144,17 @@ func isNotFound(err error) bool {
 
 // lookUp asks a resolver. Go's own also reports "no such host" if the right search domain has failed
 // and the bare name does not exist. StrictErrors tells those apart, but would reject a name whose AAAA query alone fails.
+// It gets one family at a time, because an empty answer for one would hide a failure of the other.
 func lookUp(ctx context.Context, r *net.Resolver, host string) ([]net.IPAddr, error) {
 	addresses, err := r.LookupIPAddr(ctx, host)
 	if !isNotFound(err) {
 		return addresses, err
 	}
-	return (&net.Resolver{PreferGo: r.PreferGo, Dial: r.Dial, StrictErrors: true}).LookupIPAddr(ctx, host)
+	strict := &net.Resolver{PreferGo: r.PreferGo, Dial: r.Dial, StrictErrors: true}
+	for _, family := range []string{"ip4", "ip6"} {
+		if _, failure := strict.LookupIP(ctx, family, host); failure != nil && !isNotFound(failure) {
+			return nil, failure
+		}
+	}
+	return nil, err
 }

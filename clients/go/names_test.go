@@ -1,6 +1,7 @@
 package weir
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -95,11 +96,56 @@ func TestSlowLookupStillCounts(t *testing.T) {
 		dns.expect("192.0.2.1 after 50ms")
 		dns.answer = "NXDOMAIN"
 		time.Sleep(6 * time.Second)
+		dns.takes = 999 * time.Millisecond
 		dns.expect("192.0.2.2 after 0s")
 		time.Sleep(6 * time.Second)
-		dns.expect("context deadline exceeded after 1s")
+		dns.expect("NXDOMAIN after 999ms")
 		same(t, "warnings", dns.warnings(), 1)
 	})
+}
+
+func TestNotFoundAfterResolversTimeoutKeepsTheAddresses(t *testing.T) {
+	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
+		dns.takes = time.Second
+		dns.answer = "NXDOMAIN"
+		dns.expect("192.0.2.1 after 50ms")
+		time.Sleep(2 * time.Second)
+		dns.expect("192.0.2.1 after 0s")
+	})
+}
+
+func TestEmptyFamilyDoesNotHideFailureOfTheOther(t *testing.T) {
+	const typeA, typeAAAA, servfail, nxdomain = 1, 28, 2, 3
+	for _, c := range []struct {
+		codes      map[byte]byte // by the type of the query; 0 is an empty answer
+		isNotFound bool
+	}{
+		{map[byte]byte{typeA: servfail}, false},
+		{map[byte]byte{typeAAAA: servfail}, false},
+		{map[byte]byte{typeA: nxdomain, typeAAAA: nxdomain}, true},
+	} {
+		answer := func(conn net.Conn) {
+			defer conn.Close()
+			buffer := make([]byte, 512)
+			n, _ := conn.Read(buffer)
+			const header = 2 + 12 // with the length that precedes a message on a stream
+			nameEnd := header + bytes.IndexByte(buffer[header:], 0)
+			code := c.codes[buffer[nameEnd+2]]
+			if code == 0 {
+				time.Sleep(50 * time.Millisecond) // Go reports the error that comes last
+			}
+			buffer[4] |= 0x80       // a response
+			buffer[5] = 0x80 | code // with recursion
+			conn.Write(buffer[:n])
+		}
+		resolver := &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
+			client, server := net.Pipe()
+			go answer(server)
+			return client, nil
+		}}
+		_, err := lookUp(t.Context(), resolver, "weir.test")
+		same(t, fmt.Sprint("not found, with ", c.codes), isNotFound(err), c.isNotFound)
+	}
 }
 
 func TestLastAddressesServeForADay(t *testing.T) {

@@ -10,6 +10,12 @@ const lateAfter = 50;
 /** The milliseconds for which addresses serve without another answer, as in RFC 8767. */
 const maxStale = 24 * 3_600_000;
 
+/** The least milliseconds that resolv.conf can set as a timeout. */
+const resolverTimeout = 1000;
+
+/** libuv's number for EAI_NODATA, which has the code ENOTFOUND, too. */
+const noData = -3007;
+
 const names = new Map<string, Name>();
 
 /** Returns the addresses for a new connection whose call has `ms` milliseconds. All clients of the process share a name's look-ups. */
@@ -55,7 +61,7 @@ class Name {
     });
     this.#running.then(
       (found) => end(true, found),
-      (error) => end(error.code === "ENOTFOUND"),
+      (error) => end(isRemoved(error, performance.now() - began)),
     );
     return this.#running;
   }
@@ -70,6 +76,14 @@ class Name {
     this.#isFailing = true;
     this.#warn(cause);
   }
+}
+
+/**
+ * Reports whether a failed look-up shows that the name does not exist.
+ * glibc also says so after a search domain has timed out. It says "no data" if A fails and AAAA is empty.
+ */
+function isRemoved(error: NodeJS.ErrnoException, took: number): boolean {
+  return error.code === "ENOTFOUND" && error.errno !== noData && took < resolverTimeout;
 }
 
 function within(ms: number, lookup: Promise<unknown>): Promise<unknown> {

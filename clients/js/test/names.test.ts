@@ -11,6 +11,11 @@ const [old, moved] = ["127.0.0.1", "127.0.0.2"];
 const day = 24 * 3_600_000;
 let names = 0; // the process remembers each, so a test needs its own
 
+/** Returns an error of `dns.lookup`, which has one code for "no such name" and "no data". */
+function failure(code: string): Error {
+  return Object.assign(new Error(code), code === "EAI_NODATA" ? { code: "ENOTFOUND", errno: -3007 } : { code });
+}
+
 /** Starts two nodes, and a client that has had an answer from the old one. Each call needs a new connection. */
 async function start(t: TestContext, password: string) {
   const listen = (pod: string, port?: number) => {
@@ -23,16 +28,15 @@ async function start(t: TestContext, password: string) {
   t.mock.method(performance, "now", () => world.now);
   t.mock.method(console, "warn", (line: string) => world.log.push(line));
   t.mock.method(dns, "lookup", (_host: string, _options: object, done: (error: Error | null, found?: dns.LookupAddress[]) => void) => {
-    const reply = ({ answer } = world) =>
-      answer.startsWith("E") ? done(Object.assign(new Error(answer), { code: answer })) : done(null, [{ address: answer, family: 4 }]);
+    const reply = ({ answer } = world) => (answer.startsWith("E") ? done(failure(answer)) : done(null, [{ address: answer, family: 4 }]));
     if (world.answer) setImmediate(reply);
     else world.pending.push(reply);
   });
   const weir = new Client({ nodes: [`http://${password}weir${++names}.test:${port}`], whenAway: "throw", timeout: 60_000 });
   const ask = async () => (await weir.decide({ route: "GET /" })).headers.pod;
-  /** Ends the waiting look-ups with an answer, five seconds later. Further ones wait again. */
-  const answerLate = async (answer: string) => {
-    world.now += 5000;
+  /** Ends the waiting look-ups with an answer, `ms` later. Further ones wait again. */
+  const answerLate = async (answer: string, ms = 5000) => {
+    world.now += ms;
     world.answer = answer;
     for (const reply of world.pending.splice(0)) reply();
     world.answer = "";
@@ -46,6 +50,7 @@ async function start(t: TestContext, password: string) {
 for (const [transport, password] of Object.entries({ sockets: "", "node:http": ":secret@" })) {
   for (const [failure, answer, pending] of [
     ["fails", "EAI_AGAIN", 0],
+    ["has no data", "EAI_NODATA", 0],
     ["is silent", "", 1],
   ] as const) {
     test(`${transport}: new connections open while DNS ${failure}`, async (t) => {
@@ -66,9 +71,18 @@ for (const [transport, password] of Object.entries({ sockets: "", "node:http": "
     assert.equal(await ask(), old);
     await answerLate(moved);
     assert.equal(await ask(), moved);
-    await answerLate("ENOTFOUND");
+    await answerLate("ENOTFOUND", 999);
     for (world.answer of ["ENOTFOUND", "EAI_AGAIN"]) await assert.rejects(ask(), new RegExp(world.answer));
     assert.equal(world.log.length, 1);
+  });
+
+  test(`${transport}: "not found" after a resolver's timeout keeps the addresses`, async (t) => {
+    const { world, ask, answerLate } = await start(t, password);
+    world.answer = "";
+    await ask();
+    await answerLate("ENOTFOUND", 1000);
+    world.answer = "EAI_AGAIN";
+    assert.equal(await ask(), old);
   });
 
   test(`${transport}: a name that does not exist fails at once`, async (t) => {

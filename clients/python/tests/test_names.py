@@ -15,6 +15,7 @@ from weir_client import AsyncClient, AwayError, Client
 
 SERVFAIL = socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
 NXDOMAIN = socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+NODATA = socket.gaierror(socket.EAI_NODATA, "No address associated with hostname")
 DAY = 24 * 3600
 
 
@@ -24,6 +25,8 @@ class DNS:
     def __init__(self, answer: int | OSError) -> None:
         self.answer = answer
         self.lookups = 0
+        self.now = 0.0
+        self.takes = 0.0  # seconds that a look-up adds to now
         self.speaks = threading.Event()
         self.speaks.set()
 
@@ -32,6 +35,7 @@ class DNS:
             raise NXDOMAIN
         self.lookups += 1
         self.speaks.wait(PATIENCE)
+        self.now += self.takes
         if isinstance(self.answer, OSError):
             raise self.answer
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", self.answer or port))]
@@ -46,6 +50,7 @@ class DNS:
 def dns(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> Iterator[DNS]:
     dns = DNS(fake.server_port)
     monkeypatch.setattr(socket, "getaddrinfo", dns)
+    monkeypatch.setattr("weir_client._names.monotonic", lambda: dns.now)
     yield dns
     dns.settle()
 
@@ -88,6 +93,7 @@ def test_late_lookup_brings_a_new_address(weir: Any, dns: DNS, fake: Fake, other
 
 
 def test_name_that_does_not_exist_loses_its_addresses(weir: Any, dns: DNS, fake: Fake) -> None:
+    dns.takes = 0.9
     dns.speaks.clear()
     dns.answer = NXDOMAIN
     weir.decide({})
@@ -96,6 +102,24 @@ def test_name_that_does_not_exist_loses_its_addresses(weir: Any, dns: DNS, fake:
         with pytest.raises(AwayError, match=dns.answer.strerror):
             weir.decide({})
     assert len(fake.calls) == 2
+
+
+@pytest.mark.parametrize(("answer", "takes"), [(NXDOMAIN, 1), (NODATA, 0)])
+def test_doubtful_not_found_keeps_the_addresses(weir: Any, dns: DNS, fake: Fake, answer: OSError, takes: int) -> None:
+    dns.answer = answer
+    dns.takes = takes
+    for _ in range(2):
+        weir.decide({})
+        dns.settle()
+    assert len(fake.calls) == 3
+
+
+def test_fresh_answer_serves_whatever_the_clock_says(connect: Connect, dns: DNS, monkeypatch: Any) -> None:
+    def frozen() -> float:  # freezegun leaves other threads the real clock
+        return 0 if threading.current_thread().name == "weir-lookup" else 2 * DAY
+
+    monkeypatch.setattr("weir_client._names.monotonic", frozen)
+    assert connect("http://weir.test").decide({})
 
 
 def test_last_addresses_serve_for_a_day(connect: Connect, dns: DNS, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -17,12 +17,12 @@ MAX_STALE = 24 * 3600.0  # seconds for which addresses serve without another ans
 
 _STEPS = 10  # of a wait, so that a busy or stopped process does not blame DNS
 _LOG_INTERVAL = 10.0  # seconds
-_NOT_FOUND = (socket.EAI_NONAME, getattr(socket, "EAI_NODATA", socket.EAI_NONAME))
+_RESOLVER_TIMEOUT = 1.0  # seconds; the least that resolv.conf can set
 
 _log = logging.getLogger("weir_client")
 
 Found = list[Any]  # by getaddrinfo
-Lookup = Future[Exception | None]  # its result is why it has found nothing
+Lookup = Future[Found | Exception]
 
 
 class Name:
@@ -48,8 +48,8 @@ class Name:
         if patience := self._patience(seconds):
             for _ in range(_STEPS):
                 concurrent.futures.wait([lookup], patience / _STEPS)
-            self._judge(lookup)
-        return self._with_port(port)
+            return _with_port(self._judge(lookup), port)
+        return _with_port(self._recall(), port)
 
     async def resolve_async(self, port: int, seconds: float) -> Found:
         """Like resolve. It needs none of the loop's threads, of which there may be none to spare."""
@@ -64,8 +64,8 @@ class Name:
                         await asyncio.wait([ended], timeout=patience / _STEPS)
             finally:
                 ended.cancel()  # the look-up may outlast the loop
-            self._judge(lookup)
-        return self._with_port(port)
+            return _with_port(self._judge(lookup), port)
+        return _with_port(self._recall(), port)
 
     def _begin(self, seconds: float) -> Lookup:
         """Start a look-up, unless one is running. Each blocks a thread, and cannot be cancelled."""
@@ -82,19 +82,20 @@ class Name:
     def _run(self, lookup: Lookup, seconds: float) -> None:
         began = monotonic()
         try:
-            self._answer = socket.getaddrinfo(self._host, 0, type=socket.SOCK_STREAM), monotonic() + MAX_STALE
+            found = socket.getaddrinfo(self._host, 0, type=socket.SOCK_STREAM)
         except Exception as error:
-            if isinstance(error, socket.gaierror) and error.errno in _NOT_FOUND:
+            if _is_removed(error, monotonic() - began):
                 self._answer = [], 0
             self._end(lookup, error)
         else:
+            self._answer = found, monotonic() + MAX_STALE
             if monotonic() - began <= _grace(seconds):
                 self._is_failing = False
-            self._end(lookup, None)
+            self._end(lookup, found)
 
-    def _end(self, lookup: Lookup, error: Exception | None) -> None:
+    def _end(self, lookup: Lookup, result: Found | Exception) -> None:
         self._running.pop(os.getpid(), None)
-        lookup.set_result(error)
+        lookup.set_result(result)
 
     def _recall(self) -> Found:
         """Return the last addresses, unless they are too old."""
@@ -107,13 +108,18 @@ class Name:
             return seconds
         return 0 if self._is_failing else _grace(seconds)
 
-    def _judge(self, lookup: Lookup) -> None:
-        """If the look-up has failed or is late, raise why, or note that the last addresses serve instead."""
-        error = lookup.result() if lookup.done() else TimeoutError("the look-up is late")
-        if not error:
-            return
-        if not self._recall():
-            raise error
+    def _judge(self, lookup: Lookup) -> Found:
+        """Return the look-up's addresses. If it has failed or is late, return the last ones, or else raise why."""
+        result = lookup.result() if lookup.done() else TimeoutError("the look-up is late")
+        if not isinstance(result, Exception):
+            return result  # not by _recall: under freezegun, the look-up's thread has another clock
+        last = self._recall()
+        if not last:
+            raise result
+        self._mark_failing(result)
+        return last
+
+    def _mark_failing(self, error: Exception) -> None:
         if self._is_failing:
             return
         self._is_failing = True
@@ -122,11 +128,19 @@ class Name:
             self._warned = now
             _log.warning("DNS fails or is slow, so requests use the last addresses of %s: %s", self._host, error)
 
-    def _with_port(self, port: int) -> Found:
-        found = self._recall()
-        if not found:
-            raise OSError("the name has no address")
-        return [(*kind, (ip, found_port or port, *scope)) for *kind, (ip, found_port, *scope) in found]
+
+def _is_removed(error: Exception, took: float) -> bool:
+    """Report whether a failed look-up shows that the name does not exist.
+
+    glibc also says so after a search domain has timed out. It says EAI_NODATA if A fails and AAAA is empty.
+    """
+    return isinstance(error, socket.gaierror) and error.errno == socket.EAI_NONAME and took < _RESOLVER_TIMEOUT
+
+
+def _with_port(found: Found, port: int) -> Found:
+    if not found:
+        raise OSError("the name has no address")
+    return [(*kind, (ip, found_port or port, *scope)) for *kind, (ip, found_port, *scope) in found]
 
 
 def _grace(seconds: float) -> float:
