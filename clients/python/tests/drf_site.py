@@ -23,6 +23,14 @@ def reject(_: Any) -> None:
     raise AuthenticationFailed
 
 
+def ignore_case(get_response: Any) -> Any:
+    def middleware(request: Any) -> Any:
+        request.path_info = request.path_info.lower()
+        return get_response(request)
+
+    return middleware
+
+
 def application(caller: str) -> Any:
     from django.conf import settings
     from django.core.wsgi import get_wsgi_application
@@ -37,7 +45,7 @@ def application(caller: str) -> Any:
         ROOT_URLCONF=__name__,
         ALLOWED_HOSTS=["*"],
         SECRET_KEY="only for tests",
-        MIDDLEWARE=page["MIDDLEWARE"],
+        MIDDLEWARE=[*page["MIDDLEWARE"], f"{__name__}.ignore_case"],
         REST_FRAMEWORK=framework,
         WEIR={"client": client(), "caller": callers[caller]},
     )

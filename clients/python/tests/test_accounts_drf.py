@@ -61,3 +61,13 @@ def test_failed_logins_keep_their_addresses(binary: str, tmp_path: Path) -> None
 def test_only_served_routes_need_to_be_in_the_policy(binary: str, tmp_path: Path) -> None:
     with site(binary, tmp_path, "none", "../../../policy/file/default.yaml") as server:
         assert [get(server, path, "a").status_code for path in ("/favicon.ico", "/page")] == [404, 500]
+
+
+@pytest.mark.repetition
+def test_rewritten_path_does_not_pass_the_throttle_uncounted(binary: str, tmp_path: Path) -> None:
+    policy = tmp_path / "policy.yaml"
+    policy.write_text(
+        '{version: 1, buckets: {member: {limit: 2, window: 1h, key: [account]}}, routes: {"*": [member]}}'
+    )
+    with site(binary, tmp_path, "none", str(policy)) as server:
+        assert [get(server, path, "a").status_code for path in ("/page", "/nothing", "/Page")] == [200, 404, 500]

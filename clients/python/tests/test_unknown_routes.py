@@ -1,14 +1,16 @@
 """Requests that the application's router lacks, under a policy whose key needs an account."""
 
+import sys
 from collections.abc import Iterator
 from typing import Annotated, Any
 
 import fastapi
+import flask
 import pytest
 from fastapi.testclient import TestClient
 from harness import PATIENCE, Node
 
-from weir_client import AsyncClient, asgi
+from weir_client import AsyncClient, Client, RequestError, asgi, wsgi
 from weir_client.fastapi import limit
 
 POLICY = """
@@ -43,6 +45,7 @@ def user(node: Node, key: str) -> Iterator[TestClient]:
 
     @app.middleware("http")
     async def serve_page(request: fastapi.Request, call_next: Any) -> Any:
+        request.scope["path"] = request.scope["path"].lower()
         return fastapi.Response("page") if request.url.path == "/page" else await call_next(request)
 
     app.add_middleware(asgi.WeirMiddleware, client=AsyncClient(node.url, when_away="raise", timeout=PATIENCE))
@@ -72,3 +75,18 @@ def test_uncounted_success_is_logged(user: TestClient, caplog: Any) -> None:
     [record] = caplog.records
     assert record.levelname == "ERROR"
     assert "served uncounted" in record.message and "needs caller.account" in record.message
+
+
+def test_rewritten_path_does_not_pass_the_dependency_uncounted(user: TestClient) -> None:
+    assert user.post("/Stream").status_code == 500
+
+
+def test_missing_value_fails_if_nothing_later_could_have_it(node: Node, monkeypatch: pytest.MonkeyPatch) -> None:
+    for form in ("weir_client.fastapi", "weir_client.rest_framework"):
+        monkeypatch.delitem(sys.modules, form, raising=False)
+    app = flask.Flask(__name__)
+    app.errorhandler(404)(lambda _: "served")
+    with Client(node.url, when_away="raise", timeout=PATIENCE) as client:
+        app.wsgi_app = wsgi.WeirMiddleware(app.wsgi_app, client)
+        with pytest.raises(RequestError, match=r"needs caller\.account"):
+            app.test_client().get("/page")

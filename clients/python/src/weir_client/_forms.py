@@ -15,6 +15,7 @@ from ._paths import layers
 VISIT = "weir.visit"
 PERMITS = "weir.permits"  # of each middleware, the outermost first
 COUNTED = "weir.counted"  # by the middleware
+EXCUSED = "weir.excused"  # why weir has rejected a request that goes on, as the router lacks its route
 EXPLAINED = "weir.explained"  # a warning has said why the request counts wrongly
 
 
@@ -26,6 +27,13 @@ def warn_of_cause(meta: MutableMapping[str, Any], message: str) -> None:
 
 def warn_of_early_count(meta: MutableMapping[str, Any], remedy: str) -> None:
     warn_of_cause(meta, f"the middleware counts requests before authentication, so users may share a count; {remedy}")
+
+
+def fail_if_excused(meta: Mapping[str, Any]) -> None:
+    """Stop an uncounted request that has reached a limited route after all."""
+    if cause := meta.get(EXCUSED):
+        remedy = "put middleware that changes the path or the routes before weir's"
+        raise RuntimeError(f"weir has rejected a request that seemed to have no route: {cause}; {remedy}")
 
 
 def warn_if_counted(meta: MutableMapping[str, Any]) -> None:

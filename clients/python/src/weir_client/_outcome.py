@@ -7,7 +7,7 @@ from time import monotonic
 from typing import Any
 
 from ._errors import RequestError
-from ._forms import EXPLAINED, PERMITS
+from ._forms import EXCUSED, EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
 from ._middleware import lacks_route_or_value, recover, warn_once
 from ._opaque import attach, attached
@@ -19,6 +19,10 @@ _SUSPICIOUS_REQUESTS = 2
 _FORMS_FOR_ACCOUNTS = ("weir_client.fastapi", "weir_client.rest_framework")
 
 
+def _has_form_for_accounts() -> bool:
+    return any(name in sys.modules for name in _FORMS_FOR_ACCOUNTS)
+
+
 class LoginWatch:
     """Warns if an application wants accounts, but requests with a login keep succeeding while they count by address."""
 
@@ -28,7 +32,7 @@ class LoginWatch:
         self._missed = 0
 
     def note_missed_login(self) -> None:
-        if self._has_caller or any(name in sys.modules for name in _FORMS_FOR_ACCOUNTS):
+        if self._has_caller or _has_form_for_accounts():
             self._missed += 1
         if self._missed >= _SUSPICIOUS_REQUESTS:
             warn_once(f"requests with a login succeed but count by address, so users share a count; {self._remedy}")
@@ -61,9 +65,12 @@ class BaseOutcome(abc.ABC):
 
     def recover(self, error: RequestError, request: Request, preflight: bool) -> Decision:
         """Return the decision for a request that weir has rejected, or raise the error."""
-        if lacks_route_or_value(error) and not preflight:
+        # A dependency or throttle supplies values only on its routes, so other requests must lack them.
+        is_excusable = lacks_route_or_value(error) if _has_form_for_accounts() else error.field == "route"
+        if is_excusable and not preflight:
             if self._lacks_route():
                 self._excused = error
+                self.meta[EXCUSED] = str(error)
                 return Decision(allowed=True)
             self.permit._client._log_rejection(error)
         return recover(error, request, preflight)

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from fastapi import Depends, HTTPException, Response, WebSocketException, status
 from fastapi.requests import HTTPConnection
 
-from ._forms import COUNTED, VISIT, warn_of_early_count
+from ._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
 from ._middleware import REFUSED, refusal
 from ._opaque import attached
 from ._types import Decision
@@ -27,6 +27,7 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
         if not visit:
             if COUNTED not in scope:
                 raise RuntimeError("limit needs the middleware: app.add_middleware(asgi.WeirMiddleware, client=...)")
+            fail_if_excused(scope)
             warn_of_early_count(
                 scope,
                 "add it to the application that has the route, before other middleware, "

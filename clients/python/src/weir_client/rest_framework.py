@@ -7,7 +7,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 from rest_framework.throttling import BaseThrottle
 
-from ._forms import COUNTED, VISIT, warn_of_early_count
+from ._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
 from ._middleware import is_preflight
 from ._opaque import attached
 from .django import WeirMiddleware
@@ -27,6 +27,7 @@ class WeirThrottle(BaseThrottle):  # type: ignore[misc]
             preflight = is_preflight(request.method, request.headers.get)
             return bool(visit.admit(request.method, preflight, {"account": getattr(request.user, "pk", None)}))
         if COUNTED in request.META:
+            fail_if_excused(request.META)
             warn_of_early_count(request.META, "use Django's MIDDLEWARE, and WeirThrottle itself in throttle_classes")
         elif not _has_middleware():  # with it, a test has called the view directly
             raise ImproperlyConfigured('WeirThrottle needs "weir_client.django.WeirMiddleware" in MIDDLEWARE')
