@@ -100,7 +100,7 @@ type Client struct {
 	lostRefunds   throttle
 	warnOfSilence sync.Once
 	warnOfGRPC    sync.Once
-	warnOfBucket  sync.Once
+	wrongBuckets  nameSet
 	warnOfEnd     sync.Once
 
 	maxAge     time.Duration

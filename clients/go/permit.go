@@ -162,7 +162,7 @@ func (p *Permit) Decision() Decision {
 // It reports whether a node has answered such a refund.
 //
 // It gives nothing back once the permit has ended, the visitor has left, or the visitor's own deadline has passed.
-// The client logs its first refund that names a wrong bucket, and the first that comes after the end.
+// The client logs each wrong bucket once, and the first refund that comes after the end.
 func (p *Permit) Refund(bucket string, more ...string) (refunded bool) {
 	if p == unseen {
 		warnOfUnseen.Do(func() {
@@ -196,12 +196,29 @@ func warnIfWrongBucket(permits []*Permit, name string) {
 			client = p.client
 		}
 	}
-	if client == nil {
-		return
+	if client != nil && client.wrongBuckets.add(name) {
+		client.log.Warn("Refund gives nothing back, because the request has spent nothing in such a bucket with refund_on; "+
+			"check the name and the policy, unless the caller is exempt or the bucket is optional", "bucket", name)
 	}
-	client.warnOfBucket.Do(func() {
-		client.log.Warn("Refund gives nothing back, because the request has spent nothing in such a bucket with refund_on; check the name and the policy", "bucket", name)
-	})
+}
+
+// maxNames bounds a nameSet, because an application may compute the names of buckets.
+const maxNames = 100
+
+type nameSet struct {
+	mu    sync.Mutex
+	names []string
+}
+
+// add reports whether the name is new, and has fitted.
+func (s *nameSet) add(name string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.names) >= maxNames || slices.Contains(s.names, name) {
+		return false
+	}
+	s.names = append(s.names, name)
+	return true
 }
 
 // Finish ends the permit. It refunds the buckets whose refund_on lists the HTTP status, releases the slots, and waits

@@ -8,6 +8,10 @@ import { warner, warnOnce } from "./warn.js";
 
 const warnOfLoss = warner("may stay counted, because their refund has failed");
 
+const wrongBucket =
+  "the request has spent nothing in such a bucket with refund_on; " +
+  "check the name and the policy, unless the caller is exempt or the bucket is optional";
+
 /** These refund even after the visitor's deadline. A stranger could otherwise spend a customer's quota by sending a timeout. */
 const denials = [401, 403, 404];
 
@@ -90,7 +94,7 @@ export class PermitState {
     const isNamed = ({ bucket }: Refundable) => names.includes(bucket);
     if (!this.#isClosed) return this.#giveBack(isNamed);
     const missed = this.#unrefunded.find(isNamed);
-    if (missed) this.#warn(missed.bucket, "its permit has ended; call it before the response ends, and before finish");
+    if (missed) this.#warn(missed.bucket, "its permit has ended; call it before the response ends, and before finish", "end");
     return false;
   }
 
@@ -104,7 +108,7 @@ export class PermitState {
   warnOfBucket(name: string): void {
     const { refundable = [], buckets } = this.decision;
     const mayBeExempt = refundable.length === 0 && !buckets.some(({ bucket }) => bucket === name);
-    if (!mayBeExempt) this.#warn(name, "the request has spent nothing in such a bucket with refund_on; check the name and the policy");
+    if (!mayBeExempt) this.#warn(name, wrongBucket, `bucket ${name}`);
   }
 
   finish(status: number): Promise<void> {
@@ -150,8 +154,8 @@ export class PermitState {
     return this.#hadLeft ?? Boolean(this.visitor?.hasLeft());
   }
 
-  #warn(name: string, cause: string): void {
-    warnOnce(`refund(${JSON.stringify(name)}) gives nothing back, because ${cause}`, cause, this.#client);
+  #warn(name: string, cause: string, topic: string): void {
+    warnOnce(`refund(${JSON.stringify(name)}) gives nothing back, because ${cause}`, topic, this.#client);
   }
 
   #isOverdue(): boolean {

@@ -8,12 +8,15 @@ export function warner(effect: string): (error: Error) => void {
   };
 }
 
+/** An application may compute the names of buckets, each of which is a topic. */
+const maxTopics = 100;
+
 const warnedOf = new WeakMap<object, Set<string>>();
 
 /** Writes the first warning about a topic to the console. Each source, such as a client, has its own topics. */
 export function warnOnce(message: string, topic: string, source: object = globalThis): void {
   const topics = warnedOf.get(source) ?? new Set();
-  if (topics.has(topic)) return;
+  if (topics.has(topic) || topics.size >= maxTopics) return;
   warnedOf.set(source, topics.add(topic));
   console.warn(`weir: ${message}`);
 }

@@ -22,6 +22,7 @@ from ._upgrade import UNKNOWN, Feature, needs_upgrade
 RENEWALS = 3  # in each hold, so that one may fail
 
 _LOG_INTERVAL = 10.0  # seconds between two warnings with the same cause
+_MAX_CAUSES = 100  # of warnings that come once; an application may compute the names of buckets
 _CONSEQUENCES = {"open": "requests go ahead uncounted", "closed": "requests are refused", "raise": "calls fail"}
 _NO_ADDRESS = (
     "a request got a 403, as it has no usable client address; return an ip from the middleware's option caller, "
@@ -160,7 +161,7 @@ class BaseClient(Generic[Owner, S]):
         self._warn(cause, message, logging.ERROR)
 
     def _warn_once(self, cause: str, message: str) -> None:
-        if cause not in self._warned_once:
+        if cause not in self._warned_once and len(self._warned_once) < _MAX_CAUSES:
             self._warned_once.add(cause)
             self._warn(cause, message)
 

@@ -22,6 +22,11 @@ if TYPE_CHECKING:
     from ._async_client import AsyncClient
     from ._client import Client
 
+_WRONG_BUCKET = (
+    "the request has spent nothing in such a bucket with refund_on; "
+    "check the name and the policy, unless the caller is exempt or the bucket is optional"
+)
+
 
 class BasePermit(abc.ABC):
     """Most requests have nothing to refund, so the class has the defaults."""
@@ -49,7 +54,7 @@ class BasePermit(abc.ABC):
             return self._begin(refunds.for_handler(buckets), may_block)
         for name in buckets:
             if name in self._missed:
-                self._warn(name, "its permit has ended; call it before the response ends, and before finish")
+                self._warn(name, "its permit has ended; call it before the response ends, and before finish", "end")
         return []
 
     def _excuses(self, name: str) -> bool:
@@ -62,8 +67,8 @@ class BasePermit(abc.ABC):
             return refunds.has_lost_visitor() or self._is_interrupted()
         return self._had_left or self._is_interrupted()
 
-    def _warn(self, name: str, cause: str) -> None:
-        self._client._warn_once(cause, f"refund({name!r}) gives nothing back, because {cause}")
+    def _warn(self, name: str, cause: str, topic: str) -> None:
+        self._client._warn_once(topic, f"refund({name!r}) gives nothing back, because {cause}")
 
     def _close(self) -> None:
         """Accept no more refunds."""
@@ -267,8 +272,7 @@ def begin_refunds(permits: Sequence[BasePermit], buckets: Sequence[str], may_blo
         raise TypeError("refund: give each bucket's name as a string")
     for name in buckets:
         if _is_wrong_bucket(permits, name):
-            cause = "the request has spent nothing in such a bucket with refund_on; check the name and the policy"
-            permits[-1]._warn(name, cause)
+            permits[-1]._warn(name, _WRONG_BUCKET, topic=f"bucket {name}")
     return [call for permit in permits for call in permit._begin_refund(buckets, may_block)]
 
 
