@@ -86,6 +86,7 @@ routes: {POST /chat: [tokens], POST /both: [tokens, prompt], POST /prompt: [prom
 			`"route":"POST /both","cost":900,"costs":{"prompt":5}`: "the bucket tokens " + detail,
 			`"route":"POST /prompt","cost":900`:                    "the bucket prompt has ignored the request's cost; send it in costs, under the name that the bucket counts",
 			`"route":"POST /chat"`:                                 "",
+			`"route":"POST /chat","cost":0`:                        "",
 			`"route":"POST /chat","costs":{"prompt":5}`:            "",
 			`"buckets":["monthly"],"cost":5,"action":"charge"`:     "",
 		} {

@@ -15,7 +15,8 @@ type Warning struct {
 // warnOfUncountedCost warns if a request has a cost that no bucket of the policy counts. If one does, even
 // on another route, the application may send a cost with all its requests.
 func (p *planner) warnOfUncountedCost(buckets []*Bucket) {
-	if p.req.Cost == nil || p.policy.countsCost || len(buckets) == 0 {
+	hasCost := p.req.Cost != nil && *p.req.Cost != 0
+	if !hasCost || p.policy.countsCost || len(buckets) == 0 {
 		return
 	}
 	if p.req.Undo != nil || slices.ContainsFunc(buckets, p.req.restores) {
