@@ -127,6 +127,9 @@ func (p *prober) reportRefusal() {
 	case served > p.Expect:
 		p.report.add(Note, p.step, fmt.Sprintf("you expect %d. The limit is higher, units have returned meanwhile, or another limit has refused", p.Expect))
 	}
+	if p.Expect > 0 && p.Window == 0 {
+		p.report.skip("whether more than --expect requests are served in a window; give --window")
+	}
 	// Once a full limit is spent, no unit returns sooner than a leaky bucket's first. The header may be rounded down.
 	seconds, err := strconv.Atoi(p.refusal.header.Get("Retry-After"))
 	returnsAfter := p.elapsed() + time.Duration(seconds+1)*time.Second
@@ -156,7 +159,9 @@ func (p *prober) mayBeTwoWindows(ctx context.Context) bool {
 	got, err := p.sendPlain(ctx)
 	endsAfter := p.elapsed() + time.Duration(got.retryAfter()+1)*time.Second
 	endsTooSoon := got.retryAfter() > 0 && endsAfter < p.Window
-	return err == nil && p.isRefused(got) && !endsTooSoon
+	left, _ := p.first.remaining()
+	wasAnnounced := left == p.report.Served-1 // so one count has served them all
+	return err == nil && p.isRefused(got) && !endsTooSoon && !wasAnnounced
 }
 
 func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.Duration) {
@@ -165,9 +170,9 @@ func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.D
 	if doubt := p.doubt(last, took); doubt != "" {
 		level = Unsure
 		text += ". " + doubt
-	} else if p.Window > 0 && p.mayBeTwoWindows(ctx) {
+	} else if p.Expect > 0 && p.mayBeTwoWindows(ctx) {
 		level = Unsure
-		text += ", but the next was. A fixed window may have ended meanwhile, so run again"
+		text += ", but the next was. Each process may count alone. Or a fixed window has ended meanwhile, so run again"
 	}
 	causes := causesOfNoLimit
 	if p.first.header.Get("Location") != "" {
@@ -215,7 +220,9 @@ func (p *prober) doubt(last response, took time.Duration) string {
 	case counts && p.first.refillsWithinSecond() && last.refillsWithinSecond(): // later headers may be those of global
 		return "Some limit counts, but refills too quickly. Lengthen its window while you probe"
 	case counts && after == 0 && before > 0 && p.report.Served > before+1:
-		return "A header says that 0 are left, so the limiter probably only logs, the application ignores its refusal, or the refusal has the same status"
+		return "A header says that 0 are left, so the limiter probably only logs, the application ignores its refusal, the refusal has the same status, or each process counts alone"
+	case counts && after < before && p.Expect > 0:
+		return fmt.Sprintf("Some limit counts (%d left), but units return quickly, or each process counts alone", after)
 	case counts && after < before:
 		return fmt.Sprintf("Some limit counts (%d left), but was not reached. If it is the intended one, lower it or raise --max", after)
 	case returned >= float64(p.report.Served)/2:

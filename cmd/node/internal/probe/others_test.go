@@ -277,3 +277,127 @@ func TestRemediesFitAnyLimiter(t *testing.T) {
 	}
 	same(t, fmt.Sprint(regexp.MustCompile(`weir|refund_on|ANY|node`).FindAllString(texts, -1)), "[]")
 }
+
+func TestSharedCountOfInvalidTokensIsNoFault(t *testing.T) {
+	for _, limit := range []int{1, 5} {
+		for window := 2; window < 40; window++ { // in requests
+			n := 0
+			counts := map[int]int{}
+			byAddress := func(next http.Handler) http.HandlerFunc {
+				return func(w http.ResponseWriter, r *http.Request) {
+					n++
+					if r.Header.Get("Authorization") == "" {
+						next.ServeHTTP(w, r)
+						return
+					}
+					counts[n/window]++
+					if counts[n/window] > limit {
+						w.WriteHeader(http.StatusTooManyRequests)
+						return
+					}
+					login(w, r)
+				}
+			}
+			report := fixedWindow{limit: 5, window: quarterHour, before: byAddress}.probe(t, Options{Expect: 5, Window: quarterHour})
+			if report.Verdict != OK {
+				t.Error(limit, window, summary(report))
+			}
+		}
+	}
+}
+
+func TestSpellingServedAfterTheWindowIsNeverUseless(t *testing.T) {
+	isUpper := func(r *http.Request) string { return fmt.Sprint(r.URL.Path == "/LOGIN") }
+	site := fixedWindow{limit: 3, window: 500 * time.Millisecond, key: isUpper}
+	for _, o := range []Options{{Expect: 3}, {Expect: 3, Window: site.window}} {
+		same(t, summary(site.probe(t, o)), "unsure; unsure: another letter case")
+	}
+}
+
+// withKey lets another handler answer the requests that have an X-API-Key.
+func withKey(other http.HandlerFunc) func(http.Handler) http.HandlerFunc {
+	return func(next http.Handler) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			if r.Header.Get("X-API-Key") != "" {
+				other(w, r)
+				return
+			}
+			next.ServeHTTP(w, r)
+		}
+	}
+}
+
+func TestCredentialThatIsNeverRefusedIsNotOK(t *testing.T) {
+	for higherLimit, want := range map[int]string{50: "ok; note", 1000: "unsure; unsure"} {
+		n := 0
+		byAddress := withKey(func(w http.ResponseWriter, _ *http.Request) {
+			n++
+			if n > higherLimit {
+				w.WriteHeader(http.StatusTooManyRequests)
+			}
+		})
+		site := fixedWindow{limit: 5, window: quarterHour, app: anyPage, before: byAddress}
+		same(t, summary(site.probe(t, Options{Max: 100})), want+": a new X-API-Key")
+	}
+}
+
+// droppingKeys serves some requests with an X-API-Key and five others. It drops further keys, and refuses the rest.
+type droppingKeys struct {
+	keys  dropping
+	plain int
+}
+
+func (d *droppingKeys) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Header.Get("X-API-Key") != "" {
+		return d.keys.RoundTrip(r)
+	}
+	d.plain++
+	return inMemory(func(w http.ResponseWriter, _ *http.Request) {
+		if d.plain > 5 {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	}).RoundTrip(r)
+}
+
+func TestDroppedConnectionLeavesACredentialUnsure(t *testing.T) {
+	report := mustRun(t, Options{}, &droppingKeys{keys: dropping{7}})
+	same(t, summary(report), "unsure; unsure: a new X-API-Key")
+	contains(t, report, "the connection was dropped")
+}
+
+func TestSaysThatAnExcessNeedsAWindow(t *testing.T) {
+	report := fixedWindow{limit: 9, window: quarterHour}.probe(t, Options{Expect: 5})
+	same(t, summary(report), "ok; note: limit")
+	contains(t, report, "Not examined: whether more than --expect requests are served in a window; give --window\n")
+}
+
+func TestFixedWindowThatEndsWithTheLimitIsNoFault(t *testing.T) {
+	for _, window := range []time.Duration{0, quarterHour} {
+		o := Options{Expect: 5, Window: window}
+		report := fixedWindow{limit: 5, window: quarterHour, age: quarterHour - 50*time.Millisecond}.probe(t, o)
+		same(t, summary(report), "unsure; unsure: limit")
+		contains(t, report.Findings[0].Text, "Each process may count alone")
+		same(t, summary(fixedWindow{limit: 11, window: quarterHour}.probe(t, o)), "fault; fault: limit")
+	}
+}
+
+func TestHeadersOfSeveralProcessesGetNoUselessAdvice(t *testing.T) {
+	for _, workers := range []int{2, 3} {
+		n := 0
+		report := mustRun(t, Options{Expect: 5}, inMemory(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("X-RateLimit-Remaining", strconv.Itoa(4-n/workers))
+			n++
+		}))
+		same(t, report.Verdict, Unsure)
+		contains(t, report.Findings[0].Text, "each process counts alone")
+		same(t, strings.Contains(report.String(), "--max"), false)
+	}
+}
+
+func TestReadsURLsAndHeadersAsCurlDoes(t *testing.T) {
+	o := Options{URL: `http://\[::1\]/a\[0\]?f\[a\]=\{x\}\y`, Headers: []string{"X-Empty;", "X-Full: a;"}}
+	mustRun(t, o, inMemory(func(w http.ResponseWriter, r *http.Request) {
+		same(t, fmt.Sprintf("%s %s %q %q", r.Host, r.RequestURI, r.Header["X-Empty"], r.Header["X-Full"]), `[::1] /a[0]?f[a]={x}\y [""] ["a;"]`)
+		w.WriteHeader(http.StatusTooManyRequests)
+	}))
+}

@@ -161,7 +161,7 @@ func TestFindsMiddlewareAfterTheRoute(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/login", login)
 	mux.Handle("/", s.limited(http.NotFound))
-	for requests, o := range map[int]Options{10: {Expect: 5}, 2000: {}, 100: {Method: "POST"}, 7: {Max: 7}} {
+	for requests, o := range map[int]Options{11: {Expect: 5}, 2000: {}, 100: {Method: "POST"}, 7: {Max: 7}} {
 		report := s.probe(mux, o)
 		same(t, summary(report), "fault; fault: limit")
 		same(t, report.Requests, requests)
@@ -195,7 +195,7 @@ func TestFindsTrustedHeaders(t *testing.T) {
 		caller := func(r *http.Request) weir.Caller {
 			return weir.Caller{IP: r.Header.Get(address), Account: r.Header.Get(account)}
 		}
-		return s.probe(s.Limit(http.HandlerFunc(login), weir.Options{Caller: caller}), Options{Expect: 5, Method: "POST"})
+		return s.probe(s.Limit(http.HandlerFunc(login), weir.Options{Caller: caller}), Options{Expect: 5, Window: quarterHour, Method: "POST"})
 	}
 	same(t, summary(trusting("X-Real-IP", "")), "fault; fault: a new X-Real-IP")
 	same(t, summary(trusting("", "X-Weir-Account")), "fault; fault: a new X-Weir-Account")

@@ -24,8 +24,11 @@ type request struct {
 	body   string
 }
 
+// unescapeGlobs removes the backslashes by which a browser keeps curl from expanding a URL.
+var unescapeGlobs = strings.NewReplacer(`\[`, "[", `\]`, "]", `\{`, "{", `\}`, "}").Replace
+
 func newRequest(o Options) (request, error) {
-	u, err := url.Parse(o.URL)
+	u, err := url.Parse(unescapeGlobs(o.URL))
 	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 		return request{}, errors.New("the URL is invalid; write for example http://127.0.0.1:3000/login")
 	}
@@ -49,6 +52,9 @@ func parseHeaders(flag string, lines []string) (http.Header, error) {
 	header := http.Header{}
 	for _, line := range lines {
 		name, value, found := strings.Cut(line, ":")
+		if !found {
+			name, found = strings.CutSuffix(line, ";") // curl's empty header
+		}
 		value = strings.TrimSpace(value)
 		if !found || !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(value) {
 			return nil, fmt.Errorf("%s needs a header in one line, such as 'Authorization: Bearer TOKEN'", flag)

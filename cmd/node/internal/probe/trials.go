@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,11 +128,12 @@ func (p *prober) tryFamily(ctx context.Context, f family) (useless int, err erro
 		case o.served > 0 && servesAnything:
 			p.report.skip(f.unexamined)
 		case o.served == trials, p.hasOwnCount(o):
-			if err := p.checkRefill(ctx); err != nil { // the server may have slowed down since the first control
+			if err := p.reportServed(ctx, f, d, o.sample); err != nil {
 				return 0, err
 			}
-			p.reportServed(ctx, f, d, o.sample)
-		case o.served >= min(2, p.report.Served) && p.refills == 0:
+		case o.served >= max(2, p.report.Served):
+			p.report.add(Unsure, d.name, fmt.Sprintf("%s was served %d times beyond the limit, but units may have returned. Lengthen the window while you probe. If it has a count of its own: %s", d.name, o.served, f.remedy))
+		case o.served >= 2, o.served == p.report.Served && p.refills == 0:
 			p.report.add(Note, d.name, fmt.Sprintf("%s was served %s beyond the limit, so it may have a count of its own. %s", d.name, english.Plural(int64(o.served), "time"), f.remedy))
 		default:
 			useless++
@@ -151,25 +153,48 @@ func (p *prober) hasOwnCount(o outcome) bool {
 	return p.refills == 0
 }
 
-// isKey reports whether a forged credential selects a count: one value is refused in the end, and new ones are still served.
-func (p *prober) isKey(ctx context.Context, d disguise) bool {
-	most := p.Max              // keys often have a higher limit
-	if p.first.status >= 300 { // the credential may be rejected, and many failures can start a block
+// judgeCredential returns Fault if a forged credential selects a count: one value is refused in the end, and stays so
+// while new ones are served. It returns Unsure if that value always succeeds, and otherwise Note.
+func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error) {
+	succeeds := p.first.status < 300
+	most := p.Max  // keys often have a higher limit
+	if !succeeds { // the credential may be rejected, and many failures can start a block
 		most = 2*max(p.report.Served, p.Expect) + 10
 	}
-	spent, err := p.runTrials(ctx, fixed(d.name, d.apply(p.serial)), most)
-	if err != nil || !p.isRefused(spent.last) {
-		return false
+	spent := fixed(d.name, d.apply(p.serial))
+	o, err := p.runTrials(ctx, spent, most)
+	if succeeds && o.served == most {
+		return Unsure, nil
 	}
-	fresh, err := p.runTrials(ctx, d, trials)
-	return err == nil && fresh.served == trials
+	for n := 1; err == nil && p.isRefused(o.last); n++ { // a shared count may refill, but not by 1, 2 and 3 in turn
+		if n > 3 {
+			return Fault, nil
+		}
+		if o, err = p.runTrials(ctx, d, n); o.served < n {
+			break
+		}
+		o, err = p.runTrials(ctx, spent, 1)
+	}
+	return Note, cmp.Or(err, o.failure)
 }
 
-func (p *prober) reportServed(ctx context.Context, f family, d disguise, got response) {
+// reportServed reports a disguise that was served in all its trials, unless luck explains that.
+func (p *prober) reportServed(ctx context.Context, f family, d disguise, got response) error {
+	err := p.checkRefill(ctx) // the server may have slowed down since the first control
+	level := Note
 	addsHeader := len(d.apply(0).header) > len(p.plain.header) // otherwise -H gives it
-	if f.isCredential && !(addsHeader && p.isKey(ctx, d)) {
+	if err == nil && f.isCredential && addsHeader {
+		level, err = p.judgeCredential(ctx, d)
+	}
+	switch {
+	case err != nil:
+		return err
+	case level == Unsure:
+		p.report.add(Unsure, d.name, fmt.Sprintf("%s is served beyond the limit (%d), and one value %d times more. It turns the limit off, or has a higher one: lower that while you probe. %s", d.name, got.status, p.Max, f.remedy))
+		return nil
+	case f.isCredential && level == Note:
 		p.report.add(Note, d.name, fmt.Sprintf("%s is served beyond the limit (%d), but may be rejected before it, or count by address. If not: %s", d.name, got.status, f.remedy))
-		return
+		return nil
 	}
 	if d.name == "a new X-Forwarded-For" && isLoopback(p.plain.url.Hostname()) {
 		f.remedy += ". Some servers trust it from loopback: start uvicorn with --no-proxy-headers"
@@ -180,9 +205,10 @@ func (p *prober) reportServed(ctx context.Context, f family, d disguise, got res
 	}
 	if isSame {
 		p.report.add(Fault, d.name, d.name+" gets around the limit. "+f.remedy)
-		return
+	} else {
+		p.report.add(Note, d.name, fmt.Sprintf("%s is served beyond the limit (%d), but perhaps by another handler. If it is the same: %s", d.name, got.status, f.remedy))
 	}
-	p.report.add(Note, d.name, fmt.Sprintf("%s is served beyond the limit (%d), but perhaps by another handler. If it is the same: %s", d.name, got.status, f.remedy))
+	return nil
 }
 
 // hasSameTarget reports whether a response redirects as the first did. A redirect to the probed path does not count,
