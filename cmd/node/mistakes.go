@@ -21,6 +21,9 @@ var (
 	// verbs are more likely meant as a subcommand than as an account, as in weir block list.
 	verbs = []string{"add", "all", "delete", "get", "help", "list", "ls", "remove", "rm", "set", "show", "status"}
 
+	// curlLookalikes are flags of curl that resemble one of weir probe.
+	curlLookalikes = []string{"--cert", "--crlf", "--head", "--rate"}
+
 	// unknownCaller matches the parser's error for the flags by which weir why and weir block name other callers.
 	unknownCaller = regexp.MustCompile(`^unknown flag --(ip|caller)\b`)
 	unknownFlag   = regexp.MustCompile(`^unknown flag -[\w.#:-]*`)
@@ -44,7 +47,7 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 	case args[0] == "probe" && unexpected: // the argument may be a credential
 		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
 	case args[0] == "probe" && unknownFlag.MatchString(text): // the parser's guess would mislead, as -h does for -k
-		return fmt.Errorf("%s; curl's other flags are not supported, and weir help probe lists the probe's", unknownFlag.FindString(text))
+		return explainProbeFlag(err, unknownFlag.FindString(text))
 	case strings.Contains(text, "applies to the default command"):
 		return fmt.Errorf("%w; write flags after the command", err)
 	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):
@@ -65,6 +68,22 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		return fmt.Errorf("unknown command %q%s", argument, hint)
 	}
 	return fmt.Errorf("unknown command %q; commands: %s", argument, strings.Join(names, ", "))
+}
+
+// explainProbeFlag suggests a flag for a misspelt long one. Any other is probably curl's.
+func explainProbeFlag(err error, problem string) error {
+	var names []string
+	if failed, ok := errors.AsType[*kong.ParseError](err); ok {
+		for _, f := range failed.Context.Flags() {
+			names = append(names, "--"+f.Name)
+		}
+	}
+	flag := strings.TrimPrefix(problem, "unknown flag ")
+	mayBeMisspelt := strings.HasPrefix(flag, "--") && !slices.Contains(curlLookalikes, flag)
+	if hint := spelling.Hint(flag, names); mayBeMisspelt && hint != "" {
+		return errors.New(problem + hint)
+	}
+	return fmt.Errorf("%s; curl's other flags are not supported, and weir help probe lists the probe's", problem)
 }
 
 // flagFor returns the flag that a value without one was probably meant for, or "".

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -19,9 +20,9 @@ import (
 )
 
 type probeFlags struct {
-	URL string `arg:"" help:"URL of a limited route, as visitors reach it."`
+	URL string `arg:"" optional:"" help:"URL of a limited route, as visitors reach it."`
 
-	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if more than twice as many requests are served within its window." placeholder:"N" env:"-"`
+	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if more than twice as many requests are served within its window, or twice as many and no fixed window can have ended." placeholder:"N" env:"-"`
 	Window string   `help:"The window of --expect, as in the policy. Without it, a second; a minute for an --expect below 10 with a method such as POST." placeholder:"DURATION" env:"-"`
 	Max    int      `help:"Give up if so many requests are served: by default 2000 for GET and HEAD, else 100." placeholder:"N" env:"-"`
 	Status []int    `help:"Statuses of a refusal." default:"429" placeholder:"STATUS" env:"-"`
@@ -29,6 +30,7 @@ type probeFlags struct {
 	Other  []string `help:"Header of a second user, to see whether both share a count." sep:"none" placeholder:"HEADER" env:"-"`
 	Yes    bool     `help:"Allow a host other than loopback, and a method other than GET and HEAD." env:"-"`
 
+	CurlURL    string    `name:"url" help:"The URL, in place of the argument." group:"As in curl:" placeholder:"URL" env:"-"`
 	Request    string    `short:"X" help:"Method: by default GET, or POST with -d." group:"As in curl:" placeholder:"METHOD" env:"-"`
 	Header     []string  `short:"H" help:"Header, such as 'Authorization: Bearer TOKEN'." group:"As in curl:" sep:"none" placeholder:"HEADER" env:"-"`
 	Data       bodyParts `short:"d" help:"Body, or @FILE. It is a form unless -H sets Content-Type." group:"As in curl:" sep:"none" placeholder:"DATA" env:"-"`
@@ -61,7 +63,8 @@ func (*probeFlags) Help() string {
 other methods. It needs no node, token or policy. It calls only the URL's host, and follows no redirect.
 
 The requests are real: they spend the limit, and can start a block. So use staging and a test account. The disguises take about 100 further
-requests. To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.
+requests, and up to four times --max more if forged credentials are served.
+To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.
 
 Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
 
@@ -90,6 +93,9 @@ func (f *probeFlags) run(stdout, stderr io.Writer) (status int, err error) {
 }
 
 func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
+	if (f.URL == "") == (f.CurlURL == "") {
+		return nil, errors.New("give one URL; see weir help probe")
+	}
 	roots, err := f.readRoots()
 	if err != nil {
 		return nil, fmt.Errorf("--cacert: %w", err)
@@ -114,7 +120,7 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 	}
 	defer fmt.Fprintf(progress, "\r%60s\r", "")
 	return probe.Run(context.Background(), probe.Options{
-		URL: f.URL, Method: f.Request, Headers: headers, Data: data, Other: f.Other, Yes: f.Yes,
+		URL: cmp.Or(f.URL, f.CurlURL), Method: f.Request, Headers: headers, Data: data, Other: f.Other, Yes: f.Yes,
 		Expect: f.Expect, Window: window, Max: f.Max, Refused: f.Status, Served: f.Served,
 		Timeout:   time.Duration(f.MaxTime * float64(time.Second)),
 		Transport: probe.NewTransport(roots),

@@ -54,6 +54,9 @@ func TestProbeTakesCurlsFlagsAndExitsByItsVerdict(t *testing.T) {
 		{[]string{"-uann:secret"}, exitUsage, "weir: unknown flag -u; curl's other flags are not supported"},
 		{[]string{"--user=ann:secret"}, exitUsage, "weir: unknown flag --user; curl's other flags are not supported"},
 		{[]string{"--key", "secret"}, exitUsage, "weir: unknown flag --key; curl's other flags are not supported"},
+		{[]string{"--expct=secret"}, exitUsage, `weir: unknown flag --expct; did you mean "--expect"?`},
+		{[]string{"--head"}, exitUsage, "weir: unknown flag --head; curl's other flags are not supported"},
+		{[]string{"--url", url}, exitUsage, "weir: give one URL"},
 		{[]string{"-b", "secret.txt"}, exitUsage, "weir: -b needs cookies"},
 		{[]string{"--data-raw"}, exitUsage, "weir: --data-raw: the body is missing"},
 		{[]string{"--window=-1s"}, exitUsage, "weir: --window: "},
@@ -78,6 +81,11 @@ func TestProbeTakesABrowsersCopyAsCurl(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "body")
 	if err := os.WriteFile(file, []byte("a\r\nb\n"), 0o600); err != nil {
 		t.Fatal(err)
+	}
+	if _, stdout, stderr := command("probe", "-m", "60", "--url", server.URL); !strings.Contains(stdout, "the first request was refused") {
+		t.Errorf("--url: %s%s", stdout, stderr)
+	} else {
+		<-requests
 	}
 	for want, args := range map[string][]string{
 		"POST [] [] @a,b":           {"--data-raw", "@a,b"},
