@@ -88,7 +88,7 @@ func TestNodeThatIsStoppedWhileItStartsHasLeft(t *testing.T) {
 			nodetest.Eventually(t, "the node answers the first one", func() bool { return len(first.Cluster().StatusOfAll(ctx)) == 2 })
 			stop()
 			nodetest.Eventually(t, "the first node logs the end", func() bool {
-				return strings.Contains(log.String(), "a node has left") || strings.Contains(log.String(), "a node ended")
+				return strings.Contains(log.String(), "a node has left") || strings.Contains(log.String(), "a node that was starting")
 			})
 			if !strings.Contains(log.String(), want) {
 				t.Errorf("the log lacks %s:\n%s", want, log.String())

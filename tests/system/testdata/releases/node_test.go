@@ -7,9 +7,15 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"time"
 )
 
 var binary = flag.String("weir", "", "the binary that runs the nodes")
+
+// startNodeWithClock is called by the examples of 0.9, with the real clock.
+func startNodeWithClock(rules string, _ func() time.Time) (address string, stop func()) {
+	return startNode(rules)
+}
 
 // startNode replaces the function of that name which the examples of each release call.
 func startNode(rules string) (address string, stop func()) {
