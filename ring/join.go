@@ -79,10 +79,20 @@ func (r *Ring) rejoin() {
 		case <-time.After(rejoinLeast + rand.N(rejoinMost-rejoinLeast)):
 			r.roster.forgetOld(time.Now())
 			_, err = r.joinMissing(r.leaving)
+			r.doubtJoining()
 		}
 		if err != nil {
 			r.config.Log.Debug("a member is missing", "error", err)
 		}
+	}
+}
+
+// doubtJoining doubts one of the members that seem to be joining. If many start together, the news that one is active can
+// miss a node, and the library would repair that only after 5 to 10 seconds.
+func (r *Ring) doubtJoining() {
+	joining := slices.DeleteFunc(r.roster.all(), func(m Member) bool { return m.State != Joining })
+	if len(joining) > 0 {
+		r.Doubt(joining[rand.IntN(len(joining))].Name)
 	}
 }
 
