@@ -39,7 +39,7 @@ type Trial struct {
 }
 
 // Lead returns how long the trial may take until it is ready for the end of the period.
-func (t Trial) Lead() time.Duration { return 20*time.Second + time.Duration(t.Nodes)*time.Second }
+func (t Trial) Lead() time.Duration { return 15*time.Second + time.Duration(t.Nodes)*3*time.Second }
 
 // Result has the figures of a trial.
 type Result struct {
