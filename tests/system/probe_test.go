@@ -52,6 +52,7 @@ func probeHolds(t *testing.T, limit int, args ...string) {
 		note = `note +a new X-API-Key .*\n`
 	}
 	clean := regexp.MustCompile(fmt.Sprintf(`^ok +%d requests were served.*\n%sok +\d+ (other )?disguises\n`+
+		`Not examined: whether more than --expect .*; give --window\n`+
 		`(Not examined: (keys from the body|method overrides|whether users).*\n)+$`, limit, note))
 	if exit := probe.Wait(); exit != 0 || !clean.MatchString(probe.Stdout.String()) {
 		t.Errorf("weir probe %s exits with %d:\n%s%s", args, exit, probe.Stdout, probe.Stderr)
