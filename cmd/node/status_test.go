@@ -26,6 +26,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		t.Helper()
 		c.Add(func(config *program.Config) {
 			config.Name, config.Version, config.Policy, config.FailAfter = name, version, p, time.Second
+			config.Cluster = "test" // the status shows it
 		})
 	}
 	add("one", "v1.2.3", rules)

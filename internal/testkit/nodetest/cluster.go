@@ -5,6 +5,7 @@ package nodetest
 
 import (
 	"context"
+	"crypto/rand"
 	"sync"
 	"testing"
 	"time"
@@ -24,13 +25,14 @@ type Cluster struct {
 	Nodes []*node.Node
 	Clock *testclock.Clock // nil: the real one
 	rules *policy.Policy
+	label string // its own, or it would merge with a cluster that still tries a port which one of its nodes has got
 }
 
 // Start starts n nodes, and returns when all of them see each other. If clock is nil, they
 // use the real one. Each function in change may change the configuration of every node.
 func Start(t testing.TB, n int, rules *policy.Policy, clock *testclock.Clock, change ...func(*program.Config)) *Cluster {
 	t.Helper()
-	c := &Cluster{Clock: clock, rules: rules}
+	c := &Cluster{Clock: clock, rules: rules, label: rand.Text()}
 	t.Cleanup(c.kill)
 	document := customDocument
 	if rules != nil && rules.BuiltIn {
@@ -55,7 +57,7 @@ func (c *Cluster) Add(change ...func(*program.Config)) *node.Node {
 func (c *Cluster) start(change []func(*program.Config)) *node.Node {
 	c.T.Helper()
 	config := program.Config{Config: node.Config{
-		Cluster: "test", Policy: c.rules, Replicas: 1,
+		Cluster: c.label, Policy: c.rules, Replicas: 1,
 		// Tests are about answers, not about the speed of the machine: no node is taken for
 		// dead because it is slow.
 		JoinTimeout: time.Minute, ForwardTimeout: 20 * time.Second, FailAfter: time.Minute,
@@ -83,6 +85,7 @@ func (c *Cluster) start(change []func(*program.Config)) *node.Node {
 // settle waits until every node sees all of them as active.
 func (c *Cluster) settle() {
 	c.T.Helper()
+	defer c.logViewsIfFailed()
 	Eventually(c.T, "every node sees all as active", func() bool {
 		for _, n := range c.Nodes {
 			view, active := n.Cluster().View(), 0
@@ -97,6 +100,15 @@ func (c *Cluster) settle() {
 		}
 		return true
 	})
+}
+
+func (c *Cluster) logViewsIfFailed() {
+	if !c.T.Failed() {
+		return
+	}
+	for _, n := range c.Nodes {
+		c.T.Logf("%s sees %+v", n.Self().Name, n.Cluster().View().Members())
+	}
 }
 
 func (c *Cluster) kill() {

@@ -1,0 +1,24 @@
+package nodetest_test
+
+import (
+	"testing"
+	"time"
+
+	"weir/internal/program"
+	"weir/internal/testkit/nodetest"
+)
+
+// A node keeps trying the address of a dead seed or member, whose port the system may give to a node of another test.
+func TestClustersOfDifferentTestsStayApart(t *testing.T) {
+	rules := nodetest.DefaultPolicy(t)
+	first := nodetest.Start(t, 1, rules, nil)
+	second := nodetest.Start(t, 1, rules, nil, func(c *program.Config) {
+		c.Join = []string{first.Nodes[0].Self().Gossip}
+		c.JoinTimeout = 100 * time.Millisecond
+	})
+	for _, c := range []*nodetest.Cluster{first, second} {
+		if members := c.Nodes[0].Cluster().View().Members(); len(members) != 1 {
+			t.Errorf("a cluster has %d members, want 1", len(members))
+		}
+	}
+}
