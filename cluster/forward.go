@@ -107,7 +107,8 @@ func (c *Cluster) WriteRecords(ctx context.Context, batch []records.Record) (Wri
 }
 
 // NoteRecord queues a change, and never waits. Within a moment the node writes it, unless the set has the same
-// value and expiry already, or the table is full. NoteRecord reports false if the queue is full.
+// value and expiry already, or the table is full. NoteRecord reports false if the queue is full, which never
+// holds an urgent record back.
 func (c *Cluster) NoteRecord(r records.Record) bool { return c.records.Note(r) }
 
 // FlushNotes brings the notes of all members into this node's set. It waits up to [Cluster.QueryTimeout] for them.

@@ -143,7 +143,7 @@ func isNotFound(err error) bool {
 }
 
 // lookUp asks a resolver. Go's own also reports "no such host" if the right search domain has failed
-// and the bare name does not exist. StrictErrors tells those apart, but would reject a name whose AAAA query alone fails.
+// and the bare name does not exist. StrictErrors distinguishes them, but would reject a name whose AAAA query alone fails.
 // It gets one family at a time, because an empty answer for one would hide a failure of the other.
 func lookUp(ctx context.Context, r *net.Resolver, host string) ([]net.IPAddr, error) {
 	addresses, err := r.LookupIPAddr(ctx, host)

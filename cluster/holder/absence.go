@@ -112,8 +112,8 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
-// compare notes which members have gone or arrived between two views. One that leaves counts like one that dies,
-// because its hand-over may be cut short.
+// compare notes which members have gone or arrived between two views. A leave counts like a death,
+// because the hand-over may be cut short.
 func (a *absence) compare(now int64, before, after []Member) {
 	for _, old := range before {
 		i := slices.IndexFunc(after, func(m Member) bool { return m.Node == old.Node })

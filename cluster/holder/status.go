@@ -11,7 +11,7 @@ type Status struct {
 	BackupLags   bool          // this node has the lease, and the backup lacks changes
 	Unreplicated bool          // this node has the lease, and there is no backup
 	Lag          time.Duration // age of the oldest change that the backup lacks, or 0
-	Unheld       time.Duration // for which this node has looked in vain for one that may decide, or 0
+	Unheld       time.Duration // for which this node has looked in vain for a holder, or 0
 	Admitted     int64         // units admitted that the backup may not know of
 	LostAt       int64         // since when it lacks counts, if this node has the lease; or 0
 	LostUntil    int64         // when those will have expired

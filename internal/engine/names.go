@@ -105,7 +105,7 @@ func (e *Engine) TidyNames(ctx context.Context, last bool) {
 }
 
 // endWaiting records the names that still wait, or else gaps. While counts of 0 are in doubt, a stranger's name looks
-// like a customer's, and no sweep frees capacity. So the names then exceed their bound, until a sweep can tell.
+// like a customer's, and no sweep frees capacity. So the names then exceed their bound, until the next sweep.
 func (e *Engine) endWaiting() {
 	mayExceed := e.isUnsettled() && !e.tableIsFull()
 	for _, w := range e.waiting.list() {

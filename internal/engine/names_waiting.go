@@ -95,7 +95,7 @@ func (q *waitingNames) list() []*waitingName {
 // admitNames forgets the waiting names whose counts are 0, and records the others as far as they fit. A count that is unread,
 // or a 0 that is in doubt, may be a customer's: such a name is recorded last if it is new, and otherwise waits on.
 //
-// It returns how many names still wait that a list may lack. A list would have no units for one that reads 0.
+// It returns how many names still wait that a list may lack. A list would have no units for a name that reads 0.
 func (e *Engine) admitNames(ctx context.Context) (left int) {
 	list := e.waiting.list()
 	if len(list) == 0 {

@@ -19,7 +19,7 @@ const (
 )
 
 // Note queues a change, and never waits. Within a moment the node writes it, unless the set has the same
-// value and expiry already, or the table is full. Note reports false if the queue is full.
+// value and expiry already, or the table is full. Note reports false if the queue is full, which never holds an urgent record back.
 func (s *Store) Note(r records.Record) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

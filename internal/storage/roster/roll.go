@@ -92,8 +92,8 @@ func (r *Roll) See(members []Member) {
 	r.review(nil)
 }
 
-// Arrive notes that this node decides, so that it tells the others. One that first sees it leaving cannot know whether
-// it hands its counts over, or was stopped while it started.
+// Arrive notes that this node decides, and so reports that to the others. A node that first sees it leaving cannot
+// know whether it hands its counts over, or was stopped while it started.
 func (r *Roll) Arrive() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,7 +15,7 @@ import (
 // for each silent name server, and does so again for each search domain.
 const LookupTimeout = 4 * time.Minute
 
-// ErrLoopback means that a node tells other machines to reach it at a loopback address.
+// ErrLoopback means that a node advertises a loopback address to other machines.
 var ErrLoopback = errors.New("other machines cannot reach a loopback address")
 
 // Resolve returns the addresses of a name or an IP address, at least one.
