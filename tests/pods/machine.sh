@@ -132,7 +132,7 @@ add_tools_image() {
   done
   ldd /usr/bin/curl | grep -o '/[^ ]*' | xargs cp -L --parents -t "$files"
   tar -C "$files" -cf "$files.tar" .
-  go -C docs/deploy run ./image -name docker.io/library/tools:1 -entrypoint "/bin/sleep 1000000" -o "$files.oci" "amd64=$files.tar"
+  go -C tests/deploy run ./image -name docker.io/library/tools:1 -entrypoint "/bin/sleep 1000000" -o "$files.oci" "amd64=$files.tar"
   tar -C "$files.oci" -cf "$root/images/tools.tar" .
 }
 

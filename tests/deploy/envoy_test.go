@@ -22,7 +22,13 @@ var buildWeir = sync.OnceValues(func() ([]byte, error) {
 	return exec.Command("go", "-C", "../..", "build", "-buildvcs=false", "-o", binary, "./cmd/node").CombinedOutput()
 })
 
+// testdata is the folder of the tests' own files. Like all their paths, it is relative to docs/deploy.
+const testdata = "../../tests/deploy/testdata/"
+
 func TestMain(m *testing.M) {
+	if err := os.Chdir("../../docs/deploy"); err != nil {
+		log.Fatal(err)
+	}
 	dir, err := os.MkdirTemp("", "weir-deploy")
 	if err != nil {
 		log.Fatal(err)

@@ -56,7 +56,7 @@ func templateOf(t *testing.T, chart string, flags ...string) []*resource.Resourc
 // variants returns the files with values that turn on the optional parts.
 func variants(t *testing.T) []string {
 	t.Helper()
-	files, err := filepath.Glob("testdata/*.yaml")
+	files, err := filepath.Glob(testdata + "*.yaml")
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

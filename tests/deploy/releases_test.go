@@ -96,7 +96,7 @@ func summarize(t *testing.T, flags ...string) (lines []string) {
 // releasedFiles returns the files of all releases that match a pattern.
 func releasedFiles(t *testing.T, pattern string) []string {
 	t.Helper()
-	files, err := filepath.Glob("testdata/releases/*/" + pattern)
+	files, err := filepath.Glob(testdata + "releases/*/" + pattern)
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

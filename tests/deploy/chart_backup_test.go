@@ -16,7 +16,7 @@ func TestAlertFiresWhileBackupsFail(t *testing.T) {
 	dir := t.TempDir()
 	for name, data := range map[string][]byte{
 		"rules.json": find[struct{ Spec json.RawMessage }](t, objects, "PrometheusRule", "weir").Spec,
-		"test.yaml":  readFile(t, "testdata/alerts/backup.yaml"),
+		"test.yaml":  readFile(t, testdata+"alerts/backup.yaml"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
 			t.Fatal(err)

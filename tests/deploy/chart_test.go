@@ -30,7 +30,7 @@ func TestChartIsConsistent(t *testing.T) {
 
 // The chart is the source of truth. The files for Kustomize must describe the same nodes.
 func TestKustomizeAgreesWithChart(t *testing.T) {
-	flags := map[bool][]string{true: {"-f", "testdata/tls.yaml"}}
+	flags := map[bool][]string{true: {"-f", testdata + "tls.yaml"}}
 	for _, all := range []bool{false, true} {
 		want := decode(t, template(t, flags[all]...)).essence(t)
 		got := render(t, copyFolder(t, all)).essence(t)
@@ -131,7 +131,7 @@ func TestEnvoyGatewayNarrowsTheAPIPort(t *testing.T) {
 }
 
 func TestAlertsSelectTheirRelease(t *testing.T) {
-	objects := template(t, "-f", "testdata/gateways.yaml")
+	objects := template(t, "-f", testdata+"gateways.yaml")
 	data, err := objects[slices.IndexFunc(objects, func(o *resource.Resource) bool { return o.GetKind() == "PrometheusRule" })].AsYAML()
 	if err != nil {
 		t.Fatal(err)

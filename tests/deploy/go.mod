@@ -1,6 +1,6 @@
-// Checks of the files in this folder. A module of its own, so that weir does not
+// Checks of the files in docs/deploy. A module of its own, so that weir does not
 // depend on what they are checked with.
-module weir/docs/deploy
+module weir/tests/deploy
 
 go 1.26.0
 
