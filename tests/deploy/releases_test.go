@@ -13,48 +13,63 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// Each release has a folder in testdata/releases, with the values.yaml of its chart, and files that turn on the optional
-// parts. Beside each file is a summary of what the release's chart made of it. To add a release, copy these files,
-// and run this while the chart is still that of the release:
+// releases lists the releases with a chart, the oldest first. Each has the values.yaml of its chart, and files that turn
+// on the optional parts. Beside each file is a summary of what the release's chart made of it. A release's folder in
+// testdata/releases has only what differs from the release before it. To add a release, list it, copy the files that
+// have changed, and run this while the chart is still that of the release:
 //
 //	go test -run ValuesOfReleases -record COMMIT
+var releases = []string{"d90716a", "f37392b", "9154788", "1adde8a", "9a8d3a5"}
+
 var record = flag.String("record", "", "write the summaries of this release")
 
 func TestChartKeepsKeysOfReleases(t *testing.T) {
 	current := readValues(t, "helm/values.yaml")
-	for _, file := range releasedFiles(t, "values.yaml") {
-		for _, key := range missingKeys(readValues(t, file), current) {
-			t.Errorf("helm/values.yaml lacks the key %s of %s", key, file)
+	for _, release := range releases {
+		for _, key := range missingKeys(readValues(t, releasedFiles(t, release, "*.yaml")["values.yaml"]), current) {
+			t.Errorf("helm/values.yaml lacks the key %s of %s", key, release)
 		}
 	}
 }
 
 func TestValuesOfReleasesKeepTheirEffect(t *testing.T) {
-	for _, file := range releasedFiles(t, "*.yaml") {
-		folder := filepath.Dir(file)
-		got := summarize(t, "-f", folder+"/values.yaml", "-f", file)
-		summary := strings.TrimSuffix(file, ".yaml") + ".txt"
-		if *record == filepath.Base(folder) {
-			if err := os.WriteFile(summary, []byte(strings.Join(got, "\n")+"\n"), 0o600); err != nil {
-				t.Fatal(err)
+	for _, release := range releases {
+		files := releasedFiles(t, release, "*.yaml")
+		for name, file := range files {
+			got := summarize(t, "-f", files["values.yaml"], "-f", file)
+			summary := strings.TrimSuffix(name, ".yaml") + ".txt"
+			if *record == release {
+				recordSummary(t, release, summary, strings.Join(got, "\n")+"\n")
 			}
-		}
-		want, err := os.ReadFile(summary)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for line := range strings.Lines(string(want)) {
-			if !slices.Contains(got, strings.TrimSpace(line)) {
-				t.Errorf("%s no longer gives %s", file, line)
+			want := readFile(t, releasedFiles(t, release, "*.txt")[summary])
+			for line := range strings.Lines(string(want)) {
+				if !slices.Contains(got, strings.TrimSpace(line)) {
+					t.Errorf("%s of %s no longer gives %s", name, release, line)
+				}
 			}
 		}
 	}
 }
 
+// recordSummary writes a summary, unless the release already has the same.
+func recordSummary(t *testing.T, release, name, text string) {
+	if old, _ := os.ReadFile(releasedFiles(t, release, "*.txt")[name]); string(old) == text {
+		return
+	}
+	folder := testdata + "releases/" + release
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // "helm upgrade --reuse-values" keeps the defaults of the old chart, so the templates see none of the newer values.
 func TestChartNeedsNoValuesBeyondThoseOfReleases(t *testing.T) {
-	for _, file := range releasedFiles(t, "*.yaml") {
-		defaults := filepath.Dir(file) + "/values.yaml"
+	for _, release := range releases {
+		files := releasedFiles(t, release, "*.yaml")
+		defaults := files["values.yaml"]
 		chart := t.TempDir()
 		if err := os.CopyFS(chart, os.DirFS("helm")); err != nil {
 			t.Fatal(err)
@@ -62,8 +77,10 @@ func TestChartNeedsNoValuesBeyondThoseOfReleases(t *testing.T) {
 		if err := os.WriteFile(chart+"/values.yaml", readFile(t, defaults), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		flags := []string{"-f", defaults, "-f", file, "--set=image.tag=1,existingSecret=mine"} // a generated Secret is random
-		sameYAML(t, file, templateOf(t, chart, flags...), marshal(t, templateOf(t, "helm", flags...)))
+		for name, file := range files {
+			flags := []string{"-f", defaults, "-f", file, "--set=image.tag=1,existingSecret=mine"} // a generated Secret is random
+			sameYAML(t, name+" of "+release, templateOf(t, chart, flags...), marshal(t, templateOf(t, "helm", flags...)))
+		}
 	}
 }
 
@@ -93,12 +110,18 @@ func summarize(t *testing.T, flags ...string) (lines []string) {
 	return lines
 }
 
-// releasedFiles returns the files of all releases that match a pattern.
-func releasedFiles(t *testing.T, pattern string) []string {
+// releasedFiles returns the paths of a release's files that match a pattern, by their names.
+func releasedFiles(t *testing.T, release, pattern string) map[string]string {
 	t.Helper()
-	files, err := filepath.Glob(testdata + "releases/*/" + pattern)
-	if err != nil || len(files) == 0 {
-		t.Fatal(files, err)
+	files := map[string]string{}
+	for _, folder := range releases[:slices.Index(releases, release)+1] {
+		paths, _ := filepath.Glob(testdata + "releases/" + folder + "/" + pattern)
+		for _, path := range paths {
+			files[filepath.Base(path)] = path
+		}
+	}
+	if len(files) == 0 {
+		t.Fatalf("%s has no %s", release, pattern)
 	}
 	return files
 }
