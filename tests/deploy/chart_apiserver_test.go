@@ -17,7 +17,7 @@ func checkChart(k *kubernetes) {
 	if err != nil {
 		k.t.Fatal(err)
 	}
-	k.run(here + "/../../scripts/pack-chart . 0.4-25-g5402a86")
+	k.run(here + "/../../scripts/lib/pack-chart . 0.4-25-g5402a86")
 	k.run("kubectl create namespace shop && kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted")
 	k.run("kubectl create namespace gateways && kubectl config set-context --current --namespace shop")
 	values := " weir-chart.tgz --set image.repository=weir --set-file policy=" + here + "/kubernetes/policy.yaml "

@@ -58,7 +58,7 @@ func needsNetworks(t *testing.T) {
 
 // These install the tools of a client in the checkout, unless they are there already.
 var (
-	installJavaScript = sync.OnceValues(exec.Command("../../scripts/js-env").CombinedOutput)
+	installJavaScript = sync.OnceValues(exec.Command("../../scripts/lib/js-env").CombinedOutput)
 	installPython     = sync.OnceValues(exec.Command("../../scripts/python-env").CombinedOutput)
 )
 
@@ -67,7 +67,7 @@ func needsJavaScript(t *testing.T) {
 	t.Helper()
 	needs(t, "npm")
 	if out, err := installJavaScript(); err != nil {
-		leaveOut(t, "Node.js 20 and the client's tools, but scripts/js-env fails\n"+string(out))
+		leaveOut(t, "Node.js 20 and the client's tools, but scripts/lib/js-env fails\n"+string(out))
 	}
 }
 

@@ -13,8 +13,9 @@ func TestVersionCountsCommitsSinceLatestRelease(t *testing.T) {
 	t.Parallel()
 	// The script works in a repository of its own, whose second commit stands for the last row of the table.
 	shell := exec.Command("bash", "-euc", `
-		mkdir "$1/scripts" "$1/docs"
-		cp scripts/version scripts/usage.sh "$1/scripts"
+		mkdir -p "$1/scripts/lib" "$1/docs"
+		cp scripts/version "$1/scripts"
+		cp scripts/lib/usage.sh "$1/scripts/lib"
 		cp docs/releases.md "$1/docs"
 		cd "$1"
 		export GIT_CONFIG_GLOBAL=/dev/null

@@ -26,9 +26,9 @@ const (
 func TestImageHasPinnedZonesAndCAs(t *testing.T) {
 	dir := t.TempDir()
 	archive := filepath.Join(dir, "image.tar")
-	said := run(t, "../../../scripts/image", archive, "1.2.3", "amd64=main.go") // any file will do as the binary
+	said := run(t, "../../../scripts/lib/image", archive, "1.2.3", "amd64=main.go") // any file will do as the binary
 	if want := "the image has time zones " + zoneVersion + " and CA certificates " + caVersion + "\n"; said != want {
-		t.Errorf("scripts/image says %q, want %q", said, want)
+		t.Errorf("scripts/lib/image says %q, want %q", said, want)
 	}
 	run(t, "tar", "-C", dir, "-xf", archive)
 	files := readImage(t, dir)

@@ -1,5 +1,5 @@
 // Image writes an OCI image layout without a container engine. Each argument names an architecture and a tar file
-// with all files of its image. scripts/image calls it.
+// with all files of its image. scripts/lib/image calls it.
 //
 //	image -name weir:1.0 -o layout amd64=amd64.tar arm64=arm64.tar
 package main
