@@ -24,7 +24,8 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: 1.26.x
-      - uses: mamba-org/setup-micromamba@v2
+          check-latest: true # the runner may have an older patch
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: .ci/run
