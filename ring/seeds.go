@@ -20,6 +20,9 @@ const (
 	lookupWait    = 2 * time.Second  // for look-ups, before the node tries the addresses that it has
 	lookupTimeout = 30 * time.Second // of a look-up, until one times out
 	keepAddresses = 24 * time.Hour   // while look-ups fail, as in RFC 8767
+
+	// A resolver also says "not found" after one of its search domains has timed out, which takes at least this long.
+	resolverTimeout = time.Second
 )
 
 // CheckSeeds returns an error if a seed is neither host:port nor dns+name:port.
@@ -40,9 +43,10 @@ func CheckSeeds(seeds []string) error {
 type seed struct {
 	host, port string
 	lookup     attempt
-	found      []string  // by the run of lookup, which owns it until it ends
-	ips        []string  // of the last look-up that DNS has answered
-	at         time.Time // of that answer
+	found      []string      // by the run of lookup, which owns it until it ends
+	took       time.Duration // likewise
+	ips        []string      // of the last look-up that DNS has answered
+	at         time.Time     // of that answer
 }
 
 func newSeeds(list []string) []*seed {
@@ -71,7 +75,9 @@ func (r *Ring) resolveSeeds(ctx context.Context) {
 			continue
 		}
 		s.lookup.begin(&r.attempts, func(timeout time.Duration) (err error) {
+			began := time.Now()
 			s.found, err = r.config.lookup(r.leaving, s.host, timeout)
+			s.took = time.Since(began)
 			return err
 		})
 		if len(s.ips) == 0 {
@@ -99,7 +105,7 @@ func (r *Ring) noteLookup(s *seed) {
 		return // this node has ended the look-up
 	}
 	failure, ok := errors.AsType[*net.DNSError](err)
-	gone := ok && failure.IsNotFound
+	gone := ok && failure.IsNotFound && s.took < resolverTimeout
 	if gone || time.Since(s.at) >= keepAddresses {
 		s.ips = nil
 	}

@@ -162,3 +162,21 @@ func TestSeedForgetsItsAddressesAfterADay(t *testing.T) {
 		}
 	})
 }
+
+func TestSeedKeepsItsAddressesAfterASlowNotFound(t *testing.T) {
+	for delay, want := range map[time.Duration]string{
+		999 * time.Millisecond: "[weir.test:7946: the name does not resolve]",
+		time.Second:            "[]",
+	} {
+		virtually(t, func(t *testing.T, w *world) {
+			w.start(1, noSeeds)
+			dns := new(resolver).set(0, nil, host(1))
+			r := w.start(2, dns.seeds("weir.test:7946"))
+			dns.set(delay, errNXDomain)
+			time.Sleep(time.Minute)
+			if got := troubles(r); got != want {
+				t.Errorf("after %s: %s, want %s", delay, got, want)
+			}
+		})
+	}
+}
