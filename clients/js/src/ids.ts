@@ -26,6 +26,19 @@ export async function accountText(value: unknown): Promise<unknown> {
   return bytes.length > maxBytes ? sha256(bytes) : text;
 }
 
+/**
+ * Replaces the values of secret tokens, and those too long for weir, with their hashes. The client for Go does the same, so
+ * that both use the same buckets.
+ */
+export async function hashUnsafe(params: Record<string, string>): Promise<Record<string, string>> {
+  const values: Record<string, string> = {};
+  for (const [name, value] of Object.entries(params)) {
+    const bytes = new TextEncoder().encode(value);
+    values[name] = name === "token" || bytes.length > 256 ? await sha256(bytes) : value;
+  }
+  return values;
+}
+
 /** Prefers toJSON, which the client's methods use, too. A visitor's object may have fields with these names. */
 function ownText(value: { toJSON?: unknown; toString?: unknown }): string | undefined {
   const json: unknown = typeof value.toJSON === "function" ? value.toJSON() : undefined;
@@ -44,7 +57,7 @@ async function bytesText(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
 }
 
 /** Returns the hash in hex. */
-export async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
+async function sha256(bytes: Uint8Array<ArrayBuffer>): Promise<string> {
   const hash = new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
   return Array.from(hash, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }

@@ -13,7 +13,7 @@ import { type Candidates, choose, type Location } from "./choice.js";
 import type { Client } from "./client.js";
 import { RequestError } from "./errors.js";
 import { visitorOf } from "./grpc.js";
-import { accountText, idText, sha256 } from "./ids.js";
+import { accountText, hashUnsafe, idText } from "./ids.js";
 import { logUnknownOptions } from "./mistakes.js";
 import { PermitState } from "./permit.js";
 import { type Match, wellFormed } from "./routes.js";
@@ -246,17 +246,4 @@ function merge(path: Params, details: Params = {}): Record<string, string> {
 /** Matches both X-RateLimit-* and RateLimit-*. A refusal inside a handler drops those of the route. */
 export function isLimitHeader(header: string): boolean {
   return /^(x-)?ratelimit/i.test(header);
-}
-
-/**
- * Replaces the values of secret tokens, and those too long for weir, with their hashes. The client for Go does the same, so
- * that both use the same buckets.
- */
-export async function hashUnsafe(params: Record<string, string>): Promise<Record<string, string>> {
-  const values: Record<string, string> = {};
-  for (const [name, value] of Object.entries(params)) {
-    const bytes = new TextEncoder().encode(value);
-    values[name] = name === "token" || bytes.length > 256 ? await sha256(bytes) : value;
-  }
-  return values;
 }

@@ -1,7 +1,7 @@
 // The client of a store for another library.
 import { Client, type ClientOptions } from "./client.js";
 import { AwayError } from "./errors.js";
-import { hashUnsafe } from "./limit.js";
+import { hashUnsafe } from "./ids.js";
 import type { Action, AnyCheck, Checked } from "./types.js";
 import { Feature } from "./upgrade.js";
 import { warner } from "./warn.js";
