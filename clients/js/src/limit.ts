@@ -17,7 +17,6 @@ import { accountText, hashUnsafe, idText } from "./ids.js";
 import { logUnknownOptions } from "./mistakes.js";
 import { PermitState } from "./permit.js";
 import { type Match, wellFormed } from "./routes.js";
-import { sleep } from "./sleep.js";
 import { takeTurn } from "./turn.js";
 import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from "./types.js";
 import { warner, warnOnce } from "./warn.js";
@@ -135,8 +134,7 @@ export async function decide<Context>(
     await permit.cancel();
     throw error;
   }
-  if (decision.allowed && decision.delay) await sleep(decision.delay);
-  if (decision.allowed && decision.hold) permit.hold(options.renewAfterDisconnect);
+  await permit.awaitTurn(undefined, options.renewAfterDisconnect);
   return permit;
 }
 

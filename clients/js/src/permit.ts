@@ -55,6 +55,19 @@ export class PermitState {
     return this.decision.hold ? this.hold() : undefined;
   }
 
+  /** Sleeps until the turn of an allowed request, and then holds its slots. If the signal aborts first, it cancels and throws. */
+  async awaitTurn(signal: AbortSignal | undefined, bound?: number): Promise<void> {
+    if (!this.decision.allowed) return;
+    try {
+      await sleep(this.decision.delay, signal);
+      signal?.throwIfAborted();
+    } catch (error) {
+      await this.cancel();
+      throw error;
+    }
+    if (this.decision.hold) this.hold(bound);
+  }
+
   /** Starts to renew the slots, if there are any. The release closes the permit, except after `fail`. `bound` is the option `renewAfterDisconnect`. */
   hold(bound?: number): Held {
     const close = () => (this.#hasFailed ? this.#refunds : this.close());
@@ -229,13 +242,6 @@ export async function acquire(client: Decider & Keeper, request: ApiRequest, sig
   if (!decision.allowed) throw new RefusedError(decision);
   const state = new PermitState(client, take, decision, askedAt);
   state.visitor = { hasLeft: () => Boolean(signal?.aborted) };
-  try {
-    await sleep(decision.delay, signal);
-    signal?.throwIfAborted();
-  } catch (error) {
-    await state.cancel();
-    throw error;
-  }
-  if (decision.hold) state.hold();
+  await state.awaitTurn(signal);
   return state;
 }
