@@ -1,21 +1,21 @@
 import { connect } from "#connect";
 import { needsNode } from "./actions.js";
-import { Alone, aloneOf } from "./alone.js";
+import { Alone, aloneOf } from "./calls/alone.js";
+import { type Fallback, LocalLimiter } from "./calls/fallback.js";
+import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./calls/mistakes.js";
+import { Nodes } from "./calls/nodes.js";
+import { type Kind, Queue } from "./calls/queue.js";
+import { verify } from "./calls/verify.js";
 import { DeprecatedClient, withoutPeek } from "./deprecated.js";
-import { connectThrough, type Dispatcher } from "./dispatcher.js";
 import { AwayError, RequestError } from "./errors.js";
-import { type Fallback, LocalLimiter } from "./fallback.js";
-import { connectBy } from "./fetch.js";
-import { logUnknownOptions, mistakeLogger, remedyForProblem } from "./mistakes.js";
-import { Nodes } from "./nodes.js";
-import { acquire, permitFor } from "./permit.js";
-import { type Kind, Queue } from "./queue.js";
-import { requeue, withGates } from "./requeue.js";
-import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./reserve.js";
-import { sleep, unlessAborted } from "./sleep.js";
-import { keep, type Release } from "./slots.js";
+import { acquire, permitFor } from "./permit/permit.js";
+import { requeue, withGates } from "./permit/requeue.js";
+import { type CostsReservation, type Reservation, reserve, reserveCosts } from "./permit/reserve.js";
+import { sleep, unlessAborted } from "./permit/sleep.js";
+import { keep, type Release } from "./permit/slots.js";
+import { connectThrough, type Dispatcher } from "./transport/dispatcher.js";
+import { connectBy } from "./transport/fetch.js";
 import type { AllowanceDecision, AllowanceRequest, AnyCheck, ApiRequest, CheckAnswer, CheckOptions, Costs, Decision, Permit, Problem, TurnOptions, WaitOptions } from "./types.js";
-import { verify } from "./verify.js";
 import { warner } from "./warn.js";
 
 /** The options of a {@link Client}. */

@@ -1,9 +1,9 @@
-import { Counters, checkWindow } from "./counters.js";
-import { StoreClient, type StoreOptions } from "./store-client.js";
+import { Counters, checkWindow } from "./stores/counters.js";
+import { StoreClient, type StoreOptions } from "./stores/store-client.js";
+import { WindowList } from "./stores/window-list.js";
 import type { Action } from "./types.js";
-import { WindowList } from "./window-list.js";
 
-export type { StoreOptions } from "./store-client.js";
+export type { StoreOptions } from "./stores/store-client.js";
 
 /** The count of a key, and the end of its window. */
 export interface Hits {

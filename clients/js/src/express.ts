@@ -2,20 +2,20 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Client } from "./client.js";
-import { onDisconnect } from "./disconnect.js";
-import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./express-ws.js";
-import type { Held } from "./held.js";
-import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./limit.js";
-import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } from "./node-refund.js";
-import { holdUntilEnd } from "./node-slots.js";
-import type { PermitState } from "./permit.js";
-import { trackPermits } from "./permit-of.js";
-import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, splitAtMount, urlOf } from "./plain-node.js";
-import { matcher, named } from "./routes.js";
+import { onDisconnect } from "./middleware/disconnect.js";
+import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./middleware/express-ws.js";
+import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
+import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } from "./middleware/node-refund.js";
+import { holdUntilEnd } from "./middleware/node-slots.js";
+import { trackPermits } from "./middleware/permit-of.js";
+import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, splitAtMount, urlOf } from "./middleware/plain-node.js";
+import { matcher, named } from "./middleware/routes.js";
+import type { Held } from "./permit/held.js";
+import type { PermitState } from "./permit/permit.js";
 import type { Allowed, Refused } from "./types.js";
 
-export type { LimitOptions } from "./limit.js";
-export { permitOf } from "./permit-of.js";
+export type { LimitOptions } from "./middleware/limit.js";
+export { permitOf } from "./middleware/permit-of.js";
 
 /** The part of Express' `Request` that the middleware uses. */
 export interface ExpressRequest {

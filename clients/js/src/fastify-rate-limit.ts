@@ -1,7 +1,7 @@
-import { type Counter, Counters, checkWindow } from "./counters.js";
-import { StoreClient, type StoreOptions } from "./store-client.js";
+import { type Counter, Counters, checkWindow } from "./stores/counters.js";
+import { StoreClient, type StoreOptions } from "./stores/store-client.js";
 
-export type { StoreOptions } from "./store-client.js";
+export type { StoreOptions } from "./stores/store-client.js";
 
 type Result = { current: number; ttl: number };
 type Count = (key: string, done: (error: Error | null, result?: Result) => void, timeWindow: number, max?: number) => void;

@@ -1,18 +1,18 @@
-import type { Candidate } from "./choice.js";
 import type { Client } from "./client.js";
-import type { HonoContext } from "./hono-context.js";
-import { hasHungUp, serveWithRefund } from "./hono-refund.js";
-import { covers, type HonoRoute, isHandler, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./hono-routes.js";
-import { serveWithSlots } from "./hono-slots.js";
-import { type AnyId, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./limit.js";
-import { trackPermits } from "./permit-of.js";
-import { named } from "./routes.js";
+import type { Candidate } from "./middleware/choice.js";
+import type { HonoContext } from "./middleware/hono-context.js";
+import { hasHungUp, serveWithRefund } from "./middleware/hono-refund.js";
+import { covers, type HonoRoute, isHandler, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./middleware/hono-routes.js";
+import { serveWithSlots } from "./middleware/hono-slots.js";
+import { type AnyId, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
+import { trackPermits } from "./middleware/permit-of.js";
+import { named } from "./middleware/routes.js";
 import type { Refused } from "./types.js";
 
-export type { HonoContext } from "./hono-context.js";
-export { holdWhileOpen } from "./hono-sockets.js";
-export type { LimitOptions } from "./limit.js";
-export { permitOf } from "./permit-of.js";
+export type { HonoContext } from "./middleware/hono-context.js";
+export { holdWhileOpen } from "./middleware/hono-sockets.js";
+export type { LimitOptions } from "./middleware/limit.js";
+export { permitOf } from "./middleware/permit-of.js";
 
 /** `matchedRoutes` of `hono/route`. */
 export type MatchedRoutes = (context: any) => readonly { method: string; path: string }[];

@@ -9,13 +9,13 @@
 // With NestJS, a block that lasts at least `ttl`, as by default, is weir's `block_for` and costs no further call. With
 // a shorter block, a hit that begins or extends it takes several calls to weir.
 
-import { Counters, checkWindow } from "./counters.js";
-import { applyInPeriod } from "./periods.js";
-import { keyOf, maxLimit, StoreClient, type StoreOptions, spanOf, timeLeft } from "./store-client.js";
+import { Feature } from "./calls/upgrade.js";
+import { Counters, checkWindow } from "./stores/counters.js";
+import { applyInPeriod } from "./stores/periods.js";
+import { keyOf, maxLimit, StoreClient, type StoreOptions, spanOf, timeLeft } from "./stores/store-client.js";
 import type { Checked } from "./types.js";
-import { Feature } from "./upgrade.js";
 
-export type { StoreOptions } from "./store-client.js";
+export type { StoreOptions } from "./stores/store-client.js";
 
 /** What the throttler expects for a hit. Times are in seconds. */
 export interface ThrottlerRecord {

@@ -8,9 +8,9 @@ import { type IRateLimiterStoreOptions, RateLimiterRes, type RateLimiterStoreAbs
 // @ts-expect-error: the library's index declares this class, but does not export it
 import StoreAbstract from "rate-limiter-flexible/lib/RateLimiterStoreAbstract.js";
 import { checkUnits } from "./actions.js";
-import { type Counter, Counters } from "./counters.js";
-import type { Count } from "./periods.js";
-import { maxLimit, maxSpan, StoreClient, type StoreOptions, spanOf } from "./store-client.js";
+import { type Counter, Counters } from "./stores/counters.js";
+import type { Count } from "./stores/periods.js";
+import { maxLimit, maxSpan, StoreClient, type StoreOptions, spanOf } from "./stores/store-client.js";
 
 /** The library's options, and those of the client under `weir`. */
 export interface RateLimiterWeirOptions extends Omit<IRateLimiterStoreOptions, "storeClient"> {

@@ -6,7 +6,7 @@ import { type Handler, Hono, type MiddlewareHandler } from "hono";
 import { matchedRoutes } from "hono/route";
 import { limiter } from "weir-client/express";
 import { limiter as honoLimiter } from "weir-client/hono";
-import { matcher } from "../dist/routes.js";
+import { matcher } from "../dist/middleware/routes.js";
 import { allowed } from "./fake.js";
 import { invalid, recorder, send, serve } from "./harness.js";
 

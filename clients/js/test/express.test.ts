@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { after, test } from "node:test";
 import { Client } from "weir-client";
 import { limiter, refuse } from "weir-client/express";
-import { matcher } from "../dist/routes.js";
+import { matcher } from "../dist/middleware/routes.js";
 import { fresh, nodes } from "./live.js";
 import { app, bots } from "./chat-express.js";
 

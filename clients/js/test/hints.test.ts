@@ -3,7 +3,7 @@ import { json } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { Agent } from "undici";
 import { type ApiRequest, Client, type ClientOptions } from "weir-client";
-import { Hints, type Keys } from "../dist/hints.js";
+import { Hints, type Keys } from "../dist/calls/hints.js";
 import { allowed } from "./fake.js";
 import { serve } from "./harness.js";
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { Attempt, Pings } from "../dist/patience.js";
+import { Attempt, Pings } from "../dist/calls/patience.js";
 import { fake } from "./fake.js";
 
 const request = { route: "GET /" };

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { ResponseReader } from "../dist/response.js";
+import { ResponseReader } from "../dist/transport/response.js";
 
 const seconds = Number(process.env.FUZZ_SECONDS ?? 0);
 const runs = seconds > 0 ? { numRuns: Number.MAX_SAFE_INTEGER, interruptAfterTimeLimit: 1000 * seconds } : { numRuns: 300 };

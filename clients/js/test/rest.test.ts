@@ -1,7 +1,7 @@
 // A named wildcard is a parameter, however the middleware finds the route.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { matcher, named } from "../dist/routes.js";
+import { matcher, named } from "../dist/middleware/routes.js";
 
 for (const rest of ["*object", "{object...}", ":object{.+}", "<path:object>"]) {
   test(`the rest of a path is the parameter of ${rest}`, () => {

@@ -1,0 +1,247 @@
+import { mustNotRepeat, needsNode } from "../actions.js";
+import { AwayError, RequestError } from "../errors.js";
+import type { Connect, Response, Send } from "../transport/connect.js";
+import type { Extend } from "../transport/timeout.js";
+import { explain, NotProcessed, turnedAway } from "../transport/unprocessed.js";
+import type { ApiAction, Problem } from "../types.js";
+import { overdueAfter } from "./distance.js";
+import { Health } from "./health.js";
+import { Hints } from "./hints.js";
+import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
+import { Attempt, Pings } from "./patience.js";
+
+interface Node {
+  readonly url: string;
+  readonly send: Send;
+  /** Calls under way. */
+  calls: number;
+  readonly health: Health;
+  readonly pings: Pings;
+  /** Milliseconds that its quickest call took; missing before the first answer. */
+  quickest?: number;
+  /** Since when it has owed an answer, by `performance.now()`, if calls are under way. */
+  awaited: number;
+}
+
+type Actions = readonly (ApiAction | undefined)[];
+
+function newNode(url: string, send: Send, allPings?: Pings[]): Node {
+  return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), awaited: 0 };
+}
+
+/** The answer to one request. */
+export type Answer = { allowed: boolean; degraded?: boolean; taken?: true } | { error: Problem };
+
+/** A 4xx that is not weir's. It does not prove that no node has processed the call. */
+export class ProxyError extends RequestError {}
+
+/** The nodes of a cluster. Any of them answers any request. */
+export class Nodes {
+  readonly urls: readonly string[];
+  readonly #connect: (url: string) => Send;
+  readonly #nodes: Node[];
+  readonly #hints: Hints<Node>;
+  readonly #timeout: number;
+  readonly #logMistake = mistakeLogger();
+  #next: number; // the node that the next call starts with
+
+  /**
+   * @param urls - API addresses
+   * @param timeout - milliseconds for a whole call
+   * @param maxAge - milliseconds for which a connection is used
+   */
+  constructor(urls: readonly string[], token: string | undefined, timeout: number, maxAge: number, connect: Connect) {
+    if (urls.length === 0) throw new TypeError("nodes: must contain at least one address");
+    if (!(timeout > 0 && timeout < 2 ** 31)) throw new TypeError(`timeout: ${timeout} is not a positive number of milliseconds`);
+    if (!(maxAge > 0)) throw new TypeError(`maxConnectionAge: ${maxAge} is not a positive number of milliseconds`);
+    const headers = new Headers({ "Content-Type": "application/json" });
+    if (token !== undefined) headers.set("Authorization", `Bearer ${token}`); // Headers removes a line break at the end
+    this.urls = urls.map(base);
+    this.#connect = (url) => connect(url, Object.fromEntries(headers), maxAge);
+    const allPings: Pings[] = [];
+    this.#nodes = this.urls.map((url) => newNode(url, this.#connect(url), allPings));
+    this.#hints = new Hints(this.#nodes);
+    this.#timeout = timeout;
+    this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
+  }
+
+  /** Milliseconds of a round trip to the farthest healthy node. It goes by each node's quickest call, which load does not prolong. */
+  get distance(): number {
+    return this.#nodes.reduce((farthest, node) => (node.health.hasFailed ? farthest : Math.max(farthest, node.quickest ?? 0)), 0);
+  }
+
+  /** Whether the next call tests a failed node. It should contain only one request, because the node may still hang. */
+  isProbing(once: boolean): boolean {
+    return this.#due(this.#nodes, performance.now(), once) !== undefined;
+  }
+
+  /** Sends a request to one address, without failover, and returns the answer or the error. */
+  ask(url: string, path: string, body: string): Promise<Answer | Error> {
+    const node = newNode(url, this.#connect(url));
+    return post(node, path, [body], this.#timeout).then(([answers]) => answers[0]!, (error: Error) => error);
+  }
+
+  /**
+   * Sends requests in one call, to one node after another until one answers.
+   *
+   * @param bodies - the requests as JSON
+   * @param actions - those of the requests
+   * @param waited - milliseconds that the oldest request was queued
+   * @param first - the first request, for hints
+   * @throws RequestError if a node rejects the whole call
+   * @throws AwayError if no node answers in time
+   */
+  async call(path: string, bodies: readonly string[], actions: Actions, waited: number, first: unknown): Promise<Answer[]> {
+    const once = actions.some(mustNotRepeat);
+    const began = performance.now();
+    const keys = path === "v1/decide" && bodies.length === 1 && !once ? this.#hints.keysOf(first) : undefined;
+    const nodes = this.#order(began, once, actions.some(needsNode), keys && this.#hints.ownerOf(keys));
+    if (nodes.length === 0) throw new AwayError("no weir node has answered lately");
+    const alone = this.#nodes.length === 1;
+    // The address may stand for several nodes, so try another connection. After a timeout the node gets the whole time instead.
+    if (alone && !nodes[0]?.health.hasTimedOut) nodes.push(...nodes);
+    const failures: string[] = [];
+    let doubtful = false; // whether a node may have processed a try that failed
+    // Requests are queued for milliseconds. If it took longer, this process was busy, so the call still gets half of the timeout.
+    let left = this.#timeout - Math.min(waited, this.#timeout / 2);
+    for (const [i, node] of nodes.entries()) {
+      if (left <= 0) break;
+      const share = alone && once ? left : Math.min(left, Math.max(left / (nodes.length - i), this.#timeout / 4));
+      const attempt = new Attempt(node.pings, share, left);
+      const sent = attempt.began;
+      if (node.calls === 0) node.awaited = sent;
+      node.calls++;
+      try {
+        const [answers, response] = await post(node, path, bodies, share, attempt.extend);
+        node.pings.noteAlive();
+        node.awaited = performance.now();
+        node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
+        if (keys) this.#hints.learn(node, keys, response);
+        node.health.succeed();
+        return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
+      } catch (error) {
+        if (error instanceof RequestError) {
+          this.#logMistake(`${shown(node.url)} ${error.message}`, remedyForProblem(error.problem));
+          node.health.succeed();
+          throw error;
+        }
+        this.#logMistake(`${shown(node.url)} ${(error as Error).message}`, remedyForFailure((error as Error).message));
+        const now = performance.now();
+        left -= Math.min(attempt.limit, now - sent); // more has passed if this process was busy
+        failures.push(`${shown(node.url)} ${(error as Error).message}`);
+        if (attempt.isQueued && left < share / 10) break; // it timed out; to skip the node would leave more requests uncounted
+        doubtful ||= !(error instanceof NotProcessed);
+        const mayRepeat = !once || !doubtful;
+        const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
+        if (!getsSecondTry) node.health.fail(sent, share);
+        if (!mayRepeat) break;
+      } finally {
+        node.calls--;
+      }
+    }
+    throw away(failures);
+  }
+
+  /**
+   * Returns the nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
+   * fewest calls first, then nodes that failed lately, except those that hang. The owner leads the healthy nodes, unless calls
+   * pile up there. With `mustTry` it omits none: a charge or a release would be lost, although the nodes may be back.
+   */
+  #order(now: number, once: boolean, mustTry: boolean, owner: Node | undefined): Node[] {
+    const first = this.#next++ % this.#nodes.length;
+    const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
+    const due = this.#due(nodes, now, once);
+    due?.health.beginTest(now);
+    const load = (node: Node) => (node === owner && !this.#pilesUp(node, now) ? -1 : node.calls);
+    const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : load(node));
+    nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
+    return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
+  }
+
+  /**
+   * Returns a failed node that is due for another try. A call that can be sent only once would be lost at a node that still hangs,
+   * so it tests one only if no node is healthy.
+   */
+  #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
+    if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
+    return nodes.find((node) => node.health.isDue(now));
+  }
+
+  /** Reports whether a node has several calls under way, and its next answer is overdue. */
+  #pilesUp(node: Node, now: number): boolean {
+    return node.calls >= 2 && now - node.awaited >= overdueAfter * this.distance;
+  }
+}
+
+/** Sends requests to one node and returns their answers, and the response with its hints. */
+async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number, extend?: Extend): Promise<[Answer[], Response]> {
+  const body = `[${bodies.join()}]`;
+  let response = await send(path, body, ms, extend).catch(explain);
+  // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
+  if (response.status === 408 && turnedAway(response)) response = await send(path, body, ms, extend).catch(explain);
+  const { status, text } = response;
+  const reason = turnedAway(response);
+  if (reason) throw new NotProcessed(reason);
+  if (status >= 400 && status < 500 && status !== 408) throw rejection(response, shown(url));
+  if (status !== 200) throw new Error(`answered with HTTP ${status}`);
+  const answers = parseJSON(text);
+  if (!Array.isArray(answers) || answers.length !== bodies.length || !answers.every(isAnswer)) {
+    throw new Error("sent an answer that is not weir's");
+  }
+  if (answers.every((answer) => statusOf(answer) === 503)) throw new NotProcessed("is not ready");
+  return [answers, response];
+}
+
+/** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
+function repeated(answer: Answer, path: string, body: string): Answer {
+  if ("error" in answer || answer.degraded) return answer;
+  if (path.startsWith("v1/allowances/")) return { ...answer, degraded: true };
+  if ((JSON.parse(body).action ?? "take") !== "take") return answer;
+  return { ...answer, degraded: true, ...(answer.allowed && { taken: true }) };
+}
+
+function hangs(node: Node): boolean {
+  return node.health.hangs;
+}
+
+function parseJSON(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Returns a node's URL for messages, without its password. */
+export function shown(url: string): string {
+  return url.replace(/\/\/:[^/]*@/, "//");
+}
+
+function isAnswer(answer: any): answer is Answer {
+  return typeof answer?.allowed === "boolean" || typeof answer?.error?.detail === "string";
+}
+
+/** Returns the HTTP status that the request would have got in a call of its own. */
+export function statusOf(answer: Answer): number {
+  return "error" in answer ? answer.error.status : 200;
+}
+
+function away(failures: string[]): AwayError {
+  return new AwayError(`no weir node answered: ${failures.join("; ")}`);
+}
+
+/** Returns a node's URL with one slash at its end. */
+function base(node: string): string {
+  const url = URL.canParse(node) ? new URL(node) : undefined;
+  if (!url || !/^https?:$/.test(url.protocol) || url.username || url.search || url.hash) {
+    throw new TypeError(`nodes: ${JSON.stringify(node)} is not an address such as http://127.0.0.1:8080`);
+  }
+  return url.href.replace(/\/*$/, "/");
+}
+
+/** Returns the error for a 4xx. If the response is not weir's, its problem says so. */
+function rejection({ status, type, text }: Response, url: string): RequestError {
+  if (type?.startsWith("application/problem+json")) return new RequestError(JSON.parse(text));
+  const detail = `HTTP ${status}, but not from weir; check what listens at ${url}`;
+  return new ProxyError({ type: "about:blank", title: `HTTP ${status}`, status, detail });
+}
