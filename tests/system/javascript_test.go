@@ -31,7 +31,8 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 	needsJavaScript(t)
 	// go test caches a result until a file changes that this process has read.
 	for _, folder := range []string{"src", "test"} {
-		if _, err := os.ReadDir(filepath.Join(client, folder)); err != nil {
+		err := filepath.WalkDir(filepath.Join(client, folder), func(_ string, _ os.DirEntry, err error) error { return err })
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -82,7 +82,8 @@ func compareJavaScriptNames(t *testing.T, release, current version) {
 	}
 	arguments := map[string]string{} // of every type
 	files, _ := filepath.Glob(old + "/dist/*.d.ts")
-	for _, file := range files {
+	inFolders, _ := filepath.Glob(old + "/dist/*/*.d.ts")
+	for _, file := range slices.Concat(files, inFolders) {
 		for _, m := range declaredType.FindAllStringSubmatch(nodetest.ReadFile(t, file), -1) {
 			arguments[m[1]] = strings.Replace(m[2], "<", "<any>", 1)
 		}

@@ -33,7 +33,8 @@ function edit(file: string, change: (text: string) => string): void {
 function comparison(dist: string, entry: string): string {
   const read = (name: string) => readFileSync(`${dist}/${name}.d.ts`, "utf8");
   const text = read(entry).replace(/export type \* from "(.*)\.js"/g, (_, name) => read(name));
-  const all = readdirSync(dist).map((file) => readFileSync(`${dist}/${file}`, "utf8"));
+  const files = readdirSync(dist, { recursive: true, encoding: "utf8" }).filter((file) => /\.[jt]s$/.test(file));
+  const all = files.map((file) => readFileSync(`${dist}/${file}`, "utf8"));
   const declared = [...text.matchAll(/^export (?:interface|type) (\w+)|^export (?:type )?\{ (.*) \}/gm)];
   const names = declared.flatMap(([, one, list]) => one ?? String(list).replaceAll("type ", "").split(", "));
   assert(names.length > 0);

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { Readable } from "node:stream";
 import { test } from "node:test";
@@ -20,10 +20,10 @@ export default {
 
 /** Writes the worker and the client as a bundler would resolve it, and returns the configuration file. */
 function bundle(folder: string): string {
-  mkdirSync(folder, { recursive: true });
+  cpSync("dist", folder, { recursive: true });
   const connect = JSON.parse(readFileSync("package.json", "utf8")).imports["#connect"].workerd.replace("dist/", "");
-  const files = readdirSync("dist").filter((name) => name.endsWith(".js"));
-  for (const name of files) writeFileSync(`${folder}/${name}`, readFileSync(`dist/${name}`, "utf8").replace('"#connect"', `"${connect}"`));
+  const files = readdirSync("dist", { recursive: true, encoding: "utf8" }).filter((name) => /^(?!cjs\/).*\.js$/.test(name));
+  writeFileSync(`${folder}/client.js`, readFileSync("dist/client.js", "utf8").replace('"#connect"', `"${connect}"`));
   writeFileSync(`${folder}/worker.js`, worker);
   const modules = ["worker.js", ...files].map((name) => `(name = "${name}", esModule = embed "${name}")`);
   const config = `using Workerd = import "/workerd/workerd.capnp";
