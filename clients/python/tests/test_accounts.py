@@ -16,7 +16,7 @@ from logins import run_example
 from starlette.testclient import TestClient
 from werkzeug.local import LocalProxy
 
-from weir_client import AsyncClient, Client, _middleware, asgi
+from weir_client import AsyncClient, Client, _log, asgi
 from weir_client.fastapi import limit
 from weir_client.flask import Weir
 
@@ -37,7 +37,7 @@ def readme_policy(text: str) -> str:
 
 @pytest.fixture
 def node(binary: str, tmp_path: Path) -> Iterator[Node]:
-    _middleware.warn_once.cache_clear()
+    _log.warn_once.cache_clear()
     (tmp_path / "limits.yaml").write_text(readme_policy("lockout") + POLICY)
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
         yield node

@@ -24,7 +24,7 @@ from harness import PATIENCE, eventually
 from test_permits import TAKE
 
 from weir_client import AsyncClient, Client, Decision, _outcome, _refunds, asgi, permit_of, wsgi
-from weir_client._middleware import warn_once
+from weir_client._log import warn_once
 from weir_client._queue import Queue
 from weir_client.fastapi import limit
 from weir_client.flask import Weir

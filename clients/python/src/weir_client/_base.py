@@ -9,10 +9,9 @@ from time import monotonic
 from typing import Generic, Literal, TypeVar
 
 from ._alone import Alone
-from ._errors import AwayError, RequestError
+from ._errors import AwayError, RequestError, lacks_route_or_value
 from ._fallback import Fallback
 from ._http import MAX_AGE, Address
-from ._middleware import lacks_route_or_value
 from ._nodes import Health
 from ._queue import Job
 from ._setup import TOKEN_REMEDY

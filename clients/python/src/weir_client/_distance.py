@@ -9,9 +9,11 @@ A busy process shares calls at any distance: it lacks CPU time, and reads answer
 
 from time import monotonic, process_time
 
+from ._http import MAX_IDLE
+
 FAR_AWAY = 0.001  # seconds of a round trip from which on jobs get calls of their own
 CALLS_PER_SECOND = 10_000  # bounds the CPU time for them
-MAX_SINGLES = 64  # bounds their connections
+MAX_SINGLES = MAX_IDLE  # bounds their connections
 OVERDUE_AFTER = 4  # round trips without an answer after which a node may hang
 BUSY = 0.6  # of one core, which is all that Python uses
 LOAD_INTERVAL = 0.1  # seconds

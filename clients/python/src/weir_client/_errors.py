@@ -53,3 +53,7 @@ class NotProcessedError(ConnectionError):
 
 class NotWeirError(ConnectionError):
     """Something other than weir's API has answered."""
+
+
+def lacks_route_or_value(error: RequestError) -> bool:
+    return error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email")

@@ -8,7 +8,7 @@ from collections.abc import Mapping, MutableMapping
 from contextlib import suppress
 from typing import Any
 
-from ._middleware import warn_once
+from ._log import warn_once
 from ._paths import layers
 
 # Keys of the environ, the scope or Django's META.

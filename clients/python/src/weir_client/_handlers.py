@@ -6,7 +6,7 @@ from concurrent.futures import Future, wait
 from typing import Any
 
 from ._forms import PERMITS
-from ._middleware import warn_once
+from ._log import warn_once
 from ._opaque import attached
 from ._permit import BasePermit, any_refunded, begin_refunds, running_loop
 from ._types import Decision

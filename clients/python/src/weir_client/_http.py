@@ -11,11 +11,10 @@ from urllib.parse import urlsplit
 
 import httptools
 
-from ._distance import MAX_SINGLES
 from ._errors import NotWeirError
 from ._names import Name
 
-MAX_IDLE = MAX_SINGLES  # connections to a node
+MAX_IDLE = 64  # connections to a node
 IDLE_TIME = 30.0  # seconds; nodes and load balancers close idle connections later than that
 MAX_AGE = 60.0  # seconds; a new connection looks the name up again, and so finds new nodes
 

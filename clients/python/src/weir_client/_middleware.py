@@ -1,13 +1,12 @@
 """What the middleware for ASGI and WSGI has in common."""
 
-import functools
 import inspect
-import logging
 from collections.abc import Callable, Mapping
 from typing import Any, cast
 
-from ._errors import RequestError
+from ._errors import RequestError, lacks_route_or_value
 from ._ids import BYTES, id_text
+from ._log import warn_once
 from ._paths import escape
 from ._types import Caller, Decision, Details, Request
 from ._wire import encode, identifier, units
@@ -75,19 +74,10 @@ def _text(value: object) -> str:
     return str(value)
 
 
-@functools.cache
-def warn_once(message: str) -> None:
-    logging.getLogger("weir_client").warning(message)
-
-
 def is_preflight(method: str, header: Callable[[str], str | None]) -> bool:
     """Report whether a request is a CORS preflight. One with a body is not: a handler might do its work."""
     has_body = header("transfer-encoding") or (header("content-length") or "0") != "0"
     return method == "OPTIONS" and bool(header("origin") and header("access-control-request-method")) and not has_body
-
-
-def lacks_route_or_value(error: RequestError) -> bool:
-    return error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email")
 
 
 def recover(error: RequestError, request: Request, preflight: bool) -> Decision:

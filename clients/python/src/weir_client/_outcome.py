@@ -6,10 +6,11 @@ from collections.abc import Callable, MutableMapping
 from time import monotonic
 from typing import Any
 
-from ._errors import RequestError
+from ._errors import RequestError, lacks_route_or_value
 from ._forms import EXCUSED, EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
-from ._middleware import lacks_route_or_value, recover, warn_once
+from ._log import warn_once
+from ._middleware import recover
 from ._opaque import attach, attached
 from ._permit import BasePermit
 from ._refunds import Refunds

@@ -7,7 +7,7 @@ from time import monotonic
 import orjson
 
 from ._errors import RequestError
-from ._middleware import warn_once
+from ._log import warn_once
 from ._types import Decision, Request
 from ._upgrade import UNKNOWN
 from ._wire import Answer, encode

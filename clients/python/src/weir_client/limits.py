@@ -14,8 +14,10 @@ import limits.aio.storage
 import limits.storage
 from limits.errors import ConfigurationError
 
-from . import AsyncClient, Client, RequestError, WeirError
+from ._async_client import AsyncClient
+from ._client import Client
 from ._counters import Counters, Steps, count_after
+from ._errors import RequestError, WeirError
 from ._http import MAX_AGE
 from ._upgrade import needs_upgrade
 
