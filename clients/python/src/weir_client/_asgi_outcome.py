@@ -20,7 +20,7 @@ class AsyncOutcome(BaseOutcome):
         self, client: AsyncClient, logins: LoginWatch, app: object, scope: Scope, receive: Receive, send: Send
     ) -> None:
         super().__init__(
-            AsyncPermit(client), logins, scope, lambda: VISIT not in scope and asgi_lacks_route(app, scope)
+            client, AsyncPermit(client), logins, scope, lambda: VISIT not in scope and asgi_lacks_route(app, scope)
         )
         self._receive = receive
         self._send = send

@@ -1,9 +1,10 @@
 """The client for asyncio."""
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from time import monotonic
+from typing import Any
 from urllib.parse import quote
 
 import orjson
@@ -173,12 +174,15 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
             yield renewing
         finally:
             renewing.cancel()
-            await asyncio.shield(self._sender().spawn(self._release(path, body, decision)))
+            await asyncio.shield(self._spawn(self._release(path, body, decision)))
 
     async def _release(self, path: str, request: JSON, decision: Decision) -> None:
         if decision.hold:
             with suppress(WeirError):  # it is logged, and the slots expire
                 await self._ask(path, with_hold(request, "release", decision))
+
+    def _spawn(self, work: Coroutine[Any, Any, None]) -> asyncio.Task[None]:
+        return self._sender().spawn(work)
 
     def _sender(self) -> AsyncSender:
         try:
@@ -212,4 +216,4 @@ class AsyncReservation:
             calls.push_async_callback(client._release, estimate.path, estimate.request, self.decision)
             for request in reversed(requests):
                 calls.push_async_callback(client._ask, estimate.path, request)
-            await asyncio.shield(client._sender().spawn(calls.aclose()))
+            await asyncio.shield(client._spawn(calls.aclose()))

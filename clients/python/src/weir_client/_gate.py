@@ -35,7 +35,7 @@ class Gate:
 
     def outcome(self, meta: MutableMapping[str, Any], lacks_route: Callable[[], bool]) -> Outcome:
         """Begin a request. The caller must settle the outcome with the status of the response."""
-        return Outcome(Permit(self.client), self._logins, meta, lacks_route)
+        return Outcome(self.client, Permit(self.client), self._logins, meta, lacks_route)
 
     def describe(self, subject: object, method: str, target: Target, meta: Mapping[str, Any]) -> tuple[Request, bool]:
         """Return the request for weir, and whether it is deferred. meta has the CGI variables."""

@@ -6,6 +6,7 @@ from collections.abc import Callable, MutableMapping
 from time import monotonic
 from typing import Any
 
+from ._base import BaseClient
 from ._errors import RequestError, lacks_route_or_value
 from ._forms import EXCUSED, EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
@@ -46,8 +47,14 @@ class BaseOutcome(abc.ABC):
     is_anonymous = False
 
     def __init__(
-        self, permit: BasePermit, logins: LoginWatch, meta: MutableMapping[str, Any], lacks_route: Callable[[], bool]
+        self,
+        client: BaseClient[Any, Any],
+        permit: BasePermit,
+        logins: LoginWatch,
+        meta: MutableMapping[str, Any],
+        lacks_route: Callable[[], bool],
     ) -> None:
+        self._client = client
         self.permit = permit
         self.meta = meta  # the environ, the scope or Django's META
         self._lacks_route = lacks_route
@@ -74,7 +81,7 @@ class BaseOutcome(abc.ABC):
                 if error.field != "route":  # no limit applies to a route that the policy lacks
                     self.meta[EXCUSED] = str(error)
                 return Decision(allowed=True)
-            self.permit._client._log_rejection(error)
+            self._client._log_rejection(error)
         return recover(error, request, preflight)
 
     def settle(self, status: int) -> None:
@@ -88,7 +95,7 @@ class BaseOutcome(abc.ABC):
         if error := self._excused:
             no_route = 'the policy lacks its route; add it, or "*"'
             cause = no_route if error.field == "route" else f"weir rejected it: {error}"
-            self.permit._client._error("route", f"a request was served uncounted, as {cause}")
+            self._client._error("route", f"a request was served uncounted, as {cause}")
         elif self.is_anonymous and self._has_login() and EXPLAINED not in self.meta:
             self._logins.note_missed_login()
 

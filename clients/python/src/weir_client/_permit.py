@@ -10,17 +10,14 @@ import time
 from collections.abc import Coroutine, Iterable, Sequence
 from concurrent.futures import Future, wait
 from contextlib import AsyncExitStack, ExitStack, nullcontext
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ._compat import Self
 from ._errors import WeirError
+from ._host import AsyncHost, BaseHost, Host
 from ._refunds import Refunds, drop_rejected_receipts
 from ._types import Check, Decision, Request
 from ._wire import Answer
-
-if TYPE_CHECKING:
-    from ._async_client import AsyncClient
-    from ._client import Client
 
 _WRONG_BUCKET = (
     "the request has spent nothing in such a bucket with refund_on; "
@@ -32,14 +29,13 @@ class BasePermit(abc.ABC):
     """Most requests have nothing to refund, so the class has the defaults."""
 
     decision: Decision  # the middleware's permit lacks it until the request is counted
-    _client: Client | AsyncClient
     _refunds: Refunds | None = None  # None after the end
     _held: ExitStack | AsyncExitStack | None = None  # closing it releases the slots
     _has_status = False
     _had_left = False  # the visitor, at the end. A later disconnect means nothing
     _missed: Sequence[str] = ()  # the buckets that were not refunded by the end
 
-    def __init__(self, client: Client | AsyncClient) -> None:
+    def __init__(self, client: BaseHost) -> None:
         self._client = client
         self._calls: list[Future[bool]] = []
 
@@ -120,7 +116,7 @@ class BasePermit(abc.ABC):
 class Permit(BasePermit):
     """A request that may go ahead, from Client.acquire. The end of its `with` block releases the slots."""
 
-    _client: Client
+    _client: Host
     _held: ExitStack | None
 
     def refund(self, bucket: str, /, *buckets: str) -> bool:
@@ -201,7 +197,7 @@ class Permit(BasePermit):
 class AsyncPermit(BasePermit):
     """Like Permit, from AsyncClient.acquire."""
 
-    _client: AsyncClient
+    _client: AsyncHost
     _held: AsyncExitStack | None
     _task: asyncio.Task[Any] | None = None
 
@@ -248,7 +244,7 @@ class AsyncPermit(BasePermit):
 
     def _start(self, refund: Request, call: Future[bool], may_block: bool) -> None:
         def spawn() -> None:
-            self._client._sender().spawn(self._send(refund, call))
+            self._client._spawn(self._send(refund, call))
 
         if running_loop() is self._loop:
             spawn()
