@@ -67,7 +67,7 @@ class AsyncGate:
             decision = await self.decide(scope, request, outcome)
         except RequestError:
             return Decision(allowed=True)
-        async with self.client.keep(request, decision):
+        async with outcome.permit._keep(request):
             await asyncio.sleep(decision.delay)
         return decision
 

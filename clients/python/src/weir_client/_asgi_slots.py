@@ -6,14 +6,13 @@ For requests with a slot, the middleware turns off the server's own sending of f
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, MutableMapping
-from contextlib import AsyncExitStack, asynccontextmanager, closing
+from contextlib import asynccontextmanager, closing
 from typing import Any
 
-from ._async_client import AsyncClient
 from ._completion import Completion, split
 from ._disconnect import Listener
 from ._permit import AsyncPermit
-from ._types import Decision, Request
+from ._types import Request
 
 Scope = MutableMapping[str, Any]
 Message = MutableMapping[str, Any]
@@ -34,37 +33,29 @@ class Slots:
 
     def __init__(self, scope: Scope, send: Send, renew_after_disconnect: float, permit: AsyncPermit) -> None:
         self._scope, self._send, self._renew_after_disconnect = scope, send, renew_after_disconnect
-        self._held = AsyncExitStack()  # closing it releases the slots, once
-        permit._hold(self._held)
+        self._permit = permit
         self._completion = Completion("GET", 200, ())
         self._head: Message | None = None  # the start of a response to HEAD, which waits for the first chunk
         self._has_trailers = False
         self._responding, self._disconnected = asyncio.Event(), asyncio.Event()
 
-    async def run(
-        self, app: Application, receive: Receive, client: AsyncClient, request: Request, decision: Decision
-    ) -> None:
-        async with self.hold(receive, client, request, decision) as (listen, respond):
+    async def run(self, app: Application, receive: Receive, request: Request) -> None:
+        async with self.hold(receive, request) as (listen, respond):
             await app(self._scope, listen, respond)
 
     @asynccontextmanager
-    async def hold(
-        self, receive: Receive, client: AsyncClient, request: Request, decision: Decision
-    ) -> AsyncIterator[tuple[Receive, Send]]:
+    async def hold(self, receive: Receive, request: Request) -> AsyncIterator[tuple[Receive, Send]]:
         """Keep the slots, and yield the receive and send that the application must use."""
         if extensions := self._scope.get("extensions"):
             self._scope["extensions"] = {k: v for k, v in extensions.items() if k not in _FILE_EXTENSIONS}
-        async with self._held:
-            renewing = await self._held.enter_async_context(client._keep(request, decision))
-            self._held.callback(asyncio.create_task(self._abandon(renewing)).cancel)
+        async with self._permit._keep(request, renew_until=self._await_abandonment):
             with closing(Listener(receive, self._disconnected.set)) as listener:
                 yield listener.receive, self._respond
 
-    async def _abandon(self, renewing: asyncio.Task[None]) -> None:
+    async def _await_abandonment(self) -> None:
         await self._disconnected.wait()
         await self._responding.wait()
         await asyncio.sleep(self._renew_after_disconnect)
-        renewing.cancel()
 
     async def _respond(self, message: Message) -> None:
         self._responding.set()
@@ -74,9 +65,9 @@ class Slots:
             case "http.response.body":
                 return await self._body(message)
             case "http.response.trailers" if not message.get("more_trailers"):
-                await self._held.aclose()
+                await self._permit._release()
             case "close":
-                await self._held.aclose()
+                await self._permit._release()
         await self._forward(message)
 
     async def _start(self, message: Message) -> None:
@@ -86,7 +77,7 @@ class Slots:
         self._completion = Completion(method, message["status"], decoded)
         self._has_trailers = bool(message.get("trailers"))
         if self._completion.is_completed_by(b""):
-            await self._held.aclose()
+            await self._permit._release()
         elif method == "HEAD":
             self._head = message
             return
@@ -100,7 +91,7 @@ class Slots:
                 await self._send({**message, "body": most, "more_body": True})
                 await self._send({**message, "body": b"", "more_body": True})  # waits until the server has sent it
                 message = {**message, "body": rest}
-            await self._held.aclose()
+            await self._permit._release()
         await self._forward(message)
 
     async def _forward(self, message: Message) -> None:

@@ -71,8 +71,7 @@ class AsyncVisit:
             return decision
         if decision.hold:
             slots = Slots(scope, self._send, self._renew_after_disconnect, self._outcome.permit)
-            holding = slots.hold(self._receive, self._gate.client, request, decision)
-            self._receive, self._send = await self._held.enter_async_context(holding)
+            self._receive, self._send = await self._held.enter_async_context(slots.hold(self._receive, request))
         if decision.delay:
             await self._outcome.permit._await_turn()
         return decision

@@ -40,9 +40,7 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
         permit.decision = decision
         if decision.refundable and isinstance(request, Mapping):
             permit._open(Refunds(request, decision, asked_at, permit._is_interrupted))
-        async with AsyncExitStack() as held:
-            permit._held = held
-            await held.enter_async_context(self.keep(request, decision))
+        async with permit._keep(request) as held:
             held.push_async_callback(permit._end)
             if decision.delay:
                 await permit._await_turn()

@@ -11,7 +11,7 @@ from ._base import RENEWALS, BaseClient
 from ._compat import Self, Unpack
 from ._errors import RefusedError, RequestError, WeirError
 from ._http import Address, Response
-from ._permit import Permit
+from ._permit import Permit, ReleaseOnError
 from ._pool import Pool
 from ._queue import Job
 from ._refunds import Refunds
@@ -41,11 +41,8 @@ class Client(BaseClient[int, Sender]):
         permit.decision = decision
         if decision.refundable and isinstance(request, Mapping):
             permit._open(Refunds(request, decision, asked_at, permit._is_interrupted))
-        with ExitStack() as held:
-            held.enter_context(permit._keep(request))
-            if decision.delay:
-                permit._await_turn()
-            held.pop_all()
+        with ReleaseOnError(permit):
+            permit._admit(request)
         return permit
 
     def decide(self, request: Request) -> Decision:

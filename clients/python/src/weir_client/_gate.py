@@ -75,7 +75,7 @@ class Gate:
             decision = self.decide(subject, request, outcome, preflight=False)
         except RequestError:  # the client has logged it
             return Decision(allowed=True)
-        with self.client.keep(request, decision):
+        with outcome.permit._keep(request):
             time.sleep(decision.delay)
         return decision
 
@@ -103,8 +103,8 @@ class Gate:
             return
         if was_served(request["method"], status):
             self._may_defer = False
-        with self.client.keep(request, self.decide(subject, request, outcome, preflight=False)):
-            pass  # its work is done
+        self.decide(subject, request, outcome, preflight=False)
+        outcome.permit._keep(request).close()  # its work is done
 
     def _choose(
         self, parts: dict[str, Any], method: str, target: Target, meta: Mapping[str, Any], may_defer: bool

@@ -40,7 +40,8 @@ class HandlerPermit:
         may_block = running_loop() is None
         ends = []
         for permit in self._counted():
-            if not permit._refunds and not permit._held:
+            has_slots = permit._held and permit.decision.hold
+            if not permit._refunds and not has_slots:
                 continue  # it has nothing to end
             permit._apply(status, may_block, permit._is_interrupted())
             permit._close()

@@ -7,9 +7,9 @@ import asyncio
 import sys
 import threading
 import time
-from collections.abc import Coroutine, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Iterable, Sequence
 from concurrent.futures import Future, wait
-from contextlib import AsyncExitStack, ExitStack, nullcontext
+from contextlib import AsyncExitStack, ExitStack, asynccontextmanager, nullcontext
 from typing import Any
 
 from ._compat import Self
@@ -138,11 +138,23 @@ class Permit(BasePermit):
         with self._held or nullcontext():
             self._end()
 
+    def _admit(self, request: Request | Sequence[Check]) -> None:
+        """Keep the slots, and sleep until the request's turn."""
+        if self.decision.hold:
+            self._keep(request)
+        if self.decision.delay:
+            self._await_turn()
+
     def _keep(self, request: Request | Sequence[Check]) -> ExitStack:
-        """Renew the slots until the result is closed, or the permit is finished."""
+        """Renew the slots until they are released. The end of a `with` block on the result does that, too."""
         self._held = ExitStack()
         self._held.enter_context(self._client.keep(request, self.decision))
         return self._held
+
+    def _release(self) -> None:
+        """Release the slots, once. The permit still accepts refunds."""
+        if self._held:
+            self._held.close()
 
     def _begin_finish(self, may_block: bool) -> Future[None]:
         ended: Future[None] = Future()
@@ -194,6 +206,20 @@ class Permit(BasePermit):
             self._conclude(call, answer)
 
 
+class ReleaseOnError:
+    """Releases a permit's slots if the block raises. Unlike contextmanager, it does not write to the exception."""
+
+    def __init__(self, permit: Permit) -> None:
+        self._permit = permit
+
+    def __enter__(self) -> None:
+        pass
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind:
+            self._permit._release()
+
+
 class AsyncPermit(BasePermit):
     """Like Permit, from AsyncClient.acquire."""
 
@@ -222,10 +248,26 @@ class AsyncPermit(BasePermit):
         self._task = asyncio.current_task()
         super()._open(refunds)
 
-    def _hold(self, held: AsyncExitStack) -> None:
-        """Let a handler's finish release the middleware's slots."""
+    @asynccontextmanager
+    async def _keep(
+        self, request: Request | Sequence[Check], renew_until: Callable[[], Awaitable[None]] | None = None
+    ) -> AsyncIterator[AsyncExitStack]:
+        """Renew the slots until they are released, at the latest when the block ends.
+
+        If renew_until returns earlier, they are left to expire. Callbacks on the result run before the release.
+        """
         self._loop = asyncio.get_running_loop()
-        self._held = held
+        self._held = AsyncExitStack()
+        async with self._held as held:
+            if self.decision.hold:
+                renewing = await held.enter_async_context(self._client._keep(request, self.decision))
+                if renew_until:
+                    held.callback(asyncio.create_task(_cancel_after(renew_until, renewing)).cancel)
+            yield held
+
+    async def _release(self) -> None:
+        if self._held:
+            await self._held.aclose()
 
     async def _await_turn(self) -> None:
         try:
@@ -260,6 +302,11 @@ class AsyncPermit(BasePermit):
                 [answer] = await self._client._answers([refund])
         finally:
             self._conclude(call, answer)
+
+
+async def _cancel_after(event: Callable[[], Awaitable[None]], task: asyncio.Task[None]) -> None:
+    await event()
+    task.cancel()
 
 
 def begin_refunds(permits: Sequence[BasePermit], buckets: Sequence[str], may_block: bool) -> list[Future[bool]]:

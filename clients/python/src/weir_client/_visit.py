@@ -17,7 +17,6 @@ In these cases the middleware counts before authentication instead, still once, 
 """
 
 from collections.abc import Callable
-from contextlib import ExitStack
 
 from ._gate import Gate
 from ._target import Target
@@ -26,10 +25,9 @@ from ._wsgi_outcome import Outcome
 
 
 class Visit:
-    """Counts a request once: in admit, or else in conclude. Closing held releases its slots."""
+    """Counts a request once: in admit, or else in conclude."""
 
     def __init__(self, gate: Gate, subject: object, outcome: Outcome, target: Callable[[], Target]) -> None:
-        self.held = ExitStack()
         self.decision = Decision(allowed=True)
         self.is_counted = False
         self._gate = gate
@@ -47,10 +45,7 @@ class Visit:
         request = self._gate.request(parts, method, self._target(), self.outcome.meta)
         self.is_counted = True
         self.decision = self._gate.decide(self._subject, request, self.outcome, preflight)
-        if self.decision.hold:
-            self.held.enter_context(self.outcome.permit._keep(request))
-        if self.decision.delay:
-            self.outcome.permit._await_turn()
+        self.outcome.permit._admit(request)
         return self.decision
 
     def conclude(self, method: str, status: int, default_caller: Caller | None = None) -> Decision:

@@ -1,30 +1,24 @@
 """Runs a WSGI application for a request that holds slots."""
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import AbstractContextManager, ExitStack
 from typing import Any
 
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from ._completion import Completion, split
+from ._permit import Permit, ReleaseOnError
 
 
 class Slots:
     """A response body. It releases the slots before its last byte, or else when the server closes it."""
 
     def __init__(
-        self,
-        app: WSGIApplication,
-        environ: WSGIEnvironment,
-        start_response: StartResponse,
-        keep: AbstractContextManager[object],
+        self, app: WSGIApplication, environ: WSGIEnvironment, start_response: StartResponse, permit: Permit
     ) -> None:
         self._method, self._start_response = environ["REQUEST_METHOD"], start_response
         self._completion = Completion("GET", 200, ())
-        with ExitStack() as held:
-            held.enter_context(keep)
-            self._release = held.close
+        self._release = permit._release
+        with ReleaseOnError(permit):
             self._chunks: Iterable[bytes] = app(environ, self._start)
-            self._release = held.pop_all().close
         # Without a length, only the type of the body tells that it is no stream. Django's have the attribute.
         is_whole = isinstance(self._chunks, list | tuple) or getattr(self._chunks, "streaming", None) is False
         if self._completion.is_completed_by(b"") or (self._method == "HEAD" and is_whole):

@@ -107,7 +107,7 @@ class WeirMiddleware:
         app = functools.partial(self._run_after, outcome) if decision.delay else self.app
         if decision.hold:
             slots = Slots(scope, respond, self._renew_after_disconnect, outcome.permit)
-            await slots.run(app, receive, self._client, request, decision)
+            await slots.run(app, receive, request)
         else:
             await app(scope, receive, respond)
 
@@ -128,7 +128,8 @@ class WeirMiddleware:
             if message["type"] == "http.response.start" and message["status"] not in REDIRECTS:
                 if was_served(request["method"], message["status"]):
                     self._may_defer = False
-                async with self._client.keep(request, await self._gate.decide(scope, request, outcome)):
+                await self._gate.decide(scope, request, outcome)
+                async with outcome.permit._keep(request):
                     pass  # its work is done
             await outcome.send(message)
 

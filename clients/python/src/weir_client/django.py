@@ -8,7 +8,6 @@ wrapper or the class, because with both each request counts twice. For CORS, giv
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
-from contextlib import ExitStack
 from typing import Any
 
 from django.conf import settings
@@ -24,7 +23,7 @@ from ._forms import COUNTED, VISIT, has_throttle, warn_if_counted
 from ._gate import Gate
 from ._middleware import REFUSED, further_headers, is_preflight, refusal
 from ._opaque import attach
-from ._permit import any_refunded
+from ._permit import Permit, ReleaseOnError, any_refunded
 from ._rejection import rejection
 from ._routers import django_lacks_route, django_target
 from ._target import Target
@@ -96,13 +95,10 @@ class WeirMiddleware:
         if not decision:
             return _refusal(decision, http.method)
 
-        with ExitStack() as held:
-            if decision.hold:
-                held.enter_context(outcome.permit._keep(request))
-            if decision.delay:
-                outcome.permit._await_turn()
+        with ReleaseOnError(outcome.permit):
+            outcome.permit._admit(request)
             response = self._respond(http, outcome) if decision.refundable else self._get_response(http)
-            return _finish(response, http, decision, held)
+            return _finish(response, http, decision, outcome.permit)
 
     def _respond(self, http: Any, outcome: Outcome) -> Any:
         """Run the view of a request that may need a refund."""
@@ -112,12 +108,13 @@ class WeirMiddleware:
     def _run_with_throttle(self, http: Any, target: Target, outcome: Outcome) -> Any:
         visit = Visit(self._gate, http, outcome, lambda: target)
         attach(http.META, VISIT, visit)
-        with visit.held:
+        with ReleaseOnError(outcome.permit):
             response = self._respond(http, outcome)
             decision = visit.conclude(http.method, response.status_code, {"account": _account_of_view(http)})
             if not decision:
+                outcome.permit._release()
                 return _refusal(decision, http.method)
-            return _finish(response, http, decision, visit.held)
+            return _finish(response, http, decision, outcome.permit)
 
     def _reject(self, http: Any, target: Target, outcome: Outcome, error: Exception) -> Any:
         """Count and answer a request for which an option has raised a response. Raise other errors again."""
@@ -154,12 +151,14 @@ def _refusal(decision: Decision, method: str) -> Any:
     return HttpResponse(body, status=decision.status, headers=dict(headers))
 
 
-def _finish(response: Any, http: Any, decision: Decision, held: ExitStack) -> Any:
-    """Give a response the decision's headers, and a stream its slots."""
+def _finish(response: Any, http: Any, decision: Decision, permit: Permit) -> Any:
+    """Give a response the decision's headers. Release the slots, unless it is a stream."""
     for name, value in further_headers(decision, {name.lower() for name in response.headers}, http.META):
         response[name] = value
     if decision.hold and response.streaming:
-        _hold_while_streaming(http.method, response, held)
+        _hold_while_streaming(http.method, response, permit)
+    else:
+        permit._release()
     return response
 
 
@@ -195,12 +194,14 @@ def _options() -> dict[str, Any]:
     return options
 
 
-def _hold_while_streaming(method: str, response: Any, held: ExitStack) -> None:
-    """Pass the slots on to the response's content, unless no server would send it."""
+def _hold_while_streaming(method: str, response: Any, permit: Permit) -> None:
+    """Let the response's content release the slots, unless no server would send it."""
     completion = Completion(method, response.status_code, response.items())
-    if not completion.is_completed_by(b""):
-        kind = _AsyncStream if response.is_async else _SyncStream
-        response.streaming_content = kind(response.streaming_content, completion, held.pop_all().close)
+    if completion.is_completed_by(b""):
+        permit._release()
+        return
+    kind = _AsyncStream if response.is_async else _SyncStream
+    response.streaming_content = kind(response.streaming_content, completion, permit._release)
 
 
 class _Stream:

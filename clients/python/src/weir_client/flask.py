@@ -104,7 +104,7 @@ class _Wrapper:
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         visit = Visit(self._gate, request, self._gate.outcome(environ, _lacks_route), _target)
         attach(environ, VISIT, visit)
-        slots = Slots(functools.partial(visit.outcome.run, self.app), environ, start_response, visit.held)
+        slots = Slots(functools.partial(visit.outcome.run, self.app), environ, start_response, visit.outcome.permit)
         if visit.is_counted:
             environ.pop(VISIT, None)  # breaks a reference cycle
         return slots if visit.decision.hold else slots.unwrap()

@@ -94,20 +94,17 @@ class WeirMiddleware:
             further = further_headers(decision, {name.lower() for name, _ in headers}, environ)
             return start_response(status, [*headers, *further], exc_info)
 
-        app = functools.partial(self._run_after, outcome) if decision.delay else self.app
-        if not decision.hold:
-            return app(environ, start)
-        return Slots(app, environ, start, outcome.permit._keep(request))
+        def run(environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
+            outcome.permit._admit(request)
+            return self.app(environ, start_response)
+
+        return Slots(run, environ, start, outcome.permit) if decision.hold else run(environ, start)
 
     def _refuse(self, decision: Decision, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         headers, body = refusal(decision, environ["REQUEST_METHOD"])
         headers += cors_headers(self._cors, environ)
         start_response(f"{decision.status} {responses.get(decision.status, 'Refused')}", headers)
         return [body]
-
-    def _run_after(self, outcome: Outcome, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
-        outcome.permit._await_turn()
-        return self.app(environ, start_response)
 
     def _run_deferred(
         self, request: Request, outcome: Outcome, environ: WSGIEnvironment, start_response: StartResponse
