@@ -108,7 +108,7 @@ def test_silent_node_times_out(connect: Connect) -> None:
 def test_failed_node_is_skipped(connect: Connect, fake: Fake, node: Node, key: str, monkeypatch: Any) -> None:
     fake.reply, weir = lambda _: b"", connect([fake.url, node.url])
     for now, calls in ((1e9, 1), (1e9 + 0.9, 1), (1e9 + 1, 2)):
-        monkeypatch.setattr("weir_client._nodes.monotonic", lambda now=now: now)
+        monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda now=now: now)
         assert all(weir.check([{"key": key, "limit": 12, "window": "300d"}]) for _ in range(4))
         assert len(fake.calls) == calls
 

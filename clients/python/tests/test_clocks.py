@@ -6,8 +6,8 @@ from freezegun import freeze_time
 from harness import PATIENCE, Fake
 
 from weir_client import Client, Fallback, Request, RequestError, _fallback
-from weir_client._nodes import MAX_TIMEOUTS
-from weir_client._upgrade import Feature
+from weir_client._calls._nodes import MAX_TIMEOUTS
+from weir_client._calls._upgrade import Feature
 
 REQUEST: Request = {"route": "GET /", "caller": {"account": "ann"}}
 

@@ -9,14 +9,14 @@ import pytest
 from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
 
 from weir_client import AsyncClient, Check, Client, Decision, RequestError
-from weir_client._async_pool import _timeout
+from weir_client._transport._async_pool import _timeout
 
 
 @pytest.fixture(autouse=True)
 def near_nodes(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep a busy machine from making the nodes seem far away, unless the test sets a round trip."""
     if "round_trip" not in request.fixturenames:
-        monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: 0)
+        monkeypatch.setattr("weir_client._calls._nodes.Nodes.distance", lambda _: 0)
 
 
 def test_each_thread_gets_its_own_answer(connect: Connect, node: Node, key: str) -> None:
@@ -30,7 +30,7 @@ def test_each_thread_gets_its_own_answer(connect: Connect, node: Node, key: str)
 
 
 def test_waiting_threads_share_a_call(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("weir_client._queue.MAX_WAIT", PATIENCE)
+    monkeypatch.setattr("weir_client._calls._queue.MAX_WAIT", PATIENCE)
     proceed, reply = threading.Event(), fake.reply
     fake.reply = lambda requests: reply(requests) if proceed.wait(PATIENCE) else b""
     with Client(fake.url, when_away="raise", timeout=PATIENCE) as weir, ThreadPoolExecutor(10) as threads:
@@ -76,8 +76,8 @@ def test_tasks_share_calls_by_action(fake: Fake) -> None:
 def test_requests_for_far_nodes_get_calls_of_their_own(
     fake: Fake, monkeypatch: pytest.MonkeyPatch, round_trip: float, burst: int, sizes: list[int]
 ) -> None:
-    monkeypatch.setattr("weir_client._nodes.monotonic", lambda: round_trip * len(fake.calls))
-    monkeypatch.setattr("weir_client._queue.monotonic", lambda: 0)
+    monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: round_trip * len(fake.calls))
+    monkeypatch.setattr("weir_client._calls._queue.monotonic", lambda: 0)
 
     async def main() -> None:
         async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir:

@@ -19,7 +19,7 @@ Resolve = Callable[..., None]
 @pytest.fixture
 def resolve(monkeypatch: pytest.MonkeyPatch) -> Resolve:
     """Gives every name the addresses of these local ports."""
-    monkeypatch.setattr("weir_client._names.LATE_AFTER", PATIENCE)  # on a busy machine, too
+    monkeypatch.setattr("weir_client._transport._names.LATE_AFTER", PATIENCE)  # on a busy machine, too
 
     def resolve(*ports: int) -> None:
         def getaddrinfo(*_: Any, flags: int = 0, **__: Any) -> Any:
@@ -59,7 +59,7 @@ def test_busy_connection_is_replaced_at_its_maximum_age(
 ) -> None:
     now = 0.0
     for module in ("_http", "_pool", "_async_pool"):
-        monkeypatch.setattr(f"weir_client.{module}.monotonic", lambda: now, raising=False)
+        monkeypatch.setattr(f"weir_client._transport.{module}.monotonic", lambda: now, raising=False)
     with Fake() as new, ExitStack() as stack:
         stack.callback(new.shutdown)
         resolve(fake.server_port)

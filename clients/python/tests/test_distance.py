@@ -1,8 +1,8 @@
 from types import SimpleNamespace
 from typing import Any
 
-from weir_client import _distance
-from weir_client._queue import Job, Queue
+from weir_client._calls import _distance
+from weir_client._calls._queue import Job, Queue
 
 
 def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_nodes(monkeypatch: Any) -> None:

@@ -8,8 +8,9 @@ import werkzeug.test
 from harness import HERE, Connect
 from logins import run_example
 
-from weir_client import AwayError, Client, Decision, Fallback, _alone, _fallback
-from weir_client._queue import Queue
+from weir_client import AwayError, Client, Decision, Fallback, _fallback
+from weir_client._calls import _alone
+from weir_client._calls._queue import Queue
 from weir_client.flask import Weir
 
 SCENARIOS = json.loads((HERE / "../../scenarios.json").read_text())["fallback"]["scenarios"]

@@ -23,9 +23,11 @@ from django.urls import path
 from harness import PATIENCE, eventually
 from test_permits import TAKE
 
-from weir_client import AsyncClient, Client, Decision, _outcome, _refunds, asgi, permit_of, wsgi
+from weir_client import AsyncClient, Client, Decision, asgi, permit_of, wsgi
+from weir_client._calls._queue import Queue
 from weir_client._log import warn_once
-from weir_client._queue import Queue
+from weir_client._middleware import _outcome
+from weir_client._permit import _refunds
 from weir_client.fastapi import limit
 from weir_client.flask import Weir
 

@@ -12,8 +12,8 @@ import pytest
 from harness import ALLOWED, HERE, PATIENCE, Fake, Node, repetition, response
 
 from weir_client import AsyncClient, AwayError, Client
-from weir_client._http import Response
-from weir_client._nodes import Nodes, Steps
+from weir_client._calls._nodes import Nodes, Steps
+from weir_client._transport._http import Response
 
 SKIPPED = "no weir node has answered lately"
 
@@ -23,7 +23,7 @@ class Simulation:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.now = 1000.0
-        monkeypatch.setattr("weir_client._nodes.monotonic", lambda: self.now)
+        monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: self.now)
         self._nodes: Nodes[Any] = Client("http://node.invalid", when_away="open")._sender()._queue.nodes
 
     def hang(self, calls: int) -> int:
@@ -81,7 +81,7 @@ def test_idle_client_forgets_that_a_node_hung(simulation: Simulation) -> None:
 
 
 def test_second_try_uses_a_connection_that_has_answered_since(fake: Fake, connect: Any, monkeypatch: Any) -> None:
-    monkeypatch.setattr("weir_client._nodes.PROVEN_AFTER", 0)
+    monkeypatch.setattr("weir_client._calls._nodes.PROVEN_AFTER", 0)
     weir, take = connect(fake.url), {"route": "GET /"}
 
     def reply(_: Any) -> bytes:
@@ -96,7 +96,7 @@ def test_second_try_uses_a_connection_that_has_answered_since(fake: Fake, connec
 
 
 def test_late_503_is_retried_on_a_new_connection(fake: Fake, connect: Any, monkeypatch: Any) -> None:
-    monkeypatch.setattr("weir_client._nodes.PROVEN_AFTER", 0)
+    monkeypatch.setattr("weir_client._calls._nodes.PROVEN_AFTER", 0)
     fake.reply = lambda _: b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\n\r\n"
     with pytest.raises(AwayError):
         connect(fake.url).decide({"route": "GET /"})
@@ -104,7 +104,7 @@ def test_late_503_is_retried_on_a_new_connection(fake: Fake, connect: Any, monke
 
 
 def test_stopped_node_delays_three_of_twenty_requests(binary: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("weir_client._nodes.SKIP_TIME", PATIENCE)
+    monkeypatch.setattr("weir_client._calls._nodes.SKIP_TIME", PATIENCE)
     errors: list[AwayError] = []
     with Node(binary) as node:
         node._process.send_signal(signal.SIGSTOP)

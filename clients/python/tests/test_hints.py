@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 from harness import ALLOWED, PATIENCE, Connect, Fake, eventually, response
 
-from weir_client._hints import Hints
-from weir_client._http import Response
+from weir_client._calls._hints import Hints
+from weir_client._transport._http import Response
 
 SEARCH = {"method": "GET", "path": "/orgs/acme/search"}
 ALICE = {**SEARCH, "caller": {"account": "alice"}}
@@ -64,7 +64,7 @@ def new_cluster(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> Iterator[C
     """A cluster whose client knows no names."""
     cluster = Cluster()
     monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
-    monkeypatch.setattr("weir_client._nodes.monotonic", lambda: cluster.now)
+    monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: cluster.now)
     with ExitStack() as stack:
         urls = {}
         for name in "abc":
@@ -142,7 +142,7 @@ def test_a_failed_owner_is_skipped_and_a_due_test_goes_before_a_hint(cluster: Cl
 def test_calls_do_not_pile_up_at_an_owner_that_is_overdue(
     cluster: Cluster, monkeypatch: pytest.MonkeyPatch, distance: float, silence: float, third: str
 ) -> None:
-    monkeypatch.setattr("weir_client._nodes.Nodes.distance", lambda _: distance)
+    monkeypatch.setattr("weir_client._calls._nodes.Nodes.distance", lambda _: distance)
     cluster.first = "c"
     assert cluster.ask(ALICE) == "acc"
     cluster.hanging = "c"

@@ -10,7 +10,9 @@ import pytest
 from harness import PATIENCE, Fake, Node, response
 from limits.strategies import STRATEGIES
 
-from weir_client import RequestError, _counters, _upgrade
+from weir_client import RequestError
+from weir_client._calls import _upgrade
+from weir_client._stores import _counters
 from weir_client.limits import WeirStorage
 
 YEAR = 360 * 86400  # as limits defines it

@@ -50,7 +50,7 @@ class DNS:
 def dns(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> Iterator[DNS]:
     dns = DNS(fake.server_port)
     monkeypatch.setattr(socket, "getaddrinfo", dns)
-    monkeypatch.setattr("weir_client._names.monotonic", lambda: dns.now)
+    monkeypatch.setattr("weir_client._transport._names.monotonic", lambda: dns.now)
     yield dns
     dns.settle()
 
@@ -118,13 +118,13 @@ def test_fresh_answer_serves_whatever_the_clock_says(connect: Connect, dns: DNS,
     def frozen() -> float:  # freezegun leaves other threads the real clock
         return 0 if threading.current_thread().name == "weir-lookup" else 2 * DAY
 
-    monkeypatch.setattr("weir_client._names.monotonic", frozen)
+    monkeypatch.setattr("weir_client._transport._names.monotonic", frozen)
     assert connect("http://weir.test").decide({})
 
 
 def test_last_addresses_serve_for_a_day(connect: Connect, dns: DNS, monkeypatch: pytest.MonkeyPatch) -> None:
     now = 0
-    monkeypatch.setattr("weir_client._names.monotonic", lambda: now)
+    monkeypatch.setattr("weir_client._transport._names.monotonic", lambda: now)
     weir = connect("http://weir.test", max_connection_age=1e-9)
     for now in 0, DAY // 2, DAY:  # noqa: B007
         assert weir.decide({})
@@ -137,7 +137,7 @@ def test_last_addresses_serve_for_a_day(connect: Connect, dns: DNS, monkeypatch:
 def test_connections_wait_again_once_dns_has_recovered(
     weir: Any, dns: DNS, fake: Fake, other: Fake, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("weir_client._names.LATE_AFTER", PATIENCE)
+    monkeypatch.setattr("weir_client._transport._names.LATE_AFTER", PATIENCE)
     for dns.answer in SERVFAIL, fake.server_port, other.server_port:
         weir.decide({})
         dns.settle()

@@ -10,11 +10,11 @@ import pytest
 from harness import HERE, PATIENCE, Fake, response
 
 from weir_client import Client
-from weir_client._async_pool import AsyncPool
-from weir_client._http import Address, Response
-from weir_client._nodes import MAX_TIMEOUTS
-from weir_client._patience import Attempt, Pings
-from weir_client._pool import Exchange, Pool
+from weir_client._calls._nodes import MAX_TIMEOUTS
+from weir_client._transport._async_pool import AsyncPool
+from weir_client._transport._http import Address, Response
+from weir_client._transport._patience import Attempt, Pings
+from weir_client._transport._pool import Exchange, Pool
 
 PINGS = json.loads((HERE / "../../scenarios.json").read_text())["pings"]
 
@@ -23,7 +23,7 @@ PINGS = json.loads((HERE / "../../scenarios.json").read_text())["pings"]
 def test_timeline_of_pings(monkeypatch: pytest.MonkeyPatch, line: dict[str, Any]) -> None:
     now = min(line.get("other_ping", 0), 0)
     pinged: list[int] = []
-    monkeypatch.setattr("weir_client._patience.monotonic", lambda: now)
+    monkeypatch.setattr("weir_client._transport._patience.monotonic", lambda: now)
 
     def ping(pings: Pings, _: float) -> None:
         answer = PINGS["answers"].get(line["answers"][min(len(pinged), len(line["answers"]) - 1)])
@@ -61,7 +61,7 @@ def test_timeline_of_pings(monkeypatch: pytest.MonkeyPatch, line: dict[str, Any]
 )
 def test_waits_as_the_ping_says(monkeypatch: pytest.MonkeyPatch, answer: Any, waited: int, pinged: list[int]) -> None:
     now, sent = 0, []
-    monkeypatch.setattr("weir_client._patience.monotonic", lambda: now)
+    monkeypatch.setattr("weir_client._transport._patience.monotonic", lambda: now)
 
     def ping(pings: Pings, _: float) -> None:
         sent.append(now)
@@ -111,7 +111,7 @@ def test_pools_ping_and_wait_beyond_the_share(fake: Fake, blocking: bool) -> Non
 
 
 def test_charge_tries_a_node_that_has_hung(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("weir_client._nodes.SKIP_TIME", math.inf)
+    monkeypatch.setattr("weir_client._calls._nodes.SKIP_TIME", math.inf)
     with Client(fake.url, when_away="open", timeout=PATIENCE) as client:
         client._health[0].timeouts = MAX_TIMEOUTS
         client._health[0].skip_until = math.inf
@@ -122,7 +122,7 @@ def test_charge_tries_a_node_that_has_hung(fake: Fake, monkeypatch: pytest.Monke
 
 @pytest.mark.parametrize(("heard", "answered", "limit"), [(45, -1, 60), (10, -1, 50), (45, 30, 50)])
 def test_waits_while_only_pings_lag(monkeypatch: pytest.MonkeyPatch, heard: int, answered: int, limit: int) -> None:
-    monkeypatch.setattr("weir_client._patience.monotonic", lambda: 50)
+    monkeypatch.setattr("weir_client._transport._patience.monotonic", lambda: 50)
     attempt = Attempt(Pings(answer=(answered, 0), heard=heard), 0, 50, 100)
     assert attempt.extend(50, lambda *_: None) == limit
 

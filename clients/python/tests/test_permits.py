@@ -11,7 +11,8 @@ from typing import Any
 import pytest
 from harness import ALLOWED, HERE, PATIENCE, Connect, Fake, Node, response
 
-from weir_client import AsyncClient, Client, RefusedError, Request, WeirError, _refunds, asgi
+from weir_client import AsyncClient, Client, RefusedError, Request, WeirError, asgi
+from weir_client._permit import _refunds
 
 SHARED = json.loads((HERE / "../../scenarios.json").read_text())
 TAKE = SHARED["permits"]["take"]

@@ -5,7 +5,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from weir_client._polled import PolledSocket, polled
+from weir_client._transport._polled import PolledSocket, polled
 
 LONG = bytes(range(256)) * 16_384  # more than a socket buffers
 

@@ -11,8 +11,9 @@ import werkzeug.test
 from asgiref.sync import async_to_sync, sync_to_async
 from harness import PATIENCE
 
-from weir_client import AsyncClient, AwayError, Client, Decision, Refundable, _django_asgi, asgi, wsgi
-from weir_client._queue import Queue
+from weir_client import AsyncClient, AwayError, Client, Decision, Refundable, asgi, wsgi
+from weir_client._calls._queue import Queue
+from weir_client._middleware import _django_asgi
 
 REFUNDABLE: list[Refundable] = [
     {"bucket": "month", "statuses": ["4xx", "5xx"]},

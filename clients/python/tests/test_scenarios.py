@@ -10,9 +10,9 @@ import pytest
 from harness import HERE, Connect, Fake, response
 
 from weir_client import AwayError, RequestError
-from weir_client._async_pool import AsyncPool
-from weir_client._http import Address
-from weir_client._pool import Exchange
+from weir_client._transport._async_pool import AsyncPool
+from weir_client._transport._http import Address
+from weir_client._transport._pool import Exchange
 
 SCENARIOS = json.loads((HERE / "../../scenarios.json").read_text())
 Script = Callable[[list[str]], list[Any]]
@@ -60,7 +60,7 @@ def script(fake: Fake, dead: str, monkeypatch: pytest.MonkeyPatch) -> Script:
         return sent
 
     monkeypatch.setattr(socket, "getaddrinfo", getaddrinfo)
-    monkeypatch.setattr("weir_client._sender.Exchange", exchange)
+    monkeypatch.setattr("weir_client._calls._sender.Exchange", exchange)
     monkeypatch.setattr(AsyncPool, "post", intercept(AsyncPool.post))
     return script
 

@@ -12,7 +12,9 @@ from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
 from test_middleware import serve
 from test_scenarios import SCENARIOS, Script, script
 
-from weir_client import AsyncClient, Check, Client, Decision, _permit, _turns, _upgrade
+from weir_client import AsyncClient, Check, Client, Decision, _permit
+from weir_client._calls import _upgrade
+from weir_client._permit import _turns
 
 __all__ = ["script", "serve"]
 

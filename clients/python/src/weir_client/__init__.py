@@ -7,7 +7,7 @@ from ._async_client import AsyncClient, AsyncReservation
 from ._client import Client, Reservation
 from ._errors import AwayError, RefusedError, RequestError, SetupError, WeirError
 from ._fallback import Fallback
-from ._handlers import permit_of
+from ._middleware._handlers import permit_of
 from ._permit import AsyncPermit, Permit
 from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Refundable, Request, Result
 

@@ -9,20 +9,28 @@ from urllib.parse import quote
 
 import orjson
 
-from ._async_pool import AsyncPool
 from ._base import RENEWALS, BaseClient
+from ._calls._queue import Job
+from ._calls._reserve import Costs, Estimate, snapshot, with_hold
+from ._calls._sender import AsyncSender
+from ._calls._setup import PROBE, conclude, judge, may_need_tls, with_tls
+from ._calls._wire import ALLOWANCES, CHECK, DECIDE, Answer
 from ._compat import Self, Unpack
 from ._errors import RefusedError, RequestError, WeirError
-from ._http import Address, Response
 from ._permit import AsyncPermit
-from ._queue import Job
-from ._refunds import Refunds
-from ._reserve import Costs, Estimate, snapshot, with_hold
-from ._sender import AsyncSender
-from ._setup import PROBE, conclude, judge, may_need_tls, with_tls
-from ._turns import gate_request, is_paused, pause_request, renew_turn, requeue_request, turn_request, without_gates
+from ._permit._refunds import Refunds
+from ._permit._turns import (
+    gate_request,
+    is_paused,
+    pause_request,
+    renew_turn,
+    requeue_request,
+    turn_request,
+    without_gates,
+)
+from ._transport._async_pool import AsyncPool
+from ._transport._http import Address, Response
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
-from ._wire import ALLOWANCES, CHECK, DECIDE, Answer
 
 
 class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):

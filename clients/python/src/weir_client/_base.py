@@ -8,15 +8,15 @@ from collections.abc import Callable, Sequence
 from time import monotonic
 from typing import Generic, Literal, TypeVar
 
-from ._alone import Alone
+from ._calls._alone import Alone
+from ._calls._nodes import Health
+from ._calls._queue import Job
+from ._calls._setup import TOKEN_REMEDY
+from ._calls._upgrade import UNKNOWN, Feature, needs_upgrade
 from ._errors import AwayError, RequestError, lacks_route_or_value
 from ._fallback import Fallback
-from ._http import MAX_AGE, Address
-from ._nodes import Health
-from ._queue import Job
-from ._setup import TOKEN_REMEDY
+from ._transport._http import MAX_AGE, Address
 from ._types import Decision
-from ._upgrade import UNKNOWN, Feature, needs_upgrade
 
 RENEWALS = 3  # in each hold, so that one may fail
 

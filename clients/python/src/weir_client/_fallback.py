@@ -6,8 +6,8 @@ import re
 from dataclasses import dataclass
 from time import monotonic_ns
 
+from ._calls._wire import encode
 from ._types import JSON, Decision
-from ._wire import encode
 
 _MAX_WINDOW = 366 * 86_400
 # Bounds the memory. A caller is forgotten only after so many others have come since its last request.

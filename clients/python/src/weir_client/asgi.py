@@ -4,17 +4,17 @@ import functools
 from collections.abc import Awaitable, Callable, Mapping, MutableMapping
 from typing import Any, TypeVar
 
-from ._asgi_gate import AsyncGate
-from ._asgi_outcome import AsyncOutcome
-from ._asgi_response import refuse, with_headers
-from ._asgi_slots import Slots
-from ._asgi_visit import AsyncVisit
 from ._async_client import AsyncClient
-from ._forms import COUNTED, VISIT, has_dependency, warn_if_counted
 from ._middleware import Params
-from ._rejection import rejection
-from ._routers import AsgiTargets
-from ._target import REDIRECTS, was_served
+from ._middleware._asgi_gate import AsyncGate
+from ._middleware._asgi_outcome import AsyncOutcome
+from ._middleware._asgi_response import refuse, with_headers
+from ._middleware._asgi_slots import Slots
+from ._middleware._asgi_visit import AsyncVisit
+from ._middleware._forms import COUNTED, VISIT, has_dependency, warn_if_counted
+from ._middleware._rejection import rejection
+from ._middleware._routers import AsgiTargets
+from ._middleware._target import REDIRECTS, was_served
 from ._types import Caller, Decision, Details, Request
 
 __all__ = ["WeirMiddleware"]

@@ -17,19 +17,19 @@ from django.utils.functional import empty
 from django.utils.module_loading import import_string
 
 from ._client import Client
-from ._completion import Completion, split
-from ._django_asgi import respond_with_grace
-from ._forms import COUNTED, VISIT, has_throttle, warn_if_counted
-from ._gate import Gate
 from ._middleware import REFUSED, further_headers, is_preflight, refusal
-from ._opaque import attach
+from ._middleware._completion import Completion, split
+from ._middleware._django_asgi import respond_with_grace
+from ._middleware._forms import COUNTED, VISIT, has_throttle, warn_if_counted
+from ._middleware._gate import Gate
+from ._middleware._opaque import attach
+from ._middleware._rejection import rejection
+from ._middleware._routers import django_lacks_route, django_target
+from ._middleware._target import Target
+from ._middleware._visit import Visit
+from ._middleware._wsgi_outcome import Body, Outcome
 from ._permit import Permit, ReleaseOnError, any_refunded
-from ._rejection import rejection
-from ._routers import django_lacks_route, django_target
-from ._target import Target
 from ._types import Decision
-from ._visit import Visit
-from ._wsgi_outcome import Body, Outcome
 
 __all__ = ["WeirMiddleware", "refuse"]
 

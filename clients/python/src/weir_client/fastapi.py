@@ -6,9 +6,9 @@ from typing import Annotated, Any
 from fastapi import Depends, HTTPException, Response, WebSocketException, status
 from fastapi.requests import HTTPConnection
 
-from ._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
 from ._middleware import REFUSED, refusal
-from ._opaque import attached
+from ._middleware._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
+from ._middleware._opaque import attached
 from ._types import Decision
 
 __all__ = ["limit", "refuse"]

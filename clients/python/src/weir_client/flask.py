@@ -9,17 +9,17 @@ from werkzeug.routing import RequestRedirect, Rule
 
 from ._client import Client
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
-from ._cors import cors_headers
-from ._forms import COUNTED, VISIT, warn_of_early_count
-from ._gate import Gate
 from ._middleware import REFUSED, Params, further_headers, is_preflight, refusal
-from ._opaque import attach, attached
-from ._paths import wsgi_path
-from ._routers import wsgi_target
-from ._target import REDIRECTS, Target
+from ._middleware._cors import cors_headers
+from ._middleware._forms import COUNTED, VISIT, warn_of_early_count
+from ._middleware._gate import Gate
+from ._middleware._opaque import attach, attached
+from ._middleware._paths import wsgi_path
+from ._middleware._routers import wsgi_target
+from ._middleware._target import REDIRECTS, Target
+from ._middleware._visit import Visit
+from ._middleware._wsgi_slots import Slots
 from ._types import Caller, Decision, Details
-from ._visit import Visit
-from ._wsgi_slots import Slots
 
 __all__ = ["Weir", "refuse"]
 

@@ -15,11 +15,11 @@ import limits.storage
 from limits.errors import ConfigurationError
 
 from ._async_client import AsyncClient
+from ._calls._upgrade import needs_upgrade
 from ._client import Client
-from ._counters import Counters, Steps, count_after
 from ._errors import RequestError, WeirError
-from ._http import MAX_AGE
-from ._upgrade import needs_upgrade
+from ._stores._counters import Counters, Steps, count_after
+from ._transport._http import MAX_AGE
 
 if TYPE_CHECKING or hasattr(limits.storage, "SlidingWindowCounterSupport"):
     from limits.aio.storage import SlidingWindowCounterSupport as _AsyncSliding

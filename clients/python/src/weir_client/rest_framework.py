@@ -7,9 +7,9 @@ from django.core.exceptions import ImproperlyConfigured
 from django.utils.module_loading import import_string
 from rest_framework.throttling import BaseThrottle
 
-from ._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
 from ._middleware import is_preflight
-from ._opaque import attached
+from ._middleware._forms import COUNTED, VISIT, fail_if_excused, warn_of_early_count
+from ._middleware._opaque import attached
 from .django import WeirMiddleware
 
 __all__ = ["WeirThrottle"]

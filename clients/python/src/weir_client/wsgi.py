@@ -9,16 +9,16 @@ from typing import Any
 
 from ._client import Client
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
-from ._cors import Cors, cors_headers, django_cors, flask_cors
-from ._forms import COUNTED, has_extension, warn_if_counted
-from ._gate import Gate
 from ._middleware import Params, check_functions, further_headers, is_preflight, refusal
-from ._paths import has_automatic_options
-from ._rejection import rejection
-from ._routers import wsgi_lacks_route, wsgi_target
+from ._middleware._cors import Cors, cors_headers, django_cors, flask_cors
+from ._middleware._forms import COUNTED, has_extension, warn_if_counted
+from ._middleware._gate import Gate
+from ._middleware._paths import has_automatic_options
+from ._middleware._rejection import rejection
+from ._middleware._routers import wsgi_lacks_route, wsgi_target
+from ._middleware._wsgi_outcome import Outcome
+from ._middleware._wsgi_slots import Slots
 from ._types import Caller, Decision, Details, Request
-from ._wsgi_outcome import Outcome
-from ._wsgi_slots import Slots
 
 __all__ = ["WeirMiddleware", "django_cors", "flask_cors"]
 

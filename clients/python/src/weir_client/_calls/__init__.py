@@ -1,0 +1,1 @@
+"""Decides which node gets a call, and when: batches, hints, health and failover."""

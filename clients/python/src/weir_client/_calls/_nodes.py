@@ -1,0 +1,219 @@
+"""Failover, without I/O, so that both clients share it."""
+
+from __future__ import annotations  # or each request would evaluate those of nested functions
+
+import math
+import random
+from collections import deque
+from collections.abc import Callable, Generator, Sequence
+from dataclasses import dataclass, field
+from time import monotonic
+from typing import Generic, Protocol, TypeVar
+
+from .._errors import AwayError, NotProcessedError, RequestError
+from .._transport._http import Response
+from .._transport._patience import Attempt, Pings
+from .._types import JSON
+from ._distance import OVERDUE_AFTER
+from ._hints import Hints, keys_of
+from ._setup import HTTPS_REMEDY, may_need_tls, remedy
+from ._wire import DECIDE, Answer, mark_repeated, read_answers
+
+SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
+MAX_TIMEOUTS = 3  # in a row; after that a node gets one call a second, so that an outage does not delay every request
+STALE_TIME = 0.5  # seconds for which the test of a node may be overdue
+PROVEN_AFTER = 0.1  # seconds after a failed try began, an answer shows that its connection leads to a working node
+BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
+
+
+class Closable(Protocol):
+    def close(self, before: float = math.inf) -> None: ...
+
+
+P = TypeVar("P", bound=Closable)
+T = TypeVar("T")
+LogError = Callable[[str, str], None]  # takes a cause, which it logs once in a while, and the message
+
+# Steps yield a pool with the arguments for its post. The caller sends back the response or throws in the OSError.
+Steps = Generator[tuple[P, str, bytes, float, Attempt], Response, T]
+
+
+@dataclass(slots=True)
+class Health:
+    """The failures of one address. It needs no timer, because requests test the node.
+
+    All event loops of a client share it, because a loop may live for only one request. They need no lock: at
+    worst, a race costs one more timeout.
+    """
+
+    skip_until: float = 0  # 0 if the latest call succeeded
+    timeouts: int = 0  # in a row
+    timed_out: float = -math.inf  # when the latest of them was counted
+
+    def is_due(self) -> bool:
+        """Report whether the time to skip the node is over, or a test's clock has jumped back."""
+        skip_until = self.skip_until  # before the clock, because another thread may raise it
+        now = monotonic()
+        return not now < skip_until <= now + SKIP_TIME
+
+    def begin_test(self) -> None:
+        now = monotonic()
+        if now - self.skip_until > STALE_TIME:  # this process has been idle or frozen, and the node may be back
+            self.timeouts = min(self.timeouts, MAX_TIMEOUTS - 1)
+        self.skip_until = now + SKIP_TIME  # other calls keep skipping it
+
+    def fail(self, sent: float, seconds: float) -> None:
+        """Note the failure of a try that had so many seconds. It is a timeout if it took most of them."""
+        now = monotonic()
+        self.skip_until = now + SKIP_TIME
+        if now - sent < seconds / 2:
+            self.timeouts = 0
+        elif sent >= self.timed_out:  # tries that were under way together count as one, so one stall skips nothing
+            self.timeouts += 1
+            self.timed_out = now
+
+
+@dataclass(slots=True, eq=False)
+class Node(Generic[P]):
+    url: str
+    pool: P
+    index: int  # in the list of addresses
+    health: Health
+    calls: int = 0  # under way
+    quickest: float = math.inf  # seconds that its quickest call took
+    awaited: float = 0  # since when it has owed an answer, if calls are under way
+    pings: Pings = field(default_factory=Pings)
+
+
+class Nodes(Generic[P]):
+    """The nodes of a cluster. Any of them answers any request. Threads must hold a lock during each step."""
+
+    def __init__(self, nodes: Sequence[Node[P]], timeout: float, log_error: LogError) -> None:
+        self._hints = Hints(len(nodes))
+        self._nodes = deque(nodes)
+        self._nodes.rotate(random.SystemRandom().randrange(len(nodes)))  # workers begin at different nodes
+        self._timeout = timeout
+        self._log_error = log_error
+        self._has_answered = False  # whether any node ever has
+        for node in nodes:
+            node.pings.others = [other.pings for other in nodes]
+
+    def close(self) -> None:
+        for node in self._nodes:
+            node.pool.close()
+
+    def distance(self) -> float:
+        """Return the round trip to the farthest healthy node, by its quickest call, which load does not prolong."""
+        return max((n.quickest for n in self._nodes if n.quickest < math.inf and not n.health.skip_until), default=0)
+
+    def is_probing(self, once: bool) -> bool:
+        """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
+        return self._due(once) is not None
+
+    def call(
+        self, path: str, bodies: Sequence[bytes], once: bool, since: float, first: JSON, needs_node: bool = False
+    ) -> Steps[P, list[Answer]]:
+        """Send requests to one node after another, or raise WeirError. With once, only one may process them.
+
+        If there is only one request, hints may choose its node. They read it from first.
+        """
+        began, body, failures = monotonic(), b"[%b]" % b",".join(bodies), {}
+        hinted = path == DECIDE and len(bodies) == 1 and not once and len(self._nodes) > 1
+        keys = keys_of(first) if hinted else None
+        nodes = self._order(once, needs_node, self._hints.owner(keys) if keys else None)
+        if not nodes:
+            raise AwayError("no weir node has answered lately")
+        alone = len(self._nodes) == 1
+        if alone and not nodes[0].health.timeouts:  # after a timeout it gets the whole time instead
+            nodes *= 2  # the address may stand for several nodes, so try another connection
+        # Requests wait for milliseconds. If it took longer, this process was busy, so the call still gets half.
+        left = self._timeout - min(began - since, self._timeout / 2)
+        doubtful = False  # whether a node may have processed a try that failed
+        while nodes and left > 0:
+            share = left if alone and once else min(left, max(left / len(nodes), self._timeout / 4))
+            node, sent = nodes.pop(0), monotonic()
+            attempt = Attempt(node.pings, sent, share, left)
+            if not node.calls:
+                node.awaited = sent
+            node.calls += 1
+            try:
+                response = yield node.pool, path, body, share, attempt
+                node.pings.heard = monotonic()
+                answers = read_answers(response, len(bodies), node.url)
+            except RequestError:
+                self._succeeded(node)
+                raise
+            except OSError as error:
+                if attempt.is_queued() and isinstance(error, TimeoutError):
+                    failures[node.url] = "overloaded"  # to skip it would leave more requests uncounted
+                    break
+                left -= min(attempt.limit, monotonic() - sent)
+                node.pool.close(before=sent + PROVEN_AFTER)
+                failures[node.url] = str(error) or "timed out"
+                self._report_mistake(node.url, error)
+                doubtful |= not isinstance(error, NotProcessedError)
+                may_repeat = not (once and doubtful)
+                gets_second_try = may_repeat and left > 0 and node in nodes
+                if not gets_second_try:
+                    node.health.fail(sent, share)
+                if not may_repeat:
+                    raise _away(failures) from error
+            else:
+                self._succeeded(node)
+                node.awaited = monotonic()
+                node.quickest = min(node.quickest, node.awaited - sent)
+                if keys:
+                    self._hints.learn(node.index, keys, response)
+                if doubtful:
+                    mark_repeated(path, bodies, answers)
+                return answers
+            finally:
+                node.calls -= 1
+        raise _away(failures)
+
+    def _report_mistake(self, url: str, error: OSError) -> None:
+        if advice := HTTPS_REMEDY if not self._has_answered and may_need_tls(url, error) else remedy(error):
+            self._log_error(url, f"cannot use the weir node {url}: {error}; {advice}")
+
+    def _order(self, once: bool, needs_node: bool, owner: int | None) -> list[Node[P]]:
+        """Return a failed node that is due for a test, then healthy nodes by their calls, then failed nodes.
+
+        It omits nodes that hang, unless the call needs a node: a charge would be lost, although they may be back.
+        The node with the index owner leads the healthy nodes, unless calls pile up there.
+        """
+        self._nodes.rotate()
+        if due := self._due(once):
+            due.health.begin_test()
+
+        def rank(node: Node[P]) -> float:
+            if node.health.skip_until:
+                return -2 if node is due else math.inf
+            return -1 if node.index == owner and not self._piles_up(node) else node.calls
+
+        nodes = sorted(self._nodes, key=rank)
+        if nodes[-1].health.skip_until and not needs_node:
+            return [node for node in nodes if node is due or node.health.timeouts < MAX_TIMEOUTS]
+        return nodes
+
+    def _piles_up(self, node: Node[P]) -> bool:
+        return node.calls >= BUSY_CALLS and monotonic() - node.awaited >= OVERDUE_AFTER * self.distance()
+
+    def _due(self, once: bool) -> Node[P] | None:
+        """Return a failed node that is due for a test.
+
+        A call that can be sent only once would be lost at a node that still hangs, so it tests one only if no node
+        is healthy.
+        """
+        for node in self._nodes:
+            if node.health.skip_until and node.health.is_due():
+                return None if once and not all(other.health.skip_until for other in self._nodes) else node
+        return None
+
+    def _succeeded(self, node: Node[P]) -> None:
+        node.health.skip_until = 0
+        node.health.timeouts = 0
+        self._has_answered = True
+
+
+def _away(failures: dict[str, str]) -> AwayError:
+    return AwayError("no weir node answered: " + "; ".join(f"{url}: {why}" for url, why in failures.items()))

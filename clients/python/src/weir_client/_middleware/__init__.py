@@ -1,0 +1,116 @@
+"""What the middleware for ASGI and WSGI has in common."""
+
+import inspect
+from collections.abc import Callable, Mapping
+from typing import Any, cast
+
+from .._calls._wire import encode, identifier, units
+from .._errors import RequestError, lacks_route_or_value
+from .._ids import BYTES, id_text
+from .._log import warn_once
+from .._types import Caller, Decision, Details, Request
+from ._paths import escape
+
+Params = Mapping[str, object]
+
+REFUSED = "weir.refused"  # in the environ, the scope or Django's META: the handler has called refuse
+
+_MAX_TEXT = 1024  # characters of Accept-Language; e-mail addresses are shorter
+
+
+def check_functions(options: Mapping[str, object], *, may_be_async: bool) -> None:
+    """Raise TypeError at the start for an option that would fail or do nothing at each request."""
+    for name, option in options.items():
+        if option and not callable(option):
+            raise TypeError(f"{name}: must be a function")
+        if not may_be_async and inspect.iscoroutinefunction(option):
+            raise TypeError(f"{name}: must not be async with WSGI or Django")
+
+
+def describe(
+    method: str,
+    path: bytes,
+    ip: str | None,
+    language: str | None,
+    *,
+    caller: Caller | None = None,
+    params: Params | None = None,
+    costs: Mapping[str, int] | None = None,
+    details: Details | None = None,
+) -> Request:
+    """Return the request for weir. The path is decoded, as the application's router sees it."""
+    request: dict[str, Any] = {**(details or {}), "method": method, "path": escape(path)}
+    request["caller"] = {**(caller or {}), "ip": (caller or {}).get("ip") or ip}
+    for name in ("account", "application"):
+        if name in request["caller"]:
+            request["caller"][name] = _account(request["caller"][name])
+    request["accept_language"] = request.get("accept_language") or (language or "")[:_MAX_TEXT]
+    # Clients choose these values. If weir rejected one, the request would not be counted.
+    for name in ("email", "locale", "accept_language"):
+        value = request.pop(name, None)
+        if isinstance(value, str) and 0 < len(data := value.strip().encode(errors="replace")) <= _MAX_TEXT:
+            request[name] = data.decode()
+    if "cost" in request:
+        units("cost", request["cost"])
+    if costs:
+        request["costs"] = {name: units(f"costs.{name}", cost) for name, cost in costs.items()}
+    if params:  # absent and empty values must not share a bucket
+        texts = {name: _text(value) for name, value in params.items() if value is not None}
+        request["params"] = {name: identifier(text, secret=name == "token") for name, text in texts.items() if text}
+    return cast(Request, request)
+
+
+def _account(value: object) -> object:
+    """Hash an account that is too long for weir, such as a header. encode converts other types."""
+    text = id_text(value) if isinstance(value, BYTES) else value
+    return identifier(text) if isinstance(text, str) else value
+
+
+def _text(value: object) -> str:
+    if isinstance(value, bytes | memoryview):
+        return bytes(value).decode(errors="backslashreplace")  # id_text would move the counts of earlier releases
+    if not isinstance(value, int | float) and id_text(value) is None:
+        warn_once(f"params: a {type(value).__name__} is no ID, so counts may be wrong; return a string or a number")
+    return str(value)
+
+
+def is_preflight(method: str, header: Callable[[str], str | None]) -> bool:
+    """Report whether a request is a CORS preflight. One with a body is not: a handler might do its work."""
+    has_body = header("transfer-encoding") or (header("content-length") or "0") != "0"
+    return method == "OPTIONS" and bool(header("origin") and header("access-control-request-method")) and not has_body
+
+
+def recover(error: RequestError, request: Request, preflight: bool) -> Decision:
+    """Return the decision for a rejected request, or raise the error if it is the application's fault."""
+    if error.field == "path":
+        return Decision(allowed=False, status=400, body={"code": "BAD_REQUEST", "message": "The path is malformed."})
+    # Browsers send preflight requests without credentials.
+    preflight = preflight and request["caller"].get("account") in (None, "")
+    if preflight and lacks_route_or_value(error):
+        return Decision(allowed=True)
+    raise error
+
+
+def refusal(decision: Decision, method: str) -> tuple[list[tuple[str, str]], bytes]:
+    """Return the headers and body of a refusal. The policy may set its own Content-Type, and a body of text."""
+    content_type = next((value for name, value in decision.headers.items() if name.lower() == "content-type"), None)
+    is_text = isinstance(decision.body, str) and content_type is not None and not _is_json(content_type)
+    body = decision.body.encode() if is_text else encode(decision.body)
+    headers = [*decision.headers.items(), ("Content-Length", str(len(body)))]
+    if content_type is None:
+        headers.append(("Content-Type", "application/json"))
+    return headers, b"" if method == "HEAD" else body
+
+
+def _is_json(content_type: str) -> bool:
+    return content_type.partition(";")[0].strip().lower().endswith(("/json", "+json"))
+
+
+def further_headers(decision: Decision, present: set[str], meta: Mapping[str, Any]) -> list[tuple[str, str]]:
+    """Return the headers to add to a response, whose own names are given in lower case.
+
+    If a handler refuses by a limit of its own, headers about the route's limit would contradict it.
+    """
+    if "retry-after" in present or REFUSED in meta:
+        return []
+    return [(name, value) for name, value in decision.headers.items() if name.lower() not in present]

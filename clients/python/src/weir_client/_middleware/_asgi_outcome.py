@@ -1,0 +1,54 @@
+"""Finds the status of a request to an ASGI application."""
+
+from .._async_client import AsyncClient
+from .._permit import AsyncPermit, any_refunded
+from ._asgi_slots import Message, Receive, Scope, Send
+from ._forms import VISIT
+from ._outcome import BaseOutcome, LoginWatch
+from ._routers import asgi_lacks_route
+
+_STATUS_OF_SOCKET = {"websocket.accept": 101, "websocket.close": 403}
+
+
+class AsyncOutcome(BaseOutcome):
+    """Refunds before the status is sent. The application must use its receive and send."""
+
+    permit: AsyncPermit
+    _is_disconnected = False
+
+    def __init__(
+        self, client: AsyncClient, logins: LoginWatch, app: object, scope: Scope, receive: Receive, send: Send
+    ) -> None:
+        super().__init__(
+            client, AsyncPermit(client), logins, scope, lambda: VISIT not in scope and asgi_lacks_route(app, scope)
+        )
+        self._receive = receive
+        self._send = send
+
+    async def receive(self) -> Message:
+        message = await self._receive()
+        if message["type"].endswith(".disconnect"):
+            self._is_disconnected = True
+        return message
+
+    async def send(self, message: Message) -> None:
+        if status := message.get("status") or _STATUS_OF_SOCKET.get(message["type"]):
+            self.settle(int(status))
+        if self.permit._refunds:
+            is_last = message["type"].endswith(".body") and not message.get("more_body")
+            # With a Content-Length, any message may complete the response.
+            await (self.permit._end() if is_last else any_refunded(self.permit._calls))
+        try:
+            await self._send(message)
+        except OSError:
+            self._is_disconnected = True
+            raise
+
+    def _header(self, name: str) -> str:
+        return b",".join(value for key, value in self.meta["headers"] if key.lower() == name.encode()).decode("latin-1")
+
+    def _has_login(self) -> bool:
+        return any(name in (b"authorization", b"x-api-key") for name, _ in self.meta["headers"])
+
+    def _has_left(self) -> bool:
+        return self._is_disconnected

@@ -1,0 +1,31 @@
+"""Sends weir's refusals and headers over ASGI."""
+
+from collections.abc import Iterable
+
+from .._types import Decision
+from . import further_headers, refusal
+from ._asgi_slots import Message, Scope, Send
+
+
+def with_headers(message: Message, decision: Decision, scope: Scope) -> Message:
+    """Add the decision's headers to a message that starts a response."""
+    if not decision.headers or message["type"] not in ("http.response.start", "websocket.accept"):
+        return message
+    headers = list(message.get("headers") or ())
+    further = further_headers(decision, {name.decode("latin-1").lower() for name, _ in headers}, scope)
+    return {**message, "headers": headers + _encoded(further)}
+
+
+async def refuse(scope: Scope, send: Send, decision: Decision) -> None:
+    kind = "http.response"
+    if scope["type"] == "websocket":
+        kind = "websocket.http.response"
+        if kind not in (scope.get("extensions") or ()):
+            return await send({"type": "websocket.close"})  # the server answers with a 403
+    headers, body = refusal(decision, scope.get("method", "GET"))
+    await send({"type": f"{kind}.start", "status": decision.status, "headers": _encoded(headers)})
+    await send({"type": f"{kind}.body", "body": body})
+
+
+def _encoded(headers: Iterable[tuple[str, str]]) -> list[tuple[bytes, bytes]]:
+    return [(name.lower().encode(), value.encode()) for name, value in headers]

@@ -1,0 +1,112 @@
+"""Tells a permit what the middleware sees of its request, and warns of wrong counts."""
+
+import abc
+import sys
+from collections.abc import Callable, MutableMapping
+from time import monotonic
+from typing import Any
+
+from .._base import BaseClient
+from .._errors import RequestError, lacks_route_or_value
+from .._log import warn_once
+from .._permit import BasePermit
+from .._permit._refunds import Refunds
+from .._types import Decision, Request
+from . import recover
+from ._forms import EXCUSED, EXPLAINED, PERMITS
+from ._grpc import fails_with_200, time_for_refunds
+from ._opaque import attach, attached
+
+_SUSPICIOUS_REQUESTS = 2
+_FORMS_FOR_ACCOUNTS = ("weir_client.fastapi", "weir_client.rest_framework")
+
+
+def _has_form_for_accounts() -> bool:
+    return any(name in sys.modules for name in _FORMS_FOR_ACCOUNTS)
+
+
+class LoginWatch:
+    """Warns if an application wants accounts, but requests with a login keep succeeding while they count by address."""
+
+    def __init__(self, has_caller: bool, remedy: str) -> None:
+        self._has_caller = has_caller
+        self._remedy = remedy
+        self._missed = 0
+
+    def note_missed_login(self) -> None:
+        if self._has_caller or _has_form_for_accounts():
+            self._missed += 1
+        if self._missed >= _SUSPICIOUS_REQUESTS:
+            warn_once(f"requests with a login succeed but count by address, so users share a count; {self._remedy}")
+
+
+class BaseOutcome(abc.ABC):
+    """Learns of a request's take, and then of its status."""
+
+    _excused: RequestError | None = None  # weir's rejection of a request for which the application has no route
+    is_anonymous = False
+
+    def __init__(
+        self,
+        client: BaseClient[Any, Any],
+        permit: BasePermit,
+        logins: LoginWatch,
+        meta: MutableMapping[str, Any],
+        lacks_route: Callable[[], bool],
+    ) -> None:
+        self._client = client
+        self.permit = permit
+        self.meta = meta  # the environ, the scope or Django's META
+        self._lacks_route = lacks_route
+        self._logins = logins
+        self._began = monotonic()
+        attach(meta, PERMITS, (*attached(meta, PERMITS, ()), permit))
+
+    def note_take(self, request: Request, decision: Decision, asked_at: float) -> None:
+        self.is_anonymous = request["caller"].get("account") in (None, "")
+        self.permit.decision = decision
+        if decision.refundable:
+            refunds = Refunds(request, decision, asked_at, self._has_left)
+            refunds.fails_with_200 = fails_with_200(self._header)
+            refunds.deadline = self._began + time_for_refunds(self._header)
+            self.permit._open(refunds)
+
+    def recover(self, error: RequestError, request: Request, preflight: bool) -> Decision:
+        """Return the decision for a request that weir has rejected, or raise the error."""
+        # A dependency or throttle supplies values only on its routes, so other requests must lack them.
+        is_excusable = lacks_route_or_value(error) if _has_form_for_accounts() else error.field == "route"
+        if is_excusable and not preflight:
+            if self._lacks_route():
+                self._excused = error
+                if error.field != "route":  # no limit applies to a route that the policy lacks
+                    self.meta[EXCUSED] = str(error)
+                return Decision(allowed=True)
+            self._client._log_rejection(error)
+        return recover(error, request, preflight)
+
+    def settle(self, status: int) -> None:
+        """Apply the status that the response is sent with."""
+        if 200 <= status < 300:
+            self._note_success()
+        if self.permit._refunds:
+            self.permit._apply(status)
+
+    def _note_success(self) -> None:
+        if error := self._excused:
+            no_route = 'the policy lacks its route; add it, or "*"'
+            cause = no_route if error.field == "route" else f"weir rejected it: {error}"
+            self._client._error("route", f"a request was served uncounted, as {cause}")
+        elif self.is_anonymous and self._has_login() and EXPLAINED not in self.meta:
+            self._logins.note_missed_login()
+
+    @abc.abstractmethod
+    def _header(self, name: str) -> str:
+        """Return the values of a request's header, whose name is in lower case."""
+
+    @abc.abstractmethod
+    def _has_left(self) -> bool:
+        """Report whether the visitor is known to have disconnected."""
+
+    @abc.abstractmethod
+    def _has_login(self) -> bool:
+        """Report whether the request seems to have credentials."""

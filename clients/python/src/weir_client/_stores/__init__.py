@@ -1,0 +1,1 @@
+"""Counters for the limiters of other libraries."""

@@ -1,0 +1,1 @@
+"""Carries bytes to one node: names, dialling, TLS, HTTP, connections and pings."""
