@@ -52,7 +52,7 @@ func (v version) runPython(t *testing.T, python, file string, args ...string) st
 	sources := v.dir + "/clients/python/src"
 	// go test caches a result until a file changes that this process has read.
 	nodetest.ReadFile(t, file)
-	if _, err := os.ReadDir(sources + "/weir_client"); err != nil {
+	if err := filepath.WalkDir(sources, func(_ string, _ os.DirEntry, err error) error { return err }); err != nil {
 		t.Fatal(err)
 	}
 	return outputIn(t, ".", "env", append([]string{"PYTHONPATH=" + sources, "PYTHONOPTIMIZE=", python, file}, args...)...)

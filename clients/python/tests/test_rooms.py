@@ -17,7 +17,7 @@ ROOMS = {
     "client": "_async_client _base _client",
     "middleware": "_middleware asgi django fastapi flask rest_framework wsgi",
     "stores": "_stores limits",
-    "exports": "__init__ _moved",
+    "exports": "__init__",
 }
 ROOM_OF = {name: room for room, names in ROOMS.items() for name in names.split()}
 
