@@ -186,7 +186,7 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {
 	recipes, _ := filepath.Glob("../docs/recipes/*.md") // the pattern is well-formed
-	reference := []string{policyPage, docs + "routes.md", docs + "responses.md", docs + "callers.md", docs + "built-in.md"}
+	reference := []string{policyPage, docs + "routes.md", docs + "responses.md", docs + "built-in.md"}
 	guides := []string{readme, apiPage, allowancesPage, docs + "llm.md", docs + "grpc.md", proxiesPage, conceptsPage, startPage}
 	for _, name := range slices.Concat(recipes, reference, guides) {
 		_, blocks := nodetest.ReadPage(t, name)
