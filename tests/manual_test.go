@@ -12,11 +12,16 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-func TestIndexListsEveryPage(t *testing.T) {
+// The index is also a menu, so it has one link to each page.
+func TestIndexListsEveryPageOnce(t *testing.T) {
 	index := nodetest.ReadFile(t, docs+"README.md")
 	for _, page := range pages(t) {
-		if name, ok := strings.CutPrefix(page, docs); ok && name != "README.md" && !strings.Contains(index, "]("+name+")") {
-			t.Errorf("docs/README.md does not list %s", name)
+		name := strings.TrimPrefix(page, docs)
+		if name == "README.md" {
+			continue
+		}
+		if links := strings.Count(index, "]("+name+")"); links != 1 {
+			t.Errorf("docs/README.md lists %s %d times, want once", name, links)
 		}
 	}
 }
