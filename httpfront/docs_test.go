@@ -11,18 +11,19 @@ import (
 	"weir/httpfront/server"
 )
 
-// readReference returns the pages that describe the two ports.
+// readReference returns the pages that describe the two ports. The table of the admin API has no column for the
+// port, so its rows get one.
 func readReference(t *testing.T) string {
 	t.Helper()
-	var pages []byte
-	for _, name := range []string{"../docs/api.md", "../docs/admin-api.md"} {
+	read := func(name string) string {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)
 		}
-		pages = append(pages, text...)
+		return string(text)
 	}
-	return string(pages)
+	endpoint := regexp.MustCompile("(?m)^\\| `[A-Z]+ /.*? \\|")
+	return read("../docs/api.md") + endpoint.ReplaceAllString(read("../docs/admin-api.md"), "$0 admin |")
 }
 
 // The reference lists exactly the endpoints that exist, with listener and role.

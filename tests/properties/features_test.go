@@ -105,6 +105,7 @@ func (tr *trial) run(p *product, org string) (shown string) {
 }
 
 // readTable returns the cells of the table of kinds and features, without links and backquotes.
+// Features that share a row of the page get a row each.
 func readTable(t *testing.T) (rows [][]string) {
 	page, err := os.ReadFile("../../docs/policy.md")
 	if err != nil {
@@ -114,9 +115,12 @@ func readTable(t *testing.T) (rows [][]string) {
 	table, _, _ = strings.Cut("| feature |"+table, "\n\n")
 	for line := range strings.Lines(strings.ReplaceAll(table, "`", "")) {
 		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
-		cells[0], _, _ = strings.Cut(strings.TrimPrefix(cells[0], "["), "]")
-		if len(cells) > 1 {
-			rows = append(rows, cells)
+		if len(cells) == 1 {
+			continue
+		}
+		for feature := range strings.SplitSeq(cells[0], "; ") {
+			name, _, _ := strings.Cut(strings.TrimPrefix(feature, "["), "]")
+			rows = append(rows, append([]string{name}, cells[1:]...))
 		}
 	}
 	return rows
