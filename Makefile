@@ -1,5 +1,5 @@
 # Each target calls one script. CONTRIBUTING.md lists the others.
-.PHONY: build test lint demo install ci
+.PHONY: build test lint demo install site ci
 
 build:
 	scripts/build bin/weir
@@ -15,6 +15,9 @@ demo:
 
 install:
 	scripts/install
+
+site:
+	scripts/site
 
 ci:
 	.ci/run

@@ -45,7 +45,7 @@ func runScript(dir, line string) string {
 
 func TestScriptsAnswerHelp(t *testing.T) {
 	dir := checkoutOfScripts(t, nil)
-	const scripts = "build cluster demo each-module faults fuzz install lib/image lib/js-env lib/pack-chart lib/pack-clients package pods python-env race release screenshots soak test tools version"
+	const scripts = "build cluster demo each-module faults fuzz install lib/image lib/js-env lib/pack-chart lib/pack-clients package pods python-env race release screenshots site soak test tools version"
 	for name := range strings.FieldsSeq(scripts) {
 		comment := strings.Split(nodetest.ReadFile(t, "../scripts/"+name), "\n")[1]
 		same(t, name, runScript(dir, "scripts/"+name+" --help"), "0"+comment[1:])

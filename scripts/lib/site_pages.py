@@ -1,0 +1,100 @@
+"""Copies the manual to DIRECTORY/pages, and writes DIRECTORY/mkdocs.yml with the menu of docs/README.md.
+
+The Markdown files are written for a code host, so they also link to source files. Each of those becomes a page.
+"""
+
+import json
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+INDEX = Path("docs/README.md")
+IMAGES = (".png", ".svg")
+CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|`[^`\n]+`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)]*)?\)")
+NAMED_FENCE = re.compile(r"(?m)^```(\w+) (\S+)$")
+ENTRY = re.compile(r"(?m)^- \[(.+?)\]\((.+?)\)")
+
+
+def resolve(page: Path, link: str) -> Path:
+    return Path(os.path.normpath(page.parent / link))
+
+
+def menu() -> dict[str, dict[str, Path]]:
+    """Return the pages of each section by their titles."""
+    sections = {}
+    for section in INDEX.read_text("utf-8").split("\n## ")[1:]:
+        heading = section.partition("\n")[0]
+        sections[heading] = {title: resolve(INDEX, link) for title, link in ENTRY.findall(section)}
+    return sections
+
+
+def write(path: Path, text: str) -> None:
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(text, "utf-8")
+
+
+def source_page(source: Path) -> str:
+    """Return a page that shows a file, or the files of a folder. The search leaves it out."""
+    files = [source] if source.is_file() else sorted(path for path in source.rglob("*") if path.is_file())
+    text = f"---\nsearch:\n  exclude: true\n---\n# {source.name}\n"
+    for file in files:
+        language = file.suffix.lstrip(".") or "text"
+        text += f'\n``````{language} title="{file}"\n{file.read_text("utf-8").rstrip()}\n``````\n'
+    return text
+
+
+def copy_page(page: Path, pages: Path) -> None:
+    """Copy a page, with the images and source files that it links to."""
+
+    def follow(match: re.Match[str]) -> str:
+        link = match["path"]
+        if link is None or link.endswith(".md"):
+            return match[0]
+        target = resolve(page, link)
+        if not target.exists():
+            sys.exit(f"{page} links to {link}, which does not exist")
+        if target.suffix in IMAGES:
+            (pages / target).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copyfile(target, pages / target)
+            return match[0]
+        write(pages / f"{target}.md", source_page(target))
+        return f"]({link.rstrip('/')}.md)"
+
+    text = CODE_OR_LINK.sub(follow, page.read_text("utf-8"))
+    write(pages / page, NAMED_FENCE.sub(r'```\1 title="\2"', text))
+
+
+def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
+    return {
+        "site_name": "weir",
+        "docs_dir": "pages",
+        "nav": [{name: [{title: str(page)} for title, page in pages.items()]} for name, pages in sections.items()],
+        "theme": {
+            "font": False,  # it would come from the internet
+            "features": ["content.code.copy", "navigation.footer", "search.highlight"],
+        },
+        "plugins": ["search", "offline"],
+        "extra": {"polyfills": ["iframe-worker.js"]},
+        # Only what a code host does, too. The default set would give $, ^ and ~ a meaning.
+        "markdown_extensions": [
+            "tables",
+            "pymdownx.highlight",
+            "pymdownx.superfences",
+            {"toc": {"permalink": True, "slugify": {"kwds": {"case": "lower"}}}},
+        ],
+    }
+
+
+def main(directory: Path) -> None:
+    sections = menu()
+    copy_page(INDEX, directory / "pages")
+    for pages in sections.values():
+        for page in pages.values():
+            copy_page(page, directory / "pages")
+    write(directory / "mkdocs.yml", json.dumps(settings(sections)))
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
