@@ -232,7 +232,7 @@ func pages(t *testing.T) (pages []string) {
 		}
 		pages = append(pages, found...)
 	}
-	return pages
+	return slices.DeleteFunc(pages, func(page string) bool { return strings.HasPrefix(page, "../bin/") }) // reports of bench/run
 }
 
 func TestLinksBetweenPagesWork(t *testing.T) {
