@@ -1249,6 +1249,9 @@ paths:
                         params: {description: The placeholders in its name., type: array, items: {type: string}}
                         window: {description: Its window in seconds., type: number, format: double}
                         counts: {description: 'What it counts: `requests`, `cost` or `costs.NAME`.', type: string}
+                        limit: {description: 'Its limit, unless a plan, an override or the request brings another one. Earlier releases lack it.', type: integer, format: int64}
+                        burst: {description: 'Its burst, if that differs from `limit`. Then `window` is the time in which the burst drains.', type: integer, format: int64}
+                        per: {description: 'Only with `burst`: the seconds in which it regains `limit` units.', type: number, format: double}
                         key: {description: 'The parts of its key, if the policy lists them.', type: array, items: {type: string}}
                         optional: {description: Requests without a part of the key skip it., type: boolean}
                         period: {description: As in the policy., type: string}
@@ -1264,8 +1267,8 @@ paths:
                 routes:
                   - {route: GET /search/:shop_id, params: [shop_id], buckets: [search, 'search:fulltext'], when: [fulltext]}
                 buckets:
-                  - {bucket: search, params: [], window: 60, counts: requests}
-                  - {bucket: 'search:fulltext', params: [], window: 3600, counts: cost}
+                  - {bucket: search, params: [], window: 60, counts: requests, limit: 100}
+                  - {bucket: 'search:fulltext', params: [], window: 3600, counts: cost, limit: 5000}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}
         '403': {$ref: '#/components/responses/Forbidden'}

@@ -157,8 +157,10 @@ routes:
 	same(t, "routes", n.send("GET", n.admin+"/v1/routes", "").Body, `{"routes":[`+
 		`{"route":"GET /shops/:shop/:page","params":["shop","page"],"buckets":["search","text::shop","fuzzy","export"],"when":["fulltext","all"]},`+
 		`{"route":"GET /health","params":[],"buckets":[],"when":[]}],"buckets":[`+
-		`{"bucket":"search","params":[],"window":1,"counts":"requests"},{"bucket":"text::shop","params":["shop"],"window":1,"counts":"requests"},`+
-		`{"bucket":"fuzzy","params":[],"window":1,"counts":"requests"},{"bucket":"export","params":[],"window":60,"counts":"cost"}]}`+"\n")
+		`{"bucket":"search","params":[],"window":1,"counts":"requests","limit":2},`+
+		`{"bucket":"text::shop","params":["shop"],"window":1,"counts":"requests","limit":1},`+
+		`{"bucket":"fuzzy","params":[],"window":1,"counts":"requests","limit":1},`+
+		`{"bucket":"export","params":[],"window":60,"counts":"cost","limit":1}]}`+"\n")
 }
 
 // An inspection returns the answer that a request would get, and the places of its buckets.

@@ -39,6 +39,11 @@ type bucket struct {
 	Params []string `json:"params"` // placeholders of the name
 	Window float64  `json:"window"` // in seconds
 	Counts string   `json:"counts"`
+
+	// Limit applies unless a plan, an override or the request brings another one.
+	Limit int64   `json:"limit"`
+	Burst int64   `json:"burst,omitzero"` // only if it differs from Limit
+	Per   float64 `json:"per,omitzero"`   // seconds in which Limit returns; only with Burst, which drains in Window
 	traits
 }
 
@@ -79,6 +84,10 @@ func traitsOf(b *policy.Bucket) traits {
 
 func describeBucket(b *policy.Bucket) bucket {
 	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", traits: traitsOf(b)}
+	described.Limit = b.Limit()
+	if pace := b.Pace; pace.Burst != pace.Limit {
+		described.Limit, described.Burst, described.Per = pace.Limit, pace.Burst, pace.Window.Seconds()
+	}
 	if b.Cost != "" {
 		described.Counts = "costs." + b.Cost
 	} else if b.CountsCost() {
