@@ -46,7 +46,7 @@ routes: {POST /register: [register], GET /search: [search]}`)
 	s.post("/v1/decide", nodetest.Array(256, `{"route":"GET /search","caller":{"account":"1001","ip":"203.0.113.7"}}`))
 	s.post("/v1/decide", nodetest.Array(6, `{"route":"POST /register","caller":{"ip":"198.51.100.4"}}`))
 	s.nodes.Clock.Advance(5 * time.Second)
-	s.shows("#first-bucket :is(a, p)", "search", "250 refusals")
+	s.shows("#first-bucket :is(a, p)", "search", "250 refusals\nDefault limit: 6 per hour")
 	s.shows("#first-caller p", "250 refusals\nGET /search from 203.0.113.7")
 	s.shows("#top-callers tr + tr > *", "address 198.51.100.4", "POST /register", "1")
 	s.shows("#hashes code", "--show-accounts")
@@ -82,7 +82,7 @@ func TestStatusPageKeepsItsFirstScreenTrue(t *testing.T) {
 		seen[bool](s.browser, `(performance.now = () => 0, true)`) // so that no interval passes
 		s.post("/v1/decide", nodetest.Array(256, `{"route":"GET /search","caller":`+caller+`}`))
 		s.nodes.Clock.Advance(5 * time.Second)
-		s.shows("#first-bucket p", "250 refusals")
+		s.shows("#first-bucket p", "250 refusals\nDefault limit: 6 per hour")
 		return s
 	}
 	t.Run("the first lines agree with the lists", func(t *testing.T) {

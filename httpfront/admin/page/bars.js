@@ -22,6 +22,18 @@ function perOf({ window: seconds, limit }) {
   return seconds === length ? ` per ${unit}` : ` per ${(seconds / length).toLocaleString("en")} ${unit}s`;
 }
 
+// limitOf returns the limit of a bucket of /v1/routes, such as "600 per minute".
+export function limitOf({ limit, burst, per, window, counts, period, hold, kind }) {
+  if (limit === 0) return "0, a ban";
+  const count = whole.format(limit);
+  const plural = limit === 1 ? "" : "s";
+  if (hold) return `${count} concurrent request${plural}`;
+  const amount = counts === "requests" ? count : `${count} unit${plural}`;
+  const isNamedPeriod = period && !/\d/.test(period); // such as month, whose length varies
+  const span = isNamedPeriod ? ` per ${period}` : perOf({ window: per ?? window, limit });
+  return [amount + span, kind, burst && `burst ${whole.format(burst)}`].filter(Boolean).join(", ");
+}
+
 export function countOf(l) {
   if (l.unlimited) return whole.format(l.used);
   return `${isShare(l) ? shareOf(l) : whole.format(l.used)} of ${whole.format(l.limit)}${perOf(l)}`;

@@ -1,5 +1,7 @@
 // This part shows who is refused, by what, and who is busiest: the first of each at a glance, and then the lists.
 
+import { limitOf } from "./bars.js";
+import { allBuckets } from "./limits.js";
 import { $, authorOf, list, mark, moment, number, percent, read, rows, write } from "./shared.js";
 import { labelOf, linkTo, readable } from "./subjects.js";
 
@@ -70,6 +72,16 @@ function glance(id, { text, link, kind, note }, figure) {
   write(details, [figure, note].filter(Boolean).join("\n"));
 }
 
+/**
+ * defaultLimitOf returns the limit that the policy gives a bucket. Plans, overrides and requests may bring other ones.
+ * The page knows none for a removed bucket, or for a rule of an allowance or a domain.
+ * @type {(name: string) => string}
+ */
+function defaultLimitOf(name) {
+  const bucket = allBuckets().find((b) => b.bucket === name);
+  return bucket?.limit === undefined ? "" : `Default limit: ${limitOf(bucket)}`;
+}
+
 function showBuckets() {
   /** @type {(b: Answer, remark?: string) => Cell} */
   const cell = ({ bucket }, remark = "") => ({ text: bucket + remark, link: linkTo({ bucket }) });
@@ -79,7 +91,7 @@ function showBuckets() {
   ];
   rows("top-buckets", all.length ? all : [["None", ""]]);
   const [first] = top.buckets;
-  if (first) glance("first-bucket", cell(first), refusals(first.refused));
+  if (first) glance("first-bucket", { ...cell(first), note: defaultLimitOf(first.bucket) }, refusals(first.refused));
   else glance("first-bucket", { text: "None" });
 }
 
