@@ -150,11 +150,11 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	t.Run("policy", func(t *testing.T) {
 		s := b.scene(t, 3)
 		s.says(first, "All 3 members are well.")
-		soon(b, "the members follow", b.after, "#glance", "decisions")
+		soon(b, "the members follow the lists", b.after, "#blocked", "cluster")
 		s.files.Write("policy-2", []byte("version: 2\n"))
 		s.says(first, "weir-2 refused its policy file and goes on with the old one. It will not start again until this is fixed: "+
 			s.files.Path("policy-2")+":1: version is 2; write version: 1.")
-		soon(b, "the members move up", b.after, "#glance", "cluster")
+		soon(b, "the members move up", b.after, "#decisions", "cluster")
 		same(t, "link", seen[string](b, `document.querySelector("#verdict a").href`), "https://"+s.net.At(2, 8081)+"/")
 	})
 
@@ -212,5 +212,15 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.process(3)
 		s.kill(3)
 		s.says(first, "weir-3 does not answer, so its replicas decide. Restart it or replace it.")
+		for width, height := range map[int64]int64{1280: 800, 390: 664} {
+			b.size(width, height)
+			same(t, "from top to bottom", seen[string](b, `[...document.querySelectorAll("#verdict, #glance, #decisions, #ring, #refusing")]
+				.sort((a, b) => a.getBoundingClientRect().top - b.getBoundingClientRect().top).map((node) => node.id).join(" ")`),
+				"verdict glance decisions ring refusing")
+		}
+		b.size(1280, 800)
+		same(t, "on the first screen", seen[string](b, `[...document.querySelectorAll("#verdict, #overview svg")]
+			.filter((node) => node.getBoundingClientRect().bottom + scrollY <= innerHeight).map((node) => node.id).join(" ")`),
+			"verdict allowed-chart refused-chart degraded-chart time-chart")
 	})
 }

@@ -302,9 +302,10 @@ function showCluster(data) {
   arrange(data.cluster.faults.length > 0);
 }
 
-// arrange moves the members up during a fault. The elements move, so that keyboards and screen readers follow the same order.
+// arrange moves the members and the ring up during a fault, to just below the charts.
+// The elements move, so that keyboards and screen readers follow the same order.
 function arrange(hasFault) {
-  const above = $(hasFault ? "glance" : "blocked");
+  const above = $(hasFault ? "decisions" : "blocked");
   if (above.nextElementSibling !== $("cluster")) above.after($("cluster"));
 }
 
