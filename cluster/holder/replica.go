@@ -48,7 +48,9 @@ func (p *Partition) maintainCopy() {
 	}
 	owner := p.isOwner()
 	if owner && p.role != roleBackup && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
-		p.search()
+		if p.survey.number == 0 && p.searching.try(p.now) {
+			p.startSurvey()
+		}
 		return
 	}
 	if p.role == roleNone {
