@@ -73,7 +73,7 @@ func wordsOf(path []string) []string {
 // readReference returns the pages that describe the fields of a policy.
 func readReference(t *testing.T) string {
 	var pages strings.Builder
-	for _, name := range []string{"policy", "routes", "responses", "callers", "allowances", "built-in"} {
+	for _, name := range []string{"policy", "routes", "responses", "proxies", "handlers", "built-in"} {
 		pages.WriteString(readPage(t, "../../docs/"+name+".md"))
 	}
 	return pages.String()
