@@ -76,7 +76,7 @@ def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
             "features": ["content.code.copy", "navigation.footer", "search.highlight"],
         },
         "plugins": ["search", "offline"],
-        "extra": {"polyfills": ["iframe-worker.js"]},
+        "extra": {"homepage": "index.html", "polyfills": ["iframe-worker.js"]},
         # Only what a code host does, too. The default set would give $, ^ and ~ a meaning.
         "markdown_extensions": [
             "tables",
