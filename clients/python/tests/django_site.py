@@ -41,6 +41,8 @@ def work(request: Any, kind: str) -> Any:
             return StreamingHttpResponse([b"a", b"b"])
         case "async":
             return StreamingHttpResponse(chunks())
+        case "broken-stream":
+            return StreamingHttpResponse({"a": b"a"}[name] for name in "ab")
         case "download":
             return FileResponse(io.BytesIO(b"ab"))
         case "broken":

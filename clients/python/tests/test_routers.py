@@ -167,6 +167,20 @@ def test_django_holds_a_slot_for_an_asynchronous_stream(site: None, weir: Client
     assert has_free_slot(weir, key)
 
 
+@pytest.mark.filterwarnings("ignore:StreamingHttpResponse must consume synchronous iterators")
+def test_django_under_asgi_releases_the_slot_of_a_stream_that_raises(site: None, weir: Client, key: str) -> None:
+    settings.MIDDLEWARE = [CLASS]
+
+    async def is_free_afterwards() -> bool:
+        transport = httpx.ASGITransport(get_asgi_application())
+        async with httpx.AsyncClient(transport=transport, base_url="http://testserver") as api:
+            with pytest.raises(KeyError):
+                await api.get("/work/broken-stream")
+            return has_free_slot(weir, key)
+
+    assert asyncio.run(is_free_afterwards())
+
+
 @pytest.mark.parametrize(("options", "words"), [({}, "must be a weir_client.Client"), ({"calller": id}, "'calller'")])
 def test_django_names_a_wrong_setting(site: None, options: object, words: str) -> None:
     settings.MIDDLEWARE, settings.WEIR = [CLASS], options

@@ -215,13 +215,17 @@ class _Stream:
 
 class _SyncStream(_Stream):
     def __iter__(self) -> Iterator[bytes]:
-        for chunk in self._chunks:
-            if self._completion.is_completed_by(chunk):
-                most, chunk = split(chunk)
-                if most:
-                    yield most
-                self.close()
-            yield chunk
+        try:
+            for chunk in self._chunks:
+                if self._completion.is_completed_by(chunk):
+                    most, chunk = split(chunk)
+                    if most:
+                        yield most
+                    self.close()
+                yield chunk
+        except Exception:  # under ASGI, Django does not close such a response
+            self.close()
+            raise
         self.close()
 
 
