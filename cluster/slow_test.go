@@ -186,9 +186,8 @@ func onlyPartitionsOf(t *testing.T, file []byte, checks []leaky.Check) []byte {
 func (c cell) begin(f *slowFleet, file []byte) (unfinished func() string) {
 	if c.event == firstStart || c.event == restart {
 		f.launch(namesOf(c.size)...)
-		return f.unfinished
 	}
-	time.Sleep(time.Second) // the nodes notice the delay
+	time.Sleep(time.Second) // the nodes notice the delay; expectCounts bounds what that costs
 	switch c.event {
 	case joining:
 		f.launch(c.subject())

@@ -57,8 +57,11 @@ func (p *Placement) Owns(partition uint32, node rpc.Node) bool {
 	return owner == node
 }
 
-func (p *Placement) anyFailed() bool {
-	return slices.ContainsFunc(p.Others, func(m Member) bool { return m.State == Failed })
+func (p *Placement) anyFailed() bool { return p.has(Failed) }
+
+// has reports whether another member is in the state.
+func (p *Placement) has(state State) bool {
+	return slices.ContainsFunc(p.Others, func(m Member) bool { return m.State == state })
 }
 
 // preferOtherZones returns the nodes outside this node's zone, or all of them if there are none.

@@ -48,9 +48,7 @@ func (p *Partition) maintainCopy() {
 	}
 	owner := p.isOwner()
 	if owner && p.role != roleBackup && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
-		if p.survey.number == 0 && p.searching.try(p.now) {
-			p.startSurvey()
-		}
+		p.search()
 		return
 	}
 	if p.role == roleNone {

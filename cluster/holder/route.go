@@ -138,6 +138,7 @@ func (p *Partition) routeBySurvey(c *Call) Route {
 	case p.role == roleHolder: // there is no other node
 		return Route{Action: Decide}
 	case p.survey.number != 0:
+		p.awaitNewMembers(&p.survey) // so far it may ask only the holder, which has failed this call
 		return Route{Action: Wait}
 	case p.survey.endedAt != ended: // it ended at once, perhaps with a result
 		return p.route(c)

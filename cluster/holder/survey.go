@@ -12,6 +12,9 @@ const (
 	surveyPause = 10 * time.Millisecond
 	// longestSurvey bounds the age of the answers on which a node opens a partition or takes it over.
 	longestSurvey = unreachableAfter
+	// joiningFor is how long a partition stays without a holder for the sake of joining members. New views do not
+	// extend it, or a member that keeps restarting would hold up the others.
+	joiningFor = 2 * time.Second
 )
 
 // survey asks all nodes that may have a partition about it, to find its holder. A node looks at the answers so far
@@ -37,17 +40,52 @@ type finding struct {
 	replaced bool // the holder has started again since
 }
 
-// startSurvey starts a survey, unless one is under way or has just ended.
+// search lets the owner look for the holder while no call needs it. Each node owns many partitions, and every view
+// changes the owners, so surveys of all nodes would keep a large cluster busy.
+func (p *Partition) search() {
+	if p.survey.number != 0 || p.awaitsJoining() || !p.searching.try(p.now) {
+		return
+	}
+	if p.holderAnswers() {
+		p.beginSurvey(nil) // the others are asked only if that node is no longer the holder
+		return
+	}
+	p.startSurvey()
+}
+
+// awaitsJoining reports whether this node knows no holder, and the owner is likely to change again in a moment. Of
+// nodes that start together, each would otherwise open all partitions before it sees that the others are active.
+func (p *Partition) awaitsJoining() bool {
+	if !p.holder.IsZero() || !p.peers.Placement().has(Joining) {
+		return false
+	}
+	p.reviewUnheld()
+	return p.now-p.unheldSince < int64(joiningFor)
+}
+
+// holderAnswers reports whether the last known holder is a member that still sends.
+func (p *Partition) holderAnswers() bool {
+	return p.isPeer(p.holder) && p.peers.inView(p.holder) && !p.peers.Silent(p.now, p.holder)
+}
+
+// startSurvey asks all nodes that may have the partition, unless a survey is under way or has just ended.
 func (p *Partition) startSurvey() {
+	if p.survey.number == 0 {
+		p.beginSurvey(p.peers.possibleHolders(p.now))
+	}
+}
+
+// beginSurvey asks these nodes and the last known holder.
+func (p *Partition) beginSurvey(nodes []rpc.Node) {
 	s := &p.survey
-	if s.number != 0 || s.endedAt != 0 && p.now-s.endedAt < int64(surveyPause) {
+	if s.endedAt != 0 && p.now-s.endedAt < int64(surveyPause) {
 		return
 	}
 	*s = survey{
 		number: p.nextNumber(), pauses: p.peers.CountPauses(p.now), startedAt: p.now, reviewedAt: p.now, asking: firstTry(p.now),
 		awaited: make(map[rpc.Node]bool), found: make(map[rpc.Node]finding), mayOpen: p.role <= roleCopy && p.shouldOpen(),
 	}
-	for _, n := range p.peers.possibleHolders(p.now) {
+	for _, n := range nodes {
 		s.awaited[n] = true
 	}
 	if n := p.holder; p.isPeer(n) {
@@ -85,7 +123,7 @@ func (p *Partition) awaitSlowNodes(s *survey) {
 	}
 }
 
-// awaitNewMembers adds the nodes that have become possible holders during the survey.
+// awaitNewMembers asks the possible holders that the survey lacks, such as those that have joined during it.
 func (p *Partition) awaitNewMembers(s *survey) {
 	for _, n := range p.peers.possibleHolders(p.now) {
 		if _, answered := s.found[n]; !answered && !s.awaited[n] {
@@ -219,7 +257,7 @@ func (p *Partition) endSurvey() {
 		p.endSurveyAsBackup(&s, f)
 		return
 	}
-	if len(s.awaited) == 0 {
+	if len(s.awaited) == 0 && f.holder.node.IsZero() && !f.granted {
 		p.awaitNewMembers(&s)
 	}
 	complete := len(s.awaited) == 0 && !s.noRoute
