@@ -92,7 +92,7 @@ func (n *Node) handOver(ctx context.Context) {
 	ctx, cancel := reserve(ctx, goodbyeTime)
 	defer cancel()
 	if err := n.cluster.AwaitEmpty(ctx); err != nil {
-		n.log.Warn("not all partitions could be handed over in time, so their replicas take over; raise --drain-timeout", "partitions", n.cluster.Replication().Held)
+		n.log.Warn("the hand-over did not end in time, so replicas take over any partitions that this node still holds; raise --drain-timeout", "partitions", n.cluster.Replication().Held)
 	}
 }
 
