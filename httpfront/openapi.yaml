@@ -1267,7 +1267,7 @@ paths:
                 routes:
                   - {route: GET /search/:shop_id, params: [shop_id], buckets: [search, 'search:fulltext'], when: [fulltext]}
                 buckets:
-                  - {bucket: search, params: [], window: 60, counts: requests, limit: 100}
+                  - {bucket: search, params: [], window: 120, counts: requests, limit: 100, burst: 200, per: 60}
                   - {bucket: 'search:fulltext', params: [], window: 3600, counts: cost, limit: 5000}
         '400': {$ref: '#/components/responses/BadRequest'}
         '401': {$ref: '#/components/responses/Unauthorized'}

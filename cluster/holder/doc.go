@@ -31,7 +31,8 @@
 //
 // If neither the holder nor the backup is known, the owner asks all nodes. It opens the partition
 // only when all of them have answered or are dead, with the copies that are left. Calls do not
-// wait for slow nodes, but the survey does, and every repeated question backs off.
+// wait for slow nodes, but the survey does, and every repeated question backs off. Without a call,
+// the owner first gives joining members a moment, because they may become the owner.
 //
 // # What cannot be guaranteed
 //
