@@ -49,6 +49,14 @@ func TestJoiningMembersThatComeAndGoDoNotExtendTheWait(t *testing.T) {
 	expect(t, "A holds a beat later", h.holds("A"), true)
 }
 
+func TestOwnerWithASnapshotDoesNotWaitForJoiningMembers(t *testing.T) {
+	h := newHarness(t, "A", "B")
+	h.nodes["A"].p.Restore(1, 1, 0)
+	h.seeJoining("A", "B")
+	h.run(100 * time.Millisecond)
+	expect(t, "A holds", h.holds("A"), true)
+}
+
 func TestCallDoesNotWaitForJoiningMembers(t *testing.T) {
 	h := newHarness(t, "A", "B")
 	h.seeJoining("A", "B")

@@ -53,10 +53,12 @@ func (p *Partition) search() {
 	p.startSurvey()
 }
 
-// awaitsJoining reports whether this node knows no holder, and the owner is likely to change again in a moment. Of
-// nodes that start together, each would otherwise open all partitions before it sees that the others are active.
+// awaitsJoining reports whether this node knows nothing of the partition, and the owner is likely to change again in a
+// moment. Of nodes that start together, each would otherwise open all partitions before it sees that the others are
+// active. A node with a copy does not wait: a member that failed meanwhile would put that copy in doubt.
 func (p *Partition) awaitsJoining() bool {
-	if !p.holder.IsZero() || !p.peers.Placement().has(Joining) {
+	isUnknown := p.role == roleNone && p.holder.IsZero()
+	if !isUnknown || !p.peers.Placement().has(Joining) {
 		return false
 	}
 	p.reviewUnheld()
