@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/features"
 	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
@@ -155,6 +156,24 @@ func TestClusterThatStallsWhileItFormsLosesNothing(t *testing.T) {
 			same(t, fmt.Sprint("lost in the end, with a restart: ", restarts), lost(), want)
 		})
 	}
+}
+
+// Until its handshake, a member gets no partitions of a cluster that uses periods. It has not left, though.
+func TestLateHandshakesOfANewClusterLoseNothing(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		w.net.Isolate(hostOf("n1"))
+		nodes, _ := w.nodes(three, namesOf(3)...)
+		same(t, "a policy", nodes[0].Features().Require(t.Context(), features.Periods), nil)
+		time.Sleep(200 * time.Millisecond)
+		same(t, "sidelined", fmt.Sprint(nodes[0].members.Load().sidelined), "[n2 n3]")
+
+		w.net.Reconnect(hostOf("n1"))
+		w.settle(nodes...)
+		for _, n := range nodes {
+			same(t, "lost at "+n.Self(), n.Loss().Partitions, 0)
+			same(t, "a quota of "+n.Self(), act(t, n, leaky.Take, daily(t, owned(t, three, n.Self()), 9, 1)), "+8")
+		}
+	})
 }
 
 func TestStatusSaysWhenAllAnswerTooLateForCalls(t *testing.T) {

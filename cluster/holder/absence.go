@@ -112,16 +112,16 @@ func (a *absence) noteBreak(at int64) {
 	}
 }
 
-// compare notes which members have gone or arrived between two views. A leave counts like a death,
-// because the hand-over may be cut short.
+// compare notes which members have gone or arrived between two views. The end of a leave counts like a death, because
+// the hand-over may have been cut short. Until then the member answers surveys, so nothing is opened without its counts.
 func (a *absence) compare(now int64, before, after []Member) {
 	for _, old := range before {
 		i := slices.IndexFunc(after, func(m Member) bool { return m.Node == old.Node })
 		if i < 0 {
 			a.ended = true
 		}
-		stays := i >= 0 && after[i].State == Active
-		if old.State == Active && !stays {
+		stays := i >= 0 && after[i].State != Failed
+		if old.mayHold() && !stays {
 			a.noteBreak(now)
 		}
 	}

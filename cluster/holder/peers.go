@@ -33,6 +33,9 @@ type Member struct {
 	State State
 }
 
+// mayHold reports whether the member lives and may hold partitions, according to gossip.
+func (m Member) mayHold() bool { return m.State == Active || m.State == Leaving }
+
 // Placement is the part of a view that the protocol needs. It is immutable.
 type Placement struct {
 	Others  []Member   // all members except this node
