@@ -22,6 +22,7 @@ const (
 type survey struct {
 	number     uint64 // 0 if none is under way
 	pauses     uint64 // of this node, when it began
+	known      claim  // the best one that this node knew then
 	startedAt  int64
 	reviewedAt int64 // when this node last looked at the answers
 	endedAt    int64 // of the last survey
@@ -61,8 +62,7 @@ func (p *Partition) awaitsJoining() bool {
 	if !isUnknown || !p.peers.Placement().has(Joining) {
 		return false
 	}
-	p.reviewUnheld()
-	return p.now-p.unheldSince < int64(joiningFor)
+	return p.unheldSince == 0 || p.now-p.unheldSince < int64(joiningFor)
 }
 
 // holderAnswers reports whether the last known holder is a member that still sends.
@@ -84,7 +84,8 @@ func (p *Partition) beginSurvey(nodes []rpc.Node) {
 		return
 	}
 	*s = survey{
-		number: p.nextNumber(), pauses: p.peers.CountPauses(p.now), startedAt: p.now, reviewedAt: p.now, asking: firstTry(p.now),
+		number: p.nextNumber(), pauses: p.peers.CountPauses(p.now), known: p.claim(),
+		startedAt: p.now, reviewedAt: p.now, asking: firstTry(p.now),
 		awaited: make(map[rpc.Node]bool), found: make(map[rpc.Node]finding), mayOpen: p.role <= roleCopy && p.shouldOpen(),
 	}
 	for _, n := range nodes {
@@ -292,6 +293,7 @@ func (p *Partition) endSurvey() {
 			return // calls wait for their time
 		}
 	case !s.mayOpen || !p.shouldOpen():
+	case p.claim().beats(s.known): // a holder has turned up meanwhile, so the next survey asks it
 	case p.isOutdated(&s, f.latest):
 		p.learnHolder(f.latest)
 	case f.copies:

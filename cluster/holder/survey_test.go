@@ -131,3 +131,24 @@ func TestSlowSurveysGiveNoPartitionASecondHolder(t *testing.T) {
 		expect(t, fmt.Sprint("faults with seed ", seed), fmt.Sprint(w.faults), "[]")
 	}
 }
+
+// While A waits for C's answer, another node opens the partition by its own view, and begins a copy at A. B has
+// answered before that, and D is not in A's view.
+func TestHolderThatTurnsUpDuringASurveyStaysTheOnlyOne(t *testing.T) {
+	for _, opener := range []string{"B", "D"} {
+		h := newUnheld(t)
+		h.add("D")
+		h.hold = func(m packet) bool { return answersOf("C")(m) || m.Kind == updateReceived }
+		h.run(100 * time.Millisecond)
+		h.view(opener, opener, "")
+		h.waitFor(opener+" opens the partition", func() bool { return h.holds(opener) })
+		h.view(opener, "A", opener, "B", "C")
+		h.waitFor("A has a copy", func() bool { return h.nodes["A"].p.role == roleCopy })
+		h.deliverHeld()
+		h.views("A", opener, "B", "C", "D")
+		h.run(time.Second)
+		h.expectRoles("after the last answer", "A", 2, opener)
+		expect(t, "openings with "+opener, h.sum.Opened, 1)
+		expect(t, "a member is taken for lost with "+opener, h.nodes["A"].peers.HasBroken(), false)
+	}
+}
