@@ -166,7 +166,7 @@ func (c *Cluster) stopWaiting(g *group) {
 }
 
 // decide decides a group on the node that holds its partition. The caller must hold the lock for
-// writing. It reports whether a bucket may lack units, because the partition was lost.
+// writing. It reports whether a bucket may lack units, see [holder.Partition.Lost].
 func (p *partition) decide(g *group, at int64) (lost bool) {
 	checks := p.Locate(g.checks, at)
 	for i := range checks {

@@ -176,6 +176,27 @@ func TestLateHandshakesOfANewClusterLoseNothing(t *testing.T) {
 	})
 }
 
+// Customers begin to ask at each moment while the others find n3 slow, and before n3 knows that.
+func TestOnlyDegradedAnswersExceedAQuotaWhileANodeBecomesSlow(t *testing.T) {
+	effort.Long(t)
+	for _, trip := range []time.Duration{45 * time.Millisecond, 90 * time.Millisecond} {
+		withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+			f.launch(namesOf(3)...)
+			f.finish("the start")
+			f.lag.Store(&lag{trip, "n3"})
+			var asking sync.WaitGroup
+			for series := range uint64(40) {
+				asking.Go(func() {
+					_, overdrawn := f.askSixTimes(series)
+					same(t, fmt.Sprint("overdrawn at ", trip, " in series ", series), overdrawn, 0)
+				})
+				time.Sleep(20 * time.Millisecond)
+			}
+			asking.Wait()
+		})
+	}
+}
+
 func TestStatusSaysWhenAllAnswerTooLateForCalls(t *testing.T) {
 	effort.Long(t)
 	withSlowFleet(t, func(t *testing.T, f *slowFleet) {

@@ -186,6 +186,7 @@ func onlyPartitionsOf(t *testing.T, file []byte, checks []leaky.Check) []byte {
 func (c cell) begin(f *slowFleet, file []byte) (unfinished func() string) {
 	if c.event == firstStart || c.event == restart {
 		f.launch(namesOf(c.size)...)
+		return f.unfinished
 	}
 	time.Sleep(time.Second) // the nodes notice the delay; expectCounts bounds what that costs
 	switch c.event {
@@ -231,22 +232,43 @@ func (f *slowFleet) restoreUntilDone(file []byte) (unfinished func() string) {
 	}
 }
 
-// expectExact has 100 new customers ask six times for a quota of 2, at the nodes in turn.
+// expectExact checks the takes of new customers. A start may end before a node knows that it is slow. While its
+// replicas take over, only degraded answers may exceed a quota. Afterwards none may.
 func (c cell) expectExact(f *slowFleet) {
-	quotas, nodes := f.quotas(2, 100, 2), f.running()
-	allowed, degraded := 0, 0
+	if c.event == firstStart || c.event == restart {
+		_, overdrawn := f.askSixTimes(3)
+		same(f.t, "customers who got too much by answers that are not degraded", overdrawn, 0)
+		time.Sleep(time.Second)
+	}
+	allowed, _ := f.askSixTimes(2)
+	same(f.t, "allowed", allowed, 200)
+}
+
+// askSixTimes has 100 new customers ask six times for a quota of 2, at the nodes in turn. overdrawn counts those who
+// were allowed more than twice by answers that are not degraded.
+func (f *slowFleet) askSixTimes(series uint64) (allowed, overdrawn int) {
+	quotas, nodes := f.quotas(series, 100, 2), f.running()
+	exact, degraded := make([]int, len(quotas)), 0
 	for turn := range 6 {
-		for _, out := range f.apply(nodes[turn%len(nodes)], Options{Action: leaky.Take}, quotas, 1) {
-			if len(out.Results) == 0 || out.Results[0].Allowed {
+		for i, out := range f.apply(nodes[turn%len(nodes)], Options{Action: leaky.Take}, quotas, 1) {
+			isAllowed := len(out.Results) == 0 || out.Results[0].Allowed
+			if isAllowed {
 				allowed++
 			}
 			if out.Degraded {
 				degraded++
+			} else if isAllowed {
+				exact[i]++
 			}
 		}
 	}
-	same(f.t, "allowed", allowed, 200)
-	f.t.Logf("%d of 600 are degraded", degraded)
+	for _, n := range exact {
+		if n > 2 {
+			overdrawn++
+		}
+	}
+	f.t.Logf("%d are allowed, and %d of 600 are degraded", allowed, degraded)
+	return allowed, overdrawn
 }
 
 // perMove bounds the messages that move one partition on a slow network.

@@ -71,9 +71,13 @@ func (p *Partition) reviewLost() {
 	}
 }
 
-// Lost reports whether the check's bucket may lack units that only missing members have: the partition
-// was opened less than a window ago, and those members are neither back nor forgotten.
+// Lost reports whether the check's bucket may lack units that only other members have. Either the last holder is slow,
+// and has yet to offer its counts. Or the partition was opened less than a window ago, and the missing members are
+// neither back nor forgotten.
 func (p *Partition) Lost(check *leaky.Check, at int64) bool {
+	if p.contested {
+		return true
+	}
 	return p.lostAt != 0 && at-p.lostAt < int64(check.Rule.Window())
 }
 

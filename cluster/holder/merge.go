@@ -158,6 +158,9 @@ func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
 		p.answerMerged()
 		p.flush()
 	}
+	if complete && from == p.takeover.from {
+		p.contested = false
+	}
 	if p.role == roleRecovering && complete {
 		delete(p.recovery.awaited, from)
 		p.maintain()

@@ -53,6 +53,7 @@ type Partition struct {
 	role             role
 	retired          bool       // this node decides nothing more
 	degradeNext      bool       // no other node confirmed that this one is the holder: the next decision is degraded
+	contested        bool       // the node that this one took over from may still decide, see reviewContest
 	logged           bool       // see KeepChangeLog
 	changing         sync.Mutex // held by concurrent decisions that call change
 	confirmedAtPause uint64     // CountPauses when the role was last known to be in force, or 0
@@ -186,7 +187,8 @@ func (p *Partition) demote() {
 
 // becomeHolder changes the role and nothing else.
 func (p *Partition) becomeHolder(epoch uint64) {
-	p.role, p.epoch, p.holder, p.degradeNext = roleHolder, epoch, p.peers.self, false
+	p.role, p.epoch, p.holder = roleHolder, epoch, p.peers.self
+	p.degradeNext, p.contested = false, false
 	p.lease, p.calmSince = lease{obsolete: make(map[rpc.Node]backOff)}, p.now
 	p.grant, p.recovery, p.copy = grant{}, recovery{}, replica{}
 	p.inquiry, p.survey, p.doubt = inquiry{}, survey{}, 0
@@ -218,6 +220,18 @@ func (p *Partition) takeOver() bool {
 	p.out.TakenFrom = append(p.out.TakenFrom, failed)
 	p.begin()
 	return true
+}
+
+// reviewContest ends the time after a takeover in which decisions are degraded. A holder that is only slow decides
+// until it hears of the takeover, and then offers its counts, see onMergeBuckets. One that is silent may never do so.
+func (p *Partition) reviewContest() {
+	if !p.contested {
+		return
+	}
+	from := p.takeover.from
+	if p.now >= p.takeover.until || p.gone(from) || p.peers.Silent(p.now, from) {
+		p.contested = false
+	}
 }
 
 // begin starts the work of a new holder that need not ask whether it is one.

@@ -123,6 +123,8 @@ func (p *Partition) routeBackup(c *Call) Route {
 	case !gone && !(sameNode(c.Failed, p.holder) && p.peers.failed(p.now, p.holder, c.tried && c.sentAt > p.ableSince)):
 		return Route{Action: Forward, To: p.holder}
 	case p.takeOver():
+		p.contested = true
+		p.reviewContest()
 		return Route{Action: Decide, Degraded: !gone}
 	case p.survey.number != 0:
 		return Route{Action: Wait}

@@ -118,3 +118,28 @@ func TestSlowNodeOfTwoLosesItsPartitionsOnce(t *testing.T) {
 		expect(t, "faults", len(w.faults), 0)
 	}
 }
+
+// B takes over from A, whose heartbeats still arrive.
+func TestTakeoverFromALivingHolderIsDegradedUntilItsCountsArrive(t *testing.T) {
+	for ending, want := range map[string]time.Duration{"merge": 0, "silence": 150 * time.Millisecond, "neither": holdOff} {
+		h := newCluster(t, "B", "C")
+		lost := func() bool { return h.nodes["B"].p.Lost(checkOf(1, 1), h.now) }
+		h.hold = func(m packet) bool { return AboutPartition(&m.Message) }
+		call := Call{Hop: 1}
+		call.RecordFailure(id("A"), h.now)
+		expect(t, "call", h.call("B", call), Route{Action: Decide, Degraded: true})
+		h.take("A", 1, 3)
+		expect(t, "lost at first", lost(), true)
+
+		began := h.now
+		switch ending {
+		case "merge":
+			h.deliverHeld()
+		case "silence":
+			h.nodes["A"].down = true
+		}
+		h.waitFor("the answers are exact", func() bool { return !lost() })
+		expect(t, "time until then, with "+ending, time.Duration(h.now-began), want)
+		expect(t, "B has A's units, with "+ending, h.units("B", 1) == 3, ending == "merge")
+	}
+}

@@ -99,6 +99,9 @@ func (p *Partition) IdleUntil() int64 {
 		want, owns := p.backupPlace()
 		b := &p.lease.backup
 		sent := want.IsZero() || !b.lags() && b.inFlight == 0 && p.peers.inView(want)
+		if p.contested {
+			return 0
+		}
 		if p.journaling.unshared && p.peers.missesMembers() {
 			return 0
 		}
@@ -122,6 +125,7 @@ func (p *Partition) maintain() {
 		}
 	}
 	p.reviewLost()
+	p.reviewContest()
 	p.answerMerged()
 	if p.role == roleHolder {
 		p.mergeLocal()
