@@ -193,6 +193,8 @@ func TestOnlyDegradedAnswersExceedAQuotaWhileANodeBecomesSlow(t *testing.T) {
 				time.Sleep(20 * time.Millisecond)
 			}
 			asking.Wait()
+			n3 := f.process("n3")
+			same(t, "replicas have taken over", n3.Replication().Held < n3.View().Owned("n3"), true)
 		})
 	}
 }

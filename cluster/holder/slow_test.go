@@ -138,7 +138,7 @@ func TestTakeoverFromALivingHolderIsDegradedUntilItsCountsArrive(t *testing.T) {
 		case "silence":
 			h.nodes["A"].down = true
 		}
-		h.waitFor("the answers are exact", func() bool { return !lost() })
+		h.waitFor("the answers are no longer degraded", func() bool { return !lost() })
 		expect(t, "time until then, with "+ending, time.Duration(h.now-began), want)
 		expect(t, "B has A's units, with "+ending, h.units("B", 1) == 3, ending == "merge")
 	}
