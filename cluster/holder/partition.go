@@ -222,8 +222,8 @@ func (p *Partition) takeOver() bool {
 	return true
 }
 
-// reviewContest ends the time after a takeover in which decisions are degraded. A holder that is only slow decides
-// until it hears of the takeover, and then offers its counts, see onMergeBuckets. One that is silent may never do so.
+// reviewContest stops marking decisions as degraded if the former holder's counts are not likely to arrive. A slow
+// holder decides until it learns of the takeover, and then offers its counts, see onMergeBuckets.
 func (p *Partition) reviewContest() {
 	if !p.contested {
 		return

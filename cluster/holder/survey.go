@@ -22,7 +22,7 @@ const (
 type survey struct {
 	number     uint64 // 0 if none is under way
 	pauses     uint64 // of this node, when it began
-	known      claim  // the best one that this node knew then
+	known      claim  // the claim of the known holder when it began
 	startedAt  int64
 	reviewedAt int64 // when this node last looked at the answers
 	endedAt    int64 // of the last survey
