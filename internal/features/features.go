@@ -111,7 +111,7 @@ var table = [...]Feature{
 	{Bit: PolicyAges, Name: "the time of the policy's last change", Since: release08},
 	{Bit: Receipts, Name: "receipts of refunds", Since: release09},
 	{Bit: NameChecks, Name: "the removal of unused names", Since: release09},
-	{Bit: DropChecks, Name: "the report of dropped counts"},
+	{Bit: DropChecks, Name: "the report of dropped counts", Since: release10},
 }
 
 // All has the features of this build.

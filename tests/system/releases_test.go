@@ -29,11 +29,15 @@ const (
 	seventhRelease = "9154788"
 	eighthRelease  = "1adde8a"
 	ninthRelease   = "9a8d3a5"
+	tenthRelease   = "76cb809"
 
-	latestRelease = ninthRelease
+	latestRelease = tenthRelease
 )
 
-var releases = []string{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease}
+var releases = []string{
+	firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease,
+	sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
+}
 
 // version is a source tree with its binary.
 type version struct{ name, dir, binary string }
@@ -81,7 +85,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
-			case fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease:
+			case fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease:
 				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
