@@ -151,7 +151,7 @@ func (s *stream) write(p []byte) (n int, err error) {
 			}
 			m := min(len(p), s.network.Capacity-s.size)
 			if m > 0 {
-				at := time.Now().Add(s.network.delay(s.from, s.to))
+				at := time.Now().Add(s.network.travel(s.from, s.to, m))
 				s.chunks = append(s.chunks, chunk{append([]byte(nil), p[:m]...), at})
 				s.size += m
 				s.network.sent(s.from, s.to, m)

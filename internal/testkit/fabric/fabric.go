@@ -30,6 +30,8 @@ type Network struct {
 	// Sent is called for every packet, and for every write to a connection. It may be nil.
 	Sent func(from, to string, bytes int)
 
+	ports sync.Map // of *port, by host; mu guards their queues
+
 	mu         sync.Mutex
 	backlogs   map[string]*backlog      // by address
 	transports map[string]*Transport    // the latest one of each address

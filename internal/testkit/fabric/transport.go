@@ -55,7 +55,7 @@ func (t *Transport) WriteTo(b []byte, to string) (time.Time, error) {
 		return now, nil
 	}
 	packet := &memberlist.Packet{Buf: append([]byte(nil), b...), From: addr(t.address)}
-	if d := t.network.delay(from, host); d > 0 {
+	if d := t.network.travel(from, host, len(b)); d > 0 {
 		time.AfterFunc(d, func() { t.network.deliver(packet, to) })
 	} else {
 		t.network.deliver(packet, to)
