@@ -110,8 +110,14 @@ const _ = uint(rpc.MaxQuery - blocks.MaxText) // compiles only if one query can 
 // exchangeBlocksWith sends changes to another member. If the two sets still differ, both nodes
 // exchange the missing entries.
 func (c *Cluster) exchangeBlocksWith(ctx context.Context, p *peer, changes []blocks.Entry) error {
+	return c.exchangeBlocksBy(changes, func(query string) (string, error) {
+		return mesh.QueryPatiently(ctx, meshPeer{c, p}, subjectBlocks, query)
+	})
+}
+
+func (c *Cluster) exchangeBlocksBy(changes []blocks.Entry, ask func(query string) (string, error)) error {
 	for range 2 {
-		answer, err := mesh.QueryPatiently(ctx, meshPeer{c, p}, subjectBlocks, c.blocks.Encode(changes, c.clock()))
+		answer, err := ask(c.blocks.Encode(changes, c.clock()))
 		if err != nil || answer == "" {
 			return err
 		}

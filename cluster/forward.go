@@ -112,7 +112,17 @@ func (c *Cluster) WriteRecords(ctx context.Context, batch []records.Record) (Wri
 func (c *Cluster) NoteRecord(r records.Record) bool { return c.records.Note(r) }
 
 // FlushNotes brings the notes of all members into this node's set. It waits up to [Cluster.QueryTimeout] for them.
-func (c *Cluster) FlushNotes(ctx context.Context) { c.records.FlushNotes(ctx) }
+func (c *Cluster) FlushNotes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, c.QueryTimeout())
+	defer cancel()
+	c.records.Gather(ctx)
+}
+
+// GatherRecords is [Cluster.FlushNotes] for answers that claim to be whole. It waits for as long as the members go on
+// answering, and returns what this node may still lack.
+func (c *Cluster) GatherRecords(ctx context.Context, backlogs ...records.Backlog) records.Gathered {
+	return c.records.Gather(ctx, backlogs...)
+}
 
 // WriteBackup writes the buckets, blocks and records of the whole cluster as a stream. The backup has every
 // change from before the call, unless the result says that it is incomplete. After an error it has no end.

@@ -28,7 +28,7 @@ func (c *Cluster) initParts() {
 	}
 	expectsOthers := func() bool { return c.config.Expect > 1 || c.Alone() }
 	c.disk = disk.New(local, diskNode{c}, c.roll)
-	c.records = recordsync.New(local, meshMembers{c}, c.QueryTimeout(), expectsOthers)
+	c.records = recordsync.New(local, meshMembers{c}, expectsOthers)
 	c.archive = archive.New(local, meshMembers{c}, archiveNode{c}, c.records)
 }
 
@@ -138,6 +138,12 @@ func (n archiveNode) Unarchive(ctx context.Context, r *merge.Record, apply bool)
 
 func (n archiveNode) SpreadBlocks(ctx context.Context, changes ...blocks.Entry) {
 	n.c.spreadBlocks(ctx, changes...)
+}
+
+func (n archiveNode) GatherBlocks(ctx context.Context) (unconfirmed []string) {
+	return mesh.Confirm(meshMembers(n), func(w *mesh.Witness) error {
+		return n.c.exchangeBlocksBy(nil, func(query string) (string, error) { return w.Ask(ctx, 0, subjectBlocks, query) })
+	})
 }
 
 func (n archiveNode) SaveRestored(note string) error {

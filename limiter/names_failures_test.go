@@ -256,7 +256,7 @@ buckets:
 	}
 }
 
-// Customers, strangers, purges and failures come in random order. After each failure has ended, a list that is called
+// Customers, strangers, purges and failures come in random order. Unless a member has failed, a list that is called
 // complete must have every customer that was served, with at least its units.
 func TestCompleteListHasEveryCustomer(t *testing.T) {
 	effort.Long(t)
@@ -265,7 +265,7 @@ func TestCompleteListHasEveryCustomer(t *testing.T) {
 		withReplicas(t, func(t *testing.T, c *crowd) {
 			s := &mishaps{crowd: c, random: rand.New(rand.NewPCG(seed, 0)), served: make(map[string]int64)}
 			for range 6 {
-				s.play()
+				s.play(seed)
 				if s.check(seed) {
 					complete++
 				}
@@ -284,19 +284,30 @@ type mishaps struct {
 }
 
 // play takes some steps before, during and after one failure.
-func (s *mishaps) play() {
+func (s *mishaps) play(seed uint64) {
 	s.step()
 	s.serve()
 	time.Sleep(200 * time.Millisecond)
 	node := s.random.IntN(len(s.Limiters))
 	name := s.Clusters[node].Self()
-	if s.random.IntN(3) == 0 {
+	switch s.random.IntN(4) {
+	case 0:
 		s.steps = append(s.steps, "restart "+name)
 		s.SetState(name, ring.Leaving)
 		s.step()
+		s.checkAt(s.random.IntN(len(s.Limiters)), seed)
 		s.Limiters[node].TidyNames(s.T.Context(), true)
 		s.SetState(name, ring.Active)
-	} else {
+	case 1:
+		s.steps = append(s.steps, "cut "+name+" off, unnoticed by gossip")
+		s.serve()
+		s.Network.Isolate(name)
+		s.serve()
+		for asked := range s.Limiters {
+			s.checkAt(asked, seed)
+		}
+		s.Network.Reconnect(name)
+	default:
 		s.steps = append(s.steps, "cut "+name+" off")
 		s.CutOff(name)
 		s.run(time.Duration(2+s.random.IntN(8)) * time.Second)
@@ -339,16 +350,24 @@ func (s *mishaps) serve() {
 // check reports whether the list is called complete. An operator dismisses a gap, and with it the customers that it covers.
 func (s *mishaps) check(seed uint64) bool {
 	node := s.random.IntN(len(s.Limiters))
-	used, complete := s.list(node)
-	hasGap := slices.Contains(s.Limiters[node].UsageGaps(false), "monthly")
-	for org, units := range s.served {
-		if hasGap {
+	used, complete := s.checkAt(node, seed)
+	if slices.Contains(s.Limiters[node].UsageGaps(false), "monthly") {
+		for org := range s.served {
 			s.served[org] = used[org]
-		} else if complete && used[org] < units {
-			s.T.Errorf("seed %d: a complete list has %d of the %d units of %s, after %q", seed, used[org], units, org, s.steps)
 		}
 	}
 	_, err := s.Limiters[node].DismissUsageGaps(s.T.Context())
 	same(s.T, "the dismissal", err, nil)
 	return complete
+}
+
+// checkAt returns the list of a node, which must have all units if it is called complete.
+func (s *mishaps) checkAt(node int, seed uint64) (used map[string]int64, complete bool) {
+	used, complete = s.list(node)
+	for org, units := range s.served {
+		if complete && used[org] < units {
+			s.T.Errorf("seed %d: a complete list has %d of the %d units of %s, after %q", seed, used[org], units, org, s.steps)
+		}
+	}
+	return used, complete
 }

@@ -10,6 +10,7 @@ import (
 
 	"weir/httpfront/server"
 	"weir/internal/storage/backup"
+	"weir/internal/timing"
 )
 
 // streamTimeout is how long a client may pause while it reads or sends a backup. The whole may take any time.
@@ -36,7 +37,7 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 	end, err := a.Cluster.WriteBackup(r.Context(), file, backup.Source{
 		Policy:     p.Hash(),
 		Note:       p.EncodeWindows(0),
-		Incomplete: func() []string { return a.losses(r.Context()) },
+		Incomplete: func() []string { return a.addLosses(r.Context(), nil, timing.Evidence) },
 		Progress:   &progress{sign: file.drip, last: time.Now()},
 	})
 	if err == nil {

@@ -61,7 +61,7 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 // withLosses adds to an effect why its counts may be too low.
 func (a *Admin) withLosses(ctx context.Context, e *preview.Effect) *preview.Effect {
 	if len(e.Buckets) > 0 {
-		e.Incomplete = append(e.Incomplete, a.losses(ctx)...)
+		e.Incomplete = a.addLosses(ctx, e.Incomplete, 0)
 	}
 	return e
 }
@@ -122,7 +122,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 
 // countRefusals returns how much the cluster refuses now.
 func (a *Admin) countRefusals(ctx context.Context) *overview.Refusals {
-	a.fetchActivity(ctx)
+	a.fetchActivity(ctx) // a member that does not answer is a fault in the same status
 	history := a.Activity.Activity(activity.State{}, nil)
 	r := &overview.Refusals{Seconds: 60, Shadow: history.Minute.Shadow, Exhausted: a.Limiter.Effects().Exhausted(ctx)}
 	r.Dropped = history.Dropped

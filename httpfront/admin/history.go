@@ -14,7 +14,7 @@ import (
 	"weir/policy"
 )
 
-// listHistory serves GET /v1/history.
+// listHistory serves GET /v1/history. Like the list of overrides, it shows this node's records and asks no other node.
 func (a *Admin) listHistory(r *server.Request) server.Answer {
 	if p := r.CheckQuery("account", "param"); p != nil {
 		return p.Answer()

@@ -7,17 +7,56 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/cluster"
 	"weir/cluster/faults"
 	"weir/internal/api/overview"
+	"weir/internal/records"
 	"weir/internal/storage/roster"
 	"weir/internal/text/english"
+	"weir/ring"
 )
 
-// losses says why counts may be too low.
-func (a *Admin) losses(ctx context.Context) (reasons []string) {
-	reported := a.Cluster.StatusOfAll(ctx)
+// reports returns the status of the members, and the names of the living ones that have sent none. It asks again
+// until its patience is over, because such a member may be about to leave or to be found failed.
+func (a *Admin) reports(ctx context.Context, patience time.Duration) (reported map[string]cluster.MemberStatus, silent []string) {
+	reported = make(map[string]cluster.MemberStatus)
+	members := a.Cluster.View().Members()
+	deadline := time.Now().Add(patience)
+	for {
+		maps.Copy(reported, a.Cluster.StatusOfAll(ctx))
+		silent = nil
+		for _, m := range members {
+			now, _ := a.Cluster.View().Member(m.Name)
+			lives := now.Boot == m.Boot && now.State != ring.Failed
+			if _, hasAnswered := reported[m.Name]; lives && !hasAnswered {
+				silent = append(silent, m.Name)
+			}
+		}
+		if silent == nil || !time.Now().Before(deadline) {
+			return reported, silent
+		}
+		select {
+		case <-ctx.Done():
+			return reported, silent
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}
+
+// addLosses adds to the reasons for which an answer is incomplete why counts may be too low. Only a member itself knows
+// what it has lost. For patience, see reports; an answer that is incomplete anyway does not wait.
+func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.Duration) []string {
+	if len(reasons) > 0 {
+		patience = 0
+	}
+	reported, silent := a.reports(ctx, patience)
+	for _, reason := range records.DescribeUnconfirmed(silent) {
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
 	for _, f := range losses(reported) {
 		reasons = append(reasons, "the cluster "+f.Text)
 	}

@@ -160,7 +160,8 @@ func querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
 	return limiter.Subject{Param: name, Value: value}, nil
 }
 
-// listOverrides serves GET /v1/overrides. A page ends between two subjects.
+// listOverrides serves GET /v1/overrides. A page ends between two subjects. It shows what this node applies, and asks
+// no other node: a write that has not reached a member says so in its own answer.
 func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	if p := r.CheckQuery("account", "param", "limit", "after"); p != nil {
 		return p.Answer()

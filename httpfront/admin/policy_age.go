@@ -40,7 +40,7 @@ func (a *Admin) policyAge() *policyAge {
 	return a.firstPolicy.Load()
 }
 
-// learnPolicyAge waits until the node is ready, and asks the other members.
+// learnPolicyAge waits until the node is ready, and asks the other members. Without answers, the age is that of the node.
 func (a *Admin) learnPolicyAge(ctx context.Context) {
 	if a.Cluster.Await(ctx, func(*ring.View) bool { return a.Ready() }) != nil {
 		return

@@ -63,7 +63,8 @@ func lastPeriodEnd(reported map[string]cluster.MemberStatus) (until time.Time) {
 	return until
 }
 
-// rollback returns the oldest release to which the cluster can go back without losing counts.
+// rollback returns the oldest release to which the cluster can go back without losing counts. A member that has not
+// reported is a fault in the same status.
 func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.MemberStatus) *overview.Rollback {
 	zoned := slices.ContainsFunc(members, func(m overview.Member) bool { return m.Zone != "" })
 	release, text := features.GoBack(a.uses(reported), zoned, fieldsOf(a.Limiter.Policy())...)

@@ -17,8 +17,10 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/server"
+	"weir/internal/records"
 	"weir/internal/system/fair"
 	"weir/internal/text/english"
+	"weir/internal/timing"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -170,7 +172,8 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 	if err != nil {
 		return nil, err
 	}
-	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: describeQuery(q), incomplete: a.losses(ctx)}
+	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: describeQuery(q)}
+	list.incomplete = a.addLosses(ctx, records.DescribeUnconfirmed(counts.Unconfirmed), timing.Evidence)
 	list.total = counts.Len() + counts.Omitted
 	if q.Except != nil {
 		list.total += q.Except.Len()
@@ -178,7 +181,7 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 	if counts.Unread > 0 {
 		list.incomplete = append(list.incomplete, fmt.Sprintf("%s could not be read, because a node did not answer or is full; see weir status", english.Plural(int64(counts.Unread), "count")))
 	}
-	list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting)...)
+	list.incomplete = append(list.incomplete, a.missingNames(q, counts.Waiting-len(counts.Unconfirmed))...)
 	return list, nil
 }
 
@@ -186,8 +189,8 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 func (a *Admin) missingNames(q limiter.UsageQuery, waiting int) (reasons []string) {
 	if len(q.Subjects) == 0 && a.Limiter.NamesAreFull() {
 		reasons = append(reasons, "weir keeps no further names, so new customers without an override are missing; see weir purge")
-	} else if waiting > 0 {
-		reasons = append(reasons, "weir is still looking at the counts of "+english.Plural(int64(waiting), "name")+"; try again in a moment")
+	} else {
+		reasons = records.DescribePending(waiting)
 	}
 	for _, bucket := range a.Limiter.UsageGaps(q.Previous) {
 		if q.Bucket == "" || q.Bucket == bucket {
@@ -227,7 +230,7 @@ func (a *Admin) findCustomers(r *server.Request) server.Answer {
 		Accounts  bool       `json:"accounts"` // a bucket has the account in its key
 		Params    []string   `json:"params"`   // that buckets have in their keys
 	}
-	a.Cluster.FlushNotes(r.Context)
+	a.Cluster.FlushNotes(r.Context) // the search only suggests customers, so it may miss the newest
 	for _, s := range a.Limiter.Customers(r.Query("search"), limit) {
 		c := customer{Account: s.Value}
 		if s.Param != "" {

@@ -113,6 +113,9 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	isOff := p.Switches.DisableRateLimits || p.TestMode
 	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, e.Refusals)
 	e.NotExamined = found.Unexamined
+	e.Missing = append(e.Missing, found.Unconfirmed...)
+	slices.Sort(e.Missing)
+	e.Missing = slices.Compact(e.Missing)
 
 	hasReports := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report })
 	mayBeReported := len(q.Subjects) > 0 && hasReports
@@ -125,7 +128,7 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 		e.Limits = []standing{}
 	}
 	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
-		e.Incomplete = a.losses(ctx)
+		e.Incomplete = a.addLosses(ctx, nil, 0)
 	}
 }
 
@@ -391,6 +394,7 @@ func (a *Admin) collectShadows(ctx context.Context, search limiter.Search) []lim
 	}
 	search.Shadow = true
 	text, _ := json.Marshal(search) // it cannot fail
+	// Shadows change no verdict, and the answer names the members that miss the query for real refusals.
 	all, _ := a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
 	return slices.DeleteFunc(all, func(r limiter.Refusal) bool { return !r.Shadow }) // earlier releases send real ones
 }

@@ -1,7 +1,6 @@
 package customers
 
 import (
-	"context"
 	"iter"
 	"slices"
 
@@ -9,9 +8,8 @@ import (
 	"weir/policy"
 )
 
-// newReader returns a reader that gives way to decisions, because operators' pages ask again and again.
-func (sv *Service) newReader(ctx context.Context) *engine.Reader {
-	r := sv.engine.NewReader(ctx)
+// paced makes a reader give way to decisions, because operators' pages ask again and again.
+func paced(r *engine.Reader) *engine.Reader {
 	r.Paced = true
 	r.AsksOwners = true
 	return r

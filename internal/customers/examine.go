@@ -38,6 +38,8 @@ type Findings struct {
 	// Unexamined has the enforced buckets and rules in which the customer may count under a key that weir cannot know.
 	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
 	Unexamined []string
+	// Unconfirmed has the living members whose names and overrides have not arrived in time.
+	Unconfirmed []string
 }
 
 // examiner reads the counters of one question.
@@ -64,7 +66,7 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 		isUnused := s.Param != "" && !sv.engine.Policy().CountsBy(s.Param)
 		return isUnused || checkKey(s, "") != nil
 	}
-	r := &examiner{Question: q, Reader: sv.newReader(ctx), engine: sv.engine}
+	r := &examiner{Question: q, Reader: paced(sv.engine.NewReader(ctx)), engine: sv.engine}
 	r.WithPenalties = true
 	r.routes = routeCosts(r.Policy.Policy)
 	ofOperations, unknownRules := r.examineOperations(ctx)
@@ -80,7 +82,7 @@ func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
 		return r.asks(c.Bucket.Name)
 	})
 
-	var found Findings
+	found := Findings{Unconfirmed: r.Lacks.Unconfirmed}
 	found.Limits, found.Omitted = r.fullest(r.Read(counts))
 	found.Limits = append(ofOperations, found.Limits...)
 	if excess := len(found.Limits) - maxStandings; excess > 0 {

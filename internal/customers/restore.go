@@ -26,6 +26,9 @@ func (sv restorer) MergeNote(note string) string {
 	return sv.engine.Policy().EncodeWindows(0)
 }
 
+// Backlogs returns what a backup must wait for.
+func (sv restorer) Backlogs() []records.Backlog { return sv.engine.Backlogs() }
+
 // CheckNote returns a warning for each bucket with a period whose counts a restore cannot add up.
 func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []string) {
 	own, now := sv.engine.Policy(), sv.engine.Now()
@@ -48,13 +51,15 @@ func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []strin
 	return warnings
 }
 
+// hasBuckets reports whether the cluster may have counts, as it may if a member does not answer.
 func (sv *Service) hasBuckets(ctx context.Context) bool {
-	for _, status := range sv.engine.Cluster.StatusOfAll(ctx) {
+	all := sv.engine.Cluster.StatusOfAll(ctx)
+	for _, status := range all {
 		if status.LiveBuckets > 0 {
 			return true
 		}
 	}
-	return false
+	return len(all) < len(sv.engine.Cluster.View().Members())
 }
 
 // sameCounters reports whether two policies count the bucket's running period under the same name, with any billing day.

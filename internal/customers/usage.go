@@ -47,11 +47,11 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if err := cmp.Or(checkUsage(sv.engine.Policy(), q), sv.engine.Cluster.Features().Check(ctx, features.Records)); err != nil {
 		return nil, err
 	}
-	waiting := 0
-	if len(q.Subjects) == 0 {
-		waiting = sv.engine.AdmitNames(ctx)
+	backlogs := []records.Backlog{sv.engine.DropsBacklog()}
+	if q.needsNames(sv.engine.Policy()) {
+		backlogs = sv.engine.Backlogs()
 	}
-	r := sv.newReader(ctx)
+	r := paced(sv.engine.NewListReader(ctx, backlogs...))
 	counts := named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
 	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
 		counts = withUnnamed(counts, r.Policy.CountersOf(sv.engine.Keys, q.Subjects, sv.engine.Arrival("", "")))
@@ -64,7 +64,7 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 		_, listed := slices.BinarySearch(except, c.Name.Fingerprint())
 		return !listed
 	})
-	list := &UsageList{Waiting: waiting, policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
+	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
 	list.rows = make([]usageRow, 0, q.room(sv.engine.Names.Len()))
 	for c := range r.Read(counts) {
 		row := usageRow{c.Name, c.Name.Fingerprint(), c.Used(), c.Check.Rule.Limit(), c.Check.Shadow}
@@ -77,7 +77,10 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
-	list.Waiting += sv.engine.LearnGaps(ctx)
+	list.mayLack(r.Lacks)
+	if list.Waiting == 0 {
+		list.mayLack(sv.engine.LearnGaps(ctx))
+	}
 	list.rank(q.Top)
 	if len(list.rows) < cap(list.rows)*3/4 {
 		list.rows = slices.Clone(list.rows)
@@ -110,6 +113,14 @@ func (sv *Service) endedOverrides(p *policy.Policy, now time.Time) map[Subject][
 func (q *UsageQuery) selects(b *policy.Bucket) bool {
 	isNamed := q.Bucket == "" || q.Bucket == b.Name
 	return isNamed && b.Report
+}
+
+// needsNames reports whether the query may select a counter that only its name leads to.
+func (q *UsageQuery) needsNames(p *policy.Policy) bool {
+	if len(q.Subjects) == 0 || q.Previous {
+		return true
+	}
+	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return q.selects(b) && !engine.HasPlainKey(b) })
 }
 
 // room returns for how many rows a list should have room, if so many counters have names. A list that grew

@@ -19,6 +19,9 @@ type UsageList struct {
 	Waiting int // names that have no record yet, and dropped counts that may have had one; the list may lack them
 	Omitted int // counts after the [UsageQuery].Top fullest
 
+	// Unconfirmed has the living members whose names have not arrived in time. Each adds one to Waiting.
+	Unconfirmed []string
+
 	policy    *policy.Policy
 	overrides *override.Index
 	ended     map[Subject][]records.Record // of overrides that previous periods may have had
@@ -96,6 +99,11 @@ func (u *UsageList) After(p UsagePosition) int {
 
 // Parts returns the sorted names of the parts that the keys have, omitted ones included. The caller must not change them.
 func (u *UsageList) Parts() []string { return u.parts }
+
+func (u *UsageList) mayLack(g records.Gathered) {
+	u.Unconfirmed = g.Unconfirmed
+	u.Waiting = g.Pending + len(g.Unconfirmed)
+}
 
 // add adds a row. A positive top bounds the list's memory: it then holds at most twice as many rows.
 func (u *UsageList) add(r usageRow, top int) {

@@ -36,9 +36,14 @@ func (e *Engine) watchNames() {
 			default:
 				removed := e.Names.Delete(r.Key)
 				if hasExpired := r.Value != ""; removed != "" && !hasExpired {
-					e.waiting.add(removed, wasRemoved)
+					e.wait(removed, wasRemoved)
 				}
 			}
+		}
+	})
+	e.Cluster.Records().WatchRefused(func(r records.Record) {
+		if r.Table == records.Names && r.Value != "" {
+			e.NoteGap(names.Name(r.Value))
 		}
 	})
 }
@@ -46,13 +51,18 @@ func (e *Engine) watchNames() {
 // RecordName records the name of a period in which a request has counted. It asks no other node.
 func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now time.Time) {
 	if !s.Recorded && e.mustWait(s) {
-		if !e.waiting.add(n, isNew) {
-			e.NoteGap(n)
-		}
+		e.wait(n, isNew)
 		return
 	}
 	if e.Names.MayWrite(n, now.Unix()) && !e.noteName(n, expires) {
-		e.waiting.add(n, isNew)
+		e.wait(n, isNew)
+	}
+}
+
+// wait lets a name wait for its record. If too many wait, it leaves a gap.
+func (e *Engine) wait(n names.Name, why cause) {
+	if !e.waiting.add(n, why) {
+		e.NoteGap(n)
 	}
 }
 
@@ -83,13 +93,12 @@ func expiryOf(b *policy.Bucket, n names.Name) time.Time {
 // TidyNames looks up dropped counts, removes unused names if that is due, and records those that wait. With last, none
 // waits any longer, and none is removed. Calls must not overlap.
 func (e *Engine) TidyNames(ctx context.Context, last bool) {
-	hasDropped := len(e.drops.list()) > 0
 	e.lookUpDrops(ctx)
 	if last {
-		e.admitNames(ctx)
+		e.admitNames(ctx, e.waiting.list())
 		e.endWaiting()
-		if hasDropped || e.waiting.used.Load() {
-			e.Cluster.FlushNotes(ctx)
+		if e.reports() {
+			e.Cluster.FlushNotes(ctx) // a stop cannot wait longer; the names stay in the node's file
 		}
 		return
 	}
@@ -98,7 +107,7 @@ func (e *Engine) TidyNames(ctx context.Context, last bool) {
 	if began.Before(e.waiting.restsUntil) {
 		return
 	}
-	e.admitNames(ctx)
+	e.admitNames(ctx, e.waiting.list())
 	if e.isUnsettled() { // the same names may wait for hours, so a node rests between long looks
 		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
 	}

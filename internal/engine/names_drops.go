@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
 	"weir/internal/counting/tally"
 	"weir/internal/features"
+	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/internal/system/fair"
+	"weir/internal/timing"
 	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
@@ -25,12 +26,12 @@ const (
 	subjectSettle  = "names.settle"  // the answer is the number of drops that the member has yet to look up
 
 	dropsInQuery = 1 << 16
+	maxDrops     = 1 << 20
 )
 
 // drops has the fingerprints of the counts that this node has dropped, and has yet to look up.
 type drops struct {
-	turn    chan struct{} // holds a value during a look-up, and guards failing
-	failing time.Time     // since when a member does not answer, or zero
+	turn chan struct{} // holds a value during a look-up
 
 	mu      sync.Mutex
 	pending []uint64
@@ -59,14 +60,19 @@ func (d *drops) forget(n int) {
 func (e *Engine) watchDrops() {
 	e.drops.turn = make(chan struct{}, 1)
 	e.Cluster.WatchDrops(func(fingerprint uint64) {
-		if slices.ContainsFunc(e.Policy().Buckets, func(b *policy.Bucket) bool { return b.Report }) {
+		if e.reports() {
 			e.drops.add(fingerprint)
 		}
 	})
 }
 
+// reports says whether the policy has a reported bucket.
+func (e *Engine) reports() bool {
+	return slices.ContainsFunc(e.Policy().Buckets, func(b *policy.Bucket) bool { return b.Report })
+}
+
 // lookUpDrops records the gaps that this node's drops have left. It returns the number of drops for which it has to try
-// again. After patience it gives up on the waiting names of a member that does not answer.
+// again. It gives up on the names of a living member that does not answer only beyond maxDrops.
 func (e *Engine) lookUpDrops(ctx context.Context) (pending int) {
 	d := &e.drops
 	if len(d.list()) == 0 {
@@ -84,18 +90,13 @@ func (e *Engine) lookUpDrops(ctx context.Context) (pending int) {
 	}
 	allAnswered := e.spreadDrops(ctx, dropped)
 	e.noteGapsOfWaiting(dropped)
-	e.Cluster.FlushNotes(ctx) // for the names that have just stopped waiting, or never did
+	lacks := e.gather(ctx, timing.Gathering) // for the names that have just stopped waiting, or never did
 	e.noteGapsOfRecorded(dropped)
 	e.noteGapsOfWaiting(dropped) // for those that were removed meanwhile
-	if !allAnswered || ctx.Err() != nil {
-		if d.failing.IsZero() {
-			d.failing = time.Now()
-		}
-		if time.Since(d.failing) < patience {
-			return len(dropped)
-		}
+	isDone := allAnswered && lacks.Unconfirmed == nil && ctx.Err() == nil
+	if !isDone && len(dropped) <= maxDrops {
+		return len(dropped)
 	}
-	d.failing = time.Time{}
 	d.forget(len(dropped))
 	return 0
 }
@@ -161,15 +162,19 @@ func (e *Engine) answerSettle(ctx context.Context, _ string) (string, error) {
 	return strconv.Itoa(e.lookUpDrops(ctx)), nil
 }
 
-// LearnGaps brings the gaps of all members to this node, also those of counts that were dropped a moment ago. It
-// returns the number of drops that may leave further ones.
-func (e *Engine) LearnGaps(ctx context.Context) (pending int) {
-	pending, silent := e.settleDrops(ctx)
-	e.Cluster.FlushNotes(ctx)
-	if e.Cluster.Room().Filling() { // otherwise a member is unlikely to drop counts
-		pending += silent
+// DropsBacklog returns the one of [Engine.Backlogs] that leaves gaps.
+func (e *Engine) DropsBacklog() records.Backlog {
+	return records.Backlog{Subject: subjectSettle, Needs: features.DropChecks, Answer: e.answerSettle}
+}
+
+// LearnGaps brings the gaps of the counts that were dropped a moment ago to this node. Gaps lie among the names, and a
+// list must not wait for names that are newer than itself. So LearnGaps insists on answers only while tables fill up,
+// because only then do nodes drop counts of their own accord.
+func (e *Engine) LearnGaps(ctx context.Context) records.Gathered {
+	if e.Cluster.Room().Filling() {
+		return e.NewListReader(ctx, e.DropsBacklog()).Lacks
 	}
-	return pending
+	return records.Gathered{Pending: e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()).Pending}
 }
 
 // sumOfOthers sends a query to the other living members, and adds up their answers. silent is the number of those that

@@ -67,7 +67,7 @@ func (e *Engine) Gaps(previous bool) (buckets []string) {
 
 // DismissGaps makes all nodes forget that lists lack customers, and returns the number of such periods.
 func (e *Engine) DismissGaps(ctx context.Context) (int, error) {
-	e.LearnGaps(ctx) // or an earlier loss would be reported after the dismissal
+	e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()) // a gap that comes too late is still reported after the dismissal
 	var batch []records.Record
 	for key := range e.gaps.Range {
 		batch = append(batch, records.Record{Table: records.Names, Key: key.(string), Removed: true})

@@ -76,7 +76,7 @@ func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) 
 	if why := e.doubtZeros(ctx, who); why != "" {
 		return unusedNames{doubt: why}
 	}
-	r := e.NewReader(ctx)
+	r := e.NewReader(ctx) // a name that it lacks merely stays
 	var unused []names.Name
 	var inUse uint64 // the last counter that has a count
 	for c := range r.Read(r.withoutOverrides) {

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"weir/internal/features"
+	"weir/internal/records"
 	"weir/internal/records/names"
 	"weir/policy"
 )
@@ -40,8 +40,6 @@ type waitingName struct {
 
 // waitingNames has the names without a record whose counts this node has yet to look at.
 type waitingNames struct {
-	used atomic.Bool // it has had a name
-
 	restsUntil time.Time // only TidyNames uses it
 
 	mu     sync.Mutex
@@ -51,7 +49,6 @@ type waitingNames struct {
 
 // add reports false if too many names wait.
 func (q *waitingNames) add(n names.Name, why cause) bool {
-	q.used.Store(true)
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	key := n.RecordKey()
@@ -96,8 +93,7 @@ func (q *waitingNames) list() []*waitingName {
 // or a 0 that is in doubt, may be a customer's: such a name is recorded last if it is new, and otherwise waits on.
 //
 // It returns how many names still wait that a list may lack. A list would have no units for a name that reads 0.
-func (e *Engine) admitNames(ctx context.Context) (left int) {
-	list := e.waiting.list()
+func (e *Engine) admitNames(ctx context.Context, list []*waitingName) (left int) {
 	if len(list) == 0 {
 		return 0
 	}
@@ -190,18 +186,16 @@ func (r *Reader) hasRecordFor(b *policy.Bucket, n names.Name) bool {
 	return r.Policy.Covering(b, r.engine.Names.Periods(f.Fingerprint), time.Unix(f.First, 0)) != ""
 }
 
-// AdmitNames has all members record their waiting names, and returns how many still wait. A list may lack these.
-func (e *Engine) AdmitNames(ctx context.Context) (left int) {
-	left = e.admitNames(ctx)
-	others, silent := e.sumOfOthers(ctx, features.NameChecks, subjectAdmit, "")
-	if e.newNamesWait() {
-		left += silent
-	}
-	return left + others
+// Backlogs returns what members must finish before their records have all names and gaps.
+func (e *Engine) Backlogs() []records.Backlog {
+	return []records.Backlog{{Subject: subjectAdmit, Needs: features.NameChecks, Answer: e.answerAdmit}, e.DropsBacklog()}
 }
 
-func (e *Engine) answerAdmit(ctx context.Context, _ string) (string, error) {
+func (e *Engine) answerAdmit(ctx context.Context, text string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout()/2) // so that the answer arrives
 	defer cancel()
-	return strconv.Itoa(e.admitNames(ctx)), nil
+	age, _ := time.ParseDuration(text) // releases up to 0.10 send none, and mean all names
+	began := time.Now().Add(-age)
+	list := slices.DeleteFunc(e.waiting.list(), func(w *waitingName) bool { return w.cause == isNew && w.since.After(began) })
+	return strconv.Itoa(e.admitNames(ctx, list)), nil
 }

@@ -5,7 +5,9 @@ import (
 	"iter"
 	"time"
 
+	"weir/internal/records"
 	"weir/internal/system/fair"
+	"weir/internal/timing"
 	"weir/internal/txn"
 	"weir/leaky"
 	"weir/policy"
@@ -16,6 +18,7 @@ import (
 type Reader struct {
 	Policy *InForce
 	Now    time.Time
+	Lacks  records.Gathered // an answer that claims to be whole must report it
 
 	// Paced makes a search of the names rest between slices of work. It then takes longer, and delays decisions less.
 	Paced bool
@@ -28,11 +31,32 @@ type Reader struct {
 	engine *Engine
 }
 
-// NewReader returns a reader. It first waits for the names that other nodes have just noted.
+// NewReader returns a reader. It first waits a moment for the names that other nodes have just noted.
 func (e *Engine) NewReader(ctx context.Context) *Reader {
-	r := &Reader{Policy: e.InForce(), Now: e.Now(), ctx: ctx, engine: e}
-	e.Cluster.FlushNotes(ctx)
+	return e.newReader(ctx, e.Cluster.QueryTimeout())
+}
+
+// NewListReader returns a reader for a list. It waits for the names that any member has now, also in the backlogs, for
+// up to half of the context's time.
+func (e *Engine) NewListReader(ctx context.Context, backlogs ...records.Backlog) *Reader {
+	wait := timing.Gathering
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = time.Until(deadline) / 2
+	}
+	return e.newReader(ctx, wait, backlogs...)
+}
+
+func (e *Engine) newReader(ctx context.Context, wait time.Duration, backlogs ...records.Backlog) *Reader {
+	r := &Reader{Now: e.Now(), ctx: ctx, engine: e}
+	r.Lacks = e.gather(ctx, wait, backlogs...)
+	r.Policy = e.InForce()
 	return r
+}
+
+func (e *Engine) gather(ctx context.Context, wait time.Duration, backlogs ...records.Backlog) records.Gathered {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	return e.Cluster.GatherRecords(ctx, backlogs...)
 }
 
 // Err returns an error if the context has ended, so that a stream may lack counters.

@@ -16,6 +16,7 @@ type Set struct {
 	writing  sync.Mutex
 	watchers [tables][]func([]Record)
 	journal  func([]Entry)
+	refused  func(Record)
 	batch    []Record // for watchers; empty between their calls
 	swept    int64    // the instant at which sizes and watchers tell records from markers
 	due      int64    // no leaf needs a sweep before
@@ -30,7 +31,7 @@ type Set struct {
 // New returns an empty set. now is the wall clock. All nodes need the same hashKey, which keeps callers
 // from inventing keys that fill one leaf.
 func New(now func() time.Time, hashKey uint64) *Set {
-	return &Set{now: now, hashKey: hashKey, bound: Size{Records: MaxRecords, Bytes: MaxBytes}, due: never}
+	return &Set{now: now, hashKey: hashKey, refused: func(Record) {}, bound: Size{Records: MaxRecords, Bytes: MaxBytes}, due: never}
 }
 
 // Get returns the record of a key, unless it is removed or has expired. It allocates nothing.

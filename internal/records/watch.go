@@ -24,6 +24,13 @@ func (s *Set) Watch(t Table, watcher func([]Record)) {
 	s.watchers[t] = append(s.watchers[t], watcher)
 }
 
+// WatchRefused has [Set.Offer] call watcher with each record that it refuses, under the rules of [Set.Watch].
+func (s *Set) WatchRefused(watcher func(Record)) {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.refused = watcher
+}
+
 // Journal has the set call journal with all entries that it accepts from now on, in order. The journal must
 // not wait or change the slice.
 func (s *Set) Journal(journal func([]Entry)) {

@@ -38,6 +38,7 @@ func (s *Set) Offer(batch []Record, by uint64) (entries []Entry, refused int) {
 	for i, r := range batch {
 		if s.check(batch[i:i+1]) != nil {
 			refused++
+			s.refused(r)
 		} else if !r.sameAs(s.find(r.Table, r.Key).entry) {
 			s.put(s.stamp(r, now, by), &c)
 		}

@@ -22,6 +22,11 @@ const (
 	BusyFor = time.Second
 	// OverloadedFor is the same for its heartbeats and its fault, which must not flap.
 	OverloadedFor = 5 * time.Second
+
+	// Evidence is how long a list or a backup waits for one answer of a living member, before it calls itself incomplete.
+	Evidence = 5 * time.Second
+	// Gathering is how long a backup waits for all such answers. Its client gives up after a minute of silence.
+	Gathering = 30 * time.Second
 )
 
 // Limits say when a node gives up on a peer.

@@ -245,7 +245,7 @@ func (r *run) decisions() (err error) {
 	if r.result.First, err = r.costOf(l, 1); err != nil {
 		return err
 	}
-	return r.awaitList()
+	return r.verifyList()
 }
 
 // costOf measures one take of each customer, with a second for replicas, names and disks.
@@ -253,17 +253,6 @@ func (r *run) costOf(l *ledger, batch int) (Cost, error) {
 	u, err := r.usageOf(func() error { return errors.Join(r.takeAll(l, batch), sleep(r.ctx, time.Second)) })
 	cpu := (u.cpu - r.base.cpu*u.seconds) / customers
 	return Cost{time.Duration(cpu * float64(time.Second)), (u.bytes - r.base.bytes*u.seconds) / customers}, err
-}
-
-// awaitList repeats verifyList, because names take a while to spread among many nodes.
-func (r *run) awaitList() error {
-	deadline := time.Now().Add(30 * time.Second)
-	for {
-		err := r.verifyList()
-		if err == nil || time.Now().After(deadline) || sleep(r.ctx, time.Second) != nil {
-			return err
-		}
-	}
 }
 
 // verifyList checks that the list of the running period has all customers.

@@ -13,6 +13,7 @@ import (
 	"weir/cluster/internal/mesh"
 	"weir/cluster/internal/pieces"
 	"weir/cluster/internal/recordsync"
+	"weir/internal/records"
 	"weir/internal/storage/backup"
 )
 
@@ -26,6 +27,8 @@ type Node interface {
 	Unarchive(ctx context.Context, r *merge.Record, apply bool) merge.Overlap
 	// SpreadBlocks exchanges blocks with all members, beginning with the changes.
 	SpreadBlocks(ctx context.Context, changes ...blocks.Entry)
+	// GatherBlocks fetches the blocks of all living members, and returns those that have not sent them.
+	GatherBlocks(ctx context.Context) (unconfirmed []string)
 	// SaveRestored forgets cached refusals, and saves counts, blocks and the note if the node has a disk.
 	SaveRestored(note string) error
 }
@@ -41,6 +44,9 @@ type Limiter interface {
 	// number of counters that keep their own period, and a sentence for each move that has failed.
 	JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error)
 }
+
+// withBacklogs is a Limiter whose names may wait for their records.
+type withBacklogs interface{ Backlogs() []records.Backlog }
 
 // noLimiter is the Limiter of a cluster that only decides checks.
 type noLimiter struct{}

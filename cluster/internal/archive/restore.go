@@ -139,7 +139,7 @@ func (r *restoreRun) restoreText(ctx context.Context, frame []byte) error {
 		return nil
 	}
 	r.local.Blocks.Restore(news, now.Deciding)
-	r.node.SpreadBlocks(ctx, news...)
+	r.node.SpreadBlocks(ctx, news...) // a member that misses them gets them with its next exchange
 	r.limiter.MergeNote(r.note)
 	for _, p := range mesh.Living(r.members) {
 		if p.Has(features.Backups) {

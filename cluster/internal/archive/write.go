@@ -13,6 +13,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/storage/backup"
 	"weir/internal/system/fair"
+	"weir/internal/timing"
 	"weir/ring"
 )
 
@@ -34,10 +35,11 @@ func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source)
 		RingFormat: origin.Format, Partitions: origin.Partitions, HashKey: origin.HashKey,
 	})}
 	b.lacks(source.Incomplete()...)
-	if err := b.writeText(ctx, source.Note); err != nil {
+	b.gather(ctx)
+	if err := b.writeText(source.Note); err != nil {
 		return backup.End{}, err
 	}
-	if err := b.writeRecords(ctx); err != nil {
+	if err := b.writeRecords(); err != nil {
 		return backup.End{}, err
 	}
 	if err := b.writePartitions(ctx, source.Progress); err != nil {
@@ -62,22 +64,37 @@ func (b *backupRun) has(kind string, count int) {
 	b.end.Contents = append(b.end.Contents, backup.Content{Kind: kind, Count: count})
 }
 
-func (b *backupRun) lacks(causes ...string) { b.end.Incomplete = append(b.end.Incomplete, causes...) }
+func (b *backupRun) lacks(causes ...string) {
+	for _, cause := range causes {
+		if !slices.Contains(b.end.Incomplete, cause) {
+			b.end.Incomplete = append(b.end.Incomplete, cause)
+		}
+	}
+}
 
-func (b *backupRun) writeText(ctx context.Context, note string) error {
-	b.node.SpreadBlocks(ctx)
+// gather fetches the records and blocks of the other members.
+func (b *backupRun) gather(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, timing.Gathering)
+	defer cancel()
+	var backlogs []records.Backlog
+	if l, ok := b.limiter.(withBacklogs); ok {
+		backlogs = l.Backlogs()
+	}
+	withoutBlocks := make(chan []string)
+	go func() { withoutBlocks <- b.node.GatherBlocks(ctx) }()
+	found := b.records.Gather(ctx, backlogs...)
+	b.lacks(records.DescribeUnconfirmed(found.Unconfirmed)...)
+	b.lacks(records.DescribeUnconfirmed(<-withoutBlocks)...)
+	b.lacks(records.DescribePending(found.Pending)...)
+}
+
+func (b *backupRun) writeText(note string) error {
 	b.has(contentBlocks, b.blocked())
 	clock := b.local.SavingClock()
 	return b.file.Write(backup.TextFrame, append(clockBytes(clock), b.local.Text(note, clock)...))
 }
 
-func (b *backupRun) writeRecords(ctx context.Context) error {
-	b.records.FlushNotes(ctx)
-	bounded, cancel := context.WithTimeout(ctx, holderPatience)
-	defer cancel()
-	if err := b.records.Await(bounded); err != nil && !b.records.CaughtUp() {
-		b.lacks("this node has not got the overrides and names of the other members")
-	}
+func (b *backupRun) writeRecords() error {
 	set := b.records.Set()
 	set.Sweep()
 	for _, t := range records.Tables() {

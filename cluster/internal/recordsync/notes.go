@@ -1,12 +1,12 @@
 package recordsync
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
 	"weir/cluster/internal/mesh"
-	"weir/internal/features"
 	"weir/internal/records"
 )
 
@@ -51,8 +51,10 @@ func (s *Store) applyNotes() []records.Entry {
 	return entries
 }
 
-// writeNotes writes the notes in batches. It waits for no disk, and only briefly for peers.
+// writeNotes writes the notes in batches. It waits for neither disk nor peers, or the queue would overflow meanwhile.
 func (s *Store) writeNotes(ctx context.Context) {
+	var pushes sync.WaitGroup // at most pushNotesFor/noteDelay at a time
+	defer pushes.Wait()
 	for {
 		select {
 		case <-ctx.Done():
@@ -64,39 +66,46 @@ func (s *Store) writeNotes(ctx context.Context) {
 			return
 		case <-time.After(noteDelay):
 		}
-		s.PushNotes(ctx)
+		entries := s.applyNotes()
+		pushes.Go(func() { s.pushToAll(ctx, entries) })
 	}
 }
 
 // PushNotes writes the queued notes now.
-func (s *Store) PushNotes(ctx context.Context) {
-	entries := s.applyNotes()
-	pushing, cancel := context.WithTimeout(ctx, pushNotesFor)
-	defer cancel()
-	var calls sync.WaitGroup
-	for _, p := range mesh.Living(s.members) {
-		calls.Go(func() { s.Push(pushing, p, entries) })
-	}
-	calls.Wait()
-}
+func (s *Store) PushNotes(ctx context.Context) { s.pushToAll(ctx, s.applyNotes()) }
 
-// FlushNotes brings the notes of all members into this node's set. It waits up to the timeout of a query for them.
-func (s *Store) FlushNotes(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, s.queryTimeout)
+// pushToAll pushes one batch at a time to each peer, so that names do not crowd a narrow link. It ignores failures,
+// because the peer pulls what it has missed, at the latest in [Store.Gather].
+func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
+	if len(entries) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, pushNotesFor)
 	defer cancel()
 	var calls sync.WaitGroup
-	calls.Go(func() { s.PushNotes(ctx) })
-	for _, p := range mesh.Living(s.members) {
-		if !p.Has(features.Records) {
-			continue
-		}
+	for p, turn := range s.turnsOfLiving() {
 		calls.Go(func() {
-			if _, err := p.Query(ctx, subjectFlush, ""); err == nil {
-				_, _ = s.pullFrom(ctx, p, records.Tables()...) // an earlier push may still be on its way
+			select {
+			case turn <- struct{}{}:
+				s.Push(ctx, p, entries)
+				<-turn
+			case <-ctx.Done():
 			}
 		})
 	}
 	calls.Wait()
+}
+
+// turnsOfLiving returns a channel for each living peer, which holds a value while notes are pushed to it.
+func (s *Store) turnsOfLiving() map[mesh.Peer]chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	turns := make(map[mesh.Peer]chan struct{})
+	for _, p := range mesh.Living(s.members) {
+		turns[p] = cmp.Or(s.turns[p], make(chan struct{}, 1))
+	}
+	s.turns = turns
+	return turns
 }
 
 func (s *Store) answerFlush(ctx context.Context, _ string) (string, error) {

@@ -50,9 +50,14 @@ func (s *Store) flags() string {
 // pullFrom fetches the records of a peer that this node lacks. It reports whether the peer itself had
 // caught up when the pull began.
 func (s *Store) pullFrom(ctx context.Context, p mesh.Peer, tables ...records.Table) (caughtUp bool, err error) {
+	return s.pull(p, tables, func(query string) (string, error) { return mesh.QueryPatiently(ctx, p, subjectPull, query) })
+}
+
+// pull is pullFrom with a function that sends the queries.
+func (s *Store) pull(p mesh.Peer, tables []records.Table, send func(query string) (string, error)) (caughtUp bool, err error) {
 	caughtUp = true
 	ask := func(query string) (string, error) {
-		answer, err := mesh.QueryPatiently(ctx, p, subjectPull, s.flags()+s.local.Self.Name+"\x00"+query)
+		answer, err := send(s.flags() + s.local.Self.Name + "\x00" + query)
 		if err != nil {
 			return "", err
 		}
@@ -130,9 +135,6 @@ func (s *Store) Await(ctx context.Context) error {
 	s.caughtUp.Store(true)
 	return nil
 }
-
-// CaughtUp reports whether [Store.Await] has ever succeeded.
-func (s *Store) CaughtUp() bool { return s.caughtUp.Load() }
 
 // catchUp is a call of Await.
 type catchUp struct {

@@ -1,7 +1,8 @@
 // Package recordsync gives every node all records.
 //
 // The node that takes a write pushes it to the others (push.go). A node that has missed a push pulls what it lacks
-// (pull.go). Decisions must not wait for a write, so they leave notes (notes.go).
+// (pull.go). Decisions must not wait for a write, so they leave notes (notes.go). An answer that claims to be whole first
+// has every member confirm that this node lacks nothing (gather.go).
 package recordsync
 
 import (
@@ -31,7 +32,6 @@ const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // compiles 
 type Store struct {
 	local         mesh.Local
 	members       mesh.Members
-	queryTimeout  time.Duration
 	expectsOthers func() bool
 
 	set   *records.Set
@@ -49,6 +49,8 @@ type Store struct {
 	noteBytes int                // of their keys and values
 	noted     chan struct{}      // receives when notes is no longer empty
 	keepsFile map[mesh.Peer]bool // what current peers have said about themselves
+
+	turns map[mesh.Peer]chan struct{} // replaced with mu held, never changed
 }
 
 // Stats counts what happens to records on one node.
@@ -60,9 +62,9 @@ type Stats struct {
 
 // New returns an empty store that answers the queries of other members. expectsOthers reports whether a node without
 // peers should have some: its disk alone then makes no write durable.
-func New(local mesh.Local, members mesh.Members, queryTimeout time.Duration, expectsOthers func() bool) *Store {
+func New(local mesh.Local, members mesh.Members, expectsOthers func() bool) *Store {
 	s := &Store{
-		local: local, members: members, queryTimeout: queryTimeout, expectsOthers: expectsOthers,
+		local: local, members: members, expectsOthers: expectsOthers,
 		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[mesh.Peer]bool),
 	}
 	members.Handle(subjectPush, s.answerPush)

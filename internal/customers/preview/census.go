@@ -52,7 +52,7 @@ func (v *Previewer) Exhausted(ctx context.Context) *overview.Exhausted {
 	defer cancel()
 	var read, exhausted headcount
 	e := &overview.Exhausted{Complete: true}
-	r := v.newReader(ctx)
+	r := v.newReader(v.engine.NewReader(ctx))
 	began := time.Now()
 	counters := 0
 	inTime := func(yield func(counter) bool) {
@@ -78,7 +78,7 @@ func (v *Previewer) Exhausted(ctx context.Context) *overview.Exhausted {
 			exhausted.add(c)
 		}
 	})
-	e.Complete = e.Complete && r.Err() == nil
+	e.Complete = e.Complete && r.Err() == nil && r.Lacks.Unconfirmed == nil
 	e.Customers = exhausted.count()
 	e.Of = read.count()
 	if counters > largeCensus {

@@ -2,13 +2,13 @@ package preview
 
 import (
 	"cmp"
-	"context"
 	"hash/maphash"
 	"iter"
 	"maps"
 	"slices"
 
 	"weir/internal/engine"
+	"weir/internal/records"
 	"weir/internal/records/override"
 	"weir/internal/text/english"
 	"weir/policy"
@@ -52,8 +52,8 @@ type example struct {
 	was, is State
 }
 
-func (v *Previewer) newComparison(ctx context.Context) *comparison {
-	c := &comparison{reader: v.newReader(ctx), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
+func (v *Previewer) newComparison(r *engine.Reader) *comparison {
+	c := &comparison{reader: v.newReader(r), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
 	c.WithPenalties = true
 	return c
 }
@@ -225,6 +225,8 @@ func (c *comparison) finish() *Effect {
 	if c.unread > 0 {
 		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+" could not be read, because a node did not answer; see weir status")
 	}
+	e.Incomplete = append(e.Incomplete, records.DescribeUnconfirmed(c.Lacks.Unconfirmed)...)
+	e.Incomplete = append(e.Incomplete, records.DescribePending(c.Lacks.Pending)...)
 	if stopped {
 		e.Incomplete = append(e.Incomplete, "the node ran out of time before it had read all counts")
 	}

@@ -14,7 +14,7 @@ import (
 // OfOverrides returns what setting overrides would do now, and changes nothing. They must be valid, and have the times
 // that they would be stored with. One override gets a description of its customer.
 func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *Effect {
-	c := v.newComparison(ctx)
+	c := v.newComparison(v.engine.NewReader(ctx))
 	c.next = world{c.world.policy, v.Overrides.Draft(c.Now.UnixNano())}
 	c.single = len(list) == 1
 	var changed []*override.Override
@@ -48,7 +48,7 @@ func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *
 
 // OfRemoval returns what removing an override would do to its customer now, and changes nothing.
 func (v *Previewer) OfRemoval(ctx context.Context, s override.Subject, name string) *Effect {
-	c := v.newComparison(ctx)
+	c := v.newComparison(v.engine.NewReader(ctx))
 	c.next = world{c.world.policy, v.Overrides.Draft(c.Now.UnixNano())}
 	c.single = true
 	c.next.overrides.Delete(s, name)

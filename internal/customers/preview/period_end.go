@@ -41,14 +41,14 @@ func periodsOf(p *policy.Policy, o *override.Override) []*policy.Bucket {
 type periodEnds struct {
 	running []time.Time // of periods that have begun, without repetitions
 	next    time.Time   // of the period that its next request would begin
-	unknown bool        // a count that would show a billing day is unread
+	unknown bool        // a count that would show a billing day is unread, or its name may be missing
 }
 
 // EndWithPeriods sets the end of some overrides of a list to that of their customers' running periods. The list must
 // be valid, and have the times that it would be stored with, because its billing days and zones apply at once to
 // customers that have not counted. If an override has no such end, it returns its index and the reason.
 func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override, indexes []int) (failed int, _ error) {
-	r := v.newReader(ctx)
+	r := v.newReader(v.engine.NewReader(ctx))
 	next := world{r.world.policy, v.Overrides.Draft(r.Now.UnixNano())}
 	for i := range list {
 		next.overrides.Set(&list[i])
@@ -56,7 +56,7 @@ func (v *Previewer) EndWithPeriods(ctx context.Context, list []override.Override
 	found := make(map[place]*periodEnds)
 	for _, i := range indexes {
 		for _, b := range periodsOf(next.policy, &list[i]) {
-			found[place{b, list[i].Subject}] = new(periodEnds)
+			found[place{b, list[i].Subject}] = &periodEnds{unknown: r.Lacks.Unconfirmed != nil && b.Report && !engine.HasPlainKey(b)}
 		}
 	}
 	isWanted := func(b *policy.Bucket, s override.Subject) bool { return found[place{b, s}] != nil }

@@ -13,7 +13,7 @@ import (
 
 // OfPolicy returns what loading a policy would do now. It changes nothing.
 func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
-	c := v.newComparison(ctx)
+	c := v.newComparison(v.engine.NewListReader(ctx, v.engine.Backlogs()...))
 	c.next = world{p.After(c.world.policy), c.world.overrides}
 	for _, r := range c.next.policy.Refills() {
 		c.effect.Anew = append(c.effect.Anew, Anew(r))

@@ -1,7 +1,6 @@
 package preview
 
 import (
-	"context"
 	"iter"
 	"time"
 
@@ -55,8 +54,7 @@ type reader struct {
 	thorough bool
 }
 
-func (v *Previewer) newReader(ctx context.Context) *reader {
-	r := v.engine.NewReader(ctx)
+func (v *Previewer) newReader(r *engine.Reader) *reader {
 	return &reader{Reader: r, engine: v.engine, world: world{r.Policy.Policy, v.Overrides.Draft(r.Now.UnixNano())}}
 }
 

@@ -1,0 +1,87 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/features"
+	"weir/internal/timing"
+	"weir/rpc"
+)
+
+const askAgainAfter = 50 * time.Millisecond
+
+// ErrOlder is the error of [Witness.Ask] if the member runs a release or a program without the query.
+var ErrOlder = errors.New("cluster: the member does not know the query")
+
+var errGone = errors.New("cluster: the member has failed or left")
+
+// UnknownSubject returns the text with which all releases refuse a query that they do not know.
+func UnknownSubject(subject string) string { return fmt.Sprintf("unknown subject %q", subject) }
+
+// Confirm runs an exchange with each living member at the same time, and returns the sorted names of those with which
+// it has failed. A member needs no confirmation if it fails or leaves meanwhile, or if the error is [ErrOlder].
+func Confirm(m Members, exchange func(*Witness) error) (unconfirmed []string) {
+	living := Living(m)
+	errs := make([]error, len(living))
+	var calls sync.WaitGroup
+	for i, p := range living {
+		calls.Go(func() { errs[i] = exchange(&Witness{p, m}) })
+	}
+	calls.Wait()
+	for i, p := range living {
+		hasFailed := errs[i] != nil && !errors.Is(errs[i], ErrOlder)
+		if hasFailed && current(m, p.Node()) != nil {
+			unconfirmed = append(unconfirmed, p.Node().Name)
+		}
+	}
+	return unconfirmed
+}
+
+// Witness is a member whose answers are needed.
+type Witness struct {
+	Peer    Peer // the latest connection to it
+	members Members
+}
+
+// Ask repeats a query until the member answers, for up to [timing.Evidence].
+func (w *Witness) Ask(ctx context.Context, needs features.Set, subject, text string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.Evidence)
+	defer cancel()
+	for {
+		p := current(w.members, w.Peer.Node())
+		switch {
+		case p == nil:
+			return "", errGone
+		case p.Lacks(needs):
+			return "", ErrOlder
+		case p.Has(needs): // otherwise its handshake is under way
+			w.Peer = p
+			answer, err := p.QueryWithin(ctx, timing.Evidence, subject, text)
+			if err == nil {
+				return answer, nil
+			}
+			if e, ok := errors.AsType[*rpc.Error](err); ok && e.Text == UnknownSubject(subject) {
+				return "", ErrOlder
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return "", ctx.Err()
+		case <-time.After(askAgainAfter):
+		}
+	}
+}
+
+// current returns the connection to a run of a member, or nil if that has failed or left.
+func current(m Members, node rpc.Node) Peer {
+	living := Living(m)
+	if i := slices.IndexFunc(living, func(p Peer) bool { return p.Node() == node }); i >= 0 {
+		return living[i]
+	}
+	return nil
+}

@@ -1,0 +1,90 @@
+package recordsync
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/cluster/internal/mesh"
+	"weir/internal/features"
+	"weir/internal/records"
+)
+
+// Gather brings into this node's set all that the living members have now: in their backlogs, their notes and their
+// sets. It waits for as long as they go on answering. Each set is compared once, so new records cannot keep it going.
+func (s *Store) Gather(ctx context.Context, backlogs ...records.Backlog) records.Gathered {
+	g := gathering{Store: s, backlogs: backlogs, began: time.Now()}
+	var own sync.WaitGroup
+	own.Go(func() { g.fromSelf(ctx) })
+	unconfirmed := mesh.Confirm(s.members, func(w *mesh.Witness) error { return g.from(ctx, w) })
+	own.Wait()
+	return records.Gathered{Pending: int(g.pending.Load()), Unconfirmed: unconfirmed}
+}
+
+// gathering is a call of Gather.
+type gathering struct {
+	*Store
+	backlogs []records.Backlog
+	began    time.Time
+	pending  atomic.Int64
+}
+
+func (g *gathering) fromSelf(ctx context.Context) {
+	work := func(b records.Backlog, age string) (string, error) { return b.Answer(ctx, age) }
+	flush := func() error {
+		g.PushNotes(ctx)
+		return nil
+	}
+	if g.drain(work, flush) != nil {
+		g.pending.Add(1)
+	}
+}
+
+func (g *gathering) from(ctx context.Context, w *mesh.Witness) error {
+	work := func(b records.Backlog, age string) (string, error) {
+		answer, err := w.Ask(ctx, b.Needs, b.Subject, age)
+		if errors.Is(err, mesh.ErrOlder) {
+			return "0", nil // it has no such backlog
+		}
+		return answer, err
+	}
+	flush := func() error {
+		_, err := w.Ask(ctx, features.Records, subjectFlush, "")
+		return err
+	}
+	if err := g.drain(work, flush); err != nil {
+		return err
+	}
+	_, err := g.pull(w.Peer, records.Tables(), func(query string) (string, error) { return w.Ask(ctx, features.Records, subjectPull, query) })
+	return err
+}
+
+// drain has a member work on its backlogs and flush its notes, until the backlogs are empty or stop shrinking.
+func (g *gathering) drain(work func(b records.Backlog, age string) (string, error), flush func() error) error {
+	for before := math.MaxInt; ; {
+		left := 0
+		for _, b := range g.backlogs {
+			answer, err := work(b, time.Since(g.began).String())
+			if err != nil {
+				return err
+			}
+			n, err := strconv.Atoi(answer)
+			if err != nil {
+				return err
+			}
+			left += n
+		}
+		if err := flush(); err != nil {
+			return err
+		}
+		if left == 0 || left >= before {
+			g.pending.Add(int64(left))
+			return nil
+		}
+		before = left
+	}
+}

@@ -1,0 +1,174 @@
+package httpfront
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/httpfront/server"
+	"weir/internal/storage/backup"
+	"weir/internal/testkit/effort"
+	"weir/internal/testkit/fabric"
+	"weir/limiter"
+	"weir/policy"
+	"weir/ring"
+)
+
+const reported = "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [account], report: true}}\n"
+
+const unconfirmed = " did not answer in time, and may know of customers or changes that this node lacks; see weir status, and try again"
+
+// reporting starts three nodes with a reported bucket.
+func (w *world) reporting() (n1, n2, n3 *node) {
+	var nodes []*node
+	s := backedUp(reported)
+	s.members = []ring.Member{member("n1", ring.Active), member("n2", ring.Active), member("n3", ring.Active)}
+	for _, m := range s.members {
+		s.name = m.Name
+		n := w.newFront(s)
+		n.limiter.ServeCalendars()
+		n.limiter.ServeNames()
+		n.join()
+		n.serve()
+		nodes = append(nodes, n)
+	}
+	w.settle(nodes...)
+	return nodes[0], nodes[1], nodes[2]
+}
+
+// welcome has new customers take a unit each.
+func (n *node) welcome(first, customers int) {
+	var b limiter.Batch
+	for i := range customers {
+		b.Add(&policy.Request{Buckets: []string{"monthly"}, Caller: policy.Caller{Account: fmt.Sprint("customer", first+i)}})
+	}
+	n.limiter.DecideBatch(n.t.Context(), &b)
+}
+
+// listed returns the length of the list of usage, and why it is incomplete.
+func (n *node) listed() (total int, incomplete string) {
+	var list struct {
+		Total      int
+		Incomplete []string
+	}
+	same(n.t, "the answer", json.Unmarshal([]byte(n.send("GET", n.admin+"/v1/usage?limit=1", "").Body), &list), nil)
+	return list.Total, strings.Join(list.Incomplete, "|")
+}
+
+func TestAnswersNameTheMembersWhoseNamesDoNotArrive(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, n2, n3 := w.reporting()
+		w.net.Narrow("n1", fabric.Port{MTU: 1400})
+		n2.welcome(0, 40)
+		n3.welcome(40, 40)
+		_, incomplete := n1.listed()
+		same(t, "the list: "+incomplete, strings.HasPrefix(incomplete, "n2, n3"+unconfirmed), true)
+		stricter := fmt.Sprintf(`{"policy":%q}`, strings.Replace(reported, "50", "1", 1))
+		preview := n1.sendAs("POST", n1.admin+"/v1/policy/preview", stricter, "Content-Type", server.TypeJSON).Body
+		same(t, "the preview: "+preview, strings.Contains(preview, "n2, n3"+unconfirmed), true)
+		same(t, "the census is complete", n1.limiter.Effects().Exhausted(t.Context()).Complete, false)
+	})
+}
+
+func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, _, n3 := w.reporting()
+		same(t, "the start", n1.cluster.AwaitRecords(t.Context()), nil)
+		n3.welcome(0, 10)
+		w.net.Crash("n3") // but gossip does not say so
+		_, end, err := backup.Verify(strings.NewReader(n1.send("GET", n1.admin+"/v1/backup", "").Body), func(int, int) {})
+		same(t, "the file", err, nil)
+		same(t, "why it is incomplete", strings.Join(end.Incomplete, "|"), "n3"+unconfirmed)
+	})
+}
+
+func TestListNeedsNoConfirmationOfAMemberThatFailsOrLeaves(t *testing.T) {
+	for _, third := range [][]ring.Member{nil, {member("n3", ring.Failed)}} {
+		virtually(t, func(t *testing.T, w *world) {
+			n1, n2, _ := w.reporting()
+			n2.welcome(0, 10)
+			time.Sleep(time.Second)
+			w.net.Crash("n3")
+			time.AfterFunc(3*time.Second, func() {
+				for _, n := range []*node{n1, n2} {
+					n.sees(append(third, member("n1", ring.Active), member("n2", ring.Active))...)
+				}
+			})
+			total, incomplete := n1.listed()
+			same(t, "the list", fmt.Sprint(total, incomplete), "10")
+		})
+	}
+}
+
+func TestListWaitsForNamesOnANarrowLink(t *testing.T) {
+	effort.Long(t)
+	virtually(t, func(t *testing.T, w *world) {
+		n1, n2, _ := w.reporting()
+		w.net.Narrow("n1", fabric.Port{In: 10e6})
+		var busy sync.WaitGroup
+		for i := range 40 {
+			busy.Go(func() { n2.welcome(500*i, 500) })
+		}
+		busy.Wait()
+		total, incomplete := n1.listed()
+		same(t, "the list", fmt.Sprint(total, incomplete), "20000")
+	})
+}
+
+func TestListIsCompleteUnderSteadyNewCustomers(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, n2, _ := w.reporting()
+		var served atomic.Int64
+		var busy sync.WaitGroup
+		defer busy.Wait()
+		busy.Go(func() {
+			for i := range 300 {
+				n2.welcome(2*i, 2)
+				served.Add(2)
+				time.Sleep(hop)
+			}
+		})
+		for range 3 {
+			time.Sleep(100 * time.Millisecond)
+			before := served.Load()
+			total, incomplete := n1.listed()
+			same(t, "the list has the earlier customers", fmt.Sprint(int64(total) >= before, incomplete), "true")
+		}
+		same(t, "the lists end before the customers do", served.Load() < 600, true)
+	})
+}
+
+func TestBurstOfCustomersLosesNoName(t *testing.T) {
+	effort.Repetition(t)
+	virtually(t, func(t *testing.T, w *world) {
+		n1, _, _ := w.reporting()
+		var busy sync.WaitGroup
+		for i := range 900 {
+			busy.Go(func() { n1.welcome(333*i, 333) })
+			time.Sleep(time.Millisecond)
+		}
+		busy.Wait()
+		total, incomplete := n1.listed()
+		same(t, "the list", fmt.Sprint(total, incomplete), "299700")
+	})
+}
+
+// The queue of notes and the waiting names take 65,536 each.
+func TestNameThatFitsNoQueueLeavesAGap(t *testing.T) {
+	effort.Repetition(t)
+	for customers, want := range map[int]string{131_072: "131072 []", 131_073: "131072 [monthly]"} {
+		virtually(t, func(t *testing.T, w *world) {
+			n := w.together(setup{rules: reported}, "n1")[0]
+			for first := 0; first < customers; first += 256 {
+				n.welcome(first, min(256, customers-first))
+			}
+			total, incomplete := n.listed()
+			same(t, "the list", fmt.Sprint(total, n.limiter.UsageGaps(false)), want)
+			same(t, "it is complete", incomplete == "", total == customers)
+		})
+	}
+}

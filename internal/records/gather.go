@@ -1,0 +1,42 @@
+package records
+
+import (
+	"context"
+	"strings"
+
+	"weir/internal/features"
+	"weir/internal/text/english"
+)
+
+// Backlog is work that a member may have to finish before it has noted all its records.
+type Backlog struct {
+	// Subject is that of a query which has a member work on the backlog. Its text is a duration: only work that is at
+	// least so old matters. The answer is the number of records that may still follow.
+	Subject string
+	Needs   features.Set
+	// Answer answers the query on this node.
+	Answer func(ctx context.Context, text string) (string, error)
+}
+
+// Gathered says what a node may still lack after it has asked all members for their records. It is zero if nothing.
+type Gathered struct {
+	Pending     int      // records that are left in backlogs
+	Unconfirmed []string // living members that have not confirmed that the node has all their records, sorted
+}
+
+// DescribeUnconfirmed returns why an answer is incomplete without these members, or nil if there are none.
+func DescribeUnconfirmed(members []string) []string {
+	if len(members) == 0 {
+		return nil
+	}
+	return []string{strings.Join(members, ", ") + " did not answer in time, and may know of customers or changes that this node lacks; " +
+		"see weir status, and try again"}
+}
+
+// DescribePending returns why an answer is incomplete while so many names are in backlogs, or nil if none is.
+func DescribePending(names int) []string {
+	if names == 0 {
+		return nil
+	}
+	return []string{"weir is still looking at the counts of " + english.Plural(int64(names), "name") + "; try again in a moment"}
+}
