@@ -34,8 +34,10 @@ func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source)
 		ID: rand.Text(), Created: a.local.Wall().UTC().Truncate(time.Second), Policy: source.Policy,
 		RingFormat: origin.Format, Partitions: origin.Partitions, HashKey: origin.HashKey,
 	})}
-	b.lacks(source.Incomplete()...)
-	b.gather(ctx)
+	showing(source.Progress, func() {
+		b.gather(ctx)
+		b.lacks(source.Incomplete()...)
+	})
 	if err := b.writeText(source.Note); err != nil {
 		return backup.End{}, err
 	}
@@ -46,10 +48,28 @@ func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source)
 		return backup.End{}, err
 	}
 	if len(b.end.Incomplete) == 0 {
-		b.lacks(source.Incomplete()...)
+		showing(source.Progress, func() { b.lacks(source.Incomplete()...) })
 	}
 	b.warnOfAbsent()
 	return b.end, b.file.Close(b.end)
+}
+
+// showing shows progress while a function with a deadline waits for other members.
+func showing(progress backup.Progress, wait func()) {
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		wait()
+	}()
+	for progress != nil {
+		select {
+		case <-done:
+			return
+		case <-time.After(100 * time.Millisecond):
+			progress.Advance()
+		}
+	}
+	<-done
 }
 
 // backupRun is a backup that is being written.

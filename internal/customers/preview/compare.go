@@ -225,11 +225,12 @@ func (c *comparison) finish() *Effect {
 	if c.unread > 0 {
 		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+" could not be read, because a node did not answer; see weir status")
 	}
-	e.Incomplete = append(e.Incomplete, records.DescribeUnconfirmed(c.Lacks.Unconfirmed)...)
-	e.Incomplete = append(e.Incomplete, records.DescribePending(c.Lacks.Pending)...)
 	if stopped {
 		e.Incomplete = append(e.Incomplete, "the node ran out of time before it had read all counts")
+		return e
 	}
+	e.Incomplete = append(e.Incomplete, records.DescribeUnconfirmed(c.Lacks.Unconfirmed)...)
+	e.Incomplete = append(e.Incomplete, records.DescribePending(c.Lacks.Pending)...)
 	return e
 }
 

@@ -205,7 +205,7 @@ func TestPreviewOfAPolicyCountsEachCustomerOnce(t *testing.T) {
 
 		s.Network.Isolate("c")
 		e = s.Limiters[0].Effects().OfPolicy(t.Context(), limitertest.Parse(t, "version: 1\nbuckets:\n"+fmt.Sprintf(rules, 10)))
-		same(t, "without a node", fmt.Sprint(len(e.Incomplete), e.IsHarmless()), "1 false")
+		same(t, "without a node", fmt.Sprint(len(e.Incomplete), e.IsHarmless()), "2 false") // its counts and its names
 		same(t, "a census without a node", s.Limiters[0].Effects().Exhausted(t.Context()).Complete, false)
 	})
 }

@@ -53,7 +53,7 @@ type Source struct {
 	// Incomplete returns why counts may be too low. It is called before and after the partitions are read.
 	Incomplete func() []string
 
-	Progress Progress // advances after each attempt to read a partition; may be nil
+	Progress Progress // advances while members are asked, and after each attempt to read a partition; may be nil
 }
 
 // Target is what the layers above the cluster add to a restore.
