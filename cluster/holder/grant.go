@@ -55,7 +55,8 @@ func (p *Partition) handOver(owner rpc.Node) {
 		return
 	}
 	// The owner ignores an update that arrives after the grant, so the grant repeats its words.
-	p.role, p.holder, p.ableSince = roleGranting, owner, p.now
+	p.become(roleGranting)
+	p.holder = owner
 	p.epoch++
 	m := p.nextUpdate(s, grantLease, rpc.MaxWords)
 	p.grant = grant{m, p.now, firstTry(p.now)}
@@ -80,10 +81,9 @@ func (p *Partition) grantedTo(from rpc.Node, m *rpc.Message) bool {
 
 // endGrant makes this node the backup of the node that has accepted its grant.
 func (p *Partition) endGrant() {
-	p.role, p.lease, p.grant = roleBackup, lease{}, grant{}
+	p.become(roleBackup)
 	p.copy = replica{follows: true, checkedAt: p.now}
-	p.received, p.learnedAt, p.ableSince = 0, p.now, p.now
-	p.confirmedAtPause, p.inquiry = 0, inquiry{} // the answer may have been under way for long
+	p.received, p.learnedAt = 0, p.now
 	p.out.HandedOver++
 	p.reroute = true
 }
@@ -98,7 +98,8 @@ func (p *Partition) onGrantRefused(from rpc.Node, m *rpc.Message) {
 	if !p.grantedTo(from, m) {
 		return
 	}
-	p.role, p.holder, p.grant = roleHolder, p.peers.self, grant{}
+	p.become(roleHolder)
+	p.holder = p.peers.self
 	p.mergeLocal()
 	p.epoch++
 	p.lease.wanted, p.lease.askedAt = false, p.now

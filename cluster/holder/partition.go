@@ -14,18 +14,6 @@ import (
 	"weir/shard"
 )
 
-// role is what a node does for a partition.
-type role uint8
-
-const (
-	roleNone       role = iota // it has no copy, but may know the holder
-	roleCopy                   // it has a copy that must not take over: incomplete, revoked or left over
-	roleBackup                 // it has the only copy that may take over
-	roleRecovering             // holder and backup are lost: it collects other copies before it opens the partition
-	roleGranting               // it has granted the lease, and waits for the answer
-	roleHolder                 // it has the lease, and decides
-)
-
 // claim is a node's claim to a partition.
 type claim struct {
 	epoch uint64
@@ -134,12 +122,6 @@ func (p *Partition) Decides(now int64) bool {
 	return p.role == roleHolder && !p.retired && !p.degradeNext && p.confirmedAtPause == p.peers.CountPauses(now)
 }
 
-// hasLease reports whether the lease is at this node, even if it cannot decide at the moment.
-func (p *Partition) hasLease() bool { return p.role >= roleRecovering }
-
-// canTakeOver reports whether this node has the copy that replaces a failed holder.
-func (p *Partition) canTakeOver() bool { return p.role == roleBackup || p.role == roleGranting }
-
 // isOwner reports whether this node's view assigns the partition to it.
 func (p *Partition) isOwner() bool {
 	view := p.peers.Placement()
@@ -175,23 +157,6 @@ func (p *Partition) learnHolder(c claim) {
 		return
 	}
 	p.setHolder(c)
-}
-
-// demote makes a backup a mere copy that follows no holder.
-func (p *Partition) demote() {
-	if p.role == roleBackup {
-		p.role = roleCopy
-	}
-	p.copy.follows = false
-}
-
-// becomeHolder changes the role and nothing else.
-func (p *Partition) becomeHolder(epoch uint64) {
-	p.role, p.epoch, p.holder = roleHolder, epoch, p.peers.self
-	p.degradeNext, p.contested = false, false
-	p.lease, p.calmSince = lease{obsolete: make(map[rpc.Node]backOff)}, p.now
-	p.grant, p.recovery, p.copy = grant{}, recovery{}, replica{}
-	p.inquiry, p.survey, p.doubt = inquiry{}, survey{}, 0
 }
 
 // open makes this node the holder of the buckets that it has, if any.
@@ -258,8 +223,8 @@ func (p *Partition) stepDown(to claim, tookOver bool) {
 			p.sendMessage(s.to, rpc.Message{Kind: currentHolder, Epoch: to.epoch, Node: to.node})
 		}
 	}
-	p.role, p.lease, p.grant, p.recovery = roleCopy, lease{}, grant{}, recovery{}
-	p.inquiry, p.survey = inquiry{}, survey{}
+	p.become(roleCopy)
+	p.survey = survey{}
 	p.epoch, p.holder, p.learnedAt, p.received = to.epoch, to.node, p.now, 0
 	p.copy = replica{checkedAt: p.now, merging: merging}
 	p.sendMerge()

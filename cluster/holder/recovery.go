@@ -20,8 +20,8 @@ type recovery struct {
 // recoverFrom asks all nodes that have a copy to send it.
 func (p *Partition) recoverFrom(found map[rpc.Node]finding, epoch uint64) {
 	p.fork()
-	p.becomeHolder(epoch)
-	p.role = roleRecovering
+	p.become(roleRecovering)
+	p.resetLease(epoch)
 	p.recovery = recovery{awaited: make(map[rpc.Node]bool), startedAt: p.now, asking: firstTry(p.now)}
 	for n, f := range found {
 		if f.role == roleCopy {

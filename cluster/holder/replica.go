@@ -144,8 +144,7 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 	}
 	if m.Flags&flagBackup != 0 {
 		if p.role != roleBackup {
-			p.role, p.ableSince = roleBackup, p.now
-			p.confirmedAtPause, p.inquiry = 0, inquiry{} // the update may have been under way for long
+			p.become(roleBackup)
 		}
 		p.copy.backupBy = m.Number
 	}
@@ -165,7 +164,8 @@ func (p *Partition) onRevokeBackup(from rpc.Node, m *rpc.Message) {
 		if m.Epoch < p.epoch || m.Number <= p.copy.backupBy { // it was made the backup again since
 			return
 		}
-		p.role, p.received = roleCopy, max(p.received, m.Number)
+		p.become(roleCopy)
+		p.received = max(p.received, m.Number)
 	}
 	p.sendMessage(from, rpc.Message{Kind: backupRevoked, Epoch: m.Epoch, Number: m.Number})
 }
@@ -189,7 +189,7 @@ func (p *Partition) onDropCopy(from rpc.Node, m *rpc.Message) {
 
 // drop deletes this node's copy.
 func (p *Partition) drop() {
-	p.role, p.copy = roleNone, replica{}
+	p.become(roleNone)
 	p.clear()
 }
 
@@ -221,7 +221,7 @@ func (p *Partition) onCurrentHolder(from rpc.Node, m *rpc.Message) {
 		if m.Flags&flagBackup != 0 {
 			p.confirmedAtPause = p.inquiry.pauses
 		} else {
-			p.role = roleCopy
+			p.become(roleCopy)
 		}
 	case m.Node.IsZero():
 		if p.canTakeOver() && from == p.holder {

@@ -163,7 +163,8 @@ func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Wor
 // partition.
 func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 	p.table.Merge(fingerprint, word, at)
-	p.role, p.copy.restored = roleCopy, true
+	p.become(roleCopy)
+	p.copy.restored = true
 }
 
 // Replay applies a record from the disk, after all calls of Restore.
@@ -187,9 +188,9 @@ func (p *Partition) Replay(r *merge.Record, at int64) {
 		p.history.Head.Number = r.History.Head.Number
 	}
 	if p.copy.restored = p.history.Known() || p.table.Len() > 0; p.copy.restored {
-		p.role = roleCopy
+		p.become(roleCopy)
 	} else {
-		p.role = roleNone
+		p.become(roleNone)
 	}
 }
 

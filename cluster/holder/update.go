@@ -40,7 +40,8 @@ func (p *Partition) stamp() rpc.Stamp {
 // beginCopy empties the table for a new copy.
 func (p *Partition) beginCopy(m *rpc.Message) {
 	p.clear()
-	p.role, p.copy = roleCopy, replica{follows: true, partial: m.Stamp.History != 0}
+	p.become(roleCopy)
+	p.copy = replica{follows: true, partial: m.Stamp.History != 0}
 }
 
 // clear deletes the table and its history.

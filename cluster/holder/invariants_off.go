@@ -1,0 +1,6 @@
+//go:build !invariants
+
+package holder
+
+// invariants says whether a partition checks each change of its role.
+const invariants = false
