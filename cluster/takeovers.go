@@ -58,22 +58,33 @@ func (c *Cluster) logTakeovers(now int64, view *ring.View) {
 	if len(taken) == 0 {
 		return
 	}
+	for _, name := range slices.Sorted(maps.Keys(taken)) {
+		if name == "" {
+			c.logOpened(taken[name], view)
+			continue
+		}
+		c.config.Log.Info("this node has taken over partitions of a node that did not answer", "node", name, "partitions", taken[name])
+	}
+}
+
+// logOpened logs the partitions that no node held. A failed member does not prove that they lack counts: it may have
+// failed after they were opened.
+func (c *Cluster) logOpened(opened int, view *ring.View) {
+	lost := min(opened, c.Loss().Partitions)
+	if lost == 0 {
+		c.config.Log.Info("no other node held these partitions, so this one opened them", "partitions", opened)
+		return
+	}
 	var dead []string
 	for _, m := range view.Members() {
 		if m.State == ring.Failed && c.observer.members[m.Name].active { // else it held none
 			dead = append(dead, m.Name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(taken)) {
-		switch n := taken[name]; {
-		case name != "":
-			c.config.Log.Info("this node has taken over partitions of a node that did not answer", "node", name, "partitions", n)
-		case len(dead) > 0:
-			c.config.Log.Error("no reachable node has the counts of some partitions, so their limits begin anew", "node", strings.Join(dead, ","), "partitions", n)
-		case c.Loss().Partitions > 0:
-			c.config.Log.Error("no reachable node has the counts of some partitions, so their limits begin anew", "partitions", n)
-		default:
-			c.config.Log.Info("no other node held these partitions, so this one opened them", "partitions", n)
-		}
+	var about []any
+	if len(dead) > 0 {
+		about = append(about, "node", strings.Join(dead, ","))
 	}
+	about = append(about, "partitions", lost)
+	c.config.Log.Error("no reachable node has the counts of some partitions, so their limits begin anew", about...)
 }
