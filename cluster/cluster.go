@@ -69,7 +69,7 @@ type Cluster struct {
 	subjects   map[string]QueryHandler
 	gate       gate
 	peers      *holder.Peers
-	roll       *roster.Roll
+	roll       awaitedMembers
 	partitions [ring.Partitions]partition
 	idleUntil  [ring.Partitions]atomic.Int64 // of each partition; one array, because every beat reads them all
 	members    atomic.Pointer[members]
@@ -135,7 +135,7 @@ func New(config Config) *Cluster {
 	c.gate.queries = map[string]features.Set{subjectJunk: features.Histories, subjectDismiss: features.Histories}
 	c.peers = holder.NewPeers(c.self, config.Replicas, config.ForwardTimeout, c.now())
 	c.peers.SetCountsLast(config.CountsLast)
-	c.roll = roster.NewRoll(c.self.Name)
+	c.roll = awaitedMembers{roster.NewRoll(c.self.Name), c}
 	c.initParts()
 	c.config.RPC.Behind = c.fellBehind
 	c.config.RPC.Heard = func(from rpc.Node) { c.heard(c.now(), from) }

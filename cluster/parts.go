@@ -27,7 +27,7 @@ func (c *Cluster) initParts() {
 		Origin: snapshot.Origin{HashKey: c.config.HashKey, Format: ring.Format, Partitions: ring.Partitions},
 	}
 	expectsOthers := func() bool { return c.config.Expect > 1 || c.Alone() }
-	c.disk = disk.New(local, diskNode{c}, c.roll)
+	c.disk = disk.New(local, diskNode{c}, c.roll.Roll)
 	c.records = recordsync.New(local, meshMembers{c}, c.QueryTimeout(), expectsOthers)
 	c.archive = archive.New(local, meshMembers{c}, archiveNode{c}, c.records)
 }

@@ -14,6 +14,29 @@ import (
 // awaitAtLeast is how long a node awaits members even if their counts expire sooner.
 const awaitAtLeast = time.Hour
 
+// awaitedMembers is the roll, and passes an operator's orders on to the failure detector. The detector has a list of
+// its own, because it awaits a member until this node has seen it, whatever the other nodes have seen.
+type awaitedMembers struct {
+	*roster.Roll
+	c *Cluster
+}
+
+// Forget stops awaiting a member, and reports whether this node did.
+func (a awaitedMembers) Forget(name string) bool {
+	inDetector := a.c.peers.ForgetAwaited(a.c.now(), name) // first, because a change of the roll saves both lists
+	inRoll := a.Roll.Forget(name)
+	if inDetector {
+		a.c.tick(a.c.now(), func(int) bool { return true }) // so that the next answer is not degraded
+	}
+	return inDetector || inRoll
+}
+
+// Dismiss stops awaiting all members.
+func (a awaitedMembers) Dismiss() {
+	a.c.peers.DismissAwaited(a.c.now())
+	a.Roll.Dismiss()
+}
+
 // seeMembers shows the roll a new view.
 func (c *Cluster) seeMembers(view *ring.View) {
 	var others []roster.Member

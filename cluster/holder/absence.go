@@ -19,7 +19,6 @@ type absence struct {
 
 	awaited    []uint32 // members from before this node's start that it has not seen since
 	awaitUntil int64
-	dismissed  bool  // see DismissAwaited
 	doubtUntil int64 // see missesMembers
 	returnedAt int64 // when a member last became active
 
@@ -56,6 +55,25 @@ func (d *Detector) Resume(now int64, roster []uint32, ago time.Duration) {
 	d.absence.awaited = slices.DeleteFunc(slices.Clone(roster), func(m uint32) bool { return m == nameHash(d.self) })
 	d.absence.awaitUntil = now + int64(forgetAfter)
 	d.setMissing(now, d.absence.awaitedAt(now))
+}
+
+// ForgetAwaited stops awaiting a member from before this node's start, and reports whether the node did.
+func (d *Detector) ForgetAwaited(now int64, name string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i := slices.Index(d.absence.awaitedAt(now), roster.ID(name))
+	if i < 0 {
+		return false
+	}
+	d.absence.awaited = slices.Delete(d.absence.awaited, i, i+1)
+	return true
+}
+
+// DismissAwaited stops awaiting all members from before this node's start.
+func (d *Detector) DismissAwaited(now int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.absence.awaited = nil
 }
 
 // awaitedAt returns a copy of the awaited members, as long as they may still be starting.

@@ -79,20 +79,9 @@ func (d *Detector) shareOne(flag uint8, uses bool) bool {
 func (d *Detector) Attendance(now int64) (a roster.Attendance) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if !d.absence.dismissed {
-		a.Awaited = d.absence.awaitedAt(now)
-	}
+	a.Awaited = d.absence.awaitedAt(now)
 	for _, m := range d.members {
 		a.Met = append(a.Met, nameHash(m.Node))
 	}
 	return a
-}
-
-// DismissAwaited makes Attendance report no missing member.
-//
-// Deprecated: Use cluster.Cluster.Dismiss.
-func (d *Detector) DismissAwaited(now int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.absence.dismissed = true
 }
