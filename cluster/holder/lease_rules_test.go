@@ -1,0 +1,111 @@
+package holder
+
+import (
+	"testing"
+
+	"weir/rpc"
+)
+
+// copyingA has sent the first update to C, which is to replace the backup B.
+func copyingA(t *testing.T) *probe { return holderA(t).sees("A", "C").ticks() }
+
+// isAnswered answers the node's last numbered message.
+func (n *probe) isAnswered(from string, kind rpc.MessageKind) *probe {
+	return n.gets(from, kind, n.p.epoch, n.p.number)
+}
+
+// completesCopyAt answers the first update to the next backup, the revocation of the old one, and the last update.
+func (n *probe) completesCopyAt(next, old string) *probe {
+	return n.isAnswered(next, updateReceived).isAnswered(old, backupRevoked).isAnswered(next, updateReceived)
+}
+
+func TestOnlyTheAnswerToTheLatestRevocationAllowsANewBackup(t *testing.T) {
+	a := copyingA(t).gets("B", backupRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeBackup to B")
+	a.gets("B", backupRevoked, 1, a.p.number-1).sends("")
+	a.isAnswered("B", backupRevoked).sends("update to C")
+}
+
+func TestCopyThatMayBeTheBackupIsNotAbandoned(t *testing.T) {
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a.sees("A", "D").ticks().sends("")
+}
+
+func TestCopyThatTheViewNoLongerWantsIsAbandoned(t *testing.T) {
+	copyingA(t).sees("A", "D").ticks().sends("update to D")
+	copyingA(t).sees("A", "B").ticks().sends("dropCopy to C")
+}
+
+func TestRevokedBackupIsBuiltAnew(t *testing.T) {
+	a := copyingA(t).isAnswered("C", updateReceived)
+	a.sees("A", "B").ticks().sends("update to B").isAnswered("B", updateReceived).sends("update to B")
+}
+
+func TestMissingCopyIsBuiltAnew(t *testing.T) {
+	copyingA(t).gets("C", copyMissing, 1, fresh).sends("").isAnswered("C", copyMissing).sends("update to C")
+	a := holderA(t)
+	a.h.take("A", 1, 1)
+	a.ticks().isAnswered("B", copyMissing)
+	expect(t, "unreplicated", a.p.Status(a.h.now).Unreplicated, true)
+}
+
+func TestUnreachableNodeDoesNotHoldUpTheNextBackup(t *testing.T) {
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a.misses("C").waits(unreachableAfter)
+	expect(t, "the next backup", a.p.lease.next.to, id("B"))
+}
+
+func TestOldCopyStaysUntilAnotherDiskMayHaveTheNewOne(t *testing.T) {
+	a := copyingA(t)
+	a.p.KeepChangeLog(false)
+	a.waits(Beat).completesCopyAt("C", "B").waits(KeepCleared - Beat).sends("")
+	a.waits(Beat).sends("dropCopy to B")
+}
+
+func TestBackupInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T) {
+	a := holderA(t).misses("D").waits(unreachableAfter).sees("D", "B")
+	view := *a.p.peers.Placement()
+	view.SameZone = []rpc.Node{id("B")}
+	a.p.peers.SetPlacement(a.h.now, &view)
+	a.ticks().sends("update to C")
+}
+
+func TestOnlyTheReplacedHolderMayOmitTheWordsThatItHasSent(t *testing.T) {
+	b := backupB(t).misses("A").hears("C", suggestTakeover, 1, "A")
+	expect(t, "flag for A", b.p.tookOverFrom(id("A")), flagTookOver)
+	expect(t, "flag for C", b.p.tookOverFrom(id("C")), 0)
+	expect(t, "flag for A in a later epoch", b.hears("C", notHolder, 5, "B").p.tookOverFrom(id("A")), 0)
+}
+
+func TestOnlyTheAnswerToTheLastUpdateCompletesABackup(t *testing.T) {
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a.gets("C", updateReceived, 1, a.p.number-2)
+	expect(t, "unreplicated", a.p.Status(a.h.now).Unreplicated, true)
+}
+
+func TestBackupIsNotRevokedUntilTheNextHasCaughtUp(t *testing.T) {
+	a := copyingA(t)
+	for key := range uint64(rpc.MaxWords + 1) {
+		a.h.take("A", key+1, 1)
+	}
+	expect(t, "revocation", a.isAnswered("C", updateReceived).p.lease.backup.revocation, 0)
+}
+
+func TestRetiredHolderSendsItsLastChangesAtOnceWhileCallsWait(t *testing.T) {
+	a := holderA(t)
+	a.h.take("A", 1, 1)
+	a.ticks().h.take("A", 2, 1)
+	a.p.Retire(a.h.now, &Out{})
+	a.isAnswered("B", updateReceived).sends("update to B").isCalled()
+	expect(t, "waiting calls", len(a.p.waiting), 1)
+	expect(t, "waiting calls in the end", len(a.isAnswered("B", updateReceived).p.waiting), 0)
+}
+
+func TestHolderOpensItsJournalWhileAMemberIsMissing(t *testing.T) {
+	expect(t, "open", holderA(t).misses("D").p.history.Journal.IsOpen(), true)
+}
+
+func TestHolderMergesItsLocalDecisions(t *testing.T) {
+	a := holderA(t)
+	a.h.takeLocally("A", 1, 3)
+	expect(t, "units", a.ticks().h.units("A", 1), 3)
+}

@@ -1,0 +1,50 @@
+package holder
+
+import "testing"
+
+func TestContestedPartitionIsNotIdle(t *testing.T) {
+	b := backupB(t).sees("B", "C")
+	call := Call{Hop: 1}
+	call.RecordFailure(id("A"), b.h.now)
+	b.h.route("B", &call)
+	b.isAnswered("C", updateReceived).isAnswered("C", updateReceived).isIdle(false)
+	b.waits(holdOff).isIdle(true)
+}
+
+func TestHolderIsNotIdleUntilItsBackupHasAllChanges(t *testing.T) {
+	a := holderA(t).isIdle(true)
+	a.h.take("A", 1, 1)
+	a.isIdle(false).ticks().isIdle(false).isAnswered("B", updateReceived).isIdle(true)
+}
+
+func TestHolderIsNotIdleUntilObsoleteCopiesAreDropped(t *testing.T) {
+	holderA(t).gets("C", askCopyNeeded, 1, 0).isIdle(false).isAnswered("C", copyDropped).isIdle(true)
+}
+
+func TestHolderIsNotIdleWhileItsJournalIsDue(t *testing.T) {
+	a := holderA(t).misses("D")
+	a.isAnswered("B", updateReceived).isIdle(true)
+	a.p.journaling.unshared = true
+	a.isIdle(false)
+}
+
+func TestNewViewPauseOrLocalDecisionEndsIdleness(t *testing.T) {
+	bystanderC(t).isIdle(true).sees("A", "D").isIdle(false)
+	backupB(t).isIdle(true).pauses().isIdle(false)
+	holderA(t).pauses().isCalled().isIdle(false)
+	c := bystanderC(t)
+	c.h.takeLocally("C", 1, 1)
+	c.isIdle(false)
+}
+
+func TestPartitionIsBusyWhileItAwaitsAnAnswer(t *testing.T) {
+	for what, n := range map[string]*probe{"grant": grantingA(t), "copy": copyingA(t), "merge": mergingA(t), "survey": searchingC(t)} {
+		expect(t, "busy with a "+what, n.p.Busy(), true)
+	}
+}
+
+func TestHolderIsNotIdleWhileACopyArrives(t *testing.T) {
+	a := holderA(t)
+	a.p.lease.arrival(id("C"), 7)
+	a.isIdle(false)
+}
