@@ -5,6 +5,9 @@
 // (the holder) decides, and all others forward calls to it. The holder sends its changes to one
 // backup every 50 ms.
 //
+// Unlike most leases, this one never expires, and the holder does not renew it. The holder keeps
+// it until it grants it to another node, or learns of a better claim.
+//
 // # Planned handover
 //
 // When the view assigns a partition to another node, the owner, the holder passes the lease on:
@@ -34,6 +37,30 @@
 // wait for slow nodes, but the survey does, and every repeated question backs off. Without a call,
 // the owner first gives joining members a moment, because they may become the owner.
 //
+// # The health of a peer
+//
+// The [Detector] has these verdicts. The times are those of the default forward timeout, see package
+// timing. Those with a star double while either node is overloaded.
+//
+//	verdict       threshold                                     consequence
+//	late          a heartbeat took 40 ms*                       none, unless most peers are late
+//	silent        no frame for 150 ms*                          its backup takes over if a survey suggests it
+//	slow          only late answers, at least 4, for 300 ms*    calls stop waiting for it; lasts a second
+//	deaf          no answer to a heartbeat for 700 ms           calls stop waiting for it
+//	unresponsive  silent or slow                                it gets no lease, unless the holder leaves
+//	circuit open  unresponsive, or its connection broke         calls go to its backup first
+//	failed        a call failed, and it is unresponsive or      its backup takes over
+//	              has failed the backup's own call
+//	unreachable   active, but no answer to a heartbeat for 3 s  another node gets its copies
+//	replaced      the view shows a later run of it              it is gone, and surveys say so
+//	gone          not alive in the view, and no frame for       its backup takes over without a call, and
+//	              100 ms*, or 3 s if it was never in a view     partitions open without its answer
+//	missing       Failed by gossip, awaited after a restart,    holders keep a journal for a later merge
+//	              slow, or no frame for 100 ms*
+//
+// If most peers are late or slow, the node suspects itself. Then no peer is slow, silence takes
+// 300 ms, and the node's own failed call proves nothing.
+//
 // # What cannot be guaranteed
 //
 // If the holder fails, the backup does not know what the holder admitted since the last update
@@ -51,4 +78,7 @@
 // update.go keeps copies in step with their history, merge.go and local.go merge them, journal.go notes
 // corrections for that, and unsaved.go feeds the disk.
 // [Peers] has what all partitions share: the view and the failure [Detector].
+//
+// Begin with role.go, which has the roles and their legal changes, and with the conversations in
+// testdata: a handover, a crash, a pause and a survey, message by message.
 package holder
