@@ -21,7 +21,7 @@ func (c *Client) currentGeneration(now time.Time) *generation {
 	}
 	// The jitter keeps processes that started together from reconnecting together.
 	if c.generation.CompareAndSwap(g, &generation{now.Add(c.maxAge - rand.N(c.maxAge/5+1))}) && g != nil {
-		c.Close()
+		c.closeIdle()
 	}
 	return c.generation.Load()
 }
@@ -29,6 +29,6 @@ func (c *Client) currentGeneration(now time.Time) *generation {
 // leaveGeneration closes the connection of a call that has outlasted its generation.
 func (c *Client) leaveGeneration(g *generation) {
 	if c.generation.Load() != g {
-		c.Close()
+		c.closeIdle()
 	}
 }

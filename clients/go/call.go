@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptrace"
+	"net/netip"
 	"net/url"
 	"sync"
 	"sync/atomic"
@@ -26,6 +27,7 @@ type call struct {
 	waited   time.Duration // how long the oldest of them was queued
 	hint     hint          // of a single request
 	hints    hintHeaders   // of the latest answer
+	peer     netip.Addr    // of the latest connection
 	once     bool          // at most one node may process it
 	answer   *bytes.Buffer // from answerBuffers
 	doubtful bool          // a node may have processed a try that failed
@@ -42,6 +44,7 @@ func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err)
 // reads the answer and reports whether it is valid; it must not keep the text. try fails with
 // a *Problem, with the context's error, or with ErrAway.
 func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(text []byte) bool) error {
+	c.dialer.names.isClosed.Store(false)
 	call.answer = answerBuffers.Get().(*bytes.Buffer)
 	defer answerBuffers.Put(call.answer)
 	reason := errors.New("all nodes have timed out repeatedly; another call is testing them")
@@ -71,6 +74,7 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 		if err == nil && !read(text) {
 			err = fmt.Errorf("%s %w", n.url, errNotWeir)
 		}
+		err = c.noteResponder(n, call, err)
 		timedOut := nodeCtx.Err() != nil
 		cancel()
 		c.nodes.end(n)
@@ -101,7 +105,7 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 			if timedOut {
 				c.closeSuspects(n, began)
 			} else {
-				c.Close() // the failed node may have answered on any connection
+				c.closeIdle() // the failed node may have answered on any connection
 			}
 			continue
 		}
@@ -203,8 +207,11 @@ func (c *Client) postHTTP(ctx context.Context, n *node, call *call) (*http.Respo
 	}
 	resp, err := c.http.Do(req)
 	call.doubtful = call.doubtful || tries.Load() > 1
-	if info := connected.Load(); info != nil && info.Conn != nil && (err != nil || resp.StatusCode >= http.StatusInternalServerError) {
-		c.dialer.avoid(info.Conn)
+	if info := connected.Load(); info != nil && info.Conn != nil {
+		call.peer = peerOf(info.Conn)
+		if err != nil || resp.StatusCode >= http.StatusInternalServerError {
+			c.dialer.avoid(info.Conn)
+		}
 	}
 	if err != nil && tries.Load() > 0 && connected.Load() == nil {
 		if ctx.Err() != nil {

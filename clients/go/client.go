@@ -168,9 +168,14 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// Close closes idle connections. A client that lives as long as its process does not need
-// it. Calls under way continue until they are answered or time out.
+// Close closes idle connections, and ends look-ups of names. A client that lives as long as its process
+// does not need it. Calls under way continue until they are answered or time out.
 func (c *Client) Close() {
+	c.closeIdle()
+	c.dialer.names.close()
+}
+
+func (c *Client) closeIdle() {
 	c.http.CloseIdleConnections()
 	for _, n := range c.nodes.all {
 		if n.direct != nil {

@@ -34,7 +34,7 @@ type dialer struct {
 
 // useNames lets the dialer resolve names. A late look-up takes at most a fifth of a node's share of the timeout.
 func (d *dialer) useNames(timeout time.Duration, log *slog.Logger) {
-	d.names = names{wait: min(lateAfter, timeout/20), log: log, byHost: make(map[string]*name)}
+	d.names = names{wait: min(lateAfter, timeout/20), log: log, byHost: make(map[string]*name), heard: make(map[netip.Addr]time.Time)}
 	d.names.find = func(ctx context.Context, host string) ([]net.IPAddr, error) {
 		return lookUp(ctx, cmp.Or(d.Resolver, net.DefaultResolver), host)
 	}
@@ -64,20 +64,35 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	found, err := d.resolve(ctx, host)
+	n, l := d.names.begin(host)
+	defer d.names.leave(n, l)
+	found, err := d.resolve(ctx, host, n, l)
 	if err != nil {
 		return nil, &net.OpError{Op: "dial", Net: network, Err: err}
 	}
-	return d.race(ctx, network, d.order(found, port))
+
+	// These may be the last addresses of a node that has moved. They then refuse or hang, and the look-up has the new ones.
+	untilMoved, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	go func() {
+		if l.findsOthers(untilMoved, found) {
+			giveUp()
+		}
+	}()
+	conn, err := d.race(untilMoved, network, d.order(found, port))
+	if err != nil && l.findsOthers(ctx, found) {
+		return d.race(ctx, network, d.order(l.addresses, port))
+	}
+	return conn, err
 }
 
 // resolve shows a trace of the call how long the connection has waited for its addresses.
-func (d *dialer) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
+func (d *dialer) resolve(ctx context.Context, host string, n *name, l *lookup) ([]net.IPAddr, error) {
 	trace := httptrace.ContextClientTrace(ctx)
 	if trace != nil && trace.DNSStart != nil {
 		trace.DNSStart(httptrace.DNSStartInfo{Host: host})
 	}
-	found, err := d.names.resolve(ctx, host)
+	found, err := d.names.resolve(ctx, host, n, l)
 	if trace != nil && trace.DNSDone != nil {
 		trace.DNSDone(httptrace.DNSDoneInfo{Addrs: slices.Clone(found), Err: err})
 	}

@@ -63,14 +63,6 @@ func TestNewConnectionsOpenWhileDNSFails(t *testing.T) {
 	}
 	same(t, "log lines", strings.Count(log.String(), "\n"), 1)
 	same(t, "the line names DNS", strings.Contains(log.String(), `using the last addresses of a weir node" name=example.com.`), true)
-
-	awaitLookups(c)
-	dns.SetMode(dnstest.NXDomain)
-	c.Decide(t.Context(), request) // does not wait for its look-up
-	awaitLookups(c)
-	c.Close()
-	_, err := c.Decide(t.Context(), request)
-	same(t, "the name is gone", isNotFound(err) && neverProcessed(err), true)
 }
 
 func TestTLSVerifiesTheNameAndNotItsAddress(t *testing.T) {

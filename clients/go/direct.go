@@ -148,6 +148,7 @@ func (p *directPool) exchange(ctx context.Context, c *directConn, call *call) (r
 		c.Close()
 		return nil, nil, cmp.Or(context.Cause(ctx), unsent)
 	}
+	call.peer = peerOf(c.Conn)
 	c.budget.N = int64(maxAnswer * (call.size + 1))
 	resp, text, err = call.readResponse(c.in)
 	if err != nil || resp.StatusCode >= http.StatusInternalServerError {

@@ -70,5 +70,8 @@ func statusError(n *node, resp *http.Response, text []byte) error {
 	if slices.Contains(turnedAway, p.Detail) {
 		return unprocessedError{err}
 	}
+	if isForeign(p) {
+		return foreignError{err}
+	}
 	return err
 }

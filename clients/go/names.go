@@ -4,8 +4,12 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"net"
+	"net/netip"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,8 +20,9 @@ const (
 	maxStale = 24 * time.Hour
 	// lookupTimeout leaves the resolver time to pass a silent name server for each search domain.
 	lookupTimeout = 2 * time.Minute
-	// resolverTimeout is the least that resolv.conf can set.
-	resolverTimeout = time.Second
+	// maxUnheard is how long an address serves after weir's last answer there, once DNS says "no such name". Resolvers also
+	// say that when they fail. But if the name is really gone, a stranger may inherit the address.
+	maxUnheard = 2 * time.Minute
 )
 
 // names remembers the addresses of each name, so that a failure of DNS does not cut the client off from its nodes.
@@ -26,38 +31,42 @@ type names struct {
 	wait time.Duration // at most lateAfter
 	log  *slog.Logger
 
+	isClosed atomic.Bool // from Close until the next call; look-ups then end with their last user
+
 	mu     sync.Mutex
 	byHost map[string]*name
+	heard  map[netip.Addr]time.Time // weir's last answer at each address, unless another server has answered since
 }
 
 type name struct {
-	addresses []net.IPAddr // of the latest answer; nil if the name does not exist
+	addresses []net.IPAddr // of the latest look-up that has found any
 	expires   time.Time    // of the addresses
 	running   *lookup      // nil between look-ups
 	isFailing bool         // a look-up has failed or was late, and none has been in time since
+	isMissing bool         // DNS has said "no such name" since it gave the addresses
 	warnings  throttle
 }
 
 // lookup is shared by all connections that open while it runs, and outlasts them.
 type lookup struct {
-	done      chan struct{} // closed once the other fields are set
+	done      chan struct{} // closed once addresses and err are set
 	addresses []net.IPAddr
 	err       error
-	isAnswer  bool // it has found addresses, or that the name does not exist
+	cancel    context.CancelFunc
+	users     int // the connections that are opening; names.mu guards it
 }
 
 var errLate = errors.New("the look-up is late")
 
-// resolve returns the addresses for a new connection. It looks the name up, but returns the last addresses if that
-// fails or is late. From then on it does not wait, until a look-up is in time again.
-func (ns *names) resolve(ctx context.Context, host string) ([]net.IPAddr, error) {
-	n, l := ns.begin(host)
+// resolve returns the addresses for a new connection: those of the look-up, or the last ones if that fails or is late.
+// From then on it does not wait, until a look-up is in time again.
+func (ns *names) resolve(ctx context.Context, host string, n *name, l *lookup) ([]net.IPAddr, error) {
 	last, isFailing := ns.recall(n)
-	if last != nil && isFailing {
+	if len(last) > 0 && isFailing {
 		return last, nil
 	}
 	var late <-chan time.Time
-	if last != nil {
+	if len(last) > 0 {
 		late = time.After(ns.wait)
 	}
 	cause := errLate
@@ -65,14 +74,14 @@ func (ns *names) resolve(ctx context.Context, host string) ([]net.IPAddr, error)
 	case <-ctx.Done():
 		return nil, &net.DNSError{Name: host, Err: context.Cause(ctx).Error(), UnwrapErr: ctx.Err()}
 	case <-l.done:
-		if last == nil || l.isAnswer {
+		if len(last) == 0 || l.err == nil {
 			return l.addresses, l.err
 		}
 		cause = l.err
 	case <-late:
 	}
-	if last, _ = ns.recall(n); last == nil { // the answer has just arrived, or the day has ended
-		return ns.resolve(ctx, host)
+	if last, _ = ns.recall(n); len(last) == 0 { // the name is missing now, or the day has ended
+		return ns.resolve(ctx, host, n, l)
 	}
 	if ns.markFailing(n) && n.warnings.isDue() {
 		ns.log.Warn("DNS fails or is slow; using the last addresses of a weir node", "name", host, "error", cause)
@@ -80,7 +89,7 @@ func (ns *names) resolve(ctx context.Context, host string) ([]net.IPAddr, error)
 	return last, nil
 }
 
-// begin starts a look-up, unless one is running.
+// begin starts a look-up, unless one is running. The caller must leave it.
 func (ns *names) begin(host string) (*name, *lookup) {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
@@ -90,38 +99,122 @@ func (ns *names) begin(host string) (*name, *lookup) {
 		ns.byHost[host] = n
 	}
 	if n.running == nil {
-		n.running = &lookup{done: make(chan struct{})}
-		go ns.run(host, n, n.running)
+		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+		n.running = &lookup{done: make(chan struct{}), cancel: cancel}
+		go ns.run(ctx, host, n, n.running)
 	}
+	n.running.users++
 	return n, n.running
 }
 
-func (ns *names) run(host string, n *name, l *lookup) {
-	defer close(l.done)
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-	defer cancel()
-	began := time.Now()
-	l.addresses, l.err = ns.find(ctx, host)
-	l.isAnswer = l.err == nil || isRemoved(l.err, time.Since(began))
-
+// leave notes that a connection no longer needs its look-up.
+func (ns *names) leave(n *name, l *lookup) {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
-	n.running = nil
-	if l.isAnswer {
-		n.addresses = l.addresses
-		n.expires = time.Now().Add(maxStale)
-		n.isFailing = n.isFailing && time.Since(began) > ns.wait
+	l.users--
+	ns.cancelIfUnwanted(n)
+}
+
+// close ends each running look-up as soon as no connection needs it.
+func (ns *names) close() {
+	ns.isClosed.Store(true)
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	for _, n := range ns.byHost {
+		ns.cancelIfUnwanted(n)
 	}
 }
 
-// recall returns the last addresses, or nil if there are none or they are too old.
+// cancelIfUnwanted ends a look-up without users if the client is closed. The caller must hold mu.
+func (ns *names) cancelIfUnwanted(n *name) {
+	if l := n.running; l != nil && l.users == 0 && ns.isClosed.Load() {
+		l.cancel()
+		n.running = nil
+	}
+}
+
+func (ns *names) run(ctx context.Context, host string, n *name, l *lookup) {
+	defer close(l.done)
+	defer l.cancel()
+	began := time.Now()
+	l.addresses, l.err = ns.find(ctx, host)
+
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if n.running != l {
+		return // it was closed
+	}
+	n.running = nil
+	maps.DeleteFunc(ns.heard, func(_ netip.Addr, at time.Time) bool { return time.Since(at) > maxUnheard })
+	if l.err != nil {
+		n.isMissing = n.isMissing || isNotFound(l.err)
+		return
+	}
+	n.addresses = l.addresses
+	n.expires = time.Now().Add(maxStale)
+	n.isMissing = false
+	n.isFailing = n.isFailing && time.Since(began) > ns.wait
+}
+
+// findsOthers waits for the look-up, and reports whether it has an address beyond those.
+func (l *lookup) findsOthers(ctx context.Context, known []net.IPAddr) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-l.done:
+	}
+	return slices.ContainsFunc(l.addresses, func(found net.IPAddr) bool {
+		return !slices.ContainsFunc(known, func(a net.IPAddr) bool { return a.IP.Equal(found.IP) })
+	})
+}
+
+// recall returns those of the last addresses that may still serve.
 func (ns *names) recall(n *name) (addresses []net.IPAddr, isFailing bool) {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
+	if n.isMissing {
+		isUnheard := func(a net.IPAddr) bool { return time.Since(ns.heard[addrOf(a.IP)]) > maxUnheard }
+		return slices.DeleteFunc(slices.Clone(n.addresses), isUnheard), n.isFailing
+	}
 	if time.Now().After(n.expires) {
 		return nil, n.isFailing
 	}
 	return n.addresses, n.isFailing
+}
+
+// noteWeir notes that weir has answered at an address.
+func (ns *names) noteWeir(peer netip.Addr) {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if len(ns.byHost) > 0 { // only look-ups remove old entries
+		ns.heard[peer] = time.Now()
+	}
+}
+
+// noteStranger notes that another server has answered at an address, and reports whether a missing name has lost it.
+func (ns *names) noteStranger(peer netip.Addr) bool {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	delete(ns.heard, peer)
+	for _, n := range ns.byHost {
+		if n.isMissing && slices.ContainsFunc(n.addresses, func(a net.IPAddr) bool { return addrOf(a.IP) == peer }) {
+			return true
+		}
+	}
+	return false
+}
+
+// peerOf returns the IP address at the other end of a connection, if it has one.
+func peerOf(conn net.Conn) netip.Addr {
+	if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
+		return addrOf(peer.IP)
+	}
+	return netip.Addr{}
+}
+
+func addrOf(ip net.IP) netip.Addr {
+	addr, _ := netip.AddrFromSlice(ip)
+	return addr.Unmap()
 }
 
 // markFailing reports whether the failure is new.
@@ -132,10 +225,6 @@ func (ns *names) markFailing(n *name) bool {
 	n.isFailing = true
 	return isNew
 }
-
-// isRemoved reports whether a failed look-up shows that the name does not exist.
-// glibc also says so after a search domain has timed out.
-func isRemoved(err error, took time.Duration) bool { return isNotFound(err) && took < resolverTimeout }
 
 func isNotFound(err error) bool {
 	failure, ok := errors.AsType[*net.DNSError](err)

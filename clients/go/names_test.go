@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"strings"
 	"sync"
 	"testing"
@@ -55,7 +56,9 @@ func (dns *scriptedDNS) resolve() string {
 	ctx, cancel := context.WithTimeout(dns.t.Context(), time.Second)
 	defer cancel()
 	began := time.Now()
-	found, err := dns.names.resolve(ctx, "weir.test")
+	n, l := dns.names.begin("weir.test")
+	defer dns.names.leave(n, l)
+	found, err := dns.names.resolve(ctx, "weir.test", n, l)
 	if failure, ok := errors.AsType[*net.DNSError](err); ok {
 		return fmt.Sprint(failure.Err, " after ", time.Since(began))
 	}
@@ -104,12 +107,20 @@ func TestSlowLookupStillCounts(t *testing.T) {
 	})
 }
 
-func TestNotFoundAfterResolversTimeoutKeepsTheAddresses(t *testing.T) {
+func TestAddressOfMissingNameServesForTwoMinutesAfterWeirsAnswer(t *testing.T) {
 	withScriptedDNS(t, 0, func(dns *scriptedDNS) {
-		dns.takes = time.Second
 		dns.answer = "NXDOMAIN"
-		dns.expect("192.0.2.1 after 50ms")
-		time.Sleep(2 * time.Second)
+		for range 3 {
+			dns.names.noteWeir(netip.MustParseAddr("192.0.2.1"))
+			time.Sleep(2 * time.Minute)
+			dns.expect("192.0.2.1 after 0s")
+		}
+		time.Sleep(1)
+		dns.names.noteWeir(netip.MustParseAddr("192.0.2.2"))
+		for _, dns.answer = range []string{"NXDOMAIN", "SERVFAIL", "192.0.2.1"} {
+			dns.expect(dns.answer + " after 0s")
+		}
+		dns.answer = "SERVFAIL"
 		dns.expect("192.0.2.1 after 0s")
 	})
 }

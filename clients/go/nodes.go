@@ -34,12 +34,13 @@ type node struct {
 	timedOut  time.Time // when the latest of them was counted
 	abandoned bool      // whether the caller of the latest call gave up waiting
 
-	pings pings
+	pings  pings
+	served pathSet // the paths that weir has answered here
 }
 
 // nodePool chooses the nodes for each call.
 type nodePool struct {
-	mu   sync.Mutex // also guards the fields of all nodes except url, direct and pings
+	mu   sync.Mutex // also guards the fields of all nodes except url, direct, pings and served
 	all  []*node
 	next int // the node that the next call starts with
 

@@ -42,11 +42,12 @@ func (c *Client) Verify(ctx context.Context) error {
 func (c *Client) verify(ctx context.Context, n *node) error {
 	ctx, cancel := withTimeout(ctx, c.timeout, nil)
 	defer cancel()
-	text, err := c.post(ctx, n, &call{path: "/v1/check", body: []byte(verifyBody), size: 1, answer: new(bytes.Buffer)})
+	peek := &call{path: "/v1/check", body: []byte(verifyBody), size: 1, answer: new(bytes.Buffer)}
+	text, err := c.post(ctx, n, peek)
 	if err == nil && !readAnswers(text, []*queuedRequest{{answer: &checkAnswer{count: 1}}}) {
 		err = fmt.Errorf("%s %w", n.url, errNotWeir)
 	}
-	if err == nil {
+	if err = c.noteResponder(n, peek, err); err == nil {
 		return nil
 	}
 	remedy := remedyFor(err)
