@@ -102,9 +102,6 @@ type Ring struct {
 func New(config Config) (*Ring, error) {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	config.FailAfter = cmp.Or(config.FailAfter, time.Second)
-	if config.LookupHost == nil {
-		config.LookupHost = net.DefaultResolver.LookupHost
-	}
 	if err := CheckSeeds(config.Seeds); err != nil {
 		return nil, err
 	}

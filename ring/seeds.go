@@ -74,13 +74,17 @@ func (r *Ring) resolveSeeds(ctx context.Context) {
 		if s.lookup.running() {
 			continue
 		}
+		hasAddresses := len(s.ips) > 0
 		s.lookup.begin(&r.attempts, func(timeout time.Duration) (err error) {
 			began := time.Now()
 			s.found, err = r.config.lookup(r.leaving, s.host, timeout)
 			s.took = time.Since(began)
+			if isNotFound(err) && hasAddresses && r.config.LookupHost == nil {
+				s.found, err = lookUpStrictly(r.leaving, s.host, timeout)
+			}
 			return err
 		})
-		if len(s.ips) == 0 {
+		if !hasAddresses {
 			awaited = append(awaited, s)
 		}
 	}
@@ -104,8 +108,7 @@ func (r *Ring) noteLookup(s *seed) {
 	if r.leaving.Err() != nil {
 		return // this node has ended the look-up
 	}
-	failure, ok := errors.AsType[*net.DNSError](err)
-	gone := ok && failure.IsNotFound && s.took < resolverTimeout
+	gone := isNotFound(err) && s.took < resolverTimeout
 	if gone || time.Since(s.at) >= keepAddresses {
 		s.ips = nil
 	}
@@ -151,9 +154,36 @@ func (c *Config) lookup(ctx context.Context, host string, timeout time.Duration)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	ips, err := c.LookupHost(ctx, host)
+	lookupHost := c.LookupHost
+	if lookupHost == nil {
+		lookupHost = net.DefaultResolver.LookupHost
+	}
+	ips, err := lookupHost(ctx, host)
 	if err == nil && len(ips) == 0 {
 		err = &net.DNSError{Err: "the name has no address", Name: host, IsNotFound: true}
 	}
 	return ips, err
+}
+
+// lookUpStrictly repeats a look-up that has ended with "not found", which the system's resolver also says if the right
+// search domain has failed. It is no first choice, because it fails with any search domain. It asks for one IP version
+// at a time, because an empty answer for one would hide a failure of the other.
+func lookUpStrictly(ctx context.Context, host string, timeout time.Duration) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	strict := &net.Resolver{PreferGo: true, StrictErrors: true, Dial: net.DefaultResolver.Dial}
+	found, err := strict.LookupIP(ctx, "ip4", host)
+	if isNotFound(err) {
+		found, err = strict.LookupIP(ctx, "ip6", host)
+	}
+	var ips []string
+	for _, ip := range found {
+		ips = append(ips, ip.String())
+	}
+	return ips, err
+}
+
+func isNotFound(err error) bool {
+	failure, ok := errors.AsType[*net.DNSError](err)
+	return ok && failure.IsNotFound
 }

@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -189,6 +190,27 @@ func TestNodesReconnectWhileDNSFails(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Go's resolver says "no such host" if the right search domain fails and the bare name does not exist.
+func TestSeedKeepsItsAddressesWhileItsSearchDomainFails(t *testing.T) {
+	effort.Repetition(t)
+	s := newSite(t)
+	var zoneFails atomic.Bool
+	dns := dnstest.Serve(t, failingZone{s.listenUDP(3, 53), &zoneFails})
+	saveText(t, filepath.Join(s.etc, "resolv.conf"), "search svc.cluster.test cluster.test\noptions ndots:5\nnameserver "+s.spaces.host(3))
+	dns.Set("peers.svc.cluster.test", s.spaces.host(1))
+	node := s.run(1, s.spaces.host(1), "dns+peers:7946")
+	node.AwaitReady()
+
+	zoneFails.Store(true)
+	eventually(t, "a look-up fails", func() bool { return strings.Contains(node.Stderr.String(), "known_addresses=") })
+	if log := node.Stderr.String(); !strings.Contains(log, `server misbehaving" known_addresses=1`) {
+		t.Fatalf("the node has forgotten the address:\n%s", log)
+	}
+	dns.Set("peers.svc.cluster.test")
+	zoneFails.Store(false)
+	eventually(t, "a removed name goes", func() bool { return strings.Contains(node.Stderr.String(), `no such host" known_addresses=0`) })
 }
 
 // Debian gives the host's name the address 127.0.1.1.
