@@ -14,6 +14,8 @@ import (
 	"net/http"
 	"slices"
 	"time"
+
+	"weir/internal/text/english"
 )
 
 // Options are the flags of weir probe, which errors and findings name.
@@ -74,6 +76,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 		return nil, err
 	}
 	p := &prober{Options: o, plain: plain, serial: rand.IntN(1 << 30), start: o.Now(), report: Report{Verdict: OK}}
+	p.dropConditions()
 	if err := p.run(ctx, other); err != nil {
 		p.report.add(Unsure, p.step, err.Error())
 	}
@@ -93,6 +96,24 @@ func (p *prober) run(ctx context.Context, other http.Header) error {
 		return err
 	}
 	return p.tryOtherUser(ctx, other)
+}
+
+// dropConditions removes the conditional headers of a browser's copied request. A write keeps them: they protect its data.
+func (p *prober) dropConditions() {
+	if !p.plain.isSafe() {
+		return
+	}
+	var dropped []string
+	for _, name := range []string{"If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "If-Range"} {
+		if p.plain.header[name] != nil {
+			p.plain.header.Del(name)
+			dropped = append(dropped, name)
+		}
+	}
+	if dropped != nil {
+		const reason = ", because a 304 or 412 does not show which handler has answered"
+		p.report.add(Note, "request", "the probe has dropped "+english.List(dropped, "and")+reason)
+	}
 }
 
 func (p *prober) elapsed() time.Duration { return p.Now().Sub(p.start) }

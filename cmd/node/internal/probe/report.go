@@ -29,7 +29,7 @@ type Report struct {
 // A Finding says what the probe has seen, and what to do about it.
 type Finding struct {
 	Level   Level    `json:"level"`
-	Subject string   `json:"subject"` // "limit", "disguises", "another user", or the name of a disguise
+	Subject string   `json:"subject"` // "request", "limit", "disguises", "another user", or the name of a disguise
 	Text    string   `json:"text"`
 	Causes  []string `json:"causes,omitempty"` // possible ones, each with its remedy
 }
