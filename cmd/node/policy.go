@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 
 	"weir/internal/customers/preview"
 	"weir/internal/text/english"
@@ -39,6 +40,7 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 		warnOfSentParams(stderr, f.File, p)
 		noteOpenQuotas(stderr, f.File, p)
 		noteRefundedSuccesses(stderr, f.File, p)
+		noteLongPeriods(stderr, f.File, p)
 	}
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
 	if f.RoundTrips && p != nil {
@@ -109,6 +111,18 @@ func noteRefundedSuccesses(w io.Writer, path string, p *policy.Policy) {
 	if trusting != nil {
 		fmt.Fprintf(w, "%s: note: refund_on of %s lists a 2xx or 3xx, so failures with that status are free too, such as a redirected wrong password; "+
 			"write refund_on: [handler], and let the handler refund\n", path, quoteFew(trusting))
+	}
+}
+
+// noteLongPeriods prints a line for each period that is a duration above a day, and so begins at an unexpected time.
+func noteLongPeriods(w io.Writer, path string, p *policy.Policy) {
+	for _, b := range p.Buckets {
+		if b.Period.HasZone() || b.Period.Length() <= 24*time.Hour {
+			continue
+		}
+		next := b.Period.End(time.Now()).UTC().Format("2 January 2006 at 15:04 MST")
+		fmt.Fprintf(w, "%s: note: the periods of %s in %q are counted from 1 January 1970, so the next begins on %s; "+
+			"week and month follow the calendar\n", path, b.Period, b.Name, next)
 	}
 }
 

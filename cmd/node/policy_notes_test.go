@@ -1,8 +1,11 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"weir/internal/testkit/nodetest"
 )
@@ -35,4 +38,31 @@ func TestCheckNotesStatusesThatFailuresCanHave(t *testing.T) {
 			t.Errorf("%s: got %q, want a note: %v", statuses, out.String(), want)
 		}
 	}
+}
+
+func TestCheckSaysWhenLongPeriodsBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // on 1 January 2000
+		path := filepath.Join(t.TempDir(), "p.yaml")
+		for _, c := range []struct {
+			period, says string
+			status       int
+		}{
+			{"year", "counted from 1 January 1970, so 365d is no calendar year", exitUsage},
+			{"365d", `note: the periods of 365d in "b" are counted from 1 January 1970, so the next begins on 24 December 2000 at 00:00 UTC`, exitOK},
+			{"25h", "1 January 2000 at 07:00 UTC", exitOK},
+			{"24h", "", exitOK},
+			{"month", "", exitOK},
+		} {
+			rules := "version: 1\nbuckets: {b: {limit: 9, period: " + c.period + "}}\nroutes: {'*': [b]}"
+			if err := os.WriteFile(path, []byte(rules), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var stdout, stderr strings.Builder
+			status, _ := (&checkFlags{File: path}).run(&stdout, &stderr)
+			got := stderr.String()
+			if status != c.status || !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+				t.Errorf("%s: got %d %q, want %d %q", c.period, status, got, c.status, c.says)
+			}
+		}
+	})
 }

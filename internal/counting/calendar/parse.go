@@ -99,7 +99,8 @@ func parseDuration(text string) (length time.Duration, err error) {
 	}
 	switch {
 	case err != nil:
-		return 0, errorf("period", "%.64q is not minute, hour, day, week, month or a duration such as 15m", text)
+		return 0, errorf("period", "%.64q is not minute, hour, day, week, month or a duration such as 15m "+
+			"(durations are counted from 1 January 1970, so 365d is no calendar year)", text)
 	case length < time.Second || length > maxLength || length%time.Second != 0:
 		return 0, errorf("period", "%.64q is not a whole number of seconds between 1s and 366d", text)
 	}
