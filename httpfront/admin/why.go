@@ -136,7 +136,7 @@ func isOfNeighbour(p *policy.Policy, r *limiter.Refusal, ip string) bool {
 	if !ok || !slices.Contains(b.Key, policy.KeyIP) {
 		return false
 	}
-	asked, _ := netip.ParseAddr(clientip.Trim(ip))
+	asked, _ := clientip.Parse(ip)
 	refused, _ := netip.ParseAddr(r.IP)
 	return asked.IsValid() && asked.Unmap() != refused.Unmap()
 }

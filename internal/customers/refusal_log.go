@@ -87,7 +87,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	if len(r.Values) > 0 {
 		id += r.Check.Fingerprint
 	}
-	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Trim(r.From.IP)} {
+	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Canonical(r.From.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, text)
 	}
 	if len(r.Unlisted) > 0 {

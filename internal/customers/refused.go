@@ -83,7 +83,7 @@ func (r *Refused) params() string {
 
 // record returns the record that begins with this request.
 func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
-	ip := clientip.Trim(r.From.IP)
+	ip := clientip.Canonical(r.From.IP)
 	if len(ip) > maxAddress {
 		ip = ""
 	}

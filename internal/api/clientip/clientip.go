@@ -15,6 +15,21 @@ func Trim(text string) string {
 	return text
 }
 
+// Canonical returns one spelling for all those of an address, such as 192.0.2.1 for ::ffff:192.0.2.1. It only trims
+// any other text. The usual spellings need no allocation.
+func Canonical(text string) string {
+	addr, ok := Parse(text)
+	text = Trim(text)
+	if !ok {
+		return text
+	}
+	canonical := addr.AppendTo(make([]byte, 0, 64))
+	if end := text[max(0, len(text)-len(canonical)):]; end == string(canonical) {
+		return end
+	}
+	return string(canonical)
+}
+
 // trimPort removes the port from an address, unless it could be the last group of an IPv6 address.
 // RFC 7239 lets proxies replace a port by a name that begins with an underscore.
 func trimPort(text string) string {

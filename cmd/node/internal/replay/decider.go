@@ -72,7 +72,7 @@ func (d *decider) plan(p *planned, e *entry) {
 	if p.isBlocked() {     // it spends nothing
 		p.plan.Checks, p.plan.Buckets, p.plan.Periods = p.plan.Checks[:0], p.plan.Buckets[:0], p.plan.Periods[:0]
 	}
-	if p.entry, p.ip, p.caller = e, clientip.Trim(r.Caller.IP), p.plan.Caller; p.caller == 0 {
+	if p.entry, p.ip, p.caller = e, clientip.Canonical(r.Caller.IP), p.plan.Caller; p.caller == 0 {
 		p.caller, _ = d.policy.Caller(keys, &r.Caller)
 	}
 }
