@@ -44,7 +44,7 @@ def work(request: Any, kind: str) -> Any:
         case "broken-stream":
             return StreamingHttpResponse({"a": b"a"}[name] for name in "ab")
         case "download":
-            return FileResponse(io.BytesIO(b"ab"))
+            return FileResponse(io.BytesIO(b"ab"), headers={"ETag": '"ab"'})
         case "broken":
             raise KeyError(kind)
     return HttpResponse("ok")

@@ -5,13 +5,13 @@ import os
 import socket
 import threading
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import Any
 
 import pytest
-from harness import PATIENCE, Connect, Fake, eventually
+from harness import PATIENCE, Connect, Fake, eventually, response
 
-from weir_client import AsyncClient, AwayError, Client
+from weir_client import AsyncClient, AwayError, Client, RequestError, WeirError
 
 SERVFAIL = socket.gaierror(socket.EAI_AGAIN, "Temporary failure in name resolution")
 NXDOMAIN = socket.gaierror(socket.EAI_NONAME, "Name or service not known")
@@ -26,7 +26,6 @@ class DNS:
         self.answer = answer
         self.lookups = 0
         self.now = 0.0
-        self.takes = 0.0  # seconds that a look-up adds to now
         self.speaks = threading.Event()
         self.speaks.set()
 
@@ -35,7 +34,6 @@ class DNS:
             raise NXDOMAIN
         self.lookups += 1
         self.speaks.wait(PATIENCE)
-        self.now += self.takes
         if isinstance(self.answer, OSError):
             raise self.answer
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", ("127.0.0.1", self.answer or port))]
@@ -92,26 +90,77 @@ def test_late_lookup_brings_a_new_address(weir: Any, dns: DNS, fake: Fake, other
     assert (len(fake.calls), len(other.calls)) == (2, 1)
 
 
-def test_name_that_does_not_exist_loses_its_addresses(weir: Any, dns: DNS, fake: Fake) -> None:
-    dns.takes = 0.9
-    dns.speaks.clear()
+@pytest.mark.parametrize("hangs", [False, True])
+def test_charge_follows_a_node_that_has_moved_while_dns_is_slow(
+    connect: Connect, dns: DNS, fake: Fake, hangs: bool, caplog: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("weir_client._transport._dial.TIMEOUT_STEPS", 1000)
+    weir = connect("http://weir.test", max_connection_age=1e-9)
+
+    def answer_late() -> None:
+        eventually(lambda: bool(caplog.messages))
+        threading.Timer(0.03, dns.speaks.set).start()
+
+    with Fake() as old, ExitStack() as stack:
+        dns.answer = old.server_port
+        weir.decide({})
+        old.shutdown()
+        if hangs:  # a full backlog
+            old.socket.listen(0)
+            stack.enter_context(socket.create_connection(("127.0.0.1", old.server_port)))
+        else:
+            old.socket.close()
+        dns.answer = fake.server_port
+        dns.speaks.clear()
+        threading.Thread(target=answer_late).start()
+        assert not weir.decide({"action": "charge"}).degraded
+    assert len(fake.calls) == 1
+
+
+def test_address_of_a_missing_name_serves_for_two_minutes_after_weirs_answer(weir: Any, dns: DNS) -> None:
     dns.answer = NXDOMAIN
-    weir.decide({})
-    dns.settle()
+    for dns.now in 120, 240, 360:
+        assert weir.decide({})
+        dns.settle()
+    dns.now += 121
     for dns.answer in NXDOMAIN, SERVFAIL:
         with pytest.raises(AwayError, match=dns.answer.strerror):
             weir.decide({})
-    assert len(fake.calls) == 2
 
 
-@pytest.mark.parametrize(("answer", "takes"), [(NXDOMAIN, 1), (NODATA, 0)])
-def test_doubtful_not_found_keeps_the_addresses(weir: Any, dns: DNS, fake: Fake, answer: OSError, takes: int) -> None:
-    dns.answer = answer
-    dns.takes = takes
-    for _ in range(2):
-        weir.decide({})
+@pytest.mark.parametrize("status", [200, 403, 404, 500, None])
+def test_missing_name_loses_its_address_to_a_stranger(connect: Connect, dns: DNS, fake: Fake, status: Any) -> None:
+    weir = connect("http://weir.test")
+    for dns.answer in fake.server_port, NXDOMAIN:
+        weir.close()
+        assert weir.decide({})
         dns.settle()
+    fake.reply = lambda _: response({}, status) if status else b"SSH-2.0\r\n"
+    with pytest.raises(WeirError):
+        weir.decide({})
+    with pytest.raises(AwayError, match=NXDOMAIN.strerror):
+        weir.decide({})
     assert len(fake.calls) == 3
+
+
+def test_404_of_a_proxy_is_an_outage_only_for_a_path_that_weir_has_answered(weir: Any, fake: Fake) -> None:
+    fake.reply = lambda _: response("404 page not found", 404, "text/plain")
+    with pytest.raises(AwayError):
+        weir.decide({})
+    with pytest.raises(RequestError):
+        weir.check([])
+    replies = [response("", 403), response({"status": 404, "detail": "no"}, 404, "application/problem+json")]
+    fake.reply = lambda _: replies.pop()
+    while replies:
+        with pytest.raises(RequestError):
+            weir.decide({})
+
+
+def test_no_data_keeps_the_addresses(weir: Any, dns: DNS) -> None:
+    dns.answer = NODATA
+    for dns.now in 1000, 2000:
+        assert weir.decide({})
+        dns.settle()
 
 
 def test_fresh_answer_serves_whatever_the_clock_says(connect: Connect, dns: DNS, monkeypatch: Any) -> None:

@@ -7,12 +7,14 @@ from unittest.mock import Mock
 import fastapi
 import flask
 import flask_limiter
+import httpx
 from flask_cors import CORS
 from harness import HERE, PATIENCE, Node
 from starlette.middleware.cors import CORSMiddleware
 from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Check, Client, asgi, wsgi
+from weir_client.flask import Weir
 
 PAGES = ["../README.md", "../../../docs/stores.md"]
 
@@ -50,9 +52,12 @@ def test_caller(binary: str, tmp_path: Path) -> None:
     )
     users = {"ann": SimpleNamespace(id=1, plan="PRO"), "bob": SimpleNamespace(id=2, plan="FREE")}
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
-        names: Any = {"app": flask.Flask(__name__), "weir": Client(node.url, when_away="raise", timeout=PATIENCE)}
-        run_example("def caller", node, wsgi=wsgi, authenticate=lambda e: users.get(e["HTTP_X_USER"]), **names)
-        api = names["app"].test_client()
+        names: Any = {
+            "application": flask.Response(status=404),
+            "weir": Client(node.url, when_away="raise", timeout=PATIENCE),
+        }
+        names = run_example("def caller", node, wsgi=wsgi, authenticate=lambda e: users.get(e["HTTP_X_USER"]), **names)
+        api = httpx.Client(transport=httpx.WSGITransport(names["application"]), base_url="http://api")
         answers = [api.get("/", headers={"X-User": user}).status_code for user in ["ann", "bob", ""] * 2]
     assert answers == [404, 404, 404, 404, 429, 429]
 
@@ -62,7 +67,7 @@ def test_cors(node: Node, dead: str) -> None:
     first = run_example(
         "CORSM", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware
     )
-    second = run_example("CORS(", node, app=flask.Flask(__name__), weir=next(weirs), wsgi=wsgi, CORS=CORS)
+    second = run_example("CORS(", node, app=flask.Flask(__name__), weir=next(weirs), Weir=Weir, CORS=CORS)
     for api in (TestClient(first["app"]), second["app"].test_client()):
         answer = api.get("/", headers={"Origin": "https://app.example"})
         assert (answer.status_code, answer.headers["Access-Control-Allow-Origin"]) == (503, "https://app.example")

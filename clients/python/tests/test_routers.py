@@ -26,6 +26,7 @@ from limits.strategies import STRATEGIES
 
 import weir_client.limits  # noqa: F401
 from weir_client import AsyncClient, Client, asgi, wsgi
+from weir_client._log import warn_once
 from weir_client.flask import Weir
 
 ORIGIN = "https://app.example"
@@ -155,6 +156,25 @@ def test_django_holds_a_slot_until_the_last_byte(site: None, weir: Client, key: 
     assert not has_free_slot(weir, key)
     abandoned.close()
     assert has_free_slot(weir, key)
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_django_releases_the_slot_of_a_stream_that_becomes_a_304(site: None, is_async: bool) -> None:
+    settings.MIDDLEWARE = ["django.middleware.http.ConditionalGetMiddleware", CLASS]
+    api = Api(get_asgi_application() if is_async else get_wsgi_application(), is_async)
+    assert api.statuses(*["GET /work/download"] * 5, headers={"If-None-Match": '"ab"'}) == [304] * 5
+
+
+@pytest.mark.parametrize("is_hidden", [False, True])
+def test_wsgi_middleware_warns_if_a_wrapper_hides_flask(weir: Client, key: str, is_hidden: bool, caplog: Any) -> None:
+    warn_once.cache_clear()
+    app = flask.Flask(__name__)
+    app.get("/work/<int:id>")(lambda id: "ok")
+    inner = (lambda *call: app.wsgi_app(*call)) if is_hidden else app.wsgi_app  # as OpenTelemetry wraps it
+    api = Api(wsgi.WeirMiddleware(inner, weir, caller=lambda _: {"account": key}))
+    assert (api.statuses("GET /work/none"), caplog.messages) == ([404], [])
+    assert api.statuses("GET /work/7", "GET /work/07") == [200, 200]
+    assert ["use weir_client.flask.Weir" in message for message in caplog.messages] == [True] * is_hidden
 
 
 def test_django_holds_a_slot_for_an_asynchronous_stream(site: None, weir: Client, key: str) -> None:

@@ -1,11 +1,12 @@
 """The client for asyncio."""
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Coroutine, Mapping, Sequence
+from collections.abc import AsyncIterator, Coroutine, Mapping, Sequence
 from contextlib import AsyncExitStack, asynccontextmanager, closing, suppress
 from time import monotonic
 from typing import Any
 from urllib.parse import quote
+from weakref import WeakValueDictionary
 
 import orjson
 
@@ -14,6 +15,7 @@ from ._calls._queue import Job
 from ._calls._reserve import Costs, Estimate, snapshot, with_hold
 from ._calls._sender import AsyncSender
 from ._calls._setup import PROBE, conclude, judge, may_need_tls, with_tls
+from ._calls._takes import Takes, note_take
 from ._calls._wire import ALLOWANCES, CHECK, DECIDE, Answer
 from ._compat import Self, Unpack
 from ._errors import RefusedError, RequestError, WeirError
@@ -33,8 +35,13 @@ from ._transport._http import Address, Response
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 
 
-class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
+class AsyncClient(BaseClient[AsyncSender]):
     """Like Client, for asyncio. It can be created at import, and used in several event loops and after a fork."""
+
+    # A loop keeps its sender alive through their connections, and the client keeps only the latest sender. So the
+    # garbage collector can take a loop that nobody has closed, with its descriptors.
+    _senders_type = WeakValueDictionary
+    _latest_sender: AsyncSender
 
     @asynccontextmanager
     async def acquire(self, request: Request | Sequence[Check]) -> AsyncIterator[AsyncPermit]:
@@ -56,7 +63,10 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def decide(self, request: Request) -> Decision:
         """Ask whether a request to the API may go ahead."""
-        return await self._ask(DECIDE, request)
+        job = Job(DECIDE, request)
+        note_take(job, self._undo)
+        await self._sender().send(job)
+        return self._decision(job)
 
     async def decide_all(self, requests: Sequence[Request]) -> list[Decision]:
         """Decide up to 1000 requests in order, in one call. An invalid one is not allowed and has an error."""
@@ -97,8 +107,15 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
         if not decision.hold:
             yield
             return
-        async with self._keep(request, decision):
+        path, body = snapshot(request)
+        renewing = asyncio.create_task(self._renew(path, body, decision))
+        self._renewals[decision.hold] = renewing.cancel
+        try:
             yield
+        finally:
+            self._renewals.pop(decision.hold, None)
+            renewing.cancel()
+            await asyncio.shield(self._spawn(self._release(path, body, decision)))
 
     async def verify(self) -> None:
         """Check the set-up, as Client.verify does."""
@@ -125,13 +142,18 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
         If it precedes the work, a cancellation means that the work will not run, so the take is undone.
         """
-        undo = self._undo if precedes_work else None
-        if self._waiting.is_worth_trying():
+        with Takes() as takes:
             try:
-                return await self._ask(DECIDE, {"can_wait": True, **request}, undo)
-            except RequestError as error:
-                self._waiting.postpone(error)
-        return await self._ask(DECIDE, request, undo)
+                if self._waiting.is_worth_trying():
+                    try:
+                        return await self.decide({"can_wait": True, **request})
+                    except RequestError as error:
+                        self._waiting.postpone(error)
+                return await self.decide(request)
+            except asyncio.CancelledError:
+                if precedes_work:
+                    takes.undo()
+                raise
 
     def _undo(self, job: Job, decision: Decision) -> None:
         """Begin the refund of a take whose caller was cancelled."""
@@ -139,9 +161,8 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
         permit._open(Refunds(orjson.loads(job.bodies[0]), decision, job.since, lambda: True))
         permit._abandon()
 
-    async def _ask(self, path: str, request: JSON, undo: Callable[[Job, Decision], None] | None = None) -> Decision:
+    async def _ask(self, path: str, request: JSON) -> Decision:
         job = Job(path, request)
-        job.undo = undo
         await self._sender().send(job)
         return self._decision(job)
 
@@ -154,7 +175,7 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
 
     async def _verify(self, address: Address) -> WeirError | None:
         url, outcome = address.url, await self._probe(address)
-        return judge(url, outcome, await self._probe(with_tls(url)) if may_need_tls(url, outcome) else None)
+        return judge(address, outcome, await self._probe(with_tls(url)) if may_need_tls(url, outcome) else None)
 
     async def _probe(self, address: Address) -> Response | OSError:
         with closing(AsyncPool(address)) as pool:
@@ -163,24 +184,17 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
             except OSError as error:
                 return error
 
-    @asynccontextmanager
-    async def _keep(self, request: Request | Sequence[Check], decision: Decision) -> AsyncIterator[asyncio.Task[None]]:
-        """Like keep. It yields the task that renews, which the caller may cancel."""
-        path, body = snapshot(request)
+    async def _renew(self, path: str, request: JSON, decision: Decision) -> None:
+        while True:
+            await asyncio.sleep(decision.hold_for / RENEWALS)
+            with suppress(WeirError):
+                if self._has_expired(await self._ask(path, with_hold(request, "renew", decision))):
+                    return
 
-        async def renew() -> None:
-            while True:
-                await asyncio.sleep(decision.hold_for / RENEWALS)
-                with suppress(WeirError):
-                    if self._has_expired(await self._ask(path, with_hold(body, "renew", decision))):
-                        return
-
-        renewing = asyncio.create_task(renew())
-        try:
-            yield renewing
-        finally:
-            renewing.cancel()
-            await asyncio.shield(self._spawn(self._release(path, body, decision)))
+    def _stop_renewing(self, decision: Decision) -> None:
+        """Leave the slots of a block of keep to expire, unless it ends earlier."""
+        if stop := self._renewals.get(decision.hold):
+            stop()
 
     async def _release(self, path: str, request: JSON, decision: Decision) -> None:
         if decision.hold:
@@ -195,12 +209,12 @@ class AsyncClient(BaseClient[asyncio.AbstractEventLoop, AsyncSender]):
             loop = asyncio.get_running_loop()
         except RuntimeError:
             raise RuntimeError("AsyncClient needs a loop of asyncio or uvloop; trio is not supported") from None
-        if loop not in self._senders:
-            for other in self._senders.copy():
-                if other.is_closed():
-                    self._senders.pop(other, None)
-            self._senders[loop] = AsyncSender(self._addresses, self._health, self._timeout, self._error)
-        return self._senders[loop]
+        sender = self._senders.get(id(loop))  # a sender keeps its loop, so no other loop can have this id
+        if sender is None:
+            sender = AsyncSender(self._addresses, self._health, self._timeout, self._error)
+            self._senders[id(loop)] = sender
+        self._latest_sender = sender
+        return sender
 
 
 class AsyncReservation:

@@ -4,7 +4,7 @@ import logging
 import math
 import os
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, MutableMapping, Sequence
 from time import monotonic
 from typing import Generic, Literal, TypeVar
 
@@ -32,12 +32,12 @@ _NO_ACCOUNT = "; if visitors reach this route, give that bucket optional: true, 
 
 _log = logging.getLogger("weir_client")
 
-Owner = TypeVar("Owner")
 S = TypeVar("S")
 
 
-class BaseClient(Generic[Owner, S]):
+class BaseClient(Generic[S]):
     _tolerates_old_nodes = False
+    _senders_type: type = dict
 
     def __init__(
         self,
@@ -94,7 +94,8 @@ class BaseClient(Generic[Owner, S]):
         self._alone: dict[int, Alone] = {}  # by process, from its first outage on
         self._warned: dict[object, float] = {}  # when, by cause
         self._warned_once: set[str] = set()
-        self._senders: dict[Owner, S] = {}  # processes and event loops cannot share connections
+        self._senders: MutableMapping[int, S] = self._senders_type()  # processes and loops cannot share connections
+        self._renewals: dict[str, Callable[[], object]] = {}  # by hold; each stops a renewal of AsyncClient.keep
 
     def _decision(self, job: Job) -> Decision:
         result = self._result(job, 0)

@@ -31,7 +31,7 @@ from ._transport._pool import Pool
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 
 
-class Client(BaseClient[int, Sender]):
+class Client(BaseClient[Sender]):
     """Asks a cluster of weir for decisions. Create one for the application: it is safe with threads and fork.
 
     Methods raise RequestError for an invalid request or token, whatever when_away is. If no node answers,
@@ -178,7 +178,7 @@ class Client(BaseClient[int, Sender]):
 
     def _verify(self, address: Address) -> WeirError | None:
         url, outcome = address.url, self._probe(address)
-        return judge(url, outcome, self._probe(with_tls(url)) if may_need_tls(url, outcome) else None)
+        return judge(address, outcome, self._probe(with_tls(url)) if may_need_tls(url, outcome) else None)
 
     def _probe(self, address: Address) -> Response | OSError:
         with closing(Pool(address)) as pool:

@@ -54,6 +54,10 @@ class NotProcessedError(ConnectionError):
 class NotWeirError(ConnectionError):
     """Something other than weir's API has answered."""
 
+    def __init__(self, message: str, peer: str = "") -> None:
+        super().__init__(message)
+        self.peer = peer  # its IP address, if there is no response to tell it
+
 
 def lacks_route_or_value(error: RequestError) -> bool:
     return error.field.partition(".")[0] in ("route", "params", "costs", "caller", "email")

@@ -157,6 +157,7 @@ def _finish(response: Any, http: Any, decision: Decision, permit: Permit) -> Any
         response[name] = value
     if decision.hold and response.streaming:
         _hold_while_streaming(http.method, response, permit)
+        _release_on_close(http, permit)
     else:
         permit._release()
     return response
@@ -202,6 +203,20 @@ def _hold_while_streaming(method: str, response: Any, permit: Permit) -> None:
         return
     kind = _AsyncStream if response.is_async else _SyncStream
     response.streaming_content = kind(response.streaming_content, completion, permit._release)
+
+
+def _release_on_close(http: Any, permit: Permit) -> None:
+    """Outer middleware may drop a stream unclosed, as for a 304. Django closes the request with its final response."""
+    close_request = http.close
+
+    def close() -> None:
+        vars(http).pop("close", None)  # breaks the reference cycle
+        try:
+            close_request()
+        finally:
+            permit._release()
+
+    http.close = close
 
 
 class _Stream:

@@ -1,4 +1,4 @@
-"""Middleware for Flask, Django and other WSGI applications."""
+"""Middleware for any WSGI application. Flask and Django have modules of their own."""
 
 from __future__ import annotations  # or each request would evaluate those of nested functions
 
@@ -11,7 +11,7 @@ from ._client import Client
 from ._compat import StartResponse, WSGIApplication, WSGIEnvironment
 from ._middleware import Params, check_functions, further_headers, is_preflight, refusal
 from ._middleware._cors import Cors, cors_headers, django_cors, flask_cors
-from ._middleware._forms import COUNTED, has_extension, warn_if_counted
+from ._middleware._forms import COUNTED, has_extension, warn_if_counted, warn_if_flask_serves
 from ._middleware._gate import Gate
 from ._middleware._paths import has_automatic_options
 from ._middleware._rejection import rejection
@@ -91,6 +91,8 @@ class WeirMiddleware:
             return self._refuse(decision, environ, start_response)
 
         def start(status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], object]:
+            if not target.has_rule:
+                warn_if_flask_serves(environ)
             further = further_headers(decision, {name.lower() for name, _ in headers}, environ)
             return start_response(status, [*headers, *further], exc_info)
 

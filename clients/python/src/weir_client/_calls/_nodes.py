@@ -10,23 +10,27 @@ from dataclasses import dataclass, field
 from time import monotonic
 from typing import Generic, Protocol, TypeVar
 
-from .._errors import AwayError, NotProcessedError, RequestError
+from .._errors import AwayError, NotProcessedError, NotWeirError, ProxyError, RequestError
 from .._transport._http import Response
+from .._transport._names import Name
 from .._transport._patience import Attempt, Pings
 from .._types import JSON
 from ._distance import OVERDUE_AFTER
 from ._hints import Hints, keys_of
 from ._setup import HTTPS_REMEDY, may_need_tls, remedy
-from ._wire import DECIDE, Answer, mark_repeated, read_answers
+from ._wire import DECIDE, Answer, is_problem, mark_repeated, read_answers
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
 MAX_TIMEOUTS = 3  # in a row; after that a node gets one call a second, so that an outage does not delay every request
 STALE_TIME = 0.5  # seconds for which the test of a node may be overdue
 PROVEN_AFTER = 0.1  # seconds after a failed try began, an answer shows that its connection leads to a working node
 BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
+MAX_PATHS = 1000  # that the client remembers of a node; each operation has one
 
 
 class Closable(Protocol):
+    name: Name
+
     def close(self, before: float = math.inf) -> None: ...
 
 
@@ -49,6 +53,7 @@ class Health:
     skip_until: float = 0  # 0 if the latest call succeeded
     timeouts: int = 0  # in a row
     timed_out: float = -math.inf  # when the latest of them was counted
+    served: set[str] = field(default_factory=set)  # the paths that weir has answered
 
     def is_due(self) -> bool:
         """Report whether the time to skip the node is over, or a test's clock has jumped back."""
@@ -83,6 +88,33 @@ class Node(Generic[P]):
     quickest: float = math.inf  # seconds that its quickest call took
     awaited: float = 0  # since when it has owed an answer, if calls are under way
     pings: Pings = field(default_factory=Pings)
+
+    def read(self, response: Response, path: str, count: int) -> list[Answer]:
+        """Like read_answers. It notes whether weir or another server has answered.
+
+        A proxy without healthy nodes may answer 404, so that is a failure of the node if weir has served the path here.
+        Any other 4xx stays a rejection, because a visitor might cause it.
+        """
+        try:
+            answers = read_answers(response, count, self.url)
+        except NotProcessedError:
+            raise
+        except (RequestError, OSError) as error:
+            is_foreign = isinstance(error, ProxyError) or not is_problem(response)
+            if not is_foreign:
+                raise
+            self.note_stranger(response.peer)
+            if response.status == 404 and path in self.health.served:
+                raise ConnectionError("HTTP 404, as from a proxy without healthy nodes") from None
+            raise
+        self.pool.name.note_weir(response.peer)
+        if len(self.health.served) < MAX_PATHS:
+            self.health.served.add(path)
+        return answers
+
+    def note_stranger(self, ip: str) -> None:
+        if self.pool.name.note_stranger(ip):
+            self.pool.close()
 
 
 class Nodes(Generic[P]):
@@ -139,7 +171,7 @@ class Nodes(Generic[P]):
             try:
                 response = yield node.pool, path, body, share, attempt
                 node.pings.heard = monotonic()
-                answers = read_answers(response, len(bodies), node.url)
+                answers = node.read(response, path, len(bodies))
             except RequestError:
                 self._succeeded(node)
                 raise
@@ -147,6 +179,8 @@ class Nodes(Generic[P]):
                 if attempt.is_queued() and isinstance(error, TimeoutError):
                     failures[node.url] = "overloaded"  # to skip it would leave more requests uncounted
                     break
+                if isinstance(error, NotWeirError) and error.peer:
+                    node.note_stranger(error.peer)
                 left -= min(attempt.limit, monotonic() - sent)
                 node.pool.close(before=sent + PROVEN_AFTER)
                 failures[node.url] = str(error) or "timed out"

@@ -46,8 +46,9 @@ def with_tls(url: str) -> Address:
     return Address("https" + url.removeprefix("http"), None, None)
 
 
-def judge(url: str, outcome: Response | OSError, over_tls: Response | OSError | None) -> WeirError | None:
+def judge(address: Address, outcome: Response | OSError, over_tls: Response | OSError | None) -> WeirError | None:
     """Return what the probe shows to be wrong. over_tls is the outcome of a second probe, after may_need_tls."""
+    url = address.url
     if isinstance(over_tls, Response) or (over_tls and isinstance(over_tls.__cause__, ssl.SSLCertVerificationError)):
         return SetupError(f"{url}: the node uses TLS; use https://")
     try:
@@ -55,6 +56,7 @@ def judge(url: str, outcome: Response | OSError, over_tls: Response | OSError | 
             raise outcome
         if isinstance(answer := read_answers(outcome, 1, url)[0], WeirError):
             raise answer
+        address.name.note_weir(outcome.peer)
     except RequestError as error:
         return SetupError(f"{url}: {_rejection(error)}")
     except (OSError, AwayError) as error:

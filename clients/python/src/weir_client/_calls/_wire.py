@@ -92,9 +92,14 @@ def mark_repeated(path: str, bodies: Sequence[bytes], answers: Sequence[Answer])
             answer.degraded, answer.taken = True, answer.allowed
 
 
+def is_problem(response: Response) -> bool:
+    """Report whether a response has the type of weir's errors."""
+    return response.content_type.startswith(b"application/problem+json")
+
+
 def _failure(response: Response, url: str) -> Exception:
     status, problem = response.status, None
-    if response.content_type.startswith(b"application/problem+json"):
+    if is_problem(response):
         with suppress(ValueError, TypeError, KeyError):
             problem = _problem(orjson.loads(response.body))
     if status in (408, 503) and problem and problem.detail in _TURNED_AWAY:

@@ -42,6 +42,15 @@ def warn_if_counted(meta: MutableMapping[str, Any]) -> None:
         warn_of_cause(meta, "requests pass weir's middleware twice, and count each time; keep only the outer one")
 
 
+def warn_if_flask_serves(environ: Mapping[str, Any]) -> None:
+    """Warn if Flask has a rule for a request that the middleware could not route. Call it when the response starts."""
+    if getattr(environ.get("werkzeug.request"), "url_rule", None) and EXPLAINED not in environ:
+        warn_once(
+            "Flask has served a request that the WSGI middleware could not route, so /item/7 and /item/07 may count "
+            "apart, and a redirect twice; use weir_client.flask.Weir in place of the middleware"
+        )
+
+
 def has_extension(app: Any) -> bool:
     """Report whether all requests reach a Flask application with the extension."""
     if "weir_client.flask" not in sys.modules:

@@ -48,7 +48,7 @@ class BaseOutcome(abc.ABC):
 
     def __init__(
         self,
-        client: BaseClient[Any, Any],
+        client: BaseClient[Any],
         permit: BasePermit,
         logins: LoginWatch,
         meta: MutableMapping[str, Any],

@@ -28,7 +28,7 @@ def wsgi_target(app: object, environ: Mapping[str, Any]) -> Target:
         return django_target(str(environ.get("PATH_INFO", "")).encode("latin-1"))
     match = flask_match(app, environ)
     path = wsgi_path(environ, match)
-    return Target(path, path, _adds_slash(match, path))
+    return Target(path, path, _adds_slash(match, path), has_rule=isinstance(match, tuple))
 
 
 def asgi_target(app: object, scope: Mapping[str, Any]) -> Target:

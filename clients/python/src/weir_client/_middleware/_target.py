@@ -19,6 +19,7 @@ class Target(NamedTuple):
     written: bytes
     plain: bytes
     redirects: bool = False
+    has_rule: bool = False  # Flask's router has matched it
 
 
 class Choice:

@@ -259,11 +259,14 @@ class AsyncPermit(BasePermit):
         self._loop = asyncio.get_running_loop()
         self._held = AsyncExitStack()
         async with self._held as held:
-            if self.decision.hold:
-                renewing = await held.enter_async_context(self._client._keep(request, self.decision))
-                if renew_until:
-                    held.callback(asyncio.create_task(_cancel_after(renew_until, renewing)).cancel)
+            await held.enter_async_context(self._client.keep(request, self.decision))
+            if self.decision.hold and renew_until:
+                held.callback(asyncio.create_task(self._stop_renewing_after(renew_until)).cancel)
             yield held
+
+    async def _stop_renewing_after(self, event: Callable[[], Awaitable[None]]) -> None:
+        await event()
+        self._client._stop_renewing(self.decision)
 
     async def _release(self) -> None:
         if self._held:
@@ -302,11 +305,6 @@ class AsyncPermit(BasePermit):
                 [answer] = await self._client._answers([refund])
         finally:
             self._conclude(call, answer)
-
-
-async def _cancel_after(event: Callable[[], Awaitable[None]], task: asyncio.Task[None]) -> None:
-    await event()
-    task.cancel()
 
 
 def begin_refunds(permits: Sequence[BasePermit], buckets: Sequence[str], may_block: bool) -> list[Future[bool]]:

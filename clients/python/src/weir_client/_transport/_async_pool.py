@@ -24,7 +24,8 @@ class _Connection(asyncio.Protocol):
 
     _done: asyncio.Future[Response] | None = None
 
-    def __init__(self, expiry: float) -> None:
+    def __init__(self, pool: "AsyncPool", expiry: float) -> None:
+        self._pool = pool  # so that the loop keeps the pool and its sender alive
         self.expiry = expiry
         self._poll = select.poll() if hasattr(select, "poll") else None  # Windows has none
 
@@ -36,12 +37,14 @@ class _Connection(asyncio.Protocol):
         if self.transport.is_closing():
             raise NotProcessedError("the connection was closed")
         self._response = Response()
+        self._response.peer = self._peer
         self._done = asyncio.get_running_loop().create_future()
         self.transport.write(message)
         return self._done
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
+        self._peer, *_ = transport.get_extra_info("peername") or [""]
         if self._poll and not transport.is_closing():
             self._poll.register(transport.get_extra_info("socket").fileno(), select.POLLIN)
 
@@ -69,6 +72,7 @@ class AsyncPool:
 
     def __init__(self, address: Address, spawn: Spawn = asyncio.create_task) -> None:
         self._address = address
+        self.name = address.name
         self._spawn = spawn  # starts the task of a ping
         self._idle: list[tuple[_Connection, float]] = []  # with the end of their latest call
         self._turns = itertools.count()
@@ -118,7 +122,7 @@ class AsyncPool:
     async def _connect(self, seconds: float) -> _Connection:
         address = self._address
         _, connection = await asyncio.get_running_loop().create_connection(
-            lambda: _Connection(address.expiry()),
+            lambda: _Connection(self, address.expiry()),
             sock=await dial_async(address, next(self._turns), seconds),
             ssl=address.tls,
             server_hostname=address.host if address.tls else None,

@@ -63,6 +63,7 @@ class Response:
     """A response that is being read. The parser calls the methods that begin with on_."""
 
     def __init__(self) -> None:
+        self.peer = ""  # the IP address that sends it
         self.status = 0
         self.content_type = b""
         self.hop = b""  # the header Weir-Hop
@@ -86,7 +87,7 @@ class Response:
             self._parser.feed_data(data)
         except (httptools.HttpParserError, httptools.HttpParserUpgrade) as error:
             if not self.complete:
-                raise NotWeirError("the answer is not HTTP") from error
+                raise NotWeirError("the answer is not HTTP", self.peer) from error
             self.reusable = False
         if self.complete:
             del self._parser  # breaks the reference cycle

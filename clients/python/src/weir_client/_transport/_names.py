@@ -12,12 +12,16 @@ from concurrent.futures import Future
 from time import monotonic
 from typing import Any
 
+from ._native import for_threads
+
 LATE_AFTER = 0.05  # the most seconds that a connection waits for a look-up if the last addresses are known
 MAX_STALE = 24 * 3600.0  # seconds for which addresses serve without another answer, as in RFC 8767
+# Seconds for which an address serves after weir's last answer there, once DNS says "no such name". Resolvers also say
+# that when they fail. But if the name is really gone, a stranger may inherit the address.
+MAX_UNHEARD = 120.0
 
 _STEPS = 10  # of a wait, so that a busy or stopped process does not blame DNS
 _LOG_INTERVAL = 10.0  # seconds
-_RESOLVER_TIMEOUT = 1.0  # seconds; the least that resolv.conf can set
 
 _log = logging.getLogger("weir_client")
 
@@ -34,24 +38,35 @@ class Name:
         self._answer: tuple[Found, float] = [], 0  # the latest addresses, and when they expire
         self._running: dict[int, Lookup] = {}  # by process, because a fork does not copy threads
         self._is_failing = False  # a look-up has failed or was late, and none has been in time since
+        self._is_missing = False  # DNS has said "no such name" since it gave the addresses
+        self._heard: dict[str, float] = {}  # weir's last answer at each IP, unless another server has answered since
         self._warned = -math.inf
 
-    def resolve(self, port: int, seconds: float) -> Found:
-        """Return the addresses for a new connection whose call has so many seconds, or raise OSError.
+    def note_weir(self, ip: str) -> None:
+        """Note that weir has answered at an address."""
+        self._heard[ip] = monotonic()
+
+    def note_stranger(self, ip: str) -> bool:
+        """Note that another server has answered at an address, and report whether the name has lost that address."""
+        self._heard.pop(ip, None)
+        return self._is_missing
+
+    def resolve(self, port: int, seconds: float) -> tuple[Found, Lookup | None]:
+        """Return the addresses for a new connection whose call has so many seconds, and its look-up, or raise OSError.
 
         It looks the name up, but returns the last addresses if that fails or is late. From then on it does not wait,
         until a look-up is in time again.
         """
         if self._is_numeric:
-            return socket.getaddrinfo(self._host, port, type=socket.SOCK_STREAM)
+            return self._find(port), None
         lookup = self._begin(seconds)
         if patience := self._patience(seconds):
             for _ in range(_STEPS):
                 concurrent.futures.wait([lookup], patience / _STEPS)
-            return _with_port(self._judge(lookup), port)
-        return _with_port(self._recall(), port)
+            return _with_port(self._judge(lookup), port), lookup
+        return _with_port(self._recall(), port), lookup
 
-    async def resolve_async(self, port: int, seconds: float) -> Found:
+    async def resolve_async(self, port: int, seconds: float) -> tuple[Found, Lookup | None]:
         """Like resolve. It needs none of the loop's threads, of which there may be none to spare."""
         if self._is_numeric:
             return self.resolve(port, seconds)
@@ -64,8 +79,8 @@ class Name:
                         await asyncio.wait([ended], timeout=patience / _STEPS)
             finally:
                 ended.cancel()  # the look-up may outlast the loop
-            return _with_port(self._judge(lookup), port)
-        return _with_port(self._recall(), port)
+            return _with_port(self._judge(lookup), port), lookup
+        return _with_port(self._recall(), port), lookup
 
     def _begin(self, seconds: float) -> Lookup:
         """Start a look-up, unless one is running. Each blocks a thread, and cannot be cancelled."""
@@ -79,16 +94,22 @@ class Name:
                 self._end(new, OSError(str(error)))
         return lookup
 
+    def _find(self, port: int) -> Found:
+        return for_threads(socket.getaddrinfo, "socket", "getaddrinfo")(self._host, port, type=socket.SOCK_STREAM)
+
     def _run(self, lookup: Lookup, seconds: float) -> None:
         began = monotonic()
         try:
-            found = socket.getaddrinfo(self._host, 0, type=socket.SOCK_STREAM)
+            found = self._find(0)
         except Exception as error:
-            if _is_removed(error, monotonic() - began):
-                self._answer = [], 0
+            if isinstance(error, socket.gaierror) and error.errno == socket.EAI_NONAME:
+                self._is_missing = True
             self._end(lookup, error)
         else:
             self._answer = found, monotonic() + MAX_STALE
+            self._is_missing = False
+            for ip in self._heard.copy().keys() - map(_ip_of, found):
+                self._heard.pop(ip, None)
             if monotonic() - began <= _grace(seconds):
                 self._is_failing = False
             self._end(lookup, found)
@@ -98,8 +119,10 @@ class Name:
         lookup.set_result(result)
 
     def _recall(self) -> Found:
-        """Return the last addresses, unless they are too old."""
+        """Return those of the last addresses that may still serve."""
         found, expires = self._answer
+        if self._is_missing:
+            return [each for each in found if monotonic() - self._heard.get(_ip_of(each), -math.inf) <= MAX_UNHEARD]
         return found if monotonic() <= expires else []
 
     def _patience(self, seconds: float) -> float:
@@ -129,12 +152,16 @@ class Name:
             _log.warning("DNS fails or is slow, so requests use the last addresses of %s: %s", self._host, error)
 
 
-def _is_removed(error: Exception, took: float) -> bool:
-    """Report whether a failed look-up shows that the name does not exist.
+def further_addresses(ended: Lookup, known: Found, port: int) -> Found:
+    """Return the addresses that a look-up has found beyond those, as after a node has moved."""
+    result = ended.result()
+    if isinstance(result, Exception):
+        return []
+    return [each for each in _with_port(result, port) if each not in known]
 
-    glibc also says so after a search domain has timed out. It says EAI_NODATA if A fails and AAAA is empty.
-    """
-    return isinstance(error, socket.gaierror) and error.errno == socket.EAI_NONAME and took < _RESOLVER_TIMEOUT
+
+def _ip_of(entry: Any) -> str:
+    return str(entry[4][0])
 
 
 def _with_port(found: Found, port: int) -> Found:

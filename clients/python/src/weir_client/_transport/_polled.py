@@ -5,6 +5,8 @@ import select
 import socket
 from time import monotonic
 
+from ._native import for_threads
+
 
 class PolledSocket:
     """The part of socket.socket that the pool needs. It sets timeouts without a system call."""
@@ -12,7 +14,7 @@ class PolledSocket:
     def __init__(self, plain: socket.socket) -> None:
         self._timeout = plain.gettimeout() or 0
         self._plain = plain
-        self._readable = select.poll()
+        self._readable = for_threads(select.poll, "select", "poll")()
         self._readable.register(plain, select.POLLIN)
         self.close = plain.close
         self.fileno = plain.fileno

@@ -19,6 +19,7 @@ from ._polled import PolledSocket, polled
 from ._tls import TLSSocket
 
 Connection = socket.socket | PolledSocket | TLSSocket
+Opened = tuple[Connection, float, str]  # with its expiry, and its peer's IP address
 
 
 class Pool:
@@ -26,7 +27,9 @@ class Pool:
 
     def __init__(self, address: Address) -> None:
         self._address = address
-        self._idle: deque[tuple[Connection, float, float]] = deque()  # with their expiry and their latest call's end
+        self.name = address.name
+        # With their expiry, their latest call's end, and their peer's IP address.
+        self._idle: deque[tuple[Connection, float, float, str]] = deque()
         self._turns = itertools.count()
 
     def post(self, path: str, body: bytes, seconds: float) -> Response:
@@ -55,36 +58,38 @@ class Pool:
         with suppress(RuntimeError):  # the process is ending, or has too many threads
             threading.Thread(target=ping, name="weir-ping", daemon=True).start()
 
-    def _reuse(self) -> tuple[Connection, float] | None:
+    def _reuse(self) -> Opened | None:
         with suppress(IndexError):
             while True:
-                connection, expiry, since = self._idle.pop()
+                connection, expiry, since, peer = self._idle.pop()
                 if (now := monotonic()) < expiry and now - since < IDLE_TIME and _is_open(connection):
-                    return connection, expiry
+                    return connection, expiry, peer
                 connection.close()
         return None
 
-    def _connect(self, seconds: float) -> Connection:
+    def _connect(self, seconds: float) -> Opened:
         """Connect in a thread, because the look-up, the dial and the handshake share one timeout."""
         address, turn = self._address, next(self._turns)
-        result: Future[Connection] = Future()
+        result: Future[Opened] = Future()
 
         def connect() -> None:
             plain = None
             try:
                 plain = dial(address, turn, seconds)
+                peer = plain.getpeername()[0]
                 plain.settimeout(seconds)
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 ready = polled(plain)
-                result.set_result(TLSSocket(ready, address.tls, address.host) if address.tls else ready)
+                connection = TLSSocket(ready, address.tls, address.host) if address.tls else ready
+                result.set_result((connection, address.expiry(), peer))
             except Exception as error:  # the caller reports it, which is better than a timeout
                 if plain:
                     plain.close()
                 result.set_exception(error)
 
-        def discard(late: Future[Connection]) -> None:
+        def discard(late: Future[Opened]) -> None:
             if not late.exception():
-                late.result().close()
+                late.result()[0].close()
 
         try:
             threading.Thread(target=connect, name="weir-connect", daemon=True).start()
@@ -118,7 +123,7 @@ class Exchange:
             return response
         try:
             if not (connection := self._connection):
-                connection, self._expiry = pool._reuse() or (pool._connect(next(timeouts)), pool._address.expiry())
+                connection, self._expiry, response.peer = pool._reuse() or pool._connect(next(timeouts))
                 self._connection = connection  # from here on, the message must not be sent again
                 connection.settimeout(next(timeouts))
                 connection.sendall(self._message)
@@ -129,7 +134,7 @@ class Exchange:
             raise
         self._connection = None
         if response.reusable and len(pool._idle) < MAX_IDLE:
-            pool._idle.append((connection, self._expiry, monotonic()))
+            pool._idle.append((connection, self._expiry, monotonic(), response.peer))
         else:
             connection.close()
         return response
@@ -151,7 +156,7 @@ class Exchange:
         return connection.recv(64 << 10)
 
 
-def _await_error(connecting: Future[Connection], seconds: float) -> BaseException | None:
+def _await_error(connecting: Future[Opened], seconds: float) -> BaseException | None:
     """Wait for a connection, and return why it has failed. Exceptions that interrupt the caller pass through."""
     for _ in range(TIMEOUT_STEPS):
         with suppress(TimeoutError, concurrent.futures.TimeoutError):  # two classes in Python 3.10

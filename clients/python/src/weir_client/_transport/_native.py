@@ -1,0 +1,18 @@
+"""gevent may patch sockets but not threads, as `import grequests` does.
+
+Its sockets then work only in the thread that has made them, and a greenlet that waits for a lock stops all others. The
+client shares connections and locks among threads, so it then uses the blocking originals.
+"""
+
+import sys
+from typing import TypeVar, cast
+
+T = TypeVar("T")
+
+
+def for_threads(current: T, module: str, name: str) -> T:
+    """Return current, which has that name in that module, or its original if gevent has left threads alone."""
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is None or monkey.is_module_patched("threading"):
+        return current
+    return cast(T, monkey.get_original(module, name))
