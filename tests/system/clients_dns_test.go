@@ -61,7 +61,8 @@ func checkClientsWhileDNSFails(t *testing.T) {
 		first.SetMode(ofFirst)
 		second.SetMode(ofSecond)
 	}
-	reached := serveNodeAt(t, old, moved)
+	var isInherited atomic.Bool
+	reached := serveNodeAt(t, &isInherited, old, moved)
 	clients := []namedClient{
 		goClientByName(t),
 		programByName(t, "JavaScript", "node", os.Getenv(dnsTestJavaScript)),
@@ -119,7 +120,18 @@ func checkClientsWhileDNSFails(t *testing.T) {
 	}
 
 	setModes(dnstest.NXDomain, dnstest.NXDomain)
-	await("the name is deleted", moved, "away")
+	asked = first.Queries(name)
+	eventually(t, "clients hear that the name is deleted", func() bool {
+		expect("the name is deleted, and the node answers", moved)
+		return first.Queries(name) > asked+100
+	})
+	isInherited.Store(true)
+	eventually(t, "no client calls the stranger any more", func() bool {
+		reached.Store(nil)
+		expect("a stranger has the address", "away")
+		return reached.Load() == nil
+	})
+	isInherited.Store(false)
 	setModes(dnstest.Answer, dnstest.Answer)
 	await("the name returns", "away", old)
 }
@@ -146,7 +158,8 @@ func serveZone(t *testing.T, ip string, fails *atomic.Bool) *dnstest.Server {
 }
 
 // serveNodeAt makes one node answer at port 8080 of several IP addresses. It returns the one that had the latest call.
-func serveNodeAt(t *testing.T, ips ...string) *atomic.Pointer[string] {
+// While isInherited is set, a stranger answers.
+func serveNodeAt(t *testing.T, isInherited *atomic.Bool, ips ...string) *atomic.Pointer[string] {
 	policy := nodetest.ParsePolicy(t, "version: 1\nbuckets: {all: {limit: 1000, window: 1m, key: []}}\nroutes: {GET /: [all]}\n")
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: nodetest.Start(t, 1, policy, testclock.New()).Next()})
 	proxy.Transport = &http.Transport{DisableKeepAlives: true}
@@ -158,6 +171,10 @@ func serveNodeAt(t *testing.T, ips ...string) *atomic.Pointer[string] {
 		}
 		server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			reached.Store(&ip)
+			if isInherited.Load() {
+				http.NotFound(w, r)
+				return
+			}
 			proxy.ServeHTTP(w, r)
 		})}}
 		server.Start()

@@ -1,11 +1,12 @@
 // The client keeps its nodes while DNS fails. tests/system repeats this with the system's resolver.
 import assert from "node:assert/strict";
 import dns from "node:dns";
+import type { ServerResponse } from "node:http";
 import { type TestContext, test } from "node:test";
-import { setImmediate as turn } from "node:timers/promises";
-import { Client } from "weir-client";
+import { setTimeout as pause, setImmediate as turn } from "node:timers/promises";
+import { AwayError, Client, RequestError } from "weir-client";
 import { allowed } from "./fake.js";
-import { serve } from "./harness.js";
+import { serve, until } from "./harness.js";
 
 const [old, moved] = ["127.0.0.1", "127.0.0.2"];
 const day = 24 * 3_600_000;
@@ -18,9 +19,10 @@ function failure(code: string): Error {
 
 /** Starts two nodes, and a client that has had an answer from the old one. Each call needs a new connection. */
 async function start(t: TestContext, password: string) {
+  const server = { reply: (response: ServerResponse, body: string): unknown => response.setHeader("Connection", "close").end(body) };
   const listen = (pod: string, port?: number) => {
     const body = JSON.stringify([{ ...allowed, headers: { pod } }]);
-    return serve(t, (_, response) => response.setHeader("Connection", "close").end(body), pod, port);
+    return serve(t, (_, response) => server.reply(response, body), pod, port);
   };
   const port = await listen(moved, await listen(old));
   // `answer` is an address or the code of an error. While it is empty, look-ups wait in `pending`.
@@ -43,7 +45,7 @@ async function start(t: TestContext, password: string) {
     await turn();
   };
   assert.equal(await ask(), old);
-  return { world, ask, answerLate };
+  return { world, server, weir, ask, answerLate };
 }
 
 // With a password, as with TLS, the client uses Node's HTTP client.
@@ -71,26 +73,53 @@ for (const [transport, password] of Object.entries({ sockets: "", "node:http": "
     assert.equal(await ask(), old);
     await answerLate(moved);
     assert.equal(await ask(), moved);
-    await answerLate("ENOTFOUND", 999);
+    await answerLate("ENOTFOUND", 120_001);
     for (world.answer of ["ENOTFOUND", "EAI_AGAIN"]) await assert.rejects(ask(), new RegExp(world.answer));
     assert.equal(world.log.length, 1);
   });
 
-  test(`${transport}: "not found" after a resolver's timeout keeps the addresses`, async (t) => {
-    const { world, ask, answerLate } = await start(t, password);
-    world.answer = "";
-    await ask();
-    await answerLate("ENOTFOUND", 1000);
-    world.answer = "EAI_AGAIN";
-    assert.equal(await ask(), old);
-  });
-
-  test(`${transport}: a name that does not exist fails at once`, async (t) => {
+  test(`${transport}: the address of a missing name serves for two minutes after weir's answer`, async (t) => {
     const { world, ask } = await start(t, password);
     world.answer = "ENOTFOUND";
+    for (let i = 0; i < 3; i++) {
+      world.now += 120_000;
+      assert.equal(await ask(), old);
+    }
+    world.now += 120_001;
     await assert.rejects(ask(), /ENOTFOUND/);
-    assert.deepEqual(world.log, []);
   });
+
+  for (const status of [200, 403, 404, 500, "SSH"] as const) {
+    test(`${transport}: a missing name loses its address when a stranger answers with ${status}`, async (t) => {
+      const { world, server, ask } = await start(t, password);
+      world.answer = "ENOTFOUND";
+      assert.equal(await ask(), old);
+      let calls = 0;
+      server.reply = (response) => {
+        calls++;
+        return status === "SSH" ? response.socket?.end("SSH-2.0\r\n\r\n") : response.writeHead(status).end("{}");
+      };
+      await assert.rejects(ask());
+      await assert.rejects(ask(), /ENOTFOUND/);
+      assert.equal(calls, 1);
+    });
+  }
+
+  for (const [answer, want] of Object.entries({ [moved]: /^127.0.0.2 false$/, EAI_AGAIN: /ECONNREFUSED/ })) {
+    test(`${transport}: if the last address refuses, a charge waits for the look-up's ${answer}`, async (t) => {
+      const { world, weir, ask, answerLate } = await start(t, password);
+      world.answer = "127.0.0.3";
+      await until(async () => (await ask().catch(() => "away")) === "away");
+      world.answer = "";
+      const charge = weir.decide({ route: "GET /", action: "charge" }).then((d) => `${d.headers.pod} ${d.degraded}`, String);
+      await until(() => world.log.length > 0 && world.pending.length > 0);
+      await pause(30);
+      await answerLate(answer, 80);
+      await answerLate(answer, 0); // that of a second try
+      world.answer = answer;
+      assert.match(await charge, want);
+    });
+  }
 
   test(`${transport}: the last addresses serve for a day`, async (t) => {
     const { world, ask } = await start(t, password);
@@ -125,3 +154,14 @@ for (const [permission, remembers] of [
     assert.equal(await ask().catch(() => "away"), remembers ? old : "away");
   });
 }
+
+test("a proxy's 404 is an outage only for a path that weir has answered there", async (t) => {
+  const { server, weir, ask } = await start(t, "");
+  server.reply = (response) => response.writeHead(404).end("404 page not found");
+  await assert.rejects(ask(), AwayError);
+  await assert.rejects(weir.check([]), RequestError);
+  server.reply = (response) => response.writeHead(403).end();
+  await assert.rejects(ask(), RequestError);
+  server.reply = (response) => response.writeHead(404, { "Content-Type": "application/problem+json" }).end('{"status":404,"detail":"no"}');
+  await assert.rejects(ask(), RequestError);
+});

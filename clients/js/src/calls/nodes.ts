@@ -17,16 +17,21 @@ interface Node {
   calls: number;
   readonly health: Health;
   readonly pings: Pings;
+  /** The paths that weir has answered here. */
+  readonly served: Set<string>;
   /** Milliseconds that its quickest call took; missing before the first answer. */
   quickest?: number;
   /** Since when it has owed an answer, by `performance.now()`, if calls are under way. */
   awaited: number;
 }
 
+/** How many paths of a node the client remembers. Each operation has one. */
+const maxPaths = 1000;
+
 type Actions = readonly (ApiAction | undefined)[];
 
 function newNode(url: string, send: Send, allPings?: Pings[]): Node {
-  return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), awaited: 0 };
+  return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), served: new Set(), awaited: 0 };
 }
 
 /** The answer to one request. */
@@ -174,7 +179,8 @@ export class Nodes {
 }
 
 /** Sends requests to one node and returns their answers, and the response with its hints. */
-async function post({ url, send }: Node, path: string, bodies: readonly string[], ms: number, extend?: Extend): Promise<[Answer[], Response]> {
+async function post(node: Node, path: string, bodies: readonly string[], ms: number, extend?: Extend): Promise<[Answer[], Response]> {
+  const { url, send, served } = node;
   const body = `[${bodies.join()}]`;
   let response = await send(path, body, ms, extend).catch(explain);
   // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
@@ -182,14 +188,27 @@ async function post({ url, send }: Node, path: string, bodies: readonly string[]
   const { status, text } = response;
   const reason = turnedAway(response);
   if (reason) throw new NotProcessed(reason);
+  if (status !== 200 && !isProblem(response)) {
+    response.noteResponder?.(false);
+    // Any other 4xx stays a rejection, because a visitor might cause it.
+    if (status === 404 && served.has(path)) throw new Error("answered with HTTP 404, as a proxy without healthy nodes does");
+  }
   if (status >= 400 && status < 500 && status !== 408) throw rejection(response, shown(url));
   if (status !== 200) throw new Error(`answered with HTTP ${status}`);
   const answers = parseJSON(text);
   if (!Array.isArray(answers) || answers.length !== bodies.length || !answers.every(isAnswer)) {
+    response.noteResponder?.(false);
     throw new Error("sent an answer that is not weir's");
   }
   if (answers.every((answer) => statusOf(answer) === 503)) throw new NotProcessed("is not ready");
+  response.noteResponder?.(true);
+  if (served.size < maxPaths) served.add(path);
   return [answers, response];
+}
+
+/** Reports whether a response has the type of weir's errors. */
+function isProblem({ type }: Response): boolean {
+  return type?.startsWith("application/problem+json") ?? false;
 }
 
 /** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
@@ -240,8 +259,9 @@ function base(node: string): string {
 }
 
 /** Returns the error for a 4xx. If the response is not weir's, its problem says so. */
-function rejection({ status, type, text }: Response, url: string): RequestError {
-  if (type?.startsWith("application/problem+json")) return new RequestError(JSON.parse(text));
+function rejection(response: Response, url: string): RequestError {
+  const { status, text } = response;
+  if (isProblem(response)) return new RequestError(JSON.parse(text));
   const detail = `HTTP ${status}, but not from weir; check what listens at ${url}`;
   return new ProxyError({ type: "about:blank", title: `HTTP ${status}`, status, detail });
 }

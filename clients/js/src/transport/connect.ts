@@ -1,5 +1,5 @@
-// On Node the client writes calls directly to sockets. It uses the slower `node:http` and `node:https` for TLS, if a
-// tracer, mock or proxy agent has replaced `http.request` before the client is created, and while anything subscribes
+// On Node the client writes calls directly to sockets. It uses the slower `node:http` and `node:https` for TLS, while a
+// tracer, mock or proxy agent has replaced `http.request`, and while anything subscribes
 // to the diagnostics channels `http.client.*`. On Bun and Deno it always uses sockets. It ignores `HTTP_PROXY`; to use
 // a proxy or a mock of `fetch`, pass `fetch`.
 
@@ -15,6 +15,8 @@ export interface Response {
   /** The header `Weir-Shared`. */
   shared: string | null | undefined;
   text: string;
+  /** Tells the transport whether this is an answer of weir, or of another server. */
+  noteResponder?: (isWeir: boolean) => void;
 }
 
 /** Posts a body to a path and returns the whole response. It fails after `ms` milliseconds, unless it is connected and gets more. */

@@ -2,9 +2,11 @@
 import { hasSubscribers } from "node:diagnostics_channel";
 import http from "node:http";
 import https from "node:https";
+import type { Socket } from "node:net";
 import { urlToHttpOptions } from "node:url";
 import { beginCall, endCall } from "./agent.js";
 import type { Connect, Send } from "./connect.js";
+import { Dial } from "./dial.js";
 import { poolOf } from "./pool.js";
 import { socketsRead } from "./reuse.js";
 import { connect as connectSocket } from "./socket.js";
@@ -14,13 +16,22 @@ import { NotProcessed } from "./unprocessed.js";
 /** Makes calls directly on sockets, unless they need TLS or a password, or a tracer, mock or proxy expects them in Node's HTTP client. */
 export const connect: Connect = (url, headers, maxAge) => {
   const send = connectHTTP(url, headers, maxAge);
-  if (url.startsWith("https:") || new URL(url).password || isReplaced(http.request)) return send;
+  if (url.startsWith("https:") || new URL(url).password) return send;
   const sendDirectly = connectSocket(url, headers, maxAge);
-  return (path, body, ms, extend) => (channels.some(hasSubscribers) ? send : sendDirectly)(path, body, ms, extend);
+  return (path, body, ms, extend) => (isObserved() ? send : sendDirectly)(path, body, ms, extend);
 };
 
 /** Node's HTTP client reports its calls on these channels. */
 const channels = ["request.created", "request.start", "request.error", "response.finish"].map((event) => `http.client.${event}`);
+
+let examined = { request: http.request, isReplaced: isReplaced(http.request) };
+
+/** Reports whether anything expects calls in Node's HTTP client. Mocks start and stop at any time. */
+function isObserved(): boolean {
+  const { request } = http;
+  if (request !== examined.request) examined = { request, isReplaced: isReplaced(request) };
+  return examined.isReplaced || channels.some(hasSubscribers);
+}
 
 /** Reports whether a function differs from Node's own. If Node changes its own, calls merely take longer. */
 function isReplaced(request: typeof http.request): boolean {
@@ -29,7 +40,7 @@ function isReplaced(request: typeof http.request): boolean {
 
 /** Makes calls with Node's HTTP client, which needs about half the processor time of Node's `fetch`. */
 const connectHTTP: Connect = (url, headers, maxAge) => {
-  const [{ request }, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
+  const [library, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
   const pool = poolOf(new URL(url));
   const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent: pool.agent };
   const send: Send = (path, body, ms, extend) =>
@@ -37,7 +48,8 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
       const sent = performance.now();
       let connecting = false;
       let address: string | undefined;
-      const call = request({ ...node, path: node.path + path, lookup: pool.lookup(ms) }, (response) => {
+      const noteResponder = (isWeir: boolean) => pool.noteResponder(address, isWeir);
+      const read = (response: http.IncomingMessage) => {
         const { socket } = response;
         let text = "";
         response.setEncoding("utf8").on("data", (part: string) => (text += part)).on("error", fail);
@@ -47,23 +59,43 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
           pool.noteAnswer(socket);
           if (response.statusCode! >= 500) process.nextTick(() => pool.avoid(address)); // once this connection is idle, too
           const [type, hop, shared] = ["content-type", "weir-hop", "weir-shared"].map((name) => response.headers[name]?.toString());
-          resolve({ status: response.statusCode!, type, hop, shared, text });
+          resolve({ status: response.statusCode!, type, hop, shared, text, noteResponder });
         });
-      });
-      const ifConnected: Extend = (passed) => (connecting ? undefined : extend?.(passed));
-      const cancel = startTimeout(ms, (error) => call.destroy(error), ifConnected);
+      };
       const fail = (error: NodeJS.ErrnoException) => {
         cancel();
+        dial.end();
+        if (error.code?.startsWith("HPE_")) noteResponder(false); // not HTTP
         pool.avoid(address, sent);
         reject(connecting ? new NotProcessed(error.code ?? error.message) : error);
       };
-      call.on("socket", (socket) => {
+      const watch = (socket: Socket) => {
         beginCall(socket);
         connecting = socket.connecting;
-        if (connecting) socket.once("connect", () => (address = socket.remoteAddress)).once(ready, () => (connecting = false));
-        else address = socket.remoteAddress;
+        const noteAddress = () => {
+          dial.end();
+          address = socket.remoteAddress;
+        };
+        if (connecting) socket.once("connect", noteAddress).once(ready, () => (connecting = false));
+        else noteAddress();
+      };
+      const start = (): http.ClientRequest => {
+        const started = library.request({ ...node, path: node.path + path, lookup: dial.lookup }, read);
+        started.on("socket", watch).on("error", (error) => started === call && dial.failUnlessMoved(() => fail(error)));
+        started.end(body);
+        return started;
+      };
+      const dial = new Dial(pool, ms, () => {
+        call.destroy();
+        call = start();
       });
-      call.on("error", fail).end(body);
+      const expire = (error: Error) => {
+        call.destroy(error);
+        if (connecting) fail(error); // the socket may have failed already
+      };
+      const ifConnected: Extend = (passed) => (connecting ? undefined : extend?.(passed));
+      let call = start();
+      const cancel = startTimeout(ms, expire, ifConnected);
     });
   return (path, body, ms, extend) => socketsRead().then(() => send(path, body, ms, extend));
 };

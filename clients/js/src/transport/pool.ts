@@ -1,9 +1,9 @@
 /// <reference types="node" />
+import type { LookupAddress } from "node:dns";
 import http from "node:http";
 import https from "node:https";
-import type { LookupFunction } from "node:net";
 import type { Response } from "./connect.js";
-import { resolve } from "./names.js";
+import { type Name, nameOf } from "./names.js";
 import type { Extend } from "./timeout.js";
 
 /** Proxies and nodes close idle connections. The client closes them first, so that it never uses a closing connection. */
@@ -23,8 +23,8 @@ export interface PooledConnection {
 const pools = new Map<string, Pool>();
 
 /** Returns the pool for an origin. All clients of the process share it. */
-export function poolOf({ origin, protocol }: URL): Pool {
-  const pool = pools.get(origin) ?? new Pool(protocol === "https:" ? https.Agent : http.Agent);
+export function poolOf({ origin, protocol, hostname }: URL): Pool {
+  const pool = pools.get(origin) ?? new Pool(protocol === "https:" ? https.Agent : http.Agent, nameOf(hostname));
   pools.set(origin, pool);
   return pool;
 }
@@ -32,11 +32,13 @@ export function poolOf({ origin, protocol }: URL): Pool {
 /** The connections to one origin. It may stand for several nodes, as a load balancer or as a name with several addresses. */
 export class Pool {
   readonly agent: http.Agent;
+  readonly name: Name;
   readonly idle: PooledConnection[] = []; // direct connections, the most recently used last
   readonly #answered = new WeakMap<object, number>(); // by `performance.now()`
   #failed: string[] = []; // IP addresses, the latest last
 
-  constructor(Agent: typeof http.Agent) {
+  constructor(Agent: typeof http.Agent, name: Name) {
+    this.name = name;
     this.agent = new Agent({ keepAlive: true, timeout: idleTimeout });
   }
 
@@ -58,16 +60,15 @@ export class Pool {
     for (const connection of this.idle.filter(isSuspect)) connection.close();
   }
 
-  /** Returns the option `lookup` for a new connection whose call has `ms` milliseconds. */
-  lookup(ms: number): LookupFunction {
-    return (host, options, done) =>
-      resolve(host, options, ms).then(
-        (found) => {
-          const sorted = found.toSorted((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
-          if (options.all || !sorted[0]) done(null, sorted);
-          else done(null, sorted[0].address, sorted[0].family);
-        },
-        (error) => done(error, []),
-      );
+  /** Notes whether weir or another server has answered at an IP address. */
+  noteResponder(address: string | undefined, isWeir: boolean): void {
+    if (!address) return;
+    if (isWeir) this.name.noteWeir(address);
+    else if (this.name.noteStranger(address)) this.avoid(address);
+  }
+
+  /** Returns the addresses in the order to dial them. */
+  order(found: LookupAddress[]): LookupAddress[] {
+    return found.toSorted((a, b) => this.#failed.indexOf(a.address) - this.#failed.indexOf(b.address));
   }
 }

@@ -2,6 +2,7 @@
 import net from "node:net";
 import tls from "node:tls";
 import type { Connect, Response } from "./connect.js";
+import { Dial } from "./dial.js";
 import { idleTimeout, type Pool, poolOf } from "./pool.js";
 import { type Received, ResponseReader } from "./response.js";
 import { busyTime, socketsRead, startAgeing } from "./reuse.js";
@@ -41,35 +42,50 @@ function mayLookUp(): boolean {
 /** A socket that makes one call at a time, and waits in its pool in between. */
 class Connection {
   idleSince = 0;
-  readonly #socket: net.Socket;
+  #socket: net.Socket;
+  readonly #dial: Dial;
   readonly #pool: Pool;
   readonly #reader = new ResponseReader();
   readonly #isTooOld = startAgeing();
+  readonly #noteResponder = (isWeir: boolean) => this.#pool.noteResponder(this.#address, isWeir);
   #address: string | undefined; // once it is connected
+  #request = ""; // of the latest call
   #sent = 0; // the latest call, by `performance.now()`
   #ready = false; // whether it is connected, with TLS if the node needs it
   #call: { resolve(response: Response): void; reject(error: Error): void; cancel(): void; maxAge: number } | undefined;
 
-  constructor({ protocol, hostname, port }: URL, pool: Pool, ms: number) {
+  constructor(node: URL, pool: Pool, ms: number) {
     this.#pool = pool;
+    this.#dial = new Dial(pool, ms, () => {
+      this.#socket.destroy();
+      this.#socket = this.#open(node);
+      this.#socket.write(this.#request);
+    });
+    this.#socket = this.#open(node);
+  }
+
+  #open({ protocol, hostname, port }: URL): net.Socket {
     const secure = protocol === "https:";
     const host = hostname.replace(/^\[|\]$/g, "");
-    const lookup = mayLookUp() ? pool.lookup(ms) : undefined;
+    const lookup = mayLookUp() ? this.#dial.lookup : undefined;
     const options = { host, port: Number(port || (secure ? 443 : 80)), lookup };
-    this.#socket = (secure ? tls.connect({ ...options, servername: net.isIP(host) ? undefined : host }) : net.connect(options))
+    const socket = secure ? tls.connect({ ...options, servername: net.isIP(host) ? undefined : host }) : net.connect(options);
+    return socket
       .setNoDelay(true)
       .setTimeout(idleTimeout)
+      .on("connect", () => this.#dial.end())
       .on("connect", () => (this.#address = this.#socket.remoteAddress))
       .on(secure ? "secureConnect" : "connect", () => (this.#ready = true))
       .on("timeout", () => this.#call || this.close())
       .on("data", (bytes) => this.#read(bytes))
       .on("end", () => this.#read())
-      .on("error", (error) => this.#fail(error));
+      .on("error", (error) => socket === this.#socket && this.#dial.failUnlessMoved(() => this.#fail(error)));
   }
 
   send(request: string, ms: number, maxAge: number, extend?: Extend): Promise<Response> {
     return new Promise((resolve, reject) => {
       this.#sent = performance.now();
+      this.#request = request;
       this.#socket.ref().write(request);
       const ifConnected: Extend = (passed) => (this.#ready ? extend?.(passed) : undefined);
       this.#call = { resolve, reject, cancel: startTimeout(ms, (error) => this.#fail(error), ifConnected), maxAge };
@@ -79,6 +95,7 @@ class Connection {
   close(): void {
     const index = this.#pool.idle.indexOf(this);
     if (index >= 0) this.#pool.idle.splice(index, 1);
+    this.#dial.end();
     this.#socket.destroy();
   }
 
@@ -89,6 +106,7 @@ class Connection {
       if (response) this.#finish(response);
       else if (!bytes || !this.#call) this.#fail(new Error("ECONNRESET"));
     } catch (error) {
+      if (bytes) this.#noteResponder(false);
       this.#fail(error as Error);
     }
   }
@@ -98,6 +116,7 @@ class Connection {
     this.idleSince = busyTime();
     this.#pool.noteAnswer(this);
     this.#call?.cancel();
+    response.noteResponder = this.#noteResponder;
     this.#call?.resolve(response);
     this.#call = undefined;
     this.#socket.unref();
