@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -85,6 +86,12 @@ func TestRealApplicationsOnNode(t *testing.T) {
 		shell(t, folder, "node timers.js node "+nodes)
 		shell(t, folder, "node timers.js sinon "+nodes)
 	})
+	t.Run("mocks", func(t *testing.T) {
+		nodes := threeNodesWith(t, `{version: 1, routes: {"*": []}}`)
+		shell(t, folder, "node mocks.js msw "+nodes)
+		shell(t, folder, "node mocks.js nock "+nodes)
+	})
+	t.Run("two hooks", func(t *testing.T) { testTwoHooksUnderStarterPolicy(t, folder) })
 	t.Run("probe", func(t *testing.T) { probeOnNode(t, folder) })
 	t.Run("probe sockets", func(t *testing.T) { probeSockets(t, folder) })
 	t.Run("other frameworks", func(t *testing.T) { testOtherFrameworks(t, folder) })
@@ -117,6 +124,15 @@ routes:
 	_, blocks := nodetest.ReadPage(t, recipe)
 	nodes := threeNodesWith(t, strings.Replace(blocks[0].Text, "\nroutes:", additions, 1))
 	shell(t, folder, fmt.Sprintf("node frameworks.js %s %q %q", nodes, absolute(t, client+"/README.md"), absolute(t, recipe)))
+}
+
+// testTwoHooksUnderStarterPolicy adds the README's route for Fastify's second hook to the policy of weir policy init.
+func testTwoHooksUnderStarterPolicy(t *testing.T, folder string) {
+	readme := absolute(t, client+"/README.md")
+	route := regexp.MustCompile(`GET /visitors: \[.*?\]`).FindString(nodetest.ReadFile(t, readme))
+	edits := strings.NewReplacer("\nroutes:", "  visitors: {limit: 6000, window: 1m}\nroutes:\n  "+route, "{limit: 50,", "{limit: 10,")
+	nodes := threeNodesWith(t, edits.Replace(nodetest.ReadFile(t, "../../cmd/node/starter.yaml")))
+	shell(t, folder, fmt.Sprintf("node two-hooks.js %s %q", nodes, readme))
 }
 
 // testOpenAIGivesUpOnQuota checks that the SDK reports the refusal of the example's monthly budget.
