@@ -12,19 +12,18 @@ import (
 // The policy is that of weir policy init, with the manual's routes.
 func TestRecipesThatAskTwiceCountOnceInGlobal(t *testing.T) {
 	manual := nodetest.ReadFile(t, "../clients/js/README.md") + nodetest.ReadFile(t, "../docs/recipes/brute-force.md")
-	find := func(pattern string) string { return regexp.MustCompile(pattern).FindString(manual) }
+	routes := regexp.MustCompile(`(GET /visitors|POST /actions/login|POST /wrong-password): \[.*?\]`).FindAllString(manual, -1)
 	additions := `
   visitors: {limit: 6000, window: 1m}
   bad_logins: {limit: 20, window: 1h, key: [ip64]}
 routes:
-  ` + find(`GET /visitors: \[.*?\]`) + `
-  ` + find(`POST /actions/login: \[.*?\]`)
+  ` + strings.Join(routes, "\n  ")
 	rules := strings.Replace(nodetest.ReadFile(t, "../cmd/node/starter.yaml"), "\nroutes:", additions, 1)
 	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())
 	for ip, second := range map[string]string{
 		"192.0.2.1": `"route": "GET /visitors"`,
 		"192.0.2.2": `"route": "POST /actions/login"`,
-		"192.0.2.3": `"action": "charge", ` + find(`"buckets": \["bad_logins"\][^\x60]*`),
+		"192.0.2.3": `"route": "POST /wrong-password", "action": "charge"`,
 	} {
 		caller := `{"caller": {"ip": "` + ip + `"}, `
 		counted := regexp.MustCompile(`"remaining":(19|5999),`).MatchString(c.Decide(caller + second + "}"))

@@ -48,7 +48,7 @@ func TestCheckSaysWhenLongPeriodsBegin(t *testing.T) {
 			status       int
 		}{
 			{"year", "counted from 1 January 1970, so 365d is no calendar year", exitUsage},
-			{"365d", `note: the periods of 365d in "b" are counted from 1 January 1970, so the next begins on 24 December 2000 at 00:00 UTC`, exitOK},
+			{"365d", `365d in "b" are counted from 1 January 1970, so the next begins on 24 December 2000 at 00:00 UTC`, exitOK},
 			{"25h", "1 January 2000 at 07:00 UTC", exitOK},
 			{"24h", "", exitOK},
 			{"month", "", exitOK},
