@@ -122,6 +122,7 @@ func (c *Cluster) tickBusy() {
 
 // tick ticks the partitions that are due.
 func (c *Cluster) tick(now int64, due func(partition int) bool) {
+	c.takeTurns()
 	out := newOutput()
 	for i := range c.partitions {
 		if due(i) {
@@ -129,6 +130,21 @@ func (c *Cluster) tick(now int64, due func(partition int) bool) {
 		}
 	}
 	c.emit(out)
+}
+
+// takeTurns ticks the partitions whose batches have waited for a peer's window, as far as that is free now. Their frame
+// carries no answers, because the peer reads those only when the whole frame has arrived.
+func (c *Cluster) takeTurns() {
+	out := newOutput()
+	defer c.emit(out)
+	for {
+		now := c.now()
+		number, ok := c.peers.NextTurn(now)
+		if !ok {
+			return
+		}
+		c.step(number, &out.Out, func(p *holder.Partition) { p.Tick(now, &out.Out) })
+	}
 }
 
 // fellBehind is called when this node's clock has stood still while a peer's clock went on. This

@@ -80,6 +80,7 @@ type Cluster struct {
 	archive    *archive.Archive
 	faults     faults.Board
 	cleared    atomic.Int64 // when this node last deleted a copy
+	lagsSince  atomic.Int64 // see reviewLag; 0 if no replica is behind
 	flooded    atomic.Bool  // see Flooded
 	disk       *disk.Disk
 	stats      Stats

@@ -172,7 +172,7 @@ func (c *Cluster) answerJunk(_ context.Context, text string) (string, error) {
 					p.Drop(s.Fingerprint, at)
 				}
 			}
-			p.Flush(c.now(), &out.Out)
+			p.Tick(c.now(), &out.Out)
 		})
 		if total > before && !d.DryRun {
 			c.partitions[i].Table().Compact(at)

@@ -76,7 +76,7 @@ func (c *Cluster) dismissLosses() (dismissed int) {
 		c.step(i, &out.Out, func(p *holder.Partition) {
 			if p.Dismiss(c.now()) {
 				dismissed++
-				p.Flush(c.now(), &out.Out)
+				p.Tick(c.now(), &out.Out)
 			}
 		})
 	}

@@ -122,6 +122,7 @@ func (c *Cluster) Status() MemberStatus {
 		text := fmt.Sprintf("waits up to %s for answers of the other nodes, so some calls fail. Look at their load and their network", lag.Round(time.Millisecond))
 		s.Faults = append(s.Faults, faults.Fault{Kind: faults.Slow, Text: text})
 	}
+	s.Faults = append(s.Faults, c.lagFaults()...)
 	s.Attendance = c.roll.Attendance()
 	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()

@@ -100,4 +100,7 @@ func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 		}
 	}
 	h.emit(out)
+	if len(messages) > 0 && holder.AboutPartition(&messages[0]) { // heartbeats must not wait for partitions
+		h.takeTurns()
+	}
 }

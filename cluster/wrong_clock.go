@@ -18,7 +18,7 @@ func (c *Cluster) distrustClock() {
 	for i := range uint32(len(c.partitions)) {
 		c.step(i, &out.Out, func(p *holder.Partition) {
 			p.DistrustClock(c.now())
-			p.Flush(c.now(), &out.Out)
+			p.Tick(c.now(), &out.Out)
 		})
 	}
 	c.emit(out)

@@ -11,17 +11,18 @@ type annex struct {
 	data   []byte // nil until the first chunk leaves
 	at     int64  // when it was encoded
 	offset int    // of the first byte that the receiver lacks
+	end    int    // of the last chunk that has left
+	split  bool   // it takes several batches, with the words that go with it
 }
 
 func newAnnex(h *merge.History, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
 
-// chunk returns the next chunk, which is empty once the receiver has all.
-func (a *annex) chunk() []byte { return a.data[a.offset:min(a.offset+rpc.MaxChunk, len(a.data))] }
-
-// attach puts the next chunk into the stamp, and reports whether no other follows.
-func (a *annex) attach(s *rpc.Stamp) (last bool) {
-	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(a.at), uint32(len(a.data)), uint32(a.offset), a.chunk()
-	return a.offset+len(s.Chunk) == len(a.data)
+// attach puts the next chunk of at most so many bytes into the stamp, and reports whether no other follows. The chunk is
+// empty once the receiver has all.
+func (a *annex) attach(s *rpc.Stamp, most int) (last bool) {
+	a.end = min(a.offset+min(most, rpc.MaxChunk), len(a.data))
+	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(a.at), uint32(len(a.data)), uint32(a.offset), a.data[a.offset:a.end]
+	return a.end == len(a.data)
 }
 
 // assembly is the chunks of an annex that have arrived.

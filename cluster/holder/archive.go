@@ -26,7 +26,7 @@ func (p *Partition) Unarchive(now int64, sealed *merge.History, apply bool, out 
 	if apply && overlap == merge.Adds {
 		p.peers.noteRestore()
 		p.merge(sealed)
-		p.flush()
+		p.flush(current)
 	}
 	return overlap
 }

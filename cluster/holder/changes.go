@@ -7,11 +7,13 @@ const keptChanges = 64
 
 // changes is the set of buckets that a receiver lacks, by fingerprint. It is a list that may repeat
 // them, because every decision adds to it, and a map would cost several cache misses each time.
+//
+// Buckets leave in rounds, so that each gets its turn. A round has all that had changed when it began.
 type changes struct {
-	list     []uint64
-	from, to int    // list[from:to] is the batch in flight
-	least    int    // the list has at least this many different buckets
-	next     uint64 // the next batch begins here, so that every bucket gets its turn
+	list  []uint64
+	round int // list[:round] is what is left of the round, without repetitions
+	to    int // list[:to] is the batch in flight
+	least int // the list has at least this many different buckets
 }
 
 func (c *changes) add(fingerprint uint64) {
@@ -26,15 +28,13 @@ func (c *changes) empty() bool { return len(c.list) == 0 }
 
 func (c *changes) has(fingerprint uint64) bool { return slices.Contains(c.list, fingerprint) }
 
-// count removes repetitions and returns the number of buckets. While a batch is in flight, a bucket that
-// has changed since may count twice.
+// count removes repetitions and returns the number of buckets. One that has changed since its round began may count twice.
 func (c *changes) count() int {
-	rest := c.list[c.to:]
+	rest := c.list[c.round:]
 	slices.Sort(rest)
-	c.list = c.list[:c.to+len(slices.Compact(rest))]
-	if c.to == 0 {
-		c.least = len(c.list)
-	}
+	rest = slices.Compact(rest)
+	c.list = c.list[:c.round+len(rest)]
+	c.least = max(c.round, len(rest))
 	return len(c.list)
 }
 
@@ -48,27 +48,26 @@ func (c *changes) countUpTo(limit int) int {
 
 func (c *changes) exceeds(n int) bool { return c.countUpTo(n+1) > n }
 
-// batch returns up to most buckets, and reports whether these are all. They replace the batch in flight.
-func (c *changes) batch(most int) (fingerprints []uint64, all bool) {
-	c.from, c.to = 0, 0
-	n := c.count()
-	if n <= most {
-		c.to = n
-		return c.list, true
+// batch returns up to most buckets, and reports whether they begin a round. They replace the batch in flight.
+func (c *changes) batch(most int) (fingerprints []uint64, begins bool) {
+	if c.round == 0 || !c.exceeds(most) {
+		c.round = 0
+		c.round = c.count()
+		begins = true
 	}
-	from, _ := slices.BinarySearch(c.list, c.next)
-	c.to = min(from+most, n)
-	c.from, c.next = c.to-most, c.list[c.to%n]
-	return c.list[c.from:c.to], false
+	c.to = min(most, c.round)
+	return c.list[:c.to], begins
 }
 
 // sent returns the size of the batch in flight.
-func (c *changes) sent() int { return c.to - c.from }
+func (c *changes) sent() int { return c.to }
 
-// acknowledge removes the batch in flight. Buckets that have changed since it left stay.
+// acknowledge removes the batch in flight. Buckets that have changed since their round began stay.
 func (c *changes) acknowledge() {
-	c.list = slices.Delete(c.list, c.from, c.to)
-	c.from, c.to, c.least = 0, 0, c.least-c.sent()
+	c.list = slices.Delete(c.list, 0, c.to)
+	c.round -= c.to
+	c.least -= c.to
+	c.to = 0
 	if cap(c.list) > max(keptChanges, 4*len(c.list)) {
 		c.list = append([]uint64(nil), c.list...)
 	}

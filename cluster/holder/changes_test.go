@@ -8,41 +8,46 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestChangesAgreeWithAMap(t *testing.T) {
+func TestChangesAgreeWithTwoSets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var c changes
-		inFlight := map[uint64]bool{} // for each bucket that the receiver lacks
+		round, later := map[uint64]bool{}, map[uint64]bool{}
+		var inFlight []uint64
 		t.Repeat(map[string]func(*rapid.T){
 			"change": func(t *rapid.T) {
 				for _, fingerprint := range rapid.SliceOf(rapid.Uint64Range(1, 40)).Draw(t, "buckets") {
 					c.add(fingerprint)
-					inFlight[fingerprint] = false
+					later[fingerprint] = true
 				}
 			},
 			"send": func(t *rapid.T) {
-				most := rapid.IntRange(1, 40).Draw(t, "most")
-				batch, all := c.batch(most)
-				if len(batch) != min(most, len(inFlight)) || all != (len(inFlight) <= most) || c.count() != len(inFlight) {
-					t.Fatalf("batch %v, all %t, count %d; want up to %d of %v", batch, all, c.count(), most, inFlight)
+				most := rapid.IntRange(0, 40).Draw(t, "most")
+				newRound := len(round) == 0 || len(round)+len(later) <= most
+				if newRound {
+					maps.Copy(round, later)
+					clear(later)
 				}
-				for fingerprint := range inFlight {
-					inFlight[fingerprint] = slices.Contains(batch, fingerprint)
+				inFlight = slices.Sorted(maps.Keys(round))[:min(most, len(round))]
+				if batch, begins := c.batch(most); !slices.Equal(batch, inFlight) || begins != newRound {
+					t.Fatalf("batch %v, %t; want %v, %t", batch, begins, inFlight, newRound)
 				}
 			},
 			"count": func(t *rapid.T) {
 				limit := rapid.IntRange(0, 40).Draw(t, "limit")
-				if got, want := c.countUpTo(limit), min(limit, len(inFlight)); got < want || got > want && c.sent() == 0 {
+				if got, want := c.countUpTo(limit), min(limit, len(round)+len(later)); got != want {
 					t.Fatalf("counts %d up to %d, want %d", got, limit, want)
 				}
 			},
 			"acknowledge": func(*rapid.T) {
 				c.acknowledge()
-				maps.DeleteFunc(inFlight, func(_ uint64, sent bool) bool { return sent })
+				maps.DeleteFunc(round, func(fingerprint uint64, _ bool) bool { return slices.Contains(inFlight, fingerprint) })
+				inFlight = nil
 			},
 			"": func(t *rapid.T) {
 				for fingerprint := range uint64(41) {
-					if _, want := inFlight[fingerprint]; c.has(fingerprint) != want || c.empty() != (len(inFlight) == 0) {
-						t.Fatalf("has %v, want %v", c.list, inFlight)
+					want := round[fingerprint] || later[fingerprint]
+					if c.has(fingerprint) != want || c.empty() != (len(round)+len(later) == 0) {
+						t.Fatalf("has %v, want %v and %v", c.list, round, later)
 					}
 				}
 			},

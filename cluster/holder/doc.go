@@ -48,6 +48,7 @@
 // and an [Out] with messages and routed calls comes out. Its methods are grouped by the role of
 // the node: see lease.go for the holder, grant.go for the handover, replica.go for copies and
 // backups, confirm.go for paused nodes, and survey.go and recovery.go for lost partitions.
+// flow.go paces the batches to each peer.
 // update.go keeps copies in step with their history, merge.go and local.go merge them, journal.go notes
 // corrections for that, and unsaved.go feeds the disk.
 // [Peers] has what all partitions share: the view and the failure [Detector].

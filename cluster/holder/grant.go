@@ -51,16 +51,16 @@ func (p *Partition) handOver(owner rpc.Node) {
 	}
 	s := &l.backup
 	if s.stale || s.dirty.exceeds(rpc.MaxWords) {
-		p.sendUpdate(s)
+		p.sendUpdate(s, current)
 		return
 	}
 	// The owner ignores an update that arrives after the grant, so the grant repeats its words.
 	p.become(roleGranting)
 	p.holder = owner
 	p.epoch++
-	m := p.nextUpdate(s, grantLease, rpc.MaxWords)
+	m := p.nextUpdate(s, grantLease, fullBatch)
 	p.grant = grant{m, p.now, firstTry(p.now)}
-	p.sendMessage(owner, m)
+	p.sendBatch(s, m, urgent)
 }
 
 // maintainGrant repeats the grant until it is answered. If the new holder is gone, this node is
@@ -90,6 +90,7 @@ func (p *Partition) endGrant() {
 
 func (p *Partition) onGrantAccepted(from rpc.Node, m *rpc.Message) {
 	if p.grantedTo(from, m) {
+		p.free(&p.lease.backup, p.grant.message.Number)
 		p.endGrant()
 	}
 }

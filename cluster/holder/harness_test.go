@@ -110,6 +110,7 @@ func (h *harness) leave(at string) {
 func (h *harness) step(name string, f func(n *member, out *Out)) {
 	var out Out
 	f(h.nodes[name], &out)
+	takeTurns(h.now, h.nodes[name].peers, &out, h.nodes[name].p)
 	for _, m := range out.Messages {
 		if AboutPartition(&m.Message) {
 			h.sent[m.Kind]++
@@ -271,5 +272,12 @@ func expect[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s: got %v, want %v", what, got, want)
+	}
+}
+
+// takeTurns ticks the partitions that have waited for a window, as package cluster does.
+func takeTurns(now int64, peers *Peers, out *Out, parts ...*Partition) {
+	for i, ok := peers.NextTurn(now); ok; i, ok = peers.NextTurn(now) {
+		parts[i].Tick(now, out)
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"weir/cluster/internal/merge"
 	"weir/internal/counting/kinds"
 	"weir/leaky"
-	"weir/rpc"
 )
 
 // Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
@@ -132,7 +131,13 @@ func (p *Partition) shareJournal() {
 }
 
 func (p *Partition) sendsLongHistory() bool {
-	return max(len(p.lease.backup.annex.data), len(p.lease.next.annex.data)) > rpc.MaxChunk
+	return p.lease.backup.annex.split || p.lease.next.annex.split
+}
+
+// backupIsCrowded reports whether a history would have to wait for the link, and all later changes with it.
+func (p *Partition) backupIsCrowded() bool {
+	b := &p.lease.backup
+	return b.exists() && p.peers.flows.isFull(p.now, b.to)
 }
 
 // maintainJournal opens the journal while members are missing, and shares it when that is due.
@@ -145,7 +150,7 @@ func (p *Partition) maintainJournal() {
 	case !j.unshared, p.sendsLongHistory():
 	case j.dueAt == 0 && p.disturbed(): // it was urgent
 		p.shareJournal()
-	case missing && p.now >= max(j.dueAt, j.turnEnd):
+	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.backupIsCrowded():
 		p.shareJournal()
 		entries, words := time.Duration(p.history.Journal.Entries()), time.Duration(p.history.Words())
 		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)

@@ -57,8 +57,8 @@ func (p *Partition) maintainLease() {
 		p.handOver(want)
 	}
 	if s := &l.backup; p.role == roleHolder && s.exists() && !s.revoked && s.to != l.next.to {
-		if s.overdue(p.now) || s.inFlight == 0 && (s.stale || !s.dirty.empty() && p.now-s.sentAt >= int64(MinBeat)) {
-			p.sendUpdate(s)
+		if s.isDue(p.now) {
+			p.sendUpdate(s, current)
 		}
 	}
 }
@@ -104,26 +104,51 @@ func (p *Partition) buildBackup() {
 	l := &p.lease
 	s := &l.next
 	delete(l.obsolete, s.to)
-	if s.inFlight != 0 && !s.overdue(p.now) {
+	if !p.isReady(s) {
 		return
 	}
-	if !s.begun || s.stale || s.dirty.exceeds(rpc.MaxWords) {
-		if p.peers.copying.allow(p.now, s.dirty.countUpTo(batchWords)) {
-			p.sendUpdate(s)
-		}
+	if !s.begun {
+		p.startCopy()
+		return
+	}
+	if s.stale || s.dirty.exceeds(rpc.MaxWords) {
+		p.continueCopy()
 		return
 	}
 	if l.backup.exists() && l.backup.to != s.to && !l.backup.revoked {
 		p.revoke()
 		if !s.dirty.empty() && p.now-s.sentAt >= int64(Beat) {
-			p.sendUpdate(s)
+			p.sendUpdate(s, current)
 		}
 		return
 	}
 	s.completing = true
-	m := p.nextUpdate(s, update, rpc.MaxWords)
+	m := p.nextUpdate(s, update, fullBatch)
 	m.Flags, s.makesBackup = flagBackup|p.tookOverFrom(s.to), true
-	p.sendMessage(s.to, m)
+	p.sendBatch(s, m, urgent)
+}
+
+// startCopy sends the first batch to the next backup. It seldom repeats that while the node offers its own copy.
+func (p *Partition) startCopy() {
+	s := &p.lease.next
+	isOffering := slices.ContainsFunc(p.lease.arrivals, func(a *arrival) bool { return a.from == s.to })
+	if isOffering && s.inFlight != 0 && p.now-s.sentAt < int64(remindAfter) {
+		return
+	}
+	m := p.firstUpdate(s)
+	m.Flags = flagNewCopy | p.tookOverFrom(s.to)
+	p.sendBatch(s, m, urgent)
+}
+
+// continueCopy sends the next batch to the next backup.
+func (p *Partition) continueCopy() {
+	s := &p.lease.next
+	switch {
+	case p.lease.backup.revocation != 0: // the copy was complete once, and no other may take over
+		p.sendUpdate(s, current)
+	case p.peers.copying.allows(p.now) && p.sendUpdate(s, bulk):
+		p.peers.copying.count(p.now, s.dirty.sent())
+	}
 }
 
 // removeBackup revokes the backup and gives it up, because the cluster keeps no backups.
@@ -146,16 +171,24 @@ func (p *Partition) revoke() {
 	}
 }
 
-// sendUpdate sends the next changes to a copy.
-func (p *Partition) sendUpdate(s *stream) {
-	if s.inFlight != 0 && !s.overdue(p.now) {
-		return
+// sendUpdate sends the next changes to a copy, and reports whether it could.
+func (p *Partition) sendUpdate(s *stream, pri priority) bool {
+	if !p.isReady(s) {
+		return false
 	}
-	m := p.nextUpdate(s, update, batchWords)
-	if m.Flags, s.makesBackup = p.tookOverFrom(s.to), false; !s.begun {
-		m.Flags |= flagNewCopy
+	s.becomeDue(p.now)
+	continues := s.stale && s.inFlight == 0 && p.now < s.turnEnd
+	bytes := p.admit(s, pri, continues)
+	if bytes == 0 {
+		return false
 	}
-	p.sendMessage(s.to, m)
+	if s.stale && !continues {
+		s.turnEnd = p.now + int64(longestTurn)
+	}
+	m := p.nextUpdate(s, update, bytes)
+	m.Flags, s.makesBackup = p.tookOverFrom(s.to), false
+	p.sendBatch(s, m, pri)
+	return true
 }
 
 // dropObsolete asks the nodes with copies that are not needed any more to drop them. It must be
@@ -193,8 +226,8 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	l := &p.lease
 	sent := l.next.dirty.sent()
 	switch {
-	case from == l.backup.to && l.backup.acknowledge(m.Number, p.now):
-	case from == l.next.to && l.next.acknowledge(m.Number, p.now):
+	case from == l.backup.to && p.acknowledge(&l.backup, m.Number):
+	case from == l.next.to && p.acknowledge(&l.next, m.Number):
 		p.out.Copied += sent
 		if l.next.makesBackup {
 			if l.backup.exists() && l.backup.to != from {
@@ -210,7 +243,7 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	p.maintain()
 	if p.retired {
 		p.reroute = true
-		p.flush()
+		p.flush(urgent)
 	}
 }
 
@@ -223,9 +256,9 @@ func (p *Partition) onCopyMissing(from rpc.Node, m *rpc.Message) {
 	case p.inquiry.answeredBy(m):
 		p.inquiry.number = 0
 		p.startSurvey()
-	case from == l.backup.to && m.Number == l.backup.inFlight && m.Number != 0:
+	case from == l.backup.to && l.backup.awaits(m.Number):
 		p.replaceBackup(l.backup.lost())
-	case from == l.next.to && m.Number == l.next.inFlight && m.Number != 0:
+	case from == l.next.to && l.next.awaits(m.Number):
 		l.next = stream{}
 	default:
 		return

@@ -119,12 +119,14 @@ func (p *Partition) sendLocal() {
 			o.dirty.add(fingerprint)
 			return true
 		})
-	case o.inFlight != 0 && !o.overdue(p.now):
+	}
+	bytes, ok := p.admitOffer(o)
+	if !ok {
 		return
 	}
-	m := o.next(p.local, p.sealLocal, p.nextNumber(), p.now, p.clock())
+	m := o.next(p.local, p.sealLocal, p.nextNumber(), bytes, p.now, p.clock())
 	m.Epoch = p.epoch
-	p.sendMessage(to, m)
+	p.sendBatch(&o.stream, m, bulk)
 }
 
 // onLocalReceived drops the local table when the holder has everything.

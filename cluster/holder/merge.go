@@ -23,20 +23,20 @@ type offer struct {
 	accepted bool          // the holder wants the copy
 }
 
-// next returns the next message of the offer. seal returns the copy in the table.
-func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64, now, at int64) rpc.Message {
+// next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
+func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64, bytes int, now, at int64) rpc.Message {
 	m := rpc.Message{Kind: mergeBuckets, Number: number}
 	if o.head.ID == 0 {
-		m.Words = o.collect(from, number, now, batchWords)
+		m.Words = o.collect(from, number, now, min(bytes/wordBytes, rpc.MaxWords))
 		return m
 	}
 	o.send(number, now)
-	if o.accepted {
-		if o.annex.data == nil {
-			sealed := seal()
-			o.head, o.annex = sealed.Head, newAnnex(&sealed, at)
-		}
-		o.annex.attach(&m.Stamp)
+	if o.accepted && o.annex.data == nil && bytes > 0 {
+		sealed := seal()
+		o.head, o.annex = sealed.Head, newAnnex(&sealed, at)
+	}
+	if o.annex.data != nil {
+		o.annex.attach(&m.Stamp, bytes)
 	}
 	m.Stamp.History, m.Stamp.Number = o.head.ID, o.head.Number
 	return m
@@ -82,14 +82,34 @@ func (p *Partition) discardPartialCounts() {
 	}
 }
 
+// remindAfter is how often an offer that waits for its turn says so. The holder would otherwise stop expecting it.
+const remindAfter = arrivalTimeout / 3
+
+// admitOffer reports whether an offer may send a message now, and with how many bytes. An empty one asks the holder how
+// much it has, and never waits.
+func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
+	if !p.isReady(&o.stream) {
+		return 0, false
+	}
+	// The holder answers the last chunk only when its backup has the result, so a missing answer seldom means a loss.
+	isInDoubt := o.inFlight != 0 && len(o.annex.data) > minWindow/4
+	if isNew := o.head.ID != 0 && !o.accepted; isNew || isInDoubt {
+		return 0, true
+	}
+	bytes = p.admit(&o.stream, bulk, o.annex.offset > 0)
+	return bytes, bytes > 0 || p.now-o.sentAt >= int64(remindAfter)
+}
+
 // sendMerge sends the next part of this copy.
 func (p *Partition) sendMerge() {
 	o := &p.copy.merging
-	if o.inFlight != 0 && !o.overdue(p.now) {
+	bytes, ok := p.admitOffer(o)
+	if !ok {
 		return
 	}
 	at := p.clock()
-	m := o.next(p.table, func() merge.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }, p.nextNumber(), p.now, at)
+	seal := func() merge.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }
+	m := o.next(p.table, seal, p.nextNumber(), bytes, p.now, at)
 	switch m.Epoch = p.epoch; {
 	case o.head.ID != 0:
 		m.Flags = flagCopy
@@ -97,22 +117,23 @@ func (p *Partition) sendMerge() {
 	case o.carriesAll:
 		m.Flags = flagLast
 	}
-	p.sendMessage(o.to, m)
+	p.sendBatch(&o.stream, m, bulk)
 }
 
 func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
-	if o := &p.localStream; o.to == from && o.acknowledge(m.Number, p.now) {
+	if o := &p.localStream; o.to == from && p.acknowledge(&o.stream, m.Number) {
 		p.onLocalReceived(m)
 		return
 	}
 	o := &p.copy.merging
-	if o.to != from || !o.acknowledge(m.Number, p.now) {
+	if o.to != from || !p.acknowledge(&o.stream, m.Number) {
 		return
 	}
+	p.copy.checkedAt = p.now
 	if o.answered(m) {
 		// The buckets stay until the holder drops this copy: the holder may fail before it
 		// has a backup.
-		p.copy.merging, p.copy.restored, p.copy.checkedAt, p.copy.mergedInto = offer{}, false, p.now, m.Stamp.History
+		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.History
 		return
 	}
 	p.sendMerge()
@@ -156,7 +177,7 @@ func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
 	} else {
 		complete = p.receiveOffer(from, m) && m.Flags&flagCopy != 0
 		p.answerMerged()
-		p.flush()
+		p.flush(current)
 	}
 	if complete && from == p.takeover.from {
 		p.contested = false

@@ -96,8 +96,9 @@ type Partition struct {
 	waiting   []*Call
 	reroute   bool // waiting calls may have somewhere to go now
 
-	now int64 // of the present step
-	out Out   // of the present step
+	now     int64 // of the present step
+	out     Out   // of the present step
+	ticking bool  // the present step is a tick, see [Peers.NextTurn]
 }
 
 // takeover is what a node remembers about a partition that it took from a failed holder.

@@ -85,6 +85,7 @@ type Peers struct {
 	Detector
 	replicas  int
 	placement atomic.Pointer[Placement]
+	flows     flows
 	copying   pace
 	journals  turns
 }
@@ -102,6 +103,7 @@ func NewPeers(self rpc.Node, replicas int, forward time.Duration, now int64) *Pe
 func (p *Peers) SetPlacement(now int64, to *Placement) {
 	p.setMembers(now, to.Others)
 	p.placement.Store(to)
+	p.flows.keep(p.hasRoute)
 }
 
 // Placement returns the view in force.
@@ -163,20 +165,20 @@ const (
 	wordBurst = 10 * time.Millisecond  // how far it may be ahead of that
 )
 
-// pace limits how fast a node builds copies, so that moving partitions does not delay
+// pace limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for
 // decisions. It is a leaky bucket: the time at which the words sent so far would have been sent
 // at an even rate.
 type pace struct{ sent atomic.Int64 }
 
-// allow reports whether the node may send that many words now, and counts them.
-func (p *pace) allow(now int64, words int) bool {
+// allows reports whether the node may send words now.
+func (p *pace) allows(now int64) bool { return p.sent.Load()-now <= int64(wordBurst) }
+
+// count notes that the node has sent words.
+func (p *pace) count(now int64, words int) {
 	for {
 		sent := p.sent.Load()
-		if sent-now > int64(wordBurst) {
-			return false
-		}
 		if p.sent.CompareAndSwap(sent, max(sent, now)+int64(words)*int64(wordTime)) {
-			return true
+			return
 		}
 	}
 }

@@ -43,8 +43,11 @@ func (p *Partition) maintainCopy() {
 	if c.restored && !c.merging.exists() && !p.holder.IsZero() && !holderGone {
 		p.mergeInto(p.claim())
 	}
-	if c.merging.exists() && !holderGone && c.merging.overdue(p.now) {
+	if c.merging.exists() && !holderGone {
 		p.sendMerge()
+	}
+	if !holderGone && p.waitsInLine() {
+		return
 	}
 	owner := p.isOwner()
 	if owner && p.role != roleBackup && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
@@ -62,6 +65,18 @@ func (p *Partition) maintainCopy() {
 		c.checkedAt = p.now
 		p.askNeeded(holderGone)
 	}
+}
+
+// waitsInLine reports whether the rest of this copy, or of its merge, probably just waits for its turn. On a narrow link
+// hundreds do, and their questions about the holder would fill it.
+func (p *Partition) waitsInLine() bool {
+	c := &p.copy
+	isCopied := c.follows && c.partial
+	isMerged := c.merging.accepted && !c.merging.overdue(p.now)
+	if !isCopied && !isMerged {
+		return false
+	}
+	return p.now-c.checkedAt < int64(checkBackup) && !p.peers.Silent(p.now, p.holder)
 }
 
 // askNeeded asks the holder, or the owner if that should know better, whether this copy is

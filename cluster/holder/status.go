@@ -83,15 +83,15 @@ func (p *Partition) Replicated(number uint64) bool {
 	return !b.exists() || b.acknowledged > number || !b.lags()
 }
 
-// Flush sends changes to the backup without waiting for the next beat.
+// Flush sends changes to the backup without waiting for the next beat, or for the window.
 func (p *Partition) Flush(now int64, out *Out) {
 	p.beginStep(now, out)
-	p.flush()
+	p.flush(urgent)
 	p.endStep(out)
 }
 
-func (p *Partition) flush() {
-	if b := &p.lease.backup; p.role == roleHolder && b.exists() && b.inFlight == 0 && b.lags() {
-		p.sendUpdate(b)
+func (p *Partition) flush(pri priority) {
+	if b := &p.lease.backup; p.role == roleHolder && b.exists() && b.lags() {
+		p.sendUpdate(b, pri)
 	}
 }

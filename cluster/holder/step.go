@@ -66,7 +66,9 @@ func (p *Partition) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) 
 // be called before IdleUntil.
 func (p *Partition) Tick(now int64, out *Out) {
 	p.beginStep(now, out)
+	p.ticking = true
 	p.maintain()
+	p.ticking = false
 	if len(p.waiting) > 0 {
 		p.routeWaiting(false)
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	batchWords = 1024 // in one batch; the last one before a handover may have rpc.MaxWords
+	batchWords = 1024 // that an urgent batch may have, however small the window is
 	minTimeout = 100 * time.Millisecond
 	maxTimeout = 800 * time.Millisecond // after repeated losses; a slow copy can raise it further
 
@@ -29,6 +29,11 @@ type stream struct {
 	timeout  time.Duration // until it is repeated
 	begun    bool          // a batch was acknowledged
 
+	share   share // of the batch in flight
+	due     bool  // the changes of a beat have not all left
+	dueAt   int64 // when that beat was
+	turnEnd int64 // see longestTurn
+
 	makesBackup bool   // the batch in flight makes its receiver the backup
 	completing  bool   // such a batch was sent to a future backup, which may have it
 	revocation  uint64 // number of the message that revokes the backup at this end, 0 if there is none
@@ -37,7 +42,8 @@ type stream struct {
 
 	changedAt    int64  // when the oldest unacknowledged change was made, 0 if there is none
 	admitted     int64  // units admitted in unacknowledged changes
-	carried      int64  // how many of them the batch in flight has
+	carried      int64  // how many of them the present round has, see changes
+	roundAt      int64  // when that round began
 	carriesAll   bool   // the batch in flight has every dirty bucket
 	acknowledged uint64 // number of the last such batch that was acknowledged
 
@@ -83,7 +89,27 @@ func (s *stream) change(fingerprint uint64, units, now int64) {
 // the changes that no other node has.
 func (s *stream) lost() stream { return stream{changedAt: s.changedAt, admitted: s.admitted} }
 
-// overdue reports whether the batch in flight must be repeated.
+// awaits reports whether the batch in flight has that number.
+func (s *stream) awaits(number uint64) bool { return s.inFlight == number && number != 0 }
+
+// isDue reports whether the stream has something to send or to repeat. Changes gather for a beat, and then leave as
+// quickly as the window allows.
+func (s *stream) isDue(now int64) bool {
+	if s.inFlight != 0 || s.stale {
+		return true
+	}
+	hasGathered := s.due || now-s.dueAt >= int64(MinBeat)
+	return hasGathered && !s.dirty.empty()
+}
+
+// becomeDue notes that the stream wants to send.
+func (s *stream) becomeDue(now int64) {
+	if !s.due {
+		s.due, s.dueAt = true, now
+	}
+}
+
+// overdue reports whether the answer to the batch in flight should have come.
 func (s *stream) overdue(now int64) bool { return s.inFlight != 0 && now-s.sentAt >= int64(s.timeout) }
 
 // hurry resets a timeout that grew because batches were lost. The receiver may be reachable
@@ -98,15 +124,18 @@ func (s *stream) send(number uint64, now int64) {
 	case s.overdue(now) && s.timeout < maxTimeout:
 		s.timeout = min(2*s.timeout, maxTimeout)
 	}
-	s.inFlight, s.sentAt, s.carried, s.carriesAll = number, now, 0, false
-	s.dirty.from, s.dirty.to = 0, 0
+	s.inFlight, s.sentAt, s.carriesAll = number, now, false
+	s.dirty.to = 0
 }
 
 // collect makes the next batch, with at most that many words of the table. It repeats what an
 // overdue batch had.
 func (s *stream) collect(from *shard.Table, number uint64, now int64, most int) []rpc.Word {
 	s.send(number, now)
-	fingerprints, all := s.dirty.batch(most)
+	fingerprints, begins := s.dirty.batch(most)
+	if begins {
+		s.roundAt, s.carried = now, s.admitted
+	}
 	for _, fingerprint := range fingerprints {
 		from.Prefetch(fingerprint)
 	}
@@ -114,9 +143,7 @@ func (s *stream) collect(from *shard.Table, number uint64, now int64, most int) 
 	for i, fingerprint := range fingerprints {
 		words[i] = rpc.Word{Fingerprint: fingerprint, Word: from.Get(fingerprint)}
 	}
-	if s.carriesAll = all; all { // otherwise it is not known which units the words contain
-		s.carried = s.admitted
-	}
+	s.carriesAll = len(words) == len(s.dirty.list)
 	return words
 }
 
@@ -135,21 +162,27 @@ func (s *stream) acknowledge(number uint64, now int64) bool {
 		s.acknowledged = number
 	}
 	if s.stale && s.annex.data != nil {
-		if s.annex.offset += len(s.annex.chunk()); s.carriesAll {
+		s.annex.offset = s.annex.end
+		if s.carriesAll {
 			s.stale, s.annex = false, annex{}
 		}
 	}
 	s.learnTimeout(minTimeout, now-s.sentAt)
-	s.admitted -= s.carried
-	s.carried = 0
-	switch {
-	case s.dirty.empty() && (s.carriesAll || !s.stale):
-		s.changedAt = 0
-	case s.carriesAll:
-		s.changedAt = s.sentAt
+	if isStored := s.carriesAll || !s.stale; isStored && s.dirty.round == 0 {
+		s.endRound()
 	}
 	s.inFlight, s.begun = 0, true
 	return true
+}
+
+// endRound notes that the receiver has every change from before the round.
+func (s *stream) endRound() {
+	s.admitted -= s.carried
+	s.carried = 0
+	s.changedAt = s.roundAt
+	if s.dirty.empty() {
+		s.changedAt = 0
+	}
 }
 
 // measure learns from the late answer to an earlier batch. That batch was not lost: the receiver

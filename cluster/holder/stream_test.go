@@ -13,7 +13,8 @@ func TestCopiesAreBuiltAtAnEvenPace(t *testing.T) {
 	p := NewPeers(id("self"), 1, SilenceLimit, firstTime)
 	batches := 0
 	send := func(at int64) {
-		for p.copying.allow(firstTime+at*ms, 1024) {
+		for p.copying.allows(firstTime + at*ms) {
+			p.copying.count(firstTime+at*ms, 1024)
 			batches++
 		}
 	}
@@ -27,7 +28,8 @@ func TestCopiesAreBuiltAtAnEvenPace(t *testing.T) {
 	send(60_000)
 	expect(t, "after a break", batches, 4)
 	for range 10 {
-		expect(t, "an empty partition is allowed", p.copying.allow(firstTime+60_005*ms, 0), true)
+		expect(t, "an empty partition is allowed", p.copying.allows(firstTime+60_005*ms), true)
+		p.copying.count(firstTime+60_005*ms, 0)
 	}
 }
 

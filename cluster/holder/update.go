@@ -10,25 +10,50 @@ import (
 // after a revision of the history, a copy sets the batches aside until it has the new history and all changed
 // words. Then it stores them in one step.
 
-// nextUpdate returns the next batch for a copy, with at most that many words.
-func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, most int) rpc.Message {
+// fullBatch is the bytes of the largest batch.
+const fullBatch = rpc.MaxChunk + rpc.MaxWords*wordBytes
+
+// nextUpdate returns the next batch for a copy, with at most that many bytes. The history goes first, because words may
+// change again.
+func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.Message {
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
-	m.Words = s.collect(p.table, m.Number, p.now, most)
-	p.lease.uncopied.copied()
-	if s == &p.lease.backup {
-		p.markLasting(m.Words)
-	}
+	hasHistory := true
 	if s.stale {
 		if s.annex.data == nil {
 			s.annex = newAnnex(&p.history, p.clock())
 		}
-		if !s.annex.attach(&m.Stamp) {
-			s.carriesAll, s.carried = false, 0
-		}
+		hasHistory = s.annex.attach(&m.Stamp, bytes)
 	}
+	m.Words = s.collect(p.table, m.Number, p.now, min((bytes-len(m.Stamp.Chunk))/wordBytes, rpc.MaxWords))
+	p.lease.uncopied.copied()
+	if s == &p.lease.backup {
+		p.markLasting(m.Words)
+	}
+	s.carriesAll = s.carriesAll && hasHistory
+	if s.stale && !s.carriesAll {
+		s.annex.split = true
+	}
+	s.becomeDue(p.now)
+	s.due = !s.carriesAll
 	if s.carriesAll {
 		m.Stamp.Number = p.history.Head.Number
 	}
+	return m
+}
+
+// tinyCopy is the number of words that the first batch of a copy may have.
+const tinyCopy = 4
+
+// firstUpdate returns the first batch of a new copy. That tells a former holder to step down, so it must not wait. And
+// a node that has a copy to offer ignores it. So it is empty, unless the partition is tiny.
+func (p *Partition) firstUpdate(s *stream) rpc.Message {
+	if s.dirty.countUpTo(tinyCopy+1)+p.history.Words()+p.history.Journal.Entries() <= tinyCopy {
+		return p.nextUpdate(s, update, minWindow)
+	}
+	m := rpc.Message{Kind: update, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
+	m.Stamp.Size = 1 // a history follows; only the size in its last batch matters
+	s.annex = annex{}
+	s.send(m.Number, p.now)
 	return m
 }
 

@@ -241,6 +241,7 @@ func (w *world) start(name string) *node {
 func (n *node) step(f func(*Out)) {
 	var out Out
 	f(&out)
+	takeTurns(n.w.now, n.peers, &out, n.parts[:]...)
 	for _, m := range out.Messages {
 		n.w.send(n, m)
 	}

@@ -1,0 +1,168 @@
+package cluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/counting/tally"
+	"weir/internal/testkit/effort"
+	"weir/internal/testkit/fabric"
+	"weir/leaky"
+	"weir/ring"
+)
+
+const threeActive = "n1:active n2:active n3:active"
+
+// tenant is new users whose counts lie in some partitions of one holder.
+type tenant struct {
+	t          *testing.T
+	holder     *Cluster
+	partitions []uint32
+	rule       leaky.Rule
+	users      [][]leaky.Check
+	worstLag   time.Duration
+}
+
+// grow lets so many new users a second take a unit each.
+func (o *tenant) grow(perSecond int, d time.Duration) {
+	for range d / (10 * time.Millisecond) {
+		first := len(o.users)
+		for i := first; i < first+perSecond/100; i++ {
+			o.users = append(o.users, []leaky.Check{check(o.partitions[i%len(o.partitions)], tally.Derive(uint64(i), 1), o.rule)})
+		}
+		o.holder.Decide(o.t.Context(), o.users[first:], Options{Action: leaky.Take})
+		time.Sleep(10 * time.Millisecond)
+		for _, p := range o.partitions {
+			o.worstLag = max(o.worstLag, o.holder.partitions[p].status(o.holder.now()).Lag)
+		}
+	}
+}
+
+// forgotten returns the number of users whose unit a node does not find.
+func (o *tenant) forgotten(asked *Cluster) (users int) {
+	for _, out := range asked.Decide(o.t.Context(), o.users, Options{Action: leaky.Peek}) {
+		if out.Results[0].Remaining == o.rule.Limit() {
+			users++
+		}
+	}
+	return users
+}
+
+// everywhere returns a tenant in all partitions of a node.
+func everywhere(t *testing.T, n *Cluster) *tenant {
+	o := &tenant{t: t, holder: n, rule: rule(t, 100, 24*time.Hour)}
+	for p := range uint32(ring.Partitions) {
+		if n.peers.Placement().Owns(p, n.self) {
+			o.partitions = append(o.partitions, p)
+		}
+	}
+	return o
+}
+
+func TestCrashForgetsAtMostATenthOfASecondOfALargeTenant(t *testing.T) {
+	const perSecond = 50_000
+	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Fixed, leaky.Rolling} {
+		long(t, func(t *testing.T, w *world) {
+			w.net.Capacity = 4 << 20
+			nodes, views := w.nodes(threeActive, "n1", "n2", "n3")
+			w.settle(nodes...)
+			o := &tenant{t: t, holder: nodes[0], partitions: []uint32{owned(t, threeActive, "n1 n2")}, rule: ruleOf(t, kind, 100, 24*time.Hour)}
+			o.grow(perSecond, time.Duration(effort.Size(630, 6030))*time.Millisecond)
+			w.net.Crash(hostOf("n1"))
+			views[1].set(view("n1:failed n2:active n3:active"))
+			w.awaitHolder(nodes[1], o.partitions[0])
+			if lost := o.forgotten(nodes[1]); lost > perSecond/10 || o.worstLag > 100*time.Millisecond {
+				t.Errorf("%v: %d of %d units are lost, and the replica was up to %s behind", kind, lost, len(o.users), o.worstLag)
+			}
+		})
+	}
+}
+
+func TestChangesThatOutrunTheLinkAreAFault(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		nodes := w.together(threeActive, "n1", "n2", "n3")
+		w.net.Narrow(hostOf("n1"), fabric.Port{Out: 2e6})
+		o := everywhere(t, nodes[0])
+		o.partitions = o.partitions[:20]
+		o.grow(25_000, 5*time.Second)
+		same(t, "faults at first", len(nodes[0].Status().Faults), 0)
+		o.grow(25_000, 3*time.Second)
+		status := nodes[1].StatusOfAll(t.Context())
+		text := fmt.Sprint(status["n1"].Faults)
+		same(t, text, strings.Contains(text, "faster than its replicas get them, so a crash would now lose up to 1"), true)
+		same(t, "nodes that seem slow", len(status["n2"].Slow), 0)
+		time.Sleep(15 * time.Second)
+		same(t, "faults at the end", len(nodes[0].Status().Faults), 0)
+		same(t, "units that the replicas lack", nodes[0].Replication().Admitted, 0)
+	})
+}
+
+// A smaller window does not make a busy or distant peer answer sooner.
+func TestDelayWithoutANarrowLinkDoesNotHoldChangesBack(t *testing.T) {
+	effort.Repetition(t)
+	for _, c := range []struct{ least, jitter time.Duration }{{8, 1}, {15, 1}, {45, 1}, {1, 20}, {5, 30}, {10, 60}} {
+		long(t, func(t *testing.T, w *world) {
+			var isBusy atomic.Bool
+			w.net.Capacity = 4 << 20
+			w.net.Delay = func(string, string) time.Duration {
+				if !isBusy.Load() {
+					return hop
+				}
+				random := rand.New(rand.NewPCG(uint64(time.Now().UnixMilli()), 0))
+				return (c.least + time.Duration(random.Int64N(int64(c.jitter)))) * time.Millisecond
+			}
+			o := everywhere(t, w.together(threeActive, "n1", "n2", "n3")[0])
+			o.grow(20_000, time.Second)
+			isBusy.Store(true)
+			o.grow(20_000, 3*time.Second)
+			first := o.worstLag
+			o.worstLag = 0
+			o.grow(20_000, 5*time.Second)
+			t.Log(int(c.least), int(c.jitter), first, o.worstLag)
+			if max(first, o.worstLag) > maxLag {
+				t.Errorf("delays of %d+%d ms: the replicas were up to %s behind", c.least, c.jitter, o.worstLag)
+			}
+		})
+	}
+}
+
+func TestStalledPeerHoldsNoOtherBack(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes := w.together(threeActive, "n1", "n2", "n3")
+		w.net.Cut(hostOf("n1"), hostOf("n3"))
+		o := everywhere(t, nodes[0])
+		o.grow(10_000, 200*time.Millisecond)
+		o.partitions, o.worstLag = []uint32{owned(t, threeActive, "n1 n2")}, 0
+		o.grow(10_000, 500*time.Millisecond)
+		same(t, "n2 is at most two beats behind", o.worstLag <= 100*time.Millisecond, true)
+		w.net.Heal(hostOf("n1"), hostOf("n3"))
+		w.settle(nodes...)
+	})
+}
+
+// Both sides of a split have counted in every partition. Broken connections lose batches and answers of the merges.
+func TestMergesInBothDirectionsSurviveLostAnswers(t *testing.T) {
+	effort.Repetition(t)
+	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+		f.launch(namesOf(3)...)
+		f.finish("the start")
+		f.net.Isolate(hostOf("n3"))
+		time.Sleep(10 * time.Second)
+		counts := f.quotas(1, 60_000, 1000)
+		f.charge(f.process("n1"), counts, 2)
+		f.charge(f.process("n3"), counts, 3)
+		f.narrow(5e6)
+		f.net.Reconnect(hostOf("n3"))
+		for range 12 {
+			time.Sleep(437 * time.Millisecond)
+			f.net.Reset()
+		}
+		f.finishSlowly()
+		f.narrow(0)
+		same(t, "counts", fmt.Sprint(f.usedOfMany(counts)), "map[5:60000]")
+	})
+}

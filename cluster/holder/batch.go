@@ -1,0 +1,72 @@
+package holder
+
+import (
+	"time"
+
+	"weir/rpc"
+)
+
+// This file joins the streams of a partition to the flows of its node.
+
+const (
+	wordBytes    = 18 // in a message
+	messageBytes = 32 // without words and chunk, roughly
+
+	// longestTurn is how long a copy or a history goes on before those of other partitions. A half is of no use.
+	longestTurn = time.Second
+
+	// inexactAfter is the delay from which package rpc makes the words of a batch fuller, to be safe.
+	inexactAfter = time.Second
+)
+
+// isReady reports whether a stream may send: it has no batch in flight, or that seems to be lost.
+func (p *Partition) isReady(s *stream) bool {
+	if s.inFlight == 0 {
+		return true
+	}
+	return s.overdue(p.now) && !p.peers.flows.isUnderWay(p.now, s.share)
+}
+
+// admit returns how many bytes the next batch of a stream may carry, or 0 if it has to wait for its turn.
+func (p *Partition) admit(s *stream, pri priority, continues bool) (bytes int) {
+	return p.peers.flows.admit(p.now, s.to, request{partition: p.id, priority: pri, continues: continues, isTurn: p.ticking})
+}
+
+// sendBatch sends the batch that a stream has just made.
+func (p *Partition) sendBatch(s *stream, m rpc.Message, pri priority) {
+	bytes := 1 // empty batches often go unanswered, and must not fill the window
+	if content := wordBytes*len(m.Words) + len(m.Stamp.Chunk); content > 0 {
+		bytes = messageBytes + content
+	}
+	s.share = p.peers.flows.send(p.now, s.to, bytes, pri)
+	p.sendMessage(s.to, m)
+}
+
+// free frees the share of the batch in flight, if the peer has answered that one.
+func (p *Partition) free(s *stream, number uint64) {
+	if s.awaits(number) {
+		p.peers.flows.answer(p.now, s.share, time.Duration(p.now-s.sentAt), p.peers.lateAfter(s.to))
+	}
+}
+
+// acknowledge reports whether an answer confirms the stream's batch in flight.
+func (p *Partition) acknowledge(s *stream, number uint64) bool {
+	p.free(s, number)
+	isInexact := s.overdue(p.now) && p.now-s.sentAt >= int64(inexactAfter) && s.dirty.sent() > 0
+	if s.awaits(number) && isInexact { // the receiver has hung, and the batch has had no turn to be repeated
+		s.learnTimeout(minTimeout, p.now-s.sentAt)
+		s.inFlight = 0
+		return false
+	}
+	return s.acknowledge(number, p.now)
+}
+
+// lateAfter returns the round trip at which the peer's answers are late.
+func (d *Detector) lateAfter(n rpc.Node) time.Duration {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if c := d.contacts[n]; c != nil {
+		return d.limits(c).Late
+	}
+	return d.calm.Late
+}

@@ -1,0 +1,226 @@
+package holder
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weir/rpc"
+)
+
+// Acknowledgements set the pace of replication, as in TCP. The updates, copies and merges of all partitions share one
+// [sendWindow] for each peer. A partition that finds it full waits in line, and makes its batch only when its turn has come.
+//
+// Some batches are never answered, as during a merge. But messages to a peer keep their order, so an answer also frees
+// the share of all earlier batches. If none comes, a timeout does. A batch is not repeated before its share is free.
+
+// priority says how a batch waits for the window.
+type priority uint8
+
+const (
+	current priority = iota // changes for the backup, with the history that it needs to store them
+	bulk                    // new copies and merges
+	urgent                  // never waits, because a call or a change of role waits for it
+)
+
+// currentShare is how many bytes of current batches leave for each of bulk batches, while both wait.
+const currentShare = 3
+
+// flows has a flow for each peer. It is safe for concurrent use.
+type flows struct {
+	mu   sync.Mutex
+	list []*flow
+}
+
+// flow is the batches to one peer.
+type flow struct {
+	to     rpc.Node
+	window sendWindow
+
+	sent, freed int64         // bytes so far; the difference is under way
+	quietSince  int64         // the last answer, or the first batch after it if none was under way
+	timeout     time.Duration // after which all that is under way counts as lost
+
+	lines      [urgent]line
+	bulkCredit int // bulk batches come first while it is positive
+}
+
+// share is the place of a batch in its flow.
+type share struct {
+	flow  *flow
+	end   int64 // flow.sent, with the batch
+	load  int   // bytes under way, with the batch
+	since int64 // flow.quietSince, when it left
+}
+
+// of returns the flow to a peer. The caller must hold mu.
+func (fs *flows) of(to rpc.Node) *flow {
+	for _, f := range fs.list {
+		if f.to == to {
+			return f
+		}
+	}
+	f := &flow{to: to, timeout: minTimeout}
+	fs.list = append(fs.list, f)
+	return f
+}
+
+// keep forgets the flows to other nodes than the members. These may have new connections, so their timeouts begin anew.
+func (fs *flows) keep(isMember func(rpc.Node) bool) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	fs.list = slices.DeleteFunc(fs.list, func(f *flow) bool { return !isMember(f.to) })
+	for _, f := range fs.list {
+		f.timeout = timeoutFor(f.window.base)
+	}
+}
+
+func timeoutFor(trip time.Duration) time.Duration { return min(max(minTimeout, 2*trip), longestWait) }
+
+// request asks for a share of a window.
+type request struct {
+	partition uint32
+	priority  priority
+	continues bool // it belongs at the head of its line
+	isTurn    bool // it need not queue behind others
+}
+
+// admit returns how many bytes a batch may carry. If that is 0, the partition is in line now.
+func (fs *flows) admit(now int64, to rpc.Node, r request) (bytes int) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	f := fs.of(to)
+	free, size := f.free(now), f.window.size(now)
+	if r.priority == urgent {
+		return max(size, batchWords*wordBytes)
+	}
+	line := &f.lines[r.priority]
+	if isBehind := f.hasWaiting() && !r.isTurn; isBehind || free <= 0 {
+		line.join(r.partition, r.continues)
+		return 0
+	}
+	line.leave(r.partition)
+	return max(free, size/4, minWindow/2) // tiny batches would be mostly overhead
+}
+
+// send notes that a batch leaves.
+func (fs *flows) send(now int64, to rpc.Node, bytes int, p priority) share {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	f := fs.of(to)
+	if f.sent == f.freed {
+		f.quietSince = now
+	}
+	f.sent += int64(bytes)
+	switch {
+	case p == current && !f.lines[bulk].empty():
+		f.bulkCredit += bytes
+	case p == bulk && !f.lines[current].empty():
+		f.bulkCredit -= currentShare * bytes
+	}
+	return share{f, f.sent, int(f.sent - f.freed), f.quietSince}
+}
+
+// answer notes that the peer has answered a batch after a round trip. For late, see [sendWindow.measure].
+func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	f := s.flow
+	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since)}, late)
+	if s.end > f.freed { // otherwise it says nothing about the batches that are under way
+		f.freed = s.end
+		f.quietSince = now
+	}
+	f.timeout = max(timeoutFor(f.window.base), min(2*trip, maxTimeout))
+}
+
+// isUnderWay reports whether a batch may still wait in a queue on the way to its peer.
+func (fs *flows) isUnderWay(now int64, s share) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	s.flow.expire(now)
+	return s.end > s.flow.freed
+}
+
+// isFull reports whether a further batch to the peer would have to wait.
+func (fs *flows) isFull(now int64, to rpc.Node) bool {
+	fs.mu.Lock()
+	defer fs.mu.Unlock()
+	return fs.of(to).free(now) <= 0
+}
+
+// NextTurn returns a partition that has waited to send a batch, and may do so now. Tick it, and ask again until there
+// is none. Do so after receiving messages, and before other ticks; otherwise replication is slower, and less fair.
+func (p *Peers) NextTurn(now int64) (partition uint32, ok bool) {
+	p.flows.mu.Lock()
+	defer p.flows.mu.Unlock()
+	for _, f := range p.flows.list {
+		if f.hasWaiting() && f.free(now) > 0 {
+			return f.nextLine().next(), true
+		}
+	}
+	return 0, false
+}
+
+// free returns what is left of the window, which may be negative.
+func (f *flow) free(now int64) int {
+	f.expire(now)
+	return f.window.size(now) - int(f.sent-f.freed)
+}
+
+// expire gives up on the batches under way if the peer has long answered none.
+func (f *flow) expire(now int64) {
+	if f.sent == f.freed || now-f.quietSince < int64(f.timeout) {
+		return
+	}
+	f.freed = f.sent
+	f.timeout = max(f.timeout, min(2*f.timeout, maxTimeout))
+}
+
+func (f *flow) hasWaiting() bool { return !f.lines[current].empty() || !f.lines[bulk].empty() }
+
+// nextLine returns the line whose turn it is. One of them must have a partition.
+func (f *flow) nextLine() *line {
+	bulkIsDue := f.bulkCredit > 0 && !f.lines[bulk].empty()
+	if bulkIsDue || f.lines[current].empty() {
+		return &f.lines[bulk]
+	}
+	return &f.lines[current]
+}
+
+// line is a queue in which each partition waits at most once.
+type line struct {
+	order   []uint32
+	waiting map[uint32]bool
+}
+
+func (l *line) empty() bool { return len(l.order) == 0 }
+
+func (l *line) join(partition uint32, atHead bool) {
+	if l.waiting[partition] {
+		return
+	}
+	if l.waiting == nil {
+		l.waiting = make(map[uint32]bool)
+	}
+	l.waiting[partition] = true
+	if atHead {
+		l.order = slices.Insert(l.order, 0, partition)
+	} else {
+		l.order = append(l.order, partition)
+	}
+}
+
+func (l *line) leave(partition uint32) {
+	if l.waiting[partition] {
+		delete(l.waiting, partition)
+		i := slices.Index(l.order, partition)
+		l.order = slices.Delete(l.order, i, i+1)
+	}
+}
+
+func (l *line) next() uint32 {
+	partition := l.order[0]
+	l.leave(partition)
+	return partition
+}

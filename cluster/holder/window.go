@@ -1,0 +1,98 @@
+package holder
+
+import "time"
+
+const (
+	minWindow = 2 << 10       // bytes; at 5 Mbit/s they take 3 ms
+	maxWindow = 1 << 20       // half of what package rpc queues
+	fairStep  = minWindow / 4 // added to each result, so that windows that share a link become equal
+
+	estimateLasts = 2 * Beat               // at least, because changes leave in bursts
+	baseLasts     = 500 * time.Millisecond // at least
+	baseStep      = 5 * time.Millisecond
+)
+
+// sendWindow estimates how many bytes may be on their way to a peer: enough to keep the link busy, but so few that
+// heartbeats and calls, which wait in the same queues of the network, do not come late.
+//
+// Each answer is an experiment. If 8 kB took twice the round trip that the window aims at, 4 kB would have been right.
+// The window is the best recent result, because a busy CPU makes many answers late, but nothing makes one early.
+type sendWindow struct {
+	best, bestBefore int   // result of this period, and of the one before
+	periodEnd        int64 // without answers the window thus shrinks, because the link may have changed
+
+	least  time.Duration // the shortest round trip ever
+	base   time.Duration // the round trip without batches of this window
+	baseAt int64         // when an answer last confirmed it
+}
+
+// size returns the window in bytes.
+func (w *sendWindow) size(now int64) int {
+	if w.doubtsBase(now) {
+		return minWindow
+	}
+	w.advance(now)
+	return min(max(w.best, w.bestBefore, minWindow), maxWindow)
+}
+
+// doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
+// or busy, which no smaller window cures. To tell which, the window lets the queue drain, as BBR does.
+func (w *sendWindow) doubtsBase(now int64) bool {
+	return now-w.baseAt > int64(max(baseLasts, 10*w.base))
+}
+
+func (w *sendWindow) advance(now int64) {
+	if now < w.periodEnd {
+		return
+	}
+	period := int64(max(estimateLasts, 2*w.base))
+	if now >= w.periodEnd+period {
+		w.best = 0
+	}
+	w.best, w.bestBefore = 0, w.best
+	w.periodEnd = now + period
+}
+
+// sample is what one answer shows.
+type sample struct {
+	trip time.Duration // of the batch
+	load int           // the bytes that were under way when it left, its own included
+	took time.Duration // until these were acknowledged, since the answer before them
+}
+
+// measure learns from an answer. late is the round trip at which heartbeats are late.
+func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
+	w.measureBase(now, s)
+	allowed := max((late-w.base)/4, w.base/8)         // by which batches may prolong the round trip
+	isCalm := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
+	if isCalm || s.trip <= w.least+allowed {
+		w.baseAt = now
+	}
+	result := int64(s.load)
+	switch queue := s.took - w.base; {
+	case queue <= allowed/2:
+		result *= 2
+	case queue <= allowed:
+		result = result * int64(allowed) / int64(queue)
+	default:
+		result = result * int64(w.base+allowed) / int64(s.took)
+	}
+	w.advance(now)
+	w.best = max(w.best, int(result)+fairStep)
+}
+
+func (w *sendWindow) measureBase(now int64, s sample) {
+	if w.baseAt == 0 {
+		w.least, w.base, w.baseAt = s.trip, s.trip, now
+	}
+	w.least = min(w.least, s.trip)
+	w.base = min(w.base, s.trip)
+	isDrained := s.load <= 2*minWindow && w.doubtsBase(now-2*int64(s.trip))
+	if !isDrained {
+		return
+	}
+	w.base = min(s.trip, 2*w.base+baseStep) // so it takes several answers to raise it far
+	if w.base == s.trip {
+		w.baseAt = now
+	}
+}

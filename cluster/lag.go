@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"fmt"
+	"time"
+
+	"weir/cluster/faults"
+	"weir/internal/text/english"
+)
+
+// A replica that stays more than maxLag behind for lagFor is a fault. One that has failed is replaced sooner.
+const (
+	maxLag = time.Second
+	lagFor = 5 * time.Second
+)
+
+// reviewLag notes since when a replica has been behind. Call it every second.
+func (c *Cluster) reviewLag() {
+	now := c.now()
+	for i := range c.partitions {
+		if now < c.idleUntil[i].Load() {
+			continue
+		}
+		if s := c.partitions[i].status(now); s.BackupLags && s.Lag > maxLag {
+			c.lagsSince.CompareAndSwap(0, now)
+			return
+		}
+	}
+	c.lagsSince.Store(0)
+}
+
+// lagFaults returns the fault of a node whose changes come faster than its replicas get them, or nil.
+func (c *Cluster) lagFaults() []faults.Fault {
+	since := c.lagsSince.Load()
+	if since == 0 || c.now()-since < int64(lagFor) {
+		return nil
+	}
+	r := c.Replication()
+	text := fmt.Sprintf("changes counts faster than its replicas get them, so a crash would now lose up to %s of the last %s. "+
+		"Look at the bandwidth between the nodes, and at their load", english.Plural(r.Admitted, "unit"), seconds(int64(r.Lag)))
+	return []faults.Fault{{Kind: faults.Slow, Text: text}}
+}
