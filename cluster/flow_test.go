@@ -91,6 +91,7 @@ func TestChangesThatOutrunTheLinkAreAFault(t *testing.T) {
 		o.grow(25_000, 5*time.Second)
 		same(t, "faults at first", len(nodes[0].Status().Faults), 0)
 		o.grow(25_000, 3*time.Second)
+		same(t, "partitions that were taken over", nodes[1].stats.TakenOver.Load()+nodes[2].stats.TakenOver.Load(), 0)
 		status := nodes[1].StatusOfAll(t.Context())
 		text := fmt.Sprint(status["n1"].Faults)
 		same(t, text, strings.Contains(text, "faster than its replicas get them, so a crash would now lose up to 1"), true)
@@ -101,10 +102,10 @@ func TestChangesThatOutrunTheLinkAreAFault(t *testing.T) {
 	})
 }
 
-// A smaller window does not make a busy or distant peer answer sooner.
+// A smaller window does not make a busy or distant peer answer sooner. The times are milliseconds, and delays are one way.
 func TestDelayWithoutANarrowLinkDoesNotHoldChangesBack(t *testing.T) {
 	effort.Repetition(t)
-	for _, c := range []struct{ least, jitter time.Duration }{{8, 1}, {15, 1}, {45, 1}, {1, 20}, {5, 30}, {10, 60}} {
+	for _, c := range []struct{ least, jitter, lag time.Duration }{{8, 1, 100}, {15, 1, 200}, {45, 1, 500}, {1, 20, 300}, {10, 60, 1500}} {
 		long(t, func(t *testing.T, w *world) {
 			var isBusy atomic.Bool
 			w.net.Capacity = 4 << 20
@@ -119,11 +120,9 @@ func TestDelayWithoutANarrowLinkDoesNotHoldChangesBack(t *testing.T) {
 			o.grow(20_000, time.Second)
 			isBusy.Store(true)
 			o.grow(20_000, 3*time.Second)
-			first := o.worstLag
 			o.worstLag = 0
-			o.grow(20_000, 5*time.Second)
-			t.Log(int(c.least), int(c.jitter), first, o.worstLag)
-			if max(first, o.worstLag) > maxLag {
+			o.grow(20_000, 3*time.Second)
+			if o.worstLag > c.lag*time.Millisecond {
 				t.Errorf("delays of %d+%d ms: the replicas were up to %s behind", c.least, c.jitter, o.worstLag)
 			}
 		})

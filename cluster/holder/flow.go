@@ -90,7 +90,7 @@ func (fs *flows) admit(now int64, to rpc.Node, r request) (bytes int) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f := fs.of(to)
-	free, size := f.free(now), f.window.size(now)
+	free, size := f.free(now, r.priority), f.window.size(now, bulk)
 	if r.priority == urgent {
 		return max(size, batchWords*wordBytes)
 	}
@@ -146,7 +146,7 @@ func (fs *flows) isUnderWay(now int64, s share) bool {
 func (fs *flows) isFull(now int64, to rpc.Node) bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	return fs.of(to).free(now) <= 0
+	return fs.of(to).free(now, bulk) <= 0
 }
 
 // NextTurn returns a partition that has waited to send a batch, and may do so now. Tick it, and ask again until there
@@ -155,17 +155,20 @@ func (p *Peers) NextTurn(now int64) (partition uint32, ok bool) {
 	p.flows.mu.Lock()
 	defer p.flows.mu.Unlock()
 	for _, f := range p.flows.list {
-		if f.hasWaiting() && f.free(now) > 0 {
+		if f.hasWaiting() && f.free(now, bulk) > 0 {
 			return f.nextLine().next(), true
 		}
 	}
 	return 0, false
 }
 
-// free returns what is left of the window, which may be negative.
-func (f *flow) free(now int64) int {
+// free returns what is left of the window, which may be negative. Copies get their share of the larger window of changes.
+func (f *flow) free(now int64, p priority) int {
 	f.expire(now)
-	return f.window.size(now) - int(f.sent-f.freed)
+	if !f.lines[current].empty() {
+		p = current
+	}
+	return f.window.size(now, p) - int(f.sent-f.freed)
 }
 
 // expire gives up on the batches under way if the peer has long answered none.

@@ -242,8 +242,8 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	}
 	p.maintain()
 	if p.retired {
-		p.reroute = true
 		p.flush(urgent)
+		p.reroute = p.reroute || !l.backup.lags() // a call waits only once
 	}
 }
 

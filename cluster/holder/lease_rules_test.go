@@ -100,6 +100,29 @@ func TestRetiredHolderSendsItsLastChangesAtOnceWhileCallsWait(t *testing.T) {
 	expect(t, "waiting calls in the end", len(a.isAnswered("B", updateReceived).p.waiting), 0)
 }
 
+func TestCallWaitsAtARetiredHolderUntilTheBackupHasTheLastBatch(t *testing.T) {
+	a := holderA(t)
+	a.h.take("A", 1, 1)
+	a.ticks().h.take("A", 2, 1)
+	a.p.Retire(a.h.now, &Out{})
+	expect(t, "waiting calls", len(a.isCalled().isAnswered("B", updateReceived).p.waiting), 1)
+}
+
+func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
+	b := backupB(t)
+	var out Out
+	b.p.Receive(b.h.now, id("A"), &rpc.Message{Kind: askCopyNeeded, Epoch: 1}, &out)
+	expect(t, "the holder that B names", out.Messages[0].Node, rpc.Node{})
+}
+
+func TestOnlyALeavingHolderGrantsToASlowOwner(t *testing.T) {
+	a := holderA(t)
+	a.p.peers.contacts[id("B")].lateness.slowUntil = a.h.now + int64(slowFor)
+	a.sees("B", "A").ticks().sends("")
+	a.h.leave("A")
+	a.ticks().sends("offerLease to B")
+}
+
 func TestHolderOpensItsJournalWhileAMemberIsMissing(t *testing.T) {
 	expect(t, "open", holderA(t).misses("D").p.history.Journal.IsOpen(), true)
 }

@@ -48,3 +48,17 @@ func TestHolderIsNotIdleWhileACopyArrives(t *testing.T) {
 	a.p.lease.arrival(id("C"), 7)
 	a.isIdle(false)
 }
+
+func TestOwnerWithoutTheLeaseIsNotIdle(t *testing.T) {
+	b := backupB(t).sees("B", "A")
+	b.p.learnedAt = b.h.now // so that it starts no survey
+	b.ticks().isIdle(false)
+}
+
+func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
+	revoked, owing := holderA(t), holderA(t)
+	revoked.p.lease.backup.revocation = fresh
+	revoked.isIdle(false)
+	owing.p.lease.backup.inFlight = fresh
+	owing.isIdle(false)
+}

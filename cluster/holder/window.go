@@ -8,7 +8,7 @@ const (
 	fairStep  = minWindow / 4 // added to each result, so that windows that share a link become equal
 
 	estimateLasts = 2 * Beat               // at least, because changes leave in bursts
-	baseLasts     = 500 * time.Millisecond // at least
+	baseLasts     = 500 * time.Millisecond // on average
 	baseStep      = 5 * time.Millisecond
 )
 
@@ -20,37 +20,47 @@ const (
 type sendWindow struct {
 	best, bestBefore int   // result of this period, and of the one before
 	periodEnd        int64 // without answers the window thus shrinks, because the link may have changed
+	madeLate         bool  // the last answer was late, which the base does not explain
+	answeredAt       int64
 
 	least  time.Duration // the shortest round trip ever
 	base   time.Duration // the round trip without batches of this window
 	baseAt int64         // when an answer last confirmed it
 }
 
-// size returns the window in bytes.
-func (w *sendWindow) size(now int64) int {
+// size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
+// a crash loses those that wait, and jitter makes the estimate too low.
+func (w *sendWindow) size(now int64, p priority) int {
 	if w.doubtsBase(now) {
 		return minWindow
 	}
 	w.advance(now)
-	return min(max(w.best, w.bestBefore, minWindow), maxWindow)
+	best := max(w.best, w.bestBefore)
+	if p != bulk && !w.madeLate {
+		best *= 2
+	}
+	return min(max(best, minWindow), maxWindow)
 }
 
 // doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
 // or busy, which no smaller window cures. To tell which, the window lets the queue drain, as BBR does.
+// The windows of a node drain at the same time, or each would measure the queue of the others.
 func (w *sendWindow) doubtsBase(now int64) bool {
-	return now-w.baseAt > int64(max(baseLasts, 10*w.base))
+	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
+	return time.Duration(now).Truncate(baseLasts) > expiry
 }
+
+func (w *sendWindow) period() int64 { return int64(max(estimateLasts, 3*w.base)) }
 
 func (w *sendWindow) advance(now int64) {
 	if now < w.periodEnd {
 		return
 	}
-	period := int64(max(estimateLasts, 2*w.base))
-	if now >= w.periodEnd+period {
+	if now >= w.periodEnd+w.period() {
 		w.best = 0
 	}
 	w.best, w.bestBefore = 0, w.best
-	w.periodEnd = now + period
+	w.periodEnd = now + w.period()
 }
 
 // sample is what one answer shows.
@@ -62,7 +72,12 @@ type sample struct {
 
 // measure learns from an answer. late is the round trip at which heartbeats are late.
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
+	if w.doubtsBase(now) && now-w.answeredAt < w.period() { // a window that drains must not forget its size
+		w.periodEnd = now + w.period()
+	}
+	w.answeredAt = now
 	w.measureBase(now, s)
+	w.madeLate = s.trip >= max(late, 2*w.base)
 	allowed := max((late-w.base)/4, w.base/8)         // by which batches may prolong the round trip
 	isCalm := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
 	if isCalm || s.trip <= w.least+allowed {
