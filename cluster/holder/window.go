@@ -1,0 +1,113 @@
+package holder
+
+import "time"
+
+const (
+	minWindow = 2 << 10       // bytes; at 5 Mbit/s they take 3 ms
+	maxWindow = 1 << 20       // half of what package rpc queues
+	fairStep  = minWindow / 4 // added to each result, so that windows that share a link become equal
+
+	estimateLasts = 2 * Beat               // at least, because changes leave in bursts
+	baseLasts     = 500 * time.Millisecond // on average
+	baseStep      = 5 * time.Millisecond
+)
+
+// sendWindow estimates how many bytes may be on their way to a peer: enough to keep the link busy, but so few that
+// heartbeats and calls, which wait in the same queues of the network, do not come late.
+//
+// Each answer is an experiment. If 8 kB took twice the round trip that the window aims at, 4 kB would have been right.
+// The window is the best recent result, because a busy CPU makes many answers late, but nothing makes one early.
+type sendWindow struct {
+	best, bestBefore int   // result of this period, and of the one before
+	periodEnd        int64 // without answers the window thus shrinks, because the link may have changed
+	madeLate         bool  // the last answer was late, which the base does not explain
+	answeredAt       int64
+
+	least  time.Duration // the shortest round trip ever
+	base   time.Duration // the round trip without batches of this window
+	baseAt int64         // when an answer last confirmed it
+}
+
+// size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
+// a crash loses those that wait, and jitter makes the estimate too low.
+func (w *sendWindow) size(now int64, p priority) int {
+	if w.doubtsBase(now) {
+		return minWindow
+	}
+	w.advance(now)
+	best := max(w.best, w.bestBefore)
+	if p != bulk && !w.madeLate {
+		best *= 2
+	}
+	return min(max(best, minWindow), maxWindow)
+}
+
+// doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
+// or busy, which no smaller window cures. To tell which, the window lets the queue drain, as BBR does.
+// The windows of a node drain at the same time, or each would measure the queue of the others.
+func (w *sendWindow) doubtsBase(now int64) bool {
+	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
+	return time.Duration(now).Truncate(baseLasts) > expiry
+}
+
+func (w *sendWindow) period() int64 { return int64(max(estimateLasts, 3*w.base)) }
+
+func (w *sendWindow) advance(now int64) {
+	if now < w.periodEnd {
+		return
+	}
+	if now >= w.periodEnd+w.period() {
+		w.best = 0
+	}
+	w.best, w.bestBefore = 0, w.best
+	w.periodEnd = now + w.period()
+}
+
+// sample is what one answer shows.
+type sample struct {
+	trip time.Duration // of the batch
+	load int           // the bytes that were under way when it left, its own included
+	took time.Duration // until these were acknowledged, since the answer before them
+}
+
+// measure learns from an answer. late is the round trip at which heartbeats are late.
+func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
+	if w.doubtsBase(now) && now-w.answeredAt < w.period() { // a window that drains must not forget its size
+		w.periodEnd = now + w.period()
+	}
+	w.answeredAt = now
+	w.measureBase(now, s)
+	w.madeLate = s.trip >= max(late, 2*w.base)
+	allowed := max((late-w.base)/4, w.base/8)         // by which batches may prolong the round trip
+	isCalm := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
+	if isCalm || s.trip <= w.least+allowed {
+		w.baseAt = now
+	}
+	result := int64(s.load)
+	switch queue := s.took - w.base; {
+	case queue <= allowed/2:
+		result *= 2
+	case queue <= allowed:
+		result = result * int64(allowed) / int64(queue)
+	default:
+		result = result * int64(w.base+allowed) / int64(s.took)
+	}
+	w.advance(now)
+	w.best = max(w.best, int(result)+fairStep)
+}
+
+func (w *sendWindow) measureBase(now int64, s sample) {
+	if w.baseAt == 0 {
+		w.least, w.base, w.baseAt = s.trip, s.trip, now
+	}
+	w.least = min(w.least, s.trip)
+	w.base = min(w.base, s.trip)
+	isDrained := s.load <= 2*minWindow && w.doubtsBase(now-2*int64(s.trip))
+	if !isDrained {
+		return
+	}
+	w.base = min(s.trip, 2*w.base+baseStep) // so it takes several answers to raise it far
+	if w.base == s.trip {
+		w.baseAt = now
+	}
+}
