@@ -50,7 +50,7 @@ func (c *conn) SetLinger(seconds int) error {
 }
 
 func (c *conn) Close() error {
-	if passable, _ := c.network.passable(c.out.from, c.out.to); !passable && c.discards.Load() {
+	if passable, _ := c.out.passable(); !passable && c.discards.Load() {
 		c.out.change(func() { c.out.chunks, c.out.size = nil, 0 })
 	}
 	c.network.mu.Lock()
@@ -66,6 +66,7 @@ func (c *conn) Close() error {
 type stream struct {
 	network  *Network
 	from, to string
+	dialed   string // the address of the listener, if the stream leads there
 
 	mu                     sync.Mutex
 	changed                chan struct{} // closed and replaced at every change
@@ -116,7 +117,7 @@ func (s *stream) read(p []byte) (n int, err error) {
 		return 0, nil
 	}
 	return s.until(&s.readBy, func() progress {
-		passable, heals := s.network.passable(s.from, s.to)
+		passable, heals := s.passable()
 		switch {
 		case s.readerGone:
 			return progress{err: net.ErrClosed}
@@ -142,7 +143,7 @@ func (s *stream) read(p []byte) (n int, err error) {
 func (s *stream) write(p []byte) (n int, err error) {
 	for len(p) > 0 {
 		m, err := s.until(&s.writeBy, func() progress {
-			passable, heals := s.network.passable(s.from, s.to)
+			passable, heals := s.passable()
 			switch {
 			case s.writerGone:
 				return progress{err: net.ErrClosed}

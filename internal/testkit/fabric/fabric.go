@@ -38,6 +38,8 @@ type Network struct {
 	cuts       map[[2]string]bool
 	isolated   map[string]bool
 	healed     chan struct{} // closed and replaced after each Heal and Reconnect
+
+	blocked sync.Map // by host and address, see Block
 }
 
 // New returns a network without delays.

@@ -85,7 +85,7 @@ func (n *Network) unlisten(address string, b *backlog) {
 // when the dialing host is gone.
 func (n *Network) dial(ctx context.Context, gone <-chan struct{}, host, address string) (net.Conn, error) {
 	for {
-		ok, heals := n.passable(host, hostOf(address))
+		ok, heals := n.reaches(host, address)
 		if ok {
 			break
 		}
@@ -115,6 +115,7 @@ func (n *Network) dial(ctx context.Context, gone <-chan struct{}, host, address 
 func (n *Network) pair(host, address string) (b *backlog, client, server *conn) {
 	to := hostOf(address)
 	there, back := n.newStream(host, to), n.newStream(to, host)
+	there.dialed = address
 	client = &conn{network: n, host: host, in: back, out: there, local: addr(host), remote: addr(address)}
 	server = &conn{network: n, host: to, in: there, out: back, local: addr(address), remote: addr(host)}
 	n.mu.Lock()

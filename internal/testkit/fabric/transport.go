@@ -65,7 +65,7 @@ func (t *Transport) WriteTo(b []byte, to string) (time.Time, error) {
 
 // deliver passes a packet to the transport at the address, if there is one with room.
 func (n *Network) deliver(p *memberlist.Packet, to string) {
-	if ok, _ := n.passable(hostOf(p.From.String()), hostOf(to)); !ok {
+	if ok, _ := n.reaches(hostOf(p.From.String()), to); !ok {
 		return
 	}
 	n.mu.Lock()
