@@ -58,9 +58,9 @@ func (c *Cluster) unreachable() (errs map[string]string) {
 }
 
 // Alone reports whether this node sees no living member, although others may be deciding: it misses a seed or a failed
-// member, or it has seeds and awaits members from before its start.
+// member, or it has seeds and awaits members from before its start. A node that no member can call is alone, too.
 func (c *Cluster) Alone() bool {
-	if c.config.Members.Alone() {
+	if c.config.Members.Alone() || c.oneWay.self.Load() {
 		return true
 	}
 	return c.config.HasSeeds && c.roll.Awaits() && len(c.members.Load().living()) == 0
@@ -70,6 +70,9 @@ func (c *Cluster) Alone() bool {
 // The board follows only seconds later, so a status right after a restart would show it.
 func (c *Cluster) currentFaults() []faults.Fault {
 	list := c.faults.List()
+	if c.oneWay.self.Load() {
+		return list
+	}
 	m := c.members.Load()
 	if self, _ := m.view.Member(c.self.Name); self.State != ring.Active || len(m.living()) == 0 {
 		return list

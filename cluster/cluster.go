@@ -84,6 +84,7 @@ type Cluster struct {
 	disk       *disk.Disk
 	stats      Stats
 	observer   observer
+	oneWay     oneWay
 	takeovers  takeovers
 
 	onDrop atomic.Pointer[func(fingerprint uint64)] // see WatchDrops
@@ -138,7 +139,7 @@ func New(config Config) *Cluster {
 	c.roll = roster.NewRoll(c.self.Name)
 	c.initParts()
 	c.config.RPC.Behind = c.fellBehind
-	c.config.RPC.Heard = func(from rpc.Node) { c.heard(c.now(), from) }
+	c.config.RPC.Heard = func(from rpc.Node) { c.heard(c.now(), from, outbound) }
 	c.config.RPC.Patience = func(to rpc.Node, waited time.Duration) time.Duration { return c.peers.Patience(c.now(), to, waited) }
 	for i := range c.partitions {
 		c.partitions[i].idleUntil = &c.idleUntil[i]

@@ -7,8 +7,10 @@ import (
 )
 
 // heard notes that a frame has arrived from a peer, on any connection.
-func (c *Cluster) heard(now int64, from rpc.Node) {
-	if p := c.members.Load().peer(from); p != nil && !p.connected() && c.peers.Silent(now, from) { // the peer is back
+func (c *Cluster) heard(now int64, from rpc.Node, sign uint32) {
+	p := c.members.Load().peer(from)
+	p.note(sign)
+	if p != nil && !p.connected() && c.peers.Silent(now, from) { // the peer is back
 		p.endBackOff()
 	}
 	c.peers.MarkAlive(now, from)

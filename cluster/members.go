@@ -30,6 +30,7 @@ func (c *Cluster) newMembers(old *members) *members {
 			p = c.newPeer(m)
 		case p.failed.Load() != failed && c.peers.Silent(c.now(), p.node):
 			p = c.newPeer(m) // packets were lost, and the old connections would wait long before they send again
+			p.note(old.byName[m.Name].signs.Load())
 		}
 		p.failed.Store(failed)
 		current.byName[m.Name] = p

@@ -17,6 +17,7 @@ const (
 	gossipFails           // calls reach it, but gossip does not
 	slow                  // its answers come too late for calls
 	callsFail             // gossip reaches it, but calls fail
+	callsOut              // its calls arrive, but none reaches it
 	suspected             // only of this node: most others seem slow, so it may be the slow one
 )
 
@@ -27,6 +28,7 @@ const (
 	none    trouble = iota
 	absent          // the cluster goes on without the member
 	present         // the member takes part, but badly
+	closed          // the member cannot be called
 	troubles
 )
 
@@ -41,6 +43,7 @@ var stages = [...]struct {
 	gossipFails: {absent, patience},
 	slow:        {present, 3 * time.Second}, // the backlog after a pause takes one
 	callsFail:   {present, patience},
+	callsOut:    {closed, 0},
 	suspected:   {present, patience},
 }
 
@@ -94,11 +97,16 @@ func (c *Cluster) observe(now int64) {
 	members := c.members.Load()
 	suspicious := c.peers.SuspectsItself()
 	own, _ := members.view.Member(c.self.Name)
+	c.oneWay.review(now, own, members.byName)
+	unreached := c.oneWay.self.Load() // the node logs that, and cannot judge load or the others meanwhile
 	for _, m := range members.view.Members() {
 		o := c.observer.members[m.Name]
 		if o == nil {
 			o = &observed{Member: m}
 			c.observer.members[m.Name] = o
+		}
+		if unreached {
+			o.since = now // no patience runs out
 		}
 		if m.Name == c.self.Name {
 			c.observer.self(now, o, suspicious)
@@ -106,6 +114,9 @@ func (c *Cluster) observe(now int64) {
 		}
 		c.observer.state(o, m)
 		c.observer.policy(now, o, own.Policy)
+		if unreached {
+			continue
+		}
 		if m.State == ring.Failed || m.State == ring.Active && !suspicious {
 			c.observer.condition(now, o, c.contact(now, m, members.byName[m.Name]))
 		}
@@ -118,11 +129,13 @@ func (c *Cluster) observe(now int64) {
 type contact struct {
 	holder.Health
 	failed bool  // according to gossip
+	oneWay bool  // see oneway.go
 	err    error // of the latest call, if none has succeeded since
 }
 
 func (c *Cluster) contact(now int64, m ring.Member, p *peer) contact {
 	to := contact{Health: c.peers.Health(now, p.node), failed: m.State == ring.Failed}
+	to.oneWay = c.oneWay.toPeers[p.node].isClosed()
 	if to.failed {
 		p.failure.Store(nil) // must not count when the member is back
 	}
@@ -135,6 +148,8 @@ func (c *Cluster) contact(now int64, m ring.Member, p *peer) contact {
 func (c *contact) condition() condition {
 	silent := c.Silence >= holder.SilenceLimit
 	switch {
+	case c.oneWay:
+		return callsOut
 	case c.failed && silent:
 		return failed
 	case c.failed:
@@ -213,7 +228,10 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 	case slow:
 		w.log.Warn("a node answers too slowly, so its replicas decide; look at its load, its CPU limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
 	case callsFail:
-		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port", "node", o.Name, "error", c.err)
+		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port, and at the MTU", "node", o.Name, "error", c.err)
+	case callsOut:
+		w.log.Warn("a node calls out, but this one cannot reach it; open its ports, or restart it with the right --advertise",
+			"node", o.Name, "gossip", o.Gossip, "rpc", o.RPC)
 	case gossipFails:
 		w.log.Warn("a node answers calls but no gossip, so it counts as failed; look at the CPU load of both nodes, and if that is low, open its --gossip port for TCP and UDP", "node", o.Name)
 	}

@@ -152,7 +152,7 @@ func TestLogsNodeThatOnlyGossipReaches(t *testing.T) {
 		time.Sleep(20500 * time.Millisecond)
 		synctest.Wait()
 		line, _, _ := strings.Cut(log.next(), ` error="rpc: n2: `) // a call and a connection have failed
-		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port" node=n2`)
+		same(t, "line", line, `level=WARN msg="calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port, and at the MTU" node=n2`)
 		w.net.Heal(hostOf("n1"), hostOf("n2"))
 		time.Sleep(20 * time.Second)
 		log.want(`level=INFO msg="a node answers again" node=n2 after=19s`)

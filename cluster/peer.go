@@ -21,6 +21,7 @@ type peer struct {
 	failed   atomic.Bool           // according to gossip, which may be wrong
 	failure  atomic.Pointer[error] // of the latest call, until one succeeds
 	reported atomic.Bool           // the log says that it is sidelined
+	signs    atomic.Uint32         // of life in this round, see oneway.go
 
 	calls, messages *line
 

@@ -106,6 +106,8 @@ type MemberStatus struct {
 
 	// Unreachable has the living members to which it cannot connect, each with the error.
 	Unreachable map[string]string `json:"unreachable,omitempty"`
+	// OneWay has the members whose calls arrive here, but which it cannot call. It names itself if no member can call it.
+	OneWay []string `json:"one_way,omitempty"`
 
 	Loss          Loss      `json:"loss,omitzero"`
 	ExtendedUntil time.Time `json:"extended_until,omitzero"` // when its last word of a period or slots expires
@@ -124,6 +126,7 @@ func (c *Cluster) Status() MemberStatus {
 	s.Attendance = c.roll.Attendance()
 	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()
+	s.OneWay = c.oneWay.members()
 	if room := c.config.Room; room.HoldsExtended(c.clock()) {
 		s.ExtendedUntil = c.wallTime(room.ExtendedUntil())
 	}

@@ -27,7 +27,7 @@ func (h handler) Decide(_ context.Context, from rpc.Node, req *rpc.DecideRequest
 			}
 		}
 	}
-	h.heard(h.now(), from)
+	h.heard(h.now(), from, inbound)
 	h.prefetch(req.Groups)
 	at := h.clock()
 	for i, checks := range req.Groups {
@@ -85,7 +85,7 @@ func fill(results []rpc.GroupResult, groups []*group) {
 // Receive handles messages of the protocol.
 func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 	now := h.now()
-	h.heard(now, node)
+	h.heard(now, node, inbound)
 	out := newOutput()
 	for i := range messages {
 		m := &messages[i]
@@ -93,6 +93,7 @@ func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 		case !holder.AboutPartition(m):
 			h.peers.Receive(now, node, m, &out.Out)
 			if holder.IsPong(m) {
+				h.members.Load().peer(node).note(outbound)
 				h.readStamp(now, node, m)
 			}
 		case m.Partition < ring.Partitions:

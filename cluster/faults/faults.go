@@ -14,21 +14,21 @@ type Kind string
 
 // The faults that a node notices about itself.
 const (
-	Alone       Kind = "alone"       // it has seeds, but sees no other member
+	Alone       Kind = "alone"       // it has seeds, but sees no other member; or none can call it
 	Certificate Kind = "certificate" // its certificate expires soon, or has expired
 	Clock       Kind = "clock"       // its clock differs from those of the others
-	Credentials Kind = "credentials" // it refused a secret, tokens or certificate file
+	Credentials Kind = "credentials" // it refused or cannot read a secret, tokens or certificate file
 	Full        Kind = "full"        // it has no room for new buckets, or drops counters
 	Inert       Kind = "inert"       // its policy cannot apply some overrides
 	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
 	Lost        Kind = "lost"        // it has opened partitions without their counts
 	NearBound   Kind = "near_bound"  // overrides, names, history or blocks have used nine tenths of a bound
 	Overloaded  Kind = "overloaded"  // calls wait long for their turn
-	Policy      Kind = "policy"      // it refused a policy file, or has no files for Envoy
+	Policy      Kind = "policy"      // it refused or cannot read a policy file, or has no files for Envoy
 	Records     Kind = "records"     // it cannot save its records, or their file was damaged
 	Snapshot    Kind = "snapshot"    // it cannot save its buckets
 	Unheld      Kind = "unheld"      // it has found no holder for some of its partitions for seconds
-	Webhook     Kind = "webhook"     // it cannot deliver notices, or has dropped some
+	Webhook     Kind = "webhook"     // it cannot deliver notices in time, or has dropped some
 )
 
 // The faults that a node notices about other members.

@@ -1,0 +1,101 @@
+package cluster
+
+// A firewall or a changed address can leave a node able to call out, while no other can call it. Gossip does not show
+// that reliably, because the node refutes each report of its death. So nodes compare the two directions of their
+// connections. Silence proves nothing here: a peer that hangs, starts or is dead sends in neither direction.
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/ring"
+	"weir/rpc"
+)
+
+// The signs of life of a peer.
+const (
+	inbound  uint32 = 1 << iota // a frame has arrived on a connection that the peer has opened
+	outbound                    // it has answered a call or a heartbeat of this node
+)
+
+const (
+	oneWayRound  = time.Second // even a resting peer gives both signs in this time
+	oneWayRounds = 3           // with signs of only one direction prove that the other is closed
+	quietRounds  = 5           // without any sign end the verdict
+)
+
+// note notes a sign of life. The peer may be nil.
+func (p *peer) note(sign uint32) {
+	if p != nil && p.signs.Load()&sign == 0 {
+		p.signs.Or(sign)
+	}
+}
+
+// direction is the evidence that one direction is closed. It counts rounds, not time, so a pause of this node adds none.
+type direction struct{ missed, quiet int }
+
+// after returns the evidence after a round with these signs, of which the wanted one shows that the direction is open.
+func (d direction) after(signs, wanted uint32) direction {
+	switch {
+	case signs&wanted != 0:
+		return direction{}
+	case signs != 0:
+		return direction{missed: d.missed + 1}
+	case d.quiet+1 >= quietRounds:
+		return direction{}
+	}
+	return direction{missed: d.missed, quiet: d.quiet + 1}
+}
+
+func (d direction) isClosed() bool { return d.missed >= oneWayRounds }
+
+// oneWay knows which members can only call out.
+type oneWay struct {
+	self  atomic.Bool              // peers answer this node, but none calls it
+	names atomic.Pointer[[]string] // see MemberStatus.OneWay
+
+	// Only the goroutine that ticks the partitions uses these.
+	roundAt int64
+	toSelf  direction
+	toPeers map[rpc.Node]direction
+}
+
+func (w *oneWay) members() []string {
+	if names := w.names.Load(); names != nil {
+		return slices.Clone(*names)
+	}
+	return nil
+}
+
+// review ends a round, if that is due.
+func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
+	if now-w.roundAt < int64(oneWayRound) {
+		return
+	}
+	w.roundAt = now
+	var all uint32
+	var names []string
+	toPeers := make(map[rpc.Node]direction)
+	for name, p := range peers {
+		signs := p.signs.Swap(0)
+		all |= signs
+		to := w.toPeers[p.node].after(signs, outbound)
+		if to.missed > 0 {
+			toPeers[p.node] = to
+		}
+		if to.isClosed() {
+			names = append(names, name)
+		}
+	}
+	w.toPeers = toPeers
+	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
+		w.toSelf = w.toSelf.after(all, inbound)
+	}
+	if w.toSelf.isClosed() {
+		names = append(names, self.Name)
+	}
+	slices.Sort(names)
+	w.names.Store(&names)
+	w.self.Store(w.toSelf.isClosed())
+}
