@@ -2,6 +2,7 @@ package ring
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 )
@@ -13,6 +14,7 @@ var ErrSecret = errors.New("it has another secret")
 var (
 	errUnresolved = errors.New("the name does not resolve")
 	errLateLookup = errors.New("DNS has not answered yet")
+	errOtherPort  = errors.New("that is not its --gossip port")
 	errNoAnswer   = errors.New("no answer")
 )
 
@@ -42,7 +44,9 @@ var plainErrors = []struct {
 	part string
 	err  error
 }{
-	{"crypt", ErrSecret}, // cannot decrypt, is encrypted, encryption is configured
+	{"remote state is not encrypted", fmt.Errorf("%w, or %w", ErrSecret, errOtherPort)}, // as the answer of an HTTP server
+	{"invalid msgType", errOtherPort},
+	{"crypt", ErrSecret}, // cannot decrypt, is encrypted
 	{"connection refused", errors.New("connection refused")},
 	{"timeout", errNoAnswer},
 	{"deadline exceeded", errNoAnswer},
@@ -52,7 +56,7 @@ var plainErrors = []struct {
 	{"connection reset", errHungUp},
 }
 
-var errHungUp = errors.New("it closes the connection, as a node with another --cluster does")
+var errHungUp = errors.New("it closes the connection, as a node with another --cluster does, or a port that is not for --gossip")
 
 // newJoinError shortens an error of the gossip library, which returns only text of many lines.
 func newJoinError(address string, err error) *JoinError {

@@ -22,8 +22,8 @@ func TestNodeThatReachesNoSeedIsAlone(t *testing.T) {
 		"closed port":         {func(c *Config) { c.Seeds = []string{"10.0.0.1:1"} }, "[10.0.0.1:1: connection refused]", "[]"},
 		"name without host":   {func(c *Config) { c.Seeds, c.LookupHost = []string{"dns+weir.test:7946"}, nowhere }, "[weir.test:7946: the name does not resolve]", "[]"},
 		"another secret":      {func(c *Config) { c.Keys = secret('b') }, "[10.0.0.1:7946: it has another secret]", "[10.0.0.2:7946: it has another secret]"},
-		"no secret":           {func(c *Config) { c.Keys = nil }, "[10.0.0.1:7946: it has another secret]", "[10.0.0.2:7946: it has another secret]"},
-		"another label":       {func(c *Config) { c.Label = "blue" }, "[10.0.0.1:7946: it closes the connection, as a node with another --cluster does]", "[10.0.0.2:7946: it closes the connection, as a node with another --cluster does]"},
+		"no secret":           {func(c *Config) { c.Keys = nil }, "[10.0.0.1:7946: it has another secret]", "[10.0.0.2:7946: it has another secret, or that is not its --gossip port]"},
+		"another label":       {func(c *Config) { c.Label = "blue" }, "[10.0.0.1:7946: it closes the connection, as a node with another --cluster does, or a port that is not for --gossip]", "[10.0.0.2:7946: it closes the connection, as a node with another --cluster does, or a port that is not for --gossip]"},
 		"a host that is gone": {func(c *Config) { c.Seeds = []string{address(8)} }, "[10.0.0.8:7946: no answer]", "[]"},
 	} {
 		t.Run(name, func(t *testing.T) {

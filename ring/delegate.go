@@ -17,7 +17,7 @@ type delegate struct{ *Ring }
 func (d delegate) NodeMeta(int) []byte { return *d.metadata.Load() }
 
 // NotifyMsg implements memberlist.Delegate.
-func (delegate) NotifyMsg([]byte) {}
+func (d delegate) NotifyMsg(message []byte) { d.roster.noteUnfinished(string(message)) }
 
 // GetBroadcasts implements memberlist.Delegate.
 func (delegate) GetBroadcasts(int, int) [][]byte { return nil }

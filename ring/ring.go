@@ -230,7 +230,13 @@ func (r *Ring) View() *View { return r.view.Load() }
 func (r *Ring) Changed() <-chan struct{} { return r.changed }
 
 // SetState announces this node's state. Leaving is final.
+//
+// A leaving node that could not hand everything over sets Failed. The others then list it as failed once it has ended.
 func (r *Ring) SetState(s State) {
+	if s == Failed && r.Self().State == Leaving {
+		r.announceUnfinished()
+		return
+	}
 	r.announce(func(m *Member) {
 		if m.State != Leaving {
 			m.State = s

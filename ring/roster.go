@@ -27,6 +27,8 @@ type roster struct {
 	orderly bool                 // the last living member has left in good order
 	alone   atomic.Bool          // see Ring.Alone
 	changed chan struct{}        // capacity 1
+
+	unfinished map[string]bool // leaving members whose end is a failure
 }
 
 // run is one run of a member.
@@ -41,6 +43,8 @@ func newRoster() *roster {
 		failed:  make(map[string]time.Time),
 		left:    make(map[run]time.Time),
 		changed: make(chan struct{}, 1),
+
+		unfinished: make(map[string]bool),
 	}
 }
 
@@ -54,6 +58,9 @@ func (r *roster) alive(m Member) {
 			return
 		}
 		delete(r.members, removeOldest(r.failed))
+	}
+	if m.State != Leaving {
+		delete(r.unfinished, m.Name) // it has started again
 	}
 	r.members[m.Name] = m
 	delete(r.failed, m.Name)
@@ -79,7 +86,7 @@ func (r *roster) gone(name string, now time.Time) {
 	switch {
 	case !known || m.State == Failed:
 		return
-	case m.State == Leaving:
+	case m.State == Leaving && !r.unfinished[name]:
 		delete(r.members, name)
 		r.orderly = !r.hasLiving()
 		if len(r.left) >= maxMembers {
@@ -87,6 +94,7 @@ func (r *roster) gone(name string, now time.Time) {
 		}
 		r.left[run{name, m.Boot}] = now
 	default:
+		delete(r.unfinished, name)
 		m.State = Failed
 		r.members[name] = m
 		r.failed[name] = now

@@ -73,6 +73,7 @@ func TestNodeThatReachesNoOtherSaysSo(t *testing.T) {
 		why, other   string
 	}{
 		"closed port":  {4, l.At(1, 1), shared, l.At(1, 1) + ": connection refused", ""},
+		"HTTP port":    {6, l.At(1, 8080), shared, l.At(1, 8080) + ": it has another secret, or that is not its --gossip port", ""},
 		"unknown name": {5, "weir.invalid:7946", shared, "weir.invalid:7946: the name does not resolve", ""},
 		"other secret": {3, seed, secret("other"), seed + ": it has another secret", "other_secret: " + l.At(3, 7946) +
 			" has another secret than weir-1, so it cannot join, and limits may be too high. Give all nodes the same --secret-file"},

@@ -1,0 +1,38 @@
+package ring
+
+// A member that was leaving vanishes from the View when it ends. If it could not hand everything over, it must stay there
+// as failed. Earlier releases refuse metadata with a further state, so it says that in a message, which they ignore.
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// unfinishedRepeats is how often the message is sent, because packets get lost.
+const unfinishedRepeats = 3
+
+func unfinishedMessage(m Member) string { return fmt.Sprint("unfinished ", m.Boot, " ", m.Name) }
+
+// announceUnfinished asks all members to list this one as failed once it has ended.
+func (r *Ring) announceUnfinished() {
+	message := []byte(unfinishedMessage(r.Self()))
+	for range unfinishedRepeats {
+		for _, m := range r.roster.all() {
+			_ = r.gossip.SendToAddress(memberlist.Address{Addr: m.Gossip, Name: m.Name}, message) // this node could do nothing about an error
+		}
+		time.Sleep(gossipInterval)
+	}
+}
+
+// noteUnfinished handles the message of announceUnfinished, and ignores any other.
+func (r *roster) noteUnfinished(message string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for name, m := range r.members {
+		if m.State == Leaving && message == unfinishedMessage(m) {
+			r.unfinished[name] = true
+		}
+	}
+}
