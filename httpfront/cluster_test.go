@@ -201,7 +201,7 @@ func TestMemberThatReportsNothingHasAFault(t *testing.T) {
 		n2.join()
 		w.settle(n1)
 		got := n1.describe().Faults
-		want := faultRow{Member: "n2", Kind: "slow", Text: "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network"}
+		want := faultRow{Member: "n2", Kind: "slow", Text: "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network. If only large packets get lost, correct the MTU"}
 		if !slices.Contains(got, want) {
 			t.Errorf("%+v, want %+v", got, want)
 		}

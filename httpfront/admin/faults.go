@@ -20,6 +20,9 @@ func severity(kind faults.Kind) int {
 	}, kind)
 }
 
+// mtuAdvice ends the faults that a link which drops large packets can cause.
+const mtuAdvice = ". If only large packets get lost, correct the MTU"
+
 // faults returns everything that is wrong with the cluster, the worst first: what each member reports
 // about itself, and what this node notices about the others.
 func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Fault {
@@ -36,17 +39,23 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 		}
 		status, answered := reported[m.Name]
 		caller, err := failedCall(m.Name, reported)
+		oneWay := describeOneWay(m, reported)
 		switch {
+		case oneWay != "" && m.State == ring.Failed:
+			add(faults.Failed, oneWay)
+		case oneWay != "":
+			add(faults.Slow, oneWay)
+		case isUnreached(a.Cluster.Self(), reported): // all others seem slow or dead to it
 		case m.State == ring.Failed && len(lost) > 0:
 			add(faults.Failed, "does not answer, and may have counts that no other node has. Restart it with its snapshot")
 		case m.State == ring.Failed:
 			add(faults.Failed, "does not answer, so its replicas decide. Restart it or replace it")
 		case caller != "":
-			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none")
+			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none"+mtuAdvice)
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):
-			add(faults.Slow, "answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network")
+			add(faults.Slow, "answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network"+mtuAdvice)
 		case m.State == ring.Active && !answered:
-			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network")
+			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network"+mtuAdvice)
 		}
 		if text := a.releaseFault(m.Name, uses); text != "" {
 			add(faults.OtherPolicy, text)
@@ -119,6 +128,11 @@ func (a *Admin) absent() []overview.Fault {
 	}
 	for _, err := range a.Cluster.JoinErrors() {
 		switch {
+		case errors.Is(err, ring.ErrSecret) && err.Err.Error() != ring.ErrSecret.Error(): // it may be no node at all
+			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
+				Kind: faults.OtherSecret,
+				Text: "is a seed of " + a.Cluster.Self() + ", but " + err.Err.Error() + ". Correct --join, or give all nodes the same --secret-file",
+			}})
 		case errors.Is(err, ring.ErrSecret):
 			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
 				Kind: faults.OtherSecret,
