@@ -14,8 +14,8 @@ import (
 
 // Close leaves the cluster and stops the node. The node becomes unready, hands its partitions over, and
 // closes its listeners. If the context ends first, Close skips the remaining steps. When Close returns,
-// all goroutines of the node have ended. It fails if the last snapshot could not be written. Later calls return
-// the same error.
+// all goroutines of the node have ended, except those that wait for a file that hangs. It fails if the last counts could not
+// be saved, or have not reached the nodes that stay. Later calls return the same error.
 func (n *Node) Close(ctx context.Context) error {
 	n.closing.Do(func() { n.closeErr = n.close(ctx) })
 	return n.closeErr
@@ -27,7 +27,7 @@ func (n *Node) Kill() error {
 	n.closing.Do(func() {
 		now, cancel := context.WithDeadline(context.Background(), time.Now())
 		defer cancel()
-		n.closeErr = n.stop(now)
+		n.closeErr = n.stop(now, stopWait)
 	})
 	return n.closeErr
 }
@@ -38,32 +38,60 @@ const (
 	goodbyeTime   = 2 * time.Second        // reserved for the steps after a hand-over that takes too long
 	leaveTime     = time.Second            // reserved for the announcement that the node has left
 	retireTimeout = time.Second            // backups confirm the last changes within one round trip
+	filesTime     = 400 * time.Millisecond // reserved for closing the files
 )
 
 func (n *Node) close(ctx context.Context) error {
 	n.front.Drain()
 	wait(ctx, n.config.DrainDelay)
-	saving, cancel := context.WithTimeout(ctx, left(ctx)/3) // the hand-over needs the rest
-	defer cancel()
-	save := n.snapshot.saveLast(saving)
+	var save *lastSave
+	var forSave time.Duration // which no slow caller may use up
+	if seen, _ := n.cluster.Expected(); seen > 1 { // the only node hands nothing over, so it saves at the end
+		saving, cancel := context.WithTimeout(ctx, left(ctx)/3) // the hand-over needs the rest
+		defer cancel()
+		save = n.snapshot.saveLast(saving)
+	} else if n.config.Snapshot != "" {
+		forSave = left(ctx) / 3
+	}
 	n.ring.SetState(ring.Leaving)
-	n.handOver(ctx)
+	inTime := n.handOver(ctx)
 	// Until gossip reaches the other nodes, they send checks here, which this node redirects.
 	wait(ctx, min(gossipTime, left(ctx)/2))
 	if n.cluster.Replication().Held > 0 {
-		n.handOver(ctx) // there was no other member, but one may have joined since
+		inTime = n.handOver(ctx) // there was no other member, but one may have joined since
 	}
-	err := n.front.Close(ctx)
+	n.stopReloading()
+	closing, cancel := reserve(ctx, forSave)
+	defer cancel()
+	err := n.front.Close(closing)
 	n.settleNames(ctx)
-	if n.cluster.Replication().Held > 0 {
-		save = n.keep(ctx)
+	if n.cluster.Replication().Held > 0 || save == nil {
+		var copied bool
+		save, copied = n.keep(ctx)
+		if !inTime && !copied {
+			err = errors.Join(err, n.admitFailure())
+		}
 	}
 	n.handOverWebhooks(ctx)
-	n.leave(ctx)
+	finishing, cancel := reserve(ctx, filesTime)
+	defer cancel()
+	n.leave(finishing)
 	if ctx.Err() != nil {
 		err = errors.Join(fmt.Errorf("leaving was cut off: %w", ctx.Err()), err)
 	}
-	return errors.Join(err, save.finish(ctx), n.stop(ctx))
+	err = errors.Join(err, save.finish(finishing))
+	forEachFile := min(stopWait, max(left(ctx), filesTime)/2)
+	return errors.Join(err, n.stop(ctx, forEachFile))
+}
+
+// admitFailure has the members that stay list this node as failed, because they may lack some of its counts.
+func (n *Node) admitFailure() error {
+	if !n.othersStay() {
+		return nil
+	}
+	n.ring.SetState(ring.Failed)
+	return errors.New("the other nodes may lack counts of this one; restart it with its snapshot. " +
+		"Check the network and its MTU, or raise --drain-timeout")
 }
 
 // abandon stops a node that could not start. The others list it as failed, unless it was asked to stop.
@@ -78,7 +106,7 @@ func (n *Node) abandon(cause error) error {
 	if isMember {
 		n.leave(ctx)
 	}
-	return n.stop(ctx)
+	return n.stop(ctx, stopWait)
 }
 
 // reserve returns a context that ends so much sooner, but has at least half of the time.
@@ -88,32 +116,36 @@ func reserve(ctx context.Context, d time.Duration) (context.Context, context.Can
 }
 
 // handOver waits until other nodes hold all partitions of this one.
-func (n *Node) handOver(ctx context.Context) {
+func (n *Node) handOver(ctx context.Context) (inTime bool) {
 	ctx, cancel := reserve(ctx, goodbyeTime)
 	defer cancel()
 	if err := n.cluster.AwaitEmpty(ctx); err != nil {
 		n.log.Warn("the hand-over did not end in time, so replicas take over any partitions that this node still holds; raise --drain-timeout", "partitions", n.cluster.Replication().Held)
+		return false
 	}
+	return true
 }
 
 // keep saves the partitions that no other node could take over, because all nodes stop. The nodes
-// that stop last have the backups, so keep sends them the last changes first.
-func (n *Node) keep(ctx context.Context) *lastSave {
+// that stop last have the backups, so keep sends them the last changes first. It reports whether they have all.
+func (n *Node) keep(ctx context.Context) (save *lastSave, copied bool) {
 	ctx, cancel := reserve(ctx, leaveTime)
 	defer cancel()
 	retiring, cancel := context.WithTimeout(ctx, retireTimeout)
 	defer cancel()
-	if err := n.cluster.Retire(retiring); err != nil {
+	err := n.cluster.Retire(retiring)
+	if err != nil {
 		n.log.Warn("stopped before another node had the last counts, so callers may exceed their limits a little")
 	}
-	switch bare := n.cluster.Replication().Unreplicated; {
+	bare := n.cluster.Replication().Unreplicated
+	switch {
 	case bare == 0 || n.config.Snapshot != "":
 	case n.othersStay():
 		n.log.Warn("this node stops before another has a copy of some partitions, so their counts are lost; raise --drain-timeout, or set --snapshot", "partitions", bare)
 	default:
 		n.log.Warn("the last node stops without a snapshot, so all counts are lost; set --snapshot to keep them", "partitions", bare)
 	}
-	return n.snapshot.saveLast(ctx)
+	return n.snapshot.saveLast(ctx), err == nil && bare == 0
 }
 
 // othersStay reports whether another member is active.
@@ -135,13 +167,16 @@ func (n *Node) leave(ctx context.Context) {
 	}
 }
 
-// stop stops all parts of the node that exist so far.
-func (n *Node) stop(ctx context.Context) error {
+// stop stops all parts of the node that exist so far. It waits for the records and for the snapshot, even if the context has ended.
+func (n *Node) stop(ctx context.Context, forEachFile time.Duration) error {
+	n.stopReloading()
+	n.credentialsTimer.stop()
+	n.policyTimer.stop()
 	n.checkTimer.stop()
 	n.namesTimer.stop()
 	var errs []error
 	if n.snapshot != nil {
-		errs = append(errs, n.closeRecords(), n.snapshot.stop())
+		errs = append(errs, n.closeRecords(forEachFile), n.snapshot.stop(forEachFile))
 	}
 	if n.front != nil {
 		errs = append(errs, n.front.Close(ctx))

@@ -66,7 +66,7 @@ func TestStopClosesTheFilesAfterARegularSave(t *testing.T) {
 		s.start()
 		time.Sleep(snapshotEvery)
 		synctest.Wait()
-		err := s.stop()
+		err := s.stop(stopWait)
 		same(t, "steps", fmt.Sprint(steps, err), "[saved closed] <nil>")
 		time.Sleep(time.Second)
 	})

@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	"weir/cluster/faults"
@@ -49,19 +51,26 @@ func parseCredentials(c map[string][]byte, cluster string, now time.Time) (s *se
 }
 
 func (n *Node) newCredentialsReloader(current map[string][]byte) *reloader {
+	paths := n.config.Credentials.paths()
+	set := &fileSet{node: n, kind: faults.Credentials}
+	for _, name := range slices.Sorted(maps.Keys(paths)) {
+		read := func() (map[string][]byte, error) { return readFiles(map[string]string{name: paths[name]}) }
+		set.add(paths[name], map[string][]byte{name: current[name]}, read)
+	}
 	return &reloader{
-		paths:   n.config.Credentials.paths(),
-		read:    func() (map[string][]byte, error) { return readFiles(n.config.Credentials.paths()) },
+		paths:   paths,
+		files:   set,
+		read:    set.read,
 		applied: current,
 		apply: func(files map[string][]byte) ([]file.Problem, error) {
 			err := n.setCredentials(files)
 			if err == nil {
-				n.setFault(faults.Credentials, "")
+				set.accept()
 			}
 			return nil, err
 		},
 		refuse: func(problem string) {
-			n.reportFault(faults.Credentials, "refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is fixed: "+problem)
+			set.refuse("refused a new secret, tokens or certificate file and goes on with the old ones. After a restart it cannot return until this is fixed: " + problem)
 		},
 	}
 }

@@ -38,11 +38,9 @@ func (n *Node) reportFault(kind faults.Kind, text string) {
 	n.config.Log.Error("this node "+text, "fault", kind)
 }
 
-// check looks for changed files and for faults, and erases old refusals. It runs every two seconds.
+// check looks for faults, and erases old refusals. It runs every two seconds, and must not wait for a file.
 func (n *Node) check(ctx context.Context) {
 	n.limiter.EraseRefusals()
-	n.reload(false)
-	n.checkDomains()
 	n.checkMembers()
 	n.checkExpected()
 	n.checkHolders()

@@ -33,10 +33,10 @@ func TestEmptyDirectoryForEnvoyIsAFault(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.checkTimer.stop()
-	n.check(t.Context())
+	n.policyTimer.stop()
+	n.reloadPolicyFiles(false)
 	same(t, "empty", n.cluster.Faults().Text(faults.Policy), "has no rules for Envoy, so it allows every call. Add a file to "+dir)
 	mountConfigMap(t, dir, "a")
-	n.check(t.Context())
+	n.reloadPolicyFiles(false)
 	same(t, "with a file", n.cluster.Faults().Text(faults.Policy), "")
 }

@@ -12,7 +12,19 @@ import (
 )
 
 // checkMembers reports a fault while this node sees no other member, fewer than it expects, or none that it can call.
-func (n *Node) checkMembers() { n.setVaryingFault(faults.Alone, n.describeMembers()) }
+// It also does while no member can call this node.
+func (n *Node) checkMembers() {
+	if n.cluster.Alone() && slices.Contains(n.cluster.Status().OneWay, n.self.Name) {
+		n.setFault(faults.Alone, describeUnreached(n.self))
+		return
+	}
+	n.setVaryingFault(faults.Alone, n.describeMembers())
+}
+
+func describeUnreached(self ring.Member) string {
+	return "calls out, but no other node can reach it, so limits may be too high. Open " + self.Gossip + " and " + self.RPC +
+		" to all nodes. If its address has changed, restart it with the right --advertise"
+}
 
 func (n *Node) describeMembers() string {
 	const alone = "sees no other member and counts alone, so limits may be too high"
@@ -25,7 +37,7 @@ func (n *Node) describeMembers() string {
 		return describeUnreachable(n.cluster.Status().Unreachable, seen-1)
 	case n.ring.Alone():
 		return describeSearch(alone, self.Gossip, errs)
-	case n.cluster.Alone():
+	case n.cluster.Alone() && seen == 1:
 		return alone + ". Its snapshot names other members, but --join leads to none. Check --join and its DNS names. " +
 			"If the others are gone for good, run weir dismiss"
 	}

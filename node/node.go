@@ -4,6 +4,7 @@
 package node
 
 import (
+	"context"
 	"log/slog"
 	"net/netip"
 	"sync"
@@ -102,6 +103,12 @@ type Node struct {
 	warnedOfChecks      sync.Once
 	credentialsReloader *reloader
 	policyReloader      *reloader
+
+	// Files may hang, so the checks read none.
+	credentialsTimer, policyTimer periodic
+	reloading                     context.Context // ends when the node reads no further files
+	stopReloading                 context.CancelFunc
+	damagedRecords                background[bool] // the copy of a damaged file exists
 
 	closing  sync.Once
 	closeErr error

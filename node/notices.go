@@ -20,6 +20,7 @@ import (
 const (
 	lastDeliveries = 20 * time.Second // the longest time for which a stopping node delivers webhooks that no other has adopted
 	dropsShownFor  = time.Hour
+	lateDelivery   = time.Minute
 )
 
 // WebhookStats describes the deliveries to Config.Webhook.
@@ -106,16 +107,20 @@ func chatCode(text string) string {
 	return "`" + chatEscapes.Replace(text) + "`"
 }
 
-// checkWebhook reports a fault while deliveries fail, and for some time after an event was dropped.
+// checkWebhook reports a fault while deliveries fail or are late, and for some time after an event was dropped.
 func (n *Node) checkWebhook() {
-	n.setVaryingFault(faults.Webhook, describeWebhook(n.webhook.Stats(), time.Now()))
+	n.setVaryingFault(faults.Webhook, describeWebhook(n.webhook.Stats(), n.webhook.LongestWait(), time.Now()))
 }
 
 // describeWebhook returns the text of the fault, or "".
-func describeWebhook(s webhook.Stats, now time.Time) string {
+func describeWebhook(s webhook.Stats, waited time.Duration, now time.Time) string {
 	var problems []string
-	if s.Failing > 0 {
-		problems = append(problems, fmt.Sprintf("cannot deliver webhooks (%s), and keeps trying; %d queued. Check the receiver of --webhook", s.LastFailure, s.Queued))
+	cause := s.LastFailure
+	if s.Failing == 0 {
+		cause = "one has waited " + waited.Round(time.Second).String()
+	}
+	if s.Failing > 0 || waited >= lateDelivery {
+		problems = append(problems, fmt.Sprintf("cannot deliver webhooks (%s), and keeps trying; %d queued. Check the receiver of --webhook", cause, s.Queued))
 	}
 	if now.Sub(s.DroppedAt) < dropsShownFor {
 		problems = append(problems, fmt.Sprintf("has dropped webhooks (%s); %d since it started. weir usage lists the customers above a threshold", s.LastDrop, s.Dropped))

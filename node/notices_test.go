@@ -1,7 +1,11 @@
 package node
 
 import (
+	"log/slog"
+	"net/http"
+	"strconv"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/api/webhook"
@@ -15,7 +19,7 @@ func TestDroppedWebhooksAreAFaultForAnHour(t *testing.T) {
 		time.Hour - 1: "has dropped webhooks (status 410); 2 since it started. weir usage lists the customers above a threshold",
 		time.Hour:     "",
 	} {
-		if got := describeWebhook(stats, now.Add(since)); got != want {
+		if got := describeWebhook(stats, 0, now.Add(since)); got != want {
 			t.Errorf("after %s: got %q, want %q", since, got, want)
 		}
 	}
@@ -34,4 +38,30 @@ func TestNoticeIsASentenceThatMentionsNobody(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
+}
+
+// slowReceiver accepts each webhook after 11 seconds.
+type slowReceiver struct{}
+
+func (slowReceiver) RoundTrip(*http.Request) (*http.Response, error) {
+	time.Sleep(11 * time.Second)
+	return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
+}
+
+func TestNoticeThatWaitsAMinuteIsAFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := webhook.New(webhook.Config{URL: "https://receiver.invalid", Log: slog.New(slog.DiscardHandler), Transport: slowReceiver{}})
+		defer s.Close(t.Context())
+		for i := range 500 {
+			s.Send(strconv.Itoa(i), nil)
+		}
+		after := func(d time.Duration) string {
+			time.Sleep(d)
+			return describeWebhook(s.Stats(), s.LongestWait(), time.Now())
+		}
+		same(t, "before", after(time.Minute-1), "")
+		same(t, "after a minute", after(1),
+			"cannot deliver webhooks (one has waited 1m0s), and keeps trying; 460 queued. Check the receiver of --webhook")
+		same(t, "in the end", after(time.Hour), "")
+	})
 }

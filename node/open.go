@@ -27,6 +27,7 @@ import (
 func Open(ctx context.Context, config Config) (*Node, error) {
 	config = config.withDefaults()
 	n := &Node{config: config, log: throttled(config.Log)}
+	n.reloading, n.stopReloading = context.WithCancel(context.Background())
 	if err := n.open(ctx); err != nil {
 		return nil, errors.Join(err, n.abandon(err))
 	}
@@ -90,6 +91,8 @@ func (n *Node) open(ctx context.Context) error {
 	n.serveWebhooks()
 	n.cluster.Open(n.certificates.listenRPC(ports.rpc))
 	n.checkTimer.start(checkEvery, n.check)
+	n.credentialsTimer.start(checkEvery, func(context.Context) { n.reloadCredentials(false) })
+	n.policyTimer.start(checkEvery, func(context.Context) { n.reloadPolicyFiles(false) })
 	n.namesTimer.start(checkEvery, func(ctx context.Context) { n.limiter.TidyNames(ctx, false) })
 	if err := n.cluster.AwaitExpected(ctx); err != nil {
 		return err

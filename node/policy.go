@@ -80,8 +80,10 @@ func (c Config) logWarnings(warnings []file.Problem) {
 const noDomains = " has no files; add one with a domain and its descriptors"
 
 func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader {
+	set := n.policyFiles(c, current)
 	return &reloader{
-		read:    c.readPolicy,
+		files:   set,
+		read:    set.read,
 		applied: current,
 		apply: func(files map[string][]byte) ([]file.Problem, error) {
 			p, warnings, err := c.parsePolicy(files)
@@ -96,7 +98,7 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 				return nil, errors.New(c.EnvoyConfig + noDomains)
 			}
 			n.limiter.SetPolicy(p)
-			n.setFault(faults.Policy, "")
+			set.accept()
 			n.ring.SetPolicy(p.Hash())
 			n.config.Log.Info("policy reloaded", "policy", p.Hash())
 			c.logWarnings(warnings)
@@ -108,7 +110,7 @@ func (n *Node) newPolicyReloader(c Config, current map[string][]byte) *reloader 
 			if problem == c.EnvoyConfig+noDomains {
 				restart = "It would start without limits for Envoy"
 			}
-			n.reportFault(faults.Policy, "refused its policy file and goes on with the old one. "+restart+" until this is fixed: "+problem)
+			set.refuse("refused its policy file and goes on with the old one. " + restart + " until this is fixed: " + problem)
 		},
 	}
 }
@@ -153,23 +155,23 @@ func (n *Node) askForSnapshots(bucket string) {
 	}
 }
 
-// readPolicy returns the policy file and the files of domains, as far as they are configured.
-func (c Config) readPolicy() (files map[string][]byte, err error) {
-	files = map[string][]byte{}
-	if c.EnvoyConfig != "" {
-		if files, err = file.ReadDomains(c.EnvoyConfig); err != nil {
-			return nil, err
-		}
-	}
-	if c.PolicyFile != "" {
-		if files[policyName], err = file.Read(c.PolicyFile); err != nil {
+// policyFiles returns the policy file and the files of domains, as far as they are configured.
+func (n *Node) policyFiles(c Config, current map[string][]byte) *fileSet {
+	set := &fileSet{node: n, kind: faults.Policy}
+	domains := maps.Clone(current)
+	delete(domains, policyName)
+	set.add(c.EnvoyConfig, domains, func() (map[string][]byte, error) { return file.ReadDomains(c.EnvoyConfig) })
+	set.add(c.PolicyFile, map[string][]byte{policyName: current[policyName]}, func() (map[string][]byte, error) {
+		text, err := file.Read(c.PolicyFile)
+		if err != nil {
 			return nil, &ConfigError{"policy", err}
 		}
-	}
-	return files, nil
+		return map[string][]byte{policyName: text}, nil
+	})
+	return set
 }
 
-// parsePolicy returns the policy of the files from readPolicy.
+// parsePolicy returns the policy of the files from policyFiles.
 func (c Config) parsePolicy(files map[string][]byte) (p *policy.Policy, warnings []file.Problem, err error) {
 	p = c.Policy
 	if c.PolicyFile != "" {

@@ -49,8 +49,8 @@ func TestDomainsFollowTheirDirectory(t *testing.T) {
 		{"a", "a, 3 applied, fault false"},
 	} {
 		mountConfigMap(t, dir, strings.Fields(step.domains)...)
-		n.reload(false)
-		n.reload(false)
+		n.reloadPolicyFiles(false)
+		n.reloadPolicyFiles(false)
 		p, known := n.limiter.Policy(), ""
 		for _, name := range []string{"a", "b"} {
 			if _, ok := p.Domain(name); ok {

@@ -29,10 +29,12 @@ func (n *Node) openRecords() {
 		n.log.Info("records loaded", "file", n.recordsPath(), "overrides", set.Size(records.Overrides).Records,
 			"names", set.Size(records.Names).Records, "skipped_bytes", loaded.Skipped)
 		if loaded.Damaged {
+			n.damagedRecords.latest = true
 			n.setFault(faults.Records, n.describeDamage())
 			return
 		}
 	}
+	n.damagedRecords.latest = n.hasDamagedCopy()
 	n.checkRecords()
 }
 
@@ -95,12 +97,19 @@ func (n *Node) describeRecordsFile() string {
 	return ""
 }
 
-// describeDamagedCopy returns the fault that lasts while the copy of a damaged file exists, or "".
+// describeDamagedCopy returns the fault that lasts while the copy of a damaged file exists, or "". It goes by
+// the look that its last call began.
 func (n *Node) describeDamagedCopy() string {
-	if _, err := os.Lstat(n.recordsPath() + recordfile.DamagedSuffix); err == nil {
+	n.damagedRecords.begin(n.hasDamagedCopy)
+	if n.damagedRecords.latest {
 		return n.describeDamage()
 	}
 	return ""
+}
+
+func (n *Node) hasDamagedCopy() bool {
+	_, err := os.Lstat(n.recordsPath() + recordfile.DamagedSuffix)
+	return err == nil
 }
 
 func (n *Node) describeDamage() string {
@@ -109,8 +118,8 @@ func (n *Node) describeDamage() string {
 }
 
 // closeRecords saves the last records.
-func (n *Node) closeRecords() error {
-	ctx, cancel := context.WithTimeout(context.Background(), stopWait)
+func (n *Node) closeRecords(within time.Duration) error {
+	ctx, cancel := context.WithTimeout(context.Background(), within)
 	defer cancel()
 	if err := n.cluster.CloseRecords(ctx); err != nil {
 		return fmt.Errorf("the last records were not written: %w", err)

@@ -2,6 +2,7 @@ package node
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type reloader struct {
 	read   func() (files map[string][]byte, err error)
 	apply  func(files map[string][]byte) (warnings []file.Problem, err error)
 	refuse func(problem string) // handles missing and invalid files
+	files  *fileSet             // behind read; may be nil
 
 	mu       sync.Mutex
 	applied  map[string][]byte // the files in force
@@ -57,6 +59,17 @@ func (r *reloader) reload(force bool) (warnings []file.Problem, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	files, err := r.read()
+	if errors.Is(err, errStopping) {
+		return nil, err
+	}
+	stale := r.files.stale()
+	warnings, err = r.update(files, err, force && stale == nil)
+	return warnings, cmp.Or(stale, err)
+}
+
+// update handles the result of a read. The caller must hold mu.
+func (r *reloader) update(files map[string][]byte, readErr error, force bool) (warnings []file.Problem, err error) {
+	err = readErr
 	if err == nil {
 		if !force && r.failures == 0 && maps.EqualFunc(files, r.applied, bytes.Equal) {
 			return nil, nil
@@ -101,14 +114,22 @@ func (r *reloader) explain(err error) string {
 
 // Reload reads the policy and the credentials again, and logs the result. Invalid files change
 // nothing. The node also reloads by itself when a file changes.
-func (n *Node) Reload() { n.reload(true) }
+// Reload waits only a few seconds for a file that hangs.
+func (n *Node) Reload() {
+	n.reloadCredentials(true)
+	n.reloadPolicyFiles(true)
+}
 
-func (n *Node) reload(force bool) {
+func (n *Node) reloadCredentials(force bool) {
 	_, _ = n.credentialsReloader.reload(force)
+	n.checkCertificate()
+}
+
+func (n *Node) reloadPolicyFiles(force bool) {
 	if n.config.hasPolicyFiles() {
 		_, _ = n.policyReloader.reload(force)
+		n.checkDomains()
 	}
-	n.checkCertificate()
 }
 
 // periodic runs a function at regular intervals. The zero value runs nothing.

@@ -24,6 +24,8 @@ import (
 const (
 	// snapshotEvery is how often a running node saves its buckets. A write that takes longer is a fault.
 	snapshotEvery = 30 * time.Second
+	// maxUnwritten is how long a change may wait for the disk before that is a fault.
+	maxUnwritten = 5 * time.Second
 	// stopWait is how long a node that stops waits for a regular write that is under way.
 	stopWait = 5 * time.Second
 )
@@ -47,6 +49,7 @@ type snapshots struct {
 	overdue             bool           // the last save has outlasted the time for stopping
 	unusable            atomic.Bool    // the file could not be loaded, and is still there
 	soon                atomic.Bool    // see saveSoon
+	lastWrite           time.Duration  // how long the last regular write of changes took
 
 	mu       sync.Mutex
 	problems [2]string // of the last save, and of the last write of changes
@@ -161,7 +164,7 @@ func (s *snapshots) start() {
 
 // stop stops the regular saves and unlocks the file. If a write hangs, the file stays locked until
 // that write ends.
-func (s *snapshots) stop() error {
+func (s *snapshots) stop(within time.Duration) error {
 	s.timer.stop()
 	s.changesTimer.stop()
 	if s.lock == nil {
@@ -178,7 +181,7 @@ func (s *snapshots) stop() error {
 	select {
 	case err := <-closed:
 		return err
-	case <-time.After(stopWait):
+	case <-time.After(within):
 		return nil
 	}
 }
@@ -189,10 +192,7 @@ func (s *snapshots) saveSoon() { s.soon.Store(true) }
 // save saves the buckets. If the disk hangs, save returns when the context ends, and the save may
 // finish later.
 func (s *snapshots) save(ctx context.Context) error {
-	if s.keepsFile() {
-		return errUnusable
-	}
-	return s.await(ctx, s.begin(s.write), &s.problems[0])
+	return s.await(ctx, s.begin(s.write))
 }
 
 // begin starts a save, which runs after the one that is under way.
@@ -201,6 +201,10 @@ func (s *snapshots) begin(write func() error) <-chan error {
 	s.writing.Go(func() {
 		s.saving.Lock()
 		defer s.saving.Unlock()
+		if s.keepsFile() {
+			result <- errUnusable
+			return
+		}
 		result <- write()
 	})
 	return result
@@ -208,17 +212,43 @@ func (s *snapshots) begin(write func() error) <-chan error {
 
 var errUnusable = errors.New("a file that this node cannot use is in the way")
 
+var errUnwritten = errors.New("changes have waited " + maxUnwritten.String() + " for the disk")
+
+// saveChanges writes the changes. If that fails or is late, it reports a fault, which lasts until a write is in time.
 func (s *snapshots) saveChanges(ctx context.Context) {
 	if s.unusable.Load() {
 		return
 	}
-	result := make(chan error, 1)
-	s.writing.Go(func() { result <- s.changes() })
-	_ = s.await(ctx, result, &s.problems[1])
+	waited := s.lastWrite + cluster.SaveChangesEvery // by a change that has just missed the last write
+	overdue := time.After(max(maxUnwritten-waited, time.Second))
+	began := time.Now()
+	result := s.beginChanges()
+	var late error
+	for {
+		select {
+		case err := <-result:
+			s.lastWrite = time.Since(began)
+			s.report(&s.problems[1], cmp.Or(err, late))
+			return
+		case <-overdue:
+			late = errUnwritten
+			s.report(&s.problems[1], late)
+		case <-ctx.Done():
+			return
+		}
+	}
 }
 
-// await waits for the result of a write, and reports a fault if it fails or takes too long.
-func (s *snapshots) await(ctx context.Context, result <-chan error, problem *string) error {
+// beginChanges starts a write of the changes.
+func (s *snapshots) beginChanges() <-chan error {
+	result := make(chan error, 1)
+	s.writing.Go(func() { result <- s.changes() })
+	return result
+}
+
+// await waits for the result of a save, and reports a fault if it fails or takes too long.
+func (s *snapshots) await(ctx context.Context, result <-chan error) error {
+	problem := &s.problems[0]
 	slow := time.NewTimer(snapshotEvery)
 	defer slow.Stop()
 	for {
@@ -236,6 +266,9 @@ func (s *snapshots) await(ctx context.Context, result <-chan error, problem *str
 
 // report notes how a write has ended. The fault lasts until both kinds of write succeed.
 func (s *snapshots) report(problem *string, err error) {
+	if errors.Is(err, errUnusable) {
+		return // the fault from the start says more
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	*problem = s.describe(err)
@@ -267,6 +300,10 @@ func (s *snapshots) keepsFile() bool {
 func (s *snapshots) describe(err error) string {
 	if err == nil {
 		return ""
+	}
+	if errors.Is(err, errUnwritten) { // without the time of the last write, or the log would get a line for each
+		return fmt.Sprintf("cannot save its counts to %s: %s. If all nodes stop, the latest counts are lost. Fix the disk or the mount",
+			s.path, err)
 	}
 	return fmt.Sprintf("cannot save its counts to %s: %s; %s. If all nodes stop, later counts are lost. Fix the disk or free some space; the node tries again every %s",
 		s.path, s.cause(err), s.content(), snapshotEvery)

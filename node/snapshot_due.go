@@ -14,8 +14,13 @@ const smallLog = 5_000_000
 func (s *snapshots) saveWhenDue() func(context.Context) {
 	last := time.Now()
 	var err error
+	var inflated background[bool]
+	isInflated := func() bool { return sizeOf(s.path+".changes") > max(smallLog, 2*sizeOf(s.path)) }
 	return func(ctx context.Context) {
-		isUrgent := err == nil && sizeOf(s.path+".changes") > max(smallLog, 2*sizeOf(s.path))
+		isUrgent := err == nil && inflated.get(ctx, isInflated)
+		if ctx.Err() != nil {
+			return
+		}
 		if isUrgent || time.Since(last) >= snapshotEvery {
 			err = s.save(ctx)
 			last = time.Now()

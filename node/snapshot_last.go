@@ -9,6 +9,7 @@ import (
 type lastSave struct {
 	snapshots *snapshots
 	pending   <-chan error // nil once the save has ended
+	changes   <-chan error // of a write of changes that began with it; may be nil
 	err       error
 }
 
@@ -17,14 +18,14 @@ type lastSave struct {
 func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 	s.timer.stop()
 	l := &lastSave{snapshots: s}
-	switch {
-	case s.path == "":
-	case s.keepsFile():
-		l.err = errUnusable
-	default:
-		l.pending = s.begin(s.last)
-		l.wait(ctx)
+	if s.path == "" {
+		return l
 	}
+	if !s.unusable.Load() {
+		l.changes = s.beginChanges()
+	}
+	l.pending = s.begin(s.last)
+	l.wait(ctx)
 	return l
 }
 
@@ -41,7 +42,8 @@ func (l *lastSave) wait(ctx context.Context) {
 	}
 }
 
-// finish waits for the save until the context ends, and returns why the snapshot is missing, or nil.
+// finish waits for the save until the context ends, and returns why the snapshot is missing, or nil. A snapshot that is
+// only late is no error if the change log is complete.
 func (l *lastSave) finish(ctx context.Context) error {
 	l.wait(ctx)
 	if l.err == nil {
@@ -49,6 +51,20 @@ func (l *lastSave) finish(ctx context.Context) error {
 	}
 	s := l.snapshots
 	s.overdue = l.pending != nil
+	if s.overdue && l.hasChanges() {
+		s.log.Warn("stopped before the last snapshot was complete, so only short rate limits may lack counts; raise --drain-timeout")
+		return nil
+	}
 	s.log.Error("stopped before the snapshot was written; "+s.content(), "error", l.err)
 	return fmt.Errorf("the last snapshot was not written: %w", l.err)
+}
+
+// hasChanges reports whether the disk has the changes from before the save.
+func (l *lastSave) hasChanges() bool {
+	select {
+	case err := <-l.changes:
+		return err == nil
+	default:
+		return false
+	}
 }

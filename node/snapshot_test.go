@@ -167,7 +167,7 @@ func TestSnapshotThatCannotBeSavedIsAFault(t *testing.T) {
 		s := stubSnapshots(path, &reported, full, good, slow)
 		s.start()
 		time.Sleep(140 * time.Second)
-		if err := s.stop(); err != nil {
+		if err := s.stop(stopWait); err != nil {
 			t.Error(err)
 		}
 		const (

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"sync"
 	"syscall"
 	"time"
 
@@ -53,11 +54,13 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	notifySystemd(log, "STATUS=joining the cluster")
 	garbage := garbageLimit{100}
 	stopAdjusting := garbage.adjustOften()
-	n, err := program.Open(running, config)
+	n, err := awaitStart(running, f.DrainTimeout, func() (*node.Node, error) { return program.Open(running, config) })
 	stopAdjusting()
 	switch {
 	case errors.Is(err, context.Canceled):
 		return exitOK, nil // stopped while it started
+	case errors.Is(err, errStartHangs):
+		return exitFailed, err
 	case err != nil:
 		return exitUsage, f.explain(err)
 	}
@@ -67,14 +70,15 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 		printReady(out.stdout, f.LogFormat, n.Self(), n.EnvoyAddress())
 		notifySystemd(log, "READY=1\nSTATUS=ready for traffic")
 	}
+	var reloads sync.WaitGroup
+	defer reloads.Wait() // Close ends the wait for a file
+	reloads.Go(func() { reloadAtSignals(running, hangups, n.Reload) })
 	seconds := time.NewTicker(time.Second)
 	defer seconds.Stop()
 	for running.Err() == nil {
 		select {
 		case <-seconds.C:
 			garbage.adjust()
-		case <-hangups:
-			n.Reload()
 		case <-running.Done():
 		}
 	}

@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
+
+	"weir/node"
 )
 
 // untilSignal returns a context that ends with the first SIGINT or SIGTERM. A later one ends the
@@ -43,5 +46,40 @@ func obey(signals <-chan os.Signal, stop, abort func()) {
 			abort()
 			return
 		}
+	}
+}
+
+// reloadAtSignals calls reload after each signal, until the context ends.
+func reloadAtSignals(running context.Context, signals <-chan os.Signal, reload func()) {
+	for {
+		select {
+		case <-signals:
+			reload()
+		case <-running.Done():
+			return
+		}
+	}
+}
+
+var errStartHangs = errors.New("the node was still starting at the end of --drain-timeout; check the disks and mounts of its files")
+
+// awaitStart returns the result of open. A file may hang, so once the context has ended, it waits only for the timeout.
+func awaitStart(running context.Context, timeout time.Duration, open func() (*node.Node, error)) (*node.Node, error) {
+	var n *node.Node
+	var err error
+	opened := make(chan struct{})
+	go func() {
+		defer close(opened)
+		n, err = open()
+	}()
+	select {
+	case <-opened:
+	case <-running.Done():
+	}
+	select {
+	case <-opened:
+		return n, err
+	case <-time.After(timeout):
+		return nil, errStartHangs
 	}
 }

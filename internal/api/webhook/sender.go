@@ -137,6 +137,20 @@ func (s *Sender) Stats() Stats {
 	return stats
 }
 
+// LongestWait returns how long the oldest event has been queued, or 0. The Sender may be nil.
+func (s *Sender) LongestWait() (longest time.Duration) {
+	if s == nil {
+		return 0
+	}
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, e := range s.queued {
+		longest = max(longest, now.Sub(e.since))
+	}
+	return longest
+}
+
 func (s *Sender) work(ctx context.Context, events <-chan *event) {
 	for {
 		select {
