@@ -174,8 +174,8 @@ groups:
         expr: weir_fault{kind="alone"} == 1
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} sees no other weir node and counts alone"
-          description: "It has seeds, but none of them answers, so callers get their limits once more from this node. Check its --join, that its secret and --cluster are those of the others, and that port 7946 is open between them for TCP and UDP. It joins within seconds once a seed answers."
+          summary: "{{ $labels.instance }} sees no other weir node, or none can reach it, so it counts alone"
+          description: "Callers get their limits once more from this node. If weir status says that it calls out, check its --advertise and its ports 7946 and 7947. Otherwise no seed answers: check its --join, that its secret and --cluster are those of the others, and that port 7946 is open between them for TCP and UDP. It joins within seconds once a seed answers."
       - alert: WeirHasTooFewNodes
         expr: weir_fault{kind="absent"} == 1
         labels: {severity: warning}
@@ -205,13 +205,13 @@ groups:
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused a new policy and keeps the old one, or has no rules for Envoy"
+          summary: "{{ $labels.instance }} refused or cannot read a new policy and keeps the old one, or has no rules for Envoy"
           description: "With an invalid file it does not start again; with an empty --envoy-config it starts without limits. weir status names the line, and so does weir policy check FILE. Correct the file, or put the old one back; the node loads it within seconds."
       - alert: WeirCredentialsWereRefused
         expr: weir_fault{kind="credentials"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refused a new secret, tokens or certificate and keeps the old ones"
+          summary: "{{ $labels.instance }} refused or cannot read a new secret, tokens or certificate and keeps the old ones"
           description: "After a restart it could not return. weir status names the file and the error. Correct it; the node loads all of these files within seconds."
       - alert: WeirCertificateExpires
         expr: weir_fault{kind="certificate"} == 1
@@ -224,7 +224,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot save its counts, or found their file damaged"
-          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
+          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full, slow or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
       - alert: WeirRecordsAreNotSaved
         expr: weir_fault{kind="records"} == 1
         labels: {severity: warning}
@@ -261,7 +261,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot deliver notices, or has dropped some"
+          summary: "{{ $labels.instance }} cannot deliver notices in time, or has dropped some"
           description: "weir status names the cause. Fix the receiver; the node retries for three days. After a drop, weir usage lists the customers above a threshold, and the alert ends in an hour."
       - alert: WeirClockIsWrong
         expr: weir_fault{kind="clock"} == 1
