@@ -20,7 +20,8 @@ func (r *Ring) announceUnfinished() {
 	message := []byte(unfinishedMessage(r.Self()))
 	for range unfinishedRepeats {
 		for _, m := range r.roster.all() {
-			_ = r.gossip.SendToAddress(memberlist.Address{Addr: m.Gossip, Name: m.Name}, message) // this node could do nothing about an error
+			to := memberlist.Address{Addr: m.Gossip, Name: m.Name}
+			_ = r.gossip.SendToAddress(to, message) // this node could do nothing about an error
 		}
 		time.Sleep(gossipInterval)
 	}

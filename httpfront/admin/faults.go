@@ -131,7 +131,8 @@ func (a *Admin) absent() []overview.Fault {
 		case errors.Is(err, ring.ErrSecret) && err.Err.Error() != ring.ErrSecret.Error(): // it may be no node at all
 			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
 				Kind: faults.OtherSecret,
-				Text: "is a seed of " + a.Cluster.Self() + ", but " + err.Err.Error() + ". Correct --join, or give all nodes the same --secret-file",
+				Text: "is a seed of " + a.Cluster.Self() + ", but " + err.Err.Error() +
+					". Correct --join, or give all nodes the same --secret-file",
 			}})
 		case errors.Is(err, ring.ErrSecret):
 			list = append(list, overview.Fault{Member: err.Address, Fault: faults.Fault{
