@@ -75,6 +75,7 @@ def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
             "font": False,  # it would come from the internet
             "features": ["content.code.copy", "navigation.footer", "search.highlight"],
         },
+        "extra_css": ["site.css"],
         "plugins": ["search", "offline"],
         "extra": {"homepage": "index.html", "polyfills": ["iframe-worker.js"]},
         # Only what a code host does, too. The default set would give $, ^ and ~ a meaning.
