@@ -38,7 +38,7 @@ func TestFirstLogLinesDescribeTheNode(t *testing.T) {
 		args []string
 		want []string
 	}{
-		{nil, []string{"level=INFO msg=starting version=" + version + " policy=built-in hash=" + builtIn + " seeds=none on=nothing"}},
+		{nil, []string{"level=INFO msg=starting version=" + version + " policy=built-in hash=" + builtIn + " seeds=none on=" + noFeatures}},
 		{
 			[]string{"--join", "a:1,b:2", "--policy", path, "--secret-file", "s", "--tokens-file", "t", "--tls-cert", "c", "--tls-key", "k", "--tls-ca", "a", "--snapshot", "s", "--forward-auth", "--replicas", "0"},
 			[]string{"level=INFO msg=starting version=" + version + " policy=" + path + " hash=" + own + " seeds=a:1,b:2" +
@@ -47,7 +47,7 @@ func TestFirstLogLinesDescribeTheNode(t *testing.T) {
 		{
 			[]string{"--http", "192.0.2.1:8080", "--rpc", "192.0.2.1:7947", "--insecure"},
 			[]string{
-				"level=INFO msg=starting version=" + version + " policy=built-in hash=" + builtIn + " seeds=none on=nothing",
+				"level=INFO msg=starting version=" + version + " policy=built-in hash=" + builtIn + " seeds=none on=" + noFeatures,
 				`level=WARN msg="the built-in policy has the limits of a chat API; write your own and name it with --policy"`,
 				`level=WARN msg="every machine that reaches --http may spend and clear limits; require tokens with --tokens-file" address=192.0.2.1:8080`,
 				`level=WARN msg="other machines can reach unprotected ports, as --insecure allows" addresses="--rpc 192.0.2.1:7947"`,
@@ -84,3 +84,5 @@ func TestNodeWithoutPolicySaysHowToWriteOne(t *testing.T) {
 	}
 	same(t, "advice for nodes with limits of their own", log.String(), "")
 }
+
+const noFeatures = `"no optional features, such as TLS or snapshots"`

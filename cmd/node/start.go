@@ -35,7 +35,7 @@ func (f *serveFlags) logStart(log *slog.Logger, rules *policy.Policy, traces boo
 		"policy", cmp.Or(f.Policy, "built-in"),
 		"hash", rules.Hash(),
 		"seeds", cmp.Or(strings.Join(f.Join, ","), "none"),
-		"on", cmp.Or(strings.Join(on, ", "), "nothing"),
+		"on", cmp.Or(strings.Join(on, ", "), "no optional features, such as TLS or snapshots"),
 	}
 	if f.Replicas == 0 {
 		attributes = append(attributes, "replicas", 0)
