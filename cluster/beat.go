@@ -60,6 +60,7 @@ func (c *Cluster) sendHeartbeats() {
 		due.Reset(c.untilNext(holder.Beat))
 		c.gate.review()
 		c.reviewZones()
+		c.reviewPrimary()
 		out := newOutput()
 		now := c.now()
 		if asked := c.stats.asked(); asked != lastAsked {

@@ -90,7 +90,7 @@ type Cluster struct {
 	onDrop atomic.Pointer[func(fingerprint uint64)] // see WatchDrops
 
 	opened   atomic.Int64  // when Open was called
-	reassign chan struct{} // receives when the set of sidelined members changes, or the zone of a member
+	reassign chan struct{} // receives when the set of sidelined members changes, or the zone or stance of a member
 
 	busy chan struct{} // receives when a step leaves a partition busy
 

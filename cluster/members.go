@@ -13,6 +13,9 @@ type members struct {
 	view      *ring.View
 	byName    map[string]*peer // all members except this node
 	sidelined []string         // active members to which the view assigns nothing, see capabilities.go
+
+	stances      map[rpc.Node]stance // of all members, see primary.go
+	onePerBackup []uint32            // a partition of each backup, if this node is the primary
 }
 
 // newMembers returns the members of the current View. It reuses the peers of old. Failed members
@@ -36,7 +39,11 @@ func (c *Cluster) newMembers(old *members) *members {
 	}
 	current.view = current.view.WithZones(func(m ring.Member) string { return c.zoneOf(m.Name, current.byName[m.Name], old.view) })
 	current.sidelined = c.gate.toSideline(current)
-	current.view = current.view.Without(current.sidelined)
+	current.stances = c.stances(current, old.stances)
+	current.view = current.view.WithPrimary(current.choosePrimary()).Without(current.sidelined)
+	if current.view.Primary() == c.self.Name {
+		current.onePerBackup = onePerBackup(current.view)
+	}
 	return current
 }
 

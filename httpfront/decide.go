@@ -16,7 +16,7 @@ import (
 func (f *Front) deciding(handle func(*server.Request) server.Answer) func(*server.Request) server.Answer {
 	return server.WhenReady(f.ready.Load, func(r *server.Request) server.Answer {
 		defer func() { f.recent.Calls.Add(time.Since(r.Received)) }()
-		return handle(r)
+		return f.announce(handle(r))
 	})
 }
 

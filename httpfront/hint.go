@@ -17,7 +17,7 @@ type hints struct {
 
 // owners are the nodes that a hint names. Either may be empty.
 type owners struct {
-	first  string // of the first bucket, unless that is this node
+	first  string // of the first bucket, unless that is this node; but the primary always names itself
 	shared string // of a bucket that callers share
 }
 
@@ -30,7 +30,9 @@ func (f *Front) hint(items []limiter.Item) []server.Header {
 	}
 	self := f.config.Cluster.Self()
 	o := owners{f.limiter.FirstOwner(&items[0]), f.limiter.SharedOwner(&items[0])}
-	if o.first == self {
+	if f.isPrimary() {
+		o.first = self
+	} else if o.first == self {
 		o.first = ""
 	}
 	if o.shared == self && len(f.config.Cluster.View().Members()) == 1 {
@@ -39,6 +41,12 @@ func (f *Front) hint(items []limiter.Item) []server.Header {
 	if o == (owners{}) {
 		return nil
 	}
+	return f.hintFor(o)
+}
+
+// hintFor returns the headers that name the owners. The caller must not change them.
+func (f *Front) hintFor(o owners) []server.Header {
+	self := f.config.Cluster.Self()
 	h := &f.hints
 	h.mu.Lock()
 	defer h.mu.Unlock()

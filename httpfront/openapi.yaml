@@ -127,6 +127,8 @@ paths:
             `Weir-Hop` has the names of this node and of that one, URL-encoded, with a space between them. Asking that
             node saves a hop. `Weir-Shared` has the same form, and names the owner of a bucket that is counted by params
             alone, such as an organisation's quota. That is the node to ask about a new caller with these params.
+            A `Weir-Hop` with the same name twice says that this node is the primary: send it all calls until an answer lacks that.
+            The primary also says so for lists, checks, allowances, refunds and pings, unless it drains or its peers find it slow.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/DecideAnswer'}

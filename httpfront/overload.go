@@ -54,5 +54,5 @@ func (f *Front) ping(*server.Request) server.Answer {
 	case busy || healthy: // its connection may be dead, so leave time for another try
 		patience = "0.75"
 	}
-	return server.JSON([]byte(`{"patience":` + patience + "}\n"))
+	return f.announce(server.JSON([]byte(`{"patience":` + patience + "}\n")))
 }

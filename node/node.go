@@ -40,6 +40,10 @@ type Config struct {
 	// are outside it, if possible. See [ring.CheckZone] for valid names; default: no zone.
 	AvailabilityZone string
 
+	// Primary names the member that owns every partition while it is active. Give all nodes the same name.
+	// Default: the hash ring divides the partitions among all members.
+	Primary string
+
 	Policy      *policy.Policy // in force at the start; default: that of PolicyFile, or else the built-in one
 	PolicyFile  string         // reloaded when it changes; none if empty
 	EnvoyConfig string         // directory with the domains of the policy, read at the start and when it changes; none if empty

@@ -52,6 +52,9 @@ func (n *Node) open(ctx context.Context) error {
 	if err := ring.CheckZone(n.config.AvailabilityZone); err != nil {
 		return &ConfigError{"availability-zone", err}
 	}
+	if name := n.config.Primary; name != "" && !ring.ValidName(name) {
+		return &ConfigError{"primary", fmt.Errorf("%.40q is not a name of 1 to %d printable bytes", name, ring.MaxName)}
+	}
 	if err := n.resolveAdvertise(ctx); err != nil {
 		return &ConfigError{"advertise", err}
 	}
@@ -228,6 +231,8 @@ func (n *Node) newCluster(keys policy.Keys) {
 			Keys:  n.keyring,
 			Dial:  n.certificates.dialer(),
 			Log:   n.log,
+
+			Primary: c.Primary,
 		},
 		Members:        n.ring,
 		Expect:         c.Expect,

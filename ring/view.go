@@ -40,6 +40,7 @@ type Member struct {
 type View struct {
 	digest     uint64
 	members    []Member // by name
+	primary    string   // see WithPrimary
 	owners     [Partitions]int16
 	successors [Partitions]int16 // the next owner if the owner fails
 	backups    [Partitions]int16
@@ -87,7 +88,7 @@ func (v *View) Without(names []string) *View {
 			members[i].State = Joining
 		}
 	}
-	without := NewView(members)
+	without := NewView(members).WithPrimary(v.primary)
 	without.members = v.members
 	return without
 }

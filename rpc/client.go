@@ -25,6 +25,7 @@ type Client struct {
 	live         atomic.Pointer[link]         // the connection in use; changed with mu held
 	capabilities atomic.Pointer[Capabilities] // of the peer
 	zone         atomic.Pointer[string]       // of the peer
+	primary      atomic.Pointer[string]       // that the peer wants
 
 	mu      sync.Mutex
 	attempt *attempt      // to connect, or nil
@@ -97,6 +98,14 @@ func (c *Client) QueryWithin(ctx context.Context, within time.Duration, subject,
 
 // Connected reports whether a call could be sent at once.
 func (c *Client) Connected() bool { return c.live.Load() != nil }
+
+// Primary returns the peer's choice of a primary, or "". It is known once [Client.Capabilities] are.
+func (c *Client) Primary() string {
+	if primary := c.primary.Load(); primary != nil {
+		return *primary
+	}
+	return ""
+}
 
 // Zone returns the availability zone of the peer, or "" if it states none. known is false before the
 // first handshake.
@@ -200,6 +209,7 @@ func (c *Client) open() (*link, *Error) {
 	}
 	c.measured(sent, received, clock)
 	l.capabilities = h.capabilities
+	c.primary.Store(new(h.primary))
 	c.zone.Store(new(h.zone))
 	c.capabilities.Store(new(h.capabilities))
 	return l, nil

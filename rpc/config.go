@@ -29,6 +29,9 @@ type Config struct {
 	// Zone is the availability zone that the server states, of at most MaxName bytes.
 	Zone string
 
+	// Primary is the name that the server states as its choice of a primary, of at most MaxName bytes.
+	Primary string
+
 	// Clock returns the time by which this node decides, in Unix nanoseconds, never
 	// negative. Each call reads it once or twice. The default is the system clock.
 	Clock func() int64

@@ -30,6 +30,7 @@ type handshake struct {
 
 	capabilities Capabilities // of the server, after greetServer
 	zone         string       // likewise
+	primary      string       // likewise
 }
 
 // greetServer introduces this node to the server, which must be the wanted node. It
@@ -72,6 +73,9 @@ func (h *handshake) greetServer(want Node) (sent, received, clock int64, err err
 		if d.left() > 0 {
 			h.zone = d.text("zone", MaxName)
 		}
+		if d.left() > 0 {
+			h.primary = d.text("primary", MaxName)
+		}
 	})
 	received = h.cfg.Clock()
 	if err == nil && server != want {
@@ -106,11 +110,12 @@ func (h *handshake) greetClient() (client Node, err error) {
 	}); err != nil {
 		return
 	}
-	return client, h.send(6, kindHello, func(e *encoder) {
+	return client, h.send(7, kindHello, func(e *encoder) {
 		e.node(h.cfg.Self)
 		e.uint(uint64(h.cfg.Clock()))
 		e.uint(uint64(h.cfg.Capabilities))
 		e.text(h.cfg.Zone, MaxName)
+		e.text(h.cfg.Primary, MaxName)
 	})
 }
 

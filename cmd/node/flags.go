@@ -41,6 +41,8 @@ type serveFlags struct {
 
 	AvailabilityZone string `help:"Zone of this node, such as eu-west-1a; the replicas of its partitions go to other zones." placeholder:"NAME" group:"Cluster:"`
 
+	Primary string `help:"Node that holds all counts while it is active; the same on every node." placeholder:"NAME" group:"Cluster:"`
+
 	Policy      string `help:"Policy file, which weir policy init starts; the built-in limits of a chat API if not given." placeholder:"FILE" group:"Policy and buckets:"`
 	ForwardAuth bool   `help:"Serve /v1/forward-auth for proxies such as nginx, Caddy and Traefik." group:"Policy and buckets:"`
 	MaxBuckets  int64  `help:"Most counts in memory, including replicas; beyond that, the policy's on_full decides. As many as fit into half of the memory if not given." placeholder:"N" group:"Policy and buckets:"`
@@ -159,6 +161,7 @@ func (f *serveFlags) config(stderr io.Writer) (program.Config, error) {
 			Log:        log,
 
 			AvailabilityZone: f.AvailabilityZone,
+			Primary:          f.Primary,
 		},
 		AdminHosts:   f.adminHosts(),
 		ForwardAuth:  f.ForwardAuth,
@@ -259,6 +262,8 @@ func (f *serveFlags) checkValues() error {
 		return fmt.Errorf("--cluster: %.40q is not a label of 1 to %d printable bytes", f.Cluster, ring.MaxName)
 	case f.Name != "" && !ring.ValidName(f.Name):
 		return fmt.Errorf("--name: %.40q is not a name of 1 to %d printable bytes", f.Name, ring.MaxName)
+	case f.Primary != "" && !ring.ValidName(f.Primary):
+		return fmt.Errorf("--primary: %.40q is not a name of 1 to %d printable bytes", f.Primary, ring.MaxName)
 	case f.JoinTimeout < 0:
 		return fmt.Errorf("--join-timeout: %s is negative", f.JoinTimeout)
 	case f.Expect < 1:

@@ -54,6 +54,8 @@ const (
 	NameChecks
 	// DropChecks stands for the queries by which members find the names of dropped counts. A peer without it is not asked.
 	DropChecks
+	// Primary stands for the placement with a primary. While a living member lacks it, the ring applies.
+	Primary
 )
 
 // Feature is a row of the table.
@@ -112,6 +114,7 @@ var table = [...]Feature{
 	{Bit: Receipts, Name: "receipts of refunds", Since: release09},
 	{Bit: NameChecks, Name: "the removal of unused names", Since: release09},
 	{Bit: DropChecks, Name: "the report of dropped counts", Since: release10},
+	{Bit: Primary, Name: "--primary"},
 }
 
 // All has the features of this build.

@@ -1,0 +1,84 @@
+package cluster
+
+import (
+	"maps"
+	"slices"
+
+	"weir/internal/features"
+	"weir/ring"
+	"weir/rpc"
+)
+
+// A primary is only a placement, so package holder does not know of it. Each node states in the handshake which primary
+// it wants, and is a candidate if it names itself. A lease moves only if the views of both nodes agree. So there is no
+// primary while a living member runs a release that knows only the ring.
+
+// stance is what one run of a node has stated about the primary. Before its handshake, it is the zero value.
+type stance struct {
+	wants    string // the name of the primary, or ""
+	ringOnly bool   // its release lacks the feature
+}
+
+// stances returns those of all members. A peer whose connections were replaced keeps its previous one.
+func (c *Cluster) stances(m *members, previous map[rpc.Node]stance) map[rpc.Node]stance {
+	all := map[rpc.Node]stance{c.self: {wants: c.config.RPC.Primary}}
+	for _, p := range m.byName {
+		all[p.node] = p.stanceOr(previous[p.node])
+	}
+	return all
+}
+
+// stanceOr returns what the peer has stated on either connection.
+func (p *peer) stanceOr(previous stance) stance {
+	for _, l := range []*line{p.calls, p.messages} {
+		if stated, known := l.Capabilities(); known {
+			return stance{wants: l.Primary(), ringOnly: features.Set(stated)&features.Primary == 0}
+		}
+	}
+	return previous
+}
+
+// reviewPrimary has the partitions assigned anew if a handshake has shown a new stance. It runs before each heartbeat.
+func (c *Cluster) reviewPrimary() {
+	m := c.members.Load()
+	for _, p := range m.byName {
+		if adopted := m.stances[p.node]; p.stanceOr(adopted) != adopted {
+			select {
+			case c.reassign <- struct{}{}:
+			default:
+			}
+			return
+		}
+	}
+}
+
+// choosePrimary returns the active candidate with the lowest name, or "" if the ring applies.
+func (m *members) choosePrimary() (primary string) {
+	for _, member := range slices.Backward(m.view.Members()) {
+		s := m.stances[rpc.Node{Name: member.Name, Boot: member.Boot}]
+		if s.ringOnly && member.State != ring.Failed {
+			return ""
+		}
+		if s.wants == member.Name && member.State == ring.Active {
+			primary = member.Name
+		}
+	}
+	return primary
+}
+
+// onePerBackup returns one partition for each member that is a backup.
+func onePerBackup(view *ring.View) []uint32 {
+	byBackup := map[int]uint32{}
+	for p := range uint32(ring.Partitions) {
+		if backup, ok := view.Backup(p); ok {
+			byBackup[backup] = p
+		}
+	}
+	return slices.Collect(maps.Values(byBackup))
+}
+
+// ServesAsPrimary reports whether this node is the primary, and no backup bypasses it for being slow.
+func (c *Cluster) ServesAsPrimary() bool {
+	m := c.members.Load()
+	return m.view.Primary() == c.self.Name && !slices.ContainsFunc(m.onePerBackup, c.peers.Bypassed)
+}

@@ -1,0 +1,21 @@
+package httpfront
+
+import (
+	"net/http"
+
+	"weir/httpfront/server"
+)
+
+// The primary announces itself with a Weir-Hop that names it twice. Released clients read that as a correct hint,
+// whereas a new header would take the Go client off its fast path.
+
+// isPrimary reports whether clients should send all their calls to this node.
+func (f *Front) isPrimary() bool { return f.config.Cluster.ServesAsPrimary() && !f.server.Draining() }
+
+// announce adds the primary's header to a successful answer. An answer with hints already has it, see [Front.hint].
+func (f *Front) announce(a server.Answer) server.Answer {
+	if a.Status == http.StatusOK && a.Headers == nil && f.isPrimary() {
+		a.Headers = f.hintFor(owners{first: f.config.Cluster.Self()})
+	}
+	return a
+}
