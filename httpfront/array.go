@@ -1,27 +1,35 @@
 package httpfront
 
 import (
+	"context"
 	"fmt"
 	"net/http"
-	"sync"
-	"sync/atomic"
+
+	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/httpfront/server"
+	"weir/internal/api/arrays"
 	"weir/internal/api/fastjson"
 	"weir/internal/system/fair"
+	"weir/limiter"
+	"weir/policy"
 )
 
-const (
-	maxArrayBytes = 256 << 10 // an array of checks or operations; each element may contain many checks
-	atOnce        = 16        // elements of such an array that are answered concurrently
+const maxArrayBytes = 256 << 10 // an array of checks or operations; each element may contain many checks
+
+// See limiter/arrays.go.
+var (
+	checkAll   = arrays.Check.(func(*limiter.Limiter, context.Context, []*limiter.Checks, []error))
+	operateAll = arrays.Operate.(func(*limiter.Limiter, context.Context, string, []policy.OperationRequest, []error) []limiter.Decision)
 )
 
-// orEach returns a handler for one body or an array of them. handle answers each element
-// like a call of its own. If it returns a problem, that is the "error" of the element.
-func (f *Front) orEach(handle func(*server.Request) server.Answer) func(*server.Request) server.Answer {
+// oneOrArray returns a handler for one body or an array of them.
+func oneOrArray(
+	one func(*server.Request) server.Answer, array func(r *server.Request, bodies []jsontext.Value) server.Answer,
+) func(*server.Request) server.Answer {
 	return func(r *server.Request) server.Answer {
 		if !fastjson.IsArray(r.Body) {
-			return handle(r)
+			return one(r)
 		}
 		if len(r.Body) > maxArrayBytes {
 			return (&server.Problem{Status: http.StatusRequestEntityTooLarge, Detail: fmt.Sprintf("more than %d bytes in one array", maxArrayBytes)}).Answer()
@@ -30,30 +38,58 @@ func (f *Front) orEach(handle func(*server.Request) server.Answer) func(*server.
 		if err != nil {
 			return server.BadRequest(err).Answer()
 		}
-		answers := make([]server.Answer, len(bodies))
-		var next atomic.Int64
-		work := func() {
-			for i := next.Add(1) - 1; i < int64(len(bodies)); i = next.Add(1) - 1 {
-				fair.Yield(int(i))
-				answers[i] = server.Guard(f.config.Log, "an element of an array", handle, &server.Request{Context: r.Context, Param: r.Param, Body: bodies[i], Span: r.Span, Abandoned: r.Abandoned})
-			}
-		}
-		var workers sync.WaitGroup
-		for range min(atOnce, len(bodies)) - 1 {
-			workers.Go(work)
-		}
-		work()
-		workers.Wait()
-		body := append(r.Scratch[:0], '[')
-		for i, a := range answers {
-			body = fastjson.AppendComma(body, i)
-			if a.Status == http.StatusOK {
-				body = append(body, a.Body...)
-				continue
-			}
-			body = append(append(append(body, `{"error":`...), a.Body...), '}')
-		}
-		r.Scratch = append(body, ']')
-		return server.JSON(r.Scratch)
+		return array(r, bodies)
 	}
+}
+
+// checkArray serves an array at POST /v1/check.
+func (f *Front) checkArray(r *server.Request, bodies []jsontext.Value) server.Answer {
+	calls := make([]*limiter.Checks, len(bodies))
+	errs := make([]error, len(bodies))
+	for i, body := range bodies {
+		fair.Yield(i)
+		calls[i] = f.checks.Get().(*limiter.Checks)
+		errs[i] = f.readChecks(r, body, calls[i])
+	}
+	checkAll(f.limiter, r.Context, calls, errs)
+	answer := answerArray(r, errs, func(dst []byte, i int) []byte {
+		traceChecks(r, calls[i])
+		return calls[i].AppendJSON(dst)
+	})
+	for _, c := range calls {
+		f.checks.Put(c)
+	}
+	return answer
+}
+
+// operateArray serves an array at POST /v1/allowances/{operation}.
+func (f *Front) operateArray(r *server.Request, bodies []jsontext.Value) server.Answer {
+	requests := make([]policy.OperationRequest, len(bodies))
+	errs := make([]error, len(bodies))
+	for i, body := range bodies {
+		fair.Yield(i)
+		requests[i], errs[i] = f.readOperation(r, body)
+	}
+	decisions := operateAll(f.limiter, r.Context, r.Param, requests, errs)
+	return answerArray(r, errs, func(dst []byte, i int) []byte {
+		d := &decisions[i]
+		r.Span.AddDecision(d.Allowed(), d.Degraded)
+		return d.AppendJSON(dst)
+	})
+}
+
+// answerArray returns an array with the "error" of each element that has one, and the answers of the others.
+func answerArray(r *server.Request, errs []error, appendAnswer func(dst []byte, i int) []byte) server.Answer {
+	body := append(r.Scratch[:0], '[')
+	for i, err := range errs {
+		fair.Yield(i)
+		body = fastjson.AppendComma(body, i)
+		if err != nil {
+			body = append(server.BadRequest(err).AppendJSON(append(body, `{"error":`...)), '}')
+			continue
+		}
+		body = appendAnswer(body, i)
+	}
+	r.Scratch = append(body, ']')
+	return server.JSON(r.Scratch)
 }

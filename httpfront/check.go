@@ -10,15 +10,9 @@ import (
 func (f *Front) check(r *server.Request) server.Answer {
 	c := f.checks.Get().(*limiter.Checks)
 	defer f.checks.Put(c)
-	body, err := fastjson.ReadChecks(r.Body, c.Limits[:0])
-	if err != nil {
+	if err := f.readChecks(r, r.Body, c); err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	if r.Abandoned && body.Action.Takes() {
-		return f.drop().Answer()
-	}
-	c.Action, c.Limits, c.Each = body.Action, body.Limits, body.Each
-	c.Settles = limiter.Receipt{Hold: body.Hold, ReservedAt: body.ReservedAt}
 	if err := f.limiter.Check(r.Context, c); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -26,6 +20,20 @@ func (f *Front) check(r *server.Request) server.Answer {
 	traceChecks(r, c)
 	r.Scratch = c.AppendJSON(r.Scratch[:0])
 	return server.JSON(r.Scratch)
+}
+
+// readChecks reads one body into c. It drops a take whose caller has left.
+func (f *Front) readChecks(r *server.Request, text []byte, c *limiter.Checks) error {
+	body, err := fastjson.ReadChecks(text, c.Limits[:0])
+	if err != nil {
+		return err
+	}
+	if r.Abandoned && body.Action.Takes() {
+		return f.drop()
+	}
+	c.Action, c.Limits, c.Each = body.Action, body.Limits, body.Each
+	c.Settles = limiter.Receipt{Hold: body.Hold, ReservedAt: body.ReservedAt}
+	return nil
 }
 
 // traceChecks adds one decision about all limits to the span, or one about each.

@@ -9,6 +9,7 @@ import (
 	"weir/internal/api/fastjson"
 	"weir/internal/system/fair"
 	"weir/limiter"
+	"weir/policy"
 )
 
 // deciding lets a handler run only if the node is ready and the body is JSON, and measures
@@ -100,16 +101,9 @@ func traceDecisions(r *server.Request, items []limiter.Item) {
 
 // operate serves POST /v1/allowances/{operation}.
 func (f *Front) operate(r *server.Request) server.Answer {
-	r.Span.AddRequests(1)
-	if _, ok := f.limiter.Policy().Operation(r.Param); !ok { // before the body, like other paths
-		return (&server.Problem{Status: http.StatusNotFound, Detail: fmt.Sprintf("the policy has no operation %q", r.Param)}).Answer()
-	}
-	request, err := fastjson.ReadOperation(r.Body)
+	request, err := f.readOperation(r, r.Body)
 	if err != nil {
 		return server.BadRequest(err).Answer()
-	}
-	if r.Abandoned && isTake(request.Action) {
-		return f.drop().Answer()
 	}
 	d, err := f.limiter.Operate(r.Context, r.Param, &request)
 	if err != nil {
@@ -120,4 +114,19 @@ func (f *Front) operate(r *server.Request) server.Answer {
 	}
 	r.Span.AddDecision(d.Allowed(), d.Degraded)
 	return server.JSON(d.AppendJSON(nil))
+}
+
+// readOperation reads one body. It drops a take whose caller has left.
+func (f *Front) readOperation(r *server.Request, body []byte) (request policy.OperationRequest, err error) {
+	r.Span.AddRequests(1)
+	if _, ok := f.limiter.Policy().Operation(r.Param); !ok { // before the body, like other paths
+		return request, &server.Problem{Status: http.StatusNotFound, Detail: fmt.Sprintf("the policy has no operation %q", r.Param)}
+	}
+	if request, err = fastjson.ReadOperation(body); err != nil {
+		return request, err
+	}
+	if r.Abandoned && isTake(request.Action) {
+		return request, f.drop()
+	}
+	return request, nil
 }

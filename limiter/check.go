@@ -36,6 +36,7 @@ type Checks struct {
 	at       []int         // for each limit, the index of its check
 	unmerged []leaky.Check // one for each limit
 	order    []int         // of the limits, by bucket
+	now      time.Time     // of the plan, if it needs the time
 	txn      txn.Txn
 	outcomes []txn.Outcome // one for each limit
 	refused  customers.Refused
@@ -44,12 +45,22 @@ type Checks struct {
 // Check applies the action to the limits. A take spends from all limits or from none, unless c.Each
 // is set. If a limit is invalid, Check changes nothing and returns a *[policy.FieldError].
 func (l *Limiter) Check(ctx context.Context, c *Checks) error {
-	var now time.Time
+	if err := l.planChecks(c); err != nil {
+		return err
+	}
+	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, &c.txn)
+	l.concludeChecks(c)
+	return nil
+}
+
+// planChecks makes the transaction.
+func (l *Limiter) planChecks(c *Checks) error {
+	c.now = time.Time{}
 	extended := slices.IndexFunc(c.Limits, func(l policy.Limit) bool { return l.Period != "" || l.Hold != "" })
 	if extended >= 0 || c.Settles.ReservedAt != "" {
-		now = l.engine.Now()
+		c.now = l.engine.Now()
 	}
-	if err := c.plan(l.engine.Keys, now, l.engine.Cluster.Features().InUse()); err != nil {
+	if err := c.plan(l.engine.Keys, c.now, l.engine.Cluster.Features().InUse()); err != nil {
 		return err
 	}
 	if err := l.checkFeatures(c); err != nil {
@@ -74,13 +85,18 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	case c.Action.Takes():
 		t.Action = leaky.Peek
 	}
-	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, t)
+	return nil
+}
+
+// concludeChecks turns the outcomes of the transaction into the answer, and records them.
+func (l *Limiter) concludeChecks(c *Checks) {
+	t := &c.txn
 	refusal := refusalOf(t, false)
 	c.Delay = t.Delay()
 	c.Degraded, c.Taken, c.Reason = t.Degraded, t.Degraded && t.Taken(), reasonOf(t, refusal)
 	c.Receipt, c.outcomes = Receipt{}, c.outcomes[:0]
 	if c.Action.Takes() { // even of no units, which a charge may settle
-		c.Receipt = l.receipt(t, now)
+		c.Receipt = l.receipt(t, c.now)
 	}
 	for _, at := range c.at {
 		c.outcomes = append(c.outcomes, t.Outcomes[at])
@@ -93,7 +109,6 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 			c.record(l, i, i+1, i)
 		}
 	}
-	return nil
 }
 
 func isLongPeriod(c leaky.Check) bool {

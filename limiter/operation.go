@@ -39,19 +39,34 @@ func (l *Limiter) PeekOperation(ctx context.Context, operation string, request *
 
 func (l *Limiter) operate(ctx context.Context, name string, request *policy.OperationRequest) (Decision, *policy.OperationPlan, error) {
 	p := l.engine.InForce()
+	c, err := l.planOperation(p, name, request)
+	if err != nil {
+		return Decision{}, nil, err
+	}
+	l.runOperations(ctx, p, c)
+	return c.conclude(p, request), c.plan, nil
+}
+
+func (l *Limiter) planOperation(p *engine.InForce, name string, request *policy.OperationRequest) (*operationCall, error) {
 	operation, ok := p.Operation(name)
 	if !ok {
-		return Decision{}, nil, &policy.FieldError{Field: "operation", Detail: fmt.Sprintf("the policy has no operation %q", name)}
+		return nil, &policy.FieldError{Field: "operation", Detail: fmt.Sprintf("the policy has no operation %q", name)}
 	}
 	plan, err := p.PlanOperation(l.engine.Keys, operation, request)
 	if err != nil {
-		return Decision{}, nil, err
+		return nil, err
 	}
 	c := &operationCall{Limiter: l, plan: &plan, texts: l.texts.in(request.Locale, request.AcceptLanguage)}
 	if request.Params != nil {
 		c.params = *request.Params
 	}
-	c.execute(ctx, p)
+	c.prepare()
+	return c, nil
+}
+
+// conclude returns the decision, and records it.
+func (c *operationCall) conclude(p *engine.InForce, request *policy.OperationRequest) Decision {
+	plan := c.plan
 	refusal := c.refusal()
 	d := c.decision(refusal)
 	if plan.Action == policy.Take {
@@ -62,9 +77,9 @@ func (l *Limiter) operate(ctx context.Context, name string, request *policy.Oper
 			t.refused = &customers.Refused{Reason: d.Reason, Bucket: rule.Label, Check: &c.Checks[refusal], From: from}
 			t.refused.SetKey(rule.Key, rule.KeyParams, c.params)
 		}
-		l.record(&t, func(i int) *Outcomes { return p.OperationOutcomes(plan.Checks[i].Rule) })
+		c.record(&t, func(i int) *Outcomes { return p.OperationOutcomes(plan.Checks[i].Rule) })
 	}
-	return d, &plan, nil
+	return d
 }
 
 // operationCall is one call about an operation.
@@ -74,11 +89,14 @@ type operationCall struct {
 	plan   *policy.OperationPlan
 	texts  *texts
 	params policy.Params
+
+	starts   txn.Txn // of the cooldowns
+	startsAt []int   // for each of its checks, the index in the plan
 }
 
-// execute runs the checks of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
+// prepare makes the transactions of the plan. A started cooldown cannot be refunded, so a take only peeks at rules
 // that start one, and starts it once the operation is accepted.
-func (c *operationCall) execute(ctx context.Context, p *engine.InForce) {
+func (c *operationCall) prepare() {
 	switch c.plan.Action {
 	case policy.Take:
 		c.Action = leaky.TakeAll
@@ -89,20 +107,14 @@ func (c *operationCall) execute(ctx context.Context, p *engine.InForce) {
 	default:
 		c.Each = true
 	}
-	starts, at := txn.Txn{Each: true}, []int(nil)
+	c.starts.Each = true
 	for i, planned := range c.plan.Checks {
 		if c.Action == leaky.TakeAll && planned.Rule.Kind == policy.CooldownStart {
-			starts.Checks, at = append(starts.Checks, planned.Check), append(at, i)
+			c.starts.Checks = append(c.starts.Checks, planned.Check)
+			c.startsAt = append(c.startsAt, i)
 			planned.Check.PeekOnly = true
 		}
 		c.Checks = append(c.Checks, planned.Check)
-	}
-	c.engine.Run(ctx, p, txn.Options{}, &c.Txn)
-	if len(at) > 0 && !c.Refused() {
-		c.engine.Run(ctx, p, txn.Options{}, &starts)
-		for i, o := range starts.Outcomes {
-			c.Outcomes[at[i]], c.Degraded = o, c.Degraded || starts.Degraded
-		}
 	}
 }
 

@@ -1,0 +1,126 @@
+package limiter
+
+import (
+	"context"
+	"slices"
+
+	"weir/internal/api/arrays"
+	"weir/internal/engine"
+	"weir/internal/system/fair"
+	"weir/internal/txn"
+	"weir/policy"
+)
+
+// The elements of an array of checks or operations count as concurrent calls, which share their round trips. Each has a
+// place in errs. The methods skip an element whose error is set, and set that of an invalid one.
+
+func init() {
+	arrays.Check = (*Limiter).checkAll
+	arrays.Operate = (*Limiter).operateAll
+}
+
+// checkAll is [Limiter.Check] for an array.
+func (l *Limiter) checkAll(ctx context.Context, calls []*Checks, errs []error) {
+	txns := make([]*txn.Txn, 0, len(calls))
+	for i, c := range calls {
+		fair.Yield(i)
+		if errs[i] == nil {
+			errs[i] = l.planChecks(c)
+		}
+		if errs[i] == nil {
+			txns = append(txns, &c.txn)
+		}
+	}
+	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, byAction(txns)...)
+	for i, c := range calls {
+		fair.Yield(i)
+		if errs[i] == nil {
+			l.concludeChecks(c)
+		}
+	}
+}
+
+// operateAll is [Limiter.Operate] for an array.
+func (l *Limiter) operateAll(ctx context.Context, operation string, requests []policy.OperationRequest, errs []error) []Decision {
+	p := l.engine.InForce()
+	calls := make([]*operationCall, len(requests))
+	var valid []*operationCall
+	for i := range requests {
+		fair.Yield(i)
+		if errs[i] == nil {
+			calls[i], errs[i] = l.planOperation(p, operation, &requests[i])
+		}
+		if errs[i] == nil {
+			valid = append(valid, calls[i])
+		}
+	}
+	first, rivals := splitRivals(valid)
+	l.runOperations(ctx, p, first...)
+	l.runOperations(ctx, p, rivals...)
+	decisions := make([]Decision, len(requests))
+	for i, c := range calls {
+		fair.Yield(i)
+		if errs[i] == nil {
+			decisions[i] = c.conclude(p, &requests[i])
+		}
+	}
+	return decisions
+}
+
+// splitRivals sets those calls apart that would start the same cooldown as an earlier one. In the same round they would
+// pass its peek, and spend their other buckets in vain.
+func splitRivals(calls []*operationCall) (first, rivals []*operationCall) {
+	started := map[uint64]bool{}
+	for _, c := range calls {
+		isRival := false
+		for _, check := range c.starts.Checks {
+			isRival = isRival || started[check.Fingerprint]
+			started[check.Fingerprint] = true
+		}
+		if isRival {
+			rivals = append(rivals, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	return first, rivals
+}
+
+// runOperations runs the checks of the calls, and then starts the cooldowns of the accepted ones.
+func (l *Limiter) runOperations(ctx context.Context, p *engine.InForce, calls ...*operationCall) {
+	txns := make([]*txn.Txn, len(calls))
+	for i, c := range calls {
+		txns[i] = &c.Txn
+	}
+	l.engine.Run(ctx, p, txn.Options{}, byAction(txns)...)
+	txns = txns[:0]
+	for _, c := range calls {
+		if len(c.starts.Checks) > 0 && !c.Refused() {
+			txns = append(txns, &c.starts)
+		}
+	}
+	l.engine.Run(ctx, p, txn.Options{}, txns...)
+	for _, c := range calls {
+		for i, o := range c.starts.Outcomes {
+			c.Outcomes[c.startsAt[i]] = o
+		}
+		c.Degraded = c.Degraded || c.starts.Degraded
+	}
+}
+
+// byAction groups the transactions that can share a round. Each group keeps its order, and the place of its first member.
+func byAction(txns []*txn.Txn) []*txn.Txn {
+	if len(txns) <= 2 {
+		return txns
+	}
+	var groups [][]*txn.Txn
+	for _, t := range txns {
+		at := slices.IndexFunc(groups, func(g []*txn.Txn) bool { return g[0].Action == t.Action && g[0].Each == t.Each })
+		if at < 0 {
+			at = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[at] = append(groups[at], t)
+	}
+	return slices.Concat(groups...)
+}
