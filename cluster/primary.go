@@ -19,9 +19,13 @@ type stance struct {
 	ringOnly bool   // its release lacks the feature
 }
 
+func newStance(wants string, stated rpc.Capabilities) stance {
+	return stance{wants: wants, ringOnly: features.Set(stated)&features.Primary == 0}
+}
+
 // stances returns those of all members. A peer whose connections were replaced keeps its previous one.
 func (c *Cluster) stances(m *members, previous map[rpc.Node]stance) map[rpc.Node]stance {
-	all := map[rpc.Node]stance{c.self: {wants: c.config.RPC.Primary}}
+	all := map[rpc.Node]stance{c.self: newStance(c.config.RPC.Primary, c.config.RPC.Capabilities)}
 	for _, p := range m.byName {
 		all[p.node] = p.stanceOr(previous[p.node])
 	}
@@ -32,7 +36,7 @@ func (c *Cluster) stances(m *members, previous map[rpc.Node]stance) map[rpc.Node
 func (p *peer) stanceOr(previous stance) stance {
 	for _, l := range []*line{p.calls, p.messages} {
 		if stated, known := l.Capabilities(); known {
-			return stance{wants: l.Primary(), ringOnly: features.Set(stated)&features.Primary == 0}
+			return newStance(l.Primary(), stated)
 		}
 	}
 	return previous
@@ -82,3 +86,6 @@ func (c *Cluster) ServesAsPrimary() bool {
 	m := c.members.Load()
 	return m.view.Primary() == c.self.Name && !slices.ContainsFunc(m.onePerBackup, c.peers.Bypassed)
 }
+
+// WantedPrimary returns the primary that this node's configuration names. [ring.View.Primary] is the one that applies.
+func (c *Cluster) WantedPrimary() string { return c.config.RPC.Primary }

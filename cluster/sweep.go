@@ -57,7 +57,7 @@ func (c *Cluster) sweep() {
 func (c *Cluster) warnIfCrowded() {
 	room := c.config.Room
 	if crowded(room.Held(), room.Capacity()) {
-		c.config.Log.Warn("four fifths of the room for counts are in use, and beyond it the policy's on_full decides; add memory or a node",
+		c.config.Log.Warn("four fifths of the room for counts are in use, and beyond it the policy's on_full decides; add memory, or a node unless there is a primary",
 			"held", room.Held(), "capacity", room.Capacity())
 	}
 	if anonymous := room.Anonymous() - room.Counters(); crowded(anonymous, room.Capacity()/2) {

@@ -54,7 +54,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "one in a hundred calls to {{ $labels.instance }} takes {{ $value | humanizeDuration }} or longer"
-          description: "First check the processor load of the node. Then look for a slow peer in weir_circuit_open and weir_rpc_errors_total. More nodes help against a high load, but not if most requests use the same key. Calls with hundreds of requests always take longer."
+          description: "First check the processor load of the node. Then look for a slow peer in weir_circuit_open and weir_rpc_errors_total. More nodes help against a high load, but not with a primary, or if most requests use the same key. Calls with hundreds of requests always take longer."
       - alert: WeirNodesCannotAskEachOther
         expr: rate(weir_rpc_errors_total{kind!="canceled"}[2m]) > 0.1
         for: 5m
@@ -70,7 +70,11 @@ groups:
           summary: "replicas are {{ $value | humanizeDuration }} behind {{ $labels.instance }}"
           description: "50 ms is normal. If the node died now, the units in weir_unreplicated_admitted could be admitted again. Look for a replica that is slow or unreachable (weir_circuit_open, weir_rpc_errors_total), or for a saturated network."
       - alert: WeirPartitionsHaveNoBackup
-        expr: weir_partitions{role="unreplicated"} > 0 and ignoring (role) weir_partitions{role="backup"} > 0
+        # The node keeps replicas itself, or it has peers and one of them does, as with a primary.
+        expr: |-
+          weir_partitions{role="unreplicated"} > 0 and ignoring (role) weir_partitions{role="backup"} > 0
+          or weir_partitions{role="unreplicated"} > 0 and ignoring (role, state) weir_members{state="active"} > 1
+            and on (job) weir_partitions{role="backup"} > 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -82,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its room for counts"
-          description: "When the room is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node."
+          description: "When the room is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node unless there is a primary."
       - alert: WeirRoomForAnonymousBucketsRunsOut
         expr: weir_anonymous_buckets_held > 0.4 * weir_bucket_capacity and weir_bucket_capacity > 0
         for: 1m
@@ -95,7 +99,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
-          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets or add a node. Then find the source of the many keys: the dashboard shows the buckets with the most refusals."
+          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets, or add a node unless there is a primary. Then find the source of the many keys: the dashboard shows the buckets with the most refusals."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m
@@ -200,7 +204,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} drops new counts, or has no room for new counts"
-          description: "After a flood of invented keys, weir purge removes their counts. Otherwise raise --max-buckets or add a node."
+          description: "After a flood of invented keys, weir purge removes their counts. Otherwise raise --max-buckets, or add a node unless there is a primary."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}
@@ -237,7 +241,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gets more calls than it can decide at once"
-          description: "Calls wait for their turn. Those that time out fail open or closed, and weir_takes_dropped_total counts them. Add CPUs or nodes."
+          description: "Calls wait for their turn. Those that time out fail open or closed, and weir_takes_dropped_total counts them. Add CPUs, or nodes unless there is a primary."
       - alert: WeirIsNearABound
         expr: weir_fault{kind="near_bound"} == 1
         labels: {severity: warning}

@@ -663,7 +663,8 @@ paths:
 
         A note of the kind `no_backups` means that `--replicas` is 0; `no_zone`, that an active member states no zone;
         `one_zone`, that all are in one; `too_few_left`, that fewer members than `--expect` are outside the largest
-        zone; and `uneven_zones`, that one zone has more than two thirds of the members. Notes go by the flags of the
+        zone; and `uneven_zones`, that one zone has more than two thirds of the members. `no_primary` says why the ring
+        applies in spite of `--primary`, and `other_primary` that another member is the primary. Notes go by the flags of the
         node that answers.
 
         Above 10,000 reported counts, a node repeats its number of `exhausted` customers for 30 seconds.
@@ -3007,6 +3008,7 @@ components:
       properties:
         name: {description: The name of the node that answers., type: string}
         label: {description: 'The name of the cluster, from `--cluster`.', type: string}
+        primary: {description: The member that owns every partition. Only present while a `--primary` applies., type: string}
         epoch: {description: A hash of the assignment of partitions. Nodes with the same epoch agree., type: string, pattern: '^[0-9a-f]{16}$'}
         replication_lag:
           description: 'Seconds: age of the oldest change on this node that its replica does not have.'
@@ -3074,7 +3076,7 @@ components:
             type: object
             required: [kind, text]
             properties:
-              kind: {description: '`no_backups`, `no_zone`, `one_zone`, `too_few_left` or `uneven_zones`. Releases may add kinds.', type: string}
+              kind: {description: '`no_backups`, `no_zone`, `one_zone`, `too_few_left`, `uneven_zones`, `no_primary` or `other_primary`. Releases may add kinds.', type: string}
               text: {description: 'The risk, its cause, and what to do.', type: string}
         members:
           description: The members, sorted by name.

@@ -65,7 +65,7 @@ func (n *Node) overloaded() bool {
 func (n *Node) checkLoad() {
 	text := ""
 	if n.overloaded() {
-		text = "is overloaded, so calls wait for their turn, and may time out. Add CPUs or nodes"
+		text = "is overloaded, so calls wait for their turn, and may time out. Add CPUs, or nodes unless there is a primary"
 	}
 	n.setFault(faults.Overloaded, text)
 }

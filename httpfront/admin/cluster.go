@@ -43,6 +43,8 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	}
 	_, expect := a.Cluster.Expected()
 	info.Notes = overview.ZoneNotes(info.Members, a.Cluster.Replicas(), expect)
+	info.Notes = append(info.Notes, a.primaryNotes(view)...)
+	info.Primary = view.Primary()
 	info.Rollback = a.rollback(info.Members, status)
 	if r.Query("refusals") == "true" {
 		info.Refusals = a.countRefusals(r.Context)

@@ -71,6 +71,9 @@ func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.
 	if features.RefusesTokenNames(release) && a.Tokens != nil && a.Tokens.HasNamesOrSupport() {
 		text += ". First remove the names and the role support from the --tokens-file"
 	}
+	if release != "" && a.Cluster.WantedPrimary() != "" {
+		text += ". Start the older release without --primary"
+	}
 	return &overview.Rollback{Release: release, Text: text}
 }
 

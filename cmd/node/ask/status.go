@@ -22,7 +22,7 @@ type Status struct {
 
 // Help implements kong.HelpProvider.
 func (*Status) Help() string {
-	return `OWNED is the number of partitions that a member decides, REPLICAS the number of which it keeps the second copy, and COUNTS the number of its counts. ANSWERS is "no" for a failed member, and "slow" if its replicas are asked instead. A * marks a policy that differs from that of the asked node. Dropped takes and notes about zones do not change the exit status.
+	return `OWNED is the number of partitions that a member decides, REPLICAS the number of which it keeps the second copy, and COUNTS the number of its counts. ANSWERS is "no" for a failed member, and "slow" if its replicas are asked instead. A * marks a policy that differs from that of the asked node. Dropped takes and notes do not change the exit status.
 
 Exit status: 0 if all is well, 1 if something is wrong, 2 if the usage is wrong or no node answers.
 
@@ -82,6 +82,9 @@ func (c *cluster) describe() string {
 	}
 	c.addZones(&t)
 	t.write(&b)
+	if c.Primary != "" {
+		fmt.Fprintf(&b, "\nThe primary is %s, so it owns every partition", printable(c.Primary))
+	}
 	fmt.Fprintf(&b, "\nReplication lag %.3fs; partitions moving %d, given %d, taken %d\n",
 		c.Lag, c.Transfers.Moving, c.Transfers.Given, c.Transfers.Taken)
 	if r := c.Rollback; r != nil {

@@ -259,7 +259,7 @@ function members({ cluster, activity }) {
     const faults = faultsOf(m, cluster);
     return [
       m.name === cluster.name ? m.name : { text: m.name, link: pageOf(m) },
-      { text: m.state, kind: "word" },
+      { text: m.name === cluster.primary ? `${m.state}, primary` : m.state, kind: "word" },
       { text: faults.join(", ") || "none", kind: "word" + (faults.length ? " broken" : "") },
       percent(m.owned, all),
       now ? perSecond(now.decided / 60) : "–",

@@ -16,6 +16,8 @@ type Cluster struct {
 	Rollback  *Rollback `json:"rollback,omitempty"` // nil in the answers of older releases
 	Refusals  *Refusals `json:"refusals,omitempty"` // the same, and unless the request asks for them
 
+	Primary string `json:"primary,omitempty"` // the member that owns every partition, if one applies
+
 	PolicyError string `json:"policy_error,omitempty"` // for programs that are older than Faults
 }
 

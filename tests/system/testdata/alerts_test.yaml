@@ -73,6 +73,18 @@ tests:
       - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="WeirPartitionsHaveNoBackup", instance="a"}', value: 1}]}
       - {expr: *firing, eval_time: 8m, exp_samples: []}
 
+  - name: A primary keeps no replicas itself, but its partitions need them. The uneven shares are no fault.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x40"}
+      - {series: 'weir_members{job="weir", instance="a", state="active"}', values: "2x40"}
+      - {series: 'weir_partitions{job="weir", instance="a", role="unreplicated"}', values: "7x30 0x10"}
+      - {series: 'weir_partitions{job="weir", instance="a", role="backup"}', values: "0x40"}
+      - {series: 'weir_partitions{job="weir", instance="b", role="backup"}', values: "1021x40"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m, exp_samples: [{labels: '{alertname="WeirPartitionsHaveNoBackup", instance="a"}', value: 1}]}
+      - {expr: *firing, eval_time: 8m, exp_samples: []}
+
   - name: Room runs out only on a node that has a bound. After 3 minutes there is more.
     interval: 15s
     input_series:
