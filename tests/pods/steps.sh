@@ -132,9 +132,22 @@ scale() {
 upgrade() { scale 3; }
 
 delete_pod() {
-  kubectl delete pod limits-weir-1
-  eventually kubectl wait --for condition=Ready pod/limits-weir-1
+  kubectl delete pod limits-weir-0
+  eventually kubectl wait --for condition=Ready pod/limits-weir-0
   settle 3
+}
+
+has_primary() {
+  kubectl exec limits-weir-1 -- /weir status --timeout 30s --json | jq -e '.primary == "limits-weir-0"' &&
+    kubectl get endpointslices -l kubernetes.io/service-name=limits-weir-0 -o json |
+    jq -e '[.items[].endpoints[].targetRef.name] == ["limits-weir-0"]'
+}
+
+# add_primary changes the layout in a rolling restart. The later steps keep it.
+add_primary() {
+  deploy limits --set image.tag=2,primary=true
+  settle 3
+  eventually has_primary
 }
 
 delete_all_pods() {
@@ -171,6 +184,7 @@ run_steps() {
   under_load upgrade
   under_load scale 4
   under_load scale 3
+  under_load add_primary
   under_load delete_pod
   ! grep " failed" "$work/ledger" || fail "requests have failed, although nodes were running"
   under_load delete_all_pods

@@ -12,6 +12,10 @@ policy: ""
 # Remove one node at a time. 0 stops the cluster, and keeps its volumes.
 replicas: 3
 
+# Pod 0 holds all counts, so that a request takes one round trip. size.buckets must then fit every count of the cluster.
+# The first three pods get a Service each, for clients. A certificate in tls.existingSecret needs these names, too.
+primary: false
+
 # The name of your own Secret. Without it, the first installation generates one.
 existingSecret: ""
 

@@ -47,6 +47,9 @@
   "WEIR_LOG_FORMAT" "json"
   "GOMEMLIMIT" (printf "%dMiB" (div (mul $memoryLimit 900) 1024))
 }}
+{{- if $v.primary }}
+  {{- $_ := set $env "WEIR_PRIMARY" (print $name "-0") }}
+{{- end }}
 {{- if $v.tls.enabled }}
   {{- $_ := set $env "WEIR_TLS_CERT" "/etc/weir/tls/tls.crt" }}
   {{- $_ := set $env "WEIR_TLS_KEY" "/etc/weir/tls/tls.key" }}

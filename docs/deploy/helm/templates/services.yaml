@@ -42,3 +42,18 @@ spec:
     - {name: gossip, port: 7946, targetPort: gossip}
     - {name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP}
     - {name: rpc, port: 7947, targetPort: rpc}
+{{- if .Values.primary }}
+{{- range until 3 }}
+---
+# Clients need an address of the primary, and others that never lead to it. These names stay while the cluster is scaled.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-{{ . }}
+  labels: {{ $nodes }}
+spec:
+  selector: {statefulset.kubernetes.io/pod-name: {{ $name }}-{{ . }}}
+  ports:
+    - {name: {{ include "weir.scheme" $ }}, port: 8080, targetPort: http}
+{{- end }}
+{{- end }}
