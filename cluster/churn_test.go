@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -56,7 +57,14 @@ type churnTake struct {
 
 // The members change at random while callers take units. Every call must be decided, and every unit must count once,
 // except where docs/consistency.md says otherwise. The seed determines the changes and the calls.
-func TestChurn(t *testing.T) {
+func TestChurn(t *testing.T) { testChurn(t, "") }
+
+func TestChurnWithAPrimary(t *testing.T) {
+	effort.Repetition(t)
+	testChurn(t, "n1")
+}
+
+func testChurn(t *testing.T, primary string) {
 	seed := *churnSeed
 	if seed == 0 {
 		seed = rand.Uint64() >> 20
@@ -68,6 +76,7 @@ func TestChurn(t *testing.T) {
 	var goroutines [2]int
 	var fullHeap uint64 // that the largest cluster would have had at the start
 	virtually(t, func(t *testing.T, w *world) {
+		w.primary = primary
 		c := &churn{
 			world: w, rand: rand.New(rand.NewPCG(seed, 3)), rule: rule(t, churnLimit, leaky.MaxWindow),
 			boots: map[string]uint64{}, earlier: map[leaky.Check]int{}, totals: totals,

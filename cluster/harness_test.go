@@ -37,6 +37,8 @@ type world struct {
 	t   *testing.T
 	net *fabric.Network
 
+	primary string // the flag of the nodes that start from now on, or ringOnly
+
 	// Called for each node, if set.
 	configure  func(*Config)
 	beforeOpen func(*Cluster)
@@ -135,6 +137,7 @@ func (w *world) newCluster(config Config) *Cluster {
 		w.configure(&config)
 	}
 	c := New(config)
+	stateStance(c, w.primary)
 	if w.beforeOpen != nil {
 		w.beforeOpen(c)
 	}

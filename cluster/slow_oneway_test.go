@@ -32,6 +32,7 @@ func TestNodeThatNobodyReachesSaysSo(t *testing.T) {
 
 func TestSweepOfSlowClustersWithOneWayLinks(t *testing.T) {
 	effort.Repetition(t)
+	var layouts layouts
 	for _, ports := range [][]string{bothPorts, rpcPort} {
 		for _, w := range []firewall{
 			{size: 2, trip: 2 * hop},
@@ -43,10 +44,8 @@ func TestSweepOfSlowClustersWithOneWayLinks(t *testing.T) {
 			{size: 3, trip: 2 * hop, from: hostOf("n1")},
 		} {
 			w.ports = ports
-			t.Run(fmt.Sprint(w.size, " nodes/", ports, " from ", w.from, "/", w.trip, "/rests ", w.rests), func(t *testing.T) {
-				t.Parallel()
-				withSlowFleet(t, w.run)
-			})
+			name := fmt.Sprint(w.size, " nodes/", ports, " from ", w.from, "/", w.trip, "/rests ", w.rests)
+			layouts.run(t, name, fmt.Sprint("n", w.size), w.run)
 		}
 	}
 }

@@ -68,6 +68,7 @@ func TestSlowClusterCounts(t *testing.T) {
 
 func TestSweepOfSlowClusters(t *testing.T) {
 	effort.Repetition(t)
+	var layouts layouts
 	for _, event := range []string{firstStart, restart, joining, leaving, killing, doubleLoss, splitting, restoring} {
 		places := []string{"subject", "bystander", "all"}
 		if slices.Contains([]string{firstStart, restart, restoring}, event) { // they concern all nodes alike
@@ -80,10 +81,7 @@ func TestSweepOfSlowClusters(t *testing.T) {
 						continue
 					}
 					c := cell{event, size, ms * time.Millisecond, to}
-					t.Run(c.String(), func(t *testing.T) {
-						t.Parallel()
-						withSlowFleet(t, c.run)
-					})
+					layouts.run(t, c.String(), c.subject(), c.run)
 				}
 			}
 		}
