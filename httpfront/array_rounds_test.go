@@ -29,7 +29,9 @@ func TestElementsOfAnArrayShareTheirForwards(t *testing.T) {
 			forwards   uint64
 		}{
 			{"takes", "/v1/check", []string{"{" + checks}, 2},
-			{"mixed", "/v1/check", []string{"{" + checks, `{"action":"peek",` + checks, `{"mode":"each",` + checks, `{"action":"charge",` + checks}, 8},
+			{"mixed", "/v1/check", []string{
+				"{" + checks, `{"action":"peek",` + checks, `{"mode":"each",` + checks, `{"action":"charge",` + checks,
+			}, 8},
 			{"allowances", "/v1/allowances/log_in", []string{`{"subject":{"email":"a%d@example.com"}}`}, 2},
 		} {
 			w.afterBeat()

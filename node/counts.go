@@ -62,7 +62,8 @@ func (n *Node) checkFull() {
 	switch {
 	case n.cluster.Flooded():
 		text = fmt.Sprintf("is full of counts of periods, so it drops new ones that were used only once, %d so far. "+
-			"After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary", n.cluster.Stats().Dropped.Load())
+			"After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary",
+			n.cluster.Stats().Dropped.Load())
 	case f.turnedAway > 0 && now.Sub(f.turnedAwayAt) < fullFor:
 		text = fmt.Sprintf("is full, so the policy's on_full decides requests with new keys, %d times so far. "+
 			"Look for a flood of new keys, or add memory, or a node unless there is a primary", f.turnedAway)
