@@ -36,9 +36,12 @@ func (p *nodePool) timed(n *node, began time.Time) time.Duration {
 	return p.distance()
 }
 
-// distance returns the round trip to the farthest healthy node. It goes by each node's quickest call, which load
+// distance returns the round trip to the primary, or else to the farthest healthy node. It goes by each node's quickest call, which load
 // does not prolong. The caller must hold p.mu.
 func (p *nodePool) distance() (farthest time.Duration) {
+	if p.hasPrimary() {
+		return p.primary.quickest // the others may have had only one call, which had to connect
+	}
 	for _, n := range p.all {
 		if !n.failed {
 			farthest = max(farthest, n.quickest)

@@ -62,6 +62,9 @@ type owners struct{ byCaller, byTarget ownerTable }
 
 // learn notes the hints in a node's answer.
 func (p *nodePool) learn(from *node, h hint, headers hintHeaders) {
+	if p.notePrimary(from, headers.hop) {
+		return
+	}
 	name, first, hops := strings.Cut(headers.hop, " ")
 	self, shared, shares := strings.Cut(headers.shared, " ")
 	if !hops {
@@ -85,11 +88,11 @@ func (p *nodePool) indexOf(name string) int {
 	return slices.IndexFunc(p.all, func(n *node) bool { return n.name == name })
 }
 
-// prefer moves the hinted node to the front, unless it may hang, or the call tests a failed node.
+// prefer moves the hinted node to the front, unless it may hang, there is a primary, or the call tests a failed node.
 func (p *nodePool) prefer(nodes []*node, h hint) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.owners == nil {
+	if p.owners == nil || p.hasPrimary() {
 		return
 	}
 	index := p.owners.byCaller.get(h.caller)

@@ -44,11 +44,12 @@ type nodePool struct {
 	all  []*node
 	next int // the node that the next call starts with
 
-	owners *owners // nil before the first hint
+	owners  *owners // nil before the first hint
+	primary *node   // the latest to say so, unless it has stopped; may be nil
 }
 
 // order returns the nodes for a call, in the order to try them: first a failed node that is
-// due for another try, then healthy nodes with the fewest calls first, then nodes that failed
+// due for another try, then the primary, then healthy nodes with the fewest calls first, then nodes that failed
 // lately. probing reports whether the first one is such a retry. If all nodes have timed out
 // repeatedly and another call is testing them, order returns none, unless the call needs a
 // node: a charge or a release would be lost, although the nodes may be back.
@@ -79,7 +80,7 @@ func (p *nodePool) order(now time.Time, once, needsNode bool) (nodes []*node, pr
 		}
 	}
 	slices.SortStableFunc(healthy, func(a, b *node) int { return a.calls - b.calls })
-	return slices.Concat(probe, healthy, failed), probe != nil
+	return slices.Concat(probe, p.placePrimary(healthy), failed), probe != nil
 }
 
 // begin and end count the calls under way at a node.
@@ -102,10 +103,14 @@ func (p *nodePool) abandon(n *node) {
 	n.abandoned = true
 }
 
-// allAnswer reports whether every node has answered its latest call.
+// allAnswer reports whether every node has answered its latest call. Beside a primary, abandoned calls do not count,
+// because no further call would show that their nodes answer.
 func (p *nodePool) allAnswer() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.hasPrimary() {
+		return !slices.ContainsFunc(p.all, func(n *node) bool { return n.failed })
+	}
 	return !slices.ContainsFunc(p.all, func(n *node) bool { return n.failed || n.abandoned })
 }
 

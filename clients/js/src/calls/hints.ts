@@ -46,6 +46,12 @@ export class Hints<Node> {
   }
 }
 
+/** Reports whether an answer is from the primary, which holds all counts. Only that node names itself twice in `Weir-Hop`. */
+export function isFromPrimary(response: Response): boolean {
+  const hop = parse(response.hop);
+  return hop !== undefined && hop.self === hop.owner;
+}
+
 /** The highest index of a node that fits into an entry. */
 const maxIndex = 254;
 

@@ -6,7 +6,7 @@ import { explain, NotProcessed, turnedAway } from "../transport/unprocessed.js";
 import type { ApiAction, Problem } from "../types.js";
 import { overdueAfter } from "./distance.js";
 import { Health } from "./health.js";
-import { Hints } from "./hints.js";
+import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
 
@@ -27,6 +27,9 @@ interface Node {
 
 /** How many paths of a node the client remembers. Each operation has one. */
 const maxPaths = 1000;
+
+/** How many milliseconds a healthy primary may take for a batch, however near it is. */
+const batchTime = 10;
 
 type Actions = readonly (ApiAction | undefined)[];
 
@@ -49,6 +52,7 @@ export class Nodes {
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
   #next: number; // the node that the next call starts with
+  #announced: Node | undefined; // the latest to say that it is the primary, unless it has stopped
 
   /**
    * @param urls - API addresses
@@ -70,8 +74,17 @@ export class Nodes {
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
 
-  /** Milliseconds of a round trip to the farthest healthy node. It goes by each node's quickest call, which load does not prolong. */
+  /** The primary, if it is known and healthy. Without one, calls go to all nodes in turn, and so find it. */
+  get #primary(): Node | undefined {
+    return this.#announced?.health.hasFailed ? undefined : this.#announced;
+  }
+
+  /**
+   * Milliseconds of a round trip to the primary, or else to the farthest healthy node. It goes by each node's quickest call, which
+   * load does not prolong.
+   */
   get distance(): number {
+    if (this.#primary) return this.#primary.quickest ?? 0; // the others may have had only one call, which had to connect
     return this.#nodes.reduce((farthest, node) => (node.health.hasFailed ? farthest : Math.max(farthest, node.quickest ?? 0)), 0);
   }
 
@@ -99,7 +112,8 @@ export class Nodes {
   async call(path: string, bodies: readonly string[], actions: Actions, waited: number, first: unknown): Promise<Answer[]> {
     const once = actions.some(mustNotRepeat);
     const began = performance.now();
-    const keys = path === "v1/decide" && bodies.length === 1 && !once ? this.#hints.keysOf(first) : undefined;
+    const isHinted = path === "v1/decide" && bodies.length === 1 && !once;
+    const keys = isHinted && !this.#primary ? this.#hints.keysOf(first) : undefined;
     const nodes = this.#order(began, once, actions.some(needsNode), keys && this.#hints.ownerOf(keys));
     if (nodes.length === 0) throw new AwayError("no weir node has answered lately");
     const alone = this.#nodes.length === 1;
@@ -121,7 +135,7 @@ export class Nodes {
         node.pings.noteAlive();
         node.awaited = performance.now();
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
-        if (keys) this.#hints.learn(node, keys, response);
+        this.#learn(node, keys, response);
         node.health.succeed();
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
@@ -147,9 +161,19 @@ export class Nodes {
     throw away(failures);
   }
 
+  /** Notes what an answer says about the primary, or about the owners of a request with these keys. */
+  #learn(node: Node, keys: Keys | undefined, response: Response): void {
+    if (isFromPrimary(response)) {
+      this.#announced = node;
+      return;
+    }
+    if (this.#announced === node) this.#announced = undefined;
+    if (keys) this.#hints.learn(node, keys, response);
+  }
+
   /**
    * Returns the nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
-   * fewest calls first, then nodes that failed lately, except those that hang. The owner leads the healthy nodes, unless calls
+   * fewest calls first, then nodes that failed lately, except those that hang. The primary or owner leads the healthy nodes, unless calls
    * pile up there. With `mustTry` it omits none: a charge or a release would be lost, although the nodes may be back.
    */
   #order(now: number, once: boolean, mustTry: boolean, owner: Node | undefined): Node[] {
@@ -157,10 +181,18 @@ export class Nodes {
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = this.#due(nodes, now, once);
     due?.health.beginTest(now);
-    const load = (node: Node) => (node === owner && !this.#pilesUp(node, now) ? -1 : node.calls);
-    const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : load(node));
+    const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
+  }
+
+  /**
+   * Returns the rank of a healthy node. A primary at which calls pile up goes last: the other nodes wait for a hung primary, too,
+   * so they soon have as many calls.
+   */
+  #load(node: Node, owner: Node | undefined, now: number): number {
+    if (node === this.#primary) return this.#pilesUp(node, now) && now - node.awaited >= batchTime ? Number.MAX_VALUE : -1;
+    return node === owner && !this.#pilesUp(node, now) ? -1 : node.calls;
   }
 
   /**

@@ -71,6 +71,12 @@ class _Table:
         self._entries[key & 0xFFFF] = 0 if index is None or index > _MAX_INDEX else (key >> 24 << 8) | (index + 1)
 
 
+def is_from_primary(response: Response) -> bool:
+    """Report whether an answer is from the primary, which holds all counts. Only it names itself twice in Weir-Hop."""
+    hop = _parse(response.hop)
+    return hop is not None and hop[0] == hop[1]
+
+
 def keys_of(request: JSON) -> Keys:
     """Return the keys of a request to v1/decide. It may be invalid, as only the node validates it."""
     return _hash(_caller(request)), _hash(_target(request))

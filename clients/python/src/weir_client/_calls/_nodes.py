@@ -4,6 +4,7 @@ from __future__ import annotations  # or each request would evaluate those of ne
 
 import math
 import random
+import sys
 from collections import deque
 from collections.abc import Callable, Generator, Sequence
 from dataclasses import dataclass, field
@@ -16,7 +17,7 @@ from .._transport._names import Name
 from .._transport._patience import Attempt, Pings
 from .._types import JSON
 from ._distance import OVERDUE_AFTER
-from ._hints import Hints, keys_of
+from ._hints import Hints, Keys, is_from_primary, keys_of
 from ._setup import HTTPS_REMEDY, may_need_tls, remedy
 from ._wire import DECIDE, Answer, is_problem, mark_repeated, read_answers
 
@@ -25,6 +26,7 @@ MAX_TIMEOUTS = 3  # in a row; after that a node gets one call a second, so that 
 STALE_TIME = 0.5  # seconds for which the test of a node may be overdue
 PROVEN_AFTER = 0.1  # seconds after a failed try began, an answer shows that its connection leads to a working node
 BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
+BATCH_TIME = 0.01  # seconds that a healthy primary may take for a batch, however near it is
 MAX_PATHS = 1000  # that the client remembers of a node; each operation has one
 
 
@@ -54,6 +56,7 @@ class Health:
     timeouts: int = 0  # in a row
     timed_out: float = -math.inf  # when the latest of them was counted
     served: set[str] = field(default_factory=set)  # the paths that weir has answered
+    is_primary: bool = False  # whether it was the latest to say so, and has not stopped
 
     def is_due(self) -> bool:
         """Report whether the time to skip the node is over, or a test's clock has jumped back."""
@@ -135,8 +138,13 @@ class Nodes(Generic[P]):
             node.pool.close()
 
     def distance(self) -> float:
-        """Return the round trip to the farthest healthy node, by its quickest call, which load does not prolong."""
-        return max((n.quickest for n in self._nodes if n.quickest < math.inf and not n.health.skip_until), default=0)
+        """Return the round trip to the primary, or else to the farthest healthy node.
+
+        It goes by each node's quickest call, which load does not prolong.
+        """
+        primary = self._primary()
+        nodes = [primary] if primary else self._nodes  # the others may have had only one call, which had to connect
+        return max((n.quickest for n in nodes if n.quickest < math.inf and not n.health.skip_until), default=0)
 
     def is_probing(self, once: bool) -> bool:
         """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
@@ -151,7 +159,7 @@ class Nodes(Generic[P]):
         """
         began, body, failures = monotonic(), b"[%b]" % b",".join(bodies), {}
         hinted = path == DECIDE and len(bodies) == 1 and not once and len(self._nodes) > 1
-        keys = keys_of(first) if hinted else None
+        keys = keys_of(first) if hinted and not self._primary() else None
         nodes = self._order(once, needs_node, self._hints.owner(keys) if keys else None)
         if not nodes:
             raise AwayError("no weir node has answered lately")
@@ -196,14 +204,30 @@ class Nodes(Generic[P]):
                 self._succeeded(node)
                 node.awaited = monotonic()
                 node.quickest = min(node.quickest, node.awaited - sent)
-                if keys:
-                    self._hints.learn(node.index, keys, response)
+                self._learn(node, keys, response)
                 if doubtful:
                     mark_repeated(path, bodies, answers)
                 return answers
             finally:
                 node.calls -= 1
         raise _away(failures)
+
+    def _primary(self) -> Node[P] | None:
+        """Return the primary, if it is known and healthy. Without one, calls go to all nodes in turn, and find it."""
+        for node in self._nodes:
+            if node.health.is_primary and not node.health.skip_until:
+                return node
+        return None
+
+    def _learn(self, node: Node[P], keys: Keys | None, response: Response) -> None:
+        """Note what an answer says about the primary, or about the owners of a request with these keys."""
+        if is_from_primary(response):
+            for other in self._nodes:
+                other.health.is_primary = other is node
+            return
+        node.health.is_primary = False
+        if keys:
+            self._hints.learn(node.index, keys, response)
 
     def _report_mistake(self, url: str, error: OSError) -> None:
         if advice := HTTPS_REMEDY if not self._has_answered and may_need_tls(url, error) else remedy(error):
@@ -213,7 +237,8 @@ class Nodes(Generic[P]):
         """Return a failed node that is due for a test, then healthy nodes by their calls, then failed nodes.
 
         It omits nodes that hang, unless the call needs a node: a charge would be lost, although they may be back.
-        The node with the index owner leads the healthy nodes, unless calls pile up there.
+        The primary, or the node with the index owner, leads the healthy nodes, unless calls pile up there. The primary
+        then goes last: the other nodes wait for a hung primary, too, so they soon have as many calls.
         """
         self._nodes.rotate()
         if due := self._due(once):
@@ -222,6 +247,8 @@ class Nodes(Generic[P]):
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
                 return -2 if node is due else math.inf
+            if node.health.is_primary:
+                return sys.maxsize if self._piles_up(node) and monotonic() - node.awaited >= BATCH_TIME else -1
             return -1 if node.index == owner and not self._piles_up(node) else node.calls
 
         nodes = sorted(self._nodes, key=rank)

@@ -1,0 +1,45 @@
+package weir
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// A primary holds all counts, so a call to any other node costs a hop. It names itself twice in the Weir-Hop of each
+// answer. While the client knows no primary, its calls go to all nodes in turn, and so find one.
+
+// batchTime is how long a healthy primary may take for a batch, however near it is.
+const batchTime = 10 * time.Millisecond
+
+// notePrimary notes and reports whether a node's answer says that it is the primary.
+func (p *nodePool) notePrimary(from *node, hop string) bool {
+	self, owner, _ := strings.Cut(hop, " ")
+	isPrimary := self != "" && self == owner
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if isPrimary {
+		p.primary = from
+	} else if p.primary == from {
+		p.primary = nil
+	}
+	return isPrimary
+}
+
+// hasPrimary reports whether a primary is known, and has answered its latest call. The caller must hold p.mu.
+func (p *nodePool) hasPrimary() bool {
+	return p.primary != nil && !p.primary.failed && !p.primary.abandoned
+}
+
+// placePrimary moves the primary to the front of the healthy nodes. If calls pile up there, it goes last: the other
+// nodes wait for a hung primary, too, so they soon have as many calls. The caller must hold p.mu.
+func (p *nodePool) placePrimary(healthy []*node) []*node {
+	if !p.hasPrimary() {
+		return healthy
+	}
+	others := slices.DeleteFunc(healthy, func(n *node) bool { return n == p.primary })
+	if p.pilesUp(p.primary) && time.Since(p.primary.awaited) >= batchTime {
+		return append(others, p.primary)
+	}
+	return slices.Insert(others, 0, p.primary)
+}
