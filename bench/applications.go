@@ -53,18 +53,18 @@ func (c *comparison) applications() error {
 			continue
 		}
 		a.command = strings.Replace(a.command, "BIN", filepath.Dir(c.self), 1)
-		row, err := c.compareApplication(a)
+		rows, err := c.compareApplication(a)
 		if err != nil {
 			return fmt.Errorf("%s: %w", a.name, err)
 		}
-		c.logf("%s", row)
-		table += row + "\n"
+		c.logf("%s", strings.TrimSpace(rows))
+		table += rows
 	}
 	c.report.Sections = append(c.report.Sections, report.Section{Part: c.part, Text: table})
 	return nil
 }
 
-func (c *comparison) compareApplication(a application) (row string, _ error) {
+func (c *comparison) compareApplication(a application) (rows string, _ error) {
 	policy, err := c.writePolicy(fmt.Appendf(nil, applicationPolicy, a.limit))
 	if err != nil {
 		return "", err
@@ -81,32 +81,52 @@ func (c *comparison) compareApplication(a application) (row string, _ error) {
 	defer redis.stop()
 
 	control := &site{limiter: "none"}
-	weir := &site{limiter: "weir", servers: "http://" + strings.Join(nodes.hosts, ",http://")}
 	peer := &site{limiter: "redis", servers: "redis://" + redis.hosts[0]}
-	for _, s := range []*site{control, weir, peer} {
+	layouts := []*site{siteWithWeir(a.name, nodes)}
+	if c.knowPrimary(c.weir) {
+		primary, err := c.startPrimary(policy)
+		if err != nil {
+			return "", err
+		}
+		defer primary.stop()
+		layouts = append(layouts, siteWithWeir(withPrimary+a.name, primary))
+	}
+	limited := append([]*site{peer}, layouts...)
+	all := append([]*site{control}, limited...)
+	for _, s := range all {
 		defer s.stop()
 		if err := s.start(c.ctx, a); err != nil {
 			return "", err
 		}
 	}
-	served, err := c.loadInTurn(3*c.pairs, customersOfSite, control, weir, peer)
+	served, err := c.loadInTurn(2*c.pairs-1, customersOfSite, all...)
 	if err != nil {
 		return "", err
 	}
-	err = errors.Join(weir.verify(c.countedByWeir(weir.servers)), peer.verify(c.countedByRedis(redis.hosts[0], a.limit)))
-	if err = errors.Join(err, weir.exhaust(c.ctx, a.limit), peer.exhaust(c.ctx, a.limit)); err != nil {
+	err = errors.Join(peer.verify(c.countedByRedis(redis.hosts[0], a.limit)), peer.exhaust(c.ctx, a.limit))
+	for _, weir := range layouts {
+		err = errors.Join(err, weir.verify(c.countedByWeir(weir.servers)), weir.exhaust(c.ctx, a.limit))
+	}
+	if err != nil {
 		return "", err
 	}
-	refused, err := c.loadInTurn(c.pairs, abuserOfSite, weir, peer)
+	refused, err := c.loadInTurn(c.pairs, abuserOfSite, limited...)
 	if err != nil {
 		return "", err
 	}
 
-	ratio := report.Ratio("", served[weir].rates, served[peer].rates)
 	rate := func(s *site) string { return report.Count(uint64(report.Median(served[s].rates))) }
 	added := func(s *site) float64 { return report.Median(served[s].cpu) - report.Median(served[control].cpu) }
-	return fmt.Sprintf("| %s | %s | **%.2f×** | %s | %s; %s; %s | %.0f; %.0f | %.2f× |", a.name, a.peer, ratio.Value, ratio.Spread,
-		rate(control), rate(weir), rate(peer), added(weir), added(peer), report.Ratio("", refused[weir].rates, refused[peer].rates).Value), nil
+	for _, weir := range layouts {
+		ratio := report.Ratio("", served[weir].rates, served[peer].rates)
+		rows += fmt.Sprintf("| %s | %s | **%.2f×** | %s | %s; %s; %s | %.0f; %.0f | %.2f× |\n", weir.row, a.peer, ratio.Value, ratio.Spread,
+			rate(control), rate(weir), rate(peer), added(weir), added(peer), report.Ratio("", refused[weir].rates, refused[peer].rates).Value)
+	}
+	return rows, nil
+}
+
+func siteWithWeir(row string, nodes *target) *site {
+	return &site{row: row, limiter: "weir", servers: "http://" + strings.Join(nodes.hosts, ",http://")}
 }
 
 // siteFigures has the requests a second, and the application's CPU µs for a request, of each run.

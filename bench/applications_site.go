@@ -31,6 +31,7 @@ var (
 // site is a running [application].
 type site struct {
 	limiter, servers string // see client/application.js
+	row              string // its name in the table, if it asks weir
 
 	url        string
 	conns      []*grpc.ClientConn // nil unless it serves gRPC

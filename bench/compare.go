@@ -66,7 +66,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	}
 	c.nodeCounts = []int{3, 9, 20}
 	c.floods = f.Flood
-	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 10)
+	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 7)
 	if f.Quick {
 		c.floods.Seconds = cmp.Or(f.Flood.Seconds, 2)
 		c.customerCount /= 10

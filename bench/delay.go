@@ -29,14 +29,13 @@ func (c *comparison) delay() error {
 	}
 	restore := c.slowNetwork()
 	defer restore()
-	compare := func(name, policy string) error {
-		p := pairing{name: name, language: golang}
-		return c.againstRedis(p, 3, policy, step{"900", (*pairing).farAway})
-	}
-	if err := compare("README's request", readmePolicy); err != nil {
+	farAway := step{"900", (*pairing).farAway}
+	p := pairing{name: "README's request", language: golang}
+	if err := c.compareLayouts(p, "weir", readmePolicy, c.redisWithReplica, farAway); err != nil {
 		return err
 	}
-	return compare("users keyed by organisation", onePartition)
+	p.name = "users keyed by organisation" // which saves a hop only in the ring
+	return c.againstRedis(p, 3, onePartition, farAway)
 }
 
 // slowNetwork puts the servers that start from now on behind relays.

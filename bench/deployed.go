@@ -27,8 +27,9 @@ func (c *comparison) readme(l language, steps ...step) error {
 }
 
 func (c *comparison) inGo() error {
+	p := pairing{name: string(golang), language: golang, charted: true}
 	// New organisations come last, because their names enlarge all later snapshots.
-	return c.readme(golang, whenIdle, at900WithTail, withNewCallers, at64, at512, withNewOrgs)
+	return c.compareLayouts(p, "weir", readmePolicy, c.redisWithReplica, whenIdle, at900WithTail, withNewCallers, at64, at512, withNewOrgs)
 }
 
 func (c *comparison) inJavaScript() error { return c.readme(javaScript, usualSteps...) }

@@ -21,7 +21,7 @@ type floodFlags struct {
 	NoRedis bool     `help:"Leave Redis out."`
 	Node    []string `help:"Another build of weir, also for the other parts. Or three, for the nodes of a flood: the first stops for 400 ms; the last is killed or hangs." placeholder:"PATH"`
 	Logs    string   `help:"Keep the logs of nodes and client, and the nodes' last metrics, in this directory." placeholder:"DIR"`
-	Seconds uint16   `help:"Length of a row, instead of 10 seconds, or 2 with --quick. It can only shorten those of proxies." placeholder:"N"`
+	Seconds uint16   `help:"Length of a row, instead of 7 seconds, or 2 with --quick. It can only shorten those of proxies." placeholder:"N"`
 }
 
 const floodNodes = 3
@@ -73,11 +73,15 @@ func (f *floodFlags) checkRows() error {
 func (f *floodFlags) selects(row string) bool { return regexp.MustCompile(f.Rows).MatchString(row) }
 
 // servers returns the servers that play a row.
-func (f *floodFlags) servers(row flood.Row) []string {
-	if f.NoRedis || row.NeedsCluster() {
-		return []string{flood.WeirName}
+func (f *floodFlags) servers(row flood.Row, knowPrimary bool) []string {
+	servers := []string{flood.WeirName}
+	if knowPrimary && row.TriesPrimary() {
+		servers = append(servers, flood.PrimaryName)
 	}
-	return []string{flood.WeirName, flood.RedisName}
+	if !f.NoRedis && !row.NeedsCluster() {
+		servers = append(servers, flood.RedisName)
+	}
+	return servers
 }
 
 // flood measures what floods, lost packets and stalls cost a bystander.
@@ -99,6 +103,7 @@ func (c *comparison) floodRows() error {
 		fmt.Fprintln(c.progress, text)
 		notes += "\n" + text + "\n"
 	}
+	knowPrimary := c.knowPrimary(c.floods.Node...)
 	table := flood.Heading()
 	fmt.Fprint(c.progress, table)
 	for _, row := range rows {
@@ -106,7 +111,7 @@ func (c *comparison) floodRows() error {
 			note(fmt.Sprintf("Skipped %s: %v.", row.Name, err))
 			continue
 		}
-		for _, server := range c.floods.servers(row) {
+		for _, server := range c.floods.servers(row, knowPrimary) {
 			result, err := c.runTrial(row, server)
 			if c.ctx.Err() != nil {
 				return c.ctx.Err()

@@ -16,10 +16,8 @@ func (c *comparison) increx() error {
 	}
 	c.report.AddPeer(c.part, build.version)
 	own := &comparison{programs: programs{redis: build}, ctx: c.ctx, directory: c.directory}
-	return c.compare(pairing{name: "INCREX", language: golang}, []starter{
-		func() (*target, error) { return c.startWithDisks(c.weir, 3, readmePolicy) },
-		askedBy(client.RedisIncrex, func() (*target, error) { return own.startRedis(true) }),
-	}, usualSteps...)
+	redis := askedBy(client.RedisIncrex, own.redisWithReplica)
+	return c.compareLayouts(pairing{name: "INCREX", language: golang}, "weir", readmePolicy, redis, usualSteps...)
 }
 
 func (c *comparison) redisWithIncrex() (redisBuild, error) {

@@ -15,7 +15,7 @@ import (
 
 // loadFlags are the flags of a single run.
 type loadFlags struct {
-	Target    []string      `required:"" help:"The nodes' --http addresses: http://host:port or https://host:port." placeholder:"URL"`
+	Target    []string      `required:"" help:"The nodes' --http addresses: http://host:port or https://host:port. Calls go to the primary, if it is among them." placeholder:"URL"`
 	Policy    string        `help:"The nodes' policy: its file, or built-in. The test makes requests from its routes, and verifies the answers." placeholder:"FILE"`
 	CA        string        `help:"File with the CA of the nodes' certificates. Default: those of the system." placeholder:"FILE"`
 	TokenFile string        `help:"File with a token of the role decide, or the nodes' file of tokens." placeholder:"FILE"`

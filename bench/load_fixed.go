@@ -55,9 +55,10 @@ func (f *loadFlags) runFixed(ctx context.Context, targets []load.Target, config 
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	config.Model = request.model
+	nodes := load.NewNodes(targets)
 	config.Dial = func(worker int) (load.Caller, error) {
 		target := targets[worker%len(targets)]
-		caller, err := request.format.Caller(target, f.Batch)
+		caller, err := nodes.Caller(worker, func(to load.Target) (load.Caller, error) { return request.format.Caller(to, f.Batch) })
 		if worker >= len(targets) {
 			return caller, err
 		}

@@ -38,11 +38,22 @@ var overviewPattern = regexp.MustCompile("(?s)" + overviewBegins + ".*" + overvi
 
 // withOverview returns a page whose overview, if it has one, agrees with its tables.
 func withOverview(page string) string {
-	table := "| peer | throughput, 64 at a time | median latency, light load |\n|---|---|---|\n"
+	table := "| peer | throughput, 64 at a time: ring (default) | with `--primary` " +
+		"| median latency, light load: ring (default) | with `--primary` |\n|---|---|---|---|---|\n"
 	for _, h := range headlines {
-		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer, outcomeOf(page, h.throughput, "won", "**lost**"), outcomeOf(page, h.latency, "**lost**", "won"))
+		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer,
+			outcomesOf(page, h.throughput, "won", "**lost**"), outcomesOf(page, h.latency, "**lost**", "won"))
 	}
 	return overviewPattern.ReplaceAllLiteralString(page, overviewBegins+"\n\n"+table+"\n"+overviewEnds)
+}
+
+// outcomesOf returns the cells of both layouts. Only some parts measure a primary, and the others leave its cell empty.
+func outcomesOf(page, row, above, below string) string {
+	primary := outcomeOf(page, withPrimary+row, above, below)
+	if row == "" || primary == notMeasured {
+		primary = ""
+	}
+	return outcomeOf(page, row, above, below) + " | " + primary
 }
 
 // outcomeOf returns the first ratio of a row, with the word for a spread that lies above 1 or below it.

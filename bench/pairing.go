@@ -64,6 +64,8 @@ type pairing struct {
 	language language
 	charted  bool
 
+	hasPrimary bool // whether the sides are the ring, the peer, and nodes with a primary
+
 	*comparison
 	clients []*apiClient
 }
@@ -143,7 +145,7 @@ func (p *pairing) runInTurn(what string, run client.Run, duration time.Duration)
 			if run.Pause > 0 {
 				config.Warmup /= 2 // no queue has to build up
 			}
-			config.Duration = duration
+			config.Duration = p.shortened(duration)
 			return execute(ctx, config)
 		}
 		subjects = append(subjects, s)
@@ -162,18 +164,37 @@ func (p *pairing) measureFor(duration time.Duration, run client.Run, measures ..
 		return err
 	}
 	for _, m := range measures {
+		if p.hasPrimary {
+			p.reportLayouts(m, all)
+			continue
+		}
 		peer := m.bestPeer(all)
 		row := report.Ratio(p.name+", "+m.name, all.of(0, m.figure), all.of(peer, m.figure))
 		if len(all) > 2 {
 			row.Note += " of " + p.clients[peer].servers.name
 		}
-		p.row(row)
-		if p.charted && slices.Contains(chartedMeasures, m) {
-			p.report.Bars = append(p.report.Bars, report.Bar{Group: m.name, Series: p.name, Ratio: row.Value, LowerIsBetter: m.lowerIsBetter})
+		p.publish(m, "ring", row)
+	}
+	what := p.name + ", " + measures[0].name
+	if p.hasPrimary {
+		if err := p.profileSide("primary, "+what, p.clients[2], run); err != nil {
+			return err
 		}
 	}
-	weir := p.clients[0]
-	return p.profile(p.name+", "+measures[0].name, weir.servers, func() error {
+	return p.profileSide(what, p.clients[0], run)
+}
+
+// publish adds a layout's row, and its bar if the chart shows the measure.
+func (p *pairing) publish(m *measure, layout string, row report.Row) {
+	p.row(row)
+	if p.charted && slices.Contains(chartedMeasures, m) {
+		bar := report.Bar{Group: m.name, Series: p.name + ", " + layout, Ratio: row.Value, LowerIsBetter: m.lowerIsBetter}
+		p.report.Bars = append(p.report.Bars, bar)
+	}
+}
+
+func (p *pairing) profileSide(what string, weir *apiClient, run client.Run) error {
+	return p.profile(what, weir.servers, func() error {
 		s := weir.subject("profile", search, run)
 		s.change = func(config *load.Config) { config.Duration = profileTime }
 		_, err := p.run(s)

@@ -8,12 +8,9 @@ import (
 
 // singleCalls compares the README's request without batches and pipelines, as proxies send it.
 func (c *comparison) singleCalls() error {
-	sides := []starter{
-		askedBy(client.WeirSingle, func() (*target, error) { return c.startWithDisks(c.weir, 3, readmePolicy) }),
-		askedBy(client.RedisSingle, func() (*target, error) { return c.startRedis(true) }),
-	}
+	redis := askedBy(client.RedisSingle, c.redisWithReplica)
 	p := pairing{name: "single calls", language: golang}
-	return c.compare(p, sides, onConnections(64), onConnections(600))
+	return c.compareLayouts(p, client.WeirSingle, readmePolicy, redis, onConnections(64), onConnections(600))
 }
 
 func onConnections(n int) step {

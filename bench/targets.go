@@ -133,20 +133,26 @@ func (p programs) startWeir(ctx context.Context, nodes int, policy string, args 
 }
 
 // startWithDisks starts a cluster of a build with --snapshot.
-func (c *comparison) startWithDisks(build string, nodes int, policy string) (*target, error) {
+func (c *comparison) startWithDisks(build string, nodes int, policy string, args ...string) (*target, error) {
 	directory, err := os.MkdirTemp(c.directory, "")
 	if err != nil {
 		return nil, err
 	}
 	p := programs{weir: build, network: c.network, access: c.access}
-	return p.startWeir(c.ctx, nodes, policy, "--snapshot", filepath.Join(directory, nodeName))
+	return p.startWeir(c.ctx, nodes, policy, append(args, "--snapshot", filepath.Join(directory, nodeName))...)
 }
 
-// awaitSettled waits until a node sees all members, and no partition moves.
-func awaitSettled(ctx context.Context, admin adminPort, nodes int) error {
+// awaitPrimary waits until one of three nodes has all partitions, so that a ring is never measured in its name.
+func awaitPrimary(ctx context.Context, admin adminPort) error {
+	return awaitSettled(ctx, admin, 3, `weir_partitions{role="owner"} 1021`)
+}
+
+// awaitSettled waits until a node sees all members, no partition moves, and its metrics have the further lines.
+func awaitSettled(ctx context.Context, admin adminPort, nodes int, further ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	wanted := []string{fmt.Sprintf(`weir_members{state="active"} %d`, nodes), `weir_handoff_partitions{state="moving"} 0`}
+	wanted = append(wanted, further...)
 	if nodes > 1 {
 		wanted = append(wanted, `weir_partitions{role="unreplicated"} 0`)
 	}

@@ -57,7 +57,7 @@ func (t *trial) againstWeir(c *comparison, play flood.Trial) (*flood.Result, err
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := c.startWeir(c.ctx, floodNodes, policy, "--log-level", "info", "--snapshot", filepath.Join(t.Directory, nodeName))
+	nodes, err := t.startNodes(c, policy)
 	if err != nil {
 		return nil, err
 	}
@@ -70,8 +70,35 @@ func (t *trial) againstWeir(c *comparison, play flood.Trial) (*flood.Result, err
 		return nil, err
 	}
 	play.Hosts, play.Processes = nodes.hosts, nodes.processes
+	if t.Server == flood.PrimaryName && t.Row.End == 0 { // otherwise the flood must outlast the primary
+		play.Target = nodes.hosts[t.primary()]
+	}
 	play.Settle = func(n int) (int, error) { return t.settle(c.ctx, nodes.addresses[:n]) }
 	return play.Run(c.ctx)
+}
+
+// primary returns the index of the node that the row ends or stalls.
+func (t *trial) primary() int {
+	if t.Row.End != 0 {
+		return floodNodes - 1
+	}
+	return 0
+}
+
+func (t *trial) startNodes(c *comparison, policy string) (*target, error) {
+	args := []string{"--log-level", "info", "--snapshot", filepath.Join(t.Directory, nodeName)}
+	if t.Server != flood.PrimaryName {
+		return c.startWeir(c.ctx, floodNodes, policy, args...)
+	}
+	nodes, err := c.startWeir(c.ctx, floodNodes, policy, append(args, "--primary", fmt.Sprint("node", 1+t.primary()))...)
+	if err != nil {
+		return nil, err
+	}
+	if err := awaitPrimary(c.ctx, nodes.admin(t.primary())); err != nil {
+		nodes.stop()
+		return nil, err
+	}
+	return nodes, nil
 }
 
 // startNode starts a node whose API listens on all addresses of the trial's network.
@@ -111,7 +138,12 @@ func (t *trial) settle(ctx context.Context, nodes []process.Addresses) (int, err
 	return takeOvers(ctx, nodes)
 }
 
-func (t *trial) createLog(name string) (io.Writer, error) { return createLog(t.Logs, t.Row.Name, name) }
+func (t *trial) createLog(name string) (io.Writer, error) {
+	if t.Server == flood.PrimaryName {
+		return createLog(t.Logs, t.Row.Name+"-primary", name)
+	}
+	return createLog(t.Logs, t.Row.Name, name)
+}
 
 // createLog creates a file in a folder of the logs, if they are kept. The file stays open until the process ends.
 func createLog(logs, folder, name string) (io.Writer, error) {

@@ -34,7 +34,7 @@ func Shared(ask Ask) Callers { return func(int) Ask { return ask } }
 func NewCallers(name, address string, access credentials.Set) (Callers, error) {
 	switch name {
 	case WeirSingle:
-		return separately(strings.Split(address, ","), connectWeir), nil
+		return separatelyAtNodes(strings.Split(address, ",")), nil
 	case RedisSingle:
 		return separately(strings.Split(address, ","), connectRedis), nil
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"time"
 
 	"weir/bench/load"
@@ -30,9 +31,28 @@ func separately(hosts []string, connect func(host string) Ask) Callers {
 	}
 }
 
-func connectWeir(host string) Ask {
+// separatelyAtNodes is [separately] for weir. If the nodes have a primary, all callers move there.
+func separatelyAtNodes(hosts []string) Callers {
+	var targets []load.Target
+	for _, host := range hosts {
+		targets = append(targets, load.Target{Address: host})
+	}
+	nodes := load.NewNodes(targets)
+	return separately(hosts, func(host string) Ask {
+		own := slices.Index(hosts, host)
+		var connections []Ask
+		for _, target := range nodes.Targets {
+			connections = append(connections, connectWeir(target))
+		}
+		return func(ctx context.Context, run *Run, account uint64) (bool, error) {
+			return connections[nodes.Choose(own)](ctx, run, account)
+		}
+	})
+}
+
+func connectWeir(target load.Target) Ask {
 	const template = `{"route":"` + Search + `","params":{"org":"%s"},"caller":{"account":"%s","ip":"203.0.113.7"}}`
-	connection := load.Target{Address: host}.Connect()
+	connection := target.Connect()
 	var body []byte
 	return func(_ context.Context, run *Run, account uint64) (bool, error) {
 		body = fmt.Appendf(body[:0], template, run.OrgOf(account), NameOf(account))

@@ -17,6 +17,8 @@ type Target struct {
 	Address string      // host:port
 	TLS     *tls.Config // nil for plain HTTP
 	Headers string      // for all requests, each with CR LF
+
+	noteHop func([]byte) // if set, it gets the Weir-Hop of each answer, or nil after a failure
 }
 
 // URL returns the scheme and the address.
@@ -82,12 +84,20 @@ func (c *Connection) Post(path string, body []byte) ([]byte, error) {
 func (c *Connection) send(request []byte) error {
 	if err := c.exchange(request); err != nil {
 		c.Close()
+		c.noteHop(nil)
 		return connectionError{err}
 	}
+	c.noteHop(c.answer.Header.Peek("Weir-Hop"))
 	if c.answer.ConnectionClose() {
 		c.Close()
 	}
 	return nil
+}
+
+func (c *Connection) noteHop(hop []byte) {
+	if c.target.noteHop != nil {
+		c.target.noteHop(hop)
+	}
 }
 
 func (c *Connection) exchange(request []byte) error {

@@ -11,7 +11,7 @@ import (
 // Bar is a ratio of weir to Redis in the chart.
 type Bar struct {
 	Group         string  `json:"group"`  // the measurement, as "load: figure (unit)"
-	Series        string  `json:"series"` // the client
+	Series        string  `json:"series"` // the client and the layout
 	Ratio         float64 `json:"ratio"`
 	LowerIsBetter bool    `json:"lower_is_better"`
 }
@@ -28,7 +28,7 @@ const (
 )
 
 // colours are those of the series. They suit colour-blind readers.
-var colours = []string{"#0072b2", "#e69f00", "#009e73"}
+var colours = []string{"#0072b2", "#e69f00", "#009e73", "#cc79a7"}
 
 // chart is an SVG image that grows downwards.
 type chart struct {
@@ -42,6 +42,8 @@ func (r *Report) WriteChart(w io.Writer) error {
 	const title = "The README's request: three nodes of weir ÷ Redis with a replica"
 	c := &chart{y: 32, series: distinct(r.Bars, func(b Bar) string { return b.Series })}
 	c.text(margin, c.y, `font-size="16" font-weight="600"`, title)
+	c.y += 20
+	c.text(margin, c.y, `fill="#59636e"`, "The ring is the default; --primary gives one node all counts.")
 	c.panel("Time: shorter is better", slices.DeleteFunc(slices.Clone(r.Bars), func(b Bar) bool { return !b.LowerIsBetter }))
 	c.panel("Throughput: longer is better", slices.DeleteFunc(slices.Clone(r.Bars), func(b Bar) bool { return b.LowerIsBetter }))
 	return c.write(w, title)

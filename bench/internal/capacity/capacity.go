@@ -92,14 +92,17 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	if err := checkJoined(c.Targets); err != nil {
 		return nil, err
 	}
-	for _, target := range c.Targets {
+	nodes := load.NewNodes(c.Targets)
+	for _, target := range nodes.Targets {
 		if _, err := peek(target, t.samples); err != nil {
 			return nil, err
 		}
 	}
 	c.Load.Keys = uint64(len(t.requests))
 	c.Load.Dial = func(n int) (load.Caller, error) {
-		return &worker{sender: httpSender{c.Targets[n%len(c.Targets)].Connect()}, requests: t.requests}, nil
+		return nodes.Caller(n, func(to load.Target) (load.Caller, error) {
+			return &worker{sender: httpSender{to.Connect()}, requests: t.requests}, nil
+		})
 	}
 	if c.GoClient {
 		client, err := c.newClient()

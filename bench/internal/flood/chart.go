@@ -8,8 +8,9 @@ import (
 
 // The names of the servers in results.
 const (
-	WeirName  = "weir"
-	RedisName = "Redis"
+	WeirName    = "weir"
+	PrimaryName = "primary" // weir with --primary
+	RedisName   = "Redis"
 )
 
 // The layout of a panel, in pixels.
@@ -27,7 +28,7 @@ type series struct {
 }
 
 var allSeries = []series{
-	{WeirName, false, "weir, three nodes", `stroke="#0072b2"`},
+	{WeirName, false, "weir, a ring of three", `stroke="#0072b2"`},
 	{WeirName, true, "new organisations", `stroke="#0072b2" stroke-dasharray="5 4"`},
 	{RedisName, false, "one Redis", `stroke="#e69f00"`},
 	{RedisName, true, "new organisations", `stroke="#e69f00" stroke-dasharray="5 4"`},
@@ -35,12 +36,13 @@ var allSeries = []series{
 
 type chart struct{ strings.Builder }
 
-// Chart returns an SVG image of answered decisions against offered load. It leaves out rows in which a node fails.
+// Chart returns an SVG image of answered decisions against offered load. It leaves out rows in which a node fails,
+// and the primary, which has only one point for each line.
 func Chart(results []*Result) string {
 	const title = "Answered decisions a second against offered load"
 	byList := map[int][]*Result{}
 	for _, r := range results {
-		if r.Row.End == 0 {
+		if r.Row.End == 0 && r.Server != PrimaryName {
 			byList[r.Row.Flood.List] = append(byList[r.Row.Flood.List], r)
 		}
 	}

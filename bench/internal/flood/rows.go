@@ -2,6 +2,7 @@ package flood
 
 import (
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -63,6 +64,12 @@ func Rows() []Row {
 
 // NeedsCluster reports whether the row has no meaning for a single server.
 func (r Row) NeedsCluster() bool { return r.End != 0 || r.Stalls.Stagger != 0 }
+
+// TriesPrimary reports whether nodes with a primary play the row, too. They play the hardest of each kind, to save time.
+func (r Row) TriesPrimary() bool {
+	hardest := []string{"single-6000", "single-6000-new", "lists-3000", "lists-3000-new", "loss-5", "stall-400"}
+	return r.NeedsCluster() || slices.Contains(hardest, r.Name)
+}
 
 func (r Row) flooded() bool { return r.Flood.Connections > 0 }
 

@@ -10,7 +10,7 @@ import (
 
 // columns are the headings of the table. Each is padded to the width of its column.
 var columns = []string{
-	"row               ", "server", "decisions/s", "503s   ", "errors", "failed", "degraded", "p50  ", "p99  ", "slowest",
+	"row               ", "server ", "decisions/s", "503s   ", "errors", "failed", "degraded", "p50  ", "p99  ", "slowest",
 	"extra ", "twice ", "lost ", "beyond 5", "taken over", "MB  ", "p50 after", "p99 after",
 }
 

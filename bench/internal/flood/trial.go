@@ -1,6 +1,7 @@
 package flood
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,7 @@ type Trial struct {
 	Server    Server
 	Hosts     []string
 	Processes []*process.Process // of the hosts
+	Target    string             // the only host to flood; "": all
 
 	// Settle waits until the first n hosts are at rest, and returns how many partitions they have ever taken over.
 	Settle func(n int) (takeOvers int, err error)
@@ -144,6 +146,7 @@ func (t *Trial) flood(ctx context.Context, failure time.Time) (sum Answers, _ er
 	answers := make([]Answers, len(t.Hosts))
 	var senders errgroup.Group
 	for i, s := range t.Flood.senders(t.Hosts, t.Seconds) {
+		s.Host = cmp.Or(t.Target, s.Host)
 		senders.Go(func() (err error) {
 			answers[i], err = runSender(contexts[i], t.Server.command(s))
 			return err

@@ -27,6 +27,8 @@ type cluster struct {
 
 	balancer sync.RWMutex // held for reading during each call
 	shown    []bool       // the nodes that get calls
+
+	misses misses
 }
 
 // launch starts the processes of nodes at the same time.

@@ -4,9 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/bench/load"
 )
@@ -86,6 +88,7 @@ func (c *caller) ask(l *ledger, action string, first, n int) ([]decision, error)
 	if connection == nil {
 		return nil, errNoNode
 	}
+	began := time.Now()
 	answer, err := connection.Post("/v1/decide", []byte("["+strings.Join(requests, ",")+"]"))
 	if err != nil {
 		return nil, err
@@ -94,6 +97,7 @@ func (c *caller) ask(l *ledger, action string, first, n int) ([]decision, error)
 	if err := json.Unmarshal(answer, &decisions); err != nil || len(decisions) != n {
 		return nil, fmt.Errorf("an answer is invalid: %.200s", answer)
 	}
+	c.misses.noteCall(began, slices.ContainsFunc(decisions, func(d decision) bool { return d.Degraded }))
 	for i, d := range decisions {
 		switch {
 		case !d.Allowed || len(d.Buckets) != 1:

@@ -39,7 +39,9 @@ type Trial struct {
 }
 
 // Lead returns how long the trial may take until it is ready for the end of the period.
-func (t Trial) Lead() time.Duration { return 15*time.Second + time.Duration(t.Nodes)*3*time.Second }
+func (t Trial) Lead() time.Duration {
+	return 15*time.Second + aftermath + time.Duration(t.Nodes)*3*time.Second
+}
 
 // Result has the figures of a trial.
 type Result struct {
@@ -57,6 +59,8 @@ type Settling struct{ Time, CPU time.Duration }
 type Cost struct {
 	CPU   time.Duration
 	Bytes float64 // between nodes
+
+	Missed bool // a node may have missed a peer, so there are no figures
 }
 
 // run is a running trial.
@@ -190,13 +194,18 @@ func (r *run) loseZone() (err error) {
 }
 
 // usage is the work of all nodes in a time.
-type usage struct{ seconds, cpu, bytes float64 }
+type usage struct {
+	seconds, cpu, bytes float64
+	missed              bool // see [misses]
+}
 
 func (r *run) usageOf(work func() error) (usage, error) {
 	before, errBefore := r.traffic(r.ctx)
+	began := time.Now()
 	spent, err := r.settling(work)
+	missed := r.misses.since(began)
 	after, errAfter := r.traffic(r.ctx)
-	return usage{spent.Time.Seconds(), spent.CPU.Seconds(), float64(after - before)}, errors.Join(errBefore, err, errAfter)
+	return usage{spent.Time.Seconds(), spent.CPU.Seconds(), float64(after - before), missed}, errors.Join(errBefore, err, errAfter)
 }
 
 // perSecond returns the usage of a second, after a pause in which nodes can begin or end their rest.
@@ -205,7 +214,7 @@ func (r *run) perSecond() (usage, error) {
 		return usage{}, err
 	}
 	u, err := r.usageOf(func() error { return sleep(r.ctx, 3*time.Second) })
-	return usage{1, u.cpu / u.seconds, u.bytes / u.seconds}, err
+	return usage{1, u.cpu / u.seconds, u.bytes / u.seconds, u.missed}, err
 }
 
 func (r *run) idle() error {
@@ -216,14 +225,14 @@ func (r *run) idle() error {
 
 // decisions measures takes of known customers, and then their first ones of the next period.
 func (r *run) decisions() (err error) {
+	l := newLedger("reported", customers)
+	if err := errors.Join(r.takeAll(l, 100), sleep(r.ctx, aftermath)); err != nil { // such batches can starve nodes
+		return err
+	}
 	if r.base, err = r.perSecond(); err != nil {
 		return err
 	}
 	r.result.Light = r.base.cpu / float64(r.Nodes)
-	l := newLedger("reported", customers)
-	if _, err = r.costOf(l, 100); err != nil {
-		return err
-	}
 	if r.result.Alone, err = r.costOf(l, 1); err != nil {
 		return err
 	}
@@ -251,8 +260,16 @@ func (r *run) decisions() (err error) {
 // costOf measures one take of each customer, with a second for replicas, names and disks.
 func (r *run) costOf(l *ledger, batch int) (Cost, error) {
 	u, err := r.usageOf(func() error { return errors.Join(r.takeAll(l, batch), sleep(r.ctx, time.Second)) })
-	cpu := (u.cpu - r.base.cpu*u.seconds) / customers
-	return Cost{time.Duration(cpu * float64(time.Second)), (u.bytes - r.base.bytes*u.seconds) / customers}, err
+	return u.costBeyond(r.base), err
+}
+
+// costBeyond returns what each customer has added to the usual work of a second.
+func (u usage) costBeyond(base usage) Cost {
+	if u.missed || base.missed {
+		return Cost{Missed: true}
+	}
+	cpu := (u.cpu - base.cpu*u.seconds) / customers
+	return Cost{CPU: time.Duration(cpu * float64(time.Second)), Bytes: (u.bytes - base.bytes*u.seconds) / customers}
 }
 
 // verifyList checks that the list of the running period has all customers.

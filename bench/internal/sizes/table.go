@@ -11,6 +11,9 @@ func (s Settling) String() string {
 	return fmt.Sprintf("%.1f s; %.2f s", s.Time.Seconds(), s.CPU.Seconds())
 }
 func (c Cost) String() string {
+	if c.Missed {
+		return "omitted: nodes stalled"
+	}
 	return fmt.Sprintf("%d µs; %.0f bytes", c.CPU.Microseconds(), c.Bytes)
 }
 
