@@ -22,7 +22,7 @@ import (
 )
 
 // Each client sends a take and a charge in each round, whether or not earlier ones have ended. The test logs the lost
-// charges, whose number depends on the machine. WEIR_TEST_TIMEOUT=1000 gives the clients their default timeout.
+// charges, whose number depends on the machine. WEIR_TEST_TIMEOUT=1000 gives clients and nginx their usual timeouts.
 func TestNoTakeFailsWhileThePrimaryHangsOrIsSlow(t *testing.T) {
 	effort.Repetition(t)
 	needs(t, "nginx")
@@ -48,9 +48,10 @@ func troubleFirstNode(t *testing.T, isPrimary, isSlow bool, programs map[string]
 	f := threeForProxies(t, isPrimary, "--forward-timeout", "100ms")
 	urls := []string{"http://" + f.net.At(1, 8080), "http://" + f.net.At(2, 8080), "http://" + f.net.At(3, 8080)}
 	timeout := sizeOf(t, "WEIR_TEST_TIMEOUT", 9000)
+	forRetries := [][2]string{{"timeout 4s", fmt.Sprintf("timeout %dms", 4*timeout)}}
 	clients := map[string]*demandClient{
 		"Go":    goOnDemand(t, urls, time.Duration(timeout)*time.Millisecond),
-		"nginx": proxyOnDemand(nginxFor(f, isPrimary, nil)),
+		"nginx": proxyOnDemand(nginxFor(f, isPrimary, forRetries)),
 	}
 	for name, command := range programs {
 		clients[name] = programOnDemand(t, slices.Concat(command, []string{name, fmt.Sprint(timeout)}, urls))
@@ -85,6 +86,11 @@ func troubleFirstNode(t *testing.T, isPrimary, isSlow bool, programs map[string]
 	}
 	const rounds = calmRounds + troubledRounds
 	await(rounds)
+	if isSlow {
+		f.awaitAgreement(3, 1, 2, 3)
+		time.Sleep(2 * time.Second) // for late merges; only the logged figures depend on it
+		f.awaitCopies()
+	}
 	for name, c := range clients {
 		same(t, name+": allowed takes", fmt.Sprint(c.count("take allowed")), fmt.Sprint(rounds))
 		if name != "nginx" {
