@@ -118,6 +118,9 @@ func (n *node) updateView() {
 		var owner, backup rpc.Node
 		if len(names) > 0 {
 			name := place(p, names)
+			if slices.Contains(names, n.w.primary) {
+				name = n.w.primary
+			}
 			owner = ids[name]
 			if rest := slices.DeleteFunc(slices.Clone(names), func(s string) bool { return s == name }); len(rest) > 0 {
 				backup = ids[place(p, rest)]

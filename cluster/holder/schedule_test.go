@@ -44,7 +44,8 @@ type schedule struct {
 	members int
 	class   string
 	changes []change
-	rests   bool // see world
+	rests   bool   // see world
+	primary string // likewise
 }
 
 func (s schedule) String() string {
@@ -96,6 +97,7 @@ func random(seed uint64) schedule {
 func play(s schedule, logging bool) *world {
 	w := newWorld(s.seed)
 	w.rests = s.rests
+	w.primary = s.primary
 	w.logging = logging
 	w.graceful = s.class == "graceful"
 	single := slices.Contains([]string{"crash", "pause", "slow"}, s.class) // see TestNoCallFailsIfOneNodeFails
@@ -262,6 +264,9 @@ func TestRandomSchedules(t *testing.T) {
 				}
 				s := random(first + uint64(i))
 				s.rests = s.seed%4 == 0
+				if s.seed%3 == 0 {
+					s.primary = "n0"
+				}
 				w := play(s, false)
 				mu.Lock()
 				if len(w.faults) > 0 {

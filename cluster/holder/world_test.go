@@ -74,7 +74,8 @@ type node struct {
 // nothing runs concurrently, so that a seed always gives the same run.
 type world struct {
 	seed    uint64
-	rests   bool // in spite of calls, so that failures meet nodes at rest
+	rests   bool   // in spite of calls, so that failures meet nodes at rest
+	primary string // owns every partition while it is active
 	rand    *rand.Rand
 	now     int64
 	order   int64
