@@ -115,7 +115,7 @@ func TestAddressOfMissingNameServesForTwoMinutesAfterWeirsAnswer(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			dns.expect("192.0.2.1 after 0s")
 		}
-		time.Sleep(1)
+		time.Sleep(time.Nanosecond)
 		dns.names.noteWeir(netip.MustParseAddr("192.0.2.2"))
 		for _, dns.answer = range []string{"NXDOMAIN", "SERVFAIL", "192.0.2.1"} {
 			dns.expect(dns.answer + " after 0s")

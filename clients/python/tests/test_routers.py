@@ -177,6 +177,14 @@ def test_wsgi_middleware_warns_if_a_wrapper_hides_flask(weir: Client, key: str, 
     assert ["use weir_client.flask.Weir" in message for message in caplog.messages] == [True] * is_hidden
 
 
+def test_django_holds_the_slot_of_a_stream_whose_request_is_closed(site: None, weir: Client, key: str) -> None:
+    settings.MIDDLEWARE = [CLASS]
+    response = test.Client().get("/work/stream")
+    response.wsgi_request.close()
+    assert [has_free_slot(weir, key) for _ in response] == [False, False]
+    assert has_free_slot(weir, key)
+
+
 def test_django_holds_a_slot_for_an_asynchronous_stream(site: None, weir: Client, key: str) -> None:
     settings.MIDDLEWARE = [CLASS]
 

@@ -8,10 +8,12 @@ wrapper or the class, because with both each request counts twice. For CORS, giv
 
 import asyncio
 from collections.abc import AsyncIterator, Callable, Iterator
+from contextvars import ContextVar
 from typing import Any
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured, PermissionDenied
+from django.core.signals import request_finished
 from django.http import HttpResponse
 from django.utils.functional import empty
 from django.utils.module_loading import import_string
@@ -211,12 +213,23 @@ def _release_on_close(http: Any, permit: Permit) -> None:
 
     def close() -> None:
         vars(http).pop("close", None)  # breaks the reference cycle
-        try:
-            close_request()
-        finally:
-            permit._release()
+        _closed.set((*_closed.get(), permit))  # middleware may close the request while the stream still runs
+        close_request()
 
     http.close = close
+
+
+_closed: ContextVar[tuple[Permit, ...]] = ContextVar("weir_client.django.closed", default=())
+
+
+def _release_closed(**_: object) -> None:
+    if permits := _closed.get():
+        _closed.set(())
+        for permit in permits:
+            permit._release()
+
+
+request_finished.connect(_release_closed)
 
 
 class _Stream:
