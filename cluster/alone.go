@@ -58,9 +58,10 @@ func (c *Cluster) unreachable() (errs map[string]string) {
 }
 
 // Alone reports whether this node sees no living member, although others may be deciding: it misses a seed or a failed
-// member, or it has seeds and awaits members from before its start. A node that no member can call is alone, too.
+// member, or it has seeds and awaits members from before its start. A node that no member can call is alone, too,
+// and so is one that can call none.
 func (c *Cluster) Alone() bool {
-	if c.config.Members.Alone() || c.oneWay.self.Load() {
+	if c.config.Members.Alone() || c.oneWay.self.Load() || c.oneWay.mute.Load() {
 		return true
 	}
 	return c.config.HasSeeds && c.roll.Awaits() && len(c.members.Load().living()) == 0

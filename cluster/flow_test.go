@@ -165,3 +165,20 @@ func TestMergesInBothDirectionsSurviveLostAnswers(t *testing.T) {
 		same(t, "counts", fmt.Sprint(f.usedOfMany(counts)), "map[5:60000]")
 	})
 }
+
+func TestLongMergeAfterATakeoverIsAFault(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		nodes := w.together(threeActive, "n1", "n2", "n3")
+		w.net.Narrow(hostOf("n1"), fabric.Port{Out: 1e6})
+		o := &tenant{t: t, holder: nodes[0], partitions: []uint32{owned(t, threeActive, "n1 n2")}, rule: rule(t, 100, 24*time.Hour)}
+		o.grow(400_000, 200*time.Millisecond)
+		w.net.Isolate(hostOf("n1"))
+		time.Sleep(400 * time.Millisecond)
+		nodes[1].Decide(t.Context(), o.users[:1], Options{Action: leaky.Peek})
+		w.net.Reconnect(hostOf("n1"))
+		time.Sleep(8 * time.Second)
+		status := nodes[0].Status()
+		same(t, "unmerged partitions", status.Unmerged, 1)
+		same(t, "the fault", strings.Contains(fmt.Sprint(status.Faults), "is still sending counts of 1 partition"), true)
+	})
+}

@@ -118,12 +118,6 @@ func (c *Cluster) FlushNotes(ctx context.Context) {
 	c.records.Gather(ctx)
 }
 
-// GatherRecords is [Cluster.FlushNotes] for answers that claim to be whole. It waits for as long as the members go on
-// answering, and returns what this node may still lack.
-func (c *Cluster) GatherRecords(ctx context.Context, backlogs ...records.Backlog) records.Gathered {
-	return c.records.Gather(ctx, backlogs...)
-}
-
 // WriteBackup writes the buckets, blocks and records of the whole cluster as a stream. The backup has every
 // change from before the call, unless the result says that it is incomplete. After an error it has no end.
 func (c *Cluster) WriteBackup(ctx context.Context, to io.Writer, source backup.Source) (backup.End, error) {

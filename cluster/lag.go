@@ -14,14 +14,15 @@ const (
 	lagFor = 5 * time.Second
 )
 
-// reviewLag notes since when a replica has been behind. Call it every second.
+// reviewLag notes since when a replica has been behind, or a holder has lacked counts of this node. Call it every second.
 func (c *Cluster) reviewLag() {
 	now := c.now()
 	for i := range c.partitions {
 		if now < c.idleUntil[i].Load() {
 			continue
 		}
-		if s := c.partitions[i].status(now); s.BackupLags && s.Lag > maxLag {
+		s := c.partitions[i].status(now)
+		if isBehind := s.BackupLags && s.Lag > maxLag; isBehind || s.Unmerged {
 			c.lagsSince.CompareAndSwap(0, now)
 			return
 		}
@@ -38,5 +39,22 @@ func (c *Cluster) lagFaults() []faults.Fault {
 	r := c.Replication()
 	text := fmt.Sprintf("changes counts faster than its replicas get them, so a crash would now lose up to %s of the last %s. "+
 		"Look at the bandwidth between the nodes, and at their load", english.Plural(r.Admitted, "unit"), seconds(int64(r.Lag)))
+	if unmerged := c.unmerged(); unmerged > 0 {
+		text = fmt.Sprintf("is still sending counts of %s to their holders, so limits may be too high, and a crash would lose those counts. "+
+			"Look at the bandwidth between the nodes, and at their load", english.Plural(int64(unmerged), "partition"))
+	} else if r.Lag <= maxLag {
+		return nil
+	}
 	return []faults.Fault{{Kind: faults.Slow, Text: text}}
+}
+
+// unmerged returns the number of partitions whose holders have yet to get counts of this node.
+func (c *Cluster) unmerged() (partitions int) {
+	now := c.now()
+	for i := range c.partitions {
+		if now >= c.idleUntil[i].Load() && c.partitions[i].status(now).Unmerged {
+			partitions++
+		}
+	}
+	return partitions
 }

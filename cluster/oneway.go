@@ -53,6 +53,7 @@ func (d direction) isClosed() bool { return d.missed >= oneWayRounds }
 // oneWay knows which members can only call out.
 type oneWay struct {
 	self  atomic.Bool              // peers answer this node, but none calls it
+	mute  atomic.Bool              // several peers call this node, but it can call none
 	names atomic.Pointer[[]string] // see MemberStatus.OneWay
 
 	// Only the goroutine that ticks the partitions uses these.
@@ -89,6 +90,7 @@ func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
 		}
 	}
 	w.toPeers = toPeers
+	w.mute.Store(len(names) > 1 && all&outbound == 0)     // a single peer may be the one that cannot be reached
 	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
 		w.toSelf = w.toSelf.after(all, inbound)
 	}

@@ -115,6 +115,7 @@ type MemberStatus struct {
 
 	Attendance roster.Attendance `json:"attendance,omitzero"`
 	Restoring  bool              `json:"restoring,omitzero"` // it runs a restore
+	Unmerged   int               `json:"unmerged,omitzero"`  // partitions whose holders have yet to get its counts
 }
 
 // Status returns the status of this node.
@@ -126,6 +127,7 @@ func (c *Cluster) Status() MemberStatus {
 	}
 	s.Faults = append(s.Faults, c.lagFaults()...)
 	s.Attendance = c.roll.Attendance()
+	s.Unmerged = c.unmerged()
 	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()
 	s.OneWay = c.oneWay.members()

@@ -128,3 +128,20 @@ func TestPeersThatHangOrRestartMakeNoNodeUnreachable(t *testing.T) {
 		watch("has left")
 	})
 }
+
+func TestNodeThatCannotCallOutMarksItsAnswers(t *testing.T) {
+	effort.Repetition(t)
+	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+		f.launch(namesOf(3)...)
+		f.finish("the start")
+		for _, port := range bothPorts {
+			f.net.Block(hostOf("n3"), hostOf("n1")+":"+port)
+			f.net.Block(hostOf("n3"), hostOf("n2")+":"+port)
+		}
+		time.Sleep(10 * time.Second)
+		for range 20 {
+			same(t, "n1 and n3 are alone", fmt.Sprint(f.process("n1").Alone(), f.process("n3").Alone()), "false true")
+			time.Sleep(time.Second)
+		}
+	})
+}

@@ -172,3 +172,18 @@ func TestNameThatFitsNoQueueLeavesAGap(t *testing.T) {
 		})
 	}
 }
+
+func TestLeavingNodeHandsItsNamesOverOrKnowsThatItHasNot(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1, n2, _ := w.reporting()
+		w.net.Narrow("n1", fabric.Port{MTU: 1400})
+		n1.welcome(0, 100)
+		same(t, "while large packets vanish", n1.cluster.Records().Members().HandOver(t.Context()), false)
+		w.net.Narrow("n1", fabric.Port{})
+		w.net.Reset()
+		time.Sleep(2 * time.Second)
+		same(t, "after the repair", n1.cluster.Records().Members().HandOver(t.Context()), true)
+		total, _ := n2.listed()
+		same(t, "customers", total, 100)
+	})
+}

@@ -33,7 +33,9 @@ func TestPrimaryAnnouncesItselfUntilItDrains(t *testing.T) {
 			{"/v1/allowances/any", "[{}]", ""},
 			{"/v1/ping", "{}", ""},
 		}
-		hint := func(n *node, path, body string) string { return n.send("POST", n.api+path, body).Header.Get("Weir-Hop") }
+		hint := func(n *node, path, body string) string {
+			return n.send("POST", n.api+path, body).Header.Get("Weir-Hop")
+		}
 		for _, c := range calls {
 			same(t, "the primary: "+c.body, hint(n1, c.path, c.body), "n1 n1")
 			same(t, "the other: "+c.body, hint(n2, c.path, c.body), c.atOther)

@@ -45,7 +45,7 @@ func (n *Node) close(ctx context.Context) error {
 	n.front.Drain()
 	wait(ctx, n.config.DrainDelay)
 	var save *lastSave
-	var forSave time.Duration // which no slow caller may use up
+	var forSave time.Duration                      // which no slow caller may use up
 	if seen, _ := n.cluster.Expected(); seen > 1 { // the only node hands nothing over, so it saves at the end
 		saving, cancel := context.WithTimeout(ctx, left(ctx)/3) // the hand-over needs the rest
 		defer cancel()
@@ -65,12 +65,16 @@ func (n *Node) close(ctx context.Context) error {
 	defer cancel()
 	err := n.front.Close(closing)
 	n.settleNames(ctx)
+	isWhole := n.handOverNames(ctx)
 	if n.cluster.Replication().Held > 0 || save == nil {
 		var copied bool
 		save, copied = n.keep(ctx)
 		if !inTime && !copied {
-			err = errors.Join(err, n.admitFailure())
+			isWhole = false
 		}
+	}
+	if !isWhole {
+		err = errors.Join(err, n.admitFailure())
 	}
 	n.handOverWebhooks(ctx)
 	finishing, cancel := reserve(ctx, filesTime)
@@ -84,7 +88,7 @@ func (n *Node) close(ctx context.Context) error {
 	return errors.Join(err, n.stop(ctx, forEachFile))
 }
 
-// admitFailure has the members that stay list this node as failed, because they may lack some of its counts.
+// admitFailure has the members that stay list this node as failed, because they may lack some of its counts or names.
 func (n *Node) admitFailure() error {
 	if !n.othersStay() {
 		return nil

@@ -79,6 +79,13 @@ func (n *Node) settleNames(ctx context.Context) {
 	n.limiter.TidyNames(ctx, true)
 }
 
+// handOverNames reports whether the other nodes have the names that this one has recorded.
+func (n *Node) handOverNames(ctx context.Context) bool {
+	ctx, cancel := reserve(ctx, goodbyeTime)
+	defer cancel()
+	return n.cluster.Records().Members().HandOver(ctx)
+}
+
 // describeRecordsFile returns why the file is not saved, or "".
 func (n *Node) describeRecordsFile() string {
 	err := n.cluster.RecordsProblem()

@@ -131,8 +131,7 @@ func (p *Partition) buildBackup() {
 // startCopy sends the first batch to the next backup. It seldom repeats that while the node offers its own copy.
 func (p *Partition) startCopy() {
 	s := &p.lease.next
-	isOffering := slices.ContainsFunc(p.lease.arrivals, func(a *arrival) bool { return a.from == s.to })
-	if isOffering && s.inFlight != 0 && p.now-s.sentAt < int64(remindAfter) {
+	if p.lease.isOfferedBy(s.to) && s.inFlight != 0 && p.now-s.sentAt < int64(remindAfter) {
 		return
 	}
 	m := p.firstUpdate(s)

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"slices"
 	"time"
 
 	"weir/cluster/internal/merge"
@@ -236,6 +237,11 @@ func (l *lease) arrival(from rpc.Node, id uint64) *arrival {
 	a := &arrival{from: from, history: id}
 	l.arrivals = append(l.arrivals, a)
 	return a
+}
+
+// isOfferedBy reports whether a copy of that node is arriving.
+func (l *lease) isOfferedBy(n rpc.Node) bool {
+	return slices.ContainsFunc(l.arrivals, func(a *arrival) bool { return a.from == n })
 }
 
 func (p *Partition) answer(a *arrival) {

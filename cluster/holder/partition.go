@@ -195,7 +195,8 @@ func (p *Partition) reviewContest() {
 		return
 	}
 	from := p.takeover.from
-	if p.now >= p.takeover.until || p.gone(from) || p.peers.Silent(p.now, from) {
+	isOverdue := p.now >= p.takeover.until && !p.lease.isOfferedBy(from)
+	if isOverdue || p.gone(from) || p.peers.Silent(p.now, from) {
 		p.contested = false
 	}
 }

@@ -8,6 +8,7 @@ type Status struct {
 	Empty        bool          // this node has no data of it
 	Backup       bool          // this node is the backup, and has no other data of it
 	Moving       bool          // a copy is being built, or the partition is being handed over
+	Unmerged     bool          // this node is sending the holder counts that it lacks
 	BackupLags   bool          // this node has the lease, and the backup lacks changes
 	Unreplicated bool          // this node has the lease, and there is no backup
 	Lag          time.Duration // age of the oldest change that the backup lacks, or 0
@@ -27,6 +28,7 @@ func (p *Partition) Status(now int64) Status {
 		Backup: p.role == roleBackup && p.local == nil && !merging && !p.copy.restored,
 		Moving: p.role == roleGranting || p.lease.next.exists() || merging,
 
+		Unmerged:  p.copy.merging.accepted || p.localStream.exists(),
 		Inherited: p.history.Words(),
 	}
 	if p.unheldSince != 0 {

@@ -15,6 +15,7 @@ import (
 	"weir/internal/records"
 	"weir/internal/storage/roster"
 	"weir/internal/text/english"
+	"weir/internal/timing"
 	"weir/ring"
 )
 
@@ -34,14 +35,40 @@ func (a *Admin) reports(ctx context.Context, patience time.Duration) (reported m
 				silent = append(silent, m.Name)
 			}
 		}
-		if silent == nil || !time.Now().Before(deadline) {
+		if silent == nil || !pause(ctx, deadline) {
 			return reported, silent
 		}
-		select {
-		case <-ctx.Done():
-			return reported, silent
-		case <-time.After(100 * time.Millisecond):
+	}
+}
+
+// awaitMerges waits a while for the counts that members are sending to their holders, and says which are still missing.
+// Call it before reading counts, because a merge may end meanwhile. addLosses names the members that do not answer.
+func (a *Admin) awaitMerges(ctx context.Context) (reasons []string) {
+	deadline := time.Now().Add(timing.Evidence)
+	for {
+		reasons = nil
+		reported := a.Cluster.StatusOfAll(ctx)
+		for _, name := range slices.Sorted(maps.Keys(reported)) {
+			if reported[name].Unmerged > 0 {
+				reasons = append(reasons, name+" is still sending counts to their holders; try again in a moment")
+			}
 		}
+		if reasons == nil || !pause(ctx, deadline) {
+			return reasons
+		}
+	}
+}
+
+// pause waits a moment, and reports whether there is time to ask again.
+func pause(ctx context.Context, deadline time.Time) bool {
+	if !time.Now().Before(deadline) {
+		return false
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(100 * time.Millisecond):
+		return true
 	}
 }
 

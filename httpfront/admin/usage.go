@@ -168,12 +168,13 @@ func (a *Admin) readUsage(ctx context.Context, q limiter.UsageQuery) (*usageList
 			return nil, ctx.Err()
 		}
 	}
+	unmerged := a.awaitMerges(ctx)
 	counts, err := a.Limiter.Usage(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	list := &usageList{UsageList: counts, id: 1 + rand.Int64N(1<<32), query: describeQuery(q)}
-	list.incomplete = a.addLosses(ctx, records.DescribeUnconfirmed(counts.Unconfirmed), timing.Evidence)
+	list.incomplete = a.addLosses(ctx, append(records.DescribeUnconfirmed(counts.Unconfirmed), unmerged...), timing.Evidence)
 	list.total = counts.Len() + counts.Omitted
 	if q.Except != nil {
 		list.total += q.Except.Len()

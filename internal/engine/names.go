@@ -98,7 +98,7 @@ func (e *Engine) TidyNames(ctx context.Context, last bool) {
 		e.admitNames(ctx, e.waiting.list())
 		e.endWaiting()
 		if e.reports() {
-			e.Cluster.FlushNotes(ctx) // a stop cannot wait longer; the names stay in the node's file
+			e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
 		}
 		return
 	}

@@ -10,6 +10,7 @@ import (
 type Set struct {
 	now     func() time.Time
 	hashKey uint64
+	members Members
 	bound   Size // of each table
 
 	// writing is held during a change and the calls that report it. Its holder may read without mu.

@@ -74,12 +74,14 @@ func (s *Store) writeNotes(ctx context.Context) {
 // PushNotes writes the queued notes now.
 func (s *Store) PushNotes(ctx context.Context) { s.pushToAll(ctx, s.applyNotes()) }
 
-// pushToAll pushes one batch at a time to each peer, so that names do not crowd a narrow link. It ignores failures,
-// because the peer pulls what it has missed, at the latest in [Store.Gather].
+// pushToAll pushes one batch at a time to each peer, so that names do not crowd a narrow link. A peer
+// pulls what it has missed, at the latest in [Store.Gather].
 func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
-	if len(entries) == 0 {
+	if len(entries) == 0 || len(s.heirs()) == 0 {
 		return
 	}
+	b := &batch{entries}
+	s.unshared.add(b)
 	ctx, cancel := context.WithTimeout(ctx, pushNotesFor)
 	defer cancel()
 	var calls sync.WaitGroup
@@ -87,7 +89,9 @@ func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
 		calls.Go(func() {
 			select {
 			case turn <- struct{}{}:
-				s.Push(ctx, p, entries)
+				if s.Push(ctx, p, entries) {
+					s.unshared.remove(b)
+				}
 				<-turn
 			case <-ctx.Done():
 			}

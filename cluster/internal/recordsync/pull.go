@@ -76,9 +76,13 @@ func (s *Store) pull(p mesh.Peer, tables []records.Table, send func(query string
 func (s *Store) answerPull(_ context.Context, text string) (string, error) {
 	name, query, _ := strings.Cut(text[min(1, len(text)):], "\x00")
 	flags := s.flags() // first, because they must not be newer than the answer
+	unshared := s.unshared.list()
 	answer, err := s.set.Answer(query)
 	if err != nil {
 		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: err.Error()}
+	}
+	if answer == "" { // the sets are equal
+		s.unshared.remove(unshared...)
 	}
 	if p := mesh.Named(s.members, name); p != nil {
 		s.noteFile(p, text[0]&flagKeepsFile != 0)

@@ -42,6 +42,8 @@ type Store struct {
 	awaiting  atomic.Int32              // calls of Await; there is no other pull of its own accord meanwhile
 	differing atomic.Pointer[mesh.Peer] // the last peer that asked with other records than this node has
 
+	unshared unshared
+
 	applying sync.Mutex // held while notes are neither in the queue nor in the set; taken before mu
 
 	mu        sync.Mutex
@@ -67,6 +69,7 @@ func New(local mesh.Local, members mesh.Members, expectsOthers func() bool) *Sto
 		local: local, members: members, expectsOthers: expectsOthers,
 		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[mesh.Peer]bool),
 	}
+	s.set.SetMembers(s)
 	members.Handle(subjectPush, s.answerPush)
 	members.Handle(subjectPull, s.answerPull)
 	members.Handle(subjectFlush, s.answerFlush)

@@ -1,0 +1,72 @@
+package recordsync
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"weir/cluster/internal/mesh"
+	"weir/internal/features"
+	"weir/internal/records"
+)
+
+// unshared has the batches of notes that no peer has confirmed. Peers pull them in time, unless this node leaves first.
+type unshared struct {
+	mu      sync.Mutex
+	batches []*batch // the oldest first
+	entries int      // in all of them
+}
+
+type batch struct{ entries []records.Entry }
+
+// add adds a batch. Beyond the size of a table it forgets the oldest, whose records have probably been replaced.
+func (u *unshared) add(b *batch) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.batches = append(u.batches, b)
+	u.entries += len(b.entries)
+	for u.entries > records.MaxRecords {
+		u.delete(0)
+	}
+}
+
+func (u *unshared) remove(batches ...*batch) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, b := range batches {
+		if i := slices.Index(u.batches, b); i >= 0 {
+			u.delete(i)
+		}
+	}
+}
+
+// delete must be called with mu held.
+func (u *unshared) delete(i int) {
+	u.entries -= len(u.batches[i].entries)
+	u.batches = slices.Delete(u.batches, i, i+1)
+}
+
+func (u *unshared) list() []*batch {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Clone(u.batches)
+}
+
+// HandOver implements [records.Members]. It takes no time unless pushes have failed.
+func (s *Store) HandOver(ctx context.Context) bool {
+	s.PushNotes(ctx)
+	for _, p := range s.heirs() {
+		for _, b := range s.unshared.list() {
+			if p.Silent() || !s.Push(ctx, p, b.entries) {
+				break
+			}
+			s.unshared.remove(b)
+		}
+	}
+	return len(s.unshared.list()) == 0
+}
+
+// heirs returns the living peers that keep records.
+func (s *Store) heirs() []mesh.Peer {
+	return slices.DeleteFunc(mesh.Living(s.members), func(p mesh.Peer) bool { return !p.Has(features.Records) })
+}
