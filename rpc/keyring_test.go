@@ -150,7 +150,7 @@ func TestAcceptsClientWithKey(t *testing.T) {
 		peer.send(clientHello(1)...)
 		number := [32]byte(peer.frame()[4:36])
 		peer.send(clientProof(rpc.Proof(keyOf('a'), [32]byte(clientHello(1)[9:]), number))...)
-		if got, want := peer.frame()[:5], wire(t, "96 01 a162 16"); !bytes.Equal(got, want) {
+		if got, want := peer.frame()[:5], wire(t, "97 01 a162 16"); !bytes.Equal(got, want) {
 			t.Errorf("the server answers %x, want %x", got, want)
 		}
 	})
