@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"weir/cluster/holder"
 	"weir/ring"
@@ -41,19 +42,36 @@ func (c *Cluster) AwaitOwn(ctx context.Context) error {
 }
 
 // AwaitEmpty waits until this node, which is leaving, has handed over all its partitions. It
-// returns at once if no other node can take them. If a single node stays, this node keeps its
+// returns at once if no other node can take them, but waits for one that fails meanwhile. If a single node stays, this node keeps its
 // backups, because no other node could have them.
 func (c *Cluster) AwaitEmpty(ctx context.Context) error {
+	began := time.Now()
 	return c.Await(ctx, func(v *ring.View) bool {
 		if self, ok := v.Member(c.self.Name); ok && self.State != ring.Leaving {
 			return false // it can still get partitions
 		}
 		if _, ok := v.Owner(0); !ok {
-			return true
+			return !c.hasLostHeir(v, began)
 		}
 		_, hasBackup := v.Backup(0)
 		return c.all(func(_ uint32, s holder.Status) bool { return s.Empty || !hasBackup && s.Backup })
 	})
+}
+
+// hasLostHeir reports whether a member that was still heard during the hand-over has failed, or has yet to connect
+// again. On a very slow link gossip errs, and this node would take counts along that the member lacks.
+func (c *Cluster) hasLostHeir(v *ring.View, began time.Time) bool {
+	for name, p := range c.members.Load().byName {
+		if p.lacks(c.gate.InUse()) {
+			continue
+		}
+		m, _ := v.Member(name)
+		isLost := m.State == ring.Failed || m.State == ring.Active // an active one is sidelined, or it would be an owner
+		if isLost && c.peers.Health(c.now(), p.node).Unheard < time.Since(began)-holder.SilenceLimit {
+			return true
+		}
+	}
+	return false
 }
 
 // Retire makes this node stop deciding, because it is about to exit. It waits until the backups
