@@ -82,12 +82,12 @@ func TestCrashForgetsAtMostATenthOfASecondOfALargeTenant(t *testing.T) {
 	}
 }
 
-func TestChangesThatOutrunTheLinkAreAFault(t *testing.T) {
+func TestTenantThatOutrunsTheLinkIsAFault(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {
 		nodes := w.together(threeActive, "n1", "n2", "n3")
 		w.net.Narrow(hostOf("n1"), fabric.Port{Out: 2e6})
 		o := everywhere(t, nodes[0])
-		o.partitions = o.partitions[:20]
+		o.partitions = []uint32{owned(t, threeActive, "n1 n2")}
 		o.grow(25_000, 5*time.Second)
 		same(t, "faults at first", len(nodes[0].Status().Faults), 0)
 		o.grow(25_000, 3*time.Second)
