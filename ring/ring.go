@@ -245,7 +245,7 @@ func (r *Ring) SetState(s State) {
 func (r *Ring) SetPolicy(hash string) { r.announce(func(m *Member) { m.Policy = hash }) }
 
 // announce changes this node and spreads the change. It returns when the change has been
-// sent, or after a second; it goes on being spread.
+// sent, or after two seconds; it goes on being spread.
 func (r *Ring) announce(change func(*Member)) {
 	r.mu.Lock()
 	m := r.self
@@ -253,7 +253,10 @@ func (r *Ring) announce(change func(*Member)) {
 	_ = r.setSelf(m) // which fits: states and hashes are as long as others
 	r.mu.Unlock()
 	r.roster.touch()
-	_ = r.gossip.UpdateNode(announceTimeout) // the only error is the timeout
+	// The only error is the timeout. The library's queue can give two messages the same number, and then drops the first.
+	if r.gossip.UpdateNode(announceTimeout) != nil {
+		_ = r.gossip.UpdateNode(announceTimeout)
+	}
 }
 
 // Doubt reports that a member is not what the View says, for example because another run of
