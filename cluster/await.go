@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"weir/cluster/holder"
@@ -42,21 +43,28 @@ func (c *Cluster) AwaitOwn(ctx context.Context) error {
 }
 
 // AwaitEmpty waits until this node, which is leaving, has handed over all its partitions. It
-// returns at once if no other node can take them, but waits for one that fails meanwhile. If a single node stays, this node keeps its
-// backups, because no other node could have them.
+// returns at once if no other node can take them, but gives one that fails meanwhile some seconds to return. If a single node stays,
+// this node keeps its backups, because no other node could have them.
 func (c *Cluster) AwaitEmpty(ctx context.Context) error {
 	began := time.Now()
+	activeAt := began
 	return c.Await(ctx, func(v *ring.View) bool {
 		if self, ok := v.Member(c.self.Name); ok && self.State != ring.Leaving {
 			return false // it can still get partitions
 		}
+		if slices.ContainsFunc(v.Members(), func(m ring.Member) bool { return m.State == ring.Active }) {
+			activeAt = time.Now()
+		}
 		if _, ok := v.Owner(0); !ok {
-			return !c.hasLostHeir(v, began)
+			return time.Since(activeAt) >= heirPatience || !c.hasLostHeir(v, began)
 		}
 		_, hasBackup := v.Backup(0)
 		return c.all(func(_ uint32, s holder.Status) bool { return s.Empty || !hasBackup && s.Backup })
 	})
 }
+
+// heirPatience is how long gossip may list no member as active, before a leaving node believes it.
+const heirPatience = 5 * time.Second
 
 // hasLostHeir reports whether a member that was still heard during the hand-over has failed, or has yet to connect
 // again. On a very slow link gossip errs, and this node would take counts along that the member lacks.

@@ -78,6 +78,24 @@ func TestAwaitEmptyEndsWithContext(t *testing.T) {
 	})
 }
 
+func TestLeavingNodeWaitsOnlyAWhileForAnHeirThatDies(t *testing.T) {
+	for sees, want := range map[string]time.Duration{"n1:leaving n2:failed": heirPatience, "n1:leaving": 0} {
+		virtually(t, func(t *testing.T, w *world) {
+			a, d := w.node("n1", both)
+			b, _ := w.node("n2", both)
+			w.settle(a, b)
+			var diedAt time.Time
+			time.AfterFunc(time.Second, func() {
+				w.net.Crash(hostOf("n2"))
+				diedAt = time.Now()
+				d.set(view(sees))
+			})
+			w.mustSoon("the hand-over ends", a.AwaitEmpty)
+			within(t, sees, time.Since(diedAt), want-time.Second, want+time.Second)
+		})
+	}
+}
+
 // One of two nodes leaves. It must not wait for a new backup, because there is no third node.
 func TestOneOfTwoLeaves(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
