@@ -117,6 +117,9 @@ func (r *report) pass(e event) {
 		r.show(output[strings.LastIndex(output, "\nok ")+1:]) // the line with its time
 		return
 	}
+	if crash.MatchString(output) { // go test gives the news of a timeout to the test that has ended last
+		r.output[e.test] = []string{output}
+	}
 	if !strings.Contains(e.Test, "/") {
 		r.passed++
 	}

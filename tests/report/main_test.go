@@ -80,3 +80,17 @@ func TestReportShowsProgressFailuresAndSkips(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeoutIsShownAlthoughItFollowsAPassedTest(t *testing.T) {
+	const events = `
+{"Action":"output","Package":"p","Test":"TestA","Output":"panic: test timed out\n\trunning tests: TestB\n"}
+{"Action":"pass","Package":"p","Test":"TestA"}
+{"Action":"fail","Package":"p"}`
+	var got strings.Builder
+	if err := newReport(&got).read(strings.NewReader(events)); err != nil {
+		t.Fatal(err)
+	}
+	if want := "panic: test timed out\n\trunning tests: TestB\n"; got.String() != want {
+		t.Errorf("got\n%swant\n%s", &got, want)
+	}
+}
