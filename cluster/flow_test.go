@@ -83,23 +83,29 @@ func TestCrashForgetsAtMostATenthOfASecondOfALargeTenant(t *testing.T) {
 }
 
 func TestTenantThatOutrunsTheLinkIsAFault(t *testing.T) {
-	long(t, func(t *testing.T, w *world) {
-		nodes := w.together(threeActive, "n1", "n2", "n3")
-		w.net.Narrow(hostOf("n1"), fabric.Port{Out: 2e6})
-		o := everywhere(t, nodes[0])
-		o.partitions = []uint32{owned(t, threeActive, "n1 n2")}
-		o.grow(25_000, 5*time.Second)
-		same(t, "faults at first", len(nodes[0].Status().Faults), 0)
-		o.grow(25_000, 3*time.Second)
-		same(t, "partitions that were taken over", nodes[1].stats.TakenOver.Load()+nodes[2].stats.TakenOver.Load(), 0)
-		status := nodes[1].StatusOfAll(t.Context())
-		text := fmt.Sprint(status["n1"].Faults)
-		same(t, text, strings.Contains(text, "faster than its replicas get them, so a crash would now lose up to 1"), true)
-		same(t, "nodes that seem slow", len(status["n2"].Slow), 0)
-		time.Sleep(15 * time.Second)
-		same(t, "faults at the end", len(nodes[0].Status().Faults), 0)
-		same(t, "units that the replicas lack", nodes[0].Replication().Admitted, 0)
-	})
+	for _, partitions := range []int{1, 20} { // twenty have both other nodes as replicas, whose changes share the link
+		t.Run(fmt.Sprint(partitions), func(t *testing.T) {
+			long(t, func(t *testing.T, w *world) { outrunLink(t, w, partitions) })
+		})
+	}
+}
+
+func outrunLink(t *testing.T, w *world, partitions int) {
+	nodes := w.together(threeActive, "n1", "n2", "n3")
+	w.net.Narrow(hostOf("n1"), fabric.Port{Out: 2e6})
+	o := everywhere(t, nodes[0])
+	o.partitions = o.partitions[:partitions]
+	o.grow(25_000, 5*time.Second)
+	same(t, "faults at first", len(nodes[0].Status().Faults), 0)
+	o.grow(25_000, 3*time.Second)
+	same(t, "partitions that were taken over", nodes[1].stats.TakenOver.Load()+nodes[2].stats.TakenOver.Load(), 0)
+	status := nodes[1].StatusOfAll(t.Context())
+	text := fmt.Sprint(status["n1"].Faults)
+	same(t, text, strings.Contains(text, "faster than its replicas get them, so a crash would now lose up to 1"), true)
+	same(t, "nodes that seem slow", len(status["n2"].Slow), 0)
+	time.Sleep(15 * time.Second)
+	same(t, "faults at the end", len(nodes[0].Status().Faults), 0)
+	same(t, "units that the replicas lack", nodes[0].Replication().Admitted, 0)
 }
 
 // A smaller window does not make a busy or distant peer answer sooner. The times are milliseconds, and delays are one way.

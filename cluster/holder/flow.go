@@ -100,7 +100,8 @@ func (fs *flows) admit(now int64, to rpc.Node, r request) (bytes int) {
 		return 0
 	}
 	line.leave(r.partition)
-	return max(free, size/4, minWindow/2) // tiny batches would be mostly overhead
+	least := min(size, minWindow/2) // tiny batches would be mostly overhead
+	return max(free, size/4, least)
 }
 
 // send notes that a batch leaves.
@@ -126,12 +127,24 @@ func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f := s.flow
-	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since)}, late)
+	shared := fs.queueBeside(f, now-int64(trip))
+	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), shared: shared}, late)
 	if s.end > f.freed { // otherwise it says nothing about the batches that are under way
 		f.freed = s.end
 		f.quietSince = now
 	}
 	f.timeout = max(timeoutFor(f.window.base), min(2*trip, maxTimeout))
+}
+
+// queueBeside returns the longest queue that the other flows have seen since that time. They may share a link with this one.
+// The caller must hold mu.
+func (fs *flows) queueBeside(f *flow, since int64) (queue time.Duration) {
+	for _, other := range fs.list {
+		if other != f && other.window.answeredAt > since {
+			queue = max(queue, other.window.queue)
+		}
+	}
+	return queue
 }
 
 // isUnderWay reports whether a batch may still wait in a queue on the way to its peer.

@@ -59,6 +59,24 @@ func TestChangesComeFirstButCopiesKeepAShare(t *testing.T) {
 	expect(t, "turns", fmt.Sprint(order), "[1 12 2 3 4 10 5 6 7 11]")
 }
 
+func TestDrainedWindowDoesNotTakeTheQueueOfAnotherForDistance(t *testing.T) {
+	for otherTrip, want := range map[time.Duration]time.Duration{2: 30, 30: 2} {
+		p := NewPeers(id("A"), 1, SilenceLimit, firstTime)
+		roundTrip := func(to string, at int64, trip time.Duration) {
+			trip *= time.Millisecond
+			p.flows.answer(at, p.flows.send(at-int64(trip), id(to), drained, current), trip, late)
+		}
+		roundTrip("B", firstTime, 2)
+		for round := range int64(3) {
+			at := firstTime + 2000*ms + round*31*ms
+			roundTrip("C", at-ms, 2)
+			roundTrip("C", at-ms, otherTrip)
+			roundTrip("B", at, 30)
+		}
+		expect(t, "the base", p.flows.of(id("B")).window.base, want*time.Millisecond)
+	}
+}
+
 func TestLargeCopySurvivesLostAnswers(t *testing.T) {
 	for every := 2; every < 6; every++ {
 		h := newCluster(t, "B", "C")

@@ -5,11 +5,13 @@ import "time"
 const (
 	minWindow = 2 << 10       // bytes; at 5 Mbit/s they take 3 ms
 	maxWindow = 1 << 20       // half of what package rpc queues
+	drained   = 256           // a near peer's window while it drains; more would be a queue of its own on a narrow link
 	fairStep  = minWindow / 4 // added to each result, so that windows that share a link become equal
 
 	estimateLasts = 2 * Beat               // at least, because changes leave in bursts
 	baseLasts     = 500 * time.Millisecond // on average
 	baseStep      = 5 * time.Millisecond
+	nearBase      = 20 * time.Millisecond
 )
 
 // sendWindow estimates how many bytes may be on their way to a peer: enough to keep the link busy, but so few that
@@ -26,12 +28,16 @@ type sendWindow struct {
 	least  time.Duration // the shortest round trip ever
 	base   time.Duration // the round trip without batches of this window
 	baseAt int64         // when an answer last confirmed it
+	queue  time.Duration // what this window added to the last round trip, as far as that is known
 }
 
 // size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
 // a crash loses those that wait, and jitter makes the estimate too low.
 func (w *sendWindow) size(now int64, p priority) int {
 	if w.doubtsBase(now) {
+		if w.isNear() && w.isInUse(now) {
+			return drained
+		}
 		return minWindow
 	}
 	w.advance(now)
@@ -44,11 +50,17 @@ func (w *sendWindow) size(now int64, p priority) int {
 
 // doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
 // or busy, which no smaller window cures. To tell which, the window lets the queue drain, as BBR does.
-// The windows of a node drain at the same time, or each would measure the queue of the others.
+// The windows of a node begin to drain at the same time, or each would measure the queue of the others.
 func (w *sendWindow) doubtsBase(now int64) bool {
 	expiry := time.Duration(w.baseAt) + max(baseLasts/2, 8*w.base)
 	return time.Duration(now).Truncate(baseLasts) > expiry
 }
+
+// isNear reports whether the base is short. Then it must be exact, or a full link would make answers late. Above a longer
+// base, jitter would pass for a queue.
+func (w *sendWindow) isNear() bool { return w.base < nearBase }
+
+func (w *sendWindow) isInUse(now int64) bool { return now-w.answeredAt < w.period() }
 
 func (w *sendWindow) period() int64 { return int64(max(estimateLasts, 3*w.base)) }
 
@@ -68,15 +80,21 @@ type sample struct {
 	trip time.Duration // of the batch
 	load int           // the bytes that were under way when it left, its own included
 	took time.Duration // until these were acknowledged, since the answer before them
+
+	shared time.Duration // of trip, what the other windows of the node may have caused
 }
 
 // measure learns from an answer. late is the round trip at which heartbeats are late.
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
-	if w.doubtsBase(now) && now-w.answeredAt < w.period() { // a window that drains must not forget its size
+	if w.doubtsBase(now) && w.isInUse(now) { // a window that drains must not forget its size
 		w.periodEnd = now + w.period()
 	}
 	w.answeredAt = now
 	w.measureBase(now, s)
+	w.queue = 0
+	if w.isNear() && !w.doubtsBase(now) {
+		w.queue = s.trip - w.base
+	}
 	w.madeLate = s.trip >= max(late, 2*w.base)
 	allowed := max((late-w.base)/4, w.base/8)         // by which batches may prolong the round trip
 	isCalm := s.trip < late/2 && s.load > 2*minWindow // the window neither causes trouble, nor has collapsed
@@ -106,8 +124,9 @@ func (w *sendWindow) measureBase(now int64, s sample) {
 	if !isDrained {
 		return
 	}
-	w.base = min(s.trip, 2*w.base+baseStep) // so it takes several answers to raise it far
-	if w.base == s.trip {
+	alone := max(s.trip-s.shared, w.base)  // another window may have drained sooner, and filled the link again
+	w.base = min(alone, 2*w.base+baseStep) // so it takes several answers to raise it far
+	if w.base == alone {
 		w.baseAt = now
 	}
 }
