@@ -129,13 +129,22 @@ func TestResultsHaveABlockForEachPart(t *testing.T) {
 	}
 }
 
-func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
+// chdirToPages changes to a new directory with short pages, for --update to rewrite.
+func chdirToPages(t *testing.T) {
+	t.Helper()
 	t.Chdir(t.TempDir())
 	for _, name := range pages {
 		if err := errors.Join(os.MkdirAll("bench", 0o700), os.WriteFile(name, []byte("<!-- measured: go -->\n<!-- end -->\n"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
+	if err := os.WriteFile(readmePage, []byte("before\n"+overviewBegins+"old"+overviewEnds+"\nafter\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
+	chdirToPages(t)
 	var r report.Report
 	for _, part := range []string{"go", "javascript", "python"} {
 		r.Rows = append(r.Rows, report.Row{Part: part, What: "a row"})

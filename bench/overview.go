@@ -3,12 +3,15 @@ package main
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 )
 
-// headlines are the rows of the overview. Each names the rows of the page that have its throughput and its latency. The
-// overview reads the page instead of a report, because the tables can come from several runs.
-var headlines = []struct{ peer, throughput, latency string }{
+// headline is a row of the overview. It names the rows of the page that have its throughput and its latency.
+type headline struct{ peer, throughput, latency string }
+
+// headlines are the rows of the overview. It reads the page instead of a report, because the tables can come from several runs.
+var headlines = []headline{
 	{"Redis with a replica, from Go", "Go, 64 concurrent:", "Go, 900 decisions/s: p50"},
 	{"the same, with TLS", "TLS, 64 concurrent", "TLS, 900 decisions/s: p50"},
 	{"the same, from JavaScript", "JavaScript, 64 concurrent", "JavaScript, 900 decisions/s: p50"},
@@ -28,6 +31,11 @@ var headlines = []struct{ peer, throughput, latency string }{
 	{"redis_rate, in gRPC", "gRPC", ""},
 }
 
+// readmePeers are the headlines that the README repeats.
+var readmePeers = []string{
+	"Redis with a replica, from Go", "the same, in single calls", "the same, on a slow network", "Redis with `INCREX`, from Go", "Gubernator",
+}
+
 const (
 	overviewBegins = "<!-- overview -->"
 	overviewEnds   = "<!-- end of overview -->"
@@ -37,12 +45,21 @@ const (
 var overviewPattern = regexp.MustCompile("(?s)" + overviewBegins + ".*" + overviewEnds)
 
 // withOverview returns a page whose overview, if it has one, agrees with its tables.
-func withOverview(page string) string {
+func withOverview(page string) string { return withHeadlines(page, page, headlines) }
+
+// withSpeed returns a README whose table of speed agrees with the page of results.
+func withSpeed(readme, results string) string {
+	rows := slices.DeleteFunc(slices.Clone(headlines), func(h headline) bool { return !slices.Contains(readmePeers, h.peer) })
+	return withHeadlines(readme, results, rows)
+}
+
+// withHeadlines replaces the overview of a page by these rows, with the figures of the page of results.
+func withHeadlines(page, results string, rows []headline) string {
 	table := "| peer | throughput, 64 at a time: ring (default) | with `--primary` " +
 		"| median latency, light load: ring (default) | with `--primary` |\n|---|---|---|---|---|\n"
-	for _, h := range headlines {
+	for _, h := range rows {
 		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer,
-			outcomesOf(page, h.throughput, "won", "**lost**"), outcomesOf(page, h.latency, "**lost**", "won"))
+			outcomesOf(results, h.throughput, "won", "**lost**"), outcomesOf(results, h.latency, "**lost**", "won"))
 	}
 	return overviewPattern.ReplaceAllLiteralString(page, overviewBegins+"\n\n"+table+"\n"+overviewEnds)
 }

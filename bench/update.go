@@ -12,6 +12,7 @@ import (
 const (
 	resultsPage  = "bench/RESULTS.md"
 	resultsChart = "bench/results.svg"
+	readmePage   = "README.md"
 )
 
 var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md"}
@@ -28,7 +29,7 @@ func readResults(name string) (string, error) {
 	return string(page), nil
 }
 
-// updateResults writes a report into the pages of results. It draws the chart if all its parts have run.
+// updateResults writes a report into the pages of results and the README. It draws the chart if all its parts have run.
 func updateResults(r *report.Report) error {
 	for _, name := range pages {
 		page, err := readResults(name)
@@ -39,6 +40,9 @@ func updateResults(r *report.Report) error {
 			return err
 		}
 	}
+	if err := updateReadme(); err != nil {
+		return err
+	}
 	if err := writeSectionCharts(r, filepath.Dir(resultsPage)); err != nil {
 		return err
 	}
@@ -46,6 +50,19 @@ func updateResults(r *report.Report) error {
 		return nil
 	}
 	return writeTo(resultsChart, r.WriteChart)
+}
+
+// updateReadme copies the figures of the page of results into the README.
+func updateReadme() error {
+	results, err := readResults(resultsPage)
+	if err != nil {
+		return err
+	}
+	readme, err := os.ReadFile(readmePage)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(readmePage, []byte(withSpeed(string(readme), results)), 0o644)
 }
 
 // writeSectionCharts writes the chart of each section to a file with the name of its part.

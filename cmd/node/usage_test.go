@@ -139,22 +139,18 @@ b       yes          5          5           0s           0s
 `, "", "decide", "--bucket", "b", "--http", node)
 }
 
-// Each page has a policy, and later a console block. acme and globex have spent something before.
-func TestPagesShowWhatCommandsPrint(t *testing.T) {
+// The page has a policy, and later a console block. acme and globex have spent something before.
+func TestPageOfUsageShowsWhatCommandsPrint(t *testing.T) {
 	t.Parallel()
-	for _, page := range []string{"../../README.md", "../../docs/usage.md"} {
-		_, blocks := nodetest.ReadPage(t, page)
-		first := func(language string) string {
-			return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == language })].Text
-		}
-		c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, first("yaml")), testclock.New())}
-		c.spend("acme", 4500, "")
-		c.spend("globex", 4100, "")
-		for _, step := range strings.Split(first("console"), "$ weir ")[1:] {
-			args, shown, _ := strings.Cut(step, "\n")
-			if got := c.run(args); shown != "" || got[0] != '0' {
-				same(t, page+": "+args, got, "0 "+shown)
-			}
-		}
+	_, blocks := nodetest.ReadPage(t, "../../docs/usage.md")
+	first := func(language string) string {
+		return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == language })].Text
+	}
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, first("yaml")), testclock.New())}
+	c.spend("acme", 4500, "")
+	c.spend("globex", 4100, "")
+	for _, step := range strings.Split(first("console"), "$ weir ")[1:] {
+		args, shown, _ := strings.Cut(step, "\n")
+		same(t, args, c.run(args), "0 "+shown)
 	}
 }
