@@ -84,7 +84,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	if len(f.Flood.Node) == 1 {
 		c.weir = f.Flood.Node[0]
 	}
-	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command()}
+	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command(), Partial: len(f.Only) > 0}
 	err = c.runParts(f.parts(), func() error { return f.save(&c.report) })
 	if len(c.report.Unverified()) > 0 {
 		err = errors.Join(err, errors.New("not everything was verified"))

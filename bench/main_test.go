@@ -162,7 +162,8 @@ func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
 
 func TestUpdateOfASectionKeepsTheSummary(t *testing.T) {
 	const before = "<!-- measured: run -->\nold\n<!-- end -->\n<!-- measured: flood -->\n"
-	r := report.Report{Command: "c", Machine: "m", Took: "1s", Sections: []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}}
+	r := report.Report{Command: "c", Machine: "m", Took: "1s", Partial: true}
+	r.Sections = []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}
 	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n<!-- end -->"
 	if got := r.Update(before + "<!-- end -->"); got != want {
 		t.Errorf("got %q, want %q", got, want)

@@ -130,26 +130,36 @@ func CheckBlocks(page string, parts []string) error {
 
 func isSummary(names []string) bool { return slices.Equal(names, []string{summaryName}) }
 
+// stamp returns the paragraph by which a table of a partial report shows that it is not of the page's whole run.
+func (r *Report) stamp(parts []string) string {
+	isSection := slices.ContainsFunc(r.Sections, func(s Section) bool { return slices.Equal(parts, []string{s.Part}) })
+	if !r.Partial || isSection { // a section has its origin anyway
+		return ""
+	}
+	return r.summary() + "\n"
+}
+
 // Update returns a page with this report in its blocks. A block stays as it is unless all its parts have
-// rows. If that leaves older figures in the page, the summary says so. The page must pass [CheckBlocks].
+// rows. If that leaves other figures in the page, the summary says so. A partial report keeps the summary, and stamps
+// its own tables instead. The page must pass [CheckBlocks].
 func (r *Report) Update(page string) string {
 	summary := r.summary()
 	if slices.ContainsFunc(blockPattern.FindAllString(page, -1), func(text string) bool {
 		names, content := block(text)
 		return !isSummary(names) && !r.Has(names...) && strings.TrimSpace(content) != ""
 	}) {
-		summary += "\nTables that this command does not measure in full are from earlier runs.\n"
+		summary += "\nTables that this command does not measure in full are from other runs.\n"
 	}
 	return blockPattern.ReplaceAllStringFunc(page, func(text string) string {
 		first, _, _ := strings.Cut(text, "\n")
 		switch names, _ := block(text); {
 		case isSummary(names):
-			if r.onlySections() {
+			if r.Partial {
 				return text
 			}
 			return first + "\n\n" + summary + "\n" + blockEnds
 		case r.Has(names...):
-			return first + "\n\n" + r.table(names) + "\n" + blockEnds
+			return first + "\n\n" + r.stamp(names) + r.table(names) + "\n" + blockEnds
 		}
 		return text
 	})

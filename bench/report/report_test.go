@@ -63,7 +63,7 @@ func measured(names, content string) string {
 }
 
 func TestUpdate(t *testing.T) {
-	const earlier = "\nTables that this command does not measure in full are from earlier runs.\n"
+	const others = "\nTables that this command does not measure in full are from other runs.\n"
 	for name, c := range map[string]struct{ page, want string }{
 		"no blocks": {"# Results\n", "# Results\n"},
 		"empty blocks between prose": {
@@ -73,7 +73,7 @@ func TestUpdate(t *testing.T) {
 		"parts in the order of the block": {measured("table, go", "old\n"), measured("table, go", "\n"+head+tableRows+goRows+"\n")},
 		"a part did not run": {
 			measured("run", "old\n") + measured("go, python", "old\n") + measured("hot", "old\n"),
-			measured("run", "\n"+summary+earlier+"\n") + measured("go, python", "old\n") + measured("hot", "old\n"),
+			measured("run", "\n"+summary+others+"\n") + measured("go, python", "old\n") + measured("hot", "old\n"),
 		},
 	} {
 		got := sample().Update(c.page)
@@ -83,6 +83,16 @@ func TestUpdate(t *testing.T) {
 		if again := sample().Update(got); again != got {
 			t.Errorf("%s: a second update gives\n%s", name, again)
 		}
+	}
+}
+
+func TestRepeatedPartHasItsOwnStamp(t *testing.T) {
+	r := sample()
+	r.Partial = true
+	got := r.Update(measured("run", "whole\n") + measured("go", "old\n") + measured("hot", "old\n"))
+	want := measured("run", "whole\n") + measured("go", "\n"+summary+"\n"+head+goRows+"\n") + measured("hot", "old\n")
+	if got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
 }
 
