@@ -16,7 +16,7 @@ import (
 
 const (
 	zones    = 3
-	patience = 90 * time.Second // for a cluster to settle
+	patience = 90 * time.Second // for a cluster to settle, or a node to answer
 )
 
 // cluster is real nodes with default timeouts. Node i is in zone i % zones.
@@ -141,6 +141,8 @@ func hasLines(text []byte, lines []string) bool {
 }
 
 func get(ctx context.Context, address, path string) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
 	if err != nil {
 		return nil, err
