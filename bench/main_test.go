@@ -129,13 +129,22 @@ func TestResultsHaveABlockForEachPart(t *testing.T) {
 	}
 }
 
-func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
+// chdirToPages changes to a new directory with short pages, for --update to rewrite.
+func chdirToPages(t *testing.T) {
+	t.Helper()
 	t.Chdir(t.TempDir())
 	for _, name := range pages {
 		if err := errors.Join(os.MkdirAll("bench", 0o700), os.WriteFile(name, []byte("<!-- measured: go -->\n<!-- end -->\n"), 0o600)); err != nil {
 			t.Fatal(err)
 		}
 	}
+	if err := os.WriteFile(readmePage, []byte("before\n"+overviewBegins+"old"+overviewEnds+"\nafter\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
+	chdirToPages(t)
 	var r report.Report
 	for _, part := range []string{"go", "javascript", "python"} {
 		r.Rows = append(r.Rows, report.Row{Part: part, What: "a row"})
@@ -153,7 +162,8 @@ func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
 
 func TestUpdateOfASectionKeepsTheSummary(t *testing.T) {
 	const before = "<!-- measured: run -->\nold\n<!-- end -->\n<!-- measured: flood -->\n"
-	r := report.Report{Command: "c", Machine: "m", Took: "1s", Sections: []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}}
+	r := report.Report{Command: "c", Machine: "m", Took: "1s", Partial: true}
+	r.Sections = []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}
 	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n<!-- end -->"
 	if got := r.Update(before + "<!-- end -->"); got != want {
 		t.Errorf("got %q, want %q", got, want)
