@@ -1,7 +1,7 @@
 // When the client stops using a connection.
 import assert from "node:assert/strict";
 import dns from "node:dns";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { Client } from "weir-client";
 import { allowed } from "./fake.js";
@@ -72,3 +72,12 @@ for (const [transport, password] of Object.entries({ sockets: "", "node:http": "
     });
   }
 }
+
+test("a mock that replaces Socket's connect after the first call sees the next one", async (t) => {
+  const port = await serve(t, (_, response) => response.end(JSON.stringify([allowed])));
+  const weir = new Client({ nodes: [`http://127.0.0.1:${port}`], whenAway: "throw", timeout: 60_000 });
+  await weir.decide(take);
+  const connect = t.mock.method(Socket.prototype, "connect");
+  await weir.decide(take);
+  assert.equal(connect.mock.callCount(), 1);
+});

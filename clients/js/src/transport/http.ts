@@ -2,7 +2,7 @@
 import { hasSubscribers } from "node:diagnostics_channel";
 import http from "node:http";
 import https from "node:https";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import { urlToHttpOptions } from "node:url";
 import { beginCall, endCall } from "./agent.js";
 import type { Connect, Send } from "./connect.js";
@@ -24,13 +24,16 @@ export const connect: Connect = (url, headers, maxAge) => {
 /** Node's HTTP client reports its calls on these channels. */
 const channels = ["request.created", "request.start", "request.error", "response.finish"].map((event) => `http.client.${event}`);
 
+/** Some mocks replace this method instead of `http.request`. They see no call on a connection that is already open. */
+const connectAtStart = Socket.prototype.connect;
+
 let examined = { request: http.request, isReplaced: isReplaced(http.request) };
 
 /** Reports whether anything expects calls in Node's HTTP client. Mocks start and stop at any time. */
 function isObserved(): boolean {
   const { request } = http;
   if (request !== examined.request) examined = { request, isReplaced: isReplaced(request) };
-  return examined.isReplaced || channels.some(hasSubscribers);
+  return examined.isReplaced || Socket.prototype.connect !== connectAtStart || channels.some(hasSubscribers);
 }
 
 /** Reports whether a function differs from Node's own. If Node changes its own, calls merely take longer. */
