@@ -71,7 +71,7 @@ func (c *Cluster) Alone() bool {
 // The board follows only seconds later, so a status right after a restart would show it.
 func (c *Cluster) currentFaults() []faults.Fault {
 	list := c.faults.List()
-	if c.oneWay.self.Load() {
+	if c.oneWay.self.Load() || c.oneWay.mute.Load() {
 		return list
 	}
 	m := c.members.Load()

@@ -2,7 +2,8 @@ package cluster
 
 // A firewall or a changed address can leave a node able to call out, while no other can call it. Gossip does not show
 // that reliably, because the node refutes each report of its death. So nodes compare the two directions of their
-// connections. Silence proves nothing here: a peer that hangs, starts or is dead sends in neither direction.
+// connections. Silence proves nothing here: a peer that hangs, starts or is dead sends in neither direction. But if all
+// peers stay silent although gossip lists them as active, both directions are closed.
 
 import (
 	"slices"
@@ -53,11 +54,12 @@ func (d direction) isClosed() bool { return d.missed >= oneWayRounds }
 // oneWay knows which members can only call out.
 type oneWay struct {
 	self  atomic.Bool              // peers answer this node, but none calls it
-	mute  atomic.Bool              // several peers call this node, but it can call none
+	mute  atomic.Bool              // this node can call none of several peers, although they live
 	names atomic.Pointer[[]string] // see MemberStatus.OneWay
 
 	// Only the goroutine that ticks the partitions uses these.
 	roundAt int64
+	silent  int // rounds without any sign, beside several active peers
 	toSelf  direction
 	toPeers map[rpc.Node]direction
 }
@@ -70,7 +72,7 @@ func (w *oneWay) members() []string {
 }
 
 // review ends a round, if that is due.
-func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
+func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	if now-w.roundAt < int64(oneWayRound) {
 		return
 	}
@@ -78,7 +80,7 @@ func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
 	var all uint32
 	var names []string
 	toPeers := make(map[rpc.Node]direction)
-	for name, p := range peers {
+	for name, p := range m.byName {
 		signs := p.signs.Swap(0)
 		all |= signs
 		to := w.toPeers[p.node].after(signs, outbound)
@@ -90,7 +92,12 @@ func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
 		}
 	}
 	w.toPeers = toPeers
-	w.mute.Store(len(names) > 1 && all&outbound == 0)     // a single peer may be the one that cannot be reached
+	w.silent++
+	if all != 0 || activePeers(m.view, self.Name) < 2 {
+		w.silent = 0
+	}
+	callsNone := len(names) > 1 && all&outbound == 0 // a single peer may be the one that cannot be reached
+	w.mute.Store(callsNone || w.silent >= oneWayRounds)
 	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
 		w.toSelf = w.toSelf.after(all, inbound)
 	}
@@ -100,4 +107,13 @@ func (w *oneWay) review(now int64, self ring.Member, peers map[string]*peer) {
 	slices.Sort(names)
 	w.names.Store(&names)
 	w.self.Store(w.toSelf.isClosed())
+}
+
+func activePeers(view *ring.View, self string) (n int) {
+	for _, m := range view.Members() {
+		if m.State == ring.Active && m.Name != self {
+			n++
+		}
+	}
+	return n
 }

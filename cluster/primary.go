@@ -81,10 +81,13 @@ func onePerBackup(view *ring.View) []uint32 {
 	return slices.Collect(maps.Values(byBackup))
 }
 
-// ServesAsPrimary reports whether this node is the primary, and no backup bypasses it for being slow.
+// ServesAsPrimary reports whether this node is the primary, is not alone, and no backup bypasses it for being slow.
 func (c *Cluster) ServesAsPrimary() bool {
 	m := c.members.Load()
-	return m.view.Primary() == c.self.Name && !slices.ContainsFunc(m.onePerBackup, c.peers.Bypassed)
+	if m.view.Primary() != c.self.Name || c.Alone() {
+		return false
+	}
+	return !slices.ContainsFunc(m.onePerBackup, c.peers.Bypassed)
 }
 
 // WantedPrimary returns the primary that this node's configuration names. [ring.View.Primary] is the one that applies.

@@ -218,6 +218,39 @@ func TestUnreachablePrimaryDegradesAnswersAndLosesNoCount(t *testing.T) {
 	})
 }
 
+// Gossip works in all cases. Clients that stayed at such a primary would count where no replica knows of it.
+func TestPrimaryWithoutCallsStopsAnnouncingItself(t *testing.T) {
+	effort.Repetition(t)
+	for _, closed := range []string{"in", "out", "in and out"} {
+		t.Run(closed, func(t *testing.T) {
+			withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+				quotas := f.launchWithCounts("n1")
+				primary := f.process("n1")
+				if strings.Contains(closed, "in") {
+					f.net.Block(fabric.Anyone, rpcOf("n1"))
+				}
+				if strings.Contains(closed, "out") {
+					f.net.Block(hostOf("n1"), rpcOf("n2"))
+					f.net.Block(hostOf("n1"), rpcOf("n3"))
+				}
+				time.Sleep(7 * time.Second)
+				same(t, "it announces itself", primary.ServesAsPrimary(), false)
+				same(t, "another node is alone", f.process("n2").Alone(), false)
+				results := f.apply(primary, Options{Action: leaky.Take, Unreachable: DecideAlone}, quotas, 1)
+				same(t, "degraded", strings.Count(show(results), "degraded"), len(quotas))
+				time.Sleep(2 * time.Second)
+				same(t, "seconds of lag", primary.Replication().Lag.Truncate(time.Second), 2*time.Second)
+
+				f.net.Unblock()
+				time.Sleep(agreeing)
+				f.expectLayout("n1")
+				same(t, "counts", fmt.Sprint(f.used(quotas)), "map[8:300]")
+				same(t, "it announces itself again", primary.ServesAsPrimary(), true)
+			})
+		})
+	}
+}
+
 func TestNodeWithoutAHandshakeWithThePrimaryCountsExactly(t *testing.T) {
 	effort.Repetition(t)
 	for _, restarted := range []string{"n1", "n3"} {

@@ -40,6 +40,8 @@ func (n *Node) describeMembers() string {
 	case n.cluster.Alone() && seen == 1:
 		return alone + ". Its snapshot names other members, but --join leads to none. Check --join and its DNS names. " +
 			"If the others are gone for good, run weir dismiss"
+	case n.cluster.Alone():
+		return "finds other members but can call none, so limits may be too high. Open the --rpc port between all nodes"
 	}
 	return ""
 }

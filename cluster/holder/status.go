@@ -39,11 +39,18 @@ func (p *Partition) Status(now int64) Status {
 		s.Unreplicated = !b.exists() || b.revoked
 		s.BackupLags = b.exists() && b.lags()
 		s.Admitted, s.LostAt, s.LostUntil = b.admitted, p.history.Loss.At, p.history.Loss.Until
-		if want, _ := p.backupPlace(); b.changedAt != 0 && (b.exists() || !want.IsZero()) {
+		if b.changedAt != 0 && (b.exists() || p.deservesBackup()) {
 			s.Lag = time.Duration(now - b.changedAt)
 		}
 	}
 	return s
+}
+
+// deservesBackup reports whether another node should have a copy, even if none can be reached.
+func (p *Partition) deservesBackup() bool {
+	want, _ := p.backupPlace()
+	_, assigned := p.peers.Placement().assigned(p.id)
+	return !want.IsZero() || p.peers.replicas > 0 && !assigned.IsZero()
 }
 
 // isUnheld reports whether no node decides the partition, as far as this one is responsible for it: as the owner that
