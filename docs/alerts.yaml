@@ -79,7 +79,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} have no copy on another node"
-          description: "If the node died now, the counts of these partitions would begin at 0. Building a copy takes one second for each 400,000 counts. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
+          description: "If the node died now, the counts of these partitions would begin at 0. Building a copy takes one second for each 450,000 counts. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
       - alert: WeirRoomForBucketsRunsOut
         expr: weir_buckets_held > 0.8 * weir_bucket_capacity and weir_bucket_capacity > 0
         for: 1m

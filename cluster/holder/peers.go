@@ -161,8 +161,8 @@ func (p *Peers) situationWithoutPauses() Situation {
 }
 
 const (
-	wordTime  = 2500 * time.Nanosecond // average time between two words that a node sends to build copies
-	wordBurst = 10 * time.Millisecond  // how far it may be ahead of that
+	wordTime  = time.Second / 450_000 // average time between two words that a node sends to build copies
+	wordBurst = 10 * time.Millisecond // how far it may be ahead of that
 )
 
 // pace limits how fast a node builds copies on a quick link, so that moving partitions leaves CPU time for

@@ -19,14 +19,14 @@ func TestCopiesAreBuiltAtAnEvenPace(t *testing.T) {
 		}
 	}
 	send(0)
-	expect(t, "at once", batches, 4) // each takes 2.56 ms, and the node may be 10 ms ahead
+	expect(t, "at once", batches, 5) // each takes 2.28 ms, and the node may be 10 ms ahead
 	for at := int64(10); at < 1000; at += 10 {
 		send(at)
 	}
-	expect(t, "after a second", batches, 391)
+	expect(t, "after a second", batches, 440)
 	batches = 0
 	send(60_000)
-	expect(t, "after a break", batches, 4)
+	expect(t, "after a break", batches, 5)
 	for range 10 {
 		expect(t, "an empty partition is allowed", p.copying.allows(firstTime+60_005*ms), true)
 		p.copying.count(firstTime+60_005*ms, 0)
