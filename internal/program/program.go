@@ -41,6 +41,9 @@ func Open(ctx context.Context, c Config) (*node.Node, error) {
 			n.Limiter().ShowAccounts()
 		}
 		all := &fronts{queue: admission.New()}
+		if c.Primary != "" {
+			all.queue.ReadAhead()
+		}
 		connections := connectionsOfFront(socket.MaxFiles(), c.Envoy != "")
 		web := httpfront.New(httpfront.Config{
 			Limiter:      n.Limiter(),

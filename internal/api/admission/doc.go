@@ -10,7 +10,7 @@
 // All fronts of a node share one [Queue], and get a [Ticket] for each call. The queue starts only enough calls to keep
 // the CPUs busy. Calls that wait for a distant or hung peer need no CPU, so it starts more whenever the process is
 // idle, up to eight times as many short ones. Senders take turns (lanes.go). Most APIs fail open, so the queue turns
-// calls away only when it is full.
+// calls away only when it is full. A primary's calls wait for no peer, so it needs poll.go to notice a flood.
 //
 // # The way of a call
 //

@@ -53,10 +53,14 @@ type Queue struct {
 
 	limit, most int         // of running, while the process is busy and while it is idle
 	idle        func() bool // called with mu held
+	poll        func()      // see poll.go; may be nil
 
 	mu         sync.Mutex
 	running    int // units
 	calls      int // that have these units
+	freed      int // units since the last poll
+	held       int // of running, those of finished calls that wait for a poll
+	polling    bool
 	lanes      lanes
 	checking   bool // a timer will call useIdleTime
 	turnedAway uint64
@@ -114,7 +118,7 @@ func (q *Queue) tryStart(units int) bool {
 func (q *Queue) release(units int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.running -= units
+	q.free(units)
 	q.calls--
 	q.start(q.limit)
 }
@@ -151,7 +155,7 @@ func (q *Queue) useIdleTime() {
 
 // loadsPeers reports whether so many long bodies run that this node may be idle only because they keep its peers busy.
 // More of them would then just make the peers late. The caller must hold mu.
-func (q *Queue) loadsPeers() bool { return q.running-q.calls >= q.limit }
+func (q *Queue) loadsPeers() bool { return q.running-q.held-q.calls >= q.limit }
 
 // Overloaded reports whether a call has waited long, or was turned away, in the given time before now.
 func (q *Queue) Overloaded(within time.Duration) bool {
