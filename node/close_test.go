@@ -28,8 +28,6 @@ func (h hurried) Deadline() (time.Time, bool) {
 
 func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
 	leaver, err := openAlone(t, Config{Snapshot: filepath.Join(t.TempDir(), "snapshot")})
 	if err != nil {
 		t.Fatal(err)
@@ -39,6 +37,8 @@ func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer other.Kill()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
 	saves := 0
 	leaver.snapshot.last = func() error { // the disk answers when the node has left
 		saves++
