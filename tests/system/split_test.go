@@ -30,6 +30,7 @@ func newNamespaces(t *testing.T, nodes int) *namespaces {
 		n.ip("netns", "add", space)
 		t.Cleanup(func() { n.ip("netns", "del", space) })
 		n.ip("link", "add", outer, "type", "veth", "peer", "name", "eth0", "netns", space)
+		t.Cleanup(func() { n.ip("link", "del", outer) }) // sockets can keep the namespace, and so this name, for minutes
 		n.ip("link", "set", outer, "master", n.id, "up")
 		n.ip("-n", space, "addr", "add", n.host(node)+"/24", "dev", "eth0")
 		n.ip("-n", space, "link", "set", "eth0", "up")
