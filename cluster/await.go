@@ -43,7 +43,7 @@ func (c *Cluster) AwaitOwn(ctx context.Context) error {
 }
 
 // AwaitEmpty waits until this node, which is leaving, has handed over all its partitions. It
-// returns at once if no other node can take them, but gives one that fails meanwhile some seconds to return. If a single node stays,
+// returns at once if no other node can take them, but waits some seconds for a member that fails meanwhile. If a single node stays,
 // this node keeps its backups, because no other node could have them.
 func (c *Cluster) AwaitEmpty(ctx context.Context) error {
 	began := time.Now()
