@@ -108,6 +108,26 @@ func outrunLink(t *testing.T, w *world, partitions int) {
 	same(t, "units that the replicas lack", nodes[0].Replication().Admitted, 0)
 }
 
+// While busy peers answer nothing, a token bucket fills. The next batches then pass as if the link were quick.
+func TestBurstOfATokenBucketDoesNotPassForAQuickLink(t *testing.T) {
+	long(t, func(t *testing.T, w *world) {
+		w.net.Capacity = 4 << 20
+		w.net.Delay = func(_, to string) time.Duration {
+			pause := 60*time.Millisecond - time.Duration(time.Now().UnixNano())%(230*time.Millisecond)
+			if to == hostOf("n1") && pause > hop {
+				return pause
+			}
+			return hop
+		}
+		nodes := w.together(threeActive, "n1", "n2", "n3")
+		w.net.Narrow(hostOf("n1"), fabric.Port{Out: 5e6, Burst: 16 << 10, Queue: 75 * time.Millisecond})
+		o := everywhere(t, nodes[0])
+		o.grow(45_000, 2*time.Second)
+		same(t, "writes that overflowed the queue", w.net.Lost(hostOf("n1")), 0)
+		same(t, "partitions that were taken over", nodes[1].stats.TakenOver.Load()+nodes[2].stats.TakenOver.Load(), 0)
+	})
+}
+
 // A smaller window does not make a busy or distant peer answer sooner. The times are milliseconds, and delays are one way.
 func TestDelayWithoutANarrowLinkDoesNotHoldChangesBack(t *testing.T) {
 	effort.Repetition(t)

@@ -128,8 +128,9 @@ func (fs *flows) answer(now int64, s share, trip, late time.Duration) {
 	defer fs.mu.Unlock()
 	f := s.flow
 	shared := fs.queueBeside(f, now-int64(trip))
-	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), shared: shared}, late)
-	if s.end > f.freed { // otherwise it says nothing about the batches that are under way
+	freed := int(max(s.end-f.freed, 0))
+	f.window.measure(now, sample{trip: trip, load: s.load, took: time.Duration(now - s.since), freed: freed, shared: shared}, late)
+	if freed > 0 { // otherwise it says nothing about the batches that are under way
 		f.freed = s.end
 		f.quietSince = now
 	}

@@ -20,15 +20,21 @@ const (
 // Each answer is an experiment. If 8 kB took twice the round trip that the window aims at, 4 kB would have been right.
 // The window is the best recent result, because a busy CPU makes many answers late, but nothing makes one early.
 type sendWindow struct {
-	best, bestBefore int   // result of this period, and of the one before
-	periodEnd        int64 // without answers the window thus shrinks, because the link may have changed
-	madeLate         bool  // the last answer was late, which the base does not explain
-	answeredAt       int64
+	this, before period
+	periodEnd    int64 // without answers the window thus shrinks, because the link may have changed
+	madeLate     bool  // the last answer was late, which the base does not explain
+	answeredAt   int64
 
 	least  time.Duration // the shortest round trip ever
 	base   time.Duration // the round trip without batches of this window
 	baseAt int64         // when an answer last confirmed it
 	queue  time.Duration // what this window added to the last round trip, as far as that is known
+}
+
+// period is what the answers of some round trips have shown.
+type period struct {
+	best    int // the largest result
+	carried int // the bytes that the link carries before an answer is late, at the average rate of the period
 }
 
 // size returns the window in bytes. Current changes may fill it twice, unless that has just made an answer late:
@@ -41,11 +47,14 @@ func (w *sendWindow) size(now int64, p priority) int {
 		return minWindow
 	}
 	w.advance(now)
-	best := max(w.best, w.bestBefore)
+	size := max(w.this.best, w.before.best)
 	if p != bulk && !w.madeLate {
-		best *= 2
+		size *= 2
 	}
-	return min(max(best, minWindow), maxWindow)
+	if w.isNear() { // a token bucket lets a burst pass as if the link were quick
+		size = min(size, max(w.this.carried, w.before.carried))
+	}
+	return min(max(size, minWindow), maxWindow)
 }
 
 // doubtsBase reports whether answers have long been slow. Either the link is full, or the peer has become more distant
@@ -60,19 +69,19 @@ func (w *sendWindow) doubtsBase(now int64) bool {
 // base, jitter would pass for a queue.
 func (w *sendWindow) isNear() bool { return w.base < nearBase }
 
-func (w *sendWindow) isInUse(now int64) bool { return now-w.answeredAt < w.period() }
+func (w *sendWindow) isInUse(now int64) bool { return now-w.answeredAt < w.periodLength() }
 
-func (w *sendWindow) period() int64 { return int64(max(estimateLasts, 3*w.base)) }
+func (w *sendWindow) periodLength() int64 { return int64(max(estimateLasts, 3*w.base)) }
 
 func (w *sendWindow) advance(now int64) {
 	if now < w.periodEnd {
 		return
 	}
-	if now >= w.periodEnd+w.period() {
-		w.best = 0
+	if now >= w.periodEnd+w.periodLength() {
+		w.this = period{}
 	}
-	w.best, w.bestBefore = 0, w.best
-	w.periodEnd = now + w.period()
+	w.this, w.before = period{}, w.this
+	w.periodEnd = now + w.periodLength()
 }
 
 // sample is what one answer shows.
@@ -81,13 +90,14 @@ type sample struct {
 	load int           // the bytes that were under way when it left, its own included
 	took time.Duration // until these were acknowledged, since the answer before them
 
+	freed  int           // the bytes that no earlier answer has acknowledged
 	shared time.Duration // of trip, what the other windows of the node may have caused
 }
 
 // measure learns from an answer. late is the round trip at which heartbeats are late.
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 	if w.doubtsBase(now) && w.isInUse(now) { // a window that drains must not forget its size
-		w.periodEnd = now + w.period()
+		w.periodEnd = now + w.periodLength()
 	}
 	w.answeredAt = now
 	w.measureBase(now, s)
@@ -111,7 +121,8 @@ func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 		result = result * int64(w.base+allowed) / int64(s.took)
 	}
 	w.advance(now)
-	w.best = max(w.best, int(result)+fairStep)
+	w.this.best = max(w.this.best, int(result)+fairStep)
+	w.this.carried += int(int64(s.freed) * int64(w.base+late) / w.periodLength())
 }
 
 func (w *sendWindow) measureBase(now int64, s sample) {
