@@ -16,14 +16,16 @@ import (
 
 // The signs of life of a peer.
 const (
-	inbound  uint32 = 1 << iota // a frame has arrived on a connection that the peer has opened
-	outbound                    // it has answered a call or a heartbeat of this node
+	inbound   uint32 = 1 << iota // a frame has arrived on a connection that the peer has opened
+	outbound                     // it has answered a call or a heartbeat of this node
+	heartbeat                    // it has answered a heartbeat, which takes a connection in each direction
 )
 
 const (
 	oneWayRound  = time.Second // even a resting peer gives both signs in this time
 	oneWayRounds = 3           // with signs of only one direction prove that the other is closed
 	quietRounds  = 5           // without any sign end the verdict
+	healedRounds = 2           // with answered heartbeats end a verdict on this node; the last lets it learn of take-overs
 )
 
 // note notes a sign of life. The peer may be nil.
@@ -60,6 +62,7 @@ type oneWay struct {
 	// Only the goroutine that ticks the partitions uses these.
 	roundAt int64
 	silent  int // rounds without any sign, beside several active peers
+	healed  int // rounds with an answered heartbeat
 	toSelf  direction
 	toPeers map[rpc.Node]direction
 }
@@ -92,21 +95,32 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 		}
 	}
 	w.toPeers = toPeers
+	active := activePeers(m.view, self.Name)
 	w.silent++
-	if all != 0 || activePeers(m.view, self.Name) < 2 {
+	if all != 0 || active < 2 {
 		w.silent = 0
 	}
+	w.healed++
+	if all&heartbeat == 0 {
+		w.healed = 0
+	}
+	// After a repair, calls may succeed before heartbeats do. Until then, this node decides partitions that others hold, too.
+	healing := active > 0 && w.healed < healedRounds
 	callsNone := len(names) > 1 && all&outbound == 0 // a single peer may be the one that cannot be reached
-	w.mute.Store(callsNone || w.silent >= oneWayRounds)
+	mute := callsNone || w.silent >= oneWayRounds
+	staysMute := w.mute.Load() && healing
+	staysUnreached := w.self.Load() && healing && !mute
+	w.mute.Store(mute || staysMute)
 	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
 		w.toSelf = w.toSelf.after(all, inbound)
 	}
-	if w.toSelf.isClosed() {
+	unreached := w.toSelf.isClosed() || staysUnreached
+	if unreached {
 		names = append(names, self.Name)
 	}
 	slices.Sort(names)
 	w.names.Store(&names)
-	w.self.Store(w.toSelf.isClosed())
+	w.self.Store(unreached)
 }
 
 func activePeers(view *ring.View, self string) (n int) {

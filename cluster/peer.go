@@ -87,6 +87,16 @@ func (p *peer) endBackOff() {
 	p.messages.EndBackOff()
 }
 
+// probeCalls makes an empty call on the line for heartbeats while these go unanswered. Only an unanswered call ends a
+// stalled connection, and decisions avoid a silent peer. Otherwise TCP's back-off would hold heartbeats back long after
+// the network works again.
+func (c *Cluster) probeCalls(ctx context.Context, p *peer) {
+	if !p.calls.Connected() || c.peers.Health(c.now(), p.node).Unanswered < sendTimeout {
+		return
+	}
+	p.workers.Go(func() { _ = p.calls.DecideInto(ctx, sendTimeout, new(rpc.DecideRequest), new(rpc.DecideReply)) })
+}
+
 // post sends messages of one line to a peer, without waiting. It does not keep the slice.
 func (c *Cluster) post(p *peer, messages []rpc.Message) (accepted bool) {
 	l := p.messages

@@ -93,7 +93,7 @@ func (h handler) Receive(node rpc.Node, messages []rpc.Message) {
 		case !holder.AboutPartition(m):
 			h.peers.Receive(now, node, m, &out.Out)
 			if holder.IsPong(m) {
-				h.members.Load().peer(node).note(outbound)
+				h.members.Load().peer(node).note(outbound | heartbeat)
 				h.readStamp(now, node, m)
 			}
 		case m.Partition < ring.Partitions:
