@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/fabric"
 	"weir/ring"
 )
 
@@ -42,6 +43,14 @@ func (c *backOffConn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
+// closeRPC drops all connections to and from the rpc port of a node.
+func (w *world) closeRPC(name string, others ...string) {
+	w.net.Block(fabric.Anyone, rpcOf(name))
+	for _, other := range others {
+		w.net.Block(hostOf(name), rpcOf(other))
+	}
+}
+
 func TestStuckConnectionForHeartbeatsIsReplaced(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		var tcp backOff
@@ -70,7 +79,9 @@ func TestCutOffNodeStaysAloneUntilHeartbeatsAreAnswered(t *testing.T) {
 		isAloneAfter := func(rounds int, signs uint32) bool {
 			for range rounds {
 				for _, p := range m.byName {
-					p.note(signs)
+					p.note(signs & outbound) // a reply comes first
+					p.note(signs &^ inbound)
+					p.note(signs & inbound)
 				}
 				now += int64(oneWayRound)
 				w.review(now, member("n1", ring.Active), m)
@@ -86,4 +97,34 @@ func TestCutOffNodeStaysAloneUntilHeartbeatsAreAnswered(t *testing.T) {
 		m = &members{view: view("n1:active")}
 		same(t, name+": the others have left", isAloneAfter(quietRounds, 0), false)
 	}
+}
+
+func TestTwoNodesWithClosedRPCPortMarkTheirAnswers(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes := w.together(pair, "n1", "n2")
+		c := one(check(owned(t, pair, "n1 n2"), 1, rule(t, 1, time.Hour)))
+		w.closeRPC("n1", "n2")
+		time.Sleep(7 * time.Second) // the fault follows within three more
+		for _, n := range nodes {
+			same(t, n.Self()+" is alone", n.Alone(), true)
+			same(t, n.Self()+" marks its answer", n.Decide(t.Context(), c, take)[0].Degraded, true)
+		}
+		w.net.Unblock()
+		time.Sleep(4 * time.Second)
+		for _, n := range nodes {
+			same(t, n.Self()+" after the repair", show(n.Decide(t.Context(), c, take)), "-0")
+		}
+	})
+}
+
+func TestHungPeerIsNotTakenForClosedPort(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n1 := w.start("n1", 1)
+		w.awaitAll(2, n1, w.start("n2", 1, "n1"))
+		w.net.Isolate(hostOf("n2"))
+		for range 16 {
+			time.Sleep(oneWayRound / 2)
+			same(t, "n1 blames its port", n1.oneWay.mute.Load() || n1.oneWay.self.Load(), false)
+		}
+	})
 }

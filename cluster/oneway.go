@@ -28,10 +28,10 @@ const (
 	healedRounds = 2           // with answered heartbeats end a verdict on this node; the last lets it learn of take-overs
 )
 
-// note notes a sign of life. The peer may be nil.
-func (p *peer) note(sign uint32) {
-	if p != nil && p.signs.Load()&sign == 0 {
-		p.signs.Or(sign)
+// note notes signs of life. The peer may be nil.
+func (p *peer) note(signs uint32) {
+	if p != nil && p.signs.Load()&signs != signs {
+		p.signs.Or(signs)
 	}
 }
 
@@ -56,12 +56,12 @@ func (d direction) isClosed() bool { return d.missed >= oneWayRounds }
 // oneWay knows which members can only call out.
 type oneWay struct {
 	self  atomic.Bool              // peers answer this node, but none calls it
-	mute  atomic.Bool              // this node can call none of several peers, although they live
+	mute  atomic.Bool              // this node can call none of its peers, although they live
 	names atomic.Pointer[[]string] // see MemberStatus.OneWay
 
 	// Only the goroutine that ticks the partitions uses these.
 	roundAt int64
-	silent  int // rounds without any sign, beside several active peers
+	silent  int // rounds without any sign, beside active peers
 	healed  int // rounds with an answered heartbeat
 	toSelf  direction
 	toPeers map[rpc.Node]direction
@@ -97,7 +97,7 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	w.toPeers = toPeers
 	active := activePeers(m.view, self.Name)
 	w.silent++
-	if all != 0 || active < 2 {
+	if all != 0 || active == 0 {
 		w.silent = 0
 	}
 	w.healed++
@@ -107,7 +107,7 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	// After a repair, calls may succeed before heartbeats do. Until then, this node decides partitions that others hold, too.
 	healing := active > 0 && w.healed < healedRounds
 	callsNone := len(names) > 1 && all&outbound == 0 // a single peer may be the one that cannot be reached
-	mute := callsNone || w.silent >= oneWayRounds
+	mute := callsNone || w.silent >= silentRounds(active)
 	staysMute := w.mute.Load() && healing
 	staysUnreached := w.self.Load() && healing && !mute
 	w.mute.Store(mute || staysMute)
@@ -121,6 +121,15 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	slices.Sort(names)
 	w.names.Store(&names)
 	w.self.Store(unreached)
+}
+
+// silentRounds returns how many rounds without any sign prove that both directions are closed. A single peer gets more,
+// because it may hang, and gossip needs time to report that.
+func silentRounds(activePeers int) int {
+	if activePeers == 1 {
+		return quietRounds
+	}
+	return oneWayRounds
 }
 
 func activePeers(view *ring.View, self string) (n int) {
