@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/faults"
+	"weir/internal/testkit/fabric"
 	"weir/ring"
 )
 
@@ -191,6 +193,21 @@ func TestEpochWithLeadingZeros(t *testing.T) {
 }
 
 // Nothing is known about such a member, which is a reason to look at it.
+func TestCutOffNodeDoesNotBlameItsPeers(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		nodes := w.together(setup{rules: oneBucket}, "n1", "n2", "n3")
+		w.net.Block(fabric.Anyone, "n1:7947")
+		w.net.Block("n1", "n2:7947")
+		w.net.Block("n1", "n3:7947")
+		time.Sleep(6 * time.Second)
+		nodes[0].cluster.Faults().Report(faults.Alone, "can call none", time.Now()) // as package node does
+		got := slices.DeleteFunc(nodes[0].describe().Faults, func(f faultRow) bool { return f.Kind == "other_policy" })
+		if len(got) != 1 || got[0].Member != "n1" {
+			t.Errorf("the faults are %v, want only its own", got)
+		}
+	})
+}
+
 func TestMemberThatReportsNothingHasAFault(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		two := setup{rules: oneBucket, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}

@@ -41,9 +41,21 @@ func (n *Node) describeMembers() string {
 		return alone + ". Its snapshot names other members, but --join leads to none. Check --join and its DNS names. " +
 			"If the others are gone for good, run weir dismiss"
 	case n.cluster.Alone():
-		return "finds other members but can call none, so limits may be too high. Open the --rpc port between all nodes"
+		return describeCutOff(self, n.cluster.View().Members())
 	}
 	return ""
+}
+
+// describeCutOff returns the fault of a running node that can call none of the other members. It names one as an example.
+func describeCutOff(self ring.Member, members []ring.Member) string {
+	text := "finds other members but can call none, so limits may be too high. A firewall probably blocks the --rpc port. " +
+		"Open " + self.RPC + " to all nodes"
+	for _, m := range members {
+		if m.State == ring.Active && m.Name != self.Name {
+			return text + ", and let it reach " + m.Name + " at " + m.RPC
+		}
+	}
+	return text
 }
 
 // describeUnreachable returns the fault of a starting node that can call none of the other members, or else "".

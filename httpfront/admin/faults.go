@@ -33,6 +33,8 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 	view := a.Cluster.View()
 	others := view.WithOtherPolicy(a.Cluster.Self())
 	uses := a.uses(reported)
+	self, _ := view.Member(a.Cluster.Self())
+	isCutOff := self.State == ring.Active && saysAlone(reported[self.Name])
 	for _, m := range view.Members() {
 		add := func(kind faults.Kind, text string) {
 			list = append(list, overview.Fault{Member: m.Name, Fault: faults.Fault{Kind: kind, Text: text}})
@@ -50,6 +52,7 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 			add(faults.Failed, "does not answer, and may have counts that no other node has. Restart it with its snapshot")
 		case m.State == ring.Failed:
 			add(faults.Failed, "does not answer, so its replicas decide. Restart it or replace it")
+		case isCutOff: // its own fault names the likely cause
 		case caller != "":
 			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none"+mtuAdvice)
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):

@@ -14,6 +14,11 @@ func isUnreached(name string, reported map[string]cluster.MemberStatus) bool {
 	return slices.Contains(reported[name].OneWay, name)
 }
 
+// saysAlone reports whether a member has the fault of a node that is alone.
+func saysAlone(status cluster.MemberStatus) bool {
+	return slices.ContainsFunc(status.Faults, func(f faults.Fault) bool { return f.Kind == faults.Alone })
+}
+
 // describeOneWay returns the fault of a member that calls out but cannot be called, unless it has that fault itself.
 func describeOneWay(m ring.Member, reported map[string]cluster.MemberStatus) string {
 	describe := func(callers string) string {
@@ -21,7 +26,7 @@ func describeOneWay(m ring.Member, reported map[string]cluster.MemberStatus) str
 			" to all nodes. If its address has changed, restart it with the right --advertise"
 	}
 	if isUnreached(m.Name, reported) {
-		if slices.ContainsFunc(reported[m.Name].Faults, func(f faults.Fault) bool { return f.Kind == faults.Alone }) {
+		if saysAlone(reported[m.Name]) {
 			return ""
 		}
 		return describe("the other nodes")
