@@ -10,6 +10,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"weir/internal/testkit/effort"
 	"weir/ring"
 )
 
@@ -27,6 +28,7 @@ func (h hurried) Deadline() (time.Time, bool) {
 }
 
 func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	leaver, err := openAlone(t, Config{Snapshot: filepath.Join(t.TempDir(), "snapshot")})
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/effort"
 	"weir/limiter"
 	"weir/policy"
 )
@@ -72,6 +73,7 @@ func TestOpenRefusesUnusableFiles(t *testing.T) {
 }
 
 func TestByteOrderMarkKeepsTheSecret(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	secret := NewSecret()
 	first, err := openAlone(t, Config{Credentials: CredentialFiles{Secret: fileWith(t, secret)}})

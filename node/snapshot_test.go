@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/internal/testkit/effort"
 	"weir/leaky"
 )
 
@@ -35,6 +36,7 @@ func take(t *testing.T, n *Node) (allowed bool) {
 
 // With a damaged snapshot the node starts empty, reports it once and never overwrites it.
 func TestSnapshotOutlivesTheNode(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot")
 	run := func(what string, want bool) (log string) {
@@ -72,6 +74,7 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 
 // The nodes that take over may die before this one is back.
 func TestLeavingNodeSavesBucketsThatItHandsOver(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot")
 	open := func(c Config) *Node {
@@ -113,6 +116,7 @@ func (f *lateFront) Close(context.Context) error {
 }
 
 func TestLastNodeSavesDecisionsMadeWhileItStops(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot")
 	front := new(lateFront)

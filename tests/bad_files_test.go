@@ -8,12 +8,14 @@ import (
 
 	"weir/cluster/faults"
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/node"
 )
 
 func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	const unread = "one could not load all of its files; see weir status"
 	flip := func(suffix string) func(*testing.T, string) {

@@ -87,6 +87,7 @@ func awaitWebhooks(c *nodetest.Cluster) {
 
 // The receiver accepts nothing until all callers have their answers, so no decision can have waited for it.
 func TestEachThresholdGivesOneEventAmongConcurrentCallers(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	for _, trouble := range []string{"hangs", "is down"} {
 		t.Run("the receiver "+trouble, func(t *testing.T) {

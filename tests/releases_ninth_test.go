@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -18,6 +19,7 @@ import (
 // of files, and a backup with the same state.
 
 func TestFilesOfReleasesKeepGapsInUsage(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	for release, s := range storedBy {
 		if !s.gaps {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -20,6 +21,7 @@ import (
 const memberPolicy = "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [params.org], report: true}}\n"
 
 func TestSnapshotsOfReleasesKeepMembersAndAuthors(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	for release, s := range storedBy {
 		if !s.roll {

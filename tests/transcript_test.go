@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 	"weir/internal/text/yamljson"
@@ -35,6 +36,7 @@ var rewrite = flag.Bool("rewrite", false, "write the nodes' answers into the tra
 //
 // The indented lines after a request are its last answer, with remaining/limit of each bucket.
 func TestTranscripts(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	files, _ := filepath.Glob("testdata/transcripts/*.txt")
 	if len(files) == 0 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 
 	"github.com/alecthomas/kong"
@@ -212,6 +213,7 @@ func TestPagesNameExistingFlags(t *testing.T) {
 }
 
 func TestExamplesOfHelpWork(t *testing.T) {
+	effort.Long(t)
 	t.Parallel()
 	dir := t.TempDir()
 	limits, policy := filepath.Join(dir, "limits.yaml"), nodetest.ReadFile(t, "../../examples/limits.yaml")
