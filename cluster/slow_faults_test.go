@@ -53,7 +53,7 @@ func TestCallsThatACutHasHeldBackNeverArrive(t *testing.T) {
 // The refund comes a moment after the takes, through the other side. The frames of n1 stall in some step of the merge.
 func TestLateFramesKeepTheOrderOfTakesAndRefunds(t *testing.T) {
 	effort.Long(t)
-	for _, step := range []time.Duration{1, 2, 3, 4} {
+	for _, step := range []time.Duration{1, 2, 3, 4}[:effort.Rounds(4)] {
 		withSlowFleet(t, func(t *testing.T, f *slowFleet) {
 			var repaired atomic.Bool
 			var stall atomic.Pointer[time.Time]

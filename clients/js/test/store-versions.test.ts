@@ -19,6 +19,9 @@ const require = createRequire(import.meta.url);
 const client = { nodes, timeout: 60_000 };
 const options = () => ({ ...client, prefix: fresh() });
 
+/** Returns the versions to test, of which the last is the newest. scripts/test leaves the others to scripts/test --all. */
+const versions = <T>(...all: T[]) => (process.env.WEIR_TEST_EFFORT === "once" ? all.slice(-1) : all);
+
 /** Returns the results of so many calls, one after another. */
 async function repeat<T>(times: number, call: () => Promise<T>): Promise<T[]> {
   const results: T[] = [];
@@ -32,7 +35,7 @@ test("the oldest version that package.json declares of each library is among the
   assert.equal(oldest.filter((version) => Object.values(devDependencies).includes(version)).length, 4);
 });
 
-for (const library of ["express-rate-limit6", "express-rate-limit"]) {
+for (const library of versions("express-rate-limit6", "express-rate-limit")) {
   test(`${library} limits, and a reset that is not awaited precedes the next hit`, async (t) => {
     const store = new WeirStore(options());
     const exported = await import(library);
@@ -46,11 +49,11 @@ for (const library of ["express-rate-limit6", "express-rate-limit"]) {
   });
 }
 
-for (const [framework, plugin] of [
+for (const [framework, plugin] of versions<[string, string]>(
   ["fastify4", "fastify-rate-limit8"],
   ["fastify4", "fastify-rate-limit9"],
   ["fastify", "@fastify/rate-limit"],
-] as const) {
+)) {
   test(`${plugin} limits in the window of each route, bans, and continues exceeding`, async (t) => {
     const { options, prefix, pass } = storeCluster(t);
     const app = require(framework)();
@@ -101,7 +104,7 @@ function summary({ passed, remaining, seconds }: { passed: boolean; remaining: n
   return `${passed ? `${remaining} left` : "refused"} for ${hours(seconds * 1000)}h`;
 }
 
-for (const library of ["nestjs-throttler5", "@nestjs/throttler"]) {
+for (const library of versions("nestjs-throttler5", "@nestjs/throttler")) {
   test(`${library} limits with a constant and with a computed ttl`, async () => {
     let left = 3 * hour;
     for (const ttl of [3 * hour, () => (left -= 500)]) {
@@ -158,7 +161,7 @@ test("@nestjs/throttler: an upgrade of the nodes keeps counts and blocks", async
   assert.deepEqual([await hit("alice"), await hit("bob")], ["2, blocked for 0h", "3, blocked for 5h"]);
 });
 
-for (const library of ["rate-limiter-flexible2", "rate-limiter-flexible"]) {
+for (const library of versions("rate-limiter-flexible2", "rate-limiter-flexible")) {
   describe(library, async () => {
     const { RateLimiterWeir } = await importBeside<typeof import("weir-client/rate-limiter-flexible")>(
       "rate-limiter-flexible",
