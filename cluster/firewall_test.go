@@ -94,6 +94,8 @@ func TestCutOffNodeStaysAloneUntilHeartbeatsAreAnswered(t *testing.T) {
 		same(t, name+": the first heartbeat", isAloneAfter(1, working), true)
 		same(t, name+": a round later", isAloneAfter(1, working), false)
 		same(t, name+": closed again", isAloneAfter(oneWayRounds, closed), true)
+		m.view = view("n1:active n2:leaving n3:leaving")
+		same(t, name+": the others are leaving", isAloneAfter(2*quietRounds, closed), true)
 		m = &members{view: view("n1:active")}
 		same(t, name+": the others have left", isAloneAfter(quietRounds, 0), false)
 	}

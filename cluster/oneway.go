@@ -95,7 +95,7 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 		}
 	}
 	w.toPeers = toPeers
-	active := activePeers(m.view, self.Name)
+	active, leaving := countPeers(m.view, self.Name, ring.Active), countPeers(m.view, self.Name, ring.Leaving)
 	w.silent++
 	if all != 0 || active == 0 {
 		w.silent = 0
@@ -105,7 +105,7 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 		w.healed = 0
 	}
 	// After a repair, calls may succeed before heartbeats do. Until then, this node decides partitions that others hold, too.
-	healing := active > 0 && w.healed < healedRounds
+	healing := active+leaving > 0 && w.healed < healedRounds
 	callsNone := len(names) > 1 && all&outbound == 0 // a single peer may be the one that cannot be reached
 	mute := callsNone || w.silent >= silentRounds(active)
 	staysMute := w.mute.Load() && healing
@@ -132,9 +132,9 @@ func silentRounds(activePeers int) int {
 	return oneWayRounds
 }
 
-func activePeers(view *ring.View, self string) (n int) {
+func countPeers(view *ring.View, self string, state ring.State) (n int) {
 	for _, m := range view.Members() {
-		if m.State == ring.Active && m.Name != self {
+		if m.State == state && m.Name != self {
 			n++
 		}
 	}
