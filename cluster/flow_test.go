@@ -113,7 +113,7 @@ func TestBurstOfATokenBucketDoesNotPassForAQuickLink(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {
 		w.net.Capacity = 4 << 20
 		w.net.Delay = func(_, to string) time.Duration {
-			pause := 60*time.Millisecond - time.Duration(time.Now().UnixNano())%(230*time.Millisecond)
+			pause := 45*time.Millisecond - time.Duration(time.Now().UnixNano())%(230*time.Millisecond)
 			if to == hostOf("n1") && pause > hop {
 				return pause
 			}

@@ -98,6 +98,7 @@ type sample struct {
 func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 	if w.doubtsBase(now) && w.isInUse(now) { // a window that drains must not forget its size
 		w.periodEnd = now + w.periodLength()
+		w.this.carried, w.before.carried = 0, max(w.this.carried, w.before.carried) // a longer period would pass for a quicker link
 	}
 	w.answeredAt = now
 	w.measureBase(now, s)
@@ -122,7 +123,8 @@ func (w *sendWindow) measure(now int64, s sample, late time.Duration) {
 	}
 	w.advance(now)
 	w.this.best = max(w.this.best, int(result)+fairStep)
-	w.this.carried += int(int64(s.freed) * int64(w.base+late) / w.periodLength())
+	timely := w.base + late*3/4 // the last batch may exceed the window by a quarter
+	w.this.carried += int(int64(s.freed) * int64(timely) / w.periodLength())
 }
 
 func (w *sendWindow) measureBase(now int64, s sample) {
