@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
+	"strings"
 	"testing"
 )
 
@@ -17,11 +18,26 @@ type namespaces struct {
 	a  int
 }
 
+// claimBridge adds a bridge with a number that no other test has, in any process.
+func claimBridge(t *testing.T) *namespaces {
+	t.Helper()
+	for _, i := range rand.Perm(250) {
+		n := &namespaces{t: t, a: i + 1, id: fmt.Sprintf("w%d", i+1)}
+		out, err := exec.Command("ip", "link", "add", n.id, "type", "bridge").CombinedOutput()
+		if err == nil {
+			return n
+		}
+		if !strings.Contains(string(out), "File exists") {
+			t.Fatalf("cannot add a bridge: %v: %s", err, out)
+		}
+	}
+	t.Fatal("the bridges w1 to w250 all exist")
+	return nil
+}
+
 func newNamespaces(t *testing.T, nodes int) *namespaces {
 	t.Helper()
-	n := &namespaces{t: t, a: 1 + rand.IntN(250)}
-	n.id = fmt.Sprintf("w%d", n.a)
-	n.ip("link", "add", n.id, "type", "bridge")
+	n := claimBridge(t)
 	t.Cleanup(func() { n.ip("link", "del", n.id) })
 	n.ip("addr", "add", fmt.Sprintf("10.213.%d.254/24", n.a), "dev", n.id)
 	n.ip("link", "set", n.id, "up")
