@@ -25,7 +25,7 @@ const (
 	oneWayRound  = time.Second // even a resting peer gives both signs in this time
 	oneWayRounds = 3           // with signs of only one direction prove that the other is closed
 	quietRounds  = 5           // without any sign end the verdict
-	healedRounds = 2           // with answered heartbeats end a verdict on this node; the last lets it learn of take-overs
+	healedRounds = 2           // with answered heartbeats end this node's isolation; in the second it learns of take-overs
 )
 
 // note notes signs of life. The peer may be nil.
@@ -106,7 +106,7 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	}
 	// After a repair, calls may succeed before heartbeats do. Until then, this node decides partitions that others hold, too.
 	healing := active+leaving > 0 && w.healed < healedRounds
-	callsNone := len(names) > 1 && all&outbound == 0 // a single peer may be the one that cannot be reached
+	callsNone := len(names) > 1 && all&outbound == 0 // with a single peer, the fault may be that peer's
 	mute := callsNone || w.silent >= silentRounds(active)
 	staysMute := w.mute.Load() && healing
 	staysUnreached := w.self.Load() && healing && !mute

@@ -192,7 +192,6 @@ func TestEpochWithLeadingZeros(t *testing.T) {
 	}
 }
 
-// Nothing is known about such a member, which is a reason to look at it.
 func TestCutOffNodeDoesNotBlameItsPeers(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(setup{rules: oneBucket}, "n1", "n2", "n3")
@@ -208,6 +207,7 @@ func TestCutOffNodeDoesNotBlameItsPeers(t *testing.T) {
 	})
 }
 
+// Nothing is known about such a member, which is a reason to look at it.
 func TestMemberThatReportsNothingHasAFault(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		two := setup{rules: oneBucket, members: []ring.Member{member("n1", ring.Active), member("n2", ring.Active)}}

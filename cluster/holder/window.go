@@ -31,7 +31,7 @@ type sendWindow struct {
 	queue  time.Duration // what this window added to the last round trip, as far as that is known
 }
 
-// period is what the answers of some round trips have shown.
+// period holds the estimates from the answers of a few round trips.
 type period struct {
 	best    int // the largest result
 	carried int // the bytes that the link carries before an answer is late, at the average rate of the period
