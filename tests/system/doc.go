@@ -6,6 +6,6 @@
 //
 //	go -C tests/system test -tags system
 //
-// The tag noslow leaves out the files of scripts/test --slow. Only those may import a module that weir's own go.mod
+// The tag noslow leaves out files that only scripts/test --slow needs. Only those may import a module that weir's own go.mod
 // lacks, because scripts/test compiles the others as a part of weir's module.
 package system
