@@ -11,18 +11,26 @@ from harness import PATIENCE, Fake, Node, repetition
 
 from weir_client import AsyncClient
 
+# It has plain threads, because gevent replaces the queue of a ThreadPoolExecutor, whose idle workers then raise LoopExit.
 HALF_PATCHED = """
 import sys
 from gevent import monkey
 monkey.patch_all(thread=False, select=sys.argv[2] == "True")
 import gevent
-from concurrent.futures import ThreadPoolExecutor
+from threading import Thread
 from weir_client import Client
 
 weir = Client(sys.argv[1], when_away="raise", timeout=30)
-def ask_in_greenlets(_):
-    return sum(job.get().allowed for job in [gevent.spawn(weir.decide, {}) for _ in range(10)])
-print(ask_in_greenlets(0) + sum(ThreadPoolExecutor(4).map(ask_in_greenlets, range(4))))
+allowed = []
+def ask_in_greenlets():
+    allowed.append(sum(job.get().allowed for job in [gevent.spawn(weir.decide, {}) for _ in range(10)]))
+ask_in_greenlets()
+threads = [Thread(target=ask_in_greenlets) for _ in range(4)]
+for thread in threads:
+    thread.start()
+for thread in threads:
+    thread.join()
+print(sum(allowed))
 """
 
 
