@@ -11,7 +11,7 @@ from harness import PATIENCE, Fake, Node, repetition
 
 from weir_client import AsyncClient
 
-# It has plain threads, because gevent replaces the queue of a ThreadPoolExecutor, whose idle workers then raise LoopExit.
+# Plain threads, because gevent replaces the queue of a ThreadPoolExecutor, whose idle workers then raise LoopExit.
 HALF_PATCHED = """
 import sys
 from gevent import monkey
