@@ -114,7 +114,7 @@ var table = [...]Feature{
 	{Bit: Receipts, Name: "receipts of refunds", Since: release09},
 	{Bit: NameChecks, Name: "the removal of unused names", Since: release09},
 	{Bit: DropChecks, Name: "the report of dropped counts", Since: release10},
-	{Bit: Primary, Name: "--primary"},
+	{Bit: Primary, Name: "--primary", Since: release11},
 }
 
 // All has the features of this build.
