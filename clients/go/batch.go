@@ -54,7 +54,7 @@ func (c *Client) sendAlone(r *queuedRequest) bool {
 	if !c.nodes.allAnswer() {
 		return false
 	}
-	nodes, _ := c.nodes.order(r.queuedAt, false, false)
+	nodes, _ := c.nodes.order(r.queuedAt, false, false, r.hint)
 	c.send(r.ctx, []*queuedRequest{r}, nodes)
 	return true
 }
@@ -69,8 +69,8 @@ func (c *Client) sendCalls() {
 			return
 		}
 		action := batch[0].kind.action
-		nodes, probing := c.nodes.order(time.Now(), action.mustNotRepeat(), action.needsNode())
-		if probing { // the node may still hang, so risk only one request
+		nodes, retrying := c.nodes.order(time.Now(), action.mustNotRepeat(), action.needsNode(), hintOfBatch(batch))
+		if retrying { // the node may still hang, so risk only one request
 			c.queue.putBack(batch[1:])
 			batch = batch[:1]
 		}
@@ -83,14 +83,10 @@ func (c *Client) sendCalls() {
 func (c *Client) send(ctx context.Context, batch []*queuedRequest, nodes []*node) {
 	call := &call{
 		path: batch[0].kind.path, body: join(batch), once: batch[0].kind.action.mustNotRepeat(),
-		requests: len(batch), waited: time.Since(batch[0].queuedAt),
+		requests: len(batch), waited: time.Since(batch[0].queuedAt), hint: hintOfBatch(batch),
 	}
 	for _, r := range batch {
 		call.size += r.answer.size()
-	}
-	if len(batch) == 1 && !call.once {
-		call.hint = batch[0].hint
-		c.nodes.prefer(nodes, call.hint)
 	}
 	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		return readAnswers(text, batch)

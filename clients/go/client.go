@@ -256,7 +256,7 @@ func (c *Client) DecideAll(ctx context.Context, requests []Request) ([]Decision,
 		needsNode = needsNode || requests[i].action().needsNode()
 	}
 	var all []Decision
-	nodes, _ := c.nodes.order(time.Now(), once, needsNode)
+	nodes, _ := c.nodes.order(time.Now(), once, needsNode, hint{})
 	call := &call{path: "/v1/decide", body: append(body, ']'), size: max(1, len(requests)), requests: 1, once: once}
 	err := c.try(ctx, call, nodes, func(text []byte) bool {
 		all = make([]Decision, 0, len(requests))

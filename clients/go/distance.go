@@ -51,6 +51,6 @@ func (p *nodePool) distance() (farthest time.Duration) {
 }
 
 // pilesUp reports whether a node has several calls under way, and its next answer is overdue. The caller must hold p.mu.
-func (p *nodePool) pilesUp(n *node) bool {
-	return n.calls >= maxCalls && time.Since(n.awaited) >= overdueAfter*p.distance()
+func (p *nodePool) pilesUp(n *node, now time.Time) bool {
+	return n.calls >= maxCalls && now.Sub(n.awaited) >= overdueAfter*p.distance()
 }

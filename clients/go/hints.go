@@ -88,23 +88,25 @@ func (p *nodePool) indexOf(name string) int {
 	return slices.IndexFunc(p.all, func(n *node) bool { return n.name == name })
 }
 
-// prefer moves the hinted node to the front, unless it may hang, there is a primary, or the call tests a failed node.
-func (p *nodePool) prefer(nodes []*node, h hint) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+// ownerOf returns the node that a hint names, or nil. A primary overrules all hints. The caller must hold p.mu.
+func (p *nodePool) ownerOf(h hint) *node {
 	if p.owners == nil || p.hasPrimary() {
-		return
+		return nil
 	}
 	index := p.owners.byCaller.get(h.caller)
 	if index < 0 {
 		index = p.owners.byTarget.get(h.target)
 	}
 	if index < 0 {
-		return
+		return nil
 	}
-	owner := p.all[index]
-	if i := slices.Index(nodes, owner); i > 0 && !nodes[0].failed && !owner.failed && !owner.abandoned && !p.pilesUp(owner) {
-		copy(nodes[1:], nodes[:i])
-		nodes[0] = owner
+	return p.all[index]
+}
+
+// hintOfBatch returns the hint of a call. Only a single request that may be repeated has one.
+func hintOfBatch(batch []*queuedRequest) hint {
+	if len(batch) > 1 || batch[0].kind.action.mustNotRepeat() {
+		return hint{}
 	}
+	return batch[0].hint
 }

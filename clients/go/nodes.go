@@ -1,6 +1,8 @@
 package weir
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -48,39 +50,69 @@ type nodePool struct {
 	primary *node   // the latest to say so, unless it has stopped; may be nil
 }
 
-// order returns the nodes for a call, in the order to try them: first a failed node that is
-// due for another try, then the primary, then healthy nodes with the fewest calls first, then nodes that failed
-// lately. probing reports whether the first one is such a retry. If all nodes have timed out
-// repeatedly and another call is testing them, order returns none, unless the call needs a
-// node: a charge or a release would be lost, although the nodes may be back.
-//
-// A call that can be sent only once would be lost at a node that still hangs, so it tests a
-// failed node only if no node is healthy.
-func (p *nodePool) order(now time.Time, once, needsNode bool) (nodes []*node, probing bool) {
+// A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
+const (
+	rankRetry     = -2              // a failed node that is due for another try
+	rankPreferred = -1              // the primary, or else the owner that a hint names
+	rankPiledUp   = math.MaxInt - 1 // a primary that may hang; the other nodes wait for it, too, so they soon have as many calls
+	rankFailed    = math.MaxInt
+)
+
+// order returns the nodes for a call, in the order to try them. retrying reports whether the first one has failed, and is
+// due for another try. order omits the other nodes that have timed out repeatedly, unless the call needs a node: a charge
+// or a release would be lost, although the nodes may be back.
+func (p *nodePool) order(now time.Time, once, needsNode bool, h hint) (nodes []*node, retrying bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	first := p.next
-	p.next = (first + 1) % len(p.all)
-	healthy := make([]*node, 0, len(p.all))
-	mayProbe := !once || !slices.ContainsFunc(p.all, func(n *node) bool { return !n.failed })
-	var probe, failed []*node
-	for i := range p.all {
-		n := p.all[(first+i)%len(p.all)]
-		switch {
-		case !n.failed:
-			healthy = append(healthy, n)
-		case mayProbe && probe == nil && !now.Before(n.skipUntil):
-			if now.Sub(n.skipUntil) > staleTime {
-				n.timeouts = min(n.timeouts, maxTimeouts-1)
-			}
-			n.skipUntil = now.Add(skipTime) // other calls keep skipping it
-			probe = []*node{n}
-		case n.timeouts < maxTimeouts || needsNode:
-			failed = append(failed, n)
-		}
+	nodes = slices.Concat(p.all[p.next:], p.all[:p.next])
+	p.next = (p.next + 1) % len(p.all)
+	retry := p.beginRetry(nodes, now, once)
+	var owner *node
+	if retry == nil {
+		owner = p.ownerOf(h)
 	}
-	slices.SortStableFunc(healthy, func(a, b *node) int { return a.calls - b.calls })
-	return slices.Concat(probe, p.placePrimary(healthy), failed), probe != nil
+	slices.SortStableFunc(nodes, func(a, b *node) int { return cmp.Compare(p.rank(a, retry, owner, now), p.rank(b, retry, owner, now)) })
+	if !needsNode {
+		nodes = slices.DeleteFunc(nodes, func(n *node) bool { return n != retry && n.timeouts >= maxTimeouts })
+	}
+	return nodes, retry != nil
+}
+
+// rank returns the rank of a node. retry and owner may be nil. The caller must hold p.mu.
+func (p *nodePool) rank(n, retry, owner *node, now time.Time) int {
+	switch {
+	case n == retry:
+		return rankRetry
+	case n.failed:
+		return rankFailed
+	case n.abandoned:
+		return n.calls // it may hang, so it is not preferred
+	case n == p.primary:
+		return p.rankOfPrimary(now)
+	case n == owner && !p.pilesUp(n, now):
+		return rankPreferred
+	}
+	return n.calls
+}
+
+// beginRetry returns the first failed node that is due for another try, or nil. A call that can be sent only once would be
+// lost at a node that still hangs, so it retries one only if no node is healthy. The caller must hold p.mu.
+func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
+	anyHealthy := slices.ContainsFunc(nodes, func(n *node) bool { return !n.failed })
+	if once && anyHealthy {
+		return nil
+	}
+	for _, n := range nodes {
+		if !n.failed || now.Before(n.skipUntil) {
+			continue
+		}
+		if now.Sub(n.skipUntil) > staleTime {
+			n.timeouts = min(n.timeouts, maxTimeouts-1)
+		}
+		n.skipUntil = now.Add(skipTime) // other calls keep skipping it
+		return n
+	}
+	return nil
 }
 
 // begin and end count the calls under way at a node.

@@ -1,7 +1,6 @@
 package weir
 
 import (
-	"slices"
 	"strings"
 	"time"
 )
@@ -31,15 +30,10 @@ func (p *nodePool) hasPrimary() bool {
 	return p.primary != nil && !p.primary.failed && !p.primary.abandoned
 }
 
-// placePrimary moves the primary to the front of the healthy nodes. If calls pile up there, it goes last: the other
-// nodes wait for a hung primary, too, so they soon have as many calls. The caller must hold p.mu.
-func (p *nodePool) placePrimary(healthy []*node) []*node {
-	if !p.hasPrimary() {
-		return healthy
+// rankOfPrimary puts a healthy primary first, unless calls pile up there. The caller must hold p.mu.
+func (p *nodePool) rankOfPrimary(now time.Time) int {
+	if p.pilesUp(p.primary, now) && now.Sub(p.primary.awaited) >= batchTime {
+		return rankPiledUp
 	}
-	others := slices.DeleteFunc(healthy, func(n *node) bool { return n == p.primary })
-	if p.pilesUp(p.primary) && time.Since(p.primary.awaited) >= batchTime {
-		return append(others, p.primary)
-	}
-	return slices.Insert(others, 0, p.primary)
+	return rankPreferred
 }
