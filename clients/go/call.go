@@ -45,9 +45,10 @@ func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err)
 // a *Problem, with the context's error, or with ErrAway.
 func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(text []byte) bool) error {
 	c.dialer.names.isClosed.Store(false)
+	c.startTests()
 	call.answer = answerBuffers.Get().(*bytes.Buffer)
 	defer answerBuffers.Put(call.answer)
-	reason := errors.New("all nodes have timed out repeatedly; another call is testing them")
+	reason := errors.New("all nodes have timed out repeatedly; the client tests them in the background")
 	// Requests are queued for milliseconds. If it took longer, this process got no CPU, so
 	// the call still gets half of the timeout.
 	left := c.timeout - min(call.waited, c.timeout/2)
@@ -88,6 +89,9 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 				c.log.Info("weir node answers again", "node", n.url)
 			}
 			c.outage.end(c.log)
+			if isFromPrimary(call.hints.hop) {
+				c.startTests() // it may be new
+			}
 			return err
 		}
 		if ctx.Err() != nil {

@@ -168,9 +168,10 @@ func New(config Config) (*Client, error) {
 	return c, nil
 }
 
-// Close closes idle connections, and ends look-ups of names. A client that lives as long as its process
+// Close closes idle connections, and ends look-ups of names and tests of nodes. A client that lives as long as its process
 // does not need it. Calls under way continue until they are answered or time out.
 func (c *Client) Close() {
+	c.nodes.endTests()
 	c.closeIdle()
 	c.dialer.names.close()
 }

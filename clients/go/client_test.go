@@ -10,11 +10,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 // Whatever a node does wrong, the client tries the next one in time. It skips the failed node
-// for a second, and then tests it with one call.
+// for a second, and then retries it with one call, unless that would have to wait.
 func TestSkipsFailedNode(t *testing.T) {
 	for name, fault := range map[string]struct {
 		node  http.HandlerFunc
@@ -54,9 +55,14 @@ func TestSkipsFailedNode(t *testing.T) {
 				}), 0)
 				same(t, "calls to the failed node", bad.Load(), 1)
 				time.Sleep(skipTime)
-				same(t, "after a second", elapsed(decide), fault.delay)
+				same(t, "after a second", elapsed(decide), 0)
 				decide()
-				same(t, "calls to the failed node", bad.Load(), 2)
+				synctest.Wait()
+				want := "2 0"
+				if fault.delay > 0 {
+					want = "1 1"
+				}
+				same(t, "calls and tests at the failed node", fmt.Sprint(bad.Load(), w.peeks.Load()), want)
 				same(t, "calls to the other node", good.Load(), 13)
 				same(t, "log", strings.Count(w.logged(), "\n"), 1)
 			})
@@ -122,9 +128,8 @@ func TestAppliesWhenAwayIfNoNodeAnswers(t *testing.T) {
 	})
 }
 
-// When all nodes hang, a few calls time out. After that, one call a second tests the nodes,
-// and the others fail at once.
-func TestOneCallTestsHangingNodes(t *testing.T) {
+// When all nodes hang, a few calls time out. After that, calls fail at once, and each node gets one test at a time.
+func TestConcurrentCallsStartOneTestForEachHungNode(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		a, b := w.serve("a", hang), w.serve("b", hang)
 		c := w.client(Config{}, "a", "b")
@@ -138,14 +143,17 @@ func TestOneCallTestsHangingNodes(t *testing.T) {
 		}
 		same(t, "calls", a.Load()+b.Load(), 2*maxTimeouts)
 		time.Sleep(skipTime)
+		w.peeks.Store(0)
 		same(t, "a thousand calls at once", elapsed(func() {
 			var callers sync.WaitGroup
 			for range 1000 {
 				callers.Go(decide)
 			}
 			callers.Wait()
-		}), DefaultTimeout)
-		same(t, "calls", a.Load()+b.Load(), 2*maxTimeouts+2)
+		}), 0)
+		synctest.Wait()
+		same(t, "calls", a.Load()+b.Load(), 2*maxTimeouts)
+		same(t, "tests", w.peeks.Load(), 2)
 	})
 }
 

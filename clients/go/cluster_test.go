@@ -38,6 +38,7 @@ type world struct {
 	log    bytes.Buffer
 	away   atomic.Int64 // calls of OnAway
 
+	peeks atomic.Int64     // of tests and Verify, at all nodes
 	pings atomic.Int64     // at all nodes
 	pong  http.HandlerFunc // answers them
 
@@ -54,7 +55,7 @@ func simulate(t *testing.T, test func(*testing.T, *world)) {
 // its calls.
 type onConnection struct{}
 
-// serve starts a node and returns the number of calls that it receives.
+// serve starts a node and returns the number of calls that it receives, without pings and tests.
 func (w *world) serve(name string, node http.HandlerFunc) (calls *atomic.Int64) {
 	calls = new(atomic.Int64)
 	var serving sync.WaitGroup
@@ -66,10 +67,14 @@ func (w *world) serve(name string, node http.HandlerFunc) (calls *atomic.Int64) 
 			w.pong(rw, r)
 			return
 		}
-		calls.Add(1)
 		body, err := io.ReadAll(r.Body) // until then net/http does not notice that the client disconnects
 		if err != nil {
 			w.t.Error(err)
+		}
+		if string(body) == verifyBody {
+			w.peeks.Add(1)
+		} else {
+			calls.Add(1)
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		node(rw, r)

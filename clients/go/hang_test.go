@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -55,9 +56,12 @@ func TestSequentialCallerStopsWaitingForHungNode(t *testing.T) {
 				same(t, "uncounted", s.uncounted(1), 1)
 			}
 		}), maxTimeouts*DefaultTimeout)
+		synctest.Wait()
 		s.resumed.Store(true)
 		time.Sleep(skipTime)
-		same(t, "the test", s.uncounted(1), 0)
+		same(t, "the request that starts the test", s.uncounted(1), 1)
+		time.Sleep(2 * time.Millisecond)
+		same(t, "the retry", s.uncounted(1), 0)
 		same(t, "after it", s.uncounted(10), 0)
 	})
 }

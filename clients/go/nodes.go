@@ -2,22 +2,11 @@ package weir
 
 import (
 	"cmp"
+	"context"
 	"math"
 	"slices"
 	"sync"
 	"time"
-)
-
-const (
-	// skipTime is how long calls skip a node after it failed, while others answer.
-	skipTime = time.Second
-	// maxTimeouts is how many calls in a row may time out at a node. After that it gets one
-	// call a second until it answers, so that an outage does not delay every request. Calls
-	// that were under way together count as one, so a single stall skips no request.
-	maxTimeouts = 3
-	// staleTime is how long the test of a node may be overdue. After that this process has been
-	// idle or frozen, and the node may be back, so all calls try it until the next timeout.
-	staleTime = skipTime / 2
 )
 
 // node is what the client knows about a node.
@@ -36,6 +25,10 @@ type node struct {
 	timedOut  time.Time // when the latest of them was counted
 	abandoned bool      // whether the caller of the latest call gave up waiting
 
+	tested     time.Time // when its latest test began
+	passedTest bool      // whether it has answered a test, and no call has retried it since
+	warned     bool      // whether the log says that it fails its tests
+
 	pings  pings
 	served pathSet // the paths that weir has answered here
 }
@@ -48,6 +41,10 @@ type nodePool struct {
 
 	owners  *owners // nil before the first hint
 	primary *node   // the latest to say so, unless it has stopped; may be nil
+
+	active      time.Time       // the latest timeout, or the latest call that has followed it without a pause of idleAfter
+	tests       context.Context // of all tests; nil before the first, and after Close
+	cancelTests context.CancelFunc
 }
 
 // A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
@@ -95,26 +92,6 @@ func (p *nodePool) rank(n, retry, owner *node, now time.Time) int {
 	return n.calls
 }
 
-// beginRetry returns the first failed node that is due for another try, or nil. A call that can be sent only once would be
-// lost at a node that still hangs, so it retries one only if no node is healthy. The caller must hold p.mu.
-func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
-	anyHealthy := slices.ContainsFunc(nodes, func(n *node) bool { return !n.failed })
-	if once && anyHealthy {
-		return nil
-	}
-	for _, n := range nodes {
-		if !n.failed || now.Before(n.skipUntil) {
-			continue
-		}
-		if now.Sub(n.skipUntil) > staleTime {
-			n.timeouts = min(n.timeouts, maxTimeouts-1)
-		}
-		n.skipUntil = now.Add(skipTime) // other calls keep skipping it
-		return n
-	}
-	return nil
-}
-
 // begin and end count the calls under way at a node.
 func (p *nodePool) begin(n *node) { p.count(n, 1) }
 func (p *nodePool) end(n *node)   { p.count(n, -1) }
@@ -144,29 +121,4 @@ func (p *nodePool) allAnswer() bool {
 		return !slices.ContainsFunc(p.all, func(n *node) bool { return n.failed })
 	}
 	return !slices.ContainsFunc(p.all, func(n *node) bool { return n.failed || n.abandoned })
-}
-
-// answered marks a node as healthy and reports whether it had failed before.
-func (p *nodePool) answered(n *node) (recovered bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	recovered = n.failed
-	n.failed, n.abandoned, n.timeouts = false, false, 0
-	return recovered
-}
-
-// failed marks a node as failed and reports whether it was healthy before. The try that
-// failed lasted from began until now.
-func (p *nodePool) failed(n *node, began, now time.Time, timedOut bool) (wasHealthy bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	wasHealthy = !n.failed
-	n.failed, n.skipUntil = true, now.Add(skipTime)
-	if !timedOut {
-		n.timeouts = 0
-	} else if !began.Before(n.timedOut) {
-		n.timeouts++
-		n.timedOut = now
-	}
-	return wasHealthy
 }

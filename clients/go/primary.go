@@ -11,10 +11,15 @@ import (
 // batchTime is how long a healthy primary may take for a batch, however near it is.
 const batchTime = 10 * time.Millisecond
 
+// isFromPrimary reports whether an answer with this Weir-Hop is the primary's.
+func isFromPrimary(hop string) bool {
+	self, owner, _ := strings.Cut(hop, " ")
+	return self != "" && self == owner
+}
+
 // notePrimary notes and reports whether a node's answer says that it is the primary.
 func (p *nodePool) notePrimary(from *node, hop string) bool {
-	self, owner, _ := strings.Cut(hop, " ")
-	isPrimary := self != "" && self == owner
+	isPrimary := isFromPrimary(hop)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if isPrimary {

@@ -25,6 +25,10 @@ func newPrimaryCluster(t *testing.T, w *world) *primaryCluster {
 	c := &primaryCluster{t: t, primary: "b"}
 	for _, name := range []string{"a", "b", "c"} {
 		w.serve(name, func(rw http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == "/v1/check" {
+				respond(http.StatusOK, "application/json", peekedJSON)(rw, r)
+				return
+			}
 			time.Sleep(c.writeHead(rw, name))
 			allowAll(rw, r)
 		})

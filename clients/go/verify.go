@@ -20,6 +20,15 @@ var ErrSetup = errors.New("the set-up is wrong")
 // verifyBody peeks at a concurrency limit, which only nodes with all features of this client know.
 const verifyBody = `{"checks":[{"key":"weir:verify","limit":1,"hold":"1s"}],"action":"peek"}`
 
+// newPeek returns a call that spends nothing, and needs no policy.
+func newPeek() *call {
+	return &call{path: "/v1/check", body: []byte(verifyBody), size: 1, answer: new(bytes.Buffer)}
+}
+
+func answersPeek(text []byte) bool {
+	return readAnswers(text, []*queuedRequest{{answer: &checkAnswer{count: 1}}})
+}
+
 // Verify checks that each of [Config.Nodes] answers, has a trusted certificate, accepts the token
 // and is recent enough. It spends nothing. Call it when the process starts.
 //
@@ -42,9 +51,9 @@ func (c *Client) Verify(ctx context.Context) error {
 func (c *Client) verify(ctx context.Context, n *node) error {
 	ctx, cancel := withTimeout(ctx, c.timeout, nil)
 	defer cancel()
-	peek := &call{path: "/v1/check", body: []byte(verifyBody), size: 1, answer: new(bytes.Buffer)}
+	peek := newPeek()
 	text, err := c.post(ctx, n, peek)
-	if err == nil && !readAnswers(text, []*queuedRequest{{answer: &checkAnswer{count: 1}}}) {
+	if err == nil && !answersPeek(text) {
 		err = fmt.Errorf("%s %w", n.url, errNotWeir)
 	}
 	if err = c.noteResponder(n, peek, err); err == nil {

@@ -1,0 +1,113 @@
+package weir
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+)
+
+// No request should wait only to learn that a node still hangs. So the client tests such a node with a peek in the
+// background, and an answer permits one retry. Only the answer to that retry makes the node healthy.
+//
+// Beside a primary, requests reach no other node. Tests then keep their addresses known, and show whether they could take over.
+//
+// Calls start the tests, so an idle client sends nothing. No test waits for the end of an earlier one.
+
+// standbyInterval is the time between two tests of a node beside a primary. It must be below maxUnheard.
+const standbyInterval = time.Minute
+
+// startTests starts the tests that are due. They end after the client's timeout, or with [Client.Close].
+func (c *Client) startTests() {
+	p := &c.nodes
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	for _, n := range p.all {
+		if !p.isTestDue(n, now, c.timeout) {
+			continue
+		}
+		if p.tests == nil {
+			p.tests, p.cancelTests = context.WithCancel(context.Background())
+		}
+		n.tested = now
+		go c.test(p.tests, n)
+	}
+}
+
+// isTestDue reports whether a test of the node should begin. The caller must hold p.mu.
+func (p *nodePool) isTestDue(n *node, now time.Time, timeout time.Duration) bool {
+	if !n.needsTest() {
+		return p.isStandby(n) && now.Sub(n.tested) >= standbyInterval
+	}
+	if now.Sub(n.tested) < max(skipTime, timeout) {
+		return false
+	}
+	// If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
+	allOmitted := !slices.ContainsFunc(p.all, func(n *node) bool { return n.timeouts < maxTimeouts })
+	return allOmitted || !now.Before(n.skipUntil)
+}
+
+// isStandby reports whether a healthy node gets no calls because of a primary. The caller must hold p.mu.
+func (p *nodePool) isStandby(n *node) bool {
+	return p.hasPrimary() && n != p.primary && !n.failed
+}
+
+// endTests cancels the tests that are under way.
+func (p *nodePool) endTests() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.tests != nil {
+		p.cancelTests()
+		p.tests = nil
+	}
+}
+
+func (c *Client) test(ctx context.Context, n *node) {
+	answered, err := c.sendTest(ctx, n)
+	if ctx.Err() != nil {
+		c.closeIdle() // the answer may have crossed with Close
+		return
+	}
+	if c.nodes.noteTest(n, answered, err) {
+		c.log.Warn("cannot use a weir node beside the primary; check the node, DNS and firewalls", withRemedy(err, "node", n.url, "error", err)...)
+	}
+}
+
+// sendTest reports whether the address answers below 500, and why it could not decide a request. A rejection counts as an
+// answer, because a proxy may forward only the paths that the API uses.
+func (c *Client) sendTest(ctx context.Context, n *node) (answered bool, err error) {
+	ctx, cancel := withTimeout(ctx, c.timeout, nil)
+	defer cancel()
+	defer c.leaveGeneration(c.currentGeneration(time.Now()))
+	peek := newPeek()
+	resp, text, err := c.postOnce(ctx, n, peek)
+	if err != nil {
+		return false, c.noteResponder(n, peek, err)
+	}
+	if resp.StatusCode != http.StatusOK {
+		err = statusError(n, resp, text)
+	} else if !answersPeek(text) {
+		err = fmt.Errorf("%s %w", n.url, errNotWeir)
+	}
+	return resp.StatusCode < http.StatusInternalServerError, c.noteResponder(n, peek, err)
+}
+
+// noteTest notes the outcome of a test, and reports whether to warn of it.
+func (p *nodePool) noteTest(n *node, answered bool, err error) (warn bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if answered {
+		n.passedTest = true
+	}
+	if err == nil {
+		n.warned = false
+		return false
+	}
+	if n.warned || !p.isStandby(n) {
+		return false
+	}
+	n.warned = true
+	return true
+}
