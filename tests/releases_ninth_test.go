@@ -64,6 +64,7 @@ func expectGap(t *testing.T, admin string) {
 }
 
 // recordGap fills the names of the binary with refunded strangers, and stops it while the name of a customer waits.
+// The binary may remove the strangers first. It then rightly lists the customer, and you must record again.
 func (s stored) recordGap(t *testing.T, data string) {
 	dir, net := s.files(t, "2d"), nodetest.NewLoopback(t)
 	api, admin := net.At(1, 8080), net.At(1, 8081)
@@ -74,6 +75,7 @@ func (s stored) recordGap(t *testing.T, data string) {
 	}
 	node := nodetest.Run(t, nil, append(flags, "--max-buckets", "100")...)
 	node.AwaitReady()
+	time.Sleep(15 * time.Second) // a node that has just opened its partitions would keep the name beyond the bound
 	decide("early", "")
 	decide("early", "")
 	strangers := 0
