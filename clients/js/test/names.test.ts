@@ -1,7 +1,7 @@
 // The client keeps its nodes while DNS fails. tests/system repeats this with the system's resolver.
 import assert from "node:assert/strict";
 import dns from "node:dns";
-import type { ServerResponse } from "node:http";
+import http, { type ServerResponse } from "node:http";
 import { type TestContext, test } from "node:test";
 import { setTimeout as pause, setImmediate as turn } from "node:timers/promises";
 import { AwayError, Client, RequestError } from "weir-client";
@@ -164,4 +164,15 @@ test("a proxy's 404 is an outage only for a path that weir has answered there", 
   await assert.rejects(ask(), RequestError);
   server.reply = (response) => response.writeHead(404, { "Content-Type": "application/problem+json" }).end('{"status":404,"detail":"no"}');
   await assert.rejects(ask(), RequestError);
+});
+
+test("a wrapper of http.request can redirect calls to another name", async (t) => {
+  const port = await serve(t, (_, response) => response.end(JSON.stringify([allowed])));
+  t.mock.method(dns, "lookup", (host: string, _options: object, done: (error: Error | null, found?: dns.LookupAddress[]) => void) =>
+    host === "localhost" ? done(null, [{ address: "127.0.0.1", family: 4 }]) : done(failure("ENOTFOUND")),
+  );
+  const { request } = http;
+  t.mock.method(http, "request", (options: object, read: () => void) => request({ ...options, hostname: "localhost", port }, read));
+  const weir = new Client({ nodes: ["http://redirected.test:8080"], whenAway: "throw", timeout: 60_000 });
+  assert.equal((await weir.decide({ route: "GET /" })).allowed, true);
 });

@@ -1,6 +1,7 @@
 /// <reference types="node" />
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
+import { nameOf } from "./names.js";
 import type { Pool } from "./pool.js";
 
 /**
@@ -26,9 +27,9 @@ export class Dial {
     this.#redial = redial;
   }
 
-  /** The option `lookup` of a socket. */
-  readonly lookup: LookupFunction = (_host, options, done) => {
-    const resolving = this.#moved ? Promise.resolve({ found: this.#moved, late: undefined }) : this.#pool.name.resolve(options, this.#ms);
+  /** The option `lookup` of a socket. Its host differs from the pool's if a wrapper of `http.request` redirects the call. */
+  readonly lookup: LookupFunction = (host, options, done) => {
+    const resolving = this.#moved ? Promise.resolve({ found: this.#moved, late: undefined }) : nameOf(host).resolve(options, this.#ms);
     resolving.then(
       ({ found, late }) => {
         if (late) this.#watch(late, found);
