@@ -1,4 +1,4 @@
-import { connect } from "#connect";
+import { connect, detach } from "#connect";
 import { needsNode } from "./actions.js";
 import { Alone, aloneOf } from "./calls/alone.js";
 import { type Fallback, LocalLimiter } from "./calls/fallback.js";
@@ -87,7 +87,8 @@ export class Client extends DeprecatedClient {
     if (fallback !== undefined && whenAway !== "open") throw new TypeError('fallback: needs whenAway: "open"');
     this.#alone = new Alone(whenAway === "open", fallback === undefined ? undefined : new LocalLimiter(fallback));
     aloneOf.set(this, this.#alone);
-    this.#nodes = new Nodes(nodes, token, timeout, maxConnectionAge, fetch ? connectBy(fetch) : dispatcher ? connectThrough(dispatcher) : connect);
+    const transport = fetch ? connectBy(fetch) : dispatcher ? connectThrough(dispatcher) : connect;
+    this.#nodes = new Nodes(nodes, token, timeout, maxConnectionAge, transport, detach);
     this.#queue = new Queue(this.#nodes);
     this.#whenAway = whenAway;
     const whenOpen = fallback ? "count in the fallback limit" : "go ahead uncounted";

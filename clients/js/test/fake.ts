@@ -25,12 +25,16 @@ async function settle(): Promise<void> {
 export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
   const calls: Call[] = [];
   const pings = { sent: 0, status: 404, answer: "" };
+  const tests = { areAnswered: true }; // those in the background
   const send = (url: string, { body, signal }: RequestInit) =>
     new Promise<Response>((resolve, reject) => {
       const { origin, pathname } = new URL(url);
       if (pathname === "/v1/ping") {
         pings.sent++;
         return resolve(new Response(pings.answer, { status: pings.status }));
+      }
+      if (String(body).includes("weir-client:verify")) {
+        return tests.areAnswered ? resolve(Response.json([allowed])) : reject(new Error("lost"));
       }
       const requests = JSON.parse(body as string);
       const end = (settleCall: () => void) => {
@@ -64,5 +68,5 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
     }
   };
   const weir = new Client({ nodes: ["http://one"], whenAway: "closed", onAway: () => {}, fetch: send as typeof fetch, ...options });
-  return { weir, calls, pings, pass, settle };
+  return { weir, calls, pings, tests, pass, settle };
 }

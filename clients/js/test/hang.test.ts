@@ -9,8 +9,9 @@ const timeout = 100;
 
 /** Returns a client with one node, and a function that makes concurrent calls and returns how many were sent, and how many went uncounted. */
 function start(t: TestContext) {
-  const { weir, calls, pass, settle } = fake(t, { timeout, whenAway: "open" });
+  const { weir, calls, tests, pass, settle } = fake(t, { timeout, whenAway: "open" });
   const ask = async (count: number, node: "hangs" | "answers") => {
+    tests.areAnswered = node === "answers";
     const answers = Promise.all(Array.from({ length: count }, () => weir.decideAll([{ route: "GET /" }])));
     await settle();
     const sent = calls.length;
@@ -26,8 +27,9 @@ test("a sequential caller waits for a hung node three times, and is counted agai
   for (let i = 0; i < 20; i++) sent.push((await ask(1, "hangs")).sent);
   assert.deepEqual(sent, [1, 1, 1, ...Array(17).fill(0)]);
   await pass(1000);
-  assert.deepEqual(await ask(10, "hangs"), { sent: 1, uncounted: 10 });
+  assert.deepEqual(await ask(10, "hangs"), { sent: 0, uncounted: 10 });
   await pass(1000);
+  assert.deepEqual(await ask(1, "answers"), { sent: 0, uncounted: 1 }); // starts the test
   assert.deepEqual(await ask(1, "answers"), { sent: 1, uncounted: 0 });
   assert.deepEqual(await ask(10, "answers"), { sent: 10, uncounted: 0 });
 });

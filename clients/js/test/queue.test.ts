@@ -217,9 +217,10 @@ test("the client tests a failed node with one request", async (t) => {
   assert.deepEqual(calls.map(({ node, requests }) => [node === failed, requests.length]), [[true, 1], [false, 99]]);
 });
 
-test("after three timeouts, only one of 512 callers waits", async (t) => {
+test("after three timeouts none of 512 callers waits, and after a test only one", async (t) => {
   let away = 0;
-  const { weir, calls, pass, settle } = fake(t, { timeout: 1000, onAway: () => away++ });
+  const { weir, calls, tests, pass, settle } = fake(t, { timeout: 1000, onAway: () => away++ });
+  tests.areAnswered = false;
   const decideAll = () => Promise.all(numbers(0, 512).map((account) => weir.decide(request(account))));
   for (let timeouts = 0; timeouts < 3; timeouts++) {
     away = 0;
@@ -229,9 +230,16 @@ test("after three timeouts, only one of 512 callers waits", async (t) => {
     assert.equal(away, 512);
   }
   await pass(1000);
+  await decideAll();
+  assert.deepEqual([away, calls.length], [1024, 0]);
+  await pass(1000);
+  tests.areAnswered = true;
+  await weir.decide(request("starts the test"));
+  await settle();
+  away = 0;
   const second = decideAll();
   await settle();
-  assert.deepEqual([away, calls.length, accounts(calls[0])], [1023, 1, ["0"]]);
+  assert.deepEqual([away, calls.length, accounts(calls[0])], [511, 1, ["0"]]);
   await calls[0]!.answer();
   assert.deepEqual((await second).filter((answer) => !answer.away), [allowed]);
   const third = decideAll();

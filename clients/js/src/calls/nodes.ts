@@ -1,32 +1,26 @@
 import { mustNotRepeat, needsNode } from "../actions.js";
 import { AwayError, RequestError } from "../errors.js";
-import type { Connect, Response, Send } from "../transport/connect.js";
-import type { Extend } from "../transport/timeout.js";
-import { explain, NotProcessed, turnedAway } from "../transport/unprocessed.js";
-import type { ApiAction, Problem } from "../types.js";
+import type { Connect, Detach, Response, Send } from "../transport/connect.js";
+import { NotProcessed } from "../transport/unprocessed.js";
+import type { ApiAction } from "../types.js";
+import { Tests } from "./background.js";
 import { overdueAfter } from "./distance.js";
 import { Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
+import { type Address, type Answer, post, shown } from "./post.js";
 
-interface Node {
-  readonly url: string;
-  readonly send: Send;
+interface Node extends Address {
   /** Calls under way. */
   calls: number;
   readonly health: Health;
   readonly pings: Pings;
-  /** The paths that weir has answered here. */
-  readonly served: Set<string>;
   /** Milliseconds that its quickest call took; missing before the first answer. */
   quickest?: number;
   /** Since when it has owed an answer, by `performance.now()`, if calls are under way. */
   awaited: number;
 }
-
-/** How many paths of a node the client remembers. Each operation has one. */
-const maxPaths = 1000;
 
 /** How many milliseconds a healthy primary may take for a batch, however near it is. */
 const batchTime = 10;
@@ -37,18 +31,13 @@ function newNode(url: string, send: Send, allPings?: Pings[]): Node {
   return { url, send, calls: 0, health: new Health(), pings: new Pings(send, allPings), served: new Set(), awaited: 0 };
 }
 
-/** The answer to one request. */
-export type Answer = { allowed: boolean; degraded?: boolean; taken?: true } | { error: Problem };
-
-/** A 4xx that is not weir's. It does not prove that no node has processed the call. */
-export class ProxyError extends RequestError {}
-
 /** The nodes of a cluster. Any of them answers any request. */
 export class Nodes {
   readonly urls: readonly string[];
   readonly #connect: (url: string) => Send;
   readonly #nodes: Node[];
   readonly #hints: Hints<Node>;
+  readonly #tests: Tests;
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
   #next: number; // the node that the next call starts with
@@ -59,7 +48,7 @@ export class Nodes {
    * @param timeout - milliseconds for a whole call
    * @param maxAge - milliseconds for which a connection is used
    */
-  constructor(urls: readonly string[], token: string | undefined, timeout: number, maxAge: number, connect: Connect) {
+  constructor(urls: readonly string[], token: string | undefined, timeout: number, maxAge: number, connect: Connect, detach: Detach) {
     if (urls.length === 0) throw new TypeError("nodes: must contain at least one address");
     if (!(timeout > 0 && timeout < 2 ** 31)) throw new TypeError(`timeout: ${timeout} is not a positive number of milliseconds`);
     if (!(maxAge > 0)) throw new TypeError(`maxConnectionAge: ${maxAge} is not a positive number of milliseconds`);
@@ -70,6 +59,7 @@ export class Nodes {
     const allPings: Pings[] = [];
     this.#nodes = this.urls.map((url) => newNode(url, this.#connect(url), allPings));
     this.#hints = new Hints(this.#nodes);
+    this.#tests = new Tests(this.#nodes, timeout, detach, () => this.#primary);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
@@ -88,8 +78,8 @@ export class Nodes {
     return this.#nodes.reduce((farthest, node) => (node.health.hasFailed ? farthest : Math.max(farthest, node.quickest ?? 0)), 0);
   }
 
-  /** Whether the next call tests a failed node. It should contain only one request, because the node may still hang. */
-  isProbing(once: boolean): boolean {
+  /** Whether the next call retries a failed node. It should contain only one request, because the node may still hang. */
+  isRetrying(once: boolean): boolean {
     return this.#due(this.#nodes, performance.now(), once) !== undefined;
   }
 
@@ -115,6 +105,7 @@ export class Nodes {
     const isHinted = path === "v1/decide" && bodies.length === 1 && !once;
     const keys = isHinted && !this.#primary ? this.#hints.keysOf(first) : undefined;
     const nodes = this.#order(began, once, actions.some(needsNode), keys && this.#hints.ownerOf(keys));
+    this.#tests.start(began);
     if (nodes.length === 0) throw new AwayError("no weir node has answered lately");
     const alone = this.#nodes.length === 1;
     // The address may stand for several nodes, so try another connection. After a timeout the node gets the whole time instead.
@@ -137,6 +128,7 @@ export class Nodes {
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
         this.#learn(node, keys, response);
         node.health.succeed();
+        if (node === this.#announced) this.#tests.start(node.awaited); // the primary may be new
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
         if (error instanceof RequestError) {
@@ -153,6 +145,7 @@ export class Nodes {
         const mayRepeat = !once || !doubtful;
         const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
         if (!getsSecondTry) node.health.fail(sent, share);
+        if (node.health.hasTimedOut) this.#tests.noteTimeout(now);
         if (!mayRepeat) break;
       } finally {
         node.calls--;
@@ -180,7 +173,7 @@ export class Nodes {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = this.#due(nodes, now, once);
-    due?.health.beginTest(now);
+    due?.health.beginRetry(now);
     const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
@@ -197,50 +190,17 @@ export class Nodes {
 
   /**
    * Returns a failed node that is due for another try. A call that can be sent only once would be lost at a node that still hangs,
-   * so it tests one only if no node is healthy.
+   * so it retries one only if no node is healthy.
    */
   #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
     if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
-    return nodes.find((node) => node.health.isDue(now));
+    return nodes.find((node) => node.health.isDue(now) && this.#tests.permitRetry(node, now));
   }
 
   /** Reports whether a node has several calls under way, and its next answer is overdue. */
   #pilesUp(node: Node, now: number): boolean {
     return node.calls >= 2 && now - node.awaited >= overdueAfter * this.distance;
   }
-}
-
-/** Sends requests to one node and returns their answers, and the response with its hints. */
-async function post(node: Node, path: string, bodies: readonly string[], ms: number, extend?: Extend): Promise<[Answer[], Response]> {
-  const { url, send, served } = node;
-  const body = `[${bodies.join()}]`;
-  let response = await send(path, body, ms, extend).catch(explain);
-  // A node closes a new connection with a 408 if nothing arrives for ten seconds. Here this process was busy for that long.
-  if (response.status === 408 && turnedAway(response)) response = await send(path, body, ms, extend).catch(explain);
-  const { status, text } = response;
-  const reason = turnedAway(response);
-  if (reason) throw new NotProcessed(reason);
-  if (status !== 200 && !isProblem(response)) {
-    response.noteResponder?.(false);
-    // Any other 4xx stays a rejection, because a visitor might cause it.
-    if (status === 404 && served.has(path)) throw new Error("answered with HTTP 404, as a proxy without healthy nodes does");
-  }
-  if (status >= 400 && status < 500 && status !== 408) throw rejection(response, shown(url));
-  if (status !== 200) throw new Error(`answered with HTTP ${status}`);
-  const answers = parseJSON(text);
-  if (!Array.isArray(answers) || answers.length !== bodies.length || !answers.every(isAnswer)) {
-    response.noteResponder?.(false);
-    throw new Error("sent an answer that is not weir's");
-  }
-  if (answers.every((answer) => statusOf(answer) === 503)) throw new NotProcessed("is not ready");
-  response.noteResponder?.(true);
-  if (served.size < maxPaths) served.add(path);
-  return [answers, response];
-}
-
-/** Reports whether a response has the type of weir's errors. */
-function isProblem({ type }: Response): boolean {
-  return type?.startsWith("application/problem+json") ?? false;
 }
 
 /** Marks the answer to a take or an allowance that an earlier try may have counted, too. */
@@ -255,28 +215,6 @@ function hangs(node: Node): boolean {
   return node.health.hangs;
 }
 
-function parseJSON(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-/** Returns a node's URL for messages, without its password. */
-export function shown(url: string): string {
-  return url.replace(/\/\/:[^/]*@/, "//");
-}
-
-function isAnswer(answer: any): answer is Answer {
-  return typeof answer?.allowed === "boolean" || typeof answer?.error?.detail === "string";
-}
-
-/** Returns the HTTP status that the request would have got in a call of its own. */
-export function statusOf(answer: Answer): number {
-  return "error" in answer ? answer.error.status : 200;
-}
-
 function away(failures: string[]): AwayError {
   return new AwayError(`no weir node answered: ${failures.join("; ")}`);
 }
@@ -288,12 +226,4 @@ function base(node: string): string {
     throw new TypeError(`nodes: ${JSON.stringify(node)} is not an address such as http://127.0.0.1:8080`);
   }
   return url.href.replace(/\/*$/, "/");
-}
-
-/** Returns the error for a 4xx. If the response is not weir's, its problem says so. */
-function rejection(response: Response, url: string): RequestError {
-  const { status, text } = response;
-  if (isProblem(response)) return new RequestError(JSON.parse(text));
-  const detail = `HTTP ${status}, but not from weir; check what listens at ${url}`;
-  return new ProxyError({ type: "about:blank", title: `HTTP ${status}`, status, detail });
 }

@@ -3,7 +3,8 @@ import { AwayError, RequestError } from "../errors.js";
 import { afterReading } from "../transport/timeout.js";
 import type { ApiAction } from "../types.js";
 import { singlesAt } from "./distance.js";
-import { type Answer, type Nodes, ProxyError, statusOf } from "./nodes.js";
+import type { Nodes } from "./nodes.js";
+import { type Answer, ProxyError, statusOf } from "./post.js";
 
 /** How many calls are under way at once while nodes are near and answer fast. */
 const maxCalls = 2;
@@ -92,7 +93,7 @@ export class Queue {
 
   #startCall(): void {
     const once = mustNotRepeat(this.#waiting[0]!.kind.action);
-    const batch = this.#next(this.#nodes.isProbing(once) ? 1 : this.#share());
+    const batch = this.#next(this.#nodes.isRetrying(once) ? 1 : this.#share());
     this.#latest = performance.now();
     this.#calls++;
     this.#sent += batch.length;

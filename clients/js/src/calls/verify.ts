@@ -3,10 +3,8 @@
 // Only verify can tell an http:// address of a node with TLS from a failing node.
 import { AwayError, RequestError, SetupError } from "../errors.js";
 import { remedyForFailure, remedyForProblem } from "./mistakes.js";
-import { type Nodes, shown } from "./nodes.js";
-
-/** A peek needs no policy and spends nothing. Nodes that know periods also know slots and raw paths. */
-const peek = JSON.stringify({ checks: [{ key: "weir-client:verify", limit: 1, period: "day" }], action: "peek" });
+import type { Nodes } from "./nodes.js";
+import { peek, shown } from "./post.js";
 
 /** Throws a SetupError if a node shows a mistake, and otherwise an AwayError if one does not answer. Both name every such node. */
 export async function verify(nodes: Nodes): Promise<void> {

@@ -19,8 +19,14 @@ export interface Response {
   noteResponder?: (isWeir: boolean) => void;
 }
 
-/** Posts a body to a path and returns the whole response. It fails after `ms` milliseconds, unless it is connected and gets more. */
-export type Send = (path: string, body: string, ms: number, extend?: Extend) => Promise<Response>;
+/**
+ * Posts a body to a path and returns the whole response. It fails after `ms` milliseconds, unless it is connected and gets more.
+ * With `unref`, the client's own connections let the process end while they wait for the response.
+ */
+export type Send = (path: string, body: string, ms: number, extend?: Extend, unref?: boolean) => Promise<Response>;
+
+/** Runs work outside the caller's asynchronous context, so that it belongs to no request's trace. */
+export type Detach = (work: () => void) => void;
 
 /** Returns a function that sends calls to the node at `url`, which ends with a slash. Connections last `maxAge` milliseconds. */
 export type Connect = (url: string, headers: Record<string, string>, maxAge: number) => Send;

@@ -1,4 +1,4 @@
-import type { Connect } from "./connect.js";
+import type { Connect, Detach } from "./connect.js";
 import { startTimeout } from "./timeout.js";
 
 /** Makes calls with the given `fetch`. */
@@ -18,3 +18,6 @@ export function connectBy(fetch: typeof globalThis.fetch): Connect {
 
 /** Makes calls with the platform's `fetch`. The `imports` in package.json select this function everywhere except on Node, Bun and Deno. */
 export const connect: Connect = connectBy((...call) => globalThis.fetch(...call));
+
+/** These platforms have no common way to leave a context. */
+export const detach: Detach = (work) => work();

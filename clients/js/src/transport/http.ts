@@ -13,12 +13,14 @@ import { connect as connectSocket } from "./socket.js";
 import { type Extend, startTimeout } from "./timeout.js";
 import { NotProcessed } from "./unprocessed.js";
 
+export { detach } from "./detach.js";
+
 /** Makes calls directly on sockets, unless they need TLS or a password, or a tracer, mock or proxy expects them in Node's HTTP client. */
 export const connect: Connect = (url, headers, maxAge) => {
   const send = connectHTTP(url, headers, maxAge);
   if (url.startsWith("https:") || new URL(url).password) return send;
   const sendDirectly = connectSocket(url, headers, maxAge);
-  return (path, body, ms, extend) => (isObserved() ? send : sendDirectly)(path, body, ms, extend);
+  return (path, body, ms, extend, unref) => (isObserved() ? send : sendDirectly)(path, body, ms, extend, unref);
 };
 
 /** Node's HTTP client reports its calls on these channels. */
@@ -46,7 +48,7 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
   const [library, ready] = url.startsWith("https:") ? [https, "secureConnect"] : [http, "connect"];
   const pool = poolOf(new URL(url));
   const node = { ...urlToHttpOptions(new URL(url)), method: "POST", headers, agent: pool.agent };
-  const send: Send = (path, body, ms, extend) =>
+  const send: Send = (path, body, ms, extend, unref) =>
     new Promise((resolve, reject) => {
       const sent = performance.now();
       let connecting = false;
@@ -74,6 +76,7 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
       };
       const watch = (socket: Socket) => {
         beginCall(socket);
+        if (unref) socket.unref(); // the agent undoes this for the next call
         connecting = socket.connecting;
         const noteAddress = () => {
           dial.end();
@@ -98,7 +101,7 @@ const connectHTTP: Connect = (url, headers, maxAge) => {
       };
       const ifConnected: Extend = (passed) => (connecting ? undefined : extend?.(passed));
       let call = start();
-      const cancel = startTimeout(ms, expire, ifConnected);
+      const cancel = startTimeout(ms, expire, ifConnected, unref);
     });
-  return (path, body, ms, extend) => socketsRead().then(() => send(path, body, ms, extend));
+  return (path, body, ms, extend, unref) => socketsRead().then(() => send(path, body, ms, extend, unref));
 };

@@ -16,7 +16,7 @@ const provenAfter = 100;
 export interface PooledConnection {
   /** By `busyTime()`. */
   readonly idleSince: number;
-  send(request: string, ms: number, maxAge: number, extend?: Extend): Promise<Response>;
+  send(request: string, ms: number, maxAge: number, extend?: Extend, unref?: boolean): Promise<Response>;
   close(): void;
 }
 

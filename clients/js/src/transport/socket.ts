@@ -9,6 +9,8 @@ import { busyTime, socketsRead, startAgeing } from "./reuse.js";
 import { type Extend, startTimeout } from "./timeout.js";
 import { NotProcessed } from "./unprocessed.js";
 
+export { detach } from "./detach.js";
+
 /** An idle connection is used at once if this process has been busy for fewer milliseconds since its last call. Waiting costs CPU time. */
 const maxUnwatched = 1;
 
@@ -22,13 +24,13 @@ export const connect: Connect = (url, headers, maxAge) => {
   const login = node.password && { authorization: `Basic ${Buffer.from(`:${decodeURIComponent(node.password)}`).toString("base64")}` };
   const fields = Object.entries({ host: node.host, ...login, ...headers }).map(([name, value]) => `${name}: ${value}\r\n`);
   const [before, after] = [`POST ${node.pathname}`, ` HTTP/1.1\r\n${fields.join("")}content-length: `];
-  const send = (request: string, ms: number, extend?: Extend) =>
-    (pool.idle.pop() ?? new Connection(node, pool, ms)).send(request, ms, maxAge, extend);
-  return (path, body, ms, extend) => {
+  const send = (request: string, ms: number, extend?: Extend, unref?: boolean) =>
+    (pool.idle.pop() ?? new Connection(node, pool, ms)).send(request, ms, maxAge, extend, unref);
+  return (path, body, ms, extend, unref) => {
     const request = `${before}${path}${after}${Buffer.byteLength(body)}\r\n\r\n${body}`;
     const next = pool.idle.at(-1);
-    if (next && busyTime() - next.idleSince >= maxUnwatched) return socketsRead().then(() => send(request, ms, extend));
-    return send(request, ms, extend);
+    if (next && busyTime() - next.idleSince >= maxUnwatched) return socketsRead().then(() => send(request, ms, extend, unref));
+    return send(request, ms, extend, unref);
   };
 };
 
@@ -50,6 +52,7 @@ class Connection {
   readonly #noteResponder = (isWeir: boolean) => this.#pool.noteResponder(this.#address, isWeir);
   #address: string | undefined; // once it is connected
   #request = ""; // of the latest call
+  #unref = false; // whether the process may end during that call
   #sent = 0; // the latest call, by `performance.now()`
   #ready = false; // whether it is connected, with TLS if the node needs it
   #call: { resolve(response: Response): void; reject(error: Error): void; cancel(): void; maxAge: number } | undefined;
@@ -59,7 +62,7 @@ class Connection {
     this.#dial = new Dial(pool, ms, () => {
       this.#socket.destroy();
       this.#socket = this.#open(node);
-      this.#socket.write(this.#request);
+      this.#write();
     });
     this.#socket = this.#open(node);
   }
@@ -82,13 +85,14 @@ class Connection {
       .on("error", (error) => socket === this.#socket && this.#dial.failUnlessMoved(() => this.#fail(error)));
   }
 
-  send(request: string, ms: number, maxAge: number, extend?: Extend): Promise<Response> {
+  send(request: string, ms: number, maxAge: number, extend?: Extend, unref = false): Promise<Response> {
     return new Promise((resolve, reject) => {
       this.#sent = performance.now();
       this.#request = request;
-      this.#socket.ref().write(request);
+      this.#unref = unref;
+      this.#write();
       const ifConnected: Extend = (passed) => (this.#ready ? extend?.(passed) : undefined);
-      this.#call = { resolve, reject, cancel: startTimeout(ms, (error) => this.#fail(error), ifConnected), maxAge };
+      this.#call = { resolve, reject, cancel: startTimeout(ms, (error) => this.#fail(error), ifConnected, unref), maxAge };
     });
   }
 
@@ -97,6 +101,12 @@ class Connection {
     if (index >= 0) this.#pool.idle.splice(index, 1);
     this.#dial.end();
     this.#socket.destroy();
+  }
+
+  #write(): void {
+    if (this.#unref) this.#socket.unref();
+    else this.#socket.ref();
+    this.#socket.write(this.#request);
   }
 
   /** Handles bytes, or the end of the connection. */

@@ -19,13 +19,13 @@ export function afterReading(call: () => void): void {
 }
 
 /**
- * Calls `end` with an error after `ms` milliseconds. Returns a function that cancels this.
+ * Calls `end` with an error after `ms` milliseconds. Returns a function that cancels this. With `unref`, the process may end first.
  *
  * A single timer would also count time during which this process was busy. The event loop runs due timers before it reads its
  * sockets, so the timer would end calls whose answers had already arrived. startTimeout therefore divides the time into ten
  * steps, between which the loop writes and reads. A step whose timer fires very late still counts as a tenth.
  */
-export function startTimeout(ms: number, end: (error: Error) => void, extend?: Extend): () => void {
+export function startTimeout(ms: number, end: (error: Error) => void, extend?: Extend, unref = false): () => void {
   const step = Math.ceil(ms / steps);
   let timer: ReturnType<typeof setTimeout>;
   let cancelled = false;
@@ -40,6 +40,7 @@ export function startTimeout(ms: number, end: (error: Error) => void, extend?: E
       if (passed < limit) wait(Math.min(step, Math.ceil(limit - passed)));
       else end(new Error(`did not answer within ${Math.ceil(limit)} ms`));
     }), length);
+    if (unref) (timer as { unref?(): void }).unref?.(); // a fake timer may be a number
   };
   wait(step);
   return () => {

@@ -1,0 +1,115 @@
+// No request should wait only to learn that a node still hangs. So the client tests such a node with a peek in the background, and
+// an answer permits one retry. Only the answer to that retry makes the node healthy.
+//
+// Beside a primary, requests reach no other node. Tests then keep their addresses known, and show whether they could take over.
+//
+// Calls start the tests, so an idle client sends nothing. No test waits for the end of an earlier one.
+import type { Detach, Send } from "../transport/connect.js";
+import { NotProcessed } from "../transport/unprocessed.js";
+import { type Health, skipTime, staleTime } from "./health.js";
+import { type Address, peek, post, shown } from "./post.js";
+
+/** The milliseconds between two tests of a node beside a primary. It must be below `maxUnheard` of the names. */
+const standbyInterval = 60_000;
+
+/** After a pause of so many milliseconds between calls, the tests are out of date. */
+const idleAfter = skipTime + staleTime;
+
+/** After so many tests of a node without an end, they count as lost. Cloudflare Workers drop them when their request ends. */
+const lostAfter = 2;
+
+interface Tested extends Address {
+  readonly health: Health;
+}
+
+/** The tests of a client's nodes, with times by `performance.now()`. */
+export class Tests {
+  readonly #nodes: readonly Tested[];
+  readonly #timeout: number;
+  readonly #detach: Detach;
+  readonly #primary: () => Tested | undefined;
+  #active = -Infinity; // the latest timeout, or the latest call that has followed it without a pause of idleAfter
+
+  /** @param primary - returns the primary, if it is known and healthy */
+  constructor(nodes: readonly Tested[], timeout: number, detach: Detach, primary: () => Tested | undefined) {
+    this.#nodes = nodes;
+    this.#timeout = timeout;
+    this.#detach = detach;
+    this.#primary = primary;
+  }
+
+  /** Notes a call, and starts the tests that are due. */
+  start(now: number): void {
+    if (!this.#wasIdle(now)) this.#active = now;
+    for (const node of this.#nodes) {
+      if (!this.#isDue(node, now)) continue;
+      node.health.tested = now;
+      this.#detach(() => void this.#test(node));
+    }
+  }
+
+  /** Notes that a call has waited until now, which is no idle time. */
+  noteTimeout(now: number): void {
+    this.#active = now;
+  }
+
+  /**
+   * Reports whether a call may retry a failed node. One that has timed out must first answer a test. But if no node is healthy, and
+   * the tests are out of date or lost, only a call can notice that the nodes are back.
+   */
+  permitRetry(node: Tested, now: number): boolean {
+    if (!node.health.needsTest) return true;
+    if (this.#nodes.some(({ health }) => !health.hasFailed)) return false;
+    const areLost = node.health.openTests >= lostAfter && this.#isDue(node, now);
+    return areLost || this.#wasIdle(now);
+  }
+
+  #wasIdle(now: number): boolean {
+    return !isWithin(idleAfter, this.#active, now);
+  }
+
+  #isDue(node: Tested, now: number): boolean {
+    const { health } = node;
+    if (!health.needsTest) return this.#isStandby(node) && !isWithin(standbyInterval, health.tested, now);
+    if (isWithin(Math.max(skipTime, this.#timeout), health.tested, now)) return false;
+    // If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
+    return health.isDue(now) || this.#nodes.every((other) => other.health.hangs);
+  }
+
+  #isStandby(node: Tested): boolean {
+    const primary = this.#primary();
+    return primary !== undefined && node !== primary;
+  }
+
+  /** Tests a node. A rejection counts as an answer, because a proxy may forward only the paths that the API uses. */
+  async #test(node: Tested): Promise<void> {
+    const { url, served, health } = node;
+    let hasAnswered = false;
+    const send: Send = async (path, body, ms) => {
+      const response = await node.send(path, body, ms, undefined, true);
+      hasAnswered = response.status < 500;
+      return response;
+    };
+    health.openTests++;
+    try {
+      await post({ url, served, send }, "v1/check", [peek], this.#timeout);
+      health.isReported = false;
+    } catch (error) {
+      if (error instanceof NotProcessed) hasAnswered = false;
+      this.#report(node, error as Error);
+    }
+    health.openTests = 0;
+    if (hasAnswered) health.passTest();
+  }
+
+  #report(node: Tested, { message }: Error): void {
+    if (node.health.isReported || !this.#isStandby(node)) return;
+    node.health.isReported = true;
+    console.warn(`weir: cannot use a node beside the primary: ${shown(node.url)} ${message}; check the node, DNS and firewalls`);
+  }
+}
+
+/** Reports whether less than `ms` milliseconds have passed since then. After fake timers, the clock may have jumped back. */
+function isWithin(ms: number, since: number, now: number): boolean {
+  return since <= now && now < since + ms;
+}
