@@ -3,13 +3,14 @@
 import asyncio
 import gc
 import os
+import pickle
 import subprocess
 import sys
 
 import pytest
 from harness import PATIENCE, Fake, Node, repetition
 
-from weir_client import AsyncClient
+from weir_client import AsyncClient, Client, Fallback
 
 # Plain threads, because gevent replaces the queue of a ThreadPoolExecutor, whose idle workers then raise LoopExit.
 HALF_PATCHED = """
@@ -65,3 +66,20 @@ def test_reused_loops_keep_their_connections(fake: Fake) -> None:
         loop.run_until_complete(weir.aclose())
         loop.close()
     assert fake.ports[:20] == fake.ports[20:]
+
+
+@pytest.mark.parametrize("kind", [Client, AsyncClient])
+def test_unused_client_can_be_sent_to_another_process(fake: Fake, kind: type) -> None:
+    limit = Fallback(limit=1, window=60)
+    weir = pickle.loads(pickle.dumps(kind(fake.url, when_away="open", timeout=PATIENCE, fallback=limit)))
+
+    async def ask() -> None:
+        async with weir:
+            await weir.decide({})
+
+    if kind is AsyncClient:
+        asyncio.run(ask())
+    else:
+        with weir:
+            weir.decide({})
+    assert fake.calls == [[{}]]

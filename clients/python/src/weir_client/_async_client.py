@@ -35,12 +35,18 @@ from ._transport._http import Address, Response
 from ._types import JSON, AllowanceRequest, Check, CheckOptions, Decision, Request
 
 
+class _Senders(WeakValueDictionary[int, AsyncSender]):
+    def __reduce__(self) -> tuple[type, tuple[()]]:
+        """Let pickle make an empty one, because another process has none of these loops."""
+        return _Senders, ()
+
+
 class AsyncClient(BaseClient[AsyncSender]):
     """Like Client, for asyncio. It can be created at import, and used in several event loops and after a fork."""
 
     # A loop keeps its sender alive through their connections, and the client keeps only the latest sender. So the
     # garbage collector can take a loop that nobody has closed, with its descriptors.
-    _senders_type = WeakValueDictionary
+    _senders_type = _Senders
     _latest_sender: AsyncSender
 
     @asynccontextmanager
