@@ -40,6 +40,12 @@ def repetition(*values: object) -> Any:
     return pytest.param(*values, marks=pytest.mark.repetition)
 
 
+def set_clock(monkeypatch: pytest.MonkeyPatch, clock: Callable[[], float]) -> None:
+    """Replaces the clock by which a client chooses its nodes."""
+    monkeypatch.setattr("weir_client._calls._nodes.monotonic", clock)
+    monkeypatch.setattr("weir_client._calls._health.monotonic", clock)
+
+
 def needs_address(ip: str) -> None:
     try:
         socket.create_server((ip, 0)).close()

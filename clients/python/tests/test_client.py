@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 import trustme
-from harness import ALLOWED, PATIENCE, RESTART_IP, Connect, Fake, Node, host_of, response
+from harness import ALLOWED, PATIENCE, RESTART_IP, Connect, Fake, Node, host_of, response, set_clock
 
 from weir_client import AwayError, Check, Client, RequestError
 from weir_client.limits import WeirStorage
@@ -108,7 +108,7 @@ def test_silent_node_times_out(connect: Connect) -> None:
 def test_failed_node_is_skipped(connect: Connect, fake: Fake, node: Node, key: str, monkeypatch: Any) -> None:
     fake.reply, weir = lambda _: b"", connect([fake.url, node.url])
     for now, calls in ((1e9, 1), (1e9 + 0.9, 1), (1e9 + 1, 2)):
-        monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda now=now: now)
+        set_clock(monkeypatch, lambda now=now: now)
         assert all(weir.check([{"key": key, "limit": 12, "window": "300d"}]) for _ in range(4))
         assert len(fake.calls) == calls
 

@@ -6,7 +6,7 @@ from freezegun import freeze_time
 from harness import PATIENCE, Fake
 
 from weir_client import Client, Fallback, Request, RequestError, _fallback
-from weir_client._calls._nodes import MAX_TIMEOUTS
+from weir_client._calls._health import MAX_TIMEOUTS
 from weir_client._calls._upgrade import Feature
 
 REQUEST: Request = {"route": "GET /", "caller": {"account": "ann"}}
@@ -19,8 +19,8 @@ def test_nothing_waits_for_a_frozen_time(dead: str, fake: Fake, caplog: Any) -> 
     with freeze_time("2024-01-01"):
         assert alone.decide(REQUEST)
         feature.postpone(RequestError(400, "unknown member", "can_wait"))
-        recovering._health[0].fail(0, 1)
-        recovering._health[0].timeouts = MAX_TIMEOUTS
+        recovering._health.nodes[0].fail(0, 1)
+        recovering._health.nodes[0].timeouts = MAX_TIMEOUTS
     assert alone.decide(REQUEST).status == 0
     assert len(caplog.messages) == 2
     assert alone.decide(REQUEST).status == 429

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
-from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response
+from harness import ALLOWED, PATIENCE, Connect, Fake, Node, response, set_clock
 
 from weir_client import AsyncClient, Check, Client, Decision, RequestError
 from weir_client._transport._async_pool import _timeout
@@ -76,7 +76,7 @@ def test_tasks_share_calls_by_action(fake: Fake) -> None:
 def test_requests_for_far_nodes_get_calls_of_their_own(
     fake: Fake, monkeypatch: pytest.MonkeyPatch, round_trip: float, burst: int, sizes: list[int]
 ) -> None:
-    monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: round_trip * len(fake.calls))
+    set_clock(monkeypatch, lambda: round_trip * len(fake.calls))
     monkeypatch.setattr("weir_client._calls._queue.monotonic", lambda: 0)
 
     async def main() -> None:

@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 import pytest
-from harness import ALLOWED, HERE, PATIENCE, Fake, Node, repetition, response
+from harness import ALLOWED, HERE, PATIENCE, Fake, Node, repetition, response, set_clock
 
 from weir_client import AsyncClient, AwayError, Client
 from weir_client._calls._nodes import Nodes, Steps
@@ -23,8 +23,11 @@ class Simulation:
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
         self.now = 1000.0
-        monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: self.now)
+        set_clock(monkeypatch, lambda: self.now)
         self._nodes: Nodes[Any] = Client("http://node.invalid", when_away="open")._sender()._queue.nodes
+
+    def pass_test(self) -> None:
+        self._nodes._health.nodes[0].passed_test = True
 
     def hang(self, calls: int) -> int:
         """Let concurrent calls time out, and return how many have reached the node."""
@@ -60,11 +63,15 @@ def simulation(monkeypatch: pytest.MonkeyPatch) -> Simulation:
     return Simulation(monkeypatch)
 
 
-def test_sequential_caller_waits_three_times_and_is_counted_after_a_second(simulation: Simulation) -> None:
+def test_sequential_caller_waits_three_times_and_is_counted_after_a_test(simulation: Simulation) -> None:
     assert [simulation.hang(1) for _ in range(20)] == [1] * 3 + [0] * 17
     simulation.now += 1
+    assert simulation.hang(10) == 0
+    simulation.pass_test()
     assert simulation.hang(10) == 1
     simulation.now += 1
+    assert simulation.answer(1) == 0
+    simulation.pass_test()
     assert [simulation.answer(1), simulation.answer(10)] == [1, 10]
 
 
@@ -104,7 +111,7 @@ def test_late_503_is_retried_on_a_new_connection(fake: Fake, connect: Any, monke
 
 
 def test_stopped_node_delays_three_of_twenty_requests(binary: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("weir_client._calls._nodes.SKIP_TIME", PATIENCE)
+    monkeypatch.setattr("weir_client._calls._health.SKIP_TIME", PATIENCE)
     errors: list[AwayError] = []
     with Node(binary) as node:
         node._process.send_signal(signal.SIGSTOP)

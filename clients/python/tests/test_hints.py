@@ -9,7 +9,7 @@ from functools import partial
 from typing import Any
 
 import pytest
-from harness import ALLOWED, PATIENCE, Connect, Fake, eventually, response
+from harness import ALLOWED, PATIENCE, Connect, Fake, eventually, response, set_clock
 
 from weir_client._calls._hints import Hints
 from weir_client._transport._http import Response
@@ -64,7 +64,7 @@ def new_cluster(connect: Connect, monkeypatch: pytest.MonkeyPatch) -> Iterator[C
     """A cluster whose client knows no names."""
     cluster = Cluster()
     monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
-    monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: cluster.now)
+    set_clock(monkeypatch, lambda: cluster.now)
     with ExitStack() as stack:
         urls = {}
         for name in "abc":

@@ -10,7 +10,7 @@ import pytest
 from harness import HERE, PATIENCE, Fake, response
 
 from weir_client import Client
-from weir_client._calls._nodes import MAX_TIMEOUTS
+from weir_client._calls._health import MAX_TIMEOUTS
 from weir_client._transport._async_pool import AsyncPool
 from weir_client._transport._http import Address, Response
 from weir_client._transport._patience import Attempt, Pings
@@ -111,10 +111,11 @@ def test_pools_ping_and_wait_beyond_the_share(fake: Fake, blocking: bool) -> Non
 
 
 def test_charge_tries_a_node_that_has_hung(fake: Fake, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("weir_client._calls._nodes.SKIP_TIME", math.inf)
+    monkeypatch.setattr("weir_client._calls._health.SKIP_TIME", math.inf)
     with Client(fake.url, when_away="open", timeout=PATIENCE) as client:
-        client._health[0].timeouts = MAX_TIMEOUTS
-        client._health[0].skip_until = math.inf
+        client._health.nodes[0].timeouts = MAX_TIMEOUTS
+        client._health.nodes[0].skip_until = math.inf
+        client._health.nodes[0].tested = 0  # so that no test is due
         assert client.decide({}).away
         client.decide({"action": "charge", "cost": 5})
     assert fake.calls == [[{"action": "charge", "cost": 5}]]

@@ -5,7 +5,7 @@ import re
 from typing import Any
 
 import pytest
-from harness import ALLOWED, response
+from harness import ALLOWED, response, set_clock
 
 from weir_client import AsyncClient
 from weir_client._calls._nodes import Nodes, Steps
@@ -51,7 +51,7 @@ class Cluster:
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
     cluster = Cluster()
     monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
-    monkeypatch.setattr("weir_client._calls._nodes.monotonic", lambda: cluster.now)
+    set_clock(monkeypatch, lambda: cluster.now)
     asyncio.run(cluster.enter_loop())
     return cluster
 

@@ -9,7 +9,7 @@ from time import monotonic
 from typing import Generic, Literal, TypeVar
 
 from ._calls._alone import Alone
-from ._calls._nodes import Health
+from ._calls._health import ClusterHealth
 from ._calls._queue import Job
 from ._calls._setup import TOKEN_REMEDY
 from ._calls._upgrade import UNKNOWN, Feature, needs_upgrade
@@ -85,7 +85,7 @@ class BaseClient(Generic[S]):
         names = {address.host: address.name for address in self._addresses}
         for address in self._addresses:
             address.name = names[address.host]  # the ports of a host share its look-ups
-        self._health = [Health() for _ in self._addresses]
+        self._health = ClusterHealth(len(self._addresses), timeout)
         self._when_away = when_away
         self._timeout = timeout
         self._on_away = on_away

@@ -17,13 +17,11 @@ from .._transport._names import Name
 from .._transport._patience import Attempt, Pings
 from .._types import JSON
 from ._distance import OVERDUE_AFTER
+from ._health import MAX_TIMEOUTS, ClusterHealth, Health
 from ._hints import Hints, Keys, is_from_primary, keys_of
 from ._setup import HTTPS_REMEDY, may_need_tls, remedy
 from ._wire import DECIDE, Answer, is_problem, mark_repeated, read_answers
 
-SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
-MAX_TIMEOUTS = 3  # in a row; after that a node gets one call a second, so that an outage does not delay every request
-STALE_TIME = 0.5  # seconds for which the test of a node may be overdue
 PROVEN_AFTER = 0.1  # seconds after a failed try began, an answer shows that its connection leads to a working node
 BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
 BATCH_TIME = 0.01  # seconds that a healthy primary may take for a batch, however near it is
@@ -42,43 +40,6 @@ LogError = Callable[[str, str], None]  # takes a cause, which it logs once in a 
 
 # Steps yield a pool with the arguments for its post. The caller sends back the response or throws in the OSError.
 Steps = Generator[tuple[P, str, bytes, float, Attempt], Response, T]
-
-
-@dataclass(slots=True)
-class Health:
-    """The failures of one address. It needs no timer, because requests test the node.
-
-    All event loops of a client share it, because a loop may live for only one request. They need no lock: at
-    worst, a race costs one more timeout.
-    """
-
-    skip_until: float = 0  # 0 if the latest call succeeded
-    timeouts: int = 0  # in a row
-    timed_out: float = -math.inf  # when the latest of them was counted
-    served: set[str] = field(default_factory=set)  # the paths that weir has answered
-    is_primary: bool = False  # whether it was the latest to say so, and has not stopped
-
-    def is_due(self) -> bool:
-        """Report whether the time to skip the node is over, or a test's clock has jumped back."""
-        skip_until = self.skip_until  # before the clock, because another thread may raise it
-        now = monotonic()
-        return not now < skip_until <= now + SKIP_TIME
-
-    def begin_test(self) -> None:
-        now = monotonic()
-        if now - self.skip_until > STALE_TIME:  # this process has been idle or frozen, and the node may be back
-            self.timeouts = min(self.timeouts, MAX_TIMEOUTS - 1)
-        self.skip_until = now + SKIP_TIME  # other calls keep skipping it
-
-    def fail(self, sent: float, seconds: float) -> None:
-        """Note the failure of a try that had so many seconds. It is a timeout if it took most of them."""
-        now = monotonic()
-        self.skip_until = now + SKIP_TIME
-        if now - sent < seconds / 2:
-            self.timeouts = 0
-        elif sent >= self.timed_out:  # tries that were under way together count as one, so one stall skips nothing
-            self.timeouts += 1
-            self.timed_out = now
 
 
 @dataclass(slots=True, eq=False)
@@ -123,7 +84,8 @@ class Node(Generic[P]):
 class Nodes(Generic[P]):
     """The nodes of a cluster. Any of them answers any request. Threads must hold a lock during each step."""
 
-    def __init__(self, nodes: Sequence[Node[P]], timeout: float, log_error: LogError) -> None:
+    def __init__(self, nodes: Sequence[Node[P]], health: ClusterHealth, timeout: float, log_error: LogError) -> None:
+        self._health = health
         self._hints = Hints(len(nodes))
         self._nodes = deque(nodes)
         self._nodes.rotate(random.SystemRandom().randrange(len(nodes)))  # workers begin at different nodes
@@ -146,8 +108,8 @@ class Nodes(Generic[P]):
         nodes = [primary] if primary else self._nodes  # the others may have had only one call, which had to connect
         return max((n.quickest for n in nodes if n.quickest < math.inf and not n.health.skip_until), default=0)
 
-    def is_probing(self, once: bool) -> bool:
-        """Report whether the next call tests a failed node. It should have one request, as the node may hang."""
+    def is_retrying(self, once: bool) -> bool:
+        """Report whether the next call retries a failed node. It should have one request, as the node may hang."""
         return self._due(once) is not None
 
     def call(
@@ -198,6 +160,8 @@ class Nodes(Generic[P]):
                 gets_second_try = may_repeat and left > 0 and node in nodes
                 if not gets_second_try:
                     node.health.fail(sent, share)
+                if node.health.timeouts:
+                    self._health.note_timeout()
                 if not may_repeat:
                     raise _away(failures) from error
             else:
@@ -234,7 +198,7 @@ class Nodes(Generic[P]):
             self._log_error(url, f"cannot use the weir node {url}: {error}; {advice}")
 
     def _order(self, once: bool, needs_node: bool, owner: int | None) -> list[Node[P]]:
-        """Return a failed node that is due for a test, then healthy nodes by their calls, then failed nodes.
+        """Return a failed node that is due for a retry, then healthy nodes by their calls, then failed nodes.
 
         It omits nodes that hang, unless the call needs a node: a charge would be lost, although they may be back.
         The primary, or the node with the index owner, leads the healthy nodes, unless calls pile up there. The primary
@@ -242,7 +206,7 @@ class Nodes(Generic[P]):
         """
         self._nodes.rotate()
         if due := self._due(once):
-            due.health.begin_test()
+            due.health.begin_retry()
 
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
@@ -260,19 +224,18 @@ class Nodes(Generic[P]):
         return node.calls >= BUSY_CALLS and monotonic() - node.awaited >= OVERDUE_AFTER * self.distance()
 
     def _due(self, once: bool) -> Node[P] | None:
-        """Return a failed node that is due for a test.
+        """Return a failed node that is due for a retry.
 
-        A call that can be sent only once would be lost at a node that still hangs, so it tests one only if no node
+        A call that can be sent only once would be lost at a node that still hangs, so it retries one only if no node
         is healthy.
         """
         for node in self._nodes:
-            if node.health.skip_until and node.health.is_due():
+            if node.health.skip_until and node.health.is_due() and self._health.permits_retry(node.health):
                 return None if once and not all(other.health.skip_until for other in self._nodes) else node
         return None
 
     def _succeeded(self, node: Node[P]) -> None:
-        node.health.skip_until = 0
-        node.health.timeouts = 0
+        node.health.succeed()
         self._has_answered = True
 
 

@@ -77,7 +77,7 @@ class Queue(Generic[P]):
         shares = self._sent + len(self.waiting) > self._singles
         del self.waiting[first]
         batch = [first]
-        if shares and self.waiting and not self.nodes.is_probing(first.once):
+        if shares and self.waiting and not self.nodes.is_retrying(first.once):
             size, length = first.size, sum(map(len, first.bodies))
             for job in self.waiting:
                 if job.kind == first.kind:

@@ -11,7 +11,9 @@ from .._transport._async_pool import AsyncPool
 from .._transport._http import Address, Response
 from .._transport._pool import Exchange, Pool
 from .._types import Decision
-from ._nodes import Health, LogError, Node, Nodes, Steps
+from ._background import Tests
+from ._health import ClusterHealth
+from ._nodes import LogError, Node, Nodes, Steps
 from ._queue import Job, Queue
 from ._reserve import with_hold
 
@@ -23,10 +25,11 @@ class Sender:
     """
 
     def __init__(
-        self, addresses: Sequence[Address], health: Sequence[Health], timeout: float, log_error: LogError
+        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError
     ) -> None:
-        nodes = [Node(address.url, Pool(address), index, health[index]) for index, address in enumerate(addresses)]
-        self._queue = Queue(Nodes(nodes, timeout, log_error))
+        nodes = [Node(address.url, Pool(address), i, health.nodes[i]) for i, address in enumerate(addresses)]
+        self._queue = Queue(Nodes(nodes, health, timeout, log_error))
+        self._tests = Tests(addresses, health, timeout)
         # It guards the queue and its nodes. With a plain Lock, gevent would switch greenlets inside wait and
         # notify_all while the lock is held, and could then interrupt others while they wait for it.
         self._lock = threading.RLock()
@@ -40,6 +43,7 @@ class Sender:
             steps = self._queue.call(batch)
             exchange = self._advance(batch, steps, None)
         self._carry(batch, steps, exchange, may_hand_over=True)
+        self._tests.start()
 
     def close(self) -> None:
         with self._lock:
@@ -117,10 +121,11 @@ class AsyncSender:
     """Serves one event loop. Each call is a task, so a cancelled caller does not affect the others."""
 
     def __init__(
-        self, addresses: Sequence[Address], health: Sequence[Health], timeout: float, log_error: LogError
+        self, addresses: Sequence[Address], health: ClusterHealth, timeout: float, log_error: LogError
     ) -> None:
-        nodes = [Node(address.url, AsyncPool(address, self.spawn), i, health[i]) for i, address in enumerate(addresses)]
-        self._queue = Queue(Nodes(nodes, timeout, log_error))
+        nodes = [Node(each.url, AsyncPool(each, self.spawn), i, health.nodes[i]) for i, each in enumerate(addresses)]
+        self._queue = Queue(Nodes(nodes, health, timeout, log_error))
+        self._tests = Tests(addresses, health, timeout)
         self._loop = asyncio.get_running_loop()
         self._futures: dict[Job, asyncio.Future[None]] = {}
         self._tasks: set[asyncio.Task[None]] = set()
@@ -177,7 +182,7 @@ class AsyncSender:
                 else:
                     step = steps.send(response)
         except StopIteration:
-            pass
+            self._tests.start()
         finally:
             steps.close()
             self._queue.end(batch)

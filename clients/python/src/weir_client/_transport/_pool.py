@@ -25,12 +25,12 @@ Opened = tuple[Connection, float, str]  # with its expiry, and its peer's IP add
 class Pool:
     """Keeps connections open between calls. It is safe with threads, because operations on a deque are atomic."""
 
-    def __init__(self, address: Address) -> None:
+    def __init__(self, address: Address, first_turn: int = 0) -> None:
         self._address = address
         self.name = address.name
         # With their expiry, their latest call's end, and their peer's IP address.
         self._idle: deque[tuple[Connection, float, float, str]] = deque()
-        self._turns = itertools.count()
+        self._turns = itertools.count(first_turn)  # each connection begins with another IP address of the name
 
     def post(self, path: str, body: bytes, seconds: float) -> Response:
         """Make a call, or raise OSError."""

@@ -1,0 +1,71 @@
+"""Tests nodes in the background.
+
+No request should wait only to learn that a node still hangs. So the client tests such a node with a peek, and an answer
+permits one retry. Only the answer to that retry makes the node healthy.
+
+Beside a primary, requests reach no other node. Tests then keep their addresses known, and show whether they could take
+over.
+
+Calls start the tests, so an idle client sends nothing. No test waits for the end of an earlier one. Each has a thread
+and a connection of its own, because the caller's event loop may end with the request.
+"""
+
+import contextvars
+import logging
+import threading
+from collections.abc import Sequence
+from contextlib import closing, suppress
+from http import HTTPStatus
+
+from .._errors import NotProcessedError
+from .._transport._http import Address
+from .._transport._pool import Pool
+from ._health import ClusterHealth
+from ._nodes import Node
+from ._setup import PROBE
+from ._wire import CHECK
+
+_log = logging.getLogger("weir_client")
+
+
+class Tests:
+    def __init__(self, addresses: Sequence[Address], health: ClusterHealth, timeout: float) -> None:
+        self._addresses = addresses
+        self._health = health
+        self._timeout = timeout
+
+    def start(self) -> None:
+        """Start the tests that are due. The caller must hold no lock, because gevent may switch greenlets."""
+        for index in self._health.begin_tests():
+            contextvars.Context().run(self._spawn, index)  # tracers pass the current context on to new threads
+
+    def _spawn(self, index: int) -> None:
+        with suppress(RuntimeError):  # the process is ending, or has too many threads
+            threading.Thread(target=self._test, args=(index,), name="weir-test", daemon=True).start()
+
+    def _test(self, index: int) -> None:
+        """A rejection counts as an answer, because a proxy may forward only the paths that the API uses."""
+        address = self._addresses[index]
+        health = self._health.nodes[index]
+        has_answered = False
+        try:
+            with closing(Pool(address, first_turn=health.tests)) as pool:
+                response = pool.post(CHECK, PROBE, self._timeout)
+                has_answered = response.status < HTTPStatus.INTERNAL_SERVER_ERROR
+                Node(address.url, pool, index, health).read(response, CHECK, 1)
+            health.is_reported = False
+        except Exception as error:  # no caller could handle it
+            if isinstance(error, NotProcessedError):
+                has_answered = False
+            self._report(index, error)
+        if has_answered:
+            health.passed_test = True
+
+    def _report(self, index: int, error: Exception) -> None:
+        health = self._health.nodes[index]
+        is_standby = self._health.has_primary() and not health.is_primary
+        if health.is_reported or not is_standby:
+            return
+        health.is_reported = True
+        message = "cannot use the weir node %s beside the primary: %a; check the node, DNS and firewalls"
+        _log.warning(message, self._addresses[index].url, str(error) or "timed out")

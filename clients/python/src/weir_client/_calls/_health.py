@@ -1,0 +1,118 @@
+"""What a client knows of its addresses, without I/O.
+
+All threads and event loops of a client share it, because a loop may live for only one request. They need no lock, which
+a fork could leave locked: at worst, a race costs one more timeout or test.
+"""
+
+import math
+from dataclasses import dataclass, field
+from time import monotonic
+
+SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
+MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
+STALE_TIME = 0.5  # seconds for which a retry or a test may be overdue
+STANDBY_INTERVAL = 60.0  # seconds between two tests of a node beside a primary; must be below MAX_UNHEARD
+
+
+@dataclass(slots=True, eq=False)
+class Health:
+    """The failures and tests of one address."""
+
+    skip_until: float = 0  # 0 if the latest call succeeded
+    timeouts: int = 0  # in a row
+    timed_out: float = -math.inf  # when the latest of them was counted
+    served: set[str] = field(default_factory=set)  # the paths that weir has answered
+    is_primary: bool = False  # whether it was the latest to say so, and has not stopped
+    tests: int = 0  # how many have begun
+    tested: float = -math.inf  # when the latest began
+    passed_test: bool = False  # and no call has retried it since
+    is_reported: bool = False  # whether the log says that it fails its tests
+
+    def is_due(self) -> bool:
+        """Report whether the time to skip the node is over, or a frozen clock has jumped back."""
+        skip_until = self.skip_until  # before the clock, because another thread may raise it
+        now = monotonic()
+        return not now < skip_until <= now + SKIP_TIME
+
+    def needs_test(self) -> bool:
+        """Report whether the node must answer a test before a call retries it."""
+        return self.timeouts > 0 and not self.passed_test
+
+    def begin_retry(self) -> None:
+        now = monotonic()
+        if now - self.skip_until > STALE_TIME:  # its timeouts are old, so all calls try it until the next one
+            self.timeouts = min(self.timeouts, MAX_TIMEOUTS - 1)
+        self.skip_until = now + SKIP_TIME  # other calls keep skipping it
+        self.passed_test = False
+
+    def succeed(self) -> None:
+        self.skip_until = 0
+        self.timeouts = 0
+        self.is_reported = False
+
+    def fail(self, sent: float, seconds: float) -> None:
+        """Note the failure of a try that had so many seconds. It is a timeout if it took most of them."""
+        now = monotonic()
+        self.skip_until = now + SKIP_TIME
+        if not self.timeouts:
+            self.passed_test = False  # that was before it hung
+        if now - sent < seconds / 2:
+            self.timeouts = 0
+        elif sent >= self.timed_out:  # tries that were under way together count as one, so one stall skips nothing
+            self.timeouts += 1
+            self.timed_out = now
+
+
+class ClusterHealth:
+    """Says when a node gets a test, and when a call may retry it."""
+
+    def __init__(self, count: int, timeout: float) -> None:
+        self.nodes = [Health() for _ in range(count)]
+        self._timeout = timeout
+        self._active = -math.inf  # the latest timeout, or the latest call that has followed it without idle time
+
+    def note_timeout(self) -> None:
+        """Note that a call has waited until now, which is no idle time."""
+        self._active = monotonic()
+
+    def permits_retry(self, node: Health) -> bool:
+        """Report whether a call may retry a failed node. One that has timed out must first answer a test.
+
+        But if no node is healthy, and this process has been idle or frozen, the tests are out of date.
+        """
+        if not node.needs_test():
+            return True
+        return all(other.skip_until for other in self.nodes) and self._was_idle()
+
+    def begin_tests(self) -> list[int]:
+        """Note a call, and return the indexes of the nodes that the caller must test."""
+        if not self._was_idle():
+            self._active = monotonic()
+        has_primary = self.has_primary()
+        due = []
+        for index, node in enumerate(self.nodes):
+            if self._is_test_due(node, has_primary):
+                node.tested = monotonic()
+                node.tests += 1
+                due.append(index)
+        return due
+
+    def has_primary(self) -> bool:
+        """Report whether a primary is known and healthy."""
+        return any(node.is_primary and not node.skip_until for node in self.nodes)
+
+    def _is_test_due(self, node: Health, has_primary: bool) -> bool:
+        if not node.needs_test():
+            return has_primary and not node.is_primary and not _is_within(STANDBY_INTERVAL, node.tested)
+        if _is_within(max(SKIP_TIME, self._timeout), node.tested):
+            return False
+        # If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
+        return node.is_due() or all(other.timeouts >= MAX_TIMEOUTS for other in self.nodes)
+
+    def _was_idle(self) -> bool:
+        return not _is_within(SKIP_TIME + STALE_TIME, self._active)
+
+
+def _is_within(seconds: float, since: float) -> bool:
+    """Report whether less than so many seconds have passed. After freezegun, the clock may have jumped back."""
+    return since <= monotonic() < since + seconds
