@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"net/http/httptrace"
 	"strings"
@@ -21,7 +22,7 @@ import (
 func byName(t *testing.T, server *httptest.Server, name string, config Config) (*Client, *dnstest.Server) {
 	dns := dnstest.Start(t)
 	dns.Set(name, "127.0.0.1")
-	config.Nodes = []string{strings.Replace(server.URL, "127.0.0.1", name+".", 1)}
+	config.Nodes = append(config.Nodes, strings.Replace(server.URL, "127.0.0.1", name+".", 1))
 	config.WhenAway = Failing
 	config.Timeout = time.Minute
 	c, err := New(config)
@@ -63,6 +64,34 @@ func TestNewConnectionsOpenWhileDNSFails(t *testing.T) {
 	}
 	same(t, "log lines", strings.Count(log.String(), "\n"), 1)
 	same(t, "the line names DNS", strings.Contains(log.String(), `using the last addresses of a weir node" name=example.com.`), true)
+}
+
+func TestRequestsCountIfDNSFailsAndThenThePrimaryDies(t *testing.T) {
+	primary := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Weir-Hop", "a a")
+		allowAll(w, r)
+	}))
+	defer primary.Close()
+	called := make(chan struct{}, 2)
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		called <- struct{}{}
+		w.Header().Set("Connection", "close")
+		allowAny(w, r)
+	}))
+	defer other.Close()
+	c, dns := byName(t, other, "other.test", Config{Nodes: []string{primary.URL}, Log: slog.New(slog.DiscardHandler)})
+	c.nodes.next = 0
+	_, err := c.Decide(t.Context(), request)
+	same(t, "at the primary", err, nil)
+	select {
+	case <-called:
+	case <-time.After(time.Minute):
+		t.Error("the other node gets no test")
+	}
+	dns.SetMode(dnstest.ServFail)
+	primary.Close()
+	_, err = c.Decide(t.Context(), request)
+	same(t, "at the other node", err, nil)
 }
 
 func TestTLSVerifiesTheNameAndNotItsAddress(t *testing.T) {

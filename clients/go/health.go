@@ -11,7 +11,7 @@ const (
 	// maxTimeouts is how many calls in a row may time out at a node. After that takes omit it, even if no other node
 	// answers. Calls that were under way together count as one, so a single stall skips no request.
 	maxTimeouts = 3
-	// staleTime is how long the retry of a node may be overdue. After that its timeouts are old news, so all calls try it
+	// staleTime is how long the retry of a node may be overdue. After that its timeouts are old, so all calls try it
 	// until the next one.
 	staleTime = skipTime / 2
 	// idleAfter is the pause between calls after which the tests are out of date, because only calls start them.
