@@ -66,6 +66,24 @@ func TestSequentialCallerStopsWaitingForHungNode(t *testing.T) {
 	})
 }
 
+func TestAnsweredTestPermitsOneRetry(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		k := newWorker(w, Config{}, "a")
+		k.change(func() { k.hung = "a" })
+		k.work(10, time.Second)
+		k.change(func() { k.hung, k.hungTakes = "", "a" })
+		k.work(1, busy)
+		var waited atomic.Int64
+		var callers sync.WaitGroup
+		for range 10 {
+			callers.Go(func() { waited.Add(int64(k.work(1, 0).waited)) })
+			time.Sleep(busy)
+		}
+		callers.Wait()
+		same(t, "requests that waited", waited.Load(), 1)
+	})
+}
+
 func TestCallsThatTimeOutTogetherOpenNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		s := newStoppable(t, w)

@@ -11,11 +11,8 @@ const (
 	// maxTimeouts is how many calls in a row may time out at a node. After that takes omit it, even if no other node
 	// answers. Calls that were under way together count as one, so a single stall skips no request.
 	maxTimeouts = 3
-	// staleTime is how long the retry of a node may be overdue. After that its timeouts are old, so all calls try it
-	// until the next one.
-	staleTime = skipTime / 2
 	// idleAfter is the pause between calls after which the tests are out of date, because only calls start them.
-	idleAfter = skipTime + staleTime
+	idleAfter = skipTime * 3 / 2
 )
 
 // beginRetry returns the first failed node that is due for another try, or nil. The caller must hold p.mu.
@@ -31,16 +28,14 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	if once && anyHealthy {
 		return nil // the call would be lost at a node that still hangs
 	}
-	trustsTests := anyHealthy || !wasIdle
 	for _, n := range nodes {
 		if !n.failed || now.Before(n.skipUntil) {
 			continue
 		}
-		if n.needsTest() && trustsTests {
-			continue
-		}
-		if now.Sub(n.skipUntil) > staleTime {
+		if wasIdle && !anyHealthy {
 			n.timeouts = min(n.timeouts, maxTimeouts-1)
+		} else if n.needsTest() {
+			continue
 		}
 		n.skipUntil = now.Add(skipTime) // other calls keep skipping it
 		n.passedTest = false

@@ -6,14 +6,14 @@
 // Calls start the tests, so an idle client sends nothing. No test waits for the end of an earlier one.
 import type { Detach, Send } from "../transport/connect.js";
 import { NotProcessed } from "../transport/unprocessed.js";
-import { type Health, skipTime, staleTime } from "./health.js";
+import { type Health, skipTime } from "./health.js";
 import { type Address, peek, post, shown } from "./post.js";
 
 /** The milliseconds between two tests of a node beside a primary. It must be below `maxUnheard` of the names. */
 const standbyInterval = 60_000;
 
 /** After a pause of so many milliseconds between calls, the tests are out of date. */
-const idleAfter = skipTime + staleTime;
+const idleAfter = 1.5 * skipTime;
 
 /** After so many tests of a node without an end, they count as lost. Cloudflare Workers drop them when their request ends. */
 const lostAfter = 2;
@@ -53,15 +53,22 @@ export class Tests {
     this.#active = now;
   }
 
-  /**
-   * Reports whether a call may retry a failed node. One that has timed out must first answer a test. But if no node is healthy, and
-   * the tests are out of date or lost, only a call can notice that the nodes are back.
-   */
+  /** Reports whether no node is healthy, and this process has been idle or frozen. The nodes may then be back. */
+  areStale(now: number): boolean {
+    return this.#allHaveFailed && this.#wasIdle(now);
+  }
+
+  /** Reports whether a call may retry a failed node. One that has timed out must first answer a test, unless those are stale or lost. */
   permitRetry(node: Tested, now: number): boolean {
-    if (!node.health.needsTest) return true;
-    if (this.#nodes.some(({ health }) => !health.hasFailed)) return false;
-    const areLost = node.health.openTests >= lostAfter && this.#isDue(node, now);
-    return areLost || this.#wasIdle(now);
+    return !node.health.needsTest || this.areStale(now) || this.#areLost(node, now);
+  }
+
+  #areLost(node: Tested, now: number): boolean {
+    return this.#allHaveFailed && node.health.openTests >= lostAfter && this.#isDue(node, now);
+  }
+
+  get #allHaveFailed(): boolean {
+    return this.#nodes.every(({ health }) => health.hasFailed);
   }
 
   #wasIdle(now: number): boolean {

@@ -7,9 +7,6 @@ export const skipTime = 1000;
  */
 const maxTimeouts = 3;
 
-/** How many milliseconds the retry of a node may be overdue. After that its timeouts are old, so all calls try it until the next one. */
-export const staleTime = skipTime / 2;
-
 /** The failures and tests of one node, with times by `performance.now()`. */
 export class Health {
   /** When its latest test began. */
@@ -50,8 +47,9 @@ export class Health {
     return this.#skipUntil > 0 && this.#skipUntil <= now;
   }
 
-  beginRetry(now: number): void {
-    if (now - this.#skipUntil > staleTime) this.#timeouts = Math.min(this.#timeouts, maxTimeouts - 1);
+  /** @param isStale - whether the node may be back, so that all calls should try it until the next timeout */
+  beginRetry(now: number, isStale: boolean): void {
+    if (isStale) this.#timeouts = Math.min(this.#timeouts, maxTimeouts - 1);
     this.#skipUntil = now + skipTime; // other calls keep skipping it
     this.#hasPassedTest = false;
   }

@@ -173,7 +173,7 @@ export class Nodes {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = this.#due(nodes, now, once);
-    due?.health.beginRetry(now);
+    due?.health.beginRetry(now, this.#tests.areStale(now));
     const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;

@@ -10,7 +10,7 @@ from time import monotonic
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
-STALE_TIME = 0.5  # seconds for which a retry or a test may be overdue
+STALE_TIME = 0.5  # seconds for which a call that would start a test may be overdue
 STANDBY_INTERVAL = 60.0  # seconds between two tests of a node beside a primary; must be below MAX_UNHEARD
 
 
@@ -38,11 +38,10 @@ class Health:
         """Report whether the node must answer a test before a call retries it."""
         return self.timeouts > 0 and not self.passed_test
 
-    def begin_retry(self) -> None:
-        now = monotonic()
-        if now - self.skip_until > STALE_TIME:  # its timeouts are old, so all calls try it until the next one
+    def begin_retry(self, is_stale: bool) -> None:
+        if is_stale:  # the node may be back, so all calls try it until the next timeout
             self.timeouts = min(self.timeouts, MAX_TIMEOUTS - 1)
-        self.skip_until = now + SKIP_TIME  # other calls keep skipping it
+        self.skip_until = monotonic() + SKIP_TIME  # other calls keep skipping it
         self.passed_test = False
 
     def succeed(self) -> None:
@@ -75,14 +74,13 @@ class ClusterHealth:
         """Note that a call has waited until now, which is no idle time."""
         self._active = monotonic()
 
-    def permits_retry(self, node: Health) -> bool:
-        """Report whether a call may retry a failed node. One that has timed out must first answer a test.
+    def is_stale(self) -> bool:
+        """Report whether no node is healthy, and this process has been idle or frozen. The nodes may then be back."""
+        return all(node.skip_until for node in self.nodes) and self._was_idle()
 
-        But if no node is healthy, and this process has been idle or frozen, the tests are out of date.
-        """
-        if not node.needs_test():
-            return True
-        return all(other.skip_until for other in self.nodes) and self._was_idle()
+    def permits_retry(self, node: Health) -> bool:
+        """Report whether a call may retry a failed node. One that has timed out must first answer a test."""
+        return not node.needs_test() or self.is_stale()
 
     def begin_tests(self) -> list[int]:
         """Note a call, and return the indexes of the nodes that the caller must test."""

@@ -206,7 +206,7 @@ class Nodes(Generic[P]):
         """
         self._nodes.rotate()
         if due := self._due(once):
-            due.health.begin_retry()
+            due.health.begin_retry(self._health.is_stale())
 
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
