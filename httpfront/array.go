@@ -1,14 +1,12 @@
 package httpfront
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"weir/httpfront/server"
-	"weir/internal/api/arrays"
 	"weir/internal/api/fastjson"
 	"weir/internal/system/fair"
 	"weir/limiter"
@@ -16,12 +14,6 @@ import (
 )
 
 const maxArrayBytes = 256 << 10 // an array of checks or operations; each element may contain many checks
-
-// See limiter/arrays.go.
-var (
-	checkAll   = arrays.Check.(func(*limiter.Limiter, context.Context, []*limiter.Checks, []error))
-	operateAll = arrays.Operate.(func(*limiter.Limiter, context.Context, string, []policy.OperationRequest, []error) []limiter.Decision)
-)
 
 // oneOrArray returns a handler for one body or an array of them.
 func oneOrArray(
@@ -51,7 +43,7 @@ func (f *Front) checkArray(r *server.Request, bodies []jsontext.Value) server.An
 		calls[i] = f.checks.Get().(*limiter.Checks)
 		errs[i] = f.readChecks(r, body, calls[i])
 	}
-	checkAll(f.limiter, r.Context, calls, errs)
+	f.limiter.CheckAll(r.Context, calls, errs)
 	answer := answerArray(r, errs, func(dst []byte, i int) []byte {
 		traceChecks(r, calls[i])
 		return calls[i].AppendJSON(dst)
@@ -70,7 +62,7 @@ func (f *Front) operateArray(r *server.Request, bodies []jsontext.Value) server.
 		fair.Yield(i)
 		requests[i], errs[i] = f.readOperation(r, body)
 	}
-	decisions := operateAll(f.limiter, r.Context, r.Param, requests, errs)
+	decisions := f.limiter.OperateAll(r.Context, r.Param, requests, errs)
 	return answerArray(r, errs, func(dst []byte, i int) []byte {
 		d := &decisions[i]
 		r.Span.AddDecision(d.Allowed(), d.Degraded)

@@ -4,23 +4,15 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/api/arrays"
 	"weir/internal/engine"
 	"weir/internal/system/fair"
 	"weir/internal/txn"
 	"weir/policy"
 )
 
-// The elements of an array of checks or operations count as concurrent calls, which share their round trips. Each has a
-// place in errs. The methods skip an element whose error is set, and set that of an invalid one.
-
-func init() {
-	arrays.Check = (*Limiter).checkAll
-	arrays.Operate = (*Limiter).operateAll
-}
-
-// checkAll is [Limiter.Check] for an array.
-func (l *Limiter) checkAll(ctx context.Context, calls []*Checks, errs []error) {
+// CheckAll is [Limiter.Check] for several calls. They count as concurrent calls, and share their round trips.
+// errs must be as long as calls. CheckAll skips a call whose error is already set, and sets that of an invalid one.
+func (l *Limiter) CheckAll(ctx context.Context, calls []*Checks, errs []error) {
 	txns := make([]*txn.Txn, 0, len(calls))
 	for i, c := range calls {
 		fair.Yield(i)
@@ -40,8 +32,9 @@ func (l *Limiter) checkAll(ctx context.Context, calls []*Checks, errs []error) {
 	}
 }
 
-// operateAll is [Limiter.Operate] for an array.
-func (l *Limiter) operateAll(ctx context.Context, operation string, requests []policy.OperationRequest, errs []error) []Decision {
+// OperateAll is [Limiter.Operate] for several requests, and treats them and errs as [Limiter.CheckAll] does.
+// It returns a decision for each request. That of a request with an error has no meaning, so check errs first.
+func (l *Limiter) OperateAll(ctx context.Context, operation string, requests []policy.OperationRequest, errs []error) []Decision {
 	p := l.engine.InForce()
 	calls := make([]*operationCall, len(requests))
 	var valid []*operationCall
