@@ -156,6 +156,7 @@ func New(config Config) *Cluster {
 // sees no other member opens all partitions.
 func (c *Cluster) Open(listener net.Listener) {
 	c.opened.Store(c.now())
+	c.peers.Start(c.now())
 	c.adoptView()
 	c.workers.Go(func() {
 		if err := c.server.Serve(listener); err != nil {

@@ -111,3 +111,15 @@ func TestPongsReplaceMostComparisonsOfClocks(t *testing.T) {
 		}
 	})
 }
+
+// A node loads its snapshot and joins between New and Open. If it took that for a pause, it would journal every charge.
+func TestSlowStartIsNoPause(t *testing.T) {
+	for _, start := range []time.Duration{0, 250 * time.Millisecond, time.Minute} {
+		virtually(t, func(t *testing.T, w *world) {
+			w.start("n1", 1)
+			w.beforeOpen = func(*Cluster) { time.Sleep(start) }
+			n := w.start("n2", 2, "n1")
+			same(t, fmt.Sprint("pauses after a start of ", start), n.peers.CountPauses(n.now())-1, 0)
+		})
+	}
+}

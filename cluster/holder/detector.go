@@ -92,6 +92,16 @@ func (d *Detector) init(self rpc.Node, forward time.Duration, now int64) {
 	d.reach.Store(&reachability{})
 }
 
+// Start says that this node begins to tick now. Call it before the first view. The time that the node took to load its
+// disk and to join was no pause: it held no lease, so nobody has missed it.
+func (d *Detector) Start(now int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.lastTick.Store(now)
+	d.resumed.Store(nil)
+	d.setMissing(now, d.absence.awaitedAt(now)) // their copies can arrive only from now on
+}
+
 // setMembers replaces the other members that the view shows.
 func (d *Detector) setMembers(now int64, members []Member) {
 	d.mu.Lock()
