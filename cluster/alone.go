@@ -61,7 +61,7 @@ func (c *Cluster) unreachable() (errs map[string]string) {
 // member, or it has seeds and awaits members from before its start. A node that no member can call is alone, too,
 // and so is one that can call none.
 func (c *Cluster) Alone() bool {
-	if c.config.Members.Alone() || c.oneWay.self.Load() || c.oneWay.mute.Load() {
+	if c.config.Members.Alone() || c.oneWay.isolation() != connected {
 		return true
 	}
 	return c.config.HasSeeds && c.roll.Awaits() && len(c.members.Load().living()) == 0
@@ -71,7 +71,7 @@ func (c *Cluster) Alone() bool {
 // The board follows only seconds later, so a status right after a restart would show it.
 func (c *Cluster) currentFaults() []faults.Fault {
 	list := c.faults.List()
-	if c.oneWay.self.Load() || c.oneWay.mute.Load() {
+	if c.oneWay.isolation() != connected {
 		return list
 	}
 	m := c.members.Load()
@@ -93,41 +93,3 @@ func (c *Cluster) degradeAll(groups [][]leaky.Check, results []GroupResult) {
 
 // JoinErrors returns why this node cannot join seeds and failed members.
 func (c *Cluster) JoinErrors() []*ring.JoinError { return c.config.Members.JoinErrors() }
-
-const subjectForget = "forget"
-
-// Forget removes a failed or awaited member from the lists of all members, and reports whether any of them had
-// it. unreached is the number of living members that did not answer.
-func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreached int) {
-	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
-	defer cancel()
-	found = c.forget(name)
-	others := len(c.members.Load().living())
-	answers := c.QueryAll(ctx, subjectForget, name)
-	for _, answer := range answers {
-		found = found || answer == forgotten
-	}
-	// From now on this node's own answers do not show the member.
-	_ = c.Await(ctx, func(v *ring.View) bool {
-		m, listed := v.Member(name)
-		return !listed || m.State != ring.Failed
-	})
-	return found, max(0, others-len(answers))
-}
-
-func (c *Cluster) forget(name string) (found bool) {
-	failed := c.config.Members.Forget(name)
-	awaited := c.roll.Forget(name)
-	return failed || awaited
-}
-
-// forgotten is the answer of a node that has forgotten a member.
-const forgotten = "forgotten"
-
-func (c *Cluster) answerForget(_ context.Context, name string) (string, error) {
-	if !c.forget(name) {
-		return "", nil
-	}
-	c.config.Log.Info("a failed node is forgotten, as an operator asked another node", "node", name)
-	return forgotten, nil
-}

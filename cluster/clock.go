@@ -32,7 +32,7 @@ func (c *Cluster) measureClock(ctx context.Context, p *peer) {
 			c.postponeMeasure(p)
 			continue
 		}
-		c.probeCalls(ctx, p)
+		c.keepAlive(ctx, p)
 		switch err := p.messages.DecideInto(ctx, sendTimeout, &request, &reply); {
 		case err == nil:
 			p.failure.Store(nil)

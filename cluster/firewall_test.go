@@ -86,7 +86,7 @@ func TestCutOffNodeStaysAloneUntilHeartbeatsAreAnswered(t *testing.T) {
 				now += int64(oneWayRound)
 				w.review(now, member("n1", ring.Active), m)
 			}
-			return w.self.Load() || w.mute.Load()
+			return w.isolation() != connected
 		}
 		same(t, name+": at first", isAloneAfter(3, working), false)
 		same(t, name+": closed", isAloneAfter(oneWayRounds, closed), true)
@@ -126,7 +126,7 @@ func TestHungPeerIsNotTakenForClosedPort(t *testing.T) {
 		w.net.Isolate(hostOf("n2"))
 		for range 16 {
 			time.Sleep(oneWayRound / 2)
-			same(t, "n1 blames its port", n1.oneWay.mute.Load() || n1.oneWay.self.Load(), false)
+			same(t, "n1 blames its port", n1.oneWay.isolation() != connected, false)
 		}
 	})
 }

@@ -98,7 +98,7 @@ func (c *Cluster) observe(now int64) {
 	suspicious := c.peers.SuspectsItself()
 	own, _ := members.view.Member(c.self.Name)
 	c.oneWay.review(now, own, members)
-	unreached := c.oneWay.self.Load() // the node logs that, and cannot judge load or the others meanwhile
+	unreached := c.oneWay.isolation() == uncalled // the node logs that, and cannot judge load or the others meanwhile
 	for _, m := range members.view.Members() {
 		o := c.observer.members[m.Name]
 		if o == nil {

@@ -53,10 +53,18 @@ func (d direction) after(signs, wanted uint32) direction {
 
 func (d direction) isClosed() bool { return d.missed >= oneWayRounds }
 
+// isolation says whether this node is cut off from its peers, and how.
+type isolation uint32
+
+const (
+	connected isolation = iota
+	uncalled            // peers answer this node, but none calls it
+	mute                // this node can call none of its peers, although they live
+)
+
 // oneWay knows which members can only call out.
 type oneWay struct {
-	self  atomic.Bool              // peers answer this node, but none calls it
-	mute  atomic.Bool              // this node can call none of its peers, although they live
+	state atomic.Uint32            // an isolation
 	names atomic.Pointer[[]string] // see MemberStatus.OneWay
 
 	// Only the goroutine that ticks the partitions uses these.
@@ -66,6 +74,8 @@ type oneWay struct {
 	toSelf  direction
 	toPeers map[rpc.Node]direction
 }
+
+func (w *oneWay) isolation() isolation { return isolation(w.state.Load()) }
 
 func (w *oneWay) members() []string {
 	if names := w.names.Load(); names != nil {
@@ -104,23 +114,28 @@ func (w *oneWay) review(now int64, self ring.Member, m *members) {
 	if all&heartbeat == 0 {
 		w.healed = 0
 	}
-	// After a repair, calls may succeed before heartbeats do. Until then, this node decides partitions that others hold, too.
-	healing := active+leaving > 0 && w.healed < healedRounds
-	callsNone := len(names) > 1 && all&outbound == 0 // with a single peer, the fault may be that peer's
-	mute := callsNone || w.silent >= silentRounds(active)
-	staysMute := w.mute.Load() && healing
-	staysUnreached := w.self.Load() && healing && !mute
-	w.mute.Store(mute || staysMute)
 	if self.State == ring.Active || w.toSelf.isClosed() { // peers may not know a node that joins or leaves
 		w.toSelf = w.toSelf.after(all, inbound)
 	}
-	unreached := w.toSelf.isClosed() || staysUnreached
-	if unreached {
+	state := w.isolation()
+	switch {
+	case w.toSelf.isClosed():
+		state = uncalled
+	case len(names) > 1 && all&outbound == 0: // with a single peer, the fault may be that peer's
+		state = mute
+	case w.silent >= silentRounds(active):
+		state = mute
+	case w.healed >= healedRounds: // calls may succeed sooner, while this node still decides partitions that others hold
+		state = connected
+	case active+leaving == 0:
+		state = connected
+	}
+	if state == uncalled {
 		names = append(names, self.Name)
 	}
 	slices.Sort(names)
 	w.names.Store(&names)
-	w.self.Store(unreached)
+	w.state.Store(uint32(state))
 }
 
 // silentRounds returns how many rounds without any sign prove that both directions are closed. A single peer gets more,

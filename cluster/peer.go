@@ -87,10 +87,10 @@ func (p *peer) endBackOff() {
 	p.messages.EndBackOff()
 }
 
-// probeCalls makes an empty call on the line for heartbeats while these go unanswered. Only an unanswered call ends a
+// keepAlive makes an empty call on the line for heartbeats while these go unanswered. Only an unanswered call ends a
 // stalled connection, and decisions avoid a silent peer. Otherwise TCP's back-off would hold heartbeats back long after
 // the network works again.
-func (c *Cluster) probeCalls(ctx context.Context, p *peer) {
+func (c *Cluster) keepAlive(ctx context.Context, p *peer) {
 	if !p.calls.Connected() || c.peers.Health(c.now(), p.node).Unanswered < sendTimeout {
 		return
 	}

@@ -1,0 +1,45 @@
+package cluster
+
+import (
+	"context"
+
+	"weir/ring"
+)
+
+const subjectForget = "forget"
+
+// Forget removes a failed or awaited member from the lists of all members, and reports whether any of them had
+// it. unreached is the number of living members that did not answer.
+func (c *Cluster) Forget(ctx context.Context, name string) (found bool, unreached int) {
+	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
+	defer cancel()
+	found = c.forget(name)
+	others := len(c.members.Load().living())
+	answers := c.QueryAll(ctx, subjectForget, name)
+	for _, answer := range answers {
+		found = found || answer == forgotten
+	}
+	// From now on this node's own answers do not show the member.
+	_ = c.Await(ctx, func(v *ring.View) bool {
+		m, listed := v.Member(name)
+		return !listed || m.State != ring.Failed
+	})
+	return found, max(0, others-len(answers))
+}
+
+func (c *Cluster) forget(name string) (found bool) {
+	failed := c.config.Members.Forget(name)
+	awaited := c.roll.Forget(name)
+	return failed || awaited
+}
+
+// forgotten is the answer of a node that has forgotten a member.
+const forgotten = "forgotten"
+
+func (c *Cluster) answerForget(_ context.Context, name string) (string, error) {
+	if !c.forget(name) {
+		return "", nil
+	}
+	c.config.Log.Info("a failed node is forgotten, as an operator asked another node", "node", name)
+	return forgotten, nil
+}
