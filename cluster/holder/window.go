@@ -19,6 +19,13 @@ const (
 //
 // Each answer is an experiment. If 8 kB took twice the round trip that the window aims at, 4 kB would have been right.
 // The window is the best recent result, because a busy CPU makes many answers late, but nothing makes one early.
+//
+// The ideas are those of the congestion control BBR, which has these names for them:
+//
+//	min RTT        base, the round trip without a queue
+//	ProbeRTT       while doubtsBase holds, the window lets the queue drain, and measures the base again
+//	delivery rate  a sample's load divided by the time that it took; period.carried comes from the average rate
+//	max filter     size takes the best result of this period and the one before
 type sendWindow struct {
 	this, before period
 	periodEnd    int64 // without answers the window thus shrinks, because the link may have changed
