@@ -43,6 +43,8 @@ type comparison struct {
 	customerCount uint64
 	nodeCounts    []int // of the part sizes
 	floods        floodFlags
+
+	failoverSeconds int // after the event
 }
 
 const (
@@ -67,8 +69,10 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	c.nodeCounts = []int{3, 9, 20}
 	c.floods = f.Flood
 	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 7)
+	c.failoverSeconds = cmp.Or(int(f.Flood.Seconds), 17)
 	if f.Quick {
 		c.floods.Seconds = cmp.Or(f.Flood.Seconds, 2)
+		c.failoverSeconds = int(c.floods.Seconds)
 		c.customerCount /= 10
 		c.nodeCounts = []int{3}
 		c.warmup, c.duration, c.pairs, c.keys, c.inTable, c.drain = 50*time.Millisecond, 100*time.Millisecond, 3, 2_000, 600_000, 12*time.Second

@@ -27,7 +27,7 @@ type compareFlags struct {
 	Duration   time.Duration `help:"Length of a run, instead of 1s. Longer runs are multiples of it." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
-	Flood floodFlags `embed:"" group:"The parts flood and proxies"`
+	Flood floodFlags `embed:"" group:"The parts flood, failover and proxies"`
 }
 
 // parts returns the chosen parts.

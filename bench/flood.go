@@ -15,13 +15,13 @@ import (
 	"weir/bench/report"
 )
 
-// floodFlags are the flags of the parts flood and proxies.
+// floodFlags are the flags of the parts flood, failover and proxies.
 type floodFlags struct {
 	Rows    string   `help:"Run only the rows whose names match, such as 'calm|^loss' or 'nginx/'." placeholder:"REGEXP"`
 	NoRedis bool     `help:"Leave Redis out."`
 	Node    []string `help:"Another build of weir, also for the other parts. Or three, for the nodes of a flood: the first stops for 400 ms; the last is killed or hangs." placeholder:"PATH"`
 	Logs    string   `help:"Keep the logs of nodes and client, and the nodes' last metrics, in this directory." placeholder:"DIR"`
-	Seconds uint16   `help:"Length of a row, instead of 7 seconds, or 2 with --quick. It can only shorten those of proxies." placeholder:"N"`
+	Seconds uint16   `help:"Length of a row, instead of 7 s (failover: 17; --quick: 2). It only shortens those of proxies." placeholder:"N"`
 }
 
 const floodNodes = 3
@@ -57,7 +57,7 @@ func (f *floodFlags) checkRows() error {
 		return fmt.Errorf("--rows: %w", err)
 	}
 	var names []string
-	for _, row := range flood.Rows() {
+	for _, row := range slices.Concat(flood.Rows(), failoverRows) {
 		names = append(names, row.Name)
 	}
 	for _, row := range proxies.Rows() {

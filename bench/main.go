@@ -32,6 +32,9 @@ type commandLine struct {
 	Trial struct {
 		JSON string `arg:""`
 	} `cmd:"" hidden:"" help:"Play a row of the part flood, in a new network namespace."`
+	FailoverTrial struct {
+		JSON string `arg:""`
+	} `cmd:"" hidden:"" help:"Play a row of the part failover, in a new network namespace."`
 	ProxyTrial struct {
 		JSON string `arg:""`
 	} `cmd:"" hidden:"" help:"Play a row of the part proxies, in a new network namespace."`
@@ -71,6 +74,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return line.Load.run(ctx, stdout, stderr)
 	case parsed.Command() == "trial <json>":
 		return trialCommand(ctx, line.Trial.JSON, stdout)
+	case parsed.Command() == "failover-trial <json>":
+		return failoverTrialCommand(ctx, line.FailoverTrial.JSON, stdout)
 	case parsed.Command() == "proxy-trial <json>":
 		return proxyTrialCommand(ctx, line.ProxyTrial.JSON, stdout)
 	case parsed.Command() == "flood-redis <json>":

@@ -27,6 +27,7 @@ func pageParts() []part {
 		{"hops", withRedis((*comparison).hops)},
 		{"delay", withRedis((*comparison).delay)},
 		{"flood", (*comparison).flood},
+		{"failover", (*comparison).failover},
 		{"proxies", (*comparison).proxies},
 		{"kinds", (*comparison).kinds},
 		{"quota-writes", (*comparison).quotaWrites},

@@ -15,7 +15,7 @@ const (
 	readmePage   = "README.md"
 )
 
-var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md"}
+var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md", "bench/FAILOVER.md"}
 
 // readResults returns a page of results, if its blocks are valid.
 func readResults(name string) (string, error) {

@@ -36,6 +36,9 @@ var (
 	quotaScript string
 )
 
+// QuotaScript returns the script for [Search].
+func QuotaScript() string { return quotaScript }
+
 // QuotaDigest returns the name under which Redis knows the script for [Search].
 func QuotaDigest() string { return fmt.Sprintf("%x", sha1.Sum([]byte(quotaScript))) }
 

@@ -119,6 +119,9 @@ func (p *Process) Stop(within time.Duration) {
 	}
 }
 
+// ID returns the process ID.
+func (p *Process) ID() int { return p.command.Process.Pid }
+
 // Signal sends a signal to the process.
 func (p *Process) Signal(s os.Signal) error { return p.command.Process.Signal(s) }
 

@@ -21,10 +21,15 @@ const (
 	patience = 30 * time.Second       // for counts to come to rest
 )
 
-// Server is [Weir] or [Redis].
-type Server interface {
+// Client is a [Server] or [Sentinel].
+type Client interface {
 	ask(context.Context, request) answer
 	counts(context.Context, []key) (map[key]int, error)
+}
+
+// Server is [Weir] or [Redis].
+type Server interface {
+	Client
 	command(Sender) []string
 }
 
@@ -80,7 +85,7 @@ func (t *Trial) Run(ctx context.Context) (*Result, error) {
 	if r.Peak, err = t.peak(); err != nil {
 		return nil, err
 	}
-	counts, err := t.finalCounts(ctx, b.ledger.keys())
+	counts, err := finalCounts(ctx, t.Server, b.ledger.keys())
 	r.Audit = b.ledger.audit(counts)
 	return r, err
 }
@@ -198,11 +203,11 @@ func (t *Trial) peak() (largest int64, _ error) {
 }
 
 // finalCounts reads the counts until they stay the same, because late calls and merges may still change them.
-func (t *Trial) finalCounts(ctx context.Context, keys []key) (map[key]int, error) {
+func finalCounts(ctx context.Context, reader Client, keys []key) (map[key]int, error) {
 	deadline := time.Now().Add(patience)
 	var previous map[key]int
 	for {
-		counts, err := t.Server.counts(ctx, keys)
+		counts, err := reader.counts(ctx, keys)
 		if err == nil {
 			if maps.Equal(counts, previous) {
 				return counts, nil
