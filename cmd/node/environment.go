@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/alecthomas/kong"
 
+	"weir/cmd/node/ask"
 	"weir/internal/text/spelling"
 )
 
@@ -121,6 +123,14 @@ func settleAlternatives(ctx *kong.Context) {
 	json, jsonSource := findFlag(ctx, "json")
 	if json != nil && csvSource > jsonSource {
 		json.Target.SetZero()
+	}
+}
+
+// raiseDefaultTimeout gives weir usage the time in which a node collects the names of all members.
+func raiseDefaultTimeout(ctx *kong.Context) {
+	usage, isUsage := ctx.Selected().Target.Addr().Interface().(*ask.Usage)
+	if _, from := findFlag(ctx, "timeout"); isUsage && from == fromDefault {
+		usage.Timeout = time.Minute
 	}
 }
 

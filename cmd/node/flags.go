@@ -110,6 +110,7 @@ func parseFlags(args []string, stdout io.Writer) (command any, line *commandLine
 		return nil, nil, err
 	}
 	settleAlternatives(ctx)
+	raiseDefaultTimeout(ctx)
 	trimLists(ctx)
 	return ctx.Selected().Target.Addr().Interface(), line, nil
 }

@@ -33,7 +33,8 @@ type Usage struct {
 
 // Help implements kong.HelpProvider.
 func (*Usage) Help() string {
-	return `Lists the fullest counts first. With --json, each page of the answer is one line. It waits at least a minute, whatever --timeout says.
+	return `Lists the fullest counts first. With --json, each page of the answer is one line. It waits a minute by default.
+A shorter --timeout applies only to the list of one customer.
 
 Exit status: 0, or 1 if the list is incomplete, or 2 after an error, which can follow a part of the list.
 
@@ -62,7 +63,9 @@ func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	u.Timeout = max(u.Timeout, usageTimeout)
+	if u.Customer == (Customer{}) {
+		u.Timeout = max(u.Timeout, usageTimeout)
+	}
 	causes, err := u.printPages(query, u.printer(stdout))
 	if errors.Is(err, errNotFound) {
 		return false, fmt.Errorf("%s: this node runs an earlier release, which cannot list usage, or this is not its admin port", cmp.Or(u.chosen, u.Admin))
