@@ -74,12 +74,16 @@ func (n *Node) open(ctx context.Context) error {
 		return err
 	}
 	n.certificates = newCertificates(n.config.Cluster, material)
-	ports, err := listen(n.config)
+	ports, err := listen(n.config, ports{})
 	if err != nil {
 		return err
 	}
+	stillOpen := ports.closeForLoading(n.config)
 	if err := n.assemble(ports, secret, files); err != nil {
 		ports.close()
+		return err
+	}
+	if ports, err = listen(n.config, stillOpen); err != nil {
 		return err
 	}
 	n.envoy = advertised(n.config.Advertise, ports.envoy)
@@ -112,14 +116,16 @@ func (n *Node) open(ctx context.Context) error {
 // ports are the TCP listeners of a node. A node without a front has only rpc.
 type ports struct{ http, admin, envoy, rpc net.Listener }
 
-// listen opens all ports or none.
-func listen(c Config) (ports, error) {
-	var p ports
+// listen opens the ports that p lacks. If one fails, it closes all.
+func listen(c Config, p ports) (ports, error) {
 	for _, port := range []struct {
 		field, address string
 		into           *net.Listener
 	}{{"rpc", c.RPC, &p.rpc}, {"http", c.HTTP, &p.http}, {"admin", c.Admin, &p.admin}, {"envoy", c.Envoy, &p.envoy}} {
 		if port.address == "" || c.Front == nil && port.field != "rpc" {
+			continue
+		}
+		if *port.into != nil {
 			continue
 		}
 		l, err := net.Listen("tcp", port.address)
@@ -130,6 +136,22 @@ func listen(c Config) (ports, error) {
 		*port.into = l
 	}
 	return p, nil
+}
+
+// closeForLoading closes the ports of callers if the node has a snapshot, and returns the others. Loading can take seconds,
+// and a caller that is refused asks another node at once. A port that the system has chosen stays open: no caller knows it yet.
+func (p ports) closeForLoading(c Config) ports {
+	if c.Snapshot == "" {
+		return p
+	}
+	for l, address := range map[*net.Listener]string{&p.http: c.HTTP, &p.admin: c.Admin, &p.envoy: c.Envoy} {
+		_, port, _ := net.SplitHostPort(address)
+		if isFixed := strings.Trim(port, "0") != ""; isFixed && *l != nil {
+			(*l).Close()
+			*l = nil
+		}
+	}
+	return p
 }
 
 // portError reports why the node cannot listen at the address.
