@@ -43,6 +43,7 @@ func (n *Node) check(ctx context.Context) {
 	n.limiter.EraseRefusals()
 	n.checkMembers()
 	n.checkExpected()
+	n.checkPrimary()
 	n.checkHolders()
 	n.checkLoss()
 	n.checkFull()

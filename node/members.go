@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/cluster/faults"
 	"weir/ring"
@@ -19,6 +20,18 @@ func (n *Node) checkMembers() {
 		return
 	}
 	n.setVaryingFault(faults.Alone, n.describeMembers())
+}
+
+// checkPrimary warns once if this node has not seen its primary in time, because the name is then probably wrong.
+func (n *Node) checkPrimary() {
+	if _, seen := n.ring.View().Member(n.config.Primary); seen {
+		n.primaryDue = time.Time{}
+	}
+	if n.primaryDue.IsZero() || n.config.Now().Before(n.primaryDue) {
+		return
+	}
+	n.primaryDue = time.Time{}
+	n.config.Log.Warn("no member has the name in --primary; start that node, or use a name from weir status", "primary", n.config.Primary)
 }
 
 func describeUnreached(self ring.Member) string {

@@ -27,6 +27,9 @@ import (
 func Open(ctx context.Context, config Config) (*Node, error) {
 	config = config.withDefaults()
 	n := &Node{config: config, log: throttled(config.Log)}
+	if config.Primary != "" {
+		n.primaryDue = config.Now().Add(time.Minute)
+	}
 	n.reloading, n.stopReloading = context.WithCancel(context.Background())
 	if err := n.open(ctx); err != nil {
 		return nil, errors.Join(err, n.abandon(err))
