@@ -78,7 +78,12 @@ const (
 // New returns a front that does not serve yet. The caller must close it.
 func New(config Config) *Front {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
-	config.Queue = cmp.Or(config.Queue, admission.New())
+	if config.Queue == nil {
+		config.Queue = admission.New()
+		if config.Limiter != nil && config.Limiter.WantedPrimary() != "" {
+			config.Queue.ReadAhead()
+		}
+	}
 	config.MaxConnections = cmp.Or(config.MaxConnections, maxConnections)
 	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: config.MaxConnections}}
 	f.budget = budget{refused: f.refused, conns: make(map[*connection]bool)}

@@ -75,7 +75,12 @@ type Front struct {
 func New(config Config) *Front {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	config.Tokens = cmp.Or(config.Tokens, new(tokens.Set))
-	config.Queue = cmp.Or(config.Queue, admission.New())
+	if config.Queue == nil {
+		config.Queue = admission.New()
+		if config.Cluster.WantedPrimary() != "" {
+			config.Queue.ReadAhead()
+		}
+	}
 	if config.Now == nil {
 		config.Now = time.Now
 	}

@@ -92,3 +92,6 @@ func (l *Limiter) ChecksLongPeriods() bool { return l.longPeriods.Load() }
 
 // Blocked returns how many requests were refused because their caller is blocked.
 func (l *Limiter) Blocked() uint64 { return l.blocked.Load() }
+
+// WantedPrimary returns the primary that the node's configuration names, or "".
+func (l *Limiter) WantedPrimary() string { return l.engine.Cluster.WantedPrimary() }
