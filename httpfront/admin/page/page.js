@@ -243,7 +243,7 @@ function ring({ cluster, activity }) {
   });
   mark(count, "x", middle.x);
   mark(count, "y", middle.y + 5);
-  write(count, `${owners.length} active`);
+  write(count, `${cluster.members.filter((m) => m.state === "active").length} active`);
   const n = activity.members.reduce((n, m) => n + m.moving, 0);
   write($("moves"), n > 0 ? `${number(n)} of ${number(all)} partitions are moving` : `${number(all)} partitions, none is moving`);
 }
