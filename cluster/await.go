@@ -42,6 +42,20 @@ func (c *Cluster) AwaitOwn(ctx context.Context) error {
 	})
 }
 
+// Settled reports whether this node has exactly the partitions and replicas that the view gives it, and none of them moves.
+func (c *Cluster) Settled(v *ring.View) bool {
+	isSelf := func(i int, ok bool) bool { return ok && v.Members()[i].Name == c.self.Name }
+	return c.all(func(i uint32, s holder.Status) bool {
+		switch {
+		case isSelf(v.Owner(i)):
+			return s.Holds && !s.Moving
+		case isSelf(v.Backup(i)) && c.Replicas() > 0:
+			return s.Backup
+		}
+		return s.Empty
+	})
+}
+
 // AwaitEmpty waits until this node, which is leaving, has handed over all its partitions. It
 // returns at once if no other node can take them, but waits some seconds for a member that fails meanwhile. If a single node stays,
 // this node keeps its backups, because no other node could have them.

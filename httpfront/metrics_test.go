@@ -108,6 +108,7 @@ weir_fault{kind="in_memory"} 0
 weir_fault{kind="inert"} 0
 weir_fault{kind="lost"} 0
 weir_fault{kind="near_bound"} 0
+weir_fault{kind="no_headroom"} 0
 weir_fault{kind="overloaded"} 0
 weir_fault{kind="policy"} 0
 weir_fault{kind="records"} 0

@@ -48,22 +48,43 @@ const fullFor = time.Minute
 type fullness struct {
 	turnedAway   int64
 	turnedAwayAt time.Time
+	dropped      int64
+	stoodIn      bool // a member was missing at the last drop
+}
+
+// checkCapacity looks for the faults of a node that is too small. If a member is missing, it does not assume the loss of another.
+func (n *Node) checkCapacity() {
+	view := n.cluster.View()
+	missing := n.attendance.review(view, n.config.Now())
+	n.checkFull(missing)
+	if !missing {
+		n.checkHeadroom(view)
+	}
 }
 
 // checkFull reports a fault while the node lacks room for new buckets, or is crowded with counters of which it has
 // dropped some.
-func (n *Node) checkFull() {
+func (n *Node) checkFull(memberMissing bool) {
 	f, room, now := &n.fullness, n.cluster.Room(), n.config.Now()
 	admitted, refused := room.TurnedAway()
 	if admitted+refused != f.turnedAway {
 		f.turnedAway, f.turnedAwayAt = admitted+refused, now
 	}
+	isFlooded := n.cluster.Flooded() // first, so that the number includes its cause
+	if dropped := n.cluster.Stats().Dropped.Load(); dropped != f.dropped {
+		f.dropped = dropped
+		// Gossip notices a hung member late, and only the seeds show one that left long ago.
+		f.stoodIn = memberMissing || len(n.cluster.Status().Slow) > 0 || len(n.ring.JoinErrors()) > 0
+	}
 	text := ""
 	switch {
-	case n.cluster.Flooded():
-		text = fmt.Sprintf("is full of counts of periods, so it drops new ones that were used only once, %d so far. "+
-			"After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary",
-			n.cluster.Stats().Dropped.Load())
+	case isFlooded:
+		advice := "After a flood of invented keys, run weir purge; otherwise add memory, or a node unless there is a primary"
+		if f.stoodIn {
+			advice = "That happened while a member was missing, so they may be real customers. " +
+				"See that all members run. Before the next restart, add a node unless there is a primary; then add memory"
+		}
+		text = fmt.Sprintf("is full of counts of periods, so it drops new ones that were used only once, %d so far. %s", f.dropped, advice)
 	case f.turnedAway > 0 && now.Sub(f.turnedAwayAt) < fullFor:
 		text = fmt.Sprintf("is full, so the policy's on_full decides requests with new keys, %d times so far. "+
 			"Look for a flood of new keys, or add memory, or a node unless there is a primary", f.turnedAway)

@@ -46,7 +46,7 @@ func (n *Node) check(ctx context.Context) {
 	n.checkPrimary()
 	n.checkHolders()
 	n.checkLoss()
-	n.checkFull()
+	n.checkCapacity()
 	n.checkLoad()
 	n.checkRecords()
 	n.checkBounds()

@@ -104,6 +104,8 @@ type Node struct {
 	checkTimer          periodic
 	namesTimer          periodic // apart from the checks, because a search of the names can take seconds
 	fullness            fullness
+	attendance          attendance
+	forecast            forecast
 	primaryDue          time.Time // see checkPrimary; zero if the node does not wait for a primary
 	warnedOfChecks      sync.Once
 	credentialsReloader *reloader

@@ -292,6 +292,8 @@ func (n *Node) arrive(ctx context.Context) {
 		return ok && self.State == ring.Active
 	})
 	n.limiter.LearnCalendars(ctx) // now the view has the members that this node has joined
+	// In a rolling restart, the next member may leave before the first check.
+	n.attendance.review(n.cluster.View(), n.config.Now())
 	partitions, cancel := context.WithTimeout(ctx, partitionsTimeout)
 	defer cancel()
 	if err := n.cluster.AwaitOwn(partitions); err != nil && ctx.Err() == nil {

@@ -23,6 +23,7 @@ const (
 	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
 	Lost        Kind = "lost"        // it has opened partitions without their counts
 	NearBound   Kind = "near_bound"  // overrides, names, history or blocks have used nine tenths of a bound
+	NoHeadroom  Kind = "no_headroom" // it would be full or nearly full without one of the other members
 	Overloaded  Kind = "overloaded"  // calls wait long for their turn
 	Policy      Kind = "policy"      // it refused or cannot read a policy file, or has no files for Envoy
 	Records     Kind = "records"     // it cannot save its records, or their file was damaged
@@ -42,7 +43,10 @@ const (
 
 // Own returns the kinds that a node notices about itself.
 func Own() []Kind {
-	return []Kind{Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, NearBound, Overloaded, Policy, Records, Snapshot, Unheld, Webhook}
+	return []Kind{
+		Absent, Alone, Certificate, Clock, Credentials, Full, Inert, InMemory, Lost, NearBound, NoHeadroom,
+		Overloaded, Policy, Records, Snapshot, Unheld, Webhook,
+	}
 }
 
 // Fault is one thing that is wrong with a member.

@@ -21,7 +21,7 @@ existingSecret: ""
 
 size:
   customers: 100000 # with an override or a reported quota, in the whole cluster; at most 900,000
-  buckets: 1000000 # live ones on each node, copies included
+  buckets: 1000000 # live ones on each node, copies included, while another node is down
   cpu: "1" # a request
   cpuLimit: "" # for all pods, if the namespace demands or defaults one; at least cpu. A throttled node answers late
   memoryMiB: 0 # 0: calculated from customers and buckets

@@ -180,6 +180,7 @@ tests:
       - {series: 'weir_fault{job="weir", instance="a", kind="in_memory"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="inert"}', values: "0x7 1x8 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="near_bound"}', values: "0x7 1x8 0x4"}
+      - {series: 'weir_fault{job="weir", instance="a", kind="no_headroom"}', values: "0x3 1x12 0x4"}
       - {series: 'weir_fault{job="weir", instance="a", kind="overloaded"}', values: "0x3 1x12 0x4"}
     promql_expr_test:
       - {expr: *firing, eval_time: 1m45s, exp_samples: []}
@@ -201,6 +202,7 @@ tests:
           - {labels: '{alertname="WeirOverridesAreInMemoryOnly", instance="a"}', value: 1}
           - {labels: '{alertname="WeirOverridesAreInert", instance="a"}', value: 1}
           - {labels: '{alertname="WeirIsNearABound", instance="a"}', value: 1}
+          - {labels: '{alertname="WeirCannotSpareANode", instance="a"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: *faults}
       - {expr: *firing, eval_time: 4m15s, exp_samples: []}
 

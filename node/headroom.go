@@ -1,0 +1,92 @@
+package node
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"weir/cluster/faults"
+	"weir/ring"
+	"weir/shard"
+)
+
+// returnsWithin is how long a member that has left counts as missing. After that it counts as removed.
+const returnsWithin = 10 * time.Minute
+
+// attendance notices missing members. A view alone cannot, because it does not list those that have left.
+type attendance struct {
+	mu         sync.Mutex
+	boots      []uint64  // of the active members, when none was missing
+	completeAt time.Time // when that was
+}
+
+// review reports whether a member is missing, or has restarted since the previous call.
+func (a *attendance) review(view *ring.View, now time.Time) (missing bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var boots []uint64
+	for _, m := range view.Members() {
+		switch m.State {
+		case ring.Active:
+			boots = append(boots, m.Boot)
+		case ring.Failed, ring.Leaving:
+			return true
+		}
+	}
+	missing = slices.ContainsFunc(a.boots, func(boot uint64) bool { return !slices.Contains(boots, boot) })
+	if len(boots) >= len(a.boots) || now.Sub(a.completeAt) >= returnsWithin {
+		a.boots = boots
+		a.completeAt = now
+	}
+	return missing
+}
+
+// forecast caches the result of growthWithoutOne, which places all partitions once for each member.
+type forecast struct {
+	digest uint64 // of the view
+	growth float64
+}
+
+// checkHeadroom reports a fault if the stop of another member would bring this node near a bound of its capacity.
+// While partitions move, its counts do not show its share, so the fault stays as it is.
+func (n *Node) checkHeadroom(view *ring.View) {
+	if !n.cluster.Settled(view) {
+		return
+	}
+	if n.forecast.digest != view.Digest() {
+		n.forecast = forecast{view.Digest(), growthWithoutOne(view, n.self.Name, n.cluster.Replicas())}
+	}
+	text := ""
+	if n.forecast.growth > 1 && nearsBound(n.cluster.Room(), n.forecast.growth) {
+		text = "would be full or nearly full without one of the other nodes, so a restart or a failure may lose counts. " +
+			"Look for a flood of invented keys. If there is none, first add a node, unless there is a primary; " +
+			"then add memory or raise --max-buckets"
+	}
+	n.setFault(faults.NoHeadroom, text)
+}
+
+// growthWithoutOne returns the greatest factor by which the stop of one member multiplies the partitions of the named
+// one, replicas included. It is 1 for a member without partitions, which has no counts to estimate from.
+func growthWithoutOne(view *ring.View, name string, replicas int) float64 {
+	share := func(v *ring.View) int { return v.Owned(name) + replicas*v.Backed(name) }
+	most := share(view)
+	if most == 0 {
+		return 1
+	}
+	for _, m := range view.Members() {
+		most = max(most, share(view.Without([]string{m.Name})))
+	}
+	return float64(most) / float64(share(view))
+}
+
+// nearsBound reports whether so many times the room's counts reach nine tenths of a bound at which it is crowded, or turns
+// new ones away. It assumes long windows, whose bounds are the lowest; see [shard.Room].
+func nearsBound(room *shard.Room, growth float64) bool {
+	nears := func(counts int64, sixteenths float64) bool {
+		return room.Capacity() > 0 && float64(counts)*growth >= 0.9*float64(room.Capacity())*sixteenths/16
+	}
+	if nears(room.Counters(), 2) && nears(room.Held(), 13) {
+		return true
+	}
+	return nears(room.Held(), 14) || nears(room.Counters(), 8) || nears(room.Anonymous()-room.Counters(), 7)
+}
