@@ -41,6 +41,22 @@ const (
 	filesTime     = 400 * time.Millisecond // reserved for closing the files
 )
 
+// close runs these steps in order. Most waits end early enough to leave time for the later ones. "Rest" is the time from
+// the start of a step to the deadline, and "rest - x" is never less than half of the rest, see reserve.
+//
+//	step                                         waits at most
+//	1. be unready, but answer                    DrainDelay
+//	2. save, if other members live               rest / 3; the write then goes on in the background
+//	3. hand the partitions over                  rest - goodbyeTime
+//	4. let gossip spread                         gossipTime, and rest / 2
+//	5. repeat step 3, if partitions are left     rest - goodbyeTime
+//	6. close the front                           rest; the only node reserves the third of step 2 for its snapshot
+//	7. settle the names, and hand them over      a second and rest / 4; then rest - goodbyeTime
+//	8. copy and save what no member has taken    rest - leaveTime, of which retireTimeout for the copies
+//	9. hand the webhooks over                    rest
+//	10. announce the leave, and await the save   rest - filesTime
+//	11. close the records and the snapshot       rest / 2 each, but between filesTime / 2 and stopWait
+//	12. deliver the remaining webhooks           lastDeliveries, and 3/4 of the rest
 func (n *Node) close(ctx context.Context) error {
 	n.front.Drain()
 	wait(ctx, n.config.DrainDelay)
