@@ -2,7 +2,10 @@ package deploy
 
 import (
 	"fmt"
+	"os/exec"
+	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	apps "k8s.io/api/apps/v1"
@@ -31,4 +34,54 @@ func TestPrimaryIsTheFirstPodAndThreePodsGetAService(t *testing.T) {
 		node.Env = slices.Delete(node.Env, at, at+1)
 		sameYAML(t, "the rest, with the volumes", set, marshal(t, find[apps.StatefulSet](t, inRing, "StatefulSet", "weir")))
 	}
+}
+
+func TestCertificateCoversTheServicesOfPodsWithoutAPrimary(t *testing.T) {
+	type certificate struct{ Spec struct{ DNSNames []string } }
+	names := func(primary string) []string {
+		return find[certificate](t, template(t, "--set=tls.enabled=true,primary="+primary), "Certificate", "weir").Spec.DNSNames
+	}
+	sameYAML(t, "the names", names("false"), marshal(t, names("true")))
+}
+
+func TestServicesOfPodsOutlastThePrimary(t *testing.T) {
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip(err)
+	}
+	here, err := filepath.Abs(".")
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := startKubernetes(t)
+	k.run("kubectl create namespace weir")
+	install := "helm upgrade --install weir " + here + "/helm/ --no-hooks --set image.repository=weir,image.tag=1,existingSecret=mine" +
+		" --set-file policy=" + here + "/kubernetes/policy.yaml"
+	const services = "service/weir-0 service/weir-1 service/weir-2"
+	uids := func() string { return k.run("kubectl get --ignore-not-found -o jsonpath={..uid} " + services) }
+
+	k.run("kubectl create service clusterip weir-0 --tcp=80") // not of this release, so the chart must leave it alone
+	k.run(install)
+	k.run("kubectl delete service/weir-0")
+	sameYAML(t, "Services without a primary", uids(), `""`)
+
+	k.run(install + " --set primary=true")
+	created := uids()
+	sameYAML(t, "Services with a primary", len(strings.Fields(created)), "3")
+	for _, command := range []string{
+		"kubectl annotate " + services + " helm.sh/resource-policy-", // as the chart of 0.11 has made them
+		install,
+		"helm rollback weir 2 --no-hooks",
+		"helm rollback weir 1 --no-hooks",
+		install + " --set primary=true",
+		"helm uninstall weir",
+		install,
+	} {
+		k.run(command)
+		if got := uids(); got != created {
+			t.Fatalf("after %s, the Services are %q, want %q", command, got, created)
+		}
+	}
+	k.run("kubectl delete " + services)
+	k.run(install)
+	sameYAML(t, "Services after their deletion", uids(), `""`)
 }

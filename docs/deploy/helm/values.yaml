@@ -14,6 +14,7 @@ replicas: 3
 
 # Pod 0 holds all counts, so that a request takes one round trip. size.buckets must then fit every count of the cluster.
 # The first three pods get a Service each, for clients. A certificate in tls.existingSecret needs these names, too.
+# These Services stay until you delete them, even without a primary.
 primary: false
 
 # The name of your own Secret. Without it, the first installation generates one.

@@ -38,10 +38,9 @@ spec:
   usages: [server auth, client auth, digital signature]
   uris: ["weir:{{ .Values.env.WEIR_CLUSTER | default (include "weir.cluster" .) | include "weir.string" }}"]
   {{- $services := print (include "weir.hosts" (list . "")) "," (include "weir.hosts" (list . "-admin")) }}
-  {{- if .Values.primary }}
-    {{- range list "-0" "-1" "-2" }}
-      {{- $services = print $services "," (include "weir.hosts" (list $ .)) }}
-    {{- end }}
+  {{- /* Also without a primary, because its Services stay. */}}
+  {{- range list "-0" "-1" "-2" }}
+    {{- $services = print $services "," (include "weir.hosts" (list $ .)) }}
   {{- end }}
   dnsNames: {{ concat (splitList "," $services) .Values.admin.hosts | toJson }}
   issuerRef: {name: {{ $name }}}
