@@ -14,6 +14,7 @@ replicas: 3
 
 # Pod 0 holds all counts, so that a request takes one round trip. size.buckets must then fit every count of the cluster.
 # The first three pods get a Service each, for clients. A certificate in tls.existingSecret needs these names, too.
+# These Services stay until you delete them, even without a primary.
 primary: false
 
 # The name of your own Secret. Without it, the first installation generates one.
@@ -21,7 +22,7 @@ existingSecret: ""
 
 size:
   customers: 100000 # with an override or a reported quota, in the whole cluster; at most 900,000
-  buckets: 1000000 # live ones on each node, copies included
+  buckets: 1000000 # live ones on each node, copies included, while another node is down
   cpu: "1" # a request
   cpuLimit: "" # for all pods, if the namespace demands or defaults one; at least cpu. A throttled node answers late
   memoryMiB: 0 # 0: calculated from customers and buckets
