@@ -1,8 +1,10 @@
 package example;
 
+import com.google.gson.JsonElement;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParser;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.URI;
 import java.net.http.HttpClient;
 import java.net.http.HttpRequest;
@@ -12,10 +14,22 @@ import java.util.Optional;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.function.LongSupplier;
 
 /** Calls /v1/decide. */
 final class Weir {
   static final System.Logger LOG = System.getLogger("weir");
+
+  /** The details with which a node turns a call away unread. A 503 alone proves nothing, because a proxy may have sent it. */
+  private static final List<String> TURNED_AWAY = List.of(
+      "this node is not ready to decide", "too many connections", "too many long bodies at once", "the request did not arrive in time");
+
+  /** A failure that proves that the node has not processed the call. */
+  private static final class Unprocessed extends IOException {
+    Unprocessed(String message) {
+      super(message);
+    }
+  }
 
   /** A 4xx. Other nodes would reject the call, too. */
   static final class Rejection extends RuntimeException {
@@ -24,7 +38,7 @@ final class Weir {
 
     Rejection(int status, String body) {
       super("weir rejected the call with " + status + ": " + body);
-      field = parse(body).map(problem -> problem.get("field")).map(name -> name.getAsString()).orElse("");
+      field = stringIn(body, "field");
     }
   }
 
@@ -32,18 +46,28 @@ final class Weir {
   private final List<URI> nodes;
   private final String token;
   private final long timeoutMillis;
+  private final LongSupplier nanoTime;
+  private final Breaker breaker = new Breaker();
   private volatile int preferred; // the node that answered last
   private volatile long quietUntilMillis;
 
-  Weir(List<URI> nodes, String token, long timeoutMillis) {
+  Weir(List<URI> nodes, String token, long timeoutMillis, LongSupplier nanoTime) {
     this.nodes = nodes;
     this.token = token;
     this.timeoutMillis = timeoutMillis;
+    this.nanoTime = nanoTime;
+  }
+
+  /** Like decide, but returns nothing at once while the nodes hang. Renewals and releases must not use it: they would be lost. */
+  Optional<JsonObject> take(JsonObject request) {
+    return breaker.admit(nanoTime.getAsLong()) ? decide(request) : Optional.empty();
   }
 
   /** Returns the decision, or nothing if no node answers. It may ask several nodes, so it must not send a charge or refund. */
   Optional<JsonObject> decide(JsonObject request) {
     int first = preferred;
+    long began = nanoTime.getAsLong();
+    boolean hasTimedOut = false;
     IOException cause = null;
     for (int i = 0; i < nodes.size(); i++) {
       int index = (first + i) % nodes.size();
@@ -53,23 +77,43 @@ final class Weir {
         return Optional.of(decision);
       } catch (IOException e) {
         cause = e;
+        hasTimedOut |= e.getCause() instanceof TimeoutException;
       }
+    }
+    if (hasTimedOut) {
+      breaker.recordTimeout(began, nanoTime.getAsLong());
     }
     warn("no weir node answers: " + cause);
     return Optional.empty();
   }
 
-  /** Sends a refund to one node. A second try could give the units back twice. */
+  /** Sends a refund to the first node that may process it. A further try could give the units back twice. */
   void sendOnce(JsonObject refund) {
-    try {
-      ask(nodes.get(preferred), refund);
-    } catch (IOException | Rejection e) {
-      boolean isOlderNode = e instanceof Rejection rejection && rejection.field.equals("receipts");
-      if (isOlderNode && refund.remove("receipts") != null) { // it has changed nothing
-        sendOnce(refund);
+    int first = preferred;
+    Exception cause = null;
+    for (int i = 0; i < nodes.size(); i++) {
+      try {
+        askForRefund((first + i) % nodes.size(), refund);
         return;
+      } catch (Unprocessed e) {
+        cause = e;
+      } catch (IOException | Rejection e) {
+        cause = e;
+        break;
       }
-      warn("a refund has failed, so its request may stay counted: " + e);
+    }
+    warn("a refund has failed, so its request may stay counted: " + cause);
+  }
+
+  private void askForRefund(int index, JsonObject refund) throws IOException {
+    try {
+      ask(nodes.get(index), refund);
+    } catch (Rejection rejection) {
+      if (!rejection.field.equals("receipts")) {
+        throw rejection;
+      }
+      refund.remove("receipts"); // an older node does not know them, and has changed nothing
+      ask(nodes.get(index), refund);
     }
   }
 
@@ -90,14 +134,11 @@ final class Weir {
     }
     var pending = http.sendAsync(call.build(), HttpResponse.BodyHandlers.ofString());
     try {
-      var response = pending.get(timeoutMillis, TimeUnit.MILLISECONDS);
-      int status = response.statusCode();
-      if (status / 100 == 4 && status != 408) {
-        throw new Rejection(status, response.body());
-      }
-      return parse(response.body()).filter(answer -> answer.has("allowed"))
-          .orElseThrow(() -> new IOException(node + " answered with HTTP " + status));
+      return read(node, pending.get(timeoutMillis, TimeUnit.MILLISECONDS));
     } catch (ExecutionException | TimeoutException e) {
+      if (e.getCause() instanceof ConnectException) {
+        throw new Unprocessed(node + ": " + e);
+      }
       throw new IOException(node + ": " + e, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
@@ -105,6 +146,26 @@ final class Weir {
     } finally {
       pending.cancel(true);
     }
+  }
+
+  private JsonObject read(URI node, HttpResponse<String> response) throws IOException {
+    int status = response.statusCode();
+    if (status / 100 == 4 && status != 408) {
+      breaker.recordAnswer();
+      throw new Rejection(status, response.body());
+    }
+    Optional<JsonObject> decision = parse(response.body()).filter(answer -> answer.has("allowed"));
+    if (decision.isPresent()) {
+      breaker.recordAnswer();
+      return decision.get();
+    }
+    String failure = node + " answered with HTTP " + status;
+    throw TURNED_AWAY.contains(stringIn(response.body(), "detail")) ? new Unprocessed(failure) : new IOException(failure);
+  }
+
+  /** Returns a field of an error, or "". */
+  private static String stringIn(String body, String field) {
+    return parse(body).map(problem -> problem.get(field)).filter(JsonElement::isJsonPrimitive).map(JsonElement::getAsString).orElse("");
   }
 
   private static Optional<JsonObject> parse(String body) {

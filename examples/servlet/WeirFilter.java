@@ -33,7 +33,7 @@ public final class WeirFilter extends HttpFilter {
    * @param failOpen whether requests pass while no node answers; otherwise they get a 503
    */
   public WeirFilter(List<URI> nodes, String token, long timeoutMillis, boolean failOpen) {
-    this.weir = new Weir(List.copyOf(nodes), token, timeoutMillis);
+    this.weir = new Weir(List.copyOf(nodes), token, timeoutMillis, System::nanoTime);
     this.failOpen = failOpen;
     renewals.setRemoveOnCancelPolicy(true);
   }
@@ -49,7 +49,7 @@ public final class WeirFilter extends HttpFilter {
     JsonObject take = describe(request);
     JsonObject decision;
     try {
-      decision = weir.decide(take).orElse(null);
+      decision = weir.take(take).orElse(null);
     } catch (Weir.Rejection rejection) {
       if (!List.of("path", "method").contains(rejection.field)) {
         throw rejection; // a mistake in the policy, the token or this filter

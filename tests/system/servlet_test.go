@@ -165,11 +165,12 @@ func newFilterProxy(t *testing.T) *filterProxy {
 // servletAPI is the URL of testdata/servlet/App.java.
 type servletAPI string
 
-func startServlet(t *testing.T, nodes ...string) (_ servletAPI, log fmt.Stringer) {
+// compileServlet compiles the example with a program of testdata/servlet, and returns the class path.
+func compileServlet(t *testing.T, program string) string {
 	classes := t.TempDir()
 	classPath := classes + string(os.PathListSeparator) + filepath.Join(servletJars(t), "*")
 	sources, _ := filepath.Glob(servletExample + "/*.java")
-	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", classPath, "-d", classes, "testdata/servlet/App.java")
+	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", classPath, "-d", classes, "testdata/servlet/"+program)
 	javac.Args = append(javac.Args, sources...)
 	for _, option := range quickJVM {
 		javac.Args = append(javac.Args, "-J"+option)
@@ -177,9 +178,12 @@ func startServlet(t *testing.T, nodes ...string) (_ servletAPI, log fmt.Stringer
 	if out, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
+	return classPath
+}
 
+func startServlet(t *testing.T, nodes ...string) (_ servletAPI, log fmt.Stringer) {
 	line := append([]string{"java"}, quickJVM...)
-	line = append(line, "-cp", classPath, "App", t.TempDir(), servletToken)
+	line = append(line, "-cp", compileServlet(t, "App.java"), "App", t.TempDir(), servletToken)
 	tomcat := nodetest.RunLine(t, nil, append(line, nodes...)...)
 	eventually(t, "Tomcat prints its port", func() bool { return strings.HasSuffix(tomcat.Stdout.String(), "\n") })
 	return servletAPI("http://127.0.0.1:" + strings.TrimSpace(tomcat.Stdout.String())), tomcat.Stderr
