@@ -11,7 +11,7 @@ import (
 // nginx refuses a shared zone of less than eight pages, and some arm64 systems have pages of 64 KiB.
 func TestZonesOfNginxSuitLargeMemoryPages(t *testing.T) {
 	zones := regexp.MustCompile(`\bzone[= ]\w+[: ](\d+)([km]?)`).FindAllStringSubmatch(nodetest.ReadFile(t, "../docs/proxies/nginx.conf"), -1)
-	same(t, "zones", len(zones), 2)
+	same(t, "zones", len(zones), 3)
 	for _, zone := range zones {
 		size, _ := strconv.Atoi(zone[1])
 		size <<= map[string]int{"k": 10, "m": 20}[zone[2]]

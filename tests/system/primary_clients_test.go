@@ -136,7 +136,7 @@ func nginxFor(f *fleet, isPrimary bool, edits [][2]string) *proxied {
 		hosts = append(hosts, host)
 		if isPrimary {
 			advice := regexp.MustCompile("server " + role + ".*\n").FindString(file)
-			edits = append(edits, [2]string{strings.ReplaceAll(kind.node, "127.0.0.1", host), strings.Replace(advice, role, host, 1)})
+			edits = append(edits, [2]string{strings.ReplaceAll(kind.node, "127.0.0.1", host), strings.ReplaceAll(advice, role, host)})
 		}
 	}
 	p := &proxied{t: f.t, net: nodetest.NewLoopback(f.t)}
