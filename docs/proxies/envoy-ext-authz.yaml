@@ -135,6 +135,7 @@ static_resources:
               - endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 3000}}}
 
     - name: weir
+      connect_timeout: 3s # the default would leave no time to ask another node
       load_assignment:
         cluster_name: weir
         endpoints:

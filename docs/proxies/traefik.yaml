@@ -44,7 +44,8 @@ http:
     weir-bad-token: # clients must not see the 401 with which weir asks Traefik for a token
       errors: {status: ["401"], statusRewrites: {"401": 500}, service: noop@internal}
     weir-retry: # not 503, which may be a refusal
-      retry: {attempts: 3, status: ["502", "504"], timeout: 4s}
+      # These statuses include network errors. Traefik's own retry of those answers 200 when the timeout is over.
+      retry: {attempts: 3, status: ["502", "504"], timeout: 4s, disableRetryOnNetworkError: true}
 
   services:
     api:

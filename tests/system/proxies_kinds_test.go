@@ -86,7 +86,7 @@ func proxyKinds() map[string]proxyKind {
 			hops:    2,
 			node:    "              - endpoint: {address: {socket_address: " + envoyAddress("127.0.0.1", 8080) + "}}\n",
 			brisk:   [][2]string{{"max_interval: 3s", "max_interval: 1s"}},
-			patient: [][2]string{{"timeout: 5s", "timeout: 60s"}, {"max_interval: 3s", "max_interval: 60s"}, {"0.5s", "60s"}}, unaware: unaware,
+			patient: [][2]string{{"timeout: 5s", "timeout: 60s"}, {": 3s", ": 60s"}, {"0.5s", "60s"}}, unaware: unaware,
 			others: [][2]string{
 				{"# failure_mode_allow", "failure_mode_allow"}, {"# authorization_", "authorization_"}, {"TOKEN", nodetest.DecideToken},
 				{"# xff_num", "xff_num"},
