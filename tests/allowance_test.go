@@ -231,7 +231,7 @@ func TestBadAllowanceBodiesNameTheFault(t *testing.T) {
 		{"login_password", `{"subject":{"email":"a@b.c","ip":"192.0.2.1"},"action":"fail"}`, 400, "action"},
 		{"login_password", `{"subject":{"email":"a@b.c","ip":"192.0.2.1"},"delay":"1s"}`, 400, "delay"},
 		{"login_password", `{"subject":{"email":"a@b.c","ip":"192.0.2.1"},"test":{}}`, 400, "test"},
-		{"login_password", `{"subject":[]}`, 400, "subject"},
+		{"login_password", `{"subject":["a"]}`, 400, "subject"},
 		{"login_password", `[{"subject":{"email":"a@b.c","ip":"192.0.2.1"}}`, 400, ""},
 		{"login_password", `{"subject":{"email":"a@b.c","ip":"192.0.2.1"}}x`, 400, ""},
 		{"login_password", ``, 400, ""},

@@ -79,6 +79,7 @@ func (r *Requests) Read(body []byte) error {
 	for _, text := range texts {
 		next := r.Next()
 		next.Err = Decode(text, &next.Request)
+		dropUnsetLists(&next.Request)
 	}
 	return nil
 }
@@ -101,6 +102,7 @@ func (r *Requests) readFast(text string) bool {
 		if !in.request(&next.Request) {
 			return false
 		}
+		dropUnsetLists(&next.Request)
 		if !r.IsArray || !in.eat(',') {
 			break
 		}

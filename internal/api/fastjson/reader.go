@@ -153,9 +153,9 @@ func (r *reader) value(into any) bool {
 		*into = make(map[string]int64)
 		return readPairs(r, *into)
 	case *policy.Caller:
-		return r.caller(into)
+		return r.empty() || r.caller(into)
 	case *policy.Subject:
-		return r.subject(into)
+		return r.empty() || r.subject(into)
 	case *[]policy.Limit:
 		return r.limits(into)
 	}
@@ -255,11 +255,12 @@ func (r *reader) integer(into *int64) bool {
 }
 
 func (r *reader) list(into *[]string) bool {
+	if r.empty() {
+		*into = []string{} // an empty list differs from a missing one
+		return true
+	}
 	if !r.eat('[') {
 		return false
-	}
-	if r.strings == nil {
-		r.strings = []string{} // so that an empty list differs from a missing one
 	}
 	from := len(r.strings)
 	for !r.eat(']') {
@@ -281,7 +282,7 @@ const maxPairs = 32
 // readPairs reads an object with any names into an empty map. Its strings are IDs.
 func readPairs[V string | int64](r *reader, into map[string]V) bool {
 	if !r.eat('{') {
-		return false
+		return r.empty()
 	}
 	for !r.eat('}') {
 		var name string

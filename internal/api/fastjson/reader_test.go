@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,6 +19,7 @@ var usualTexts = []string{
 	`{}`, `{"method":"GET","path":"/a/7","costs":{"a":0,"b":7},"peek":true}`,
 	`{"action":"impose","subject":{"email":"e","ip":"i","account":"a","ticket":"t","channel":"c","guild":"g","message":"m","reporter":"r","phone":"p","code":"o","interval":30,"changed":false,"bot":true,"bypass":true,"guild_channel":false,"path":"x"},"delay":"45s","locale":"l","accept_language":"al"}`,
 	`{"caller":{"account":18446744073709551616,"application":0},"params":{"a": -7 }}`, `{"subject":{"guild":42}}`,
+	`{"params":[],"limits":[ ],"costs":[],"when":{},"undo":{ },"caller":{"flags":{}}}`, `{"caller":[]}`, `{"subject":[]}`,
 	`{"subject":{"interval":0}}`, `{"subject":{"interval":9223372036854775807}}`,
 }
 
@@ -30,6 +32,7 @@ var unusualTexts = []string{
 	"{\"route\":\"\xff\"}", "{\"\xff\":\"a\"}", "{\"params\":{\"\xc0\x80\":\"a\"}}", "{\"route\":\"a\x00\"}", "{\"route\":\"a\n\"}", `{"route":"\ud800"}`, `{"route":"\u0041"}`, `{"route":"a`,
 	`{"subject":{"interval":-1}}`, `{"subject":{"interval":01}}`, `{"subject":{"interval":1.0}}`, `{"subject":{"interval":1e1}}`, `{"subject":{"interval":9223372036854775808}}`, `{"subject":{"interval":}}`, `{"subject":{"interval":1`,
 	`{"params":{"a":01}}`, `{"params":{"a":-}}`, `{"params":{"a":- 1}}`, `{"params":{"a":1.0}}`, `{"params":{"a":1"b":2}}`, `{"caller":{"account":1e1}}`, `{"caller":{"account":`,
+	`{"params":[}}`, `{"when":{]}`, `{"when":[{}}`, `{"caller":[{}}`, `{"params":["a"]}`, `{"when":{"a":"b"}}`, `{"cost":[]}`,
 	`{"subject":{"bot":null}}`, `{"subject":{"email":"a","email":"b"}}`, `{"test":{"enforce":true}}`,
 }
 
@@ -37,6 +40,7 @@ var unusualTexts = []string{
 var arrays = []string{
 	`[{"route":"GET /a","caller":{"account":"1"}},{"buckets":["a"],"action":"peek"}]`, "\n[ {} , {\"params\":{\"id\":\"42\"}} ] ", `[{}]`, `[]`, `[{},]`, `[{}`, `[{}]]`, `[{}] x`,
 	`[{"route":"GET /a"},7,null,"x",[]]`, `[{"action":"peek","action":"peek"}]`, `[{"allowed":true}]`, "[{},{\"route\":\"\xff\"}]",
+	`[[]]`, `[{"route":"r","buckets":{},"undo":[]},{"action":"refund","undo":{}}]`,
 	listOf(1000, `{}`), listOf(1001, `{}`), listOf(1000, `{`), listOf(500, `{"buckets":["a"],"action":"peek"},{"buckets":["a"]}`),
 }
 
@@ -85,6 +89,11 @@ func FuzzReader(f *testing.F) {
 			f.Add([]byte(text))
 		}
 	}
+	for _, of := range requestTypes {
+		for _, text := range append(emptyTexts(of, "[]"), emptyTexts(of, "{}")...) {
+			f.Add([]byte(text))
+		}
+	}
 	f.Fuzz(func(t *testing.T, text []byte) {
 		if got, ok := readRequest(string(text)); ok {
 			agree(t, text, &got, new(policy.Request), new(policy.Request))
@@ -99,11 +108,18 @@ func FuzzReader(f *testing.F) {
 				t.Fatalf("%q: read as %d requests, but %v of %d", text, len(r.List), err, len(elements))
 			}
 			for i, element := range elements {
-				agree(t, element, &r.List[i].Request, new(policy.Request), new(policy.Request))
+				alone, _ := readRequest(string(element))
+				agree(t, element, &alone, new(policy.Request), new(policy.Request))
+				dropUnsetLists(&alone)
+				if got := r.List[i].Request; !reflect.DeepEqual(got, alone) {
+					t.Fatalf("%q was read as %+v in its array, not as %+v", element, got, alone)
+				}
 			}
 		}
 	})
 }
+
+var emptyValue = regexp.MustCompile(`^(\[\s*\]|\{\s*\})`)
 
 // agree checks that Decode and encoding/json read the text like the reader.
 func agree(t *testing.T, text []byte, got, strict, standard any) {
@@ -116,6 +132,8 @@ func agree(t *testing.T, text []byte, got, strict, standard any) {
 	var mismatch *json.UnmarshalTypeError
 	if err := dec.Decode(standard); errors.As(err, &mismatch) && mismatch.Value == "number" && mismatch.Type.Kind() == reflect.String {
 		standard = strict // encoding/json reads no integer IDs
+	} else if mismatch != nil && emptyValue.Match(text[max(0, mismatch.Offset-1):]) {
+		standard = strict // nor empty collections with the other bracket
 	} else if err != nil {
 		t.Fatalf("%q was read, but %v", text, err)
 	}

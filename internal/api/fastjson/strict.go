@@ -14,7 +14,7 @@ import (
 )
 
 var strictOptions = json.JoinOptions(json.RejectUnknownMembers(true), json.WithUnmarshalers(json.JoinUnmarshalers(
-	json.UnmarshalFromFunc(decodeStrings), json.UnmarshalFromFunc(decodeLimits),
+	emptyUnmarshalers, json.UnmarshalFromFunc(decodeStrings), json.UnmarshalFromFunc(decodeLimits),
 	json.UnmarshalFromFunc(decodeID), json.UnmarshalFromFunc(decodeWhole),
 )))
 

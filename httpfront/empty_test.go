@@ -1,0 +1,64 @@
+package httpfront
+
+import (
+	"strings"
+	"testing"
+
+	"weir/httpfront/server"
+)
+
+const emptyRules = `version: 1
+buckets: {b: {limit: 9, period: month, key: []}}
+routes: {GET /b: [b]}
+`
+
+// PHP writes an empty map as [], Lua an empty list as {}, and generated clients send the lists that a program has not set.
+func TestEmptyCollectionsMayHaveEitherBracket(t *testing.T) {
+	n := newFront(t, setup{rules: emptyRules})
+	n.open()
+	decide := func(body string) string {
+		return string(n.front.decide(&server.Request{Context: t.Context(), Body: []byte(body)}).Body)
+	}
+	const (
+		route  = `"route":"GET /b",`
+		charge = route + `"action":"charge",`
+		refund = route + `"action":"refund",`
+
+		spent, unchanged, refunded = `"used":3`, `"used":2`, `"used":1`
+	)
+	for _, c := range []struct{ fields, used, detail string }{
+		{route + `"params":[]`, spent, ""},
+		{route + `"limits" : [ ]`, spent, ""},
+		{route + `"costs":[]`, spent, ""},
+		{route + `"caller":[]`, spent, ""},
+		{route + `"caller":{"flags":{}}`, spent, ""},
+		{route + `"when":{},"receipts":{}`, spent, ""},
+		{route + `"buckets":[]`, spent, ""},
+		{`"method":"GET","path":"/b","buckets":{}`, spent, ""},
+		{route + `"undo":[]`, spent, ""},
+		{charge + `"undo":[],"buckets":[]`, spent, ""},
+		{charge + `"undo":{}`, spent, ""},
+		{refund + `"buckets":[]`, refunded, ""},
+		{refund + `"costs":{}`, unchanged, ""},
+		{refund + `"costs":[]`, unchanged, ""},
+
+		{refund + `"undo":[]`, unchanged, "name at least one bucket"},
+		{refund + `"undo":{}`, unchanged, "name at least one bucket"},
+		{`"buckets":{}`, unchanged, "name at least one bucket"},
+		{route + `"params":["a"]`, unchanged, "an object is wanted, not an array"},
+		{route + `"costs":[[]]`, unchanged, "an object is wanted, not an array"},
+		{route + `"when":{"0":"a"}`, unchanged, "an array is wanted, not an object"},
+		{route + `"params":{"a":[]}`, unchanged, "a string is wanted, not an array"},
+	} {
+		for _, form := range []string{`{…}`, `[{…}]`, `{…,"email":null}`} { // only the strict reader reads null
+			decide(`[{` + route + `"action":"reset"},{"route":"GET /b"},{"route":"GET /b"}]`)
+			body := strings.Replace(form, "…", c.fields, 1)
+			_, detail, _ := strings.Cut(decide(body), `"detail":"`)
+			detail, _, _ = strings.Cut(detail, `"`)
+			same(t, body, detail, c.detail)
+			if got := decide(`{` + route + `"action":"peek"}`); !strings.Contains(got, c.used) {
+				t.Errorf("after %s: got %s, want %s", body, got, c.used)
+			}
+		}
+	}
+}
