@@ -4,6 +4,7 @@ package system
 
 import (
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,6 +33,21 @@ func TestPythonProgramOfPagePrintsWhatItSays(t *testing.T) {
 	if want := blocks[at+1].Text; err != nil || string(printed) != want {
 		t.Errorf("%v\n got %s\nwant %s", err, printed, want)
 	}
+}
+
+// Without the header the client closes first, and its host then cannot use that port for a minute.
+func TestPythonProgramOfPageLetsTheNodeClose(t *testing.T) {
+	needs(t, "python3")
+	t.Parallel()
+	weir := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		same(t, "Connection", r.Header.Get("Connection"), "close")
+		w.Write([]byte(`{"allowed":true}`))
+	}))
+	defer weir.Close()
+	_, blocks := nodetest.ReadPage(t, "../../docs/asking.md")
+	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "python" })
+	program := strings.NewReplacer("127.0.0.1:8080", weir.Listener.Addr().String(), "timeout=0.3", "timeout=60").Replace(blocks[at].Text)
+	same(t, "output", strings.TrimSpace(outputIn(t, ".", "python3", "-c", program)), "go ahead\ngo ahead\ngo ahead")
 }
 
 func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
