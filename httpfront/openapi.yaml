@@ -2,6 +2,8 @@
 # of endpoints and with real requests and answers, and report missing parts. The schemas of
 # answers allow further members, because later versions may add some; the tests do not.
 # openapi-custom.yaml opens the types that a policy can change.
+# For openapi-generator, no path has its own servers, which would overrule the client's host. A boolean has
+# x-const instead of const, with which Java and Rust would not compile. The tests enforce it like const.
 openapi: 3.1.0
 info:
   title: weir
@@ -14,15 +16,19 @@ info:
     `allowed`, and is `application/problem+json` (RFC 9457). An error is never a 429. If no node answers at all, your API must choose
     between allowing the request and refusing it. (Only `/v1/forward-auth` answers with the refusal itself.)
 
-    **Two ports.** API servers use the API port (`--http`), operators the admin port (`--admin`). The `servers` of each path show its
-    port.
+    **Two ports.** API servers use the API port (`--http`), operators the admin port (`--admin`). The `x-ports` of each path say which
+    ports serve it. Give your client the URL of that port.
 
     **Requests are checked strictly.** An unknown or duplicate member is a 400 whose `field` names it; `null` counts as left out.
     Later versions may add fields and values to answers, so ignore unknown ones. An ID that this document types as a string may
-    also be sent as an integer.
+    also be sent as an integer. On the API port, a field's empty object may be `[]`, and its empty list `{}`. Empty `buckets` beside
+    `route` or `path`, and an empty `undo` outside a refund, count as left out.
 
     **A policy can add credentials, and choose the headers, status and body of its responses.** A node with such a policy serves this
     document with open types for them. So generate clients from a node that runs your policy.
+
+    **For Java, openapi-generator needs two options.** Without `--model-name-mappings Override=CustomerOverride`, the client does not
+    compile. Without `--additional-properties containerDefaultToNull=true`, it sends empty `costs`, with which a refund returns nothing.
 
     **Changes by operators are logged with their author,** and `/v1/history` lists those of a customer. The author is the name of the
     token, or else the query parameter `by`, such as `?by=anna`, or else the address of the client. On the API port, a reset, refund or
@@ -32,8 +38,7 @@ info:
     port answers malformed HTTP in plain text, also with 417, 501 or 505.
 
 servers:
-  - &api
-    url: http://127.0.0.1:8080
+  - url: http://127.0.0.1:8080
     description: The API port of a node, by default.
 
 tags:
@@ -61,11 +66,7 @@ security:
 
 paths:
   /v1/decide:
-    servers: &both
-      - *api
-      - &admin
-        url: http://127.0.0.1:8081
-        description: The admin port of a node, by default.
+    x-ports: [api, admin]
     post:
       operationId: decide
       tags: [Decisions]
@@ -193,6 +194,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/allowances/{operation}:
+    x-ports: [api]
     post:
       operationId: askAllowance
       tags: [Decisions]
@@ -286,6 +288,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/check:
+    x-ports: [api]
     post:
       operationId: check
       tags: [Decisions]
@@ -339,6 +342,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/refund:
+    x-ports: [api]
     post:
       operationId: refund
       tags: [Decisions]
@@ -373,6 +377,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/forward-auth:
+    x-ports: [api]
     get:
       operationId: forwardAuth
       x-any-method: true
@@ -467,6 +472,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/forward-auth/{path}:
+    x-ports: [api]
     get:
       operationId: forwardAuthByPath
       x-any-method: true
@@ -512,7 +518,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /openapi.json:
-    servers: [*api]
+    x-ports: [api]
     get:
       operationId: getDescription
       tags: [Health]
@@ -532,6 +538,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/ping:
+    x-ports: [api]
     post:
       operationId: ping
       tags: [Health]
@@ -568,7 +575,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /healthz:
-    servers: *both
+    x-ports: [api, admin]
     get:
       operationId: isAlive
       tags: [Health]
@@ -586,7 +593,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /readyz:
-    servers: *both
+    x-ports: [api, admin]
     get:
       operationId: isReady
       tags: [Health]
@@ -605,7 +612,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /healthcheck:
-    servers: *both
+    x-ports: [api, admin]
     get:
       operationId: healthcheck
       tags: [Health]
@@ -624,7 +631,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /metrics:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getMetrics
       tags: [Health]
@@ -653,7 +660,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/cluster:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getCluster
       tags: [Cluster]
@@ -681,7 +688,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/activity:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getActivity
       tags: [Cluster]
@@ -700,7 +707,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/top:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getTop
       tags: [Cluster]
@@ -723,7 +730,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/why:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: why
       tags: [Blocks]
@@ -799,7 +806,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/inspect:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: inspect
       tags: [Cluster]
@@ -832,7 +839,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/reset:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: reset
       tags: [Cluster]
@@ -882,7 +889,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/policy:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getPolicy
       tags: [Policy]
@@ -925,7 +932,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/policy/reload:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: reloadPolicy
       tags: [Policy]
@@ -958,7 +965,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/policy/preview:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: previewPolicy
       tags: [Policy]
@@ -1002,7 +1009,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/forget:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: forgetMember
       tags: [Cluster]
@@ -1045,7 +1052,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/dismiss:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: dismissLoss
       tags: [Cluster]
@@ -1086,7 +1093,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/backup:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getBackup
       tags: [Cluster]
@@ -1107,7 +1114,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/restore:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: restoreBackup
       tags: [Cluster]
@@ -1171,7 +1178,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/purge:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: purgeCounters
       tags: [Cluster]
@@ -1215,7 +1222,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/routes:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getRoutes
       tags: [Policy]
@@ -1279,7 +1286,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /rlconfig:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getEnvoyRules
       tags: [Policy]
@@ -1295,7 +1302,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/block:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: block
       tags: [Blocks]
@@ -1373,7 +1380,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/unblock:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: unblock
       tags: [Blocks]
@@ -1418,7 +1425,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/blocks:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: listBlocks
       tags: [Blocks]
@@ -1457,7 +1464,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/overrides:
-    servers: [*admin]
+    x-ports: [admin]
     post:
       operationId: setOverrides
       tags: [Overrides]
@@ -1573,7 +1580,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/history:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: listHistory
       tags: [Overrides]
@@ -1627,7 +1634,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/usage:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: listUsage
       tags: [Usage]
@@ -1676,7 +1683,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/customers:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: findCustomers
       tags: [Usage]
@@ -1710,7 +1717,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /v1/session:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getSession
       tags: [Status page]
@@ -1739,7 +1746,7 @@ paths:
         '503': {$ref: '#/components/responses/Unavailable'}
 
   /:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getPage
       tags: [Status page]
@@ -1759,62 +1766,62 @@ paths:
         '431': {$ref: '#/components/responses/LongHeaders'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /page.css:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageStyle, tags: [Status page], summary: Its style, security: [], responses: *page}
   /page.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageScript, tags: [Status page], summary: Its script, security: [], responses: *page}
   /limits.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageLimitsScript, tags: [Status page], summary: Its script for a caller's limits, security: [], responses: *page}
   /shared.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageSharedScript, tags: [Status page], summary: The helpers of its scripts, security: [], responses: *page}
   /bars.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageBarsScript, tags: [Status page], summary: Its script for the bars of limits, security: [], responses: *page}
   /changes.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageChangesScript, tags: [Status page], summary: Its script for sending changes, security: [], responses: *page}
   /csv.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageCsvScript, tags: [Status page], summary: Its script for CSV files, security: [], responses: *page}
   /customer.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageCustomerScript, tags: [Status page], summary: Its script for a customer's view, security: [], responses: *page}
   /form.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageFormScript, tags: [Status page], summary: Its script for adding overrides and blocks, security: [], responses: *page}
   /history.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageHistoryScript, tags: [Status page], summary: Its script for a customer's past, security: [], responses: *page}
   /refund.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageRefundScript, tags: [Status page], summary: Its script for refunds and resets, security: [], responses: *page}
   /overrides.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageOverridesScript, tags: [Status page], summary: Its script for listing overrides, security: [], responses: *page}
   /quotas.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageQuotasScript, tags: [Status page], summary: Its script for the fullest quotas, security: [], responses: *page}
   /refusals.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageRefusalsScript, tags: [Status page], summary: Its script for refusals, security: [], responses: *page}
   /search.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageSearchScript, tags: [Status page], summary: Its script for the search, security: [], responses: *page}
   /subjects.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageSubjectsScript, tags: [Status page], summary: Its script for names and URLs of customers, security: [], responses: *page}
   /top.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageTopScript, tags: [Status page], summary: Its script for the most refused and the busiest, security: [], responses: *page}
   /values.js:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getPageValuesScript, tags: [Status page], summary: Its script for amounts and dates, security: [], responses: *page}
 
   /debug/pprof/:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: listProfiles
       tags: [Profiles]
@@ -1830,7 +1837,7 @@ paths:
         '431': {$ref: '#/components/responses/LongHeaders'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /debug/pprof/allocs:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getAllocations
       tags: [Profiles]
@@ -1857,22 +1864,22 @@ paths:
         '431': {$ref: '#/components/responses/LongHeaders'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /debug/pprof/block:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getWaits, tags: [Profiles], summary: Where goroutines waited, parameters: *profileOf, responses: *profile}
   /debug/pprof/goroutine:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getGoroutines, tags: [Profiles], summary: The stacks of all goroutines, parameters: *profileOf, responses: *profile}
   /debug/pprof/heap:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getHeap, tags: [Profiles], summary: The memory in use, parameters: *profileOf, responses: *profile}
   /debug/pprof/mutex:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getHolders, tags: [Profiles], summary: Contended mutexes, parameters: *profileOf, responses: *profile}
   /debug/pprof/threadcreate:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getThreads, tags: [Profiles], summary: Where threads were created, parameters: *profileOf, responses: *profile}
   /debug/pprof/profile:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: profileProcessor
       tags: [Profiles]
@@ -1896,7 +1903,7 @@ paths:
           content: {text/plain: {}}
         '503': {$ref: '#/components/responses/Unavailable'}
   /debug/pprof/trace:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: traceProcess
       tags: [Profiles]
@@ -1905,7 +1912,7 @@ paths:
         - {name: seconds, in: query, description: How long to measure; 1 by default., schema: {type: number, minimum: 0}}
       responses: *measured
   /debug/pprof/cmdline:
-    servers: [*admin]
+    x-ports: [admin]
     get:
       operationId: getCommandLine
       tags: [Profiles]
@@ -1921,7 +1928,7 @@ paths:
         '431': {$ref: '#/components/responses/LongHeaders'}
         '503': {$ref: '#/components/responses/Unavailable'}
   /debug/pprof/symbol:
-    servers: [*admin]
+    x-ports: [admin]
     get: {operationId: getSymbols, tags: [Profiles], summary: The functions at the addresses in the query, responses: *plain}
 
 components:
@@ -2073,7 +2080,7 @@ components:
           description: A route, written as in the policy. The request counts in all its buckets, in order. `"*"` of the policy serves all others.
           type: string
           examples: ['GET /guilds/:guild_id/emojis']
-        method: {description: 'With `path`: the method that the client sent.', type: string}
+        method: {description: 'With `path`: the method by which your framework routes the request.', type: string}
         path: {description: 'Instead of `route`: the path as the client sent it. weir finds its route and parameters.', type: string}
         buckets:
           description: 'Instead of `route`: the names of buckets of the policy, to count in this order.'
@@ -2369,19 +2376,19 @@ components:
         never:
           description: 'Only present as `true`: the cost is above the limit, so waiting does not help.'
           type: boolean
-          const: true
+          x-const: true
         assumed:
           description: 'Only present as `true`, after `known`: the period is not reported, so another billing day or limit may select another answer.'
           type: boolean
-          const: true
+          x-const: true
         unlimited:
           description: 'Only present as `true`: the plan is unlimited, and the reported bucket only counts. The answer to a take leaves such a bucket out.'
           type: boolean
-          const: true
+          x-const: true
         enforced:
           description: 'Only present as `false`: the policy only tries this limit out, and `allowed` shows its result.'
           type: boolean
-          const: false
+          x-const: false
 
     AllowanceRequest:
       type: object
@@ -2488,7 +2495,7 @@ components:
       properties:
         code: {description: 'The code of the rule; `INVALID_FORM_BODY` if there are `errors`.', type: string}
         message: {description: A text in the language of the request., type: string}
-        global: {type: boolean, const: false}
+        global: {type: boolean, x-const: false}
         retry_after: {description: Seconds., type: number, minimum: 0.001}
         resend_available_in: {description: 'The same, for a resend.', type: integer, minimum: 1}
         errors:
@@ -2747,7 +2754,7 @@ components:
         key: {description: 'Params by name, and `account`, `credential`, `application` or `route`.', type: object, additionalProperties: {type: string}}
         used: {description: 'It can exceed the limit. In a window it is the used share, in units of the present limit.', type: integer, format: int64, minimum: 0}
         limit: {description: The limit of its last take; in a running period with the overrides in force., type: integer, format: int64, minimum: 0}
-        unlimited: {description: 'Only present as `true`: the plan is unlimited, and `limit` is the highest there is.', type: boolean, const: true}
+        unlimited: {description: 'Only present as `true`: the plan is unlimited, and `limit` is the highest there is.', type: boolean, x-const: true}
         plan: {description: Only in `/v1/usage`. The flag that the customer has in this bucket., type: string}
         starts: {description: Only of a period., type: string, format: date-time}
         ends: {description: When the whole limit is back. Absent for slots and for an empty window., type: string, format: date-time}
@@ -3280,7 +3287,7 @@ components:
       type: object
       required: [allowed, headers, effects, degraded, buckets]
       properties:
-        allowed: {type: boolean, const: true}
+        allowed: {type: boolean, x-const: true}
         headers: {$ref: '#/components/schemas/DecisionHeaders'}
         effects: {type: array, maxItems: 0, items: {type: string}}
         degraded: {$ref: '#/components/schemas/Degraded'}
@@ -3290,7 +3297,7 @@ components:
       type: object
       required: [allowed, status, headers, body, effects, degraded, buckets]
       properties:
-        allowed: {type: boolean, const: false}
+        allowed: {type: boolean, x-const: false}
         status: {type: integer, const: 429}
         headers: {$ref: '#/components/schemas/DecisionHeaders'}
         body:
@@ -3311,7 +3318,7 @@ components:
       type: object
       required: [allowed, status, headers, body, effects, degraded, buckets]
       properties:
-        allowed: {type: boolean, const: false}
+        allowed: {type: boolean, x-const: false}
         status: {type: integer, const: 403}
         headers: {type: object, maxProperties: 0}
         body:
@@ -3328,7 +3335,7 @@ components:
       type: object
       required: [allowed, headers, effects, degraded, buckets]
       properties:
-        allowed: {type: boolean, const: true}
+        allowed: {type: boolean, x-const: true}
         headers: {type: object, maxProperties: 0}
         effects: {type: array, maxItems: 0, items: {type: string}}
         degraded: {$ref: '#/components/schemas/Degraded'}
@@ -3341,7 +3348,7 @@ components:
       type: object
       required: [allowed, status, headers, body, effects, degraded, buckets]
       properties:
-        allowed: {type: boolean, const: false}
+        allowed: {type: boolean, x-const: false}
         status: {type: integer, enum: [400, 403, 429]}
         headers: {$ref: '#/components/schemas/DecisionHeaders'}
         body:
@@ -3350,7 +3357,7 @@ components:
           properties:
             code: {type: string}
             message: {type: string}
-            global: {type: boolean, const: false}
+            global: {type: boolean, x-const: false}
             retry_after: {type: number, minimum: 0.001}
             resend_available_in: {type: integer, minimum: 1}
             errors:

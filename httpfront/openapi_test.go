@@ -20,9 +20,9 @@ import (
 	"weir/policy/file"
 )
 
-// servers are the URLs of the listeners in the description.
-var servers = map[server.Listener][]string{
-	server.OnAPI: {"http://127.0.0.1:8080"}, server.OnAdmin: {"http://127.0.0.1:8081"}, server.OnAPI | server.OnAdmin: {"http://127.0.0.1:8080", "http://127.0.0.1:8081"},
+// ports are the names of the listeners in the description.
+var ports = map[server.Listener][]string{
+	server.OnAPI: {"api"}, server.OnAdmin: {"admin"}, server.OnAPI | server.OnAdmin: {"api", "admin"},
 }
 
 // The description has exactly the endpoints that exist, with listener and role.
@@ -34,10 +34,10 @@ func TestDescriptionOfEndpoints(t *testing.T) {
 	roles := map[server.Role]string{server.RoleNone: "", server.RoleDecide: "decide", server.RoleMetrics: "metrics", server.RoleAdmin: "admin", server.RoleOverrides: "overrides"}
 	var served, described []string
 	for _, e := range newFront(t, setup{rules: oneBucket, forwardAuth: true}).front.endpoints() {
-		served = append(served, fmt.Sprintf("%s %s, role %q, servers %s", e.Method, e.Path, roles[e.Role], servers[e.Listener]))
+		served = append(served, fmt.Sprintf("%s %s, role %q, ports %s", e.Method, e.Path, roles[e.Role], ports[e.Listener]))
 	}
 	for _, o := range d.Operations {
-		described = append(described, fmt.Sprintf("%s %s, role %q, servers %s", o.Method, o.Path, o.Role, o.Servers))
+		described = append(described, fmt.Sprintf("%s %s, role %q, ports %s", o.Method, o.Path, o.Role, o.Ports))
 	}
 	for _, row := range served {
 		if !slices.Contains(described, row) {
@@ -231,7 +231,7 @@ func (s *sightings) breakHandlers() {
 func (s *sightings) stall(t *testing.T, w *world) {
 	n := w.serving(setup{rules: oneBucket, forwardAuth: true})
 	for _, o := range s.document.Operations {
-		if !slices.Contains(o.Servers, servers[server.OnAPI][0]) {
+		if !slices.Contains(o.Ports, ports[server.OnAPI][0]) {
 			continue
 		}
 		c, began := n.dial(n.api), time.Now()

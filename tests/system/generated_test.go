@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,13 +19,7 @@ import (
 func TestGeneratedClientsGetTypedDecisions(t *testing.T) {
 	needsJavaScript(t)
 	t.Parallel()
-	var commands []string
-	_, blocks := nodetest.ReadPage(t, "../../docs/api.md")
-	for _, block := range blocks {
-		if block.Language == "bash" {
-			commands = append(commands, splitLines(block.Text)...)
-		}
-	}
+	commands := generatorCommands(t)
 	folder := t.TempDir()
 	if err := os.CopyFS(folder, os.DirFS("testdata/generated")); err != nil {
 		t.Fatal(err)
@@ -52,6 +47,62 @@ func TestGeneratedClientsGetTypedDecisions(t *testing.T) {
 			same(t, "decisions", shell(t, in, client.run), "allowed\nrefused 429 user RATE_LIMITED\nerror 400 route\n")
 		})
 	}
+}
+
+// Each program gets a host other than the document's, and a token. It takes three times under a limit of two,
+// and sends a refund, a check and an allowance.
+func TestGeneratedClientsOfOpenAPIGeneratorAskTheirHost(t *testing.T) {
+	needs(t, "java", "mvn")
+	t.Parallel()
+	folder := t.TempDir()
+	if err := os.CopyFS(folder, os.DirFS("testdata/generated/openapi-generator")); err != nil {
+		t.Fatal(err)
+	}
+	l := nodetest.NewLoopback(t)
+	nodetest.Run(t, nil, l.Flags(1, "--policy", filepath.Join(folder, "policy.yaml"), "--tokens-file", tokensOfTests(t))...).AwaitReady()
+	url := "http://" + l.At(1, 8080)
+	quickly := "export JAVA_TOOL_OPTIONS=\"$JAVA_TOOL_OPTIONS " + strings.Join(quickJVM, " ") + "\"; "
+	commands := generatorCommands(t)
+	commandWith := func(part string) string {
+		return quickly + commands[slices.IndexFunc(commands, func(c string) bool { return strings.Contains(c, part) })]
+	}
+	shell(t, folder, commandWith("mvn "))
+
+	// A client that ignores its host must not reach a node of the developer. So the document names a closed port of this test.
+	_, document := nodetest.Get(t, url+"/openapi.json")
+	saved := tempFile(t, "openapi.json", strings.ReplaceAll(document, "//127.0.0.1:", "//"+l.Host(2)+":"))
+	local := strings.NewReplacer("http://127.0.0.1:8080/openapi.json", saved, "-jar ", "-jar ../")
+
+	for _, client := range []struct{ language, program, build, run string }{
+		{"php", "php", "", "php main.php"},
+		{"ruby", "ruby", "", "ruby -I weir/lib main.rb"},
+		{"python", "pip3", "pip3 install -q --no-compile --target lib -r weir/requirements.txt", "PYTHONPATH=weir:lib python3 main.py"},
+		{
+			"java", "javac", "mvn -B -q -f weir compile dependency:copy-dependencies -DincludeScope=compile",
+			"java -cp 'weir/target/classes:weir/target/dependency/*' Main.java",
+		},
+	} {
+		t.Run(client.language, func(t *testing.T) {
+			needs(t, client.program)
+			t.Parallel()
+			in := filepath.Join(folder, client.language)
+			shell(t, in, local.Replace(commandWith("-g "+client.language)))
+			shell(t, in, quickly+client.build)
+			const want = "allowed\nallowed\nrefused 429 user RATE_LIMITED\nrefund 1\ncheck 4\nallowance 2\n"
+			same(t, "answers", shell(t, in, quickly+client.run+" "+url+" "+nodetest.DecideToken), want)
+		})
+	}
+}
+
+// generatorCommands returns the commands of docs/api.md that generate clients.
+func generatorCommands(t *testing.T) (commands []string) {
+	_, blocks := nodetest.ReadPage(t, "../../docs/api.md")
+	for _, block := range blocks {
+		if block.Language == "bash" {
+			commands = append(commands, splitLines(strings.ReplaceAll(block.Text, "\\\n", ""))...)
+		}
+	}
+	return commands
 }
 
 // shell runs a command in a folder, and returns its output.

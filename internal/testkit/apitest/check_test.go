@@ -69,6 +69,7 @@ func TestCheckFindsDifferences(t *testing.T) {
 		{"an unknown header in a decision", answered(200, strings.Replace(refusal, "Retry-After", "Retry", 1)), "'Retry'"},
 		{"a header in a decision with a text instead of a number", answered(200, strings.Replace(refusal, `"10"`, `"soon"`, 1)), "'soon' does not match pattern"},
 		{"another type", answered(200, strings.Replace(decision, `"remaining":0`, `"remaining":"0"`, 1)), "got string, want integer"},
+		{"another constant", answered(200, strings.Replace(decision, `"limit":1`, `"limit":1,"never":false`, 1)), "value must be true"},
 		{"no JSON", answered(200, decision[1:]), "invalid character"},
 		{"another status", answered(418, unready), "there is no answer 418"},
 		{"another content type", answered(200, decision, "Content-Type", "text/html"), "there is no content text/html"},

@@ -8,6 +8,7 @@ package apitest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -32,7 +33,7 @@ type Document struct {
 // Operation is one method of one path.
 type Operation struct {
 	Method, Path string   // the method is ANY for an x-any-method operation
-	Servers      []string // URLs
+	Ports        []string // api, admin or both
 	Role         string   // of the token that a caller needs; empty: none
 
 	request *jsonschema.Schema // schema of the body; nil: no body
@@ -92,12 +93,15 @@ func Read(text []byte) (*Document, error) {
 }
 
 // closeAnswers forbids members that the schema of an object does not name, unless the schema
-// has additionalProperties.
+// has additionalProperties. It also enforces x-const like const.
 func closeAnswers(node any) {
 	switch node := node.(type) {
 	case map[string]any:
 		if node["type"] == "object" && node["properties"] != nil && node["additionalProperties"] == nil {
 			node["additionalProperties"] = false
+		}
+		if value, ok := node["x-const"]; ok {
+			node["const"] = value
 		}
 		for _, value := range node {
 			closeAnswers(value)
@@ -113,12 +117,16 @@ func (d *Document) operation(method, path string, item map[string]any) (*Operati
 	node, _ := item[method].(map[string]any)
 	o := &Operation{Method: strings.ToUpper(method), Path: path, answers: make(map[int]*answer)}
 	for _, of := range []map[string]any{d.root, item, node} { // the innermost value counts
-		if servers, ok := of["servers"].([]any); ok {
-			o.Servers = texts(servers, "url")
-		}
 		if security, ok := of["security"].([]any); ok {
 			o.Role = strings.Join(texts(security, "token"), " or ")
 		}
+	}
+	if item["servers"] != nil || node["servers"] != nil {
+		return nil, errors.New("servers would overrule the host that a generated client is given; use x-ports")
+	}
+	ports, _ := item["x-ports"].([]any)
+	for _, port := range ports {
+		o.Ports = append(o.Ports, fmt.Sprint(port))
 	}
 	if node["x-any-method"] == true {
 		o.Method = anyMethod

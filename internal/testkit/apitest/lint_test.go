@@ -101,6 +101,7 @@ func TestLintFindsFaults(t *testing.T) {
 	}
 	for _, fault := range []struct{ what, of, to string }{
 		{"a reference to nothing", "schemas/Thing'", "schemas/Think'"},
+		{"a path with its own servers", "    get:", "    servers: [{url: /}]\n    get:"},
 		{"an example that is too large", "size: 3", "size: 10"},
 		{"an example with a member too many", "size: 3", "size: 3, colour: red"},
 		{"an example of a schema that is too large", "size: 4", "size: 10"},
