@@ -21,7 +21,7 @@ import (
 )
 
 // Jupyter's server runs behind nginx with the policy and the lines of the recipe.
-func TestRealApplicationWorksBehindRecipe(t *testing.T) {
+func TestApplicationWorksBehindRecipe(t *testing.T) {
 	needs(t, "python3", "nginx")
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, docs+"recipes/unchanged-app.md")
@@ -60,7 +60,7 @@ func TestRealApplicationWorksBehindRecipe(t *testing.T) {
 	same(t, "a download beyond the limit", fmt.Sprint(status), "429")
 }
 
-func TestRealApplicationsOnNode(t *testing.T) {
+func TestFrameworksOfNode(t *testing.T) {
 	needsJavaScript(t)
 	t.Parallel()
 	folder := t.TempDir()

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -29,6 +30,7 @@ const (
 // The incidents are a deployment, a crash, a node that hangs, and a stop of all nodes, each while
 // callers send requests.
 func TestIncidentsRefillNoBucket(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	end := quiet + sizeOf(t, "WEIR_TEST_KEYS", 1_000)
 	dir := t.TempDir()

@@ -6,6 +6,6 @@
 //
 //	go -C tests/system test -tags system
 //
-// The tag noslow leaves out files that only scripts/test --slow needs. Only those may import a module that weir's own go.mod
-// lacks, because scripts/test compiles the others as a part of weir's module.
+// A file of slow tests has the constraint !noslow, and scripts/test leaves it to --slow and --all. Only such a file may import a
+// module that weir's own go.mod lacks, because scripts/test compiles the others as a part of weir's module.
 package system

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -214,6 +215,7 @@ func (e *envoy) underLoad(event func()) int {
 
 // With failure_mode_deny, each call that no node answers would be a 500.
 func TestEnvoyLosesNoRequestWhenNodesRestartOrDie(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	e := startEnvoy(t, 3, []string{"--envoy-headers"}, denyOnFailure)
 	same(t, "three nodes share a limit", e.statuses(4, "a"), "200 200 200 429")

@@ -49,7 +49,7 @@ func TestMonthEnds(t *testing.T) {
 `
 
 // The fixtures run outside the checkout.
-func TestRealApplicationsUseTheFixturesOfTheManual(t *testing.T) {
+func TestFixturesOfTheManualWork(t *testing.T) {
 	needs(t, "node")
 	t.Parallel()
 	fixture := func(language string) string {

@@ -197,7 +197,7 @@ func getForwarded(url, address string) string {
 	return fmt.Sprintf("%d %s %s", status, response.Header.Get("X-Left"), body)
 }
 
-func TestRealApplicationsInGo(t *testing.T) {
+func TestFrameworksOfGo(t *testing.T) {
 	for name, serve := range map[string]framework{"chi": serveChi, "Echo": serveEcho, "Gin": serveGin, "Fiber": serveFiber} {
 		t.Run(name+" refuses despite forged addresses", func(t *testing.T) {
 			var runs atomic.Int32
@@ -231,7 +231,7 @@ func TestRealApplicationsInGo(t *testing.T) {
 	}
 }
 
-func TestRealApplicationInFiberKeepsItsOwnHeader(t *testing.T) {
+func TestFiberKeepsItsOwnHeader(t *testing.T) {
 	app := limitedFiber(frameworksClient(t), weir.Options{})
 	app.Get("/two", func(c fiber.Ctx) error {
 		c.Set("X-Left", "own")
@@ -254,7 +254,7 @@ func threeStatuses(url, address string) string {
 	return fmt.Sprint(statuses)
 }
 
-func TestRealApplicationBehindRealIPCountsByAddress(t *testing.T) {
+func TestHandlerBehindRealIPCountsByAddress(t *testing.T) {
 	//lint:ignore SA1019 applications still use it
 	site := serveHandler(t, middleware.RealIP(frameworksClient(t).Limit(emptyChiRouter(), weir.Options{})))
 	for _, address := range []string{"192.0.2.2", "192.0.2.3", "2001:db8::1"} {
@@ -262,7 +262,7 @@ func TestRealApplicationBehindRealIPCountsByAddress(t *testing.T) {
 	}
 }
 
-func TestRealApplicationBehindStripPrefixIsLimited(t *testing.T) {
+func TestHandlerBehindStripPrefixIsLimited(t *testing.T) {
 	for path, options := range map[string]weir.Options{"/shop/two": {StrippedPath: true}, "/shop/whole": {}} {
 		mux := http.NewServeMux()
 		mux.Handle("/shop/", http.StripPrefix("/shop", frameworksClient(t).Limit(emptyChiRouter(), options)))
@@ -270,13 +270,13 @@ func TestRealApplicationBehindStripPrefixIsLimited(t *testing.T) {
 	}
 }
 
-func TestRealApplicationInFiberPassesErrorsOutwards(t *testing.T) {
+func TestFiberPassesErrorsOutwards(t *testing.T) {
 	app := limitedFiber(frameworksClient(t), weir.Options{}, func(c fiber.Ctx) error { return c.SendString(fmt.Sprint("saw ", c.Next())) })
 	app.Get("/two", func(fiber.Ctx) error { return fiber.ErrGone })
 	same(t, "response", getForwarded(listenFiber(t, app)+"/two", ""), "200 1 saw Gone")
 }
 
-func TestRealApplicationInGinHoldsTheSlotsOfWebSockets(t *testing.T) {
+func TestGinHoldsTheSlotsOfWebSockets(t *testing.T) {
 	router := limitedGin(frameworksClient(t), weir.Options{})
 	open := make(chan net.Conn, 5)
 	router.GET("/socket", func(c *gin.Context) {

@@ -195,7 +195,7 @@ func (g *gatewayTest) watch(mux *runtime.ServeMux) runtime.HandlerFunc {
 	}
 }
 
-func TestRealApplicationsWithGRPCGatewayOverAConnection(t *testing.T) {
+func TestGRPCGatewayOverAConnection(t *testing.T) {
 	g := newGatewayTest(t)
 	mux := newGatewayMux()
 	g.gateway = mux
@@ -209,7 +209,7 @@ func TestRealApplicationsWithGRPCGatewayOverAConnection(t *testing.T) {
 	same(t, "an unknown path", g.visit("192.0.2.3", "/v1/unknown", nil), "404")
 }
 
-func TestRealApplicationsWithGRPCGatewayInProcess(t *testing.T) {
+func TestGRPCGatewayInProcess(t *testing.T) {
 	g := newGatewayTest(t)
 	mux, handler := newLocalGateway(g.limits)
 	g.gateway = handler

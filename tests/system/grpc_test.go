@@ -77,7 +77,7 @@ func (t *rpcTest) left(bucket string) string {
 	return t.nodes.Left(fmt.Sprintf(`{"buckets":[%q],"caller":{"ip":"127.0.0.1"}}`, bucket))
 }
 
-func TestRealApplicationsWithGRPC(t *testing.T) {
+func TestGRPCServersAreLimited(t *testing.T) {
 	tests := map[string]*rpcTest{"grpc-go": {}}
 	for name, protocol := range map[string]connect.ClientOption{
 		"Connect": connect.WithClientOptions(), "gRPC": connect.WithGRPC(), "gRPC-Web": connect.WithGRPCWeb(),
@@ -233,7 +233,7 @@ func captureDefaultLog(w io.Writer) (restore func()) {
 	return func() { log.SetOutput(former) }
 }
 
-func TestRealApplicationsHaveTheLinesOfTheGRPCPage(t *testing.T) {
+func TestGRPCPageShowsTheTestedLines(t *testing.T) {
 	code := nodetest.ReadFile(t, "grpc_services_test.go") + nodetest.ReadFile(t, "connect2_interceptor_test.go") + nodetest.ReadFile(t, "grpc_gateway_test.go")
 	_, blocks := nodetest.ReadPage(t, docs+"grpc.md")
 	unindent := strings.NewReplacer("\t", "").Replace

@@ -1,4 +1,4 @@
-//go:build system && !noslow
+//go:build system && screenshots
 
 package system
 

@@ -96,7 +96,7 @@ func serveMux(t *testing.T, limits *weir.Client, options weir.Options, handler f
 	return serveHandler(t, limits.Limit(mux, options))
 }
 
-func TestRealApplicationsInGoWithstandProbe(t *testing.T) {
+func TestGoFrameworksWithstandProbe(t *testing.T) {
 	behindOneProxy := func(r *http.Request) weir.Caller {
 		hops := strings.Split(strings.Join(r.Header.Values("X-Forwarded-For"), ","), ",")
 		return weir.Caller{IP: strings.TrimSpace(hops[len(hops)-1])}
@@ -114,7 +114,7 @@ func TestRealApplicationsInGoWithstandProbe(t *testing.T) {
 	})
 }
 
-func TestRealApplicationsInPythonWithstandProbe(t *testing.T) {
+func TestPythonFrameworksWithstandProbe(t *testing.T) {
 	t.Parallel()
 	python := findPython(t)
 	const gunicorn = "-B -m gunicorn --bind HOST:3000 probed:"
@@ -197,7 +197,7 @@ if (process.argv[2] === "withSocketIO")
 	}
 }
 
-func TestRealApplicationWithEmbeddedNodeWithstandsProbe(t *testing.T) {
+func TestEmbeddedNodeWithstandsProbe(t *testing.T) {
 	t.Parallel()
 	site := "http://" + startEmbedded(t, `"1m"`, `"100d"`) // so that no unit returns on a slow machine
 	eventually(t, "the API answers", func() bool {
@@ -220,7 +220,7 @@ func TestServletFilterWithstandsProbe(t *testing.T) {
 	probeBehindProxy(t, string(api), "GET /one/plain", "POST /one/plain")
 }
 
-func TestRealApplicationsBehindProxiesWithstandProbe(t *testing.T) {
+func TestProxiesWithstandProbe(t *testing.T) {
 	t.Parallel()
 	for name, kind := range proxyKinds() {
 		t.Run(name, func(t *testing.T) {

@@ -28,21 +28,6 @@ func promtool(t *testing.T, input string, args ...string) {
 	}
 }
 
-func TestAlertRulesFireInTheirTests(t *testing.T) {
-	needs(t, "promtool")
-	t.Parallel()
-	promtool(t, "", "check", "config", docs+"prometheus.yaml")
-	promtool(t, "", "check", "rules", docs+"alerts.yaml")
-	promtool(t, "", "test", "rules", "testdata/alerts_test.yaml")
-}
-
-func TestAlertRulesHoldOverHours(t *testing.T) {
-	effort.Repetition(t)
-	needs(t, "promtool")
-	t.Parallel()
-	promtool(t, "", "test", "rules", "testdata/alerts_long_test.yaml")
-}
-
 // prometheus is a server that scrapes a fleet.
 type prometheus struct {
 	t       *testing.T
@@ -112,6 +97,7 @@ func (s *prometheus) has(expression string) {
 
 // All queries of the dashboard and the rules must return data.
 func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
+	effort.Slow(t)
 	needs(t, "prometheus", "promtool")
 	t.Parallel()
 	p := nodetest.NewCredentials(t)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
 )
 
@@ -85,6 +86,7 @@ func (g proxySet) underLoad(t *testing.T, events ...func()) {
 }
 
 func TestProxiesHideFailuresOfNodes(t *testing.T) {
+	effort.Slow(t)
 	t.Parallel()
 	net, policy := nodetest.NewLoopback(t), tempFile(t, "limits.yaml", yearlyPolicy)
 	nodes := map[int]*nodetest.Process{}

@@ -40,7 +40,7 @@ const threeCalls = `[1, 2, 3].map((page) => {
 	return call.status + " " + (call.getResponseHeader("Retry-After") > 0);
 }).join(", ")`
 
-func TestRealApplicationOfAnotherOriginReadsRefusals(t *testing.T) {
+func TestPageOfAnotherOriginReadsRefusals(t *testing.T) {
 	needs(t, "chromium")
 	origin := serveHandler(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<p>app") }))
 	for name, kind := range proxyKinds() {

@@ -122,7 +122,7 @@ func (s *goSite) withFiber(t *testing.T) string {
 	return listenFiber(t, app)
 }
 
-func TestRealApplicationsInGoRefund(t *testing.T) {
+func TestGoFrameworksRefund(t *testing.T) {
 	for name, serve := range map[string]func(*goSite, *testing.T) string{
 		"ServeMux": (*goSite).withMux, "chi": (*goSite).withChi, "Echo": (*goSite).withEcho, "Gin": (*goSite).withGin, "Fiber": (*goSite).withFiber,
 	} {
@@ -165,7 +165,7 @@ func (c manualDeadline) Err() error {
 	}
 }
 
-func TestRealApplicationsInGoRefundTheirOwnTimeouts(t *testing.T) {
+func TestGoFrameworksRefundTheirOwnTimeouts(t *testing.T) {
 	site := newRefundingSite(t)
 	limits := newGoClient(t, weir.Config{Nodes: site.urls()})
 	standard := func(next http.Handler) http.Handler { return http.TimeoutHandler(next, time.Hour, "") }
@@ -200,7 +200,7 @@ func TestRealApplicationsInGoRefundTheirOwnTimeouts(t *testing.T) {
 }
 
 // Middleware for timeouts cancels its context before Echo sends the status of an error.
-func TestRealApplicationInEchoRefundsBehindATimeout(t *testing.T) {
+func TestEchoRefundsBehindATimeout(t *testing.T) {
 	site := newRefundingSite(t)
 	e := limitedEcho(newGoClient(t, weir.Config{Nodes: site.urls()}), byUser)
 	e.Pre(echo.WrapMiddleware(middleware.Timeout(time.Hour)))
@@ -210,7 +210,7 @@ func TestRealApplicationInEchoRefundsBehindATimeout(t *testing.T) {
 	same(t, "left", site.left("acme"), "user=19 monthly=5000")
 }
 
-func TestRealApplicationInEchoWarnsOfSilence(t *testing.T) {
+func TestEchoWarnsOfSilence(t *testing.T) {
 	policy := nodetest.ParsePolicy(t, `{version: 1, buckets: {logins: {limit: 5, window: 1h, refund_on: [200]}}, routes: {"*": [logins]}}`)
 	node := "http://" + nodetest.Start(t, 1, policy, testclock.New()).Next()
 	for result, warnings := range map[error]string{nil: "1", echo.ErrUnauthorized: "0"} {

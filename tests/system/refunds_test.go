@@ -175,7 +175,7 @@ func (s *refundingSite) checkVisitorsWhoLeave() {
 	eventually(s.t, "only the 401 is refunded", func() bool { return s.left("leaver") == "user=15 monthly=4988" })
 }
 
-func TestRealApplicationsInPythonRefund(t *testing.T) {
+func TestPythonFrameworksRefund(t *testing.T) {
 	python := findPython(t)
 	const gunicorn, uvicorn = "-B -m gunicorn --threads 4 --bind HOST:3000 refunds:", "-B -m uvicorn --host HOST --port 3000 --factory refunds:"
 	for name, arguments := range map[string]string{

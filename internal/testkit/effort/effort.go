@@ -1,6 +1,6 @@
 // Package effort says how much time tests may take. A plain go test leaves out the longest tests, and scripts/test
-// only repetitions. scripts/test --all runs all, and scripts/soak gives them more cases. The scripts say so in
-// $WEIR_TEST_EFFORT: once, full or soak.
+// only repetitions and slow tests. scripts/test --all runs all, and scripts/soak gives them more cases. The scripts say so
+// with -short, and in $WEIR_TEST_EFFORT: once, full or soak.
 package effort
 
 import (
@@ -17,6 +17,15 @@ func Long(t testing.TB) {
 	selected := flag.Lookup("test.run").Value.String() != ""
 	if !selected && os.Getenv(variable) == "" {
 		t.Skip("takes long; scripts/test runs it, and so does go test -run .")
+	}
+}
+
+// Slow marks a slow test of real processes that scripts/steady must repeat, because they race each other.
+// scripts/test without options skips it. The other slow tests are in files with the constraint !noslow.
+func Slow(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("is slow; scripts/test --slow runs it")
 	}
 }
 
