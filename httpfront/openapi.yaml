@@ -3041,7 +3041,7 @@ components:
               member: {description: The name of the member that has the fault., type: string}
               kind:
                 type: string
-                enum: [alone, certificate, clock, credentials, policy, snapshot, failed, slow, other_policy, other_secret, absent, full, lost, in_memory, inert, near_bound, overloaded, records, unheld, webhook]
+                enum: [alone, certificate, clock, credentials, policy, snapshot, failed, slow, other_policy, other_secret, absent, full, lost, in_memory, inert, near_bound, no_headroom, overloaded, records, unheld, webhook]
               text: {description: 'What is wrong, what follows from it, and what to do. It continues the name of the member.', type: string}
               since: {description: When the member noticed it., type: string, format: date-time}
         refusals:
