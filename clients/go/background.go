@@ -32,6 +32,9 @@ func (c *Client) startTests() {
 			p.tests, p.cancelTests = context.WithCancel(context.Background())
 		}
 		n.tested = now
+		if n.testEnds.IsZero() {
+			n.testEnds = now.Add(c.timeout)
+		}
 		go c.test(p.tests, n)
 	}
 }
@@ -71,7 +74,8 @@ func (c *Client) test(ctx context.Context, n *node) {
 		return
 	}
 	if c.nodes.noteTest(n, answered, err) {
-		c.log.Warn("cannot use a weir node beside the primary; check the node, DNS and firewalls", withRemedy(err, "node", n.url, "error", err)...)
+		attributes := withRemedy(err, "node", n.url, "error", err)
+		c.log.Warn("cannot use a weir node beside the primary; check the node, DNS and firewalls", attributes...)
 	}
 }
 
@@ -98,6 +102,7 @@ func (c *Client) sendTest(ctx context.Context, n *node) (answered bool, err erro
 func (p *nodePool) noteTest(n *node, answered bool, err error) (warn bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	n.testEnds = time.Time{}
 	if answered {
 		n.passedTest = true
 	}

@@ -11,14 +11,17 @@ const (
 	// maxTimeouts is how many calls in a row may time out at a node. After that takes omit it, even if no other node
 	// answers. Calls that were under way together count as one, so a single stall skips no request.
 	maxTimeouts = 3
+	// staleTime is how long the start or the end of a test may be overdue. After that this process has been idle or frozen.
+	staleTime = skipTime / 2
 	// idleAfter is the pause between calls after which the tests are out of date, because only calls start them.
-	idleAfter = skipTime * 3 / 2
+	idleAfter = skipTime + staleTime
 )
 
 // beginRetry returns the first failed node that is due for another try, or nil. The caller must hold p.mu.
 //
 // A node that has timed out must first answer a test. But if no node is healthy, and this process has been idle or frozen,
 // the nodes may be back. All calls then try them, until the next timeout.
+// A test that short freezes keep from ending permits a retry, too.
 func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	wasIdle := now.Sub(p.active) > idleAfter
 	if !wasIdle {
@@ -32,9 +35,10 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 		if !n.failed || now.Before(n.skipUntil) {
 			continue
 		}
+		testIsStuck := !anyHealthy && n.isTestOverdue(now)
 		if wasIdle && !anyHealthy {
 			n.timeouts = min(n.timeouts, maxTimeouts-1)
-		} else if n.needsTest() {
+		} else if n.needsTest() && !testIsStuck {
 			continue
 		}
 		n.skipUntil = now.Add(skipTime) // other calls keep skipping it
@@ -46,6 +50,11 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 
 // needsTest reports whether the node must answer a test before a call retries it.
 func (n *node) needsTest() bool { return n.timeouts > 0 && !n.passedTest }
+
+// isTestOverdue reports whether a test should have ended, and none has.
+func (n *node) isTestOverdue(now time.Time) bool {
+	return !n.testEnds.IsZero() && now.Sub(n.testEnds) > staleTime
+}
 
 // answered marks a node as healthy and reports whether it had failed before.
 func (p *nodePool) answered(n *node) (recovered bool) {

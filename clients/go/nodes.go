@@ -26,6 +26,7 @@ type node struct {
 	abandoned bool      // whether the caller of the latest call gave up waiting
 
 	tested     time.Time // when its latest test began
+	testEnds   time.Time // the deadline of the first test since one last ended, or zero
 	passedTest bool      // whether it has answered a test, and no call has retried it since
 	warned     bool      // whether the log says that it fails its tests
 

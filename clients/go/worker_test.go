@@ -264,6 +264,27 @@ func (w watchedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return w.Transport.RoundTrip(r)
 }
 
+// In a function that is frozen between its requests, a test hardly advances.
+func TestRequestsCountAgainIfTestsAreStuck(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		w.ownHTTPClient = true
+		k := newWorker(w, Config{}, "a")
+		stuck := make(chan context.Context)
+		k.weir.http.Transport = watchedTransport{k.weir.http.Transport.(*http.Transport), stuck}
+		k.change(func() { k.hung = "a" })
+		k.work(maxTimeouts, busy)
+		k.change(func() { k.hung = "" })
+		same(t, "requests", k.work(10, 800*time.Millisecond), served{0, 2})
+		for {
+			select {
+			case <-stuck:
+			default:
+				return
+			}
+		}
+	})
+}
+
 func TestBackgroundTestBelongsToTheClient(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		w.ownHTTPClient = true

@@ -16,7 +16,7 @@ import sys
 model = sys.argv[1]
 if model.endswith("gevent"):
     from gevent import monkey
-    monkey.patch_all(thread=model == "gevent")
+    monkey.patch_all(thread=model != "half gevent", select=model != "blocking gevent")
 import asyncio, os, time
 from weir_client import AsyncClient, Client
 from weir_client._calls import _health
@@ -51,6 +51,12 @@ def test_process_recovers_and_ends_while_a_test_is_under_way(fake: Fake, model: 
     assert result.stdout == "False\n"
     assert [line for line in result.stderr.splitlines() if "answers again" not in line] == []
     assert [call[0].get("action") for call in fake.calls] == ["peek", None]
+
+
+def test_requests_retry_if_a_test_would_block_all_greenlets(fake: Fake) -> None:
+    command = [sys.executable, "-c", RECOVERS, "blocking gevent", fake.url]
+    subprocess.run(command, capture_output=True, timeout=PATIENCE, check=True)
+    assert fake.calls == [[{}]]
 
 
 def test_requests_count_if_dns_fails_and_then_the_primary_dies(connect: Connect, fake: Fake, monkeypatch: Any) -> None:

@@ -111,6 +111,15 @@ def test_requests_count_again_when_the_nodes_return(monkeypatch: Any, reject_pee
     assert worker.takes.endswith("bbbbb")
 
 
+def test_requests_count_again_if_tests_are_stuck(monkeypatch: Any) -> None:
+    worker = Worker(monkeypatch, "a")
+    monkeypatch.setattr("weir_client._calls._background.Tests._spawn", lambda *_: None)
+    worker.hang = "a"
+    worker.work(3, BUSY)
+    worker.hang = ""
+    assert worker.work(10, 0.8) == (0, 2)
+
+
 def test_idle_worker_notices_that_the_nodes_return(monkeypatch: Any) -> None:
     worker = Worker(monkeypatch)
     worker.hang = "abc"

@@ -12,11 +12,11 @@ import { type Address, peek, post, shown } from "./post.js";
 /** The milliseconds between two tests of a node beside a primary. It must be below `maxUnheard` of the names. */
 const standbyInterval = 60_000;
 
-/** After a pause of so many milliseconds between calls, the tests are out of date. */
-const idleAfter = 1.5 * skipTime;
+/** How many milliseconds the start or the end of a test may be overdue. After that this process has been idle or frozen. */
+const staleTime = skipTime / 2;
 
-/** After so many tests of a node without an end, they count as lost. Cloudflare Workers drop them when their request ends. */
-const lostAfter = 2;
+/** After a pause of so many milliseconds between calls, the tests are out of date. */
+const idleAfter = skipTime + staleTime;
 
 interface Tested extends Address {
   readonly health: Health;
@@ -44,6 +44,7 @@ export class Tests {
     for (const node of this.#nodes) {
       if (!this.#isDue(node, now)) continue;
       node.health.tested = now;
+      node.health.testEnds = Math.min(node.health.testEnds, now + this.#timeout);
       this.#detach(() => void this.#test(node));
     }
   }
@@ -63,8 +64,9 @@ export class Tests {
     return !node.health.needsTest || this.areStale(now) || this.#areLost(node, now);
   }
 
+  /** A test hardly advances in a function that is frozen between requests. Cloudflare Workers drop it when its request ends. */
   #areLost(node: Tested, now: number): boolean {
-    return this.#allHaveFailed && node.health.openTests >= lostAfter && this.#isDue(node, now);
+    return this.#allHaveFailed && now - node.health.testEnds > staleTime;
   }
 
   get #allHaveFailed(): boolean {
@@ -97,7 +99,6 @@ export class Tests {
       hasAnswered = response.status < 500;
       return response;
     };
-    health.openTests++;
     try {
       await post({ url, served, send }, "v1/check", [peek], this.#timeout);
       health.isReported = false;
@@ -105,7 +106,7 @@ export class Tests {
       if (error instanceof NotProcessed) hasAnswered = false;
       this.#report(node, error as Error);
     }
-    health.openTests = 0;
+    health.testEnds = Infinity;
     if (hasAnswered) health.passTest();
   }
 

@@ -11,8 +11,8 @@ const maxTimeouts = 3;
 export class Health {
   /** When its latest test began. */
   tested = -Infinity;
-  /** How many tests have begun since one last ended. */
-  openTests = 0;
+  /** The deadline of the first test since one last ended. */
+  testEnds = Infinity;
   /** Whether the log says that it fails its tests. */
   isReported = false;
   #hasPassedTest = false; // and no call has retried it since

@@ -19,6 +19,7 @@ from http import HTTPStatus
 
 from .._errors import NotProcessedError
 from .._transport._http import Address
+from .._transport._native import threads_block
 from .._transport._pool import Pool
 from ._health import ClusterHealth
 from ._nodes import Node
@@ -37,7 +38,10 @@ class Tests:
     def start(self) -> None:
         """Start the tests that are due. The caller must hold no lock, because gevent may switch greenlets."""
         for index in self._health.begin_tests():
-            contextvars.Context().run(self._spawn, index)  # tracers pass the current context on to new threads
+            if threads_block():  # a test would stop the callers for longer than a retry does
+                self._health.nodes[index].end_test(has_passed=True)
+            else:
+                contextvars.Context().run(self._spawn, index)  # tracers pass the current context on to new threads
 
     def _spawn(self, index: int) -> None:
         with suppress(RuntimeError):  # the process is ending, or has too many threads
@@ -58,8 +62,7 @@ class Tests:
             if isinstance(error, NotProcessedError):
                 has_answered = False
             self._report(index, error)
-        if has_answered:
-            health.passed_test = True
+        health.end_test(has_answered)
 
     def _report(self, index: int, error: Exception) -> None:
         health = self._health.nodes[index]

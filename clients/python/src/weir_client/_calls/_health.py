@@ -10,7 +10,7 @@ from time import monotonic
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
-STALE_TIME = 0.5  # seconds for which a call that would start a test may be overdue
+STALE_TIME = 0.5  # seconds for which the start or the end of a test may be overdue
 STANDBY_INTERVAL = 60.0  # seconds between two tests of a node beside a primary; must be below MAX_UNHEARD
 
 
@@ -25,6 +25,7 @@ class Health:
     is_primary: bool = False  # whether it was the latest to say so, and has not stopped
     tests: int = 0  # how many have begun
     tested: float = -math.inf  # when the latest began
+    test_ends: float = math.inf  # the deadline of the first since one last ended
     passed_test: bool = False  # and no call has retried it since
     is_reported: bool = False  # whether the log says that it fails its tests
 
@@ -37,6 +38,11 @@ class Health:
     def needs_test(self) -> bool:
         """Report whether the node must answer a test before a call retries it."""
         return self.timeouts > 0 and not self.passed_test
+
+    def end_test(self, has_passed: bool) -> None:
+        self.test_ends = math.inf
+        if has_passed:
+            self.passed_test = True
 
     def begin_retry(self, is_stale: bool) -> None:
         if is_stale:  # the node may be back, so all calls try it until the next timeout
@@ -76,11 +82,11 @@ class ClusterHealth:
 
     def is_stale(self) -> bool:
         """Report whether no node is healthy, and this process has been idle or frozen. The nodes may then be back."""
-        return all(node.skip_until for node in self.nodes) and self._was_idle()
+        return self._all_have_failed() and self._was_idle()
 
     def permits_retry(self, node: Health) -> bool:
         """Report whether a call may retry a failed node. One that has timed out must first answer a test."""
-        return not node.needs_test() or self.is_stale()
+        return not node.needs_test() or self.is_stale() or self._is_test_stuck(node)
 
     def begin_tests(self) -> list[int]:
         """Note a call, and return the indexes of the nodes that the caller must test."""
@@ -91,6 +97,7 @@ class ClusterHealth:
         for index, node in enumerate(self.nodes):
             if self._is_test_due(node, has_primary):
                 node.tested = monotonic()
+                node.test_ends = min(node.test_ends, node.tested + self._timeout)
                 node.tests += 1
                 due.append(index)
         return due
@@ -106,6 +113,13 @@ class ClusterHealth:
             return False
         # If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
         return node.is_due() or all(other.timeouts >= MAX_TIMEOUTS for other in self.nodes)
+
+    def _is_test_stuck(self, node: Health) -> bool:
+        """A test hardly advances in a function that is frozen between requests, or if no greenlet yields."""
+        return self._all_have_failed() and monotonic() - node.test_ends > STALE_TIME
+
+    def _all_have_failed(self) -> bool:
+        return all(node.skip_until for node in self.nodes)
 
     def _was_idle(self) -> bool:
         return not _is_within(SKIP_TIME + STALE_TIME, self._active)

@@ -16,3 +16,11 @@ def for_threads(current: T, module: str, name: str) -> T:
     if monkey is None or monkey.is_module_patched("threading"):
         return current
     return cast(T, monkey.get_original(module, name))
+
+
+def threads_block() -> bool:
+    """Report whether gevent has made threads greenlets, but left I/O that stops all greenlets."""
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is None or not monkey.is_module_patched("threading"):
+        return False
+    return not all(map(monkey.is_module_patched, ["socket", "select"]))
