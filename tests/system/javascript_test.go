@@ -80,6 +80,10 @@ func npm(t *testing.T, env []string, args ...string) {
 		first := regexp.MustCompile(`not ok .*|✖ .*|.*error TS.*`).Find(out)
 		t.Fatalf("npm %s: %v: %s\n%s", strings.Join(args, " "), err, first, out)
 	}
+	skipped := regexp.MustCompile(`(?m)^(#|ℹ) skipped [1-9]`).Match(out)
+	if skipped && os.Getenv("WEIR_TEST_ALL") != "" {
+		t.Errorf("npm %s has skipped a test:\n%s", strings.Join(args, " "), out)
+	}
 }
 
 // startForJavaScript starts a cluster, and returns the variables by which the client's tests find it.
