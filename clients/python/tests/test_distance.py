@@ -9,7 +9,7 @@ def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_node
     clock = SimpleNamespace(wall=0.0, cpu=0.0)
     monkeypatch.setattr(_distance, "monotonic", lambda: clock.wall)
     monkeypatch.setattr(_distance, "process_time", lambda: clock.cpu)
-    nodes: Any = SimpleNamespace(distance=lambda: 0.002, is_probing=lambda _: False)
+    nodes: Any = SimpleNamespace(distance=lambda: 0.002, is_retrying=lambda _: False)
     queue: Queue[Any] = Queue(nodes)
 
     def size_of_call() -> int:
