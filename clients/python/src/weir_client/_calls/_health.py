@@ -90,6 +90,8 @@ class ClusterHealth:
 
     def begin_tests(self) -> list[int]:
         """Note a call, and return the indexes of the nodes that the caller must test."""
+        if self._is_calm():
+            return []
         if not self._was_idle():
             self._active = monotonic()
         has_primary = self.has_primary()
@@ -105,6 +107,19 @@ class ClusterHealth:
     def has_primary(self) -> bool:
         """Report whether a primary is known and healthy."""
         return any(node.is_primary and not node.skip_until for node in self.nodes)
+
+    def _is_calm(self) -> bool:
+        """Report whether no test can be due. Nearly every call ends here, so it avoids further function calls."""
+        now = monotonic()
+        has_primary = has_untested = False
+        for node in self.nodes:
+            if node.timeouts:
+                return False
+            if node.is_primary:
+                has_primary = True
+            elif not node.tested <= now < node.tested + STANDBY_INTERVAL:
+                has_untested = True
+        return not (has_primary and has_untested)
 
     def _is_test_due(self, node: Health, has_primary: bool) -> bool:
         if not node.needs_test():
