@@ -21,7 +21,7 @@ const (
 //
 // A node that has timed out must first answer a test. But if no node is healthy, and this process has been idle or frozen,
 // the nodes may be back. All calls then try them, until the next timeout.
-// A test that short freezes keep from ending permits a retry, too.
+// One call also retries if a test has not ended in time, as in a function that is frozen between requests.
 func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	wasIdle := now.Sub(p.active) > idleAfter
 	if !wasIdle {

@@ -87,6 +87,14 @@ func (k *worker) work(requests int, pause time.Duration) (s served) {
 	return s
 }
 
+// read returns a list of calls, once the tests that have begun have arrived.
+func (k *worker) read(calls *string) string {
+	synctest.Wait()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return *calls
+}
+
 // change changes the nodes, and forgets their calls.
 func (k *worker) change(f func()) {
 	synctest.Wait()
@@ -167,7 +175,7 @@ func TestRequestsCountAgainWhenNodesReturn(t *testing.T) {
 			same(t, "waits until the next tests have ended", k.work(55, busy).waited, 0)
 			k.change(func() {})
 			same(t, "after them", k.work(5, busy), served{})
-			same(t, "their nodes", k.taken, "bbbbb")
+			same(t, "their nodes", k.read(&k.taken), "bbbbb")
 		})
 	}
 }
@@ -192,7 +200,7 @@ func TestWaitingForAReleaseIsNoIdleTime(t *testing.T) {
 		k.change(func() {})
 		_, err := k.weir.Decide(t.Context(), Request{Route: "GET /a", Action: Release, Hold: "h"})
 		same(t, "the release fails", err != nil, true)
-		same(t, "its tries", len(k.taken), 3)
+		same(t, "its tries", len(k.read(&k.taken)), 3)
 		same(t, "takes", k.work(100, busy), served{0, 100})
 	})
 }
@@ -226,7 +234,7 @@ func TestWarnsOnceOfEachHiddenNodeBesideAPrimary(t *testing.T) {
 		k := newWorker(w, Config{}, "abc")
 		k.change(func() { k.primary = "a" })
 		k.work(1, time.Second)
-		same(t, "tests after the first answer", len(k.peeked), 2)
+		same(t, "tests after the first answer", len(k.read(&k.peeked)), 2)
 		for range 2 {
 			k.change(func() { k.hung = "bc" })
 			same(t, "requests", k.work(62, time.Second), served{})
@@ -234,7 +242,7 @@ func TestWarnsOnceOfEachHiddenNodeBesideAPrimary(t *testing.T) {
 			log := w.logged()
 			same(t, "warnings", fmt.Sprint(strings.Count(log, "node=http://b"), strings.Count(log, "node=http://c")), "1 1")
 			k.work(120, time.Second)
-			same(t, "tests in three minutes", len(k.peeked), 6)
+			same(t, "tests in three minutes", len(k.read(&k.peeked)), 6)
 			k.change(func() { k.hung = "" })
 			k.work(60, time.Second)
 			same(t, "later lines", w.logged(), "")
@@ -247,7 +255,7 @@ func TestRingWithoutTimeoutsGetsNoTests(t *testing.T) {
 		k := newWorker(w, Config{}, "abc")
 		w.net.Crash("b")
 		same(t, "requests", k.work(100, time.Second), served{})
-		same(t, "tests", k.peeked, "")
+		same(t, "tests", k.read(&k.peeked), "")
 	})
 }
 
