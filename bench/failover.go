@@ -22,13 +22,17 @@ import (
 
 const (
 	plannedStop = "stop"
+	killing     = "kill"
 	vanishing   = "vanish"
 )
+
+// quickSentinel names the lines of Redis that the README shows.
+const quickSentinel = "Sentinel, 1 s"
 
 // failoverRows are the ways in which the part failover ends a server.
 var failoverRows = []flood.Row{
 	{Name: plannedStop, End: syscall.SIGTERM},
-	{Name: "kill", End: syscall.SIGKILL},
+	{Name: killing, End: syscall.SIGKILL},
 	{Name: "hang", End: syscall.SIGSTOP},
 	{Name: vanishing, End: syscall.SIGSTOP},
 }
@@ -90,7 +94,7 @@ func (c *comparison) failoverTrials(knowPrimary bool) (trials []failoverTrial) {
 		if c.floods.NoRedis {
 			continue
 		}
-		add("Sentinel, 1 s", time.Second)
+		add(quickSentinel, time.Second)
 		if row.Name != plannedStop { // that has no failure to detect
 			add("Sentinel, 5 s", 5*time.Second)
 		}

@@ -10,7 +10,7 @@ import (
 func TestLayoutsStandSideBySide(t *testing.T) {
 	p := pairing{name: "Go", charted: true, comparison: &comparison{part: "go", progress: io.Discard}}
 	p.reportLayouts(throughput64, results{{{DecisionsPerSecond: 50}}, {{DecisionsPerSecond: 100}}, {{DecisionsPerSecond: 150}}})
-	page := withOverview(p.report.Update(overviewBegins + overviewEnds + "\n<!-- measured: go -->\n<!-- end -->\n"))
+	page := withOverview(p.report.Update("<!-- overview --><!-- end of overview -->\n<!-- measured: go -->\n<!-- end -->\n"))
 	for _, want := range []string{
 		"| Redis with a replica, from Go | 0.5×, **lost** | 1.5×, won | not measured |  |\n",
 		"| 150 against 100; 3.00× the ring (3.00–3.00) |\n",

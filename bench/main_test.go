@@ -138,7 +138,7 @@ func chdirToPages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := os.WriteFile(readmePage, []byte("before\n"+overviewBegins+"old"+overviewEnds+"\nafter\n"), 0o600); err != nil {
+	if err := os.WriteFile(readmePage, []byte(emptyReadme), 0o600); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 )
 
@@ -31,37 +30,26 @@ var headlines = []headline{
 	{"redis_rate, in gRPC", "gRPC", ""},
 }
 
-// readmePeers are the headlines that the README repeats.
-var readmePeers = []string{
-	"Redis with a replica, from Go", "the same, in single calls", "the same, on a slow network", "Redis with `INCREX`, from Go", "Gubernator",
+const notMeasured = "not measured"
+
+// withBlock returns a page whose block of that name, if it has one, holds the text.
+func withBlock(page, name, text string) string {
+	begin := "<!-- " + name + " -->"
+	end := "<!-- end of " + name + " -->"
+	return regexp.MustCompile("(?s)"+begin+".*"+end).ReplaceAllLiteralString(page, begin+"\n\n"+text+"\n"+end)
 }
-
-const (
-	overviewBegins = "<!-- overview -->"
-	overviewEnds   = "<!-- end of overview -->"
-	notMeasured    = "not measured"
-)
-
-var overviewPattern = regexp.MustCompile("(?s)" + overviewBegins + ".*" + overviewEnds)
 
 // withOverview returns a page whose overview, if it has one, agrees with its tables.
-func withOverview(page string) string { return withHeadlines(page, page, headlines) }
+func withOverview(page string) string { return withBlock(page, "overview", overviewOf(page)) }
 
-// withSpeed returns a README whose table of speed agrees with the page of results.
-func withSpeed(readme, results string) string {
-	rows := slices.DeleteFunc(slices.Clone(headlines), func(h headline) bool { return !slices.Contains(readmePeers, h.peer) })
-	return withHeadlines(readme, results, rows)
-}
-
-// withHeadlines replaces the overview of a page by these rows, with the figures of the page of results.
-func withHeadlines(page, results string, rows []headline) string {
+func overviewOf(results string) string {
 	table := "| peer | throughput, 64 at a time: ring (default) | with `--primary` " +
 		"| median latency, light load: ring (default) | with `--primary` |\n|---|---|---|---|---|\n"
-	for _, h := range rows {
+	for _, h := range headlines {
 		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer,
 			outcomesOf(results, h.throughput, "won", "**lost**"), outcomesOf(results, h.latency, "**lost**", "won"))
 	}
-	return overviewPattern.ReplaceAllLiteralString(page, overviewBegins+"\n\n"+table+"\n"+overviewEnds)
+	return table
 }
 
 // outcomesOf returns the cells of both layouts. Only some parts measure a primary, and the others leave its cell empty.

@@ -12,10 +12,11 @@ import (
 const (
 	resultsPage  = "bench/RESULTS.md"
 	resultsChart = "bench/results.svg"
+	failoverPage = "bench/FAILOVER.md"
 	readmePage   = "README.md"
 )
 
-var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md", "bench/FAILOVER.md"}
+var pages = []string{resultsPage, "bench/METHOD.md", "bench/FLOODS.md", failoverPage}
 
 // readResults returns a page of results, if its blocks are valid.
 func readResults(name string) (string, error) {
@@ -52,9 +53,13 @@ func updateResults(r *report.Report) error {
 	return writeTo(resultsChart, r.WriteChart)
 }
 
-// updateReadme copies the figures of the page of results into the README.
+// updateReadme copies the figures of the pages of results into the README.
 func updateReadme() error {
 	results, err := readResults(resultsPage)
+	if err != nil {
+		return err
+	}
+	failovers, err := readResults(failoverPage)
 	if err != nil {
 		return err
 	}
@@ -62,7 +67,7 @@ func updateReadme() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(readmePage, []byte(withSpeed(string(readme), results)), 0o644)
+	return os.WriteFile(readmePage, []byte(withFigures(string(readme), results, failovers)), 0o644)
 }
 
 // writeSectionCharts writes the chart of each section to a file with the name of its part.
