@@ -78,7 +78,7 @@ routes: {POST /exports: [running, exports]}`)
 		if err != nil {
 			return err // a refusal is a *weir.Refused, with its Decision
 		}
-		status := 0 // refunds nothing
+		status := 0 // if export panics, nothing is refunded
 		defer func() { permit.Finish(status) }()
 		status = export()
 		return nil

@@ -75,7 +75,7 @@ func ExampleFallback() {
 		log.Fatal(err)
 	}
 	api := http.NewServeMux()
-	api.Handle("GET /health", health)                       // outside the limit, because the fallback knows no free routes
+	api.Handle("GET /health", health)                       // outside the middleware, or the fallback would limit it
 	api.Handle("POST /login", strict.Limit(logIn, options)) // fails closed
 	api.Handle("/", limits.Limit(mux, options))
 

@@ -93,7 +93,7 @@ func limitedGin(limits *weir.Client, options weir.Options) *gin.Engine {
 			c.Writer = ginWriter{c.Writer, w}
 			c.Next()
 			if len(c.Errors) == 0 {
-				w.WriteHeader(c.Writer.Status()) // for refund_on
+				w.WriteHeader(c.Writer.Status()) // weir needs the status for refunds
 			}
 		})
 		limits.Limit(next, options).ServeHTTP(c.Writer, c.Request)
@@ -130,7 +130,7 @@ func limitedFiber(limits *weir.Client, options weir.Options, first ...fiber.Hand
 			if err != nil && weir.PermitFrom(r.Context()).Decision().Refundable != nil {
 				err = c.App().ErrorHandler(c, err)
 			}
-			w.WriteHeader(c.Response().StatusCode()) // for refund_on
+			w.WriteHeader(c.Response().StatusCode()) // weir needs the status for refunds
 		}), options).ServeHTTP(w, r.WithContext(c.Context()))
 		for name, values := range w.Header() {
 			if !allowed || c.GetRespHeader(name) == "" { // the handler's own headers stay
