@@ -16,7 +16,7 @@ type compareFlags struct {
 	Redis    []string `default:"redis-server" env:"BENCH_REDIS" help:"Servers of Redis or Valkey. Of several, the fastest is compared." placeholder:"PATH"`
 	Out      string   `default:"bin/bench" help:"Directory to write report.json, report.md and the charts to."`
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
-	Update   bool     `help:"Rewrite the measured blocks of bench/RESULTS.md and the README's table, and draw the charts."`
+	Update   bool     `help:"Rewrite the measured blocks of bench/RESULTS.md and the README's tables, and draw the charts."`
 
 	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
 

@@ -282,7 +282,7 @@ func ExampleClient_Wait() {
 			if err != nil {
 				return err
 			}
-			if !turn.Allowed { // the line is longer than 30 seconds
+			if !turn.Allowed { // the turn would be more than 30 seconds away
 				select {
 				case <-time.After(cmp.Or(turn.Checks[0].RetryAfter.Duration, backoff)):
 				case <-ctx.Done():

@@ -45,7 +45,7 @@ func TestCommandsOfFirstClusterWork(t *testing.T) {
 		}
 	}
 	// Python 3.13 and later verify certificates this strictly.
-	script += "openssl verify -x509_strict -purpose sslserver -CAfile ca.pem one.pem >&2\n"
+	script += "openssl verify -x509_strict -purpose sslserver -CAfile ca.pem node-1.pem >&2\n"
 	printed := strings.Split(runShell(t, work, programs, script), next+"\n")[1:]
 
 	shown := 0
