@@ -79,7 +79,7 @@ func failoverTable(failovers string) string {
 		return tableRow(cells...)
 	}
 	rows := func(title, event string) string {
-		return row("**"+title+":** each worker waits", event, "waited", " s") +
+		return row("**"+title+":** a worker waits", event, "waited", " s") +
 			row("requests without an answer", event, "unanswered", "") +
 			row("requests allowed, but lost from the count", event, "lost", "")
 	}

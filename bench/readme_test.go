@@ -85,10 +85,10 @@ between
 
 | one of three servers | weir | weir with "--primary" | Redis with Sentinel |
 |---|---|---|---|
-| **is killed:** each worker waits | 0.00 s | 0.10 s | 2.18 s |
+| **is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
 | requests without an answer | 0 | 1 | 16 |
 | requests allowed, but lost from the count | 2 | 12 | 0 |
-| **vanishes:** each worker waits | 0.40 s | 0.33 s | not measured |
+| **vanishes:** a worker waits | 0.40 s | 0.33 s | not measured |
 | requests without an answer | 3 | 5 | not measured |
 | requests allowed, but lost from the count | 4 | 15 | not measured |
 
