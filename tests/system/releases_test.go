@@ -31,13 +31,14 @@ const (
 	ninthRelease    = "9a8d3a5"
 	tenthRelease    = "76cb809"
 	eleventhRelease = "d49976d"
+	twelfthRelease  = "4bfc9c4"
 
-	latestRelease = eleventhRelease
+	latestRelease = twelfthRelease
 )
 
 var releases = []string{
 	firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease,
-	sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease,
+	sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease, twelfthRelease,
 }
 
 // version is a source tree with its binary.
@@ -86,7 +87,7 @@ func TestReleasesKeepWorking(t *testing.T) {
 				run("answers about periods and slots", func(t *testing.T) { compareQuotaAnswers(t, old, current) })
 			case fourthRelease:
 				run("answers about customers and spans", func(t *testing.T) { compareCustomerAnswers(t, old, current) })
-			case fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease:
+			case fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease, twelfthRelease:
 				run("blocks and backups in a mixed cluster", func(t *testing.T) { backUpMixedCluster(t, old, current) })
 				run("answers about blocks, history and previews", func(t *testing.T) { compareSupportAnswers(t, old, current) })
 			}
