@@ -43,11 +43,11 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 	readForwarded(r, rules, item)
 	f.decideBatch(r, &c.batch)
 	if item.Err != nil {
-		return disguise(f.undecidable(item, rules).Answer(), as, asciiJSON)
+		return disguise(forbidCaching(f.undecidable(item, rules).Answer()), as, asciiJSON)
 	}
 	d := &item.Decision
 	// Copy the headers: another call may reuse the decision before the answer is written.
-	out := server.Answer{Status: http.StatusOK, Headers: make([]server.Header, 0, len(d.Headers)+2)}
+	out := server.Answer{Status: http.StatusOK, Headers: make([]server.Header, 0, len(d.Headers)+3)}
 	for _, h := range d.Headers {
 		if strings.EqualFold(h.Name, "Content-Type") {
 			out.ContentType = h.Value
@@ -63,6 +63,7 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 	}
 	r.Scratch = append(r.Scratch[:0], d.Body...)
 	out.Status, out.ContentType, out.Body = d.Status, cmp.Or(out.ContentType, server.TypeJSON), r.Scratch
+	out = forbidCaching(out)
 	if as == "" {
 		return unlikeFailure(r, out)
 	}
@@ -70,6 +71,17 @@ func (f *Front) forwardAuth(r *server.Request) server.Answer {
 		return disguise(out, as, oneLine)
 	}
 	return disguise(out, as, asciiJSON)
+}
+
+// forbidCaching keeps a cache from serving one visitor's refusal to others, unless the policy has set Cache-Control.
+func forbidCaching(refusal server.Answer) server.Answer {
+	for _, h := range refusal.Headers {
+		if strings.EqualFold(h.Name, "Cache-Control") {
+			return refusal
+		}
+	}
+	refusal.Headers = append(refusal.Headers, server.Header{Name: "Cache-Control", Value: "no-store"})
+	return refusal
 }
 
 // undecidable returns the problem for a request that weir cannot decide. The proxy shows it to the

@@ -53,6 +53,19 @@ func TestForwardAuthReadsParamsOfTrustedProxies(t *testing.T) {
 	expect("/slow", "", "200 [] []")
 }
 
+func TestForwardAuthForbidsCachingOfRefusals(t *testing.T) {
+	n := start(t, setup{rules: teamRules, forwardAuth: true})
+	ask := func(path string) string {
+		r := n.sendRaw(extAuthz("GET", path, "", ""))
+		return fmt.Sprint(r.Status, r.Header["Cache-Control"])
+	}
+	same(t, "allowed", ask("/net"), "200 []")
+	same(t, "refused", ask("/net"), "402 [no-store]")
+	same(t, "undecidable", ask("/a"), "400 [no-store]")
+	n.limiter.SetPolicy(parsed(t, strings.Replace(teamRules, "{content-type", "{cache-control: private, content-type", 1)))
+	same(t, "with the policy's header", ask("/net"), "402 [private]")
+}
+
 func TestServedDescriptionFollowsThePolicy(t *testing.T) {
 	n := start(t, setup{rules: oneBucket})
 	call := apitest.Call{

@@ -445,6 +445,7 @@ paths:
         '429':
           description: A limit refuses the request.
           headers: &refusal
+            Cache-Control: {$ref: '#/components/headers/NoStore'}
             X-Weir-Status: {description: 'The status of the refusal, if it was changed for the proxy.', schema: {type: integer, minimum: 400, maximum: 599}}
             Retry-After: {$ref: '#/components/headers/Retry-After'}
             X-RateLimit-Scope: {$ref: '#/components/headers/X-RateLimit-Scope'}
@@ -1975,6 +1976,9 @@ components:
     NoCache:
       description: An upgrade of the node may change the answer.
       schema: {type: string, const: no-cache}
+    NoStore:
+      description: For proxies, `no-store`, unless the policy's refusal sets this header.
+      schema: {type: string}
     NoSniff:
       schema: {type: string, const: nosniff}
     PolicyHash:
@@ -1984,6 +1988,8 @@ components:
   responses:
     BadRequest:
       description: The request is invalid. `field` names the wrong member, if there is one.
+      headers:
+        Cache-Control: {$ref: '#/components/headers/NoStore'}
       content:
         application/problem+json:
           schema: {$ref: '#/components/schemas/Problem'}
