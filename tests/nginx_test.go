@@ -10,8 +10,9 @@ import (
 
 // nginx refuses a shared zone of less than eight pages, and some arm64 systems have pages of 64 KiB.
 func TestZonesOfNginxSuitLargeMemoryPages(t *testing.T) {
-	zones := regexp.MustCompile(`\bzone[= ]\w+[: ](\d+)([km]?)`).FindAllStringSubmatch(nodetest.ReadFile(t, "../docs/proxies/nginx.conf"), -1)
-	same(t, "zones", len(zones), 3)
+	file := nodetest.ReadFile(t, "../docs/proxies/nginx-http.conf")
+	zones := regexp.MustCompile(`\bzone[= ]\w+[: ](\d+)([km]?)`).FindAllStringSubmatch(file, -1)
+	same(t, "zones", len(zones), 4)
 	for _, zone := range zones {
 		size, _ := strconv.Atoi(zone[1])
 		size <<= map[string]int{"k": 10, "m": 20}[zone[2]]

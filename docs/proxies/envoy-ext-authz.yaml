@@ -38,6 +38,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
                       stat_prefix: each_address
+                      response_headers_to_add: [{header: {key: cache-control, value: no-store}}]
                       rate_limited_as_resource_exhausted: true # for gRPC
                       filter_enabled: {default_value: {numerator: 100}}
                       filter_enforced: {default_value: {numerator: 100}}
@@ -58,15 +59,24 @@ static_resources:
                         min_rtt_calc_params: {min_concurrency: 2048, interval: 3600s}
                   # ext_authz takes every 5xx for a failure. So weir sends such a refusal as 429, and
                   # this filter restores its status. It also gives gRPC calls the code of their refusal.
-                  # Remove it if your policy sets no 401 or 5xx, and you serve no gRPC.
-                  - name: lua
+                  # Clients must not see the 401 with which weir asks Envoy for a token, so that becomes a 500.
+                  - name: weir_status
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
                       default_source_code:
                         inline_string: |
                           function envoy_on_response(response)
                             local status = response:headers():get("x-weir-status")
-                            if response:headers():get("x-weir-grpc") then
+                            if response:headers():get("www-authenticate") == 'Bearer realm="weir"' then
+                              response:headers():remove("www-authenticate")
+                              if response:headers():get("grpc-status") then
+                                response:headers():replace("grpc-status", "2")
+                                response:headers():remove("grpc-message")
+                              else
+                                response:headers():replace(":status", "500")
+                                response:body(true):setBytes("")
+                              end
+                            elseif response:headers():get("x-weir-grpc") then
                               local codes = {["429"] = "8", ["401"] = "16"}
                               response:headers():replace("grpc-status", codes[status or "429"] or "14")
                               response:headers():remove("x-weir-grpc")
@@ -76,7 +86,7 @@ static_resources:
                               response:headers():remove("x-weir-status")
                             end
                           end
-                  - name: ext_authz
+                  - name: weir
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
                       # weir gets only these headers of the client.
@@ -106,13 +116,9 @@ static_resources:
                   - name: router
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
-                # Clients must not see the 401 with which weir asks Envoy for a token.
                 local_reply_config:
                   mappers:
-                    - filter: {status_code_filter: {comparison: {value: {default_value: 401}}}}
-                      status_code: 500
-                      body: {inline_string: ""}
-                    # Marks the refusal of a gRPC call for the filter lua. Envoy would send UNAVAILABLE.
+                    # Marks the refusal of a gRPC call for the filter weir_status. Envoy would send UNAVAILABLE.
                     - filter:
                         and_filter:
                           filters:

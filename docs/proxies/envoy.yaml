@@ -44,6 +44,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
                       stat_prefix: each_address
+                      response_headers_to_add: [{header: {key: cache-control, value: no-store}}]
                       rate_limited_as_resource_exhausted: true # for gRPC
                       filter_enabled: {default_value: {numerator: 100}}
                       filter_enforced: {default_value: {numerator: 100}}
@@ -66,6 +67,7 @@ static_resources:
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ratelimit.v3.RateLimit
                       domain: shop
+                      response_headers_to_add: [{header: {key: cache-control, value: no-store}}] # to refusals
                       rate_limited_as_resource_exhausted: true # for gRPC
                       # A request passes if no node answers in this time. A flood delays Envoy itself, so
                       # it is long. Limits held with 6,000 connections on two cores.

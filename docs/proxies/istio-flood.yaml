@@ -31,6 +31,7 @@ spec:
           typed_config:
             "@type": type.googleapis.com/envoy.extensions.filters.http.local_ratelimit.v3.LocalRateLimit
             stat_prefix: each_address
+            response_headers_to_add: [{header: {key: cache-control, value: no-store}}]
             rate_limited_as_resource_exhausted: true # for gRPC
             filter_enabled: {default_value: {numerator: 100}}
             filter_enforced: {default_value: {numerator: 100}}

@@ -5,9 +5,10 @@ providers:
 entryPoints:
   web:
     address: ":8000"
-    asDefault: true
-    # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
-    http: {maxHeaderBytes: 8000}
+    asDefault: true # or routers without entryPoints would also use the one below
+    http:
+      middlewares: [weir@file] # runs before the middlewares of each router
+      maxHeaderBytes: 8000 # weir accepts 16 KiB of headers. Clients must not be able to exceed that
     # If there is a load balancer in front of Traefik, list its addresses here, and set
     # trusted_hops in weir's policy and depth in traefik.yaml: see "Addresses" in ../proxies.md.
     # forwardedHeaders: {trustedIPs: [10.0.0.0/8]}

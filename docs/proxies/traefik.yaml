@@ -5,13 +5,19 @@ http:
     api:
       entryPoints: [web]
       rule: PathPrefix(`/`)
-      middlewares: [weir]
       service: api
     # forwardAuth has one address, no retries and a timeout of 30 s. So it calls this router.
     weir:
       entryPoints: [weir]
       rule: Path(`/v1/forward-auth`)
-      middlewares: [weir-token, weir-bad-token, weir-retry]
+      priority: 1000000000 # no router of a site may answer in weir's place
+      observability: {accessLogs: false, metrics: false}
+      middlewares:
+        # To allow requests while no node answers (limits held with 6,000 connections on two cores):
+        # - weir-open
+        - weir-token
+        - weir-bad-token
+        - weir-retry
       service: weir
       # For HTTP/2, or forwardAuth opens a connection for most calls. If your default TLS options have
       # sniStrict or clientAuth, remove this line, and use http:// below.
@@ -43,6 +49,8 @@ http:
         customRequestHeaders: {Authorization: ""} # "Bearer TOKEN" if weir has a --tokens-file
     weir-bad-token: # clients must not see the 401 with which weir asks Traefik for a token
       errors: {status: ["401"], statusRewrites: {"401": 500}, service: noop@internal}
+    weir-open:
+      errors: {status: ["502", "504"], statusRewrites: {"502": 200, "504": 200}, service: noop@internal}
     weir-retry: # not 503, which may be a refusal
       # These statuses include network errors. Traefik's own retry of those answers 200 when the timeout is over.
       retry: {attempts: 3, status: ["502", "504"], timeout: 4s, disableRetryOnNetworkError: true}

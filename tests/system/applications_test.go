@@ -35,7 +35,7 @@ func TestApplicationWorksBehindRecipe(t *testing.T) {
 	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
 	beside(t, jupyter)
 	awaitServer(t, "http://"+net.At(2, 3000)+"/api")
-	p := &proxied{t: t, proxy: startNginxWith(t, net.At(1, 8080), blocks[1].Text, [2]string{"proxy_pass http://api;", "proxy_pass http://" + net.At(2, 3000) + ";"})}
+	p := &proxied{t: t, proxy: startNginxWith(t, net.At(1, 8080), blocks[1].Text, [2]string{passToAPI, "proxy_pass http://" + net.At(2, 3000) + ";"})}
 
 	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
 	status, _ := request(t, "PUT", "http://"+p.proxy+"/api/contents/large.txt?token=secret", upload)

@@ -129,7 +129,7 @@ func threeForProxies(t *testing.T, isPrimary bool, flags ...string) *fleet {
 // nginxFor starts nginx with the servers that its file advises for the layout.
 func nginxFor(f *fleet, isPrimary bool, edits [][2]string) *proxied {
 	kind := proxyKinds()["nginx"]
-	file := nodetest.ReadFile(f.t, docs+"proxies/nginx.conf")
+	file := nodetest.ReadFile(f.t, docs+"proxies/nginx-http.conf")
 	var hosts []string
 	for i, role := range []string{"PRIMARY", "OTHER", "OTHER"} {
 		host := strings.TrimSuffix(f.net.At(1+i, 0), ":0")

@@ -43,8 +43,8 @@ func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 
 	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
 	lines := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, "grpc-status") })].Text
-	proxy := startNginxWith(t, self.HTTP, lines,
-		[2]string{"proxy_pass http://api;", "grpc_pass " + listener.Addr().String() + ";"}, [2]string{":8000;", ":8000 http2;"})
+	proxy := startNginxWith(t, self.HTTP, lines, [2]string{passToAPI, "grpc_pass " + listener.Addr().String() + ";"},
+		[2]string{":8000;\n", ":8000 http2;\n"}, [2]string{"default_server", "default_server http2"})
 	conn, err := grpc.NewClient(proxy, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
 	if err != nil {
 		t.Fatal(err)

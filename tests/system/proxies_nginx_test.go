@@ -66,7 +66,7 @@ func startStubbedNginx(t *testing.T, workers int, lines func(hosts []string) str
 		{"upstream weir {", "upstream weir {\n" + lines(hosts)},
 		{"fail_timeout=10s", "fail_timeout=1h"},
 		{"worker_processes auto", fmt.Sprint("worker_processes ", workers)},
-		{":8000;", ":8000 reuseport;"}, // spreads the connections over the workers
+		{":8000;\n", ":8000 reuseport;\n"}, // spreads the connections over the workers
 	}))
 	for i := range s.nodes {
 		s.nodes[i].calls.Store(0)
@@ -96,7 +96,7 @@ func TestWorkersOfNginxShareFailures(t *testing.T) {
 
 func TestNginxWithPrimarySurvivesRestartsInTurn(t *testing.T) {
 	t.Parallel()
-	file := nodetest.ReadFile(t, docs+"proxies/nginx.conf")
+	file := nodetest.ReadFile(t, docs+"proxies/nginx-http.conf")
 	line := func(name, host string) string {
 		return strings.ReplaceAll(regexp.MustCompile("server "+name+".*\n").FindString(file), name, host)
 	}

@@ -4,6 +4,7 @@ package system
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -30,6 +31,7 @@ type proxied struct {
 	proxy string // address for clients
 	node  *nodetest.Process
 	kind  proxyKind
+	own   map[string]string // texts that replace files of docs/proxies
 }
 
 // startProxied starts a node with the policy of the page, a webhook and a trusted proxy, and the
@@ -117,7 +119,7 @@ func (p *proxied) startProxy(files []string, command func(*proxied, string) *exe
 	t, dir := p.t, p.t.TempDir()
 	found := make([]bool, len(edits))
 	for _, file := range files {
-		text := nodetest.ReadFile(t, docs+"proxies/"+file)
+		text := cmp.Or(p.own[file], nodetest.ReadFile(t, docs+"proxies/"+file))
 		for i, edit := range edits {
 			found[i] = found[i] || strings.Contains(text, edit[0])
 			text = strings.ReplaceAll(text, edit[0], edit[1])
@@ -343,10 +345,8 @@ func TestProxiesWorkWithOptionalLines(t *testing.T) {
 
 			p.node.Cmd.Process.Kill()
 			p.node.Wait()
-			if !kind.failsClosed {
-				resp, body = p.ask(p.host(20), p.proxy, "GET", orders, "X-Forwarded-For", seen)
-				same(t, "without weir", resp.Status+" "+body, "200 OK GET "+orders+"  what is sent")
-			}
+			resp, body = p.ask(p.host(20), p.proxy, "GET", orders, "X-Forwarded-For", seen)
+			same(t, "without weir", resp.Status+" "+body, "200 OK GET "+orders+"  what is sent")
 		})
 	}
 }

@@ -85,7 +85,7 @@ func TestProxiesCarryUploadsAndWebSockets(t *testing.T) {
 	proxies := startProxies(t, net, 1, func(k proxyKind) [][2]string {
 		edits := slices.Concat(k.patient, k.others)
 		if k.program == "nginx" {
-			edits = append(edits, [2]string{"location / {", "location / { client_max_body_size 100m;"})
+			edits = append(edits, [2]string{"default_server;", "default_server; client_max_body_size 100m;"})
 		}
 		return edits
 	})
@@ -104,10 +104,8 @@ func TestProxiesCarryUploadsAndWebSockets(t *testing.T) {
 	node.Cmd.Process.Kill()
 	node.Wait()
 	for name, p := range proxies {
-		if !p.kind.failsClosed {
-			p.checkUpload(name+": an upload without weir", "/once/upload-"+name)
-			p.checkWebSocket(name+": a WebSocket without weir", "/once/socket-"+name, "")
-		}
+		p.checkUpload(name+": an upload without weir", "/once/upload-"+name)
+		p.checkWebSocket(name+": a WebSocket without weir", "/once/socket-"+name, "")
 	}
 }
 

@@ -51,14 +51,20 @@ func TestRecipesPrintWhatTheyShow(t *testing.T) {
 	}
 }
 
+const passToAPI = "proxy_pass http://127.0.0.1:3000;"
+
 // startNginxWith starts an API behind nginx, and returns the address of nginx. Each paragraph of
-// additions names the line of nginx.conf that it follows. Further edits apply last.
+// additions names the line of nginx's files that it follows. Further edits apply last, and must replace passToAPI.
 func startNginxWith(t *testing.T, node, additions string, more ...[2]string) string {
 	needs(t, "nginx")
 	nginx := proxyKinds()["nginx"]
 	p := &proxied{t: t, net: nodetest.NewLoopback(t)}
 	p.proxy = p.net.At(2, 8000)
-	edits := append(nginx.patient, [2]string{"127.0.0.1:8080", node}, [2]string{"127.0.0.1:3000", p.net.At(3, 3000)})
+	edits := append(nginx.patient, [2]string{"127.0.0.1:8080", node})
+	api := [2]string{passToAPI, "proxy_pass http://" + p.net.At(3, 3000) + ";"}
+	if len(more) == 0 {
+		more = append(more, api)
+	}
 	for _, m := range regexp.MustCompile(`# after "(.*)"\n((?:.+\n)+)`).FindAllStringSubmatch(additions, -1) {
 		edits = append(edits, [2]string{m[1] + "\n", m[1] + "\n" + m[2]})
 	}

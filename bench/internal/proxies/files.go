@@ -28,20 +28,20 @@ func proxyNamed(name string) proxy {
 	case "nginx":
 		const paths = "access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;"
 		return proxy{
-			files:   []string{"nginx.conf"},
+			files:   []string{"nginx.conf", "nginx-http.conf", "nginx-server.conf"},
 			command: []string{"nginx", "-p", ".", "-c", "nginx.conf", "-e", "error.log", "-g", "daemon off; user root; pid nginx.pid;"},
-			node:    "server 127.0.0.1:8080 max_fails=3 fail_timeout=10s; server 127.0.0.1:8080 backup max_fails=0;\n",
+			node:    "server 127.0.0.1:8080 max_fails=3 fail_timeout=10s; server 127.0.0.1:8080 backup max_fails=3 fail_timeout=0;\n",
 			always:  []edit{{"\nhttp {", "\nhttp { " + paths}},
 			http2:   []edit{{"listen 8000;", "listen 8000 http2;"}},
 			open:    uncomment("proxy_intercept_errors", "error_page 502"),
 		}
 	case "caddy":
 		return proxy{
-			files:   []string{"Caddyfile"},
+			files:   []string{"Caddyfile", "weir.caddy"},
 			command: []string{"env", "XDG_DATA_HOME=.", "XDG_CONFIG_HOME=.", "caddy", "run"},
 			node:    "\tto 127.0.0.1:8080\n",
 			http2:   []edit{{"servers {", "servers {\nprotocols h1 h2 h2c"}},
-			open:    uncomment("handle_errors {", "\t", "}"),
+			open:    uncomment("header X-Weir-Allowed"),
 		}
 	case "traefik":
 		return proxy{
@@ -49,6 +49,7 @@ func proxyNamed(name string) proxy {
 			command: []string{"traefik", "--configFile", "traefik-static.yaml"},
 			node:    "          - url: http://127.0.0.1:8080\n",
 			always:  []edit{{"docs/proxies/", ""}},
+			open:    uncomment("- weir-open"),
 		}
 	case "envoy-authz":
 		p := envoyWith("envoy-ext-authz.yaml")
