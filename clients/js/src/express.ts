@@ -5,11 +5,14 @@ import type { Client } from "./client.js";
 import { onDisconnect } from "./middleware/disconnect.js";
 import { hasSocketHandler, isWebSocket, statusOfSocket, withoutSuffix } from "./middleware/express-ws.js";
 import { type AnyId, badPath, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
+import { arrivalOf } from "./middleware/node-arrival.js";
+import { methodWatcher } from "./middleware/node-method.js";
 import { hasDisconnected, hasLostBody, refundByHandshake, refundByResponse } from "./middleware/node-refund.js";
 import { holdUntilEnd } from "./middleware/node-slots.js";
 import { trackPermits } from "./middleware/permit-of.js";
 import { hasOtherReading, holdUntilClose, ignoreErrors, pathOf, refuseUpgrade, splitAtMount, urlOf } from "./middleware/plain-node.js";
 import { matcher, named } from "./middleware/routes.js";
+import type { Arrival } from "./middleware/stacked.js";
 import type { Held } from "./permit/held.js";
 import type { PermitState } from "./permit/permit.js";
 import type { Allowed, Refused } from "./types.js";
@@ -73,13 +76,15 @@ export type Middleware<Request> = (req: Request, res: ExpressResponse | UpgradeS
 export function limiter<Request extends NodeRequest = ExpressRequest>(client: Client, options: LimitOptions<Request, AnyId> = {}) {
   checkOptions(options);
   let warned = false;
+  const watchMethod = methodWatcher(client);
   return (route?: string | readonly string[]): Middleware<Request> => {
     const find = finder(route);
-    return async (req, res, next) => {
+    const middleware: Middleware<Request> = async (req, res, next) => {
       const paused = isWebSocket(req) ? (req.socket as Socket).pause() : undefined; // messages must wait for their handler
       try {
         const permits = trackPermits(req);
         if (!isResponse(req, res)) ignoreErrors(req.socket as Socket);
+        else if (typeof route !== "string") watchMethod(req, res);
         let match: Target | undefined;
         if (isExpress(req)) {
           if (typeof route !== "string" && isAmbiguous(req)) return refuseAny(req, res, badPath);
@@ -93,7 +98,7 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
           else match = find({ method, params: {}, ...splitAtMount(path, req.url) });
           if (!match && pathOf(req.url ?? "/") === "/") match = find({ method, params: {}, path: "/" }); // the bare mount path
         }
-        if (match && !(await isAllowed(req, res, match, permits))) return;
+        if (match && !(await isAllowed(req, res, match, permits, arrivalOf(middleware, req, res, next)))) return;
       } catch (error) {
         return next(error); // Express 4 ignores rejected promises
       } finally {
@@ -101,14 +106,17 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
       }
       next();
     };
+    return middleware;
   };
 
-  async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target, permits: PermitState[]): Promise<boolean> {
+  async function isAllowed(req: Request, res: ExpressResponse | UpgradeSocket, match: Target, permits: PermitState[], arrival: Arrival) {
     const acceptLanguage = req.headers["accept-language"];
     const header = (name: string) => Reflect.get(req.headers, name);
     const hasLeft = () => hasDisconnected(req as NodeRequest as IncomingMessage);
     const { optional, preflight } = excuses(req.method ?? "GET", header);
-    const permit = await decide(client, options, req, { target: match, ip: () => address(req), acceptLanguage, header, hasLeft, optional, preflight });
+    const info = { target: match, ip: () => address(req), acceptLanguage, header, hasLeft, optional, preflight, arrival, permits };
+    const permit = await decide(client, options, req, info);
+    if (!permit) return true;
     permits.push(permit);
     const { decision } = permit;
     if (!decision.allowed) {

@@ -2,7 +2,7 @@ import type { Client } from "./client.js";
 import type { Candidate } from "./middleware/choice.js";
 import type { HonoContext } from "./middleware/hono-context.js";
 import { hasHungUp, serveWithRefund } from "./middleware/hono-refund.js";
-import { covers, type HonoRoute, isHandler, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./middleware/hono-routes.js";
+import { covers, type HonoRoute, isHandler, isRouted, isWildcard, plainPath, possibleHandlers, takesNext, unwrap } from "./middleware/hono-routes.js";
 import { serveWithSlots } from "./middleware/hono-slots.js";
 import { type AnyId, checkOptions, decide, excuses, type LimitOptions, isLimitHeader, refusalBody, refusalHeaders, type Target } from "./middleware/limit.js";
 import { trackPermits } from "./middleware/permit-of.js";
@@ -52,8 +52,11 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const header = (name: string) => c.req.header(name);
       const { optional, preflight } = excuses(c.req.method ?? "", header);
       const acceptLanguage = header("Accept-Language");
-      const info = { target: match, ip: () => socketAddress(c), acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight };
+      const arrival = { context: c, place: isRouted(c.req, middleware) ? { id: c.req.routeIndex } : undefined };
+      const ip = () => socketAddress(c);
+      const info = { target: match, ip, acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight, arrival, permits };
       const permit = await decide(client, options, c, info);
+      if (!permit) return next();
       permits.push(permit);
       const { decision } = permit;
       if (!decision.allowed) return responseFor(c, decision);
@@ -82,7 +85,11 @@ export function refuse(c: HonoContext, refused: Refused): Response {
 }
 
 function responseFor(c: HonoContext, refused: Refused): Response {
-  return c.body(refusalBody(refused), refused.status, refusalHeaders(refused));
+  const headers = refusalHeaders(refused);
+  for (const [name, value] of Object.entries(headers)) {
+    if (/^cache-control$/i.test(name)) c.header(name, value); // once middleware has read c.res, its headers replace those of a response
+  }
+  return c.body(refusalBody(refused), refused.status, headers);
 }
 
 function finder(route: string | MatchedRoutes | undefined, basePath: string): (c: HonoContext) => Target | undefined {

@@ -139,7 +139,7 @@ function withExpress(weir: Client, { limits = 1, status = 201, first, midway }: 
 
 function withHono(weir: Client, { limits = 1, status = 201, first, midway }: Site) {
   const app = new Hono();
-  for (let i = 0; i < limits; i++) app.use(forHono.limiter(weir)());
+  for (let i = 0; i < limits; i++) app.use(forHono.limiter(weir, { params: () => ({ i }) })());
   return app.get("/", async (c) => {
     await first?.(forHono.permitOf(c));
     c.status(status);

@@ -161,5 +161,5 @@ test("a handler's refusal in Hono has no headers of the route", async (t) => {
   const { weir } = simulate(t, () => ({ ...allowed, headers: { "X-RateLimit-Limit": "20" } }));
   const app = new Hono().use(forHono.limiter(weir)());
   app.get("/", (c) => forHono.refuse(c, { ...allowed, allowed: false, status: 400, body: { code: "NO", message: "No." } }));
-  assert.deepEqual([...(await app.request("/")).headers.keys()], ["content-type"]);
+  assert.deepEqual([...(await app.request("/")).headers.keys()], ["cache-control", "content-type"]);
 });

@@ -59,3 +59,13 @@ export function plainPath(path: string): string {
   const shorter = path.replace(/\{(?:\\.|[^\\{}])*\}/g, "");
   return shorter === path ? path : plainPath(shorter);
 }
+
+/** Hono's private key for a request's matches. `matchedRoutes` reads it, but this package cannot import Hono. */
+let matchesKey: symbol | undefined;
+
+/** Reports whether Hono itself is calling the middleware, rather than a handler. In doubt the answer is no. */
+export function isRouted(req: { routeIndex: number }, middleware: object): boolean {
+  matchesKey ??= Object.getOwnPropertySymbols(Object.getPrototypeOf(req) ?? {})[0];
+  const handler: unknown = matchesKey && Reflect.get(req, matchesKey)?.[0]?.[req.routeIndex]?.[0]?.[0];
+  return typeof handler === "function" && unwrap(handler) === middleware;
+}

@@ -20,6 +20,7 @@ import { warner, warnOnce } from "../warn.js";
 import { type Candidates, choose, type Location } from "./choice.js";
 import { visitorOf } from "./grpc.js";
 import { type Match, wellFormed } from "./routes.js";
+import { type Arrival, SharedPermit } from "./stacked.js";
 
 /** The options of the middleware. `Context` is Hono's context or Express' request, and `Id` the type of accounts and params. */
 export interface LimitOptions<Context, Id = string> {
@@ -81,6 +82,9 @@ export type RequestInfo = {
   /** Returns a header by its name in lower case. */
   header: (name: string) => unknown;
   hasLeft: () => boolean;
+  arrival: Arrival;
+  /** Those of earlier limits. */
+  permits: readonly PermitState[];
 };
 
 /** Tells what a request may lack. Routers answer OPTIONS without a route. One with a body is no preflight: a handler might do its work. */
@@ -97,23 +101,31 @@ export const badPath: Refused = { ...uncounted, allowed: false, status: 400, bod
 
 const warnOfAddress = warner("get a 403");
 
-/** Asks weir about a request. If the decision demands it, revokes the session or sleeps before returning. The caller must end the permit. */
+/**
+ * Asks weir about a request. If the decision demands it, revokes the session or sleeps before returning. The caller must end the permit.
+ * There is none if the request goes ahead on the permit of an earlier limit.
+ */
 export async function decide<Context>(
   client: Client,
   options: LimitOptions<Context, AnyId>,
   context: Context,
   info: RequestInfo,
-): Promise<PermitState> {
+): Promise<PermitState | undefined> {
   const began = performance.now();
   const requestFor = await describe(options, context, info);
   const target = Array.isArray(info.target) ? await choose(client, info.target, requestFor) : info.target;
+  const request = await requestFor("allowed" in target ? { route: "*", params: {} } : target);
+  const earlier = info.permits.filter((permit) => permit instanceof SharedPermit);
+  for (const permit of earlier) {
+    if (!permit.share(client, request, info.arrival)) continue;
+    if (hasNewNotice(permit)) await notify(options, context, permit);
+    return undefined;
+  }
   if ("allowed" in target) {
     // No node has answered the peeks. A take would wait for them once more.
-    const unsent = await requestFor({ route: "*", params: {} });
-    return new PermitState(client, unsent, aloneOf.get(client)?.decide(unsent.action, unsent.caller) ?? target, began);
+    return new SharedPermit(client, request, aloneOf.get(client)?.decide(request.action, request.caller) ?? target, began, info.arrival);
   }
   const optional = info.optional || ("optional" in target && target.optional);
-  const request = await requestFor(target);
   const askedAt = performance.now();
   const decision = await takeTurn(client, request).catch((error): Decision => {
     const field = (error instanceof RequestError && error.problem.field) || "";
@@ -122,20 +134,32 @@ export async function decide<Context>(
     if (field === "route" ? optional : lacksValue && info.preflight && !request.caller?.account) return { ...uncounted, allowed: true };
     throw lacksValue ? conceal(error) : error;
   });
+  if (decision.buckets === uncounted.buckets) return new PermitState(client, request, decision, askedAt); // a later limit must ask itself
+  for (const permit of earlier) permit.warnIfRepeated(request, decision, info.arrival);
   if (!decision.allowed && decision.reason === "no_identity") {
     warnOfAddress(new Error("they have no usable client address; return an ip from the option caller"));
   }
   if (decision.effects.includes("revoke_session")) await options.revokeSession?.(context, decision);
-  const permit = new PermitState(client, request, decision, askedAt);
+  const permit = new SharedPermit(client, request, decision, askedAt, info.arrival);
   if (decision.refundable) permit.visitor = visitorOf(info.header, began, info.hasLeft);
+  if (hasNewNotice(permit)) await notify(options, context, permit);
+  await permit.awaitTurn(undefined, options.renewAfterDisconnect);
+  return permit;
+}
+
+function hasNewNotice({ isNoticed, decision }: SharedPermit): boolean {
+  return !isNoticed && decision.effects.some((effect) => effect.startsWith("notify:"));
+}
+
+async function notify<Context>(options: LimitOptions<Context, AnyId>, context: Context, permit: SharedPermit): Promise<void> {
+  if (!options.onNotice) return;
+  permit.isNoticed = true;
   try {
-    if (decision.effects.some((effect) => effect.startsWith("notify:"))) await options.onNotice?.(context, decision);
+    await options.onNotice(context, permit.decision);
   } catch (error) {
     await permit.cancel();
     throw error;
   }
-  await permit.awaitTurn(undefined, options.renewAfterDisconnect);
-  return permit;
 }
 
 /**
@@ -208,9 +232,13 @@ function present(params: Params | undefined): Params {
   return Object.fromEntries(Object.entries(params ?? {}).filter(([, value]) => value != null && value !== ""));
 }
 
-/** Returns the headers of a refusal. The policy may set its own `Content-Type`. */
+/** Returns the headers of a refusal. The policy may set its own `Content-Type` and `Cache-Control`. */
 export function refusalHeaders({ headers }: Refused): Record<string, string> {
-  return Object.keys(headers).some((name) => /^content-type$/i.test(name)) ? headers : { ...headers, "Content-Type": "application/json" };
+  const names = Object.keys(headers).map((name) => name.toLowerCase());
+  const all = { ...headers };
+  if (!names.includes("content-type")) all["Content-Type"] = "application/json";
+  if (!names.includes("cache-control")) all["Cache-Control"] = "no-store"; // or a cache could send it to other visitors
+  return all;
 }
 
 /** Returns the body of a refusal: JSON, unless it is a string and the policy has set another `Content-Type`. */

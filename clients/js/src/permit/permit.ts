@@ -55,6 +55,11 @@ export class PermitState {
     return this.decision.hold ? this.hold() : undefined;
   }
 
+  /** Whether the request was allowed, and has neither ended nor got a refund. */
+  get isIntact(): boolean {
+    return this.decision.allowed && !this.#isClosed && !this.#hasStatus && !this.#refunds;
+  }
+
   /** Sleeps until the turn of an allowed request, and then holds its slots. If the signal aborts first, it cancels and throws. */
   async awaitTurn(signal: AbortSignal | undefined, bound?: number): Promise<void> {
     if (!this.decision.allowed) return;
