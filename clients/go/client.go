@@ -102,6 +102,8 @@ type Client struct {
 	warnOfGRPC    sync.Once
 	wrongBuckets  nameSet
 	warnOfEnd     sync.Once
+	doubleCounts  nameSet
+	warnOfMethod  sync.Once
 
 	maxAge     time.Duration
 	generation atomic.Pointer[generation]

@@ -101,10 +101,11 @@ func (d Delay) MarshalJSON() ([]byte, error) {
 }
 
 // Refuse writes the refusal. Apply its Effects first. It removes the rate-limit headers
-// that [Client.Limit] has set for the route.
+// that [Client.Limit] has set for the route. Unless the policy sets Cache-Control, that is no-store.
 func (d *Decision) Refuse(w http.ResponseWriter) {
 	maps.DeleteFunc(w.Header(), func(name string, _ []string) bool { return isLimitHeader(name) })
 	w.Header().Set("Content-Type", "application/json")
+	forbidCaching(w)
 	d.setHeaders(w)
 	status := d.Status
 	if status == 0 { // d has an Error
@@ -113,6 +114,9 @@ func (d *Decision) Refuse(w http.ResponseWriter) {
 	w.WriteHeader(status)
 	w.Write(d.bodyAs(w.Header().Get("Content-Type"))) // this fails only if the client has disconnected
 }
+
+// forbidCaching keeps a cache from sending one visitor's refusal to others.
+func forbidCaching(w http.ResponseWriter) { w.Header().Set("Cache-Control", "no-store") }
 
 // bodyAs returns the body of a refusal with that type. A text arrives as a JSON string.
 func (d *Decision) bodyAs(contentType string) []byte {

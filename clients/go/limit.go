@@ -15,7 +15,7 @@ import (
 //   - Requests that match no pattern of a ServeMux go ahead, and the mux answers them with 404 or 405.
 //   - If a ServeMux redirects /two to /two/, only the second request counts. Both count if a handler redirects, or if
 //     other middleware lies between Limit and the mux.
-//   - Each Limit that a request passes counts it.
+//   - Each Limit that a request passes counts it. If two count the same caller in one bucket, the client warns once.
 //   - The client sends a hash in place of a pattern's {token}. Without a pattern, weir sees the whole path, but not the
 //     query.
 //
@@ -101,25 +101,29 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if m.StrippedPath && t.stripped {
 		t = target{params: t.params, path: safePath(r.URL.EscapedPath(), "")}
 	}
-	request, limited := m.request(r, t)
-	if !limited {
+	q := &question{path: r.URL.Path}
+	request := &q.request
+	if limited := m.describe(r, t, request); !limited {
 		m.serveUncounted(w, r)
 		return
 	}
 	request.cleanCaller()
-	if request.Route != t.route || request.Path != "" || request.Buckets != nil {
-		t = target{} // Prepare has chosen
+	q.method = r.Method
+	prepareHasChosen := request.Route != t.route || request.Path != "" || request.Buckets != nil
+	if prepareHasChosen {
+		t = target{}
 	}
 	if len(r.Method)+len(t.path) > maxTarget {
+		forbidCaching(w)
 		http.Error(w, http.StatusText(http.StatusRequestURITooLong), http.StatusRequestURITooLong)
 		return
 	}
-	p, err := m.client.take(r.Context(), &request, r.Method, &t)
+	p, err := m.client.take(r.Context(), q, &t)
 	if err == nil && m.OnNotice != nil && slices.ContainsFunc(p.decision.Effects, isNotice) {
 		m.OnNotice(r, p.decision)
 	}
 	if err == nil {
-		err = m.client.begin(r.Context(), p, &request)
+		err = m.client.begin(r.Context(), p, request)
 	}
 	switch {
 	case lacksRouteOrValue(err) && (t.missing || isPreflight(r, request.Caller)):
@@ -134,6 +138,9 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.serveWithRefund(w, r, p, arrivedAt)
 	default:
 		m.serve(w, r, p)
+	}
+	if !prepareHasChosen {
+		m.client.warnIfOverridden(q, r.Method)
 	}
 }
 
@@ -167,13 +174,13 @@ func (m *middleware) serveUncounted(w http.ResponseWriter, r *http.Request) {
 
 func isNotice(effect string) bool { return strings.HasPrefix(effect, "notify:") }
 
-// request returns the request to weir, and whether r is limited at all.
-func (o *Options) request(r *http.Request, t target) (request Request, limited bool) {
+// describe fills in the request to weir, and reports whether r is limited at all.
+func (o *Options) describe(r *http.Request, t target, request *Request) (limited bool) {
 	if t.redirects {
-		return request, false // the client's next request counts
+		return false // the client's next request counts
 	}
 	if t.missing && t.route == "" {
-		return request, false
+		return false
 	}
 	request.Route, request.Params, request.CanWait = t.route, t.params, true
 	request.AcceptLanguage = r.Header.Get("Accept-Language")
@@ -184,14 +191,14 @@ func (o *Options) request(r *http.Request, t target) (request Request, limited b
 		request.Caller.IP = addressOf(r)
 	}
 	if o.Prepare == nil {
-		return request, true
+		return true
 	}
 	if request.Params == nil {
 		request.Params = make(map[string]string)
 	}
-	limited = o.Prepare(r, &request)
+	limited = o.Prepare(r, request)
 	request.cleanParams()
-	return request, limited
+	return limited
 }
 
 // decideTarget asks by the most exact name of the target that weir knows. A rejected request spends
@@ -245,6 +252,7 @@ func isPreflight(r *http.Request, caller Caller) bool {
 
 // fail is the default for Options.Fail.
 func (c *Client) fail(w http.ResponseWriter, r *http.Request, route string, err error) {
+	forbidCaching(w)
 	if r.Context().Err() != nil || errors.Is(err, ErrAway) {
 		w.Header().Set("Retry-After", "1")
 		http.Error(w, http.StatusText(http.StatusServiceUnavailable), http.StatusServiceUnavailable)

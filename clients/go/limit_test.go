@@ -45,7 +45,7 @@ func TestLimitAppliesDecision(t *testing.T) {
 		same(t, "handler", events, " served 1")
 
 		answer, events = refusedJSON, ""
-		same(t, "refused", serve(h, r), "429\nContent-Type: application/json\nRetry-After: 1\n"+
+		same(t, "refused", serve(h, r), "429\nCache-Control: no-store\nContent-Type: application/json\nRetry-After: 1\n"+
 			`{"code" : "RATE_LIMITED","message":"<ü>","global":true,"retry_after":0.29}`)
 		same(t, "handler", events, " revoke s1 429")
 
@@ -75,8 +75,8 @@ func TestRefuseReplacesLimitHeaders(t *testing.T) {
 		headers map[string]string
 		want    string
 	}{
-		"with headers":    {map[string]string{"Retry-After": "5", "X-RateLimit-Limit": "1"}, "429\nContent-Type: application/json\nRetry-After: 5\nVary: Origin\nX-Ratelimit-Limit: 1\n{}"},
-		"without headers": {map[string]string{}, "429\nContent-Type: application/json\nVary: Origin\n{}"},
+		"with headers":    {map[string]string{"Retry-After": "5", "X-RateLimit-Limit": "1"}, "429\nCache-Control: no-store\nContent-Type: application/json\nRetry-After: 5\nVary: Origin\nX-Ratelimit-Limit: 1\n{}"},
+		"without headers": {map[string]string{}, "429\nCache-Control: no-store\nContent-Type: application/json\nVary: Origin\n{}"},
 	} {
 		same(t, name, serve(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Vary", "Origin")
@@ -172,13 +172,13 @@ func TestLimitWithoutDecision(t *testing.T) {
 		same(t, "open", get(w.client(Config{}, "away").Limit(mux, Options{})), "200\n")
 		same(t, "served", served, 1)
 		same(t, "closed", get(w.client(Config{WhenAway: Closed}, "away").Limit(mux, Options{})),
-			"503\nContent-Type: application/json\nRetry-After: 1\n"+
+			"503\nCache-Control: no-store\nContent-Type: application/json\nRetry-After: 1\n"+
 				`{"code":"SERVICE_UNAVAILABLE","message":"This cannot be done right now. Please try again in a moment."}`)
 		w.logged()
 
 		w.serve("a", respond(401, "application/problem+json", `{"title":"Unauthorized","detail":"no such token"}`))
 		c := w.client(Config{}, "a")
-		const failed = "500\nContent-Type: text/plain; charset=utf-8\nX-Content-Type-Options: nosniff\nInternal Server Error\n"
+		const failed = "500\nCache-Control: no-store\nContent-Type: text/plain; charset=utf-8\nX-Content-Type-Options: nosniff\nInternal Server Error\n"
 		same(t, "a problem", get(c.Limit(mux, Options{})), failed)
 		same(t, "log", w.logged(), `ERROR msg="no decision from weir; answering 500" route="GET /a" error="weir: Unauthorized: no such token" remedy="set Config.Token to a token of the role decide"`+"\n")
 		same(t, "by Options.Fail", get(c.Limit(mux, Options{Fail: func(w http.ResponseWriter, _ *http.Request, err error) {
@@ -234,7 +234,7 @@ func TestLimitWritesAnyRefusal(t *testing.T) {
 			mux := http.NewServeMux()
 			mux.Handle("/a", http.NotFoundHandler())
 			got := serve(w.client(Config{}, "a").Limit(mux, Options{}), httptest.NewRequest("GET", "/a", nil))
-			same(t, "response", got, "529\nContent-Type: application/problem+json\n"+body)
+			same(t, "response", got, "529\nCache-Control: no-store\nContent-Type: application/problem+json\n"+body)
 		})
 	}
 }

@@ -14,7 +14,8 @@ import (
 // Permit owns an allowed request from its decision to its end. It holds the request's slots, and can give its units
 // back. Several goroutines can use it. The zero Permit is that of a request that was not counted.
 type Permit struct {
-	client   *Client // nil if the request was not counted
+	client   *Client   // nil if the request was not counted
+	question *question // likewise
 	decision Decision
 	refund   *refund // nil without refundable buckets
 	release  func()  // nil without slots; waits for weir's answer, and may be called again
@@ -47,9 +48,10 @@ func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) 
 	request.CanWait = true
 	request.cleanCaller()
 	request.cleanParams()
-	p, err := c.take(ctx, &request, "", &target{})
+	q := &question{request: request, method: request.Method, path: request.Path}
+	p, err := c.take(ctx, q, &target{})
 	if err == nil {
-		err = c.begin(ctx, p, &request)
+		err = c.begin(ctx, p, &q.request)
 	}
 	if problem, ok := err.(*Problem); ok && problem.Field != "path" { // a malformed path is the visitor's fault
 		c.log.Error("weir has rejected a request", withRemedy(err, "route", cmp.Or(request.Route, request.Path), "error", err)...)
@@ -68,7 +70,8 @@ func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) 
 
 // take asks for a decision. It waits for the answer even if the visitor leaves, because only the answer can
 // give slots and units back. A deadline ends the wait unless the policy is known to have such buckets.
-func (c *Client) take(ctx context.Context, request *Request, method string, t *target) (*Permit, error) {
+func (c *Client) take(ctx context.Context, q *question, t *target) (*Permit, error) {
+	request := &q.request
 	patient := context.WithoutCancel(ctx)
 	if _, ok := ctx.Deadline(); ok && !c.givesBack.Load() {
 		if hasTimedOut(ctx) {
@@ -86,8 +89,8 @@ func (c *Client) take(ctx context.Context, request *Request, method string, t *t
 		patient = limited
 	}
 	askedAt := time.Now()
-	p := &Permit{client: c, outer: permitIn(ctx)}
-	err := c.decideTarget(patient, request, method, t, &p.decision)
+	p := &Permit{client: c, question: q, outer: permitIn(ctx)}
+	err := c.decideTarget(patient, request, q.method, t, &p.decision)
 	p.refund = c.refundOf(ctx, request, &p.decision, askedAt)
 	if p.decision.Hold != "" || p.refund != nil {
 		c.givesBack.Store(true)
@@ -97,6 +100,7 @@ func (c *Client) take(ctx context.Context, request *Request, method string, t *t
 		p.refund.giveAll()
 		return nil, context.Cause(ctx)
 	}
+	c.compareWithOuter(p)
 	return p, err
 }
 

@@ -1,0 +1,82 @@
+package weir
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+)
+
+// question is what a limit has asked weir. Each limit counts, because a handler may dispatch the parts of a batch with
+// its own context, and those look like a request that passes a second limit. So the client only warns of a double count.
+type question struct {
+	request      Request
+	method, path string // as the limit has seen them; empty if Acquire got none
+
+	recounted atomic.Bool // an inner limit has seen another method
+}
+
+// compareWithOuter warns if an outer limit has counted the same request and caller in one of the permit's buckets.
+func (c *Client) compareWithOuter(p *Permit) {
+	for outer := p.outer; outer != nil; outer = outer.outer {
+		if outer.question == nil || !outer.question.hasTargetOf(p.question) {
+			continue
+		}
+		if p.question.method != "" && p.question.method != outer.question.method {
+			outer.question.recounted.Store(true)
+		}
+		if !hasSameKeys(&outer.question.request, &p.question.request) {
+			continue
+		}
+		if name := commonBucket(outer.decision.Buckets, p.decision.Buckets); name != "" && c.doubleCounts.add(name) {
+			c.log.Warn("a request has passed two limits, and counts twice in a bucket; remove one, or give their routes different buckets",
+				"bucket", name)
+		}
+	}
+}
+
+// hasTargetOf reports whether an inner limit seems to ask about the same request. Its path may have lost a prefix.
+func (q *question) hasTargetOf(inner *question) bool {
+	if inner.path != "" {
+		return strings.HasSuffix(q.path, inner.path)
+	}
+	return inner.request.Route != "" && inner.request.Route == q.request.Route
+}
+
+// hasSameKeys ignores a param that only one request has, because weir may have read it from the other's path.
+func hasSameKeys(a, b *Request) bool {
+	for name, value := range a.Params {
+		if other, ok := b.Params[name]; ok && other != value {
+			return false
+		}
+	}
+	keysOf := func(r *Request) [5]string {
+		return [...]string{r.Caller.Account, string(r.Caller.Credential), r.Caller.Application, r.Caller.IP, r.Email}
+	}
+	return keysOf(a) == keysOf(b)
+}
+
+// commonBucket returns a name in both lists. Routes with different buckets may have {global: 0}, which a decision does not show.
+func commonBucket(outer, inner []Bucket) string {
+	hasSeveral := len(outer) > 1 || len(inner) > 1
+	for _, a := range outer {
+		if a.Bucket == "global" && hasSeveral {
+			continue
+		}
+		if slices.ContainsFunc(inner, func(b Bucket) bool { return b.Bucket == a.Bucket }) {
+			return a.Bucket
+		}
+	}
+	return ""
+}
+
+// warnIfOverridden warns if a request was served with a method that no limit has seen. Routers may serve HEAD as GET.
+func (c *Client) warnIfOverridden(q *question, method string) {
+	if method == q.method || q.method == http.MethodHead || q.recounted.Load() {
+		return
+	}
+	c.warnOfMethod.Do(func() {
+		c.log.Warn("a request's method has changed after the limit, so its route's limit may be evaded; " +
+			"put middleware that changes the method or path around Limit")
+	})
+}
