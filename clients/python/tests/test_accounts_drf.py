@@ -71,3 +71,30 @@ def test_rewritten_path_does_not_pass_the_throttle_uncounted(binary: str, tmp_pa
     )
     with site(binary, tmp_path, "none", str(policy)) as server:
         assert [get(server, path, "a").status_code for path in ("/page", "/nothing", "/Page")] == [200, 404, 500]
+
+
+def test_advice_for_a_cached_view_works(binary: str, tmp_path: Path) -> None:
+    with site(binary, tmp_path, "none") as server:
+        assert statuses(server, "/cached-inside", "efgh" * 3) == [200] * 8 + [429] * 4
+        assert WARNING not in server.log()
+        assert statuses(server, "/cached", "abcd" * 2) == [200] * 6 + [429] * 2  # each user has its own entry
+        assert server.log().count("method_decorator") == 1
+        assert get(server, "/cached", "a").headers["Cache-Control"] == "no-store"
+
+
+def test_advice_for_django_ninja_works(binary: str, tmp_path: Path) -> None:
+    tokens = [f"Bearer {user}" for user in "abcd"]
+    with site(binary, tmp_path, "none") as server:
+        assert statuses(server, "/ninja/page", tokens) == [200, 200, 429, 429]
+        assert server.log().count('"caller" must verify the token itself') == 1
+    with site(binary, tmp_path, "ninja") as server:
+        assert statuses(server, "/ninja/page", tokens * 3) == [200] * 8 + [429] * 4
+        assert statuses(server, "/ninja/page", ["Bearer wrong"] * 3) == [401, 401, 429]
+
+
+def test_late_method_override_gets_one_warning(binary: str, tmp_path: Path) -> None:
+    with site(binary, tmp_path, "none") as server:
+        assert statuses(server, "/page?_method=DELETE", "a") == [405]  # the throttle sees the new method
+        assert "method has changed" not in server.log()
+        assert statuses(server, "/unthrottled?_method=DELETE", "aa") == [405, 405]
+        assert server.log().count("method has changed") == 1

@@ -102,6 +102,8 @@ class WeirMiddleware:
             return await refuse(scope, send, decision)
 
         async def respond(message: _Message) -> None:
+            if scope.get("method", "GET") != request["method"]:
+                outcome.note_override(scope.get("method"))
             await send(with_headers(message, decision, scope))
 
         app = functools.partial(self._run_after, outcome) if decision.delay else self.app

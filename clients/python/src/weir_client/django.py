@@ -22,9 +22,9 @@ from ._client import Client
 from ._middleware import REFUSED, further_headers, is_preflight, refusal
 from ._middleware._completion import Completion, split
 from ._middleware._django_asgi import respond_with_grace
-from ._middleware._forms import COUNTED, VISIT, has_throttle, warn_if_counted
+from ._middleware._forms import COUNTED, PERMITS, VISIT, has_throttle, warn_if_counted
 from ._middleware._gate import Gate
-from ._middleware._opaque import attach
+from ._middleware._opaque import attach, attached
 from ._middleware._rejection import rejection
 from ._middleware._routers import django_lacks_route, django_target
 from ._middleware._target import Target
@@ -39,7 +39,12 @@ _PARTS = ("caller", "params", "costs", "details")
 _OPTIONS = ("client", *_PARTS, "revoke_session", "on_notice")
 _REMEDY = (
     'let "caller" return the account, also beside an ip; with Django REST framework, '
-    "list WeirThrottle in DEFAULT_THROTTLE_CLASSES and in each view's own throttle_classes"
+    "list WeirThrottle in DEFAULT_THROTTLE_CLASSES and in each view's own throttle_classes; "
+    'with Django Ninja or other authentication in the view, "caller" must verify the token itself'
+)
+_REMEDY_FOR_CACHE = (
+    "something answers before WeirThrottle runs: move cache_page onto the view's get or list with method_decorator, "
+    'or let "caller" verify the token itself'
 )
 
 
@@ -62,6 +67,8 @@ class WeirMiddleware:
         outcome = self._gate.outcome(
             http.META, lambda: django_lacks_route(http.path_info, getattr(http, "urlconf", None))
         )
+        if hasattr(http, "scope"):
+            outcome.outer += attached(http.scope, PERMITS, ())
         try:
             response = self._serve(http, outcome)
         except BaseException as error:
@@ -100,6 +107,8 @@ class WeirMiddleware:
         with ReleaseOnError(outcome.permit):
             outcome.permit._admit(request)
             response = self._respond(http, outcome) if decision.refundable else self._get_response(http)
+            if http.method != request["method"]:
+                outcome.note_override(http.method)
             return _finish(response, http, decision, outcome.permit)
 
     def _respond(self, http: Any, outcome: Outcome) -> Any:
@@ -112,6 +121,8 @@ class WeirMiddleware:
         attach(http.META, VISIT, visit)
         with ReleaseOnError(outcome.permit):
             response = self._respond(http, outcome)
+            if not visit.is_counted:
+                outcome.remedy = _REMEDY_FOR_CACHE
             decision = visit.conclude(http.method, response.status_code, {"account": _account_of_view(http)})
             if not decision:
                 outcome.permit._release()

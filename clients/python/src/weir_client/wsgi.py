@@ -93,6 +93,8 @@ class WeirMiddleware:
         def start(status: str, headers: list[tuple[str, str]], exc_info: Any = None) -> Callable[[bytes], object]:
             if not target.has_rule:
                 warn_if_flask_serves(environ)
+            if environ.get("REQUEST_METHOD") != method:
+                outcome.note_override(environ.get("REQUEST_METHOD"))
             further = further_headers(decision, {name.lower() for name, _ in headers}, environ)
             return start_response(status, [*headers, *further], exc_info)
 

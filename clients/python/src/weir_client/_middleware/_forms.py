@@ -37,8 +37,10 @@ def fail_if_excused(meta: Mapping[str, Any]) -> None:
 
 
 def warn_if_counted(meta: MutableMapping[str, Any]) -> None:
-    """Warn if other middleware of weir has the request already."""
-    if COUNTED in meta or VISIT in meta:
+    """Warn if outer middleware has left the request to a dependency or throttle. note_take warns of others."""
+    if COUNTED in meta:
+        meta[EXPLAINED] = True  # one of the two may count by address on purpose
+    elif VISIT in meta:
         warn_of_cause(meta, "requests pass weir's middleware twice, and count each time; keep only the outer one")
 
 

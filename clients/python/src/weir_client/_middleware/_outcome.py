@@ -16,6 +16,7 @@ from . import recover
 from ._forms import EXCUSED, EXPLAINED, PERMITS
 from ._grpc import fails_with_200, time_for_refunds
 from ._opaque import attach, attached
+from ._stacked import repeated_bucket
 
 _SUSPICIOUS_REQUESTS = 2
 _FORMS_FOR_ACCOUNTS = ("weir_client.fastapi", "weir_client.rest_framework")
@@ -33,11 +34,12 @@ class LoginWatch:
         self._remedy = remedy
         self._missed = 0
 
-    def note_missed_login(self) -> None:
+    def note_missed_login(self, remedy: str | None) -> None:
         if self._has_caller or _has_form_for_accounts():
             self._missed += 1
         if self._missed >= _SUSPICIOUS_REQUESTS:
-            warn_once(f"requests with a login succeed but count by address, so users share a count; {self._remedy}")
+            remedy = remedy or self._remedy
+            warn_once(f"requests with a login succeed but count by address, so users share a count; {remedy}")
 
 
 class BaseOutcome(abc.ABC):
@@ -45,6 +47,7 @@ class BaseOutcome(abc.ABC):
 
     _excused: RequestError | None = None  # weir's rejection of a request for which the application has no route
     is_anonymous = False
+    remedy: str | None = None  # replaces that of LoginWatch
 
     def __init__(
         self,
@@ -60,16 +63,30 @@ class BaseOutcome(abc.ABC):
         self._lacks_route = lacks_route
         self._logins = logins
         self._began = monotonic()
-        attach(meta, PERMITS, (*attached(meta, PERMITS, ()), permit))
+        self.outer: tuple[BasePermit, ...] = attached(meta, PERMITS, ())
+        attach(meta, PERMITS, (*self.outer, permit))
 
     def note_take(self, request: Request, decision: Decision, asked_at: float) -> None:
         self.is_anonymous = request["caller"].get("account") in (None, "")
         self.permit.decision = decision
+        self.permit._request = request
+        if self.outer and (bucket := repeated_bucket(self.outer, request, decision)):
+            fault = f"a request has passed weir's middleware twice, and counts twice in the bucket {bucket!r}"
+            warn_once(f"{fault}; keep only the outer one")
         if decision.refundable:
             refunds = Refunds(request, decision, asked_at, self._has_left)
             refunds.fails_with_200 = fails_with_200(self._header)
             refunds.deadline = self._began + time_for_refunds(self._header)
             self.permit._open(refunds)
+
+    def note_override(self, method: str | None) -> None:
+        """Warn of a method that has changed since the take, unless an inner limit has counted it."""
+        counted = {permit._request["method"] for permit in attached(self.meta, PERMITS, ()) if permit._request}
+        if method not in counted and "HEAD" not in counted:  # routers may serve HEAD as GET
+            warn_once(
+                "a request's method has changed after the limit, so its route's limit may be evaded; "
+                "run middleware that changes the method or path before weir's"
+            )
 
     def recover(self, error: RequestError, request: Request, preflight: bool) -> Decision:
         """Return the decision for a request that weir has rejected, or raise the error."""
@@ -97,7 +114,7 @@ class BaseOutcome(abc.ABC):
             cause = no_route if error.field == "route" else f"weir rejected it: {error}"
             self._client._error("route", f"a request was served uncounted, as {cause}")
         elif self.is_anonymous and self._has_login() and EXPLAINED not in self.meta:
-            self._logins.note_missed_login()
+            self._logins.note_missed_login(self.remedy)
 
     @abc.abstractmethod
     def _header(self, name: str) -> str:

@@ -29,6 +29,7 @@ class BasePermit(abc.ABC):
     """Most requests have nothing to refund, so the class has the defaults."""
 
     decision: Decision  # the middleware's permit lacks it until the request is counted
+    _request: Request | None = None  # what the middleware has asked
     _refunds: Refunds | None = None  # None after the end
     _held: ExitStack | AsyncExitStack | None = None  # closing it releases the slots
     _has_status = False

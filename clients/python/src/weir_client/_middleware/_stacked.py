@@ -1,0 +1,34 @@
+"""Notices that two middlewares count one request.
+
+Both count, because a handler may dispatch the parts of a batch with its own environ or scope, and those look alike.
+"""
+
+from collections.abc import Iterable
+
+from .._permit import BasePermit
+from .._types import Decision, Request
+
+_CALLER_KEYS = ("account", "credential", "application", "ip")
+
+
+def repeated_bucket(outer: Iterable[BasePermit], request: Request, decision: Decision) -> str | None:
+    """Return a bucket in which an outer middleware has counted the same path and caller."""
+    for permit in outer:
+        if not permit._request or not _is_repeat(permit._request, request):
+            continue
+        counted = {result.bucket for result in permit.decision.buckets}
+        for result in reversed(decision.buckets):  # global is the first
+            if result.bucket in counted:
+                return result.bucket
+    return None
+
+
+def _is_repeat(outer: Request, inner: Request) -> bool:
+    if not outer["path"].endswith(inner["path"]):  # the inner one may lack a prefix
+        return False
+    if any(outer["caller"].get(name) != inner["caller"].get(name) for name in _CALLER_KEYS):
+        return False
+    if outer.get("email") != inner.get("email"):
+        return False
+    params = inner.get("params", {})  # weir may have read a missing one from the path
+    return all(params.get(name, value) == value for name, value in outer.get("params", {}).items())
