@@ -54,6 +54,7 @@ public final class WeirFilter extends HttpFilter {
       if (!List.of("path", "method").contains(rejection.field)) {
         throw rejection; // a mistake in the policy, the token or this filter
       }
+      forbidCaching(response);
       response.sendError(HttpServletResponse.SC_BAD_REQUEST);
       return;
     }
@@ -62,8 +63,12 @@ public final class WeirFilter extends HttpFilter {
       return;
     }
 
+    boolean allowed = decision.get("allowed").getAsBoolean();
+    if (!allowed) {
+      forbidCaching(response); // first, because the policy may set that header
+    }
     decision.getAsJsonObject("headers").asMap().forEach((name, value) -> response.setHeader(name, value.getAsString()));
-    if (!decision.get("allowed").getAsBoolean()) {
+    if (!allowed) {
       refuse(response, decision);
     } else if (decision.has("hold") || decision.has("refundable")) {
       new Visit(weir, take, decision, Refund.of(weir, take, decision, request)).run(request, response, chain, renewals);
@@ -114,8 +119,14 @@ public final class WeirFilter extends HttpFilter {
       chain.doFilter(request, response);
       return;
     }
+    forbidCaching(response);
     response.setHeader("Retry-After", "1");
     response.sendError(HttpServletResponse.SC_SERVICE_UNAVAILABLE);
+  }
+
+  /** Keeps a cache from sending one visitor's refusal to others. */
+  private static void forbidCaching(HttpServletResponse response) {
+    response.setHeader("Cache-Control", "no-store");
   }
 
   private static void refuse(HttpServletResponse response, JsonObject decision) throws IOException {

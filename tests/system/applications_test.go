@@ -194,7 +194,13 @@ routes: {"POST /own/:id": [once], "POST /actions/login": [bad_logins], "*": []}
 		status, _ := request(t, "POST", site+"/own/2?status="+step[1], step[0])
 		same(t, "the route handler", fmt.Sprint(status), step[2])
 	}
+	same(t, "the route handler's refusal", cacheControlOf(t, site+"/own/2?status=200 -d ann"), "no-store")
 	shell(t, folder, "node next-action.js "+site)
+}
+
+// cacheControlOf returns that header of the response to curl with these arguments.
+func cacheControlOf(t *testing.T, arguments string) string {
+	return shell(t, ".", "curl -s --noproxy '*' -o /dev/null -w '%header{cache-control}' "+arguments)
 }
 
 // testNextFailsOpen runs the middleware of the client's README in the edge runtime.
@@ -208,6 +214,7 @@ func testNextFailsOpen(t *testing.T, folder string) {
 		return status == http.StatusTooManyRequests
 	}
 	eventually(t, "Next.js refuses", isRefused)
+	eventually(t, "its refusal is not cached", func() bool { return cacheControlOf(t, site+"/once/1") == "no-store" })
 	node.Cmd.Process.Signal(syscall.SIGSTOP)
 	defer node.Cmd.Process.Signal(syscall.SIGCONT)
 	eventually(t, "the node has stopped", func() bool { return !isRefused() })

@@ -28,6 +28,7 @@ func limitCalls(limits *weir.Client, accountOf func(context.Context, *connect.He
 			caller := weir.Caller{Account: accountOf(ctx, call.RequestHeader()), IP: ip}
 			permit, err := limits.Acquire(ctx, weir.Request{Method: "POST", Path: spec.Procedure, Caller: caller})
 			if refused, ok := errors.AsType[*weir.Refused](err); ok {
+				call.ResponseHeader().Set("Cache-Control", "no-store")
 				for name, value := range refused.Decision.Headers {
 					call.ResponseTrailer().Set(name, value)
 				}

@@ -49,6 +49,9 @@ func (w weirInterceptor) limit(ctx context.Context, spec connect.Spec, peer conn
 		refusal := connect.NewError(cmp.Or(codeOfRefusal[refused.Decision.Status], connect.CodeResourceExhausted), err)
 		wait, _ := connect.NewErrorDetail(&errdetails.RetryInfo{RetryDelay: durationpb.New(refused.Decision.RetryAfter())})
 		refusal.AddDetail(wait)
+		if peer.Protocol == connect.ProtocolConnect { // gRPC has no GET, and this header must not be a trailer
+			refusal.Meta().Set("Cache-Control", "no-store")
+		}
 		for name, value := range refused.Decision.Headers {
 			refusal.Meta().Set(name, value)
 		}

@@ -54,6 +54,7 @@ func newGatewayMux() *runtime.ServeMux {
 		header, _ := ctx.Value(headerKey{}).(http.Header)
 		for _, detail := range status.Convert(err).Details() {
 			if wait, ok := detail.(*errdetails.RetryInfo); ok && header != nil {
+				header.Set("Cache-Control", "no-store")
 				header.Set("Retry-After", fmt.Sprintf("%.0f", math.Ceil(wait.RetryDelay.AsDuration().Seconds())))
 			}
 		}
@@ -149,6 +150,9 @@ func (g *gatewayTest) visit(ip, path string, header http.Header) string {
 	maps.Copy(r.Header, header)
 	w := httptest.NewRecorder()
 	g.gateway.ServeHTTP(w, r)
+	if w.Code == http.StatusTooManyRequests {
+		same(g.T, "Cache-Control", w.Result().Header.Get("Cache-Control"), "no-store")
+	}
 	return strings.TrimSpace(fmt.Sprint(w.Code, " ", w.Result().Header.Get("Retry-After")))
 }
 

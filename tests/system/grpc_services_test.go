@@ -219,6 +219,9 @@ func serveConnect(t *testing.T, handler connectServer, limits *weir.Client, list
 		if !failed {
 			return rpcResult(codes.OK, header.Get("X-Left"))
 		}
+		if request.Peer().Protocol == connect.ProtocolConnect && failure.Meta().Get("Retry-After") != "" {
+			same(t, "Cache-Control", failure.Meta().Get("Cache-Control"), "no-store")
+		}
 		var details []any
 		for _, detail := range failure.Details() {
 			value, _ := detail.Value()

@@ -67,6 +67,7 @@ func TestServletFilter(t *testing.T) {
 		code := nodetest.Parse[map[string]any](t, body)["code"]
 		got := fmt.Sprintln(refusal.StatusCode, refusal.Header.Get("Retry-After"), refusal.Header.Get("Content-Type"), code)
 		same(t, "refusal", got, "429 30 application/json RATE_LIMITED\n")
+		same(t, "Cache-Control", refusal.Header.Get("Cache-Control"), "no-store")
 	})
 
 	t.Run("asynchronous handlers keep their slots", func(t *testing.T) {
@@ -127,7 +128,9 @@ func TestServletFilter(t *testing.T) {
 
 	t.Run("fails closed", func(t *testing.T) {
 		weir.Close()
-		same(t, "status", api.statuses(t, "GET /finish"), "503")
+		refusal := api.send(t, "GET /finish")
+		defer refusal.Body.Close()
+		same(t, "refusal", fmt.Sprint(refusal.StatusCode, " ", refusal.Header.Get("Cache-Control")), "503 no-store")
 	})
 }
 

@@ -45,6 +45,7 @@ async function statuses(url, users, method = "GET") {
   for (const user of users) {
     const response = await fetch(url, { method, headers: { user } });
     await response.text();
+    if (response.status === 429) assert.equal(response.headers.get("Cache-Control"), "no-store");
     all.push(response.status);
   }
   return all.join(" ");

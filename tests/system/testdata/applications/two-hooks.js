@@ -7,6 +7,8 @@ import { runnerFor } from "./manual.js";
 
 const [urls, ...pages] = process.argv.slice(2);
 const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
+const warnings = [];
+console.warn = (line) => warnings.push(line);
 const app = fastify();
 for (const hook of ["addHook", "GET /visitors"]) runnerFor(pages)(hook, { app, weir, limiter });
 app.addHook("onRequest", async (request) => {
@@ -27,4 +29,4 @@ async function servedOfTwenty(headersOf) {
 const strangers = await servedOfTwenty(() => ({}));
 const users = await servedOfTwenty((i) => ({ user: `user${i}` }));
 await app.close();
-assert.deepEqual({ strangers, users }, { strangers: 10, users: 20 });
+assert.deepEqual({ strangers, users, warnings }, { strangers: 10, users: 20, warnings: [] });
