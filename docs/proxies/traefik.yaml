@@ -71,6 +71,8 @@ http:
         healthCheck: {path: /readyz, interval: 250ms, timeout: 2s} # ends before the first retry
     weir-any:
       loadBalancer: {servers: *nodes, serversTransport: weir}
+    weir-none: # a fallback that fails at once: see "When weir does not answer" in ../proxies.md
+      loadBalancer: {servers: [{url: "http://127.0.0.1:0"}]}
 
   serversTransports:
     weir:

@@ -224,3 +224,14 @@ func TestProxiesAskTheLastNodeAfterTwoFailedChecks(t *testing.T) {
 		})
 	}
 }
+
+func TestTraefikCanStopAskingNodesThatFailTheirChecks(t *testing.T) {
+	effort.Repetition(t)
+	needs(t, "traefik")
+	t.Parallel()
+	n := startSlowNode(t, proxyKinds()["traefik"], [2]string{"fallback: weir-any", "fallback: weir-none"})
+	n.unready.Store(true)
+	eventually(t, "two checks have failed", func() bool { return n.checks.Load() > 2 })
+	n.send(1, "192.0.2.1")
+	same(t, "status and calls", fmt.Sprint(<-n.answers, n.calls.Load()), "200 0")
+}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"weir/internal/testkit/nodetest"
 )
@@ -84,12 +85,7 @@ func (s *stubbedNginx) send() string {
 // Each call at a node that has vanished is a request that waits.
 func TestWorkersOfNginxShareFailures(t *testing.T) {
 	t.Parallel()
-	s := startStubbedNginx(t, 4, func(hosts []string) (lines string) {
-		for _, host := range hosts {
-			lines += strings.ReplaceAll(proxyKinds()["nginx"].node, "127.0.0.1", host)
-		}
-		return lines
-	})
+	s := startStubbedNginx(t, 4, linesOfRing)
 	s.nodes[0].isDown.Store(true)
 	same(t, "calls at the failed node", s.send(), "3")
 }
@@ -107,4 +103,28 @@ func TestNginxWithPrimarySurvivesRestartsInTurn(t *testing.T) {
 	s.nodes[0].isDown.Store(false)
 	s.nodes[1].isDown.Store(true)
 	same(t, "calls at a primary that nginx still avoids", s.send(), "100")
+}
+
+// Each call at a hung node is a request that waits. nginx tries again in each second, so the bound grows with the test's duration.
+func TestNginxSparesRequestsWhileAllNodesFail(t *testing.T) {
+	t.Parallel()
+	s := startStubbedNginx(t, 1, linesOfRing)
+	for i := range s.nodes {
+		s.nodes[i].isDown.Store(true)
+	}
+	began := time.Now()
+	same(t, "requests that fail closed", fmt.Sprint(s.count(100, http.StatusInternalServerError, 20, orders)), "100")
+	bound := 3 + 3 + time.Now().Unix() - began.Unix()
+	if calls := s.nodes[0].calls.Load(); calls > bound {
+		t.Errorf("%d calls at a failed node, want at most %d", calls, bound)
+	}
+	s.nodes[2].isDown.Store(false)
+	eventually(t, "nginx finds a node that is back", func() bool { return s.count(1, http.StatusOK, 20, orders) == 1 })
+}
+
+func linesOfRing(hosts []string) (lines string) {
+	for _, host := range hosts {
+		lines += strings.ReplaceAll(proxyKinds()["nginx"].node, "127.0.0.1", host)
+	}
+	return lines
 }
