@@ -74,6 +74,9 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 
 	files := []string{"../README.md"}
 	if err := filepath.WalkDir(docs, func(path string, entry fs.DirEntry, err error) error {
+		if filepath.Base(path) == "proxies" {
+			return fs.SkipDir // their zones, snippets and filters also begin with weir_
+		}
 		if err == nil && entry.Type().IsRegular() {
 			files = append(files, path)
 		}
@@ -82,7 +85,10 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, file := range files {
-		for _, name := range regexp.MustCompile(`\b(job_bucket:)?weir_\w+(\.deb)?`).FindAllString(nodetest.ReadFile(t, file), -1) {
+		for _, name := range regexp.MustCompile(`[$@]?\b(job_bucket:)?weir_\w+(\.deb)?`).FindAllString(nodetest.ReadFile(t, file), -1) {
+			if strings.ContainsAny(name, "$@") {
+				continue // a variable or location of nginx
+			}
 			isPackage := name == "weir_client" || strings.HasSuffix(name, ".deb")
 			isOfAPIServer := name == "weir_client_unanswered_total" // the clients' pages export it
 			isRecorded := name == "job_bucket:weir_decisions"       // by alerts.yaml
