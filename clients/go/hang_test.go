@@ -69,9 +69,9 @@ func TestSequentialCallerStopsWaitingForHungNode(t *testing.T) {
 func TestAnsweredTestPermitsOneRetry(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		k := newWorker(w, Config{}, "a")
-		k.change(func() { k.hung = "a" })
+		k.change(func() { k.Hang = "a" })
 		k.work(10, time.Second)
-		k.change(func() { k.hung, k.hungTakes = "", "a" })
+		k.change(func() { k.Hang, k.hungTakes = "", "a" })
 		k.work(1, busy)
 		var waited atomic.Int64
 		var callers sync.WaitGroup

@@ -51,6 +51,7 @@ type scenarios struct {
 			NoReceipts              bool `json:"no_receipts"`
 		}
 	}
+	Outages struct{ Scenarios []outageScenario }
 	Waiting []struct {
 		Name, Text       string
 		Replies          []string

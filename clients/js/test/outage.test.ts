@@ -1,6 +1,7 @@
 // How many requests of a worker wait while nodes hang, in simulated time. A worker serves one request at a time.
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { readFileSync } from "node:fs";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Client, type ClientOptions } from "weir-client";
@@ -11,7 +12,7 @@ const trace = new AsyncLocalStorage<string>();
 
 /** Returns a worker whose nodes have names of one letter. Each text in `nodes` lists the nodes to which its field applies. */
 function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = {}) {
-  const nodes = { hang: "", hangAtTakes: "", refuse: "", rejectPeeks: "", losePeeks: "", primary: "", delay: 0 };
+  const nodes = { hang: "", hangAtTakes: "", refuse: "", peeks: "", primary: "", delay: 0, late: "", late_by: 0 };
   const seen = { takes: "", peeks: "", tracedPeeks: 0, away: 0, log: [] as string[] };
   const send = (url: string, { signal, body }: RequestInit) =>
     new Promise((resolve, reject) => {
@@ -20,17 +21,21 @@ function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = 
       if (isPeek) seen.peeks += name;
       if (isPeek && trace.getStore()) seen.tracedPeeks++;
       if (pathname === "/v1/decide") seen.takes += name;
-      if (isPeek && nodes.losePeeks.includes(name)) return;
+      const fate = isPeek ? nodes.peeks : "";
+      if (fate === "lost") return;
+      if (fate === "error") return reject(new Error("the context has no tenant"));
+      if (Number(fate)) return resolve({ status: Number(fate), headers: new Map(), text: async () => "no" });
       if (nodes.refuse.includes(name)) return reject(new Error("ECONNREFUSED"));
       signal?.addEventListener("abort", () => reject(signal.reason));
-      if (nodes.hang.includes(name) || pathname === "/v1/ping") return;
+      if (nodes.hang.includes(name) || fate === "hang" || pathname === "/v1/ping") return;
       if (!isPeek && nodes.hangAtTakes.includes(name)) return;
       const response = {
-        status: isPeek && nodes.rejectPeeks.includes(name) ? 403 : 200,
+        status: 200,
         headers: new Map(name === nodes.primary ? [["Weir-Hop", `${name} ${name}`]] : []),
         text: async () => JSON.stringify(JSON.parse(String(body)).map(() => allowed)),
       };
-      if (nodes.delay) setTimeout(() => resolve(response), nodes.delay);
+      const delay = nodes.delay + (nodes.late.includes(name) ? nodes.late_by : 0);
+      if (delay) setTimeout(() => resolve(response), delay);
       else resolve(response);
     });
 
@@ -66,65 +71,27 @@ function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = 
     }
     return served;
   };
-  return { nodes, seen, work, pass };
+  return { nodes, seen, work };
 }
 
-for (const [name, names, refuse, timeout, pause] of [
-  ["all hang", "abc", "", 1000, busy],
-  ["one address", "a", "", 1000, busy],
-  ["one refuses", "abc", "a", 1000, busy],
-  ["slow handlers", "abc", "", 1000, 800],
-  ["a long timeout", "abc", "", 5000, 100],
-] as const) {
-  test(`a worker waits three times while no node answers: ${name}`, async (t) => {
+const { scenarios } = JSON.parse(readFileSync("../scenarios.json", "utf8")).outages as {
+  scenarios: { name: string; nodes: string; timeout?: number; steps: { set?: object; requests: number; pause: number }[] }[];
+};
+
+for (const { name, nodes: names, timeout, steps } of scenarios) {
+  test(name, async (t) => {
     const { nodes, seen, work } = start(t, names, { timeout });
-    Object.assign(nodes, { hang: "abc", refuse });
-    assert.deepEqual(await work(200, pause), { waited: 3, unanswered: 200 });
-    assert.equal(seen.away, 200);
+    for (const [step, { set, requests, pause, ...want }] of steps.entries()) {
+      Object.assign(nodes, set);
+      Object.assign(seen, { takes: "", peeks: "", away: 0, log: [] });
+      const served = await trace.run("a request", () => work(requests, pause));
+      const warned = seen.log.flatMap((line) => /(?:slow|beside the primary).*http:..(.)/.exec(line)?.[1] ?? []);
+      const got = { step, ...served, takes: seen.takes, tests: seen.peeks.length, warned: warned.sort().join("") };
+      assert.deepEqual(got, { ...got, warned: "", ...want });
+      assert.deepEqual([seen.away, seen.tracedPeeks], [served.unanswered, 0]);
+    }
   });
 }
-
-for (const primary of ["", "b"]) {
-  for (const pause of [busy, 1200, 2000]) {
-    test(`a worker waits once for one hung node: primary "${primary}", pauses of ${pause} ms`, async (t) => {
-      const { nodes, work } = start(t);
-      nodes.primary = primary;
-      for (let outage = 0; outage < 2; outage++) {
-        nodes.hang = "";
-        await work(pause === busy ? 60 : 3, pause);
-        nodes.hang = "b";
-        assert.deepEqual(await work(60, pause), { waited: 1, unanswered: 0 });
-      }
-    });
-  }
-}
-
-for (const [name, fields] of [
-  ["are answered", {}],
-  ["get a proxy's 403", { rejectPeeks: "abc" }],
-  ["never end", { losePeeks: "abc", primary: "" }],
-] as const) {
-  test(`requests count again when the nodes return, if tests ${name}`, async (t) => {
-    const { nodes, seen, work } = start(t, "abc", { whenAway: "closed" });
-    Object.assign(nodes, { hang: "abc", primary: "b", ...fields });
-    await work(110, busy);
-    nodes.hang = "";
-    assert.equal((await work(55, busy)).waited, 0);
-    seen.takes = "";
-    assert.deepEqual(await work(5, busy), { waited: 0, unanswered: 0 });
-    if (nodes.primary) assert.equal(seen.takes, "bbbbb");
-  });
-}
-
-test("an idle worker notices that the nodes return", async (t) => {
-  const { nodes, work, pass } = start(t);
-  nodes.hang = "abc";
-  assert.deepEqual(await work(10, 2000), { waited: 10, unanswered: 10 });
-  assert.deepEqual(await work(200, busy), { waited: 1, unanswered: 200 });
-  await pass(2000);
-  nodes.hang = "";
-  assert.deepEqual(await work(10, busy), { waited: 0, unanswered: 0 });
-});
 
 // Here the tests are answered, although the retries time out. The bounds are the results of release 0.11, which has no tests.
 for (const [fields, pause, waited, unanswered] of [
@@ -140,28 +107,3 @@ for (const [fields, pause, waited, unanswered] of [
     assert(got.waited <= waited && got.unanswered <= unanswered, JSON.stringify(got));
   });
 }
-
-test("each hidden node beside a primary causes one warning, until it has answered", async (t) => {
-  const { nodes, seen, work } = start(t);
-  nodes.primary = "a";
-  await trace.run("a request", () => work(1, 1000));
-  assert.deepEqual([seen.peeks, seen.tracedPeeks], ["bc", 0]);
-  for (let outage = 0; outage < 2; outage++) {
-    seen.peeks = "";
-    nodes.hang = "bc";
-    assert.deepEqual(await work(62, 1000), { waited: 0, unanswered: 0 });
-    const warnedOf = seen.log.splice(0).map((line) => /beside the primary: (\S+)/.exec(line)?.[1]);
-    assert.deepEqual(warnedOf.sort(), ["http://b/", "http://c/"]);
-    await work(60, 1000);
-    nodes.hang = "";
-    await work(60, 1000);
-    assert.deepEqual([seen.peeks, seen.log], ["bcbcbc", []]);
-  }
-});
-
-test("a ring without timeouts gets no tests", async (t) => {
-  const { nodes, seen, work } = start(t);
-  nodes.refuse = "b";
-  assert.deepEqual(await work(70, 1000), { waited: 0, unanswered: 0 });
-  assert.equal(seen.peeks, "");
-});
