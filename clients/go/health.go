@@ -8,6 +8,8 @@ import (
 const (
 	// skipTime is how long calls skip a node after it failed, while others answer.
 	skipTime = time.Second
+	// maxSkipTime is how long calls skip a node at most, whatever becomes of its tests.
+	maxSkipTime = 30 * time.Second
 	// maxTimeouts is how many calls in a row may time out at a node. After that takes omit it, even if no other node
 	// answers. Calls that were under way together count as one, so a single stall skips no request.
 	maxTimeouts = 3
@@ -15,9 +17,11 @@ const (
 	staleTime = skipTime / 2
 	// idleAfter is the pause between calls after which the tests are out of date, because only calls start them.
 	idleAfter = skipTime + staleTime
+	// stuckPause is the time from the timeout of one retry to the next retry, while tests are stuck.
+	stuckPause = 2 * time.Second
 )
 
-// beginRetry returns the first failed node that is due for another try, or nil. The caller must hold p.mu.
+// beginRetry returns a failed node that is due for another try, or nil. The caller must hold p.mu.
 //
 // A node that has timed out must first answer a test. But if no node is healthy, and this process has been idle or frozen,
 // the nodes may be back. All calls then try them, until the next timeout.
@@ -31,29 +35,40 @@ func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	if once && anyHealthy {
 		return nil // the call would be lost at a node that still hangs
 	}
+	isStale := wasIdle && !anyHealthy
+	isBlind := isStale || !anyHealthy && p.areTestsStuck(now)
+	var retry *node
 	for _, n := range nodes {
 		if !n.failed || now.Before(n.skipUntil) {
 			continue
 		}
-		testIsStuck := !anyHealthy && n.isTestOverdue(now)
-		if wasIdle && !anyHealthy {
-			n.timeouts = min(n.timeouts, maxTimeouts-1)
-		} else if n.needsTest() && !testIsStuck {
+		if n.needsTest() && now.Sub(n.skipUntil) < maxSkipTime-skipTime && !isBlind {
 			continue
 		}
-		n.skipUntil = now.Add(skipTime) // other calls keep skipping it
-		n.passedTest = false
-		return n
+		if retry == nil || p.areTestsStuck(now) && n.skipUntil.Before(retry.skipUntil) {
+			retry = n
+		}
 	}
-	return nil
+	if retry == nil {
+		return nil
+	}
+	if retry.needsTest() && p.areTestsStuck(now) {
+		p.testEnds = now.Add(p.timeout + stuckPause - staleTime)
+	}
+	if isStale {
+		retry.timeouts = min(retry.timeouts, maxTimeouts-1)
+	}
+	retry.skipUntil = now.Add(skipTime) // other calls keep skipping it
+	retry.passedTest = false
+	return retry
 }
 
 // needsTest reports whether the node must answer a test before a call retries it.
 func (n *node) needsTest() bool { return n.timeouts > 0 && !n.passedTest }
 
-// isTestOverdue reports whether a test should have ended, and none has.
-func (n *node) isTestOverdue(now time.Time) bool {
-	return !n.testEnds.IsZero() && now.Sub(n.testEnds) > staleTime
+// areTestsStuck reports whether a test should have ended, and none has. The caller must hold p.mu.
+func (p *nodePool) areTestsStuck(now time.Time) bool {
+	return !p.testEnds.IsZero() && now.Sub(p.testEnds) > staleTime
 }
 
 // answered marks a node as healthy and reports whether it had failed before.

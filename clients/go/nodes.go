@@ -26,7 +26,6 @@ type node struct {
 	abandoned bool      // whether the caller of the latest call gave up waiting
 
 	tested     time.Time // when its latest test began
-	testEnds   time.Time // the deadline of the first test since one last ended, or zero
 	passedTest bool      // whether it has answered a test, and no call has retried it since
 	warned     bool      // whether the log says that it fails its tests
 
@@ -44,6 +43,8 @@ type nodePool struct {
 	primary *node   // the latest to say so, unless it has stopped; may be nil
 
 	active      time.Time       // the latest timeout, or the latest call that has followed it without a pause of idleAfter
+	timeout     time.Duration   // of the client
+	testEnds    time.Time       // by when some test should end, or zero if none has begun since one ended
 	tests       context.Context // of all tests; nil before the first, and after Close
 	cancelTests context.CancelFunc
 }

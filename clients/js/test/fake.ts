@@ -34,7 +34,7 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
         return resolve(new Response(pings.answer, { status: pings.status }));
       }
       if (String(body).includes("weir-client:verify")) {
-        return tests.areAnswered ? resolve(Response.json([allowed])) : reject(new Error("lost"));
+        return tests.areAnswered ? resolve(Response.json([allowed])) : signal?.addEventListener("abort", () => reject(signal.reason));
       }
       const requests = JSON.parse(body as string);
       const end = (settleCall: () => void) => {

@@ -107,3 +107,14 @@ for (const [fields, pause, waited, unanswered] of [
     assert(got.waited <= waited && got.unanswered <= unanswered, JSON.stringify(got));
   });
 }
+
+test("a clock that jumps back, as after fake timers, locks no client out", async (t) => {
+  const { nodes, work } = start(t, "a");
+  const clock = performance.now;
+  performance.now = () => clock() + 3_600_000;
+  nodes.hang = "a";
+  await work(5, busy);
+  performance.now = clock;
+  nodes.hang = "";
+  assert.deepEqual(await work(5, busy), { waited: 0, unanswered: 0 });
+});

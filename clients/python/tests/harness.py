@@ -44,6 +44,7 @@ def set_clock(monkeypatch: pytest.MonkeyPatch, clock: Callable[[], float]) -> No
     """Replaces the clock by which a client chooses its nodes."""
     monkeypatch.setattr("weir_client._calls._nodes.monotonic", clock)
     monkeypatch.setattr("weir_client._calls._health.monotonic", clock)
+    monkeypatch.setattr("weir_client._calls._background.monotonic", clock)
 
 
 def needs_address(ip: str) -> None:

@@ -1,6 +1,9 @@
 /** How many milliseconds calls skip a node after it failed, while others answer. */
 export const skipTime = 1000;
 
+/** How many milliseconds calls skip a node at most, whatever becomes of its tests. */
+const maxSkipTime = 30_000;
+
 /**
  * How many calls in a row may time out at a node. After that takes omit it, even if no other node answers. Calls that were under way
  * together count as one, so a single stall skips no request.
@@ -11,8 +14,6 @@ const maxTimeouts = 3;
 export class Health {
   /** When its latest test began. */
   tested = -Infinity;
-  /** The deadline of the first test since one last ended. */
-  testEnds = Infinity;
   /** Whether the log says that it fails its tests. */
   isReported = false;
   #hasPassedTest = false; // and no call has retried it since
@@ -42,9 +43,19 @@ export class Health {
     this.#hasPassedTest = true;
   }
 
-  /** Reports whether the node has failed, and the time to skip it is over. */
+  /** Reports whether the node has failed, and the time to skip it is over, or fake timers have set the clock back. */
   isDue(now: number): boolean {
-    return this.#skipUntil > 0 && this.#skipUntil <= now;
+    const isSkipped = now < this.#skipUntil && this.#skipUntil <= now + skipTime;
+    return this.hasFailed && !isSkipped;
+  }
+
+  /** Reports whether a node that is due has waited too long for a test. */
+  isOverdue(now: number): boolean {
+    return !isWithin(maxSkipTime - skipTime, this.#skipUntil, now);
+  }
+
+  get skipUntil(): number {
+    return this.#skipUntil;
   }
 
   /** @param isStale - whether the node may be back, so that all calls should try it until the next timeout */
@@ -72,4 +83,9 @@ export class Health {
       this.#timedOut = now;
     }
   }
+}
+
+/** Reports whether less than `ms` milliseconds have passed since then. After fake timers, the clock may have jumped back. */
+export function isWithin(ms: number, since: number, now: number): boolean {
+  return since <= now && now < since + ms;
 }

@@ -173,7 +173,7 @@ export class Nodes {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
     const due = this.#due(nodes, now, once);
-    due?.health.beginRetry(now, this.#tests.areStale(now));
+    if (due) this.#tests.beginRetry(due, now);
     const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
@@ -194,7 +194,9 @@ export class Nodes {
    */
   #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
     if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
-    return nodes.find((node) => node.health.isDue(now) && this.#tests.permitRetry(node, now));
+    const due = nodes.filter((node) => node.health.isDue(now) && this.#tests.permitRetry(node, now));
+    if (this.#tests.areStuck(now)) due.sort((a, b) => a.health.skipUntil - b.health.skipUntil);
+    return due[0];
   }
 
   /** Reports whether a node has several calls under way, and its next answer is overdue. */

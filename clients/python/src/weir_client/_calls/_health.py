@@ -9,8 +9,10 @@ from dataclasses import dataclass, field
 from time import monotonic
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
+MAX_SKIP_TIME = 30.0  # seconds for which they skip it at most, whatever becomes of its tests
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
 STALE_TIME = 0.5  # seconds for which the start or the end of a test may be overdue
+STUCK_PAUSE = 2.0  # seconds from the timeout of one retry to the next retry, while tests are stuck
 STANDBY_INTERVAL = 60.0  # seconds between two tests of a node beside a primary; must be below MAX_UNHEARD
 
 
@@ -25,7 +27,6 @@ class Health:
     is_primary: bool = False  # whether it was the latest to say so, and has not stopped
     tests: int = 0  # how many have begun
     tested: float = -math.inf  # when the latest began
-    test_ends: float = math.inf  # the deadline of the first since one last ended
     passed_test: bool = False  # and no call has retried it since
     is_reported: bool = False  # whether the log says that it fails its tests
 
@@ -38,11 +39,6 @@ class Health:
     def needs_test(self) -> bool:
         """Report whether the node must answer a test before a call retries it."""
         return self.timeouts > 0 and not self.passed_test
-
-    def end_test(self, has_passed: bool) -> None:
-        self.test_ends = math.inf
-        if has_passed:
-            self.passed_test = True
 
     def begin_retry(self, is_stale: bool) -> None:
         if is_stale:  # the node may be back, so all calls try it until the next timeout
@@ -74,6 +70,7 @@ class ClusterHealth:
     def __init__(self, count: int, timeout: float) -> None:
         self.nodes = [Health() for _ in range(count)]
         self._timeout = timeout
+        self._test_ends = math.inf  # by when some test should end, if any has begun since one ended
         self._active = -math.inf  # the latest timeout, or the latest call that has followed it without idle time
 
     def note_timeout(self) -> None:
@@ -86,7 +83,21 @@ class ClusterHealth:
 
     def permits_retry(self, node: Health) -> bool:
         """Report whether a call may retry a failed node. One that has timed out must first answer a test."""
-        return not node.needs_test() or self.is_stale() or self._is_test_stuck(node)
+        is_overdue = not _is_within(MAX_SKIP_TIME - SKIP_TIME, node.skip_until)
+        return not node.needs_test() or is_overdue or self.is_stale() or self._is_test_stuck()
+
+    def begin_retry(self, node: Health) -> None:
+        if node.needs_test() and monotonic() - self._test_ends > STALE_TIME:
+            self._test_ends = monotonic() + self._timeout + STUCK_PAUSE - STALE_TIME
+        node.begin_retry(self.is_stale())
+
+    def are_tests_stuck(self) -> bool:
+        return monotonic() - self._test_ends > STALE_TIME
+
+    def end_test(self, node: Health, has_passed: bool) -> None:
+        self._test_ends = math.inf
+        if has_passed:
+            node.passed_test = True
 
     def begin_tests(self) -> list[int]:
         """Note a call, and return the indexes of the nodes that the caller must test."""
@@ -99,7 +110,8 @@ class ClusterHealth:
         for index, node in enumerate(self.nodes):
             if self._is_test_due(node, has_primary):
                 node.tested = monotonic()
-                node.test_ends = min(node.test_ends, node.tested + self._timeout)
+                if self._test_ends == math.inf:
+                    self._test_ends = node.tested + self._timeout
                 node.tests += 1
                 due.append(index)
         return due
@@ -129,9 +141,9 @@ class ClusterHealth:
         # If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
         return node.is_due() or all(other.timeouts >= MAX_TIMEOUTS for other in self.nodes)
 
-    def _is_test_stuck(self, node: Health) -> bool:
+    def _is_test_stuck(self) -> bool:
         """A test hardly advances in a function that is frozen between requests, or if no greenlet yields."""
-        return self._all_have_failed() and monotonic() - node.test_ends > STALE_TIME
+        return self._all_have_failed() and monotonic() - self._test_ends > STALE_TIME
 
     def _all_have_failed(self) -> bool:
         return all(node.skip_until for node in self.nodes)

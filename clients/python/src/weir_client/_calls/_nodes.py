@@ -206,7 +206,7 @@ class Nodes(Generic[P]):
         """
         self._nodes.rotate()
         if due := self._due(once):
-            due.health.begin_retry(self._health.is_stale())
+            self._health.begin_retry(due.health)
 
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
@@ -229,10 +229,15 @@ class Nodes(Generic[P]):
         A call that can be sent only once would be lost at a node that still hangs, so it retries one only if no node
         is healthy.
         """
-        for node in self._nodes:
-            if node.health.skip_until and node.health.is_due() and self._health.permits_retry(node.health):
-                return None if once and not all(other.health.skip_until for other in self._nodes) else node
-        return None
+        failed = [node for node in self._nodes if node.health.skip_until]
+        if not failed:
+            return None
+        if once and len(failed) < len(self._nodes):
+            return None
+        due = (node for node in failed if node.health.is_due() and self._health.permits_retry(node.health))
+        if not self._health.are_tests_stuck():
+            return next(due, None)
+        return min(due, key=lambda node: node.health.skip_until, default=None)
 
     def _succeeded(self, node: Node[P]) -> None:
         node.health.succeed()
