@@ -5,6 +5,26 @@ import (
 	"time"
 )
 
+// The clients for all languages keep each address in one of four states:
+//
+//	           a call fails               a second after a timeout
+//	healthy ----------------> skipped -----------------------------> awaiting a test
+//	                           ^   |                                        |
+//	         a call retries it |   | a second after another failure         | a test is answered or fails quickly,
+//	                           |   v                                        | or no call has tried it for 30 s
+//	                         may retry <------------------------------------+
+//
+// In every state, the answer to a call makes the address healthy, and a failure makes it skipped. The answer to a test does neither.
+// Calls try failed addresses last; after maxTimeouts, takes omit them. [nodePool.beginRetry] has two exceptions to the wait for a test.
+type healthState int
+
+const (
+	stateHealthy healthState = iota
+	stateSkipped
+	stateAwaitingTest
+	stateMayRetry
+)
+
 const (
 	// skipTime is how long calls skip a node after it failed, while others answer.
 	skipTime = time.Second
@@ -21,50 +41,78 @@ const (
 	stuckPause = 2 * time.Second
 )
 
+// health holds the failures and tests of one address.
+type health struct {
+	failed    bool      // whether the latest call failed
+	skipUntil time.Time // if it did
+	timeouts  int       // in a row; 0 while it is healthy
+	timedOut  time.Time // when the latest of them was counted
+
+	tested     time.Time // when its latest test began
+	passedTest bool      // whether it has passed a test, and no call has retried it since
+}
+
+func (h *health) state(now time.Time) healthState {
+	switch {
+	case !h.failed:
+		return stateHealthy
+	case now.Before(h.skipUntil):
+		return stateSkipped
+	case h.needsTest() && now.Sub(h.skipUntil) < maxSkipTime-skipTime:
+		return stateAwaitingTest
+	}
+	return stateMayRetry
+}
+
+// needsTest reports whether the node should pass a test before a call retries it.
+func (h *health) needsTest() bool { return h.timeouts > 0 && !h.passedTest }
+
 // beginRetry returns a failed node that is due for another try, or nil. The caller must hold p.mu.
 //
-// A node that has timed out must first answer a test. But if no node is healthy, and this process has been idle or frozen,
-// the nodes may be back. All calls then try them, until the next timeout.
-// One call also retries if a test has not ended in time, as in a function that is frozen between requests.
+// If no node is healthy, there are two cases in which a node need not await its test. If this process has been idle, the nodes
+// may be back, so all calls try them until the next timeout. If tests are stuck, as in a function that is frozen between
+// requests, one call retries now and then.
 func (p *nodePool) beginRetry(nodes []*node, now time.Time, once bool) *node {
 	wasIdle := now.Sub(p.active) > idleAfter
 	if !wasIdle {
 		p.active = now
 	}
-	anyHealthy := slices.ContainsFunc(nodes, func(n *node) bool { return !n.failed })
-	if once && anyHealthy {
+	allFailed := !slices.ContainsFunc(nodes, func(n *node) bool { return !n.failed })
+	if once && !allFailed {
 		return nil // the call would be lost at a node that still hangs
 	}
-	isStale := wasIdle && !anyHealthy
-	isBlind := isStale || !anyHealthy && p.areTestsStuck(now)
-	var retry *node
-	for _, n := range nodes {
-		if !n.failed || now.Before(n.skipUntil) {
-			continue
-		}
-		if n.needsTest() && now.Sub(n.skipUntil) < maxSkipTime-skipTime && !isBlind {
-			continue
-		}
-		if retry == nil || p.areTestsStuck(now) && n.skipUntil.Before(retry.skipUntil) {
-			retry = n
-		}
-	}
-	if retry == nil {
+	areStuck := p.areTestsStuck(now)
+	lacksTests := wasIdle || areStuck
+	due := dueAmong(nodes, now, allFailed && lacksTests)
+	if len(due) == 0 {
 		return nil
 	}
-	if retry.needsTest() && p.areTestsStuck(now) {
+	n := due[0]
+	if areStuck { // retries are rare, so each node must get its turn
+		n = slices.MinFunc(due, func(a, b *node) int { return a.skipUntil.Compare(b.skipUntil) })
+	}
+	if areStuck && n.needsTest() {
 		p.testEnds = now.Add(p.timeout + stuckPause - staleTime)
 	}
-	if isStale {
-		retry.timeouts = min(retry.timeouts, maxTimeouts-1)
+	if wasIdle && allFailed {
+		n.timeouts = min(n.timeouts, maxTimeouts-1)
 	}
-	retry.skipUntil = now.Add(skipTime) // other calls keep skipping it
-	retry.passedTest = false
-	return retry
+	n.skipUntil = now.Add(skipTime) // other calls keep skipping it
+	n.passedTest = false
+	return n
 }
 
-// needsTest reports whether the node must answer a test before a call retries it.
-func (n *node) needsTest() bool { return n.timeouts > 0 && !n.passedTest }
+// dueAmong returns the nodes that a call may retry.
+func dueAmong(nodes []*node, now time.Time, waivesTest bool) (due []*node) {
+	for _, n := range nodes {
+		state := n.state(now)
+		isWaived := waivesTest && state == stateAwaitingTest
+		if state == stateMayRetry || isWaived {
+			due = append(due, n)
+		}
+	}
+	return due
+}
 
 // areTestsStuck reports whether a test should have ended, and none has. The caller must hold p.mu.
 func (p *nodePool) areTestsStuck(now time.Time) bool {

@@ -19,15 +19,9 @@ type node struct {
 	quickest time.Duration // of its calls; 0 before the first answer
 	awaited  time.Time     // since when it has owed an answer, if calls are under way
 
-	failed    bool      // whether the latest call failed
-	skipUntil time.Time // if it did
-	timeouts  int       // in a row
-	timedOut  time.Time // when the latest of them was counted
-	abandoned bool      // whether the caller of the latest call gave up waiting
-
-	tested     time.Time // when its latest test began
-	passedTest bool      // whether it has answered a test, and no call has retried it since
-	warned     bool      // whether the log says that it fails its tests
+	health
+	abandoned bool // whether the caller of the latest call gave up waiting
+	warned    bool // whether the log says that it fails its tests beside a primary
 
 	pings  pings
 	served pathSet // the paths that weir has answered here

@@ -1,5 +1,5 @@
 /** How many milliseconds calls skip a node after it failed, while others answer. */
-export const skipTime = 1000;
+const skipTime = 1000;
 
 /** How many milliseconds calls skip a node at most, whatever becomes of its tests. */
 const maxSkipTime = 30_000;
@@ -9,6 +9,18 @@ const maxSkipTime = 30_000;
  * together count as one, so a single stall skips no request.
  */
 const maxTimeouts = 3;
+
+/** How many milliseconds the start or the end of a test may be overdue. After that this process has been idle or frozen. */
+const staleTime = skipTime / 2;
+
+/** After a pause of so many milliseconds between calls, the tests are out of date. */
+const idleAfter = skipTime + staleTime;
+
+/** The milliseconds from the timeout of one retry to the next retry, while tests are stuck. */
+const stuckPause = 2000;
+
+/** clients/go/health.go draws the transitions, which all clients share. */
+type State = "healthy" | "skipped" | "awaiting a test" | "may retry";
 
 /** The failures and tests of one node, with times by `performance.now()`. */
 export class Health {
@@ -34,7 +46,7 @@ export class Health {
     return this.#timeouts >= maxTimeouts;
   }
 
-  /** Whether the node must answer a test before a call retries it. */
+  /** Whether the node should pass a test before a call retries it. */
   get needsTest(): boolean {
     return this.hasTimedOut && !this.#hasPassedTest;
   }
@@ -43,15 +55,11 @@ export class Health {
     this.#hasPassedTest = true;
   }
 
-  /** Reports whether the node has failed, and the time to skip it is over, or fake timers have set the clock back. */
-  isDue(now: number): boolean {
-    const isSkipped = now < this.#skipUntil && this.#skipUntil <= now + skipTime;
-    return this.hasFailed && !isSkipped;
-  }
-
-  /** Reports whether a node that is due has waited too long for a test. */
-  isOverdue(now: number): boolean {
-    return !isWithin(maxSkipTime - skipTime, this.#skipUntil, now);
+  state(now: number): State {
+    if (!this.hasFailed) return "healthy";
+    if (now < this.#skipUntil && this.#skipUntil <= now + skipTime) return "skipped"; // fake timers may set the clock back
+    if (this.needsTest && isWithin(maxSkipTime - skipTime, this.#skipUntil, now)) return "awaiting a test";
+    return "may retry";
   }
 
   get skipUntil(): number {
@@ -82,6 +90,75 @@ export class Health {
       this.#timeouts++;
       this.#timedOut = now;
     }
+  }
+}
+
+/** Says when a failed node gets a test, and when a call may retry it. */
+export class ClusterHealth {
+  readonly #nodes: readonly Health[];
+  readonly #timeout: number;
+  #testEnds = Infinity; // by when some test should end, if any has begun since one ended
+  #active = -Infinity; // the latest timeout, or the latest call that has followed it without a pause of idleAfter
+
+  constructor(nodes: readonly Health[], timeout: number) {
+    this.#nodes = nodes;
+    this.#timeout = timeout;
+  }
+
+  noteCall(now: number): void {
+    if (!this.#wasIdle(now)) this.#active = now;
+  }
+
+  /** Notes that a call has waited until now, which is no idle time. */
+  noteTimeout(now: number): void {
+    this.#active = now;
+  }
+
+  /** Returns a failed node that is due for another try. If none is healthy, it awaits no test that is out of date or stuck. */
+  due<Node extends { health: Health }>(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
+    const allHaveFailed = this.#allHaveFailed;
+    if (once && !allHaveFailed) return undefined; // the call would be lost at a node that still hangs
+    const areStuck = this.#areTestsStuck(now);
+    const lacksTests = this.#wasIdle(now) || areStuck;
+    const states: State[] = allHaveFailed && lacksTests ? ["may retry", "awaiting a test"] : ["may retry"];
+    const due = nodes.filter(({ health }) => states.includes(health.state(now)));
+    if (areStuck) due.sort((a, b) => a.health.skipUntil - b.health.skipUntil); // retries are rare, so each node must get its turn
+    return due[0];
+  }
+
+  beginRetry(node: Health, now: number): void {
+    if (node.needsTest && this.#areTestsStuck(now)) this.#testEnds = now + this.#timeout + stuckPause - staleTime;
+    node.beginRetry(now, this.#allHaveFailed && this.#wasIdle(now));
+  }
+
+  /** Reports whether a node that needs a test should get one now. */
+  isTestDue(node: Health, now: number): boolean {
+    if (isWithin(Math.max(skipTime, this.#timeout), node.tested, now)) return false;
+    // If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
+    return node.state(now) !== "skipped" || this.#nodes.every((other) => other.hangs);
+  }
+
+  beginTest(node: Health, now: number): void {
+    node.tested = now;
+    if (this.#testEnds === Infinity) this.#testEnds = now + this.#timeout;
+  }
+
+  endTest(node: Health, hasPassed: boolean): void {
+    this.#testEnds = Infinity;
+    if (hasPassed) node.passTest();
+  }
+
+  /** A test hardly advances in a function that is frozen between requests. Cloudflare Workers drop it when its request ends. */
+  #areTestsStuck(now: number): boolean {
+    return now - this.#testEnds > staleTime;
+  }
+
+  get #allHaveFailed(): boolean {
+    return this.#nodes.every((node) => node.hasFailed);
+  }
+
+  #wasIdle(now: number): boolean {
+    return !isWithin(idleAfter, this.#active, now);
   }
 }
 

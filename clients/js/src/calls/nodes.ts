@@ -5,11 +5,12 @@ import { NotProcessed } from "../transport/unprocessed.js";
 import type { ApiAction } from "../types.js";
 import { Tests } from "./background.js";
 import { overdueAfter } from "./distance.js";
-import { Health } from "./health.js";
+import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
 import { type Address, type Answer, post, shown } from "./post.js";
+import { Standby } from "./standby.js";
 
 interface Node extends Address {
   /** Calls under way. */
@@ -37,6 +38,7 @@ export class Nodes {
   readonly #connect: (url: string) => Send;
   readonly #nodes: Node[];
   readonly #hints: Hints<Node>;
+  readonly #health: ClusterHealth;
   readonly #tests: Tests;
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
@@ -59,7 +61,9 @@ export class Nodes {
     const allPings: Pings[] = [];
     this.#nodes = this.urls.map((url) => newNode(url, this.#connect(url), allPings));
     this.#hints = new Hints(this.#nodes);
-    this.#tests = new Tests(this.#nodes, timeout, detach, () => this.#primary);
+    const healths = this.#nodes.map(({ health }) => health);
+    this.#health = new ClusterHealth(healths, timeout);
+    this.#tests = new Tests(this.#nodes, timeout, detach, this.#health, new Standby(() => this.#primary?.health));
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
@@ -80,7 +84,7 @@ export class Nodes {
 
   /** Whether the next call retries a failed node. It should contain only one request, because the node may still hang. */
   isRetrying(once: boolean): boolean {
-    return this.#due(this.#nodes, performance.now(), once) !== undefined;
+    return this.#health.due(this.#nodes, performance.now(), once) !== undefined;
   }
 
   /** Sends a request to one address, without failover, and returns the answer or the error. */
@@ -145,7 +149,7 @@ export class Nodes {
         const mayRepeat = !once || !doubtful;
         const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
         if (!getsSecondTry) node.health.fail(sent, share);
-        if (node.health.hasTimedOut) this.#tests.noteTimeout(now);
+        if (node.health.hasTimedOut) this.#health.noteTimeout(now);
         if (!mayRepeat) break;
       } finally {
         node.calls--;
@@ -172,8 +176,8 @@ export class Nodes {
   #order(now: number, once: boolean, mustTry: boolean, owner: Node | undefined): Node[] {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
-    const due = this.#due(nodes, now, once);
-    if (due) this.#tests.beginRetry(due, now);
+    const due = this.#health.due(nodes, now, once);
+    if (due) this.#health.beginRetry(due.health, now);
     const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
@@ -186,17 +190,6 @@ export class Nodes {
   #load(node: Node, owner: Node | undefined, now: number): number {
     if (node === this.#primary) return this.#pilesUp(node, now) && now - node.awaited >= batchTime ? Number.MAX_VALUE : -1;
     return node === owner && !this.#pilesUp(node, now) ? -1 : node.calls;
-  }
-
-  /**
-   * Returns a failed node that is due for another try. A call that can be sent only once would be lost at a node that still hangs,
-   * so it retries one only if no node is healthy.
-   */
-  #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
-    if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
-    const due = nodes.filter((node) => node.health.isDue(now) && this.#tests.permitRetry(node, now));
-    if (this.#tests.areStuck(now)) due.sort((a, b) => a.health.skipUntil - b.health.skipUntil);
-    return due[0];
   }
 
   /** Reports whether a node has several calls under way, and its next answer is overdue. */

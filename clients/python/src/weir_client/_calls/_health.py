@@ -5,15 +5,19 @@ a fork could leave locked: at worst, a race costs one more timeout or test.
 """
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from time import monotonic
+from typing import Literal
 
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
 MAX_SKIP_TIME = 30.0  # seconds for which they skip it at most, whatever becomes of its tests
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
 STALE_TIME = 0.5  # seconds for which the start or the end of a test may be overdue
 STUCK_PAUSE = 2.0  # seconds from the timeout of one retry to the next retry, while tests are stuck
-STANDBY_INTERVAL = 60.0  # seconds between two tests of a node beside a primary; must be below MAX_UNHEARD
+
+# clients/go/health.go draws the transitions, which all clients share.
+State = Literal["healthy", "skipped", "awaiting a test", "may retry"]
 
 
 @dataclass(slots=True, eq=False)
@@ -30,14 +34,19 @@ class Health:
     passed_test: bool = False  # and no call has retried it since
     is_reported: bool = False  # whether the log says that it fails its tests
 
-    def is_due(self) -> bool:
-        """Report whether the time to skip the node is over, or a frozen clock has jumped back."""
+    def state(self) -> State:
         skip_until = self.skip_until  # before the clock, because another thread may raise it
+        if not skip_until:
+            return "healthy"
         now = monotonic()
-        return not now < skip_until <= now + SKIP_TIME
+        if now < skip_until <= now + SKIP_TIME:  # a frozen clock may have jumped back
+            return "skipped"
+        if self.needs_test() and is_within(MAX_SKIP_TIME - SKIP_TIME, skip_until):
+            return "awaiting a test"
+        return "may retry"
 
     def needs_test(self) -> bool:
-        """Report whether the node must answer a test before a call retries it."""
+        """Report whether the node should pass a test before a call retries it."""
         return self.timeouts > 0 and not self.passed_test
 
     def begin_retry(self, is_stale: bool) -> None:
@@ -65,7 +74,7 @@ class Health:
 
 
 class ClusterHealth:
-    """Says when a node gets a test, and when a call may retry it."""
+    """Says when a failed node gets a test, and when a call may retry it."""
 
     def __init__(self, count: int, timeout: float) -> None:
         self.nodes = [Health() for _ in range(count)]
@@ -77,81 +86,57 @@ class ClusterHealth:
         """Note that a call has waited until now, which is no idle time."""
         self._active = monotonic()
 
-    def is_stale(self) -> bool:
-        """Report whether no node is healthy, and this process has been idle or frozen. The nodes may then be back."""
-        return self._all_have_failed() and self._was_idle()
+    def note_call(self) -> None:
+        if not self._was_idle():
+            self._active = monotonic()
 
-    def permits_retry(self, node: Health) -> bool:
-        """Report whether a call may retry a failed node. One that has timed out must first answer a test."""
-        is_overdue = not _is_within(MAX_SKIP_TIME - SKIP_TIME, node.skip_until)
-        return not node.needs_test() or is_overdue or self.is_stale() or self._is_test_stuck()
+    def due(self, failed: Sequence[Health], once: bool) -> Health | None:
+        """Return a node that is due for a retry. If none is healthy, it awaits no test that is out of date or stuck."""
+        all_have_failed = self._all_have_failed()
+        if once and not all_have_failed:
+            return None  # the call would be lost at a node that still hangs
+        are_stuck = self._are_tests_stuck()
+        lacks_tests = self._was_idle() or are_stuck
+        states: list[State] = ["may retry", "awaiting a test"] if all_have_failed and lacks_tests else ["may retry"]
+        due = [node for node in failed if node.state() in states]
+        if are_stuck:  # retries are rare, so each node must get its turn
+            due.sort(key=lambda node: node.skip_until)
+        return due[0] if due else None
 
     def begin_retry(self, node: Health) -> None:
-        if node.needs_test() and monotonic() - self._test_ends > STALE_TIME:
+        if node.needs_test() and self._are_tests_stuck():
             self._test_ends = monotonic() + self._timeout + STUCK_PAUSE - STALE_TIME
-        node.begin_retry(self.is_stale())
+        node.begin_retry(self._all_have_failed() and self._was_idle())
 
-    def are_tests_stuck(self) -> bool:
-        return monotonic() - self._test_ends > STALE_TIME
+    def is_test_due(self, node: Health) -> bool:
+        """Report whether a node that needs a test should get one now."""
+        if is_within(max(SKIP_TIME, self._timeout), node.tested):
+            return False
+        # If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
+        return node.state() != "skipped" or all(other.timeouts >= MAX_TIMEOUTS for other in self.nodes)
+
+    def begin_test(self, node: Health) -> None:
+        node.tested = monotonic()
+        node.tests += 1
+        if self._test_ends == math.inf:
+            self._test_ends = node.tested + self._timeout
 
     def end_test(self, node: Health, has_passed: bool) -> None:
         self._test_ends = math.inf
         if has_passed:
             node.passed_test = True
 
-    def begin_tests(self) -> list[int]:
-        """Note a call, and return the indexes of the nodes that the caller must test."""
-        if self._is_calm():
-            return []
-        if not self._was_idle():
-            self._active = monotonic()
-        has_primary = self.has_primary()
-        due = []
-        for index, node in enumerate(self.nodes):
-            if self._is_test_due(node, has_primary):
-                node.tested = monotonic()
-                if self._test_ends == math.inf:
-                    self._test_ends = node.tested + self._timeout
-                node.tests += 1
-                due.append(index)
-        return due
-
-    def has_primary(self) -> bool:
-        """Report whether a primary is known and healthy."""
-        return any(node.is_primary and not node.skip_until for node in self.nodes)
-
-    def _is_calm(self) -> bool:
-        """Report whether no test can be due. Nearly every call ends here, so it avoids further function calls."""
-        now = monotonic()
-        has_primary = has_untested = False
-        for node in self.nodes:
-            if node.timeouts:
-                return False
-            if node.is_primary:
-                has_primary = True
-            elif not node.tested <= now < node.tested + STANDBY_INTERVAL:
-                has_untested = True
-        return not (has_primary and has_untested)
-
-    def _is_test_due(self, node: Health, has_primary: bool) -> bool:
-        if not node.needs_test():
-            return has_primary and not node.is_primary and not _is_within(STANDBY_INTERVAL, node.tested)
-        if _is_within(max(SKIP_TIME, self._timeout), node.tested):
-            return False
-        # If takes reach no node at all, the test begins early, so that its round trip does not delay the retry.
-        return node.is_due() or all(other.timeouts >= MAX_TIMEOUTS for other in self.nodes)
-
-    def _is_test_stuck(self) -> bool:
+    def _are_tests_stuck(self) -> bool:
         """A test hardly advances in a function that is frozen between requests, or if no greenlet yields."""
-        return self._all_have_failed() and monotonic() - self._test_ends > STALE_TIME
+        return monotonic() - self._test_ends > STALE_TIME
 
     def _all_have_failed(self) -> bool:
         return all(node.skip_until for node in self.nodes)
 
     def _was_idle(self) -> bool:
-        return not _is_within(SKIP_TIME + STALE_TIME, self._active)
+        return not is_within(SKIP_TIME + STALE_TIME, self._active)
 
 
-def _is_within(seconds: float, since: float) -> bool:
+def is_within(seconds: float, since: float) -> bool:
     """Report whether less than so many seconds have passed. After freezegun, the clock may have jumped back."""
     return since <= monotonic() < since + seconds

@@ -206,38 +206,26 @@ class Nodes(Generic[P]):
         """
         self._nodes.rotate()
         if due := self._due(once):
-            self._health.begin_retry(due.health)
+            self._health.begin_retry(due)
 
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
-                return -2 if node is due else math.inf
+                return -2 if node.health is due else math.inf
             if node.health.is_primary:
                 return sys.maxsize if self._piles_up(node) and monotonic() - node.awaited >= BATCH_TIME else -1
             return -1 if node.index == owner and not self._piles_up(node) else node.calls
 
         nodes = sorted(self._nodes, key=rank)
         if nodes[-1].health.skip_until and not needs_node:
-            return [node for node in nodes if node is due or node.health.timeouts < MAX_TIMEOUTS]
+            return [node for node in nodes if node.health is due or node.health.timeouts < MAX_TIMEOUTS]
         return nodes
 
     def _piles_up(self, node: Node[P]) -> bool:
         return node.calls >= BUSY_CALLS and monotonic() - node.awaited >= OVERDUE_AFTER * self.distance()
 
-    def _due(self, once: bool) -> Node[P] | None:
-        """Return a failed node that is due for a retry.
-
-        A call that can be sent only once would be lost at a node that still hangs, so it retries one only if no node
-        is healthy.
-        """
-        failed = [node for node in self._nodes if node.health.skip_until]
-        if not failed:
-            return None
-        if once and len(failed) < len(self._nodes):
-            return None
-        due = (node for node in failed if node.health.is_due() and self._health.permits_retry(node.health))
-        if not self._health.are_tests_stuck():
-            return next(due, None)
-        return min(due, key=lambda node: node.health.skip_until, default=None)
+    def _due(self, once: bool) -> Health | None:
+        failed = [node.health for node in self._nodes if node.health.skip_until]
+        return self._health.due(failed, once) if failed else None
 
     def _succeeded(self, node: Node[P]) -> None:
         node.health.succeed()
