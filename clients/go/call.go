@@ -40,6 +40,9 @@ var answerBuffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 // mayRepeat reports whether the call may be sent again after it has failed with err.
 func (c *call) mayRepeat(err error) bool { return !c.once || neverProcessed(err) }
 
+// isBatch reports whether the body has several requests. The size alone would also count the checks of one.
+func (c *call) isBatch() bool { return bytes.HasPrefix(c.body, []byte("[")) && c.size > 1 }
+
 // try sends a call to one node after another until one answers or the time is over. read
 // reads the answer and reports whether it is valid; it must not keep the text. try fails with
 // a *Problem, with the context's error, or with ErrAway.
@@ -82,6 +85,9 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 		if err == nil {
 			n.pings.noteAlive()
 			c.queue.singles.Store(int32(singlesAt(c.nodes.timed(n, began))))
+			if c.nodes.notePace(n, began, time.Now(), call.isBatch()) {
+				c.log.Warn("a weir node is slow, so others go first; check its CPU load and network", "node", n.url, "took", time.Since(began))
+			}
 		}
 		var problem *Problem
 		if err == nil || errors.As(err, &problem) {

@@ -160,6 +160,7 @@ func New(config Config) (*Client, error) {
 	c.outage.effect = c.effectOfOutage()
 	c.queue.sendCalls = c.sendCalls
 	c.nodes.timeout = c.timeout
+	c.nodes.quickest = c.timeout
 	c.nodes.next = rand.IntN(len(c.nodes.all)) // so that the processes of an API do not all start with the same node
 	if c.log == nil {
 		c.log = slog.Default()

@@ -18,6 +18,7 @@ type node struct {
 
 	quickest time.Duration // of its calls; 0 before the first answer
 	awaited  time.Time     // since when it has owed an answer, if calls are under way
+	late     lateness
 
 	health
 	abandoned bool // whether the caller of the latest call gave up waiting
@@ -33,6 +34,9 @@ type nodePool struct {
 	all  []*node
 	next int // the node that the next call starts with
 
+	quickest time.Duration // of all answers
+	promptAt time.Time     // of the latest answer that was not late
+
 	owners  *owners // nil before the first hint
 	primary *node   // the latest to say so, unless it has stopped; may be nil
 
@@ -45,8 +49,9 @@ type nodePool struct {
 
 // A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
 const (
-	rankRetry     = -2              // a failed node that is due for another try
-	rankPreferred = -1              // the primary, or else the owner that a hint names
+	rankRetry     = -2 // a failed node that is due for another try
+	rankPreferred = -1 // the primary, or else the owner that a hint names
+	rankSlow      = math.MaxInt - 2
 	rankPiledUp   = math.MaxInt - 1 // a primary that may hang; the other nodes wait for it, too, so they soon have as many calls
 	rankFailed    = math.MaxInt
 )
@@ -78,6 +83,8 @@ func (p *nodePool) rank(n, retry, owner *node, now time.Time) int {
 		return rankRetry
 	case n.failed:
 		return rankFailed
+	case p.isSlow(n, now):
+		return rankSlow
 	case n.abandoned:
 		return n.calls // it may hang, so it is not preferred
 	case n == p.primary:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -209,4 +210,24 @@ func TestBackgroundTestBelongsToTheClient(t *testing.T) {
 		same(t, "after Close", peek.Err(), context.Canceled)
 		same(t, "log", w.logged(), "")
 	})
+}
+
+func TestBatchesAndOneStallMakeNoNodeSlow(t *testing.T) {
+	for name, c := range map[string]struct{ rounds, calls, size int }{"batches": {5, 1, 2}, "a stall": {1, 5, 1}} {
+		simulate(t, func(t *testing.T, w *world) {
+			k := newWorker(w, Config{}, "abc")
+			k.change(func() { k.Primary = "a" })
+			k.work(1, busy)
+			k.change(func() { k.Delay = 160 })
+			for range c.rounds {
+				var callers sync.WaitGroup
+				for range c.calls {
+					callers.Go(func() { k.weir.DecideAll(t.Context(), slices.Repeat([]Request{request}, c.size)) })
+				}
+				callers.Wait()
+			}
+			k.work(1, busy)
+			same(t, name, k.read(&k.taken), "aaaaaa")
+		})
+	}
 }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
+import { performance } from "node:perf_hooks";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Client, type ClientOptions } from "weir-client";
@@ -45,6 +46,8 @@ function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = 
   t.mock.method(console, "warn", (line: string) => seen.log.push(line));
   performance.now = () => now; // a mock would record each call
   t.after(() => Reflect.deleteProperty(performance, "now"));
+  const loop = { load: 0 };
+  t.mock.method(performance, "eventLoopUtilization", () => ({ active: now * loop.load, idle: now * (1 - loop.load) }));
   const pass = async (ms: number) => {
     for (const end = now + ms; now < end; await turn()) {
       now += 20;
@@ -71,7 +74,7 @@ function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = 
     }
     return served;
   };
-  return { nodes, seen, work };
+  return { nodes, seen, work, loop, weir, pass };
 }
 
 const { scenarios } = JSON.parse(readFileSync("../scenarios.json", "utf8")).outages as {
@@ -118,3 +121,31 @@ test("a clock that jumps back, as after fake timers, locks no client out", async
   nodes.hang = "";
   assert.deepEqual(await work(5, busy), { waited: 0, unanswered: 0 });
 });
+
+test("a busy event loop keeps its primary", async (t) => {
+  const { nodes, seen, work, loop } = start(t);
+  nodes.primary = "a";
+  await work(1, busy);
+  loop.load = 0.9;
+  nodes.delay = 160;
+  await work(9, busy);
+  assert.equal(seen.takes, "a".repeat(10));
+});
+
+for (const [name, rounds, calls, size] of [
+  ["late batches", 5, 1, 2],
+  ["calls that are late together", 1, 5, 1],
+] as const) {
+  test(`${name} make no node slow`, async (t) => {
+    const { nodes, seen, work, weir, pass } = start(t);
+    nodes.primary = "a";
+    await work(1, busy);
+    nodes.delay = 160;
+    for (let round = 0; round < rounds; round++) {
+      for (let i = 0; i < calls; i++) void weir.decideAll(Array(size).fill({ route: "GET /" }));
+      await pass(200);
+    }
+    await work(1, busy);
+    assert.equal(seen.takes, "aaaaaaa");
+  });
+}

@@ -10,11 +10,13 @@ def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_node
     monkeypatch.setattr(_distance, "monotonic", lambda: clock.wall)
     monkeypatch.setattr(_distance, "process_time", lambda: clock.cpu)
     nodes: Any = SimpleNamespace(distance=lambda: 0.002, is_retrying=lambda _: False)
+    meter = _distance.Load()
     queue: Queue[Any] = Queue(nodes)
 
     def size_of_call() -> int:
         queue.waiting = dict.fromkeys(Job("v1/decide", {}) for _ in range(3))
         batch = queue.begin(next(iter(queue.waiting)))
+        nodes.is_busy = meter.is_high()
         queue.end(batch)
         return len(batch)
 

@@ -8,6 +8,7 @@ import pytest
 from harness import ALLOWED, HERE, response, set_clock
 
 from weir_client import AwayError, Client
+from weir_client._calls._health import ClusterHealth
 from weir_client._calls._wire import CHECK
 from weir_client._transport._http import Response
 
@@ -20,6 +21,7 @@ class Worker:
 
     hang = hang_at_takes = refuse = late = primary = peeks = takes = tested = ""
     delay = late_by = 0  # milliseconds
+    load = 0.0  # of one core
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch, names: str = "abc", **options: Any) -> None:
         self.now = 1000.0
@@ -29,6 +31,8 @@ class Worker:
         self._test_ends = 0.0
         set_clock(monkeypatch, lambda: self.now)
         monkeypatch.setattr("weir_client._calls._queue.monotonic", lambda: self.now)
+        monkeypatch.setattr("weir_client._calls._distance.monotonic", lambda: self.now)
+        monkeypatch.setattr("weir_client._calls._distance.process_time", lambda: self.now * self.load)
         monkeypatch.setattr("random.SystemRandom.randrange", lambda *_: 0)
         monkeypatch.setattr("weir_client._transport._pool.Exchange.finish", lambda exchange: self._answer(exchange))
         monkeypatch.setattr("weir_client._calls._background.Tests._spawn", lambda *test: self._begin_test(*test))
@@ -72,7 +76,7 @@ class Worker:
         if name in self.refuse:
             raise ConnectionRefusedError
         answer = Response()
-        answer.feed(self._peek() if CHECK.encode() in exchange._message else self._take(name, exchange._attempt.limit))
+        answer.feed(self._peek() if CHECK.encode() in exchange._message else self._take(name, exchange))
         answer.hop = b"p p" if name == self.primary else b""
         return answer
 
@@ -85,13 +89,14 @@ class Worker:
             raise LookupError("the context has no tenant")
         return response("no", int(self.peeks), "text/html") if self.peeks else response([ALLOWED])
 
-    def _take(self, name: str, limit: float) -> bytes:
+    def _take(self, name: str, exchange: Any) -> bytes:
+        limit = exchange._attempt.limit
         self.takes += name
         if name in self.hang + self.hang_at_takes or self._delay_of(name) > limit:
             self.sleep(limit)
             raise TimeoutError
         self.sleep(self._delay_of(name))
-        return response([ALLOWED])
+        return response([ALLOWED] * exchange._message.count(b"route"))
 
 
 @pytest.mark.parametrize("case", SCENARIOS, ids=lambda case: case["name"])
@@ -121,3 +126,26 @@ def test_misleading_tests_make_nothing_worse(
     worker.hang_at_takes = hang_at_takes
     waited, unanswered = worker.work(200, pause)
     assert waited <= most[0] and unanswered <= most[1], (waited, unanswered)
+
+
+@pytest.mark.parametrize(("load", "size"), [(0.9, 1), (0, 2)])
+def test_busy_process_and_late_batches_keep_the_primary(monkeypatch: Any, load: float, size: int) -> None:
+    worker = Worker(monkeypatch)
+    worker.primary = "a"
+    worker.work(1, BUSY)
+    worker.load = load
+    worker.delay = 160
+    for _ in range(9):
+        worker._weir.decide_all([{"route": "GET /"}] * size)
+    assert worker.takes == "a" * 10
+
+
+def test_calls_that_are_late_together_make_no_node_slow() -> None:
+    health = ClusterHealth(3, 1)
+    node = health.nodes[0]
+    health.pace.note_round_trip(0)
+    verdicts = []
+    for sent in (1, 1, 1, 2, 3):
+        health.pace.note(node, sent, sent + 0.16, is_excused=False)
+        verdicts.append(health.pace.is_slow(node.late, sent + 0.2))
+    assert verdicts == [False, False, False, False, True]

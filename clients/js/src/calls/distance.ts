@@ -1,6 +1,9 @@
 // Requests share calls to save CPU time. That costs them the wait for a call under way, and a hop between nodes, because a
 // shared call cannot go to the owner of each. Both are short while the nodes are near, but each is a whole round trip on a
 // slow network. So the client measures how far away the nodes are, and shares fewer calls if they are far.
+//
+// A busy process shares calls at any distance: it lacks CPU time, and reads answers so late that all nodes seem far.
+import { isWithin } from "./health.js";
 
 /** The distance in milliseconds from which on requests get calls of their own. */
 const farAway = 1;
@@ -15,4 +18,41 @@ export const overdueAfter = 4;
 /** Returns how many requests may be under way in calls of their own at a distance in milliseconds. */
 export function singlesAt(distance: number): number {
   return distance < farAway ? 0 : Math.min(Math.floor(distance * callsPerMillisecond), maxSingles);
+}
+
+/** The part of its time from which on the event loop is busy, and the milliseconds over which that is measured. */
+const busy = 0.6;
+const loadInterval = 100;
+
+interface LoopTimes {
+  idle: number;
+  active: number;
+}
+
+/** Only Node measures these. Elsewhere, and under fake timers, the function is missing, throws or returns nothing. */
+function loopTimes(): LoopTimes {
+  try {
+    const { idle, active } = (performance as unknown as { eventLoopUtilization(): LoopTimes }).eventLoopUtilization();
+    return { idle, active };
+  } catch {
+    return { idle: 0, active: 0 };
+  }
+}
+
+/** Tells whether this process has lately been short of CPU time. */
+export class Load {
+  #since = performance.now();
+  #times = loopTimes();
+  #isHigh = false;
+
+  isHigh(now: number): boolean {
+    if (isWithin(loadInterval, this.#since, now)) return this.#isHigh;
+    const times = loopTimes();
+    const active = times.active - this.#times.active;
+    const idle = times.idle - this.#times.idle;
+    this.#isHigh = active > busy * (active + idle);
+    this.#since = now;
+    this.#times = times;
+    return this.#isHigh;
+  }
 }

@@ -4,12 +4,13 @@ import type { Connect, Detach, Response, Send } from "../transport/connect.js";
 import { NotProcessed } from "../transport/unprocessed.js";
 import type { ApiAction } from "../types.js";
 import { Tests } from "./background.js";
-import { overdueAfter } from "./distance.js";
+import { Load, overdueAfter } from "./distance.js";
 import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
 import { type Address, type Answer, post, shown } from "./post.js";
+import { Pace } from "./slow.js";
 import { Standby } from "./standby.js";
 
 interface Node extends Address {
@@ -35,10 +36,14 @@ function newNode(url: string, send: Send, allPings?: Pings[]): Node {
 /** The nodes of a cluster. Any of them answers any request. */
 export class Nodes {
   readonly urls: readonly string[];
+  /** Whether this process was short of CPU time at the latest answer. */
+  isBusy = false;
+  readonly #processLoad = new Load();
   readonly #connect: (url: string) => Send;
   readonly #nodes: Node[];
   readonly #hints: Hints<Node>;
   readonly #health: ClusterHealth;
+  readonly #pace: Pace;
   readonly #tests: Tests;
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
@@ -63,7 +68,8 @@ export class Nodes {
     this.#hints = new Hints(this.#nodes);
     const healths = this.#nodes.map(({ health }) => health);
     this.#health = new ClusterHealth(healths, timeout);
-    this.#tests = new Tests(this.#nodes, timeout, detach, this.#health, new Standby(() => this.#primary?.health));
+    this.#pace = new Pace(healths);
+    this.#tests = new Tests(this.#nodes, timeout, detach, this.#health, new Standby(() => this.#primary?.health), this.#pace);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
@@ -132,6 +138,7 @@ export class Nodes {
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
         this.#learn(node, keys, response);
         node.health.succeed();
+        this.#notePace(node, sent, bodies.length > 1);
         if (node === this.#announced) this.#tests.start(node.awaited); // the primary may be new
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
@@ -158,6 +165,13 @@ export class Nodes {
     throw away(failures);
   }
 
+  #notePace({ url, health, awaited: now }: Node, sent: number, isBatch: boolean): void {
+    this.isBusy = this.#processLoad.isHigh(now);
+    if (!this.#pace.note(health, sent, now, isBatch || this.isBusy)) return;
+    const took = Math.round(now - sent);
+    console.warn(`weir: a node is slow, so others go first: ${shown(url)} took ${took} ms; check its CPU load and network`);
+  }
+
   /** Notes what an answer says about the primary, or about the owners of a request with these keys. */
   #learn(node: Node, keys: Keys | undefined, response: Response): void {
     if (isFromPrimary(response)) {
@@ -170,7 +184,7 @@ export class Nodes {
 
   /**
    * Returns the nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
-   * fewest calls first, then nodes that failed lately, except those that hang. The primary or owner leads the healthy nodes, unless calls
+   * fewest calls first, then slow and failed nodes, except those that hang. The primary or owner leads the healthy nodes, unless calls
    * pile up there. With `mustTry` it omits none: a charge or a release would be lost, although the nodes may be back.
    */
   #order(now: number, once: boolean, mustTry: boolean, owner: Node | undefined): Node[] {
@@ -188,6 +202,7 @@ export class Nodes {
    * so they soon have as many calls.
    */
   #load(node: Node, owner: Node | undefined, now: number): number {
+    if (this.#pace.isSlow(node.health, now)) return Number.MAX_SAFE_INTEGER;
     if (node === this.#primary) return this.#pilesUp(node, now) && now - node.awaited >= batchTime ? Number.MAX_VALUE : -1;
     return node === owner && !this.#pilesUp(node, now) ? -1 : node.calls;
   }

@@ -10,6 +10,8 @@ from dataclasses import dataclass, field
 from time import monotonic
 from typing import Literal
 
+from ._slow import Lateness, Pace
+
 SKIP_TIME = 1.0  # seconds for which calls skip a failed node, while others answer
 MAX_SKIP_TIME = 30.0  # seconds for which they skip it at most, whatever becomes of its tests
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
@@ -33,6 +35,7 @@ class Health:
     tested: float = -math.inf  # when the latest began
     passed_test: bool = False  # and no call has retried it since
     is_reported: bool = False  # whether the log says that it fails its tests
+    late: Lateness | None = None  # None if its latest answer was prompt
 
     def state(self) -> State:
         skip_until = self.skip_until  # before the clock, because another thread may raise it
@@ -78,6 +81,7 @@ class ClusterHealth:
 
     def __init__(self, count: int, timeout: float) -> None:
         self.nodes = [Health() for _ in range(count)]
+        self.pace = Pace(self.nodes)
         self._timeout = timeout
         self._test_ends = math.inf  # by when some test should end, if any has begun since one ended
         self._active = -math.inf  # the latest timeout, or the latest call that has followed it without idle time

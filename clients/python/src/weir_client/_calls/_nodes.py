@@ -2,6 +2,7 @@
 
 from __future__ import annotations  # or each request would evaluate those of nested functions
 
+import logging
 import math
 import random
 import sys
@@ -16,7 +17,7 @@ from .._transport._http import Response
 from .._transport._names import Name
 from .._transport._patience import Attempt, Pings
 from .._types import JSON
-from ._distance import OVERDUE_AFTER
+from ._distance import OVERDUE_AFTER, Load
 from ._health import MAX_TIMEOUTS, ClusterHealth, Health
 from ._hints import Hints, Keys, is_from_primary, keys_of
 from ._setup import HTTPS_REMEDY, may_need_tls, remedy
@@ -26,6 +27,10 @@ PROVEN_AFTER = 0.1  # seconds after a failed try began, an answer shows that its
 BUSY_CALLS = 2  # hints do not lead to a node with this many calls under way, once its answer is overdue
 BATCH_TIME = 0.01  # seconds that a healthy primary may take for a batch, however near it is
 MAX_PATHS = 1000  # that the client remembers of a node; each operation has one
+
+_SLOW = "the weir node %s is slow, so others go first: it took %d ms; check its CPU load and network"
+
+_log = logging.getLogger("weir_client")
 
 
 class Closable(Protocol):
@@ -85,6 +90,8 @@ class Nodes(Generic[P]):
     """The nodes of a cluster. Any of them answers any request. Threads must hold a lock during each step."""
 
     def __init__(self, nodes: Sequence[Node[P]], health: ClusterHealth, timeout: float, log_error: LogError) -> None:
+        self.is_busy = False  # whether this process was short of CPU time at the latest answer
+        self._load = Load()
         self._health = health
         self._hints = Hints(len(nodes))
         self._nodes = deque(nodes)
@@ -168,6 +175,9 @@ class Nodes(Generic[P]):
                 self._succeeded(node)
                 node.awaited = monotonic()
                 node.quickest = min(node.quickest, node.awaited - sent)
+                self.is_busy = self._load.is_high()
+                if self._health.pace.note(node.health, sent, node.awaited, len(bodies) > 1 or self.is_busy):
+                    _log.warning(_SLOW, node.url, 1000 * (node.awaited - sent))
                 self._learn(node, keys, response)
                 if doubtful:
                     mark_repeated(path, bodies, answers)
@@ -198,7 +208,7 @@ class Nodes(Generic[P]):
             self._log_error(url, f"cannot use the weir node {url}: {error}; {advice}")
 
     def _order(self, once: bool, needs_node: bool, owner: int | None) -> list[Node[P]]:
-        """Return a failed node that is due for a retry, then healthy nodes by their calls, then failed nodes.
+        """Return a failed node that is due for a retry, then healthy nodes by their calls, then slow and failed nodes.
 
         It omits nodes that hang, unless the call needs a node: a charge would be lost, although they may be back.
         The primary, or the node with the index owner, leads the healthy nodes, unless calls pile up there. The primary
@@ -211,6 +221,8 @@ class Nodes(Generic[P]):
         def rank(node: Node[P]) -> float:
             if node.health.skip_until:
                 return -2 if node.health is due else math.inf
+            if node.health.late and self._health.pace.is_slow(node.health.late, monotonic()):
+                return sys.maxsize - 1
             if node.health.is_primary:
                 return sys.maxsize if self._piles_up(node) and monotonic() - node.awaited >= BATCH_TIME else -1
             return -1 if node.index == owner and not self._piles_up(node) else node.calls
