@@ -1,4 +1,5 @@
 // Simulated nodes and time. Tests decide when nodes answer and when time passes, so they know which requests are waiting.
+import { performance } from "node:perf_hooks";
 import type { TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Client, type ClientOptions } from "weir-client";
@@ -19,6 +20,16 @@ export interface Call {
 /** Waits until the client has done everything that it can do without time passing. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await turn();
+}
+
+/** Lets the test set the part of its time for which the event loop is busy. */
+export function fakeLoad(t: TestContext): { load: number } {
+  const loop = { load: 0 };
+  t.mock.method(performance, "eventLoopUtilization", () => {
+    const now = performance.now();
+    return { active: now * loop.load, idle: now * (1 - loop.load) };
+  });
+  return loop;
 }
 
 /** Returns a client, its unanswered calls, a function that lets time pass, and settle. */
@@ -59,6 +70,7 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
   let now = 1000;
   t.mock.timers.enable({ apis: ["setTimeout"] });
   t.mock.method(performance, "now", () => now);
+  const loop = fakeLoad(t);
   const pass = async (ms: number) => {
     await settle();
     for (const end = now + ms; now < end; ) {
@@ -68,5 +80,5 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
     }
   };
   const weir = new Client({ nodes: ["http://one"], whenAway: "closed", onAway: () => {}, fetch: send as typeof fetch, ...options });
-  return { weir, calls, pings, tests, pass, settle };
+  return { weir, calls, pings, tests, loop, pass, settle };
 }

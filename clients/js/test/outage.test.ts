@@ -2,11 +2,10 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { readFileSync } from "node:fs";
-import { performance } from "node:perf_hooks";
 import { type TestContext, test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Client, type ClientOptions } from "weir-client";
-import { allowed } from "./fake.js";
+import { allowed, fakeLoad } from "./fake.js";
 
 const busy = 20; // milliseconds between the requests of a busy worker
 const trace = new AsyncLocalStorage<string>();
@@ -46,8 +45,7 @@ function start(t: TestContext, names = "abc", options: Partial<ClientOptions> = 
   t.mock.method(console, "warn", (line: string) => seen.log.push(line));
   performance.now = () => now; // a mock would record each call
   t.after(() => Reflect.deleteProperty(performance, "now"));
-  const loop = { load: 0 };
-  t.mock.method(performance, "eventLoopUtilization", () => ({ active: now * loop.load, idle: now * (1 - loop.load) }));
+  const loop = fakeLoad(t);
   const pass = async (ms: number) => {
     for (const end = now + ms; now < end; await turn()) {
       now += 20;

@@ -82,6 +82,19 @@ test("if nodes are 5 ms away, up to 50 requests get calls of their own at once",
   assert.deepEqual(await sizes(10, 0), [10], "one quick call shows that they are near");
 });
 
+test("only a process with spare CPU time sends requests alone to distant nodes", async (t) => {
+  const { weir, calls, loop, pass } = fake(t);
+  const sizes = [];
+  for (const load of [0.9, 0.1, 0.9, 0.9]) {
+    loop.load = load;
+    for (let i = 0; i < 3; i++) void weir.decide(request(i));
+    await pass(100);
+    sizes.push(calls.map(({ requests }) => requests.length));
+    while (calls[0]) await calls[0].answer(); // the client notices the load
+  }
+  assert.deepEqual(sizes, [[3], [3], [1, 1, 1], [3]]);
+});
+
 test("a far owner gets the calls of its callers until it has been silent for four round trips", async (t) => {
   const { weir, calls, pass, settle } = fake(t, { nodes: ["http://one", "http://two"] });
   const ask = async () => {
