@@ -16,12 +16,11 @@ def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_node
     def size_of_call() -> int:
         queue.waiting = dict.fromkeys(Job("v1/decide", {}) for _ in range(3))
         batch = queue.begin(next(iter(queue.waiting)))
-        nodes.is_busy = meter.is_high()
         queue.end(batch)
         return len(batch)
 
     for load, size in ((0.1, 1), (0.9, 3), (0.1, 1)):
         clock.wall += 1
         clock.cpu += load
-        size_of_call()  # notices the load
+        nodes.is_busy = meter.is_high()
         assert size_of_call() == size
