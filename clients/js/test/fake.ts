@@ -25,9 +25,11 @@ async function settle(): Promise<void> {
 /** Lets the test set the part of its time for which the event loop is busy. */
 export function fakeLoad(t: TestContext): { load: number } {
   const loop = { load: 0 };
+  const times = { active: 0, idle: 0 };
   t.mock.method(performance, "eventLoopUtilization", () => {
-    const now = performance.now();
-    return { active: now * loop.load, idle: now * (1 - loop.load) };
+    times.active += loop.load;
+    times.idle += 1 - loop.load;
+    return times;
   });
   return loop;
 }

@@ -124,7 +124,7 @@ test("a busy event loop keeps its primary", async (t) => {
   const { nodes, seen, work, loop } = start(t);
   nodes.primary = "a";
   await work(1, busy);
-  loop.load = 0.9;
+  loop.load = 0.7;
   nodes.delay = 160;
   await work(9, busy);
   assert.equal(seen.takes, "a".repeat(10));

@@ -85,7 +85,7 @@ test("if nodes are 5 ms away, up to 50 requests get calls of their own at once",
 test("only a process with spare CPU time sends requests alone to distant nodes", async (t) => {
   const { weir, calls, loop, pass } = fake(t);
   const sizes = [];
-  for (const load of [0.9, 0.1, 0.9, 0.9]) {
+  for (const load of [0.95, 0.8, 0.95, 0.95]) {
     loop.load = load;
     for (let i = 0; i < 3; i++) void weir.decide(request(i));
     await pass(100);

@@ -20,8 +20,11 @@ export function singlesAt(distance: number): number {
   return distance < farAway ? 0 : Math.min(Math.floor(distance * callsPerMillisecond), maxSingles);
 }
 
-/** The part of its time from which on the event loop is busy, and the milliseconds over which that is measured. */
-const busy = 0.6;
+/** The load from which on a late answer may be the fault of this process. */
+export const busy = 0.6;
+/** The load from which on requests share calls at any distance. Single calls to far nodes can reach `busy`, and are still quicker. */
+export const saturated = 0.9;
+/** The milliseconds over which the load is measured. */
 const loadInterval = 100;
 
 interface LoopTimes {
@@ -39,20 +42,20 @@ function loopTimes(): LoopTimes {
   }
 }
 
-/** Tells whether this process has lately been short of CPU time. */
+/** Measures the part of its time for which the event loop has lately been active. */
 export class Load {
   #since = performance.now();
   #times = loopTimes();
-  #isHigh = false;
+  #part = 0;
 
-  isHigh(now: number): boolean {
-    if (isWithin(loadInterval, this.#since, now)) return this.#isHigh;
+  measure(now: number): number {
+    if (isWithin(loadInterval, this.#since, now)) return this.#part;
     const times = loopTimes();
     const active = times.active - this.#times.active;
     const idle = times.idle - this.#times.idle;
-    this.#isHigh = active > busy * (active + idle);
+    this.#part = active > 0 ? active / (active + idle) : 0;
     this.#since = now;
     this.#times = times;
-    return this.#isHigh;
+    return this.#part;
   }
 }

@@ -4,7 +4,7 @@ import type { Connect, Detach, Response, Send } from "../transport/connect.js";
 import { NotProcessed } from "../transport/unprocessed.js";
 import type { ApiAction } from "../types.js";
 import { Tests } from "./background.js";
-import { Load, overdueAfter } from "./distance.js";
+import { busy, Load, overdueAfter, saturated } from "./distance.js";
 import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
@@ -37,7 +37,7 @@ function newNode(url: string, send: Send, allPings?: Pings[]): Node {
 export class Nodes {
   readonly urls: readonly string[];
   /** Whether this process was short of CPU time at the latest answer. */
-  isBusy = false;
+  isSaturated = false;
   readonly #processLoad = new Load();
   readonly #connect: (url: string) => Send;
   readonly #nodes: Node[];
@@ -166,8 +166,9 @@ export class Nodes {
   }
 
   #notePace({ url, health, awaited: now }: Node, sent: number, isBatch: boolean): void {
-    this.isBusy = this.#processLoad.isHigh(now);
-    if (!this.#pace.note(health, sent, now, isBatch || this.isBusy)) return;
+    const load = this.#processLoad.measure(now);
+    this.isSaturated = load >= saturated;
+    if (!this.#pace.note(health, sent, now, isBatch || load >= busy)) return;
     const took = Math.round(now - sent);
     console.warn(`weir: a node is slow, so others go first: ${shown(url)} took ${took} ms; check its CPU load and network`);
   }

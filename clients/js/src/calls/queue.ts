@@ -115,7 +115,7 @@ export class Queue {
   }
 
   #singles(): number {
-    return this.#nodes.isBusy ? 0 : singlesAt(this.#nodes.distance);
+    return this.#nodes.isSaturated ? 0 : singlesAt(this.#nodes.distance);
   }
 
   /** Removes the oldest request from the queue, and later ones with the same kind that fit into its call. */
