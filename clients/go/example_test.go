@@ -298,7 +298,14 @@ func ExampleClient_Wait() {
 			if date, err := http.ParseTime(retryAfter); err == nil {
 				pause = max(time.Until(date), 0)
 			}
-			if err := limits.Pause(ctx, cmp.Or(pause, backoff), provider); err != nil {
+			pause = cmp.Or(pause, backoff)
+			if err := limits.Pause(ctx, pause, provider); errors.Is(err, weir.ErrAway) {
+				select { // no node answers, so pause this worker alone
+				case <-time.After(pause):
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			} else if err != nil {
 				return err
 			}
 		}

@@ -1,4 +1,5 @@
 import re
+import threading
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
@@ -9,14 +10,14 @@ import flask
 import flask_limiter
 import httpx
 from flask_cors import CORS
-from harness import HERE, PATIENCE, Node
+from harness import HERE, PATIENCE, Fake, Node, eventually
 from starlette.middleware.cors import CORSMiddleware
 from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Check, Client, asgi, wsgi
 from weir_client.flask import Weir
 
-PAGES = ["../README.md", "../../../docs/stores.md"]
+PAGES = ["../README.md", "../../../docs/stores.md", "../../../docs/llm.md"]
 
 
 def run_example(text: str, node: Node, **names: Any) -> dict[str, Any]:
@@ -82,6 +83,37 @@ def test_verify(node: Node, dead: str, capsys: Any) -> None:
 def test_reservation(node: Node) -> None:
     names = run_example("reserve", node, generate=lambda: 120)
     assert [result.used for result in names["weir"].check(names["checks"], action="peek").checks] == [120, 0]
+
+
+def test_examples_survive_an_outage(dead: str) -> None:
+    node: Any = SimpleNamespace(host=dead)
+    names = run_example("reserve", node, generate=lambda: 120)
+    assert (names["reservation"].decision.away, names["used"]) == (True, 120)
+
+    responses = [flask.Response(status=429, headers={"Retry-After": "7"}), flask.Response()]
+    names = run_example("pause", node, weir=names["weir"], Check=Check, call_provider=lambda _: responses.pop(0))
+    sleeps: list[float] = []
+    names["time"] = SimpleNamespace(sleep=sleeps.append)
+    assert (names["run"]("job").status_code, sleeps) == (200, [7])
+
+
+def test_no_request_waits_for_a_correction_in_the_background(node: Node, fake: Fake) -> None:
+    in_background = run_example("in_background", node)["in_background"]
+    ended, errors = threading.Event(), list[Exception]()
+
+    def hang(_: Any) -> bytes:
+        ended.wait(PATIENCE)
+        return b""
+
+    fake.reply = hang
+    with Client(fake.url, when_away="open", timeout=PATIENCE, on_away=errors.append) as weir:
+        for _ in range(5):
+            in_background(weir.check, [{"key": "k", "limit": 9, "period": "day"}], action="charge")
+        eventually(lambda: sum(map(len, fake.calls)) == 5)
+        assert errors == []
+        ended.set()
+        eventually(lambda: len(errors) == 5)
+    assert sum(map(len, fake.calls)) == 5
 
 
 def test_waiting(node: Node) -> None:
