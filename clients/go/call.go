@@ -86,7 +86,8 @@ func (c *Client) try(ctx context.Context, call *call, nodes []*node, read func(t
 			n.pings.noteAlive()
 			c.queue.singles.Store(int32(singlesAt(c.nodes.timed(n, began))))
 			if c.nodes.notePace(n, began, time.Now(), call.isBatch()) {
-				c.log.Warn("a weir node is slow, so others go first; check its CPU load and network", "node", n.url, "took", time.Since(began))
+				took := time.Since(began)
+				c.log.Warn("a weir node is slow, so others go first; check its CPU load and network", "node", n.url, "took", took)
 			}
 		}
 		var problem *Problem
