@@ -10,6 +10,7 @@ def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_node
     monkeypatch.setattr(_distance, "monotonic", lambda: clock.wall)
     monkeypatch.setattr(_distance, "process_time", lambda: clock.cpu)
     nodes: Any = SimpleNamespace(distance=lambda: 0.002, is_retrying=lambda _: False)
+    meter = _distance.Load()
     queue: Queue[Any] = Queue(nodes)
 
     def size_of_call() -> int:
@@ -21,5 +22,5 @@ def test_only_a_process_with_spare_cpu_time_sends_requests_alone_to_distant_node
     for load, size in ((0.1, 1), (0.9, 3), (0.1, 1)):
         clock.wall += 1
         clock.cpu += load
-        size_of_call()  # notices the load
+        nodes.is_busy = meter.is_high()
         assert size_of_call() == size
