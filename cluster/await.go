@@ -34,6 +34,7 @@ func (c *Cluster) Await(ctx context.Context, condition func(*ring.View) bool) er
 
 // AwaitOwn waits until this node holds every partition that it owns.
 func (c *Cluster) AwaitOwn(ctx context.Context) error {
+	defer c.reviewGrowth() // another node may stop before the next sweep
 	return c.Await(ctx, func(v *ring.View) bool {
 		return c.all(func(i uint32, s holder.Status) bool {
 			owner, ok := v.Owner(i)

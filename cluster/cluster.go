@@ -54,6 +54,9 @@ type Config struct {
 	// longer for it, and it for them. Default: never.
 	Overloaded func() bool
 
+	// MissesMember reports whether a member is down that is expected back; optional. See [MemberStatus.HeadroomUnknown].
+	MissesMember func(*ring.View) bool
+
 	Wall  func() time.Time // wall clock, which no decision depends on; default: time.Now
 	Phase time.Time        // a past instant from which periodic work counts; default: the first heartbeat
 }
@@ -155,6 +158,7 @@ func New(config Config) *Cluster {
 // later. The node must have joined the membership before it becomes active: an active node that
 // sees no other member opens all partitions.
 func (c *Cluster) Open(listener net.Listener) {
+	c.gauge().Move(c.config.Room.Held()) // the counts from the disk
 	c.opened.Store(c.now())
 	c.peers.Start(c.now())
 	c.adoptView()

@@ -116,6 +116,9 @@ type MemberStatus struct {
 	Attendance roster.Attendance `json:"attendance,omitzero"`
 	Restoring  bool              `json:"restoring,omitzero"` // it runs a restore
 	Unmerged   int               `json:"unmerged,omitzero"`  // partitions whose holders have yet to get its counts
+
+	// HeadroomUnknown is true while its counts move or a member is missing. The fault no_headroom then neither begins nor ends.
+	HeadroomUnknown bool `json:"headroom_unknown,omitzero"`
 }
 
 // Status returns the status of this node.
@@ -128,6 +131,10 @@ func (c *Cluster) Status() MemberStatus {
 	s.Faults = append(s.Faults, c.lagFaults()...)
 	s.Attendance = c.roll.Attendance()
 	s.Unmerged = c.unmerged()
+	if misses := c.config.MissesMember; misses != nil {
+		countsMove := s.LiveBuckets > 0 && !c.Settled(c.View())
+		s.HeadroomUnknown = misses(c.View()) || countsMove
+	}
 	s.Restoring = c.archive.Restoring()
 	s.Unreachable = c.unreachable()
 	s.OneWay = c.oneWay.members()

@@ -672,7 +672,7 @@ paths:
         `one_zone`, that all are in one; `too_few_left`, that fewer members than `--expect` are outside the largest
         zone; and `uneven_zones`, that one zone has more than two thirds of the members. `no_primary` says why the ring
         applies in spite of `--primary`, and `other_primary` that another member is the primary. Notes go by the flags of the
-        node that answers.
+        node that answers. `headroom_unknown` means that some member cannot check for the fault `no_headroom` now.
 
         Above 10,000 reported counts, a node repeats its number of `exhausted` customers for 30 seconds.
       parameters:
@@ -3083,7 +3083,7 @@ components:
             type: object
             required: [kind, text]
             properties:
-              kind: {description: '`no_backups`, `no_zone`, `one_zone`, `too_few_left`, `uneven_zones`, `no_primary` or `other_primary`. Releases may add kinds.', type: string}
+              kind: {description: '`no_backups`, `no_zone`, `one_zone`, `too_few_left`, `uneven_zones`, `no_primary`, `other_primary` or `headroom_unknown`. Releases may add kinds.', type: string}
               text: {description: 'The risk, its cause, and what to do.', type: string}
         members:
           description: The members, sorted by name.

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/cluster/faults"
@@ -18,10 +19,18 @@ type attendance struct {
 	mu         sync.Mutex
 	boots      []uint64  // of the active members, when none was missing
 	completeAt time.Time // when that was
+
+	departed atomic.Bool // one of them has left since the last review
 }
 
 // review reports whether a member is missing, or has restarted since the previous call.
 func (a *attendance) review(view *ring.View, now time.Time) (missing bool) {
+	missing = a.misses(view, now)
+	return a.departed.Swap(false) || missing
+}
+
+// misses reports whether a member is missing now.
+func (a *attendance) misses(view *ring.View, now time.Time) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	var boots []uint64
@@ -33,12 +42,14 @@ func (a *attendance) review(view *ring.View, now time.Time) (missing bool) {
 			return true
 		}
 	}
-	missing = slices.ContainsFunc(a.boots, func(boot uint64) bool { return !slices.Contains(boots, boot) })
+	if slices.ContainsFunc(a.boots, func(boot uint64) bool { return !slices.Contains(boots, boot) }) {
+		a.departed.Store(true)
+	}
 	if len(boots) >= len(a.boots) || now.Sub(a.completeAt) >= returnsWithin {
 		a.boots = boots
 		a.completeAt = now
 	}
-	return missing
+	return len(boots) < len(a.boots)
 }
 
 // forecast caches the result of growthWithoutOne, which places all partitions once for each member.
@@ -58,7 +69,8 @@ func (n *Node) checkHeadroom(view *ring.View) {
 	}
 	text := ""
 	if n.forecast.growth > 1 && nearsBound(n.cluster.Room(), n.forecast.growth) {
-		text = "would be full or nearly full without one of the other nodes, so a restart or a failure may lose counts. " +
+		text = "would be full or nearly full without one of the other nodes. " +
+			"While one is down, new keys may go uncounted, and many of them would displace counts that were used only once. " +
 			"Look for a flood of invented keys. If there is none, first add a node, unless there is a primary; " +
 			"then add memory or raise --max-buckets"
 	}

@@ -272,6 +272,7 @@ func (n *Node) newCluster(keys policy.Keys) {
 		Log:            n.log,
 		Wall:           c.Now,
 		Overloaded:     n.overloaded,
+		MissesMember:   func(v *ring.View) bool { return n.attendance.misses(v, c.Now()) },
 		CountsLast:     n.countsLast,
 	})
 }

@@ -18,7 +18,7 @@ const (
 	Certificate Kind = "certificate" // its certificate expires soon, or has expired
 	Clock       Kind = "clock"       // its clock differs from those of the others
 	Credentials Kind = "credentials" // it refused or cannot read a secret, tokens or certificate file
-	Full        Kind = "full"        // it has no room for new buckets, or drops counters
+	Full        Kind = "full"        // it has no room for new buckets, or is crowded with counters
 	Inert       Kind = "inert"       // its policy cannot apply some overrides
 	InMemory    Kind = "in_memory"   // there are overrides, but no member has a disk
 	Lost        Kind = "lost"        // it has opened partitions without their counts

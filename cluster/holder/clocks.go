@@ -19,9 +19,11 @@ func (p *Partition) needs(offer *rpc.Stamp) bool {
 
 // mergeOffered merges the sealed history of another node.
 func (p *Partition) mergeOffered(sealed *merge.History) {
-	if p.history.CorrectClocks(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) }) {
-		p.revised()
-	}
+	p.inherit(p.table, func() {
+		if p.history.CorrectClocks(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) }) {
+			p.revised()
+		}
+	})
 	if !p.history.Covers(sealed.Head) {
 		p.merge(sealed)
 	}

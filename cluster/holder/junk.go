@@ -5,8 +5,10 @@ import (
 	"math"
 	"time"
 
+	"weir/internal/counting/inflow"
 	"weir/internal/counting/tally"
 	"weir/leaky"
+	"weir/shard"
 )
 
 // newcomer is a counter that has begun while the node was filling up.
@@ -72,4 +74,19 @@ func (p *Partition) Junk(upTo, at int64) (junk []Suspect, counters int) {
 func (p *Partition) Drop(fingerprint uint64, at int64) {
 	delete(p.newcomers, fingerprint)
 	p.empty(fingerprint, at)
+}
+
+// inherit calls store, which adds buckets to the table that are not new to the cluster, and so are no sign of a flood.
+func (p *Partition) inherit(table *shard.Table, store func()) {
+	gauge := inflow.Of(p.room)
+	gauge.Expect()
+	before := table.Len()
+	store()
+	gauge.Move(int64(max(table.Len()-before, 0))) // the table may also have dropped expired buckets
+}
+
+// clearTable empties a table whose buckets live on elsewhere.
+func (p *Partition) clearTable(table *shard.Table) {
+	inflow.Of(p.room).Move(-int64(table.Len()))
+	table.Clear()
 }

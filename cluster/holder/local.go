@@ -24,10 +24,12 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	case tally.Is(copied) || tally.Is(base): // the copy has changed, and the local changes come on top
 		own := p.local.Get(fingerprint)
 		count := min(max(tally.Count(own)+tally.Count(copied)-tally.Count(base), 0), tally.Max)
-		p.local.Set(fingerprint, leaky.Word(tally.New(count, max(tally.Expiry(own), tally.Expiry(copied)))), at)
+		p.inherit(p.local, func() {
+			p.local.Set(fingerprint, leaky.Word(tally.New(count, max(tally.Expiry(own), tally.Expiry(copied)))), at)
+		})
 		p.localBase[fingerprint] = copied
 	default:
-		p.local.Merge(fingerprint, copied, at)
+		p.inherit(p.local, func() { p.local.Merge(fingerprint, copied, at) })
 		p.localBase[fingerprint] = max(base, copied)
 	}
 	if p.localStream.exists() {
@@ -95,7 +97,7 @@ func (p *Partition) mergeLocal() {
 }
 
 func (p *Partition) dropLocal() {
-	p.local.Clear() // returns its memory to the room
+	p.clearTable(p.local) // returns its memory to the room
 	p.local, p.localBase, p.localStream = nil, nil, offer{}
 	p.localHistory = merge.History{}
 }

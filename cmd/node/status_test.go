@@ -47,6 +47,9 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		t.Helper()
 		quiet := func() bool {
 			return !slices.ContainsFunc(c.Nodes, func(n *node.Node) bool {
+				if !n.Cluster().Settled(n.Cluster().View()) {
+					return true
+				}
 				r := n.Cluster().Replication()
 				return r.Lag != 0 || r.Moving != 0 || r.Held != one.Cluster().View().Owned(n.Self().Name)
 			})
@@ -84,7 +87,9 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 		m, ok := one.Cluster().View().Member("three")
 		return ok && m.State == ring.Failed && !one.Cluster().Circuit("three")
 	})
-	table(t, exitFailed, "three does not answer, so its replicas decide. Restart it or replace it\n", func() string {
+	const unchecked = "Note: Capacity for a restart is not checked while partitions move or a member is missing. " +
+		"One that has left counts as missing for ten minutes\n"
+	table(t, exitFailed, "three does not answer, so its replicas decide. Restart it or replace it\n"+unchecked, func() string {
 		return names +
 			row("one", "active", "v1.2.3", rules.Hash(), "  yes", one) +
 			row("three", "failed", "v1.2.3", other.Hash(), "  no", nil) +
@@ -93,7 +98,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 
 	forget := func(name string) []string { return []string{"forget", name, "--admin", one.Self().Admin} }
 	expect(t, exitOK, "three is forgotten\n", "", forget("three")...)
-	table(t, exitOK, "No faults\n", func() string {
+	table(t, exitOK, "No faults\n"+unchecked, func() string {
 		return names +
 			row("one", "active", "v1.2.3", rules.Hash(), "  yes", one) +
 			row("two", "active", "59b724a0c1d2+dirty", rules.Hash(), "  yes", c.Nodes[1])

@@ -44,6 +44,7 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 	_, expect := a.Cluster.Expected()
 	info.Notes = overview.ZoneNotes(info.Members, a.Cluster.Replicas(), expect)
 	info.Notes = append(info.Notes, a.primaryNotes(view)...)
+	info.Notes = append(info.Notes, headroomNotes(status)...)
 	info.Primary = view.Primary()
 	info.Rollback = a.rollback(info.Members, status)
 	if r.Query("refusals") == "true" {

@@ -91,6 +91,20 @@ func losses(reported map[string]cluster.MemberStatus) []overview.Fault {
 	return []overview.Fault{{Member: first, Fault: faults.Fault{Kind: faults.Lost, Text: total.Describe(), Since: total.At}}}
 }
 
+// headroomNotes returns a note if some member cannot tell now whether it has the fault [faults.NoHeadroom].
+func headroomNotes(reported map[string]cluster.MemberStatus) []overview.Note {
+	for _, status := range reported {
+		if status.HeadroomUnknown {
+			return []overview.Note{{
+				Kind: "headroom_unknown",
+				Text: "Capacity for a restart is not checked while partitions move or a member is missing. " +
+					"One that has left counts as missing for ten minutes",
+			}}
+		}
+	}
+	return nil
+}
+
 // failedCall returns the first member that cannot connect to the named one, and its error.
 func failedCall(name string, reported map[string]cluster.MemberStatus) (caller, err string) {
 	for _, caller := range slices.Sorted(maps.Keys(reported)) {
