@@ -203,7 +203,7 @@ groups:
         expr: weir_fault{kind="full"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} drops new counts, or has no room for new counts"
+          summary: "{{ $labels.instance }} drops new counts, or has little or no room for them"
           description: "weir status names the remedy. If a member is or was missing, the counts may be those of real customers, so bring it back and keep them. Only after a flood of invented keys, weir purge removes their counts. Otherwise first add a node, unless there is a primary; then raise --max-buckets."
       - alert: WeirCannotSpareANode
         expr: weir_fault{kind="no_headroom"} == 1
@@ -211,7 +211,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} would be full or nearly full without one of the other weir nodes"
-          description: "A restart, an upgrade or a failure may then drop counts, or leave new callers uncounted. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
+          description: "A restart or a failure drops no counts by itself. But while a node is down, new callers may go uncounted, and many of them would displace counts that were used only once. Look for a flood of invented keys. If there is none, first add a node, unless there is a primary. Then add memory or raise --max-buckets, which needs a restart."
       - alert: WeirPolicyWasRefused
         expr: weir_fault{kind="policy"} == 1
         labels: {severity: warning}

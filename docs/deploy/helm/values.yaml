@@ -22,6 +22,7 @@ existingSecret: ""
 
 size:
   customers: 100000 # with an override or a reported quota, in the whole cluster; at most 900,000
+  # Keys that clients can invent, such as params and addresses, get only about half of the capacity. So count each of them twice.
   buckets: 1000000 # live ones on each node, copies included, while another node is down
   cpu: "1" # a request
   cpuLimit: "" # for all pods, if the namespace demands or defaults one; at least cpu. A throttled node answers late
