@@ -30,7 +30,8 @@ var Of func(Room) *Gauge
 
 // Gauge measures the growth of a room. It is safe for concurrent use.
 type Gauge struct {
-	room Room
+	room     Room
+	capacity int64 // of the room; a copy, so that the compiler inlines Allows
 
 	mu        sync.Mutex   // serializes writers; decisions only read
 	inherited atomic.Int64 // the value of Held from which growth counts
@@ -40,7 +41,7 @@ type Gauge struct {
 }
 
 // NewGauge returns the gauge of an empty room. It has no allowance yet.
-func NewGauge(room Room) *Gauge { return &Gauge{room: room} }
+func NewGauge(room Room) *Gauge { return &Gauge{room: room, capacity: room.Capacity()} }
 
 // Expect announces copies. Growth counts anew, unless the room is crowded already: a flood could otherwise hide
 // behind a series of hand-overs.
@@ -68,7 +69,7 @@ func (g *Gauge) Move(buckets int64) {
 func (g *Gauge) Review(own int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	c, held := g.room.Capacity(), g.room.Held()
+	c, held := g.capacity, g.room.Held()
 	g.inherited.Store(min(g.inherited.Load(), held))
 
 	scale := float64(own) / float64(max(held, 1))
@@ -85,13 +86,13 @@ func (g *Gauge) Review(own int64) {
 
 // Allows reports whether an invented key may exceed its share, given the number of buckets with it.
 func (g *Gauge) Allows(held int64) bool {
-	return held <= g.ceiling.Load() && held-g.inherited.Load() <= g.room.Capacity()/8
+	return held <= g.ceiling.Load() && held-g.inherited.Load() <= g.capacity/8
 }
 
 // Overrun reports whether new keys have asked for a sixteenth of the capacity beyond what the room has inherited.
 func (g *Gauge) Overrun() bool {
 	grown := g.room.Held() - g.inherited.Load()
-	return grown+g.turnedAway()-g.forgiven.Load() >= g.room.Capacity()/16
+	return grown+g.turnedAway()-g.forgiven.Load() >= g.capacity/16
 }
 
 // StartedCrowded reports whether every review since the node's start has found it crowded.
