@@ -39,6 +39,8 @@ const (
 	idleAfter = skipTime + staleTime
 	// stuckPause is the time from the timeout of one retry to the next retry, while tests are stuck.
 	stuckPause = 2 * time.Second
+	// restFactor is for how many timeouts, times the number of other addresses, a failed test permits no further retry.
+	restFactor = 3
 )
 
 // health holds the failures and tests of one address.

@@ -19,6 +19,9 @@ const idleAfter = skipTime + staleTime;
 /** The milliseconds from the timeout of one retry to the next retry, while tests are stuck. */
 const stuckPause = 2000;
 
+/** For how many timeouts, times the number of other addresses, a failed test permits no further retry. */
+const restFactor = 3;
+
 /** clients/go/health.go draws the transitions, which all clients share. */
 type State = "healthy" | "skipped" | "awaiting a test" | "may retry";
 
@@ -49,6 +52,11 @@ export class Health {
   /** Whether the node should pass a test before a call retries it. */
   get needsTest(): boolean {
     return this.hasTimedOut && !this.#hasPassedTest;
+  }
+
+  /** Reports whether a retry has timed out in the last `ms` milliseconds. */
+  isResting(ms: number): boolean {
+    return this.#timeouts > maxTimeouts && isWithin(ms, this.#timedOut, performance.now());
   }
 
   passTest(): void {
@@ -143,9 +151,11 @@ export class ClusterHealth {
     if (this.#testEnds === Infinity) this.#testEnds = now + this.#timeout;
   }
 
-  endTest(node: Health, hasPassed: boolean): void {
+  /** A quick failure shows no hang. But with a retry after each, a few hung addresses would take all of a worker's time. */
+  endTest(node: Health, hasAnswered: boolean, wasQuick: boolean): void {
     this.#testEnds = Infinity;
-    if (hasPassed) node.passTest();
+    const isWorthARetry = wasQuick && !node.isResting(restFactor * this.#timeout * (this.#nodes.length - 1));
+    if (hasAnswered || isWorthARetry) node.passTest();
   }
 
   /** A test hardly advances in a function that is frozen between requests. Cloudflare Workers drop it when its request ends. */

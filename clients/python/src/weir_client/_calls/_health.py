@@ -17,6 +17,7 @@ MAX_SKIP_TIME = 30.0  # seconds for which they skip it at most, whatever becomes
 MAX_TIMEOUTS = 3  # in a row; after that takes omit the node, even if no other one answers
 STALE_TIME = 0.5  # seconds for which the start or the end of a test may be overdue
 STUCK_PAUSE = 2.0  # seconds from the timeout of one retry to the next retry, while tests are stuck
+REST_FACTOR = 3  # timeouts, times the number of other addresses, for which a failed test permits no further retry
 
 # clients/go/health.go draws the transitions, which all clients share.
 State = Literal["healthy", "skipped", "awaiting a test", "may retry"]
@@ -125,9 +126,13 @@ class ClusterHealth:
         if self._test_ends == math.inf:
             self._test_ends = node.tested + self._timeout
 
-    def end_test(self, node: Health, has_passed: bool) -> None:
+    def end_test(self, node: Health, has_answered: bool, was_quick: bool) -> None:
+        """A quick failure shows no hang. But with a retry after each, a few hung addresses would stop a worker."""
         self._test_ends = math.inf
-        if has_passed:
+        rest = REST_FACTOR * self._timeout * (len(self.nodes) - 1)
+        is_resting = node.timeouts > MAX_TIMEOUTS and is_within(rest, node.timed_out)
+        is_worth_a_retry = was_quick and not is_resting
+        if has_answered or is_worth_a_retry:
             node.passed_test = True
 
     def _are_tests_stuck(self) -> bool:
