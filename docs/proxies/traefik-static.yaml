@@ -8,11 +8,12 @@ entryPoints:
     asDefault: true # or routers without entryPoints would also use the one below
     http:
       middlewares: [weir@file] # runs before the middlewares of each router
-      maxHeaderBytes: 8000 # weir accepts 16 KiB of headers. Clients must not be able to exceed that
     # If there is a load balancer in front of Traefik, list its addresses here, and set
     # trusted_hops in weir's policy and depth in traefik.yaml: see "Addresses" in ../proxies.md.
     # forwardedHeaders: {trustedIPs: [10.0.0.0/8]}
   weir: # only for Traefik itself: keep it on loopback
     address: 127.0.0.1:8001
+    # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
+    http: {maxHeaderBytes: 11000}
     http2: {maxConcurrentStreams: 10000}
     forwardedHeaders: {trustedIPs: [127.0.0.1/32], notAppendXForwardedFor: true}

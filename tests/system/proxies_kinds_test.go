@@ -37,7 +37,7 @@ func proxyKinds() map[string]proxyKind {
 	unaware := [][2]string{{"/readyz", "/healthz"}}
 	kinds := map[string]proxyKind{
 		"nginx": {
-			program: "nginx", files: []string{"nginx.conf", "nginx-http.conf", "nginx-server.conf"}, address: hostAndPort,
+			program: "nginx", files: []string{"nginx.conf", "nginx-http.conf", "nginx-server.conf", "nginx-site.conf"}, address: hostAndPort,
 			command: func(p *proxied, file string) *exec.Cmd {
 				return exec.Command("nginx", "-p", p.t.TempDir(), "-e", "stderr", "-c", file, "-g", "daemon off; master_process off; pid "+file+".pid;")
 			},

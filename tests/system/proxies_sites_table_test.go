@@ -71,6 +71,11 @@ var existingSites = []existingSite{
 		lines: nginxChecker + nginxApp + `client_max_body_size 1m; location = /error.html { allow all; }
 			location /public { allow all; expires 2h; charset off; gzip off; ` + nginxPass + " }",
 	},
+	{
+		proxy: "nginx", name: "TLS 1.3 and filters", stranger: "200",
+		outer: "ssl_protocols TLSv1.3; sub_filter index 'index again'; proxy_force_ranges on;",
+		lines: `root DIR; if ($remote_port = "") { return 500; } location /api/ { return 200 $host; }`,
+	},
 
 	{proxy: "caddy", name: "handle", stranger: "200", lines: "handle /api/* {" + caddyApp + "}\nhandle {\nroot * DIR\nfile_server\n}"},
 	{proxy: "caddy", name: "handle_path", stranger: "200", lines: "handle_path /api/* {" + caddyApp + "}\nredir /public /public/"},

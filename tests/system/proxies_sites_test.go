@@ -110,6 +110,29 @@ func TestLinesOfNginxOpenNoProtectedServer(t *testing.T) {
 	}
 }
 
+// A host in the request line chooses the server, so a visitor must not be able to show the site another one.
+func TestSiteOfNginxSeesTheHostThatChoseIt(t *testing.T) {
+	t.Parallel()
+	check := [2]string{"default_server;", "default_server; if ($host != example.com) { return 421; }"}
+	status, _ := startProxied(t, proxyKinds()["nginx"], [][2]string{check}, 1).begin("GET http://example.com/", "")
+	same(t, "status", fmt.Sprint(status), "200")
+}
+
+// weir never gets cookies, so its bound on headers must not apply to them. Envoy has only one bound.
+func TestProxiesCountRequestsWithLargeCookies(t *testing.T) {
+	t.Parallel()
+	cookies := slices.Repeat([]string{"Cookie", "a=" + strings.Repeat("x", 7000)}, 3)
+	kinds := proxyKinds()
+	delete(kinds, "envoy")
+	for name, kind := range kinds {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			repeatsNginx(t, name)
+			same(t, "allowed", fmt.Sprint(startProxied(t, kind, kind.open, 1).count(7, http.StatusOK, 20, orders, cookies...)), "5")
+		})
+	}
+}
+
 // startSite returns the URLs of a site without and with weir.
 func startSite(t *testing.T, s existingSite, kind proxyKind, node string) (before, after string) {
 	places := sitePlaces(t)

@@ -28,7 +28,7 @@ func proxyNamed(name string) proxy {
 	case "nginx":
 		const paths = "access_log off; client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t; scgi_temp_path t;"
 		return proxy{
-			files:   []string{"nginx.conf", "nginx-http.conf", "nginx-server.conf"},
+			files:   []string{"nginx.conf", "nginx-http.conf", "nginx-server.conf", "nginx-site.conf"},
 			command: []string{"nginx", "-p", ".", "-c", "nginx.conf", "-e", "error.log", "-g", "daemon off; user root; pid nginx.pid;"},
 			node:    "server 127.0.0.1:8080 max_fails=3 fail_timeout=10s; server 127.0.0.1:8080 backup max_fails=3 fail_timeout=0;\n",
 			always:  []edit{{"\nhttp {", "\nhttp { " + paths}},
@@ -40,7 +40,7 @@ func proxyNamed(name string) proxy {
 			files:   []string{"Caddyfile", "weir.caddy"},
 			command: []string{"env", "XDG_DATA_HOME=.", "XDG_CONFIG_HOME=.", "caddy", "run"},
 			node:    "\tto 127.0.0.1:8080\n",
-			http2:   []edit{{"servers {", "servers {\nprotocols h1 h2 h2c"}},
+			http2:   []edit{{"\n{\n", "\n{\nservers {\nprotocols h1 h2 h2c\n}\n"}},
 			open:    uncomment("header X-Weir-Allowed"),
 		}
 	case "traefik":
