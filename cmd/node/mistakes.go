@@ -37,6 +37,7 @@ var (
 func explainUsage(err error, args []string, parser *kong.Kong) error {
 	text := err.Error()
 	argument, unexpected := strings.CutPrefix(text, "unexpected argument ")
+	failed, _ := errors.AsType[*kong.ParseError](err)
 	switch {
 	case len(args) == 0:
 		return err
@@ -48,6 +49,8 @@ func explainUsage(err error, args []string, parser *kong.Kong) error {
 		return errors.New("unexpected argument; give one URL, and put each header and body in quotes")
 	case args[0] == "probe" && unknownFlag.MatchString(text): // the parser's guess would mislead, as -h does for -k
 		return explainProbeFlag(err, unknownFlag.FindString(text))
+	case failed != nil && unknownFlag.MatchString(text):
+		return explainFlag(failed, args)
 	case strings.Contains(text, "applies to the default command"):
 		return fmt.Errorf("%w; write flags after the command", err)
 	case !unexpected && !strings.HasPrefix(text, "expected ") || strings.HasSuffix(text, "?"):
