@@ -31,7 +31,7 @@ func (r *reader) fields(v *value, known ...string) fields {
 			break
 		}
 		if !slices.Contains(known, field.key) {
-			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggest(field.key, known, "it may have "+strings.Join(known, ", ")))
+			r.add(field.line, "%s has an unknown field %q; %s", v.name, field.key, suggestField(field.key, known))
 			continue
 		}
 		if field.isNull && !slices.Contains(keepsNull, field.key) { // as Terraform prints an unset field
@@ -48,6 +48,15 @@ func (r *reader) fields(v *value, known ...string) fields {
 		found[field.key] = field
 	}
 	return found
+}
+
+// suggestField says what to write instead of an unknown field.
+func suggestField(name string, known []string) string {
+	meansPlans := slices.Contains([]string{"plan", "plans", "tier", "tiers"}, name)
+	if meansPlans && slices.Contains(known, "flags") {
+		return "write the limits of plans as flags: {PRO: 1000}"
+	}
+	return suggest(name, known, "it may have "+strings.Join(known, ", "))
 }
 
 // entries returns the values of a mapping. Messages call them by the noun.

@@ -56,6 +56,10 @@ var errorCases = []errorCase{
 	{"other version", "# a\nversion: 2\n", []string{`p.yaml:2: version is 2; write version: 1`}},
 	{"version as float", "version: 1.0\n", []string{`p.yaml:1: version is 1.0; write version: 1`}},
 	{"version empty", "version:\n", []string{`p.yaml:1: version is empty; write version: 1`}},
+	{"plans", "version: 1\nglobal: {limit: 1, window: 1s, tiers: {}}\nbuckets: {a: {limit: 1, window: 1s, plans: {PRO: 2}}}", []string{
+		`p.yaml:2: global has an unknown field "tiers"; write the limits of plans as flags: {PRO: 1000}`,
+		`p.yaml:3: bucket "a" has an unknown field "plans"; write the limits of plans as flags: {PRO: 1000}`,
+	}},
 	{"unknown fields", "version: 1\ntestmode: true\nforward: 1\nswitches: {disable: true}\nclient_ip: {requird: true}\nglobal: {limit: 1, window: 1s, flag: {}}\nbuckets: {a: {limit: 1, window: 1s, name: a}}\n", []string{
 		`p.yaml:2: the policy has an unknown field "testmode"; did you mean test_mode?`,
 		`p.yaml:3: the policy has an unknown field "forward"; it may have version, test_mode, switches, client_ip, forward_auth, strip_prefixes, ratelimit_headers, global, bypass_flag, on_unreachable, on_full, buckets, routes, allowances, credentials, response, mode`,
