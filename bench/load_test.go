@@ -139,3 +139,16 @@ func TestManualNamesExistingFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckRefusesTheArgumentsOfALoadTest(t *testing.T) {
+	for arguments, want := range map[string]string{
+		"laod":             "unexpected argument laod",
+		"--target x":       "unknown flag --target",
+		"--quick --update": "--update: the figures of --quick are not to be quoted",
+		"--quick":          "<nil>",
+	} {
+		if err := run(t.Context(), strings.Fields("check "+arguments), io.Discard, io.Discard); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", arguments, err, want)
+		}
+	}
+}

@@ -24,6 +24,7 @@ import (
 type commandLine struct {
 	Load    loadFlags    `cmd:"" help:"Load-test running nodes, and report how they answer."`
 	Compare compareFlags `cmd:"" help:"Start weir and its peers on this machine and compare them in turn."`
+	Check   compareFlags `cmd:"" hidden:"" help:"Check the arguments of compare, before bench/run installs its tools."`
 	Client  struct {
 		Name        string `arg:"" help:"weir, weir-single, redis, redis-single, redis-cluster or redis-cluster-tagged."`
 		Address     string `arg:"" help:"Of the server, host:port; several nodes of weir with commas."`
@@ -72,6 +73,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return err
 	case parsed.Command() == "load":
 		return line.Load.run(ctx, stdout, stderr)
+	case parsed.Command() == "check":
+		return line.Check.check()
 	case parsed.Command() == "trial <json>":
 		return trialCommand(ctx, line.Trial.JSON, stdout)
 	case parsed.Command() == "failover-trial <json>":

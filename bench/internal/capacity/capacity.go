@@ -58,6 +58,7 @@ type Report struct {
 	Verified     bool         `json:"verified"` // something was compared, and nothing differs
 
 	isSearch bool
+	warmup   time.Duration // before each step
 }
 
 func (c *Config) check() error {
@@ -116,6 +117,7 @@ func Run(ctx context.Context, c Config) (*Report, error) {
 	}
 	fmt.Fprint(c.Log, t.describe(&c))
 	r := &Report{Routes: t.routes, LeftOut: t.leftOut, Batch: c.Load.Batch, P99: float64(c.P99.Microseconds()), isSearch: c.Load.Rate == 0}
+	r.warmup = c.Load.Warmup
 	err = r.measure(ctx, &c, t)
 	if len(r.Steps) == 0 {
 		return nil, err

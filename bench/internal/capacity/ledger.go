@@ -20,6 +20,7 @@ type count struct {
 	rule     leaky.Rule
 	reader   *request // the first that spends it
 	isShared bool     // real callers spend it, too
+	wasAsked bool     // in a step that was compared
 }
 
 func (c *count) kind() *kinds.Traits { return kinds.Of(c.rule.Kind()) }
@@ -43,6 +44,8 @@ type Verification struct {
 	Released    []string `json:"released"`     // whose slots were compared with those before the step
 	NotCompared []string `json:"not_compared"` // all others of the tested routes
 	Faults      []string `json:"faults"`
+
+	Reasons map[string]string `json:"not_compared_reasons"` // for each of NotCompared
 }
 
 // readers returns enough requests to peek at all counts.
@@ -80,6 +83,7 @@ func (v *Verification) compare(t *traffic, before, after map[*count]int64, from,
 }
 
 func (v *Verification) compareEntry(e *entry) {
+	e.wasAsked = e.wasAsked || e.asked > 0
 	if e.asked == 0 || e.isShared || e.bucket.Shadow {
 		return
 	}
@@ -169,12 +173,35 @@ func (e *entry) periodEnds() (n int64) {
 // conclude lists the buckets of the traffic that nothing was compared with, and reports whether the others are right.
 func (v *Verification) conclude(t *traffic) (verified bool) {
 	compared := slices.Concat(v.Limits, v.Counts, v.Released)
+	v.Reasons = make(map[string]string)
 	for _, c := range t.counts {
-		if !slices.Contains(compared, c.bucket.Name) {
-			v.NotCompared = insert(v.NotCompared, c.bucket.Name)
+		name := c.bucket.Name
+		if slices.Contains(compared, name) {
+			continue
+		}
+		v.NotCompared = insert(v.NotCompared, name)
+		if c.wasAsked || v.Reasons[name] == "" {
+			v.Reasons[name] = v.whyNotCompared(c)
 		}
 	}
 	return len(compared) > 0 && len(v.Faults) == 0
+}
+
+// whyNotCompared returns the reason for a count that compareEntry has passed over in every step.
+func (v *Verification) whyNotCompared(c *count) string {
+	switch {
+	case c.isShared:
+		return "real callers share its count"
+	case c.bucket.Shadow:
+		return "it is in shadow mode"
+	case v.Steps == 0:
+		return "no step could be compared"
+	case !c.wasAsked:
+		return "no request has spent it"
+	case c.kind().Tickets:
+		return "block_for hides its slots"
+	}
+	return "no key asked for more than it may get, and units can return during a step"
 }
 
 // insert adds a name to a sorted set.

@@ -51,6 +51,9 @@ func newStep(r *load.Result, p99 time.Duration, cores int) Step {
 // isClean reports whether the cluster has decided each call exactly.
 func (s *Step) isClean() bool { return s.Failed+s.Degraded == 0 }
 
+// isInconclusive reports whether the generator alone may have missed the goal. It explains no failed or degraded call.
+func (s *Step) isInconclusive() bool { return s.Bottleneck != "" && s.isClean() }
+
 // nextRate returns the rate after these steps, or 0 at the end. It doubles the rate until the cluster misses one, and
 // then halves the gap. One pause can spoil a p99, so a miss counts only if it comes twice while the rate doubles.
 func nextRate(steps []Step, maxRate float64) float64 {

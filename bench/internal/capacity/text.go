@@ -54,10 +54,10 @@ func (t *traffic) describe(c *Config) string {
 	return b.String()
 }
 
-var bottlenecks = map[string]string{
-	"cpu":         "the generator was the bottleneck: it used all its CPUs. Run it on a larger host",
-	"scheduling":  "the generator was a bottleneck: it started calls late. Run it on an idle host without a node",
-	"connections": "all connections were busy. If the nodes had idle CPUs, the generator was the bottleneck: raise --connections",
+var bottlenecks = map[string]struct{ cause, remedy string }{
+	"cpu":         {"the generator used all its CPUs", "Run it on a larger host."},
+	"scheduling":  {"the generator was late", "Run it on an idle host without a node."},
+	"connections": {"all connections were busy", "If the nodes had idle CPUs, raise --connections; otherwise they are at their limit."},
 }
 
 // Text returns the report for people.
@@ -81,6 +81,9 @@ func (r *Report) Text() string {
 		}
 	}
 	table.Flush()
+	if r.warmup > 0 {
+		fmt.Fprintf(&b, "The counts of each row include a warm-up of %s; the latencies do not.\n", r.warmup)
+	}
 	b.WriteString("\n" + r.describeRate(missed))
 	var causes []string
 	for _, cause := range slices.Sorted(maps.Keys(failures)) {
@@ -92,26 +95,44 @@ func (r *Report) Text() string {
 	return b.String() + r.Verification.describe(len(r.Steps))
 }
 
-func (r *Report) describeRate(missed *Step) (text string) {
+// describeRate returns the verdict. missed is nil if the highest rate was kept.
+func (r *Report) describeRate(missed *Step) string {
 	goal := fmt.Sprintf("a p99 of %g ms without failed or degraded calls", r.P99/1000)
 	rate := number(r.HighestRate) + " calls/s"
 	if r.Batch > 1 {
 		rate += " (" + number(r.HighestRate*float64(r.Batch)) + " requests/s)"
 	}
+	kept := "The cluster kept " + goal + " at " + rate + "."
 	switch {
-	case r.HighestRate == 0:
-		text = "The cluster did not keep " + goal + ".\n"
-	case !r.isSearch:
-		text = "The cluster kept " + goal + " at " + rate + ".\n"
+	case missed == nil && r.isSearch:
+		return kept + " No higher rate was tried; see --max-rate.\n"
 	case missed == nil:
-		text = "The cluster kept " + goal + " at " + rate + ". No higher rate was tried; see --max-rate.\n"
-	default:
-		text = "Highest rate that keeps " + goal + ": " + rate + ".\n"
+		return kept + "\n"
+	case missed.isInconclusive() && r.HighestRate == 0:
+		return missed.describeBottleneck()
+	case missed.isInconclusive():
+		return kept + "\n" + missed.describeBottleneck()
+	case r.HighestRate == 0:
+		return "The cluster did not keep " + goal + "." + missed.describeHost() + "\n"
 	}
-	if missed != nil && missed.Bottleneck != "" {
-		text += "At " + number(missed.Rate) + " calls/s " + bottlenecks[missed.Bottleneck] + ".\n"
+	return "Highest rate that keeps " + goal + ": " + rate + "." + missed.describeHost() + "\n"
+}
+
+func (s *Step) describeBottleneck() string {
+	calls := "no call failed"
+	if s.Unsent > 0 {
+		calls = "some calls were not sent"
 	}
-	return text
+	b := bottlenecks[s.Bottleneck]
+	return fmt.Sprintf("Inconclusive at %s calls/s: %s; %s. %s\n", number(s.Rate), b.cause, calls, b.remedy)
+}
+
+// describeHost returns a sentence if the test's host was busy during a step that the cluster has missed.
+func (s *Step) describeHost() string {
+	if s.Bottleneck == "cpu" || s.Bottleneck == "scheduling" {
+		return " This host was busy, which also slows any node on it."
+	}
+	return ""
 }
 
 func (v *Verification) describe(steps int) (text string) {
@@ -126,7 +147,13 @@ func (v *Verification) describe(steps int) (text string) {
 	add("Verified against the limits", v.Limits)
 	add("Verified against the cluster's counts", v.Counts)
 	add("Verified that all slots are free again", v.Released)
-	add("Not compared", v.NotCompared)
+	byReason := make(map[string][]string)
+	for _, name := range v.NotCompared {
+		byReason[v.Reasons[name]] = append(byReason[v.Reasons[name]], name)
+	}
+	for _, reason := range slices.Sorted(maps.Keys(byReason)) {
+		text += "Not compared: " + listed(byReason[reason]) + " (" + reason + ")\n"
+	}
 	if v.Steps < steps {
 		text += fmt.Sprintf("Nothing was compared from step %d on, because calls failed or were degraded.\n", v.Steps+1)
 	}
