@@ -71,3 +71,38 @@ func TestReleaseNeedsACurrentGoAndTheVulnerabilityDatabase(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterScriptKnowsTheFormerNamesOfItsNodes(t *testing.T) {
+	dir := checkoutOfScripts(t, map[string]string{
+		"scripts/build": "",
+		"bin/sleep":     "",
+		"bin/weir":      `for last; do :; done; echo "$last"`, // of two values for a flag, the last counts
+	})
+	for line, want := range map[string]string{
+		"scripts/cluster --primary one":                     "--primary=node-1",
+		"scripts/cluster --primary=two --expect 2":          "--primary=node-2",
+		"WEIR_PRIMARY=three scripts/cluster":                "--primary=node-3",
+		"WEIR_PRIMARY=one scripts/cluster --primary node-2": "node-2",
+		"scripts/cluster --cluster one":                     "one",
+		"scripts/cluster --primary node1":                   "--primary node1 is none of node-1, node-2 and node-3, so they form a ring",
+	} {
+		same(t, line, runScript(dir, line), "1 "+want)
+	}
+}
+
+func TestBenchInstallsNothingForWrongArguments(t *testing.T) {
+	dir := checkoutOfScripts(t, map[string]string{
+		"bin/go":         "",
+		"bin/uname":      "echo Linux",
+		"bin/apt-get":    "echo apt-get",
+		"bin/micromamba": "echo micromamba",
+		"bin/compare":    `echo "$@"; exit 1`,
+	})
+	if err := os.WriteFile(filepath.Join(dir, "scripts/bench"), []byte(nodetest.ReadFile(t, "../bench/run")), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for _, arguments := range []string{"laod", "--target x", "--only flood --quik"} {
+		got := runScript(dir, "out=$(HOME=. scripts/bench "+arguments+" 2>&1); status=$?; echo $out; exit $status")
+		same(t, arguments, got, "1 check "+arguments+" See bench/run --help. To test your own cluster: bench/run load --target URL")
+	}
+}
