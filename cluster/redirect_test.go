@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/leaky"
+	"weir/rpc"
 )
 
 // The nodes have different Views. A node that does not hold the partition returns the name of the
@@ -87,6 +88,27 @@ func TestEndsCircleOfRedirects(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Two nodes take each other for the owner. Only the hop counter keeps a call from circling until its timeout.
+func TestPassedOnCallEndsAfterFourHops(t *testing.T) {
+	const second = "n1:active n2:leaving n3:active"
+	virtually(t, func(t *testing.T, w *world) {
+		b, _ := w.node("n2", second)
+		c, _ := w.node("n3", three)
+		time.Sleep(100 * time.Millisecond)
+		client := rpc.NewClient(w.config("n1", nil).RPC, b.self, rpcOf("n2"))
+		defer client.Close()
+		p := owned(t, three, "n2", second, "n3")
+		send := func() {
+			_, err := client.Decide(t.Context(), &rpc.DecideRequest{Hop: 1, Groups: one(check(p, 1, rule(t, 5, time.Hour)))})
+			same(t, "error", err, nil)
+		}
+		var ofC uint64
+		ofB := answered(b, func() { ofC = answered(c, send) })
+		same(t, "calls of n2, with the hops 2 and 4", ofB, 2)
+		same(t, "calls of n3, with the hop 3", ofC, 1)
+	})
 }
 
 // Only the groups that have moved are sent again, and each counts once. The calling node does not know

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -49,6 +50,34 @@ func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
 	same(t, "error", fmt.Sprint(leaver.Close(hurried{ctx, leaver})), "<nil>")
 	same(t, "saves", fmt.Sprint(saves), "1")
 	same(t, "partitions that it has kept", fmt.Sprint(leaver.cluster.Replication().Held), "0")
+}
+
+// timedFront notes when it is drained, and for how long it answers after that.
+type timedFront struct {
+	tokenFront
+	drainedAt time.Time
+	answered  time.Duration
+}
+
+func (f *timedFront) Drain() { f.drainedAt = time.Now() }
+
+func (f *timedFront) Close(context.Context) error {
+	f.answered = cmp.Or(f.answered, time.Since(f.drainedAt))
+	return nil
+}
+
+// A node without peers hands nothing over, so only the wait for gossip keeps it open. A slow machine adds to that time.
+func TestLeavingNodeAnswersUntilGossipHasSpread(t *testing.T) {
+	t.Parallel()
+	front := new(timedFront)
+	n, err := openAlone(t, Config{Front: func(*Node) Front { return front }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	same(t, "error", fmt.Sprint(n.Close(t.Context())), "<nil>")
+	if front.answered < gossipTime {
+		t.Errorf("the node closed its listeners after %s, but gossip needs %s", front.answered, gossipTime)
+	}
 }
 
 func TestStopClosesTheFilesAfterARegularSave(t *testing.T) {

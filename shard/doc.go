@@ -1,7 +1,11 @@
 // Package shard implements the state of one partition: a table that maps the
 // fingerprint of a bucket's key to the bucket's word.
 //
-// Decisions take no lock. A [Table] grows, shrinks and drops expired words by one
+// The table is lock-free: a take changes its word with a compare-and-swap. Its mutex is for
+// rebuilds, scans and operations that lower a word. A whole decision is not lock-free: the
+// table's callers take short locks, which docs/architecture.md lists.
+//
+// A [Table] grows, shrinks and drops expired words by one
 // operation, the rebuild. It copies the live words into a new array of the right size.
 // A mutex allows one goroutine at a time to rebuild, and decisions continue meanwhile.
 // An expired word gives the same results as no word, so callers cannot notice a rebuild.

@@ -2,6 +2,7 @@ package tests
 
 import (
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -30,6 +31,18 @@ func TestEachPlantedFaultStillApplies(t *testing.T) {
 		test, pkg, _ := strings.Cut(strings.TrimPrefix(lines[len(lines)-1], "caught by "), " in ")
 		if test != "nothing" && !hasTest(t, pkg, test) {
 			t.Errorf("%s: there is no %s in %s", lines[0], test, pkg)
+		}
+	}
+}
+
+func TestInvariantsOfTheHolderNameExistingTests(t *testing.T) {
+	names := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(nodetest.ReadFile(t, "../cluster/holder/doc.go"), -1)
+	if len(names) == 0 {
+		t.Fatal("the package comment names no test")
+	}
+	for _, name := range names {
+		if !hasTest(t, "cluster/holder", name) && !hasTest(t, "cluster", name) {
+			t.Errorf("there is no %s", name)
 		}
 	}
 }

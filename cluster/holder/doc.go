@@ -61,6 +61,29 @@
 // If most peers are late or slow, the node suspects itself. Then no peer is slow, silence takes
 // 300 ms, and the node's own failed call proves nothing.
 //
+// # Invariants
+//
+// Each of these holds for every partition. TestRandomSchedules checks 1 to 7 in simulated clusters, see
+// check_test.go. The tests in parentheses each pin one case, or search schedules of their own.
+//
+//  1. The epoch that a running node knows never falls (TestRefusalNeitherLowersAnEpochNorChangesALease).
+//  2. While no node or link fails, there is at most one holder (TestRefusedGrantIsNeverAcceptedLater) and at most
+//     one backup (TestOldBackupIsRevokedBeforeTheGrant), however nodes join, leave and restart.
+//  3. A crash never makes two nodes decide at the same time (TestNoCallFailsIfOneNodeFails). A split or a
+//     slow node can.
+//  4. A holder that was replaced during its pause decides nothing more, unless it is also cut off
+//     (TestResumedHolderStepsDownBeforeItDecides).
+//  5. A handover loses no unit (TestGrantIncludesUpdatesInFlight). A takeover loses none that the backup has
+//     acknowledged (TestNoCallFailsIfOneNodeFails).
+//  6. A bucket exceeds its limit, or lacks admitted units, only by what the next section explains
+//     (TestCountsEqualTheLedger).
+//  7. Once failures end and views agree, the owner is the only holder, the backup is where the view wants it and has
+//     the same words, and no other node has a copy (TestLeaseFollowsTheOwner, TestTwoHoldersMergeAfterASplit).
+//  8. However slow the answers to a survey are, no node opens a partition whose lease a reachable node has
+//     (TestSlowSurveysGiveNoPartitionASecondHolder).
+//  9. A call is forwarded at most four times, even if nodes name each other as the holder
+//     (TestPassedOnCallEndsAfterFourHops, in package cluster).
+//
 // # What cannot be guaranteed
 //
 // If the holder fails, the backup does not know what the holder admitted since the last update
