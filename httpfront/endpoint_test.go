@@ -189,9 +189,12 @@ func labelled(t *testing.T, s setup) *node {
 func TestEndpointsAnswerOnlyOnTheirListeners(t *testing.T) {
 	n := labelled(t, setup{rules: oneBucket, forwardAuth: true})
 	const (
-		nothing = `{"type":"about:blank","title":"Not Found","status":404,"detail":"this port has no such path; /openapi.json on the API port describes all paths"}`
+		nothing = `{"type":"about:blank","title":"Not Found","status":404,"detail":"this port has no such path; `
 		another = `{"type":"about:blank","title":"Method Not Allowed","status":405,"detail":"this path allows only `
 	)
+	const anywhere = `/openapi.json on the API port describes all paths"}`
+	elsewhere := map[string]string{"api": `ask the admin port, which --admin sets"}`, "admin": `ask the API port, which --http sets"}`}
+	same(t, "a path of neither", n.send("GET", n.api+"/nope", "").Body, nothing+anywhere)
 	for _, row := range served {
 		field := strings.Fields(row)
 		method, path := field[0], field[1]
@@ -200,7 +203,11 @@ func TestEndpointsAnswerOnlyOnTheirListeners(t *testing.T) {
 			r := n.sendAs(method, address+path, "{}", "Content-Type", "application/json")
 			if !strings.Contains(field[2], name) {
 				same(t, what, r.Status, 404)
-				same(t, what, r.Body, nothing)
+				advice := elsewhere[name]
+				if path == "/v1/forward-auth/{path}" { // a prefix, which no router has
+					advice = anywhere
+				}
+				same(t, what, r.Body, nothing+advice)
 				same(t, what, r.Header.Get("Content-Type"), "application/problem+json")
 				continue
 			}

@@ -2043,6 +2043,7 @@ components:
         status: {description: The HTTP status., type: integer, minimum: 400, maximum: 599}
         detail: {description: The reason., type: string}
         field: {description: 'The wrong member, for example `caller.flags[2]`.', type: string}
+        hint: {description: 'For people: what to send instead of an unknown field, if the node can guess it. Never in a list.', type: string}
 
     Caller:
       description: The client that made the request, as far as your API knows.

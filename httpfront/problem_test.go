@@ -142,3 +142,27 @@ func TestProblemsOfBadElements(t *testing.T) {
 		problem("a string is wanted, not a number", "caller.flags[0]"),
 	}, ",")+"]")
 }
+
+// Clients match the detail, so the hint is a field of its own.
+func TestUnknownFieldHasAHint(t *testing.T) {
+	n := start(t, setup{rules: oneBucket})
+	const (
+		flags  = `a plan is a flag; put it into the list flags`
+		caller = `put it into caller, which has account, ip, and the plan in the list flags`
+		checks = `put each check into the list checks`
+	)
+	const begins = `{"type":"about:blank","title":"Bad Request","status":400,"detail":"unknown member","field":"`
+	unknown := func(field, hint string) string {
+		return begins + field + `","hint":"` + hint + `"}`
+	}
+	n.calls(
+		called{"decide", `{"caller":{"plan":"PRO"}}`, unknown("caller.plan", flags)},
+		called{"decide", `[{"caller":{"tier":"PRO"}}]`, `[{"error":` + begins + `caller.tier"}}]`}, // see Problem.AppendJSON
+		called{"decide", `{"account":"1"}`, unknown("account", caller)},
+		called{"decide", `{"plan":"PRO"}`, unknown("plan", caller)},
+		called{"check", `{"key":"k","limit":5,"window":"1m"}`, unknown("key", checks)},
+		called{"check", `[{"limit":5,"key":"k"}]`, `[{"error":` + begins + `limit"}}]`},
+		called{"decide", `{"limit":5}`, begins + `limit"}`},
+		called{"check", `{"plan":"PRO"}`, begins + `plan"}`},
+	)
+}

@@ -29,7 +29,7 @@ func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
 	if s.draining.Load() {
 		w.Header().Set("Connection", "close")
 	}
-	endpoint, param, p := s.adminRoutes.find(r.Method, []byte(r.URL.Path))
+	endpoint, param, p := s.adminRoutes.find(r.Method, []byte(r.URL.Path), s.apiRoutes)
 	if p == nil && endpoint.Role != RoleNone {
 		p = s.browserProblem(endpoint, r)
 	}

@@ -179,17 +179,22 @@ func newRouter(endpoints []Endpoint, on Listener) router {
 	return r
 }
 
-// find returns the endpoint and the value of its path's parameter, or a problem if there
-// is no such endpoint.
-func (r router) find(method string, path []byte) (e *Endpoint, param string, p *Problem) {
-	endpoints, ok := r[string(path)]
-	if !ok {
-		last := bytes.LastIndexByte(path, '/') + 1
-		param = string(path[last:])
-		endpoints, ok = r[string(path[:last])+parameter]
+// at returns the endpoints of a path, if any, and the value of its parameter.
+func (r router) at(path []byte) (endpoints []*Endpoint, param string) {
+	if endpoints, ok := r[string(path)]; ok {
+		return endpoints, ""
 	}
-	if !ok {
-		return nil, "", noSuchPath()
+	last := bytes.LastIndexByte(path, '/') + 1
+	return r[string(path[:last])+parameter], string(path[last:])
+}
+
+// find returns the endpoint and the value of its path's parameter, or a problem if there
+// is no such endpoint. other has the endpoints of the other listener.
+func (r router) find(method string, path []byte, other router) (e *Endpoint, param string, p *Problem) {
+	endpoints, param := r.at(path)
+	if endpoints == nil {
+		elsewhere, _ := other.at(path)
+		return nil, "", noSuchPath(elsewhere)
 	}
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -213,6 +218,16 @@ func (r router) find(method string, path []byte) (e *Endpoint, param string, p *
 	}
 }
 
-func noSuchPath() *Problem {
-	return &Problem{Status: http.StatusNotFound, Detail: "this port has no such path; /openapi.json on the API port describes all paths"}
+// noSuchPath returns the problem for an unknown path, for which the other listener may have endpoints.
+func noSuchPath(elsewhere []*Endpoint) *Problem {
+	var advice string
+	switch {
+	case elsewhere == nil:
+		advice = "/openapi.json on the API port describes all paths"
+	case elsewhere[0].Listener == OnAdmin:
+		advice = "ask the admin port, which --admin sets"
+	default:
+		advice = "ask the API port, which --http sets"
+	}
+	return &Problem{Status: http.StatusNotFound, Detail: "this port has no such path; " + advice}
 }

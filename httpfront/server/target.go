@@ -27,8 +27,8 @@ func (s *Server) findAPI(method string, ctx *fasthttp.RequestCtx) (e *Endpoint, 
 	}
 	if sent := ctx.URI().PathOriginal(); !bytes.Equal(sent, ctx.Path()) {
 		if decoded, err := url.PathUnescape(string(sent)); err != nil || strings.Contains(decoded, "..") {
-			return nil, "", noSuchPath()
+			return nil, "", noSuchPath(nil)
 		}
 	}
-	return s.apiRoutes.find(method, ctx.Path())
+	return s.apiRoutes.find(method, ctx.Path(), s.adminRoutes)
 }

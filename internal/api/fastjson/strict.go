@@ -43,6 +43,7 @@ func Decode(text []byte, into any) error {
 	switch {
 	case errors.Is(semantic.Err, json.ErrUnknownName):
 		e.Detail = "unknown member"
+		return withHint(e, semantic.JSONPointer.LastToken(), semantic.GoType)
 	case errors.Is(semantic.Err, errTooManyStrings), errors.Is(semantic.Err, errInexactID):
 		e.Detail = semantic.Err.Error()
 	case e.Field == "" && semantic.GoType != nil:
