@@ -244,13 +244,13 @@ func TestStatusAndTopShowWhetherWeirHurts(t *testing.T) {
 	figures := func() string {
 		return linesWith(c.run("status"), "last minute") + linesWith(c.run("status"), "exhausted")
 	}
-	same(t, "at rest", figures(), "No request was decided in the last minute\nKeys with an exhausted quota: 0 of 0\n")
+	same(t, "at rest", figures(), "No request was decided in the last minute, not counting the last 5 seconds\nKeys with an exhausted quota: 0 of 0\n")
 	c.spend("full", 5000, "")
 	c.spend("other", 2, "")
 	c.DecideMany(2, `{"buckets":["monthly"],"params":{"org":"full"}}`)
 	c.DecideMany(4, `{"buckets":["trial"],"params":{"app":"a"}}`)
 	c.clock.Advance(5 * time.Second)
-	same(t, "status", figures(), "Refused in the last minute: 2 of 8 requests (25%); shadow mode would add 3 refusals\n"+
+	same(t, "status", figures(), "Refused in the last minute: 2 of 8 requests (25%), not counting the last 5 seconds; shadow mode would add 3 refusals\n"+
 		"Keys with an exhausted quota: 1 of 2; weir usage --above 100% lists them\n")
 	same(t, "top", strings.Split(c.run("top"), "\n\n")[2], "IN SHADOW MODE  WOULD REFUSE\ntrial                      3")
 }

@@ -78,7 +78,7 @@ func TestStatusPageKeepsItsFirstScreenTrue(t *testing.T) {
 			c.ShowAccounts = true
 		})
 		s.open("")
-		s.shows("#harm", "No request was decided in the last minute.")
+		s.shows("#harm", "No request was decided in the last minute, not counting the last 5 seconds.")
 		seen[bool](s.browser, `(performance.now = () => 0, true)`) // so that no interval passes
 		s.post("/v1/decide", nodetest.Array(256, `{"route":"GET /search","caller":`+caller+`}`))
 		s.nodes.Clock.Advance(5 * time.Second)

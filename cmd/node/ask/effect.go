@@ -266,6 +266,7 @@ func describeRefusals(r *overview.Refusals) string {
 		refused, decided := int64(r.Refused), int64(r.Decided)
 		text = fmt.Sprintf("Refused in the last minute: %s of %s (%s)", english.Number(refused), english.Plural(decided, "request"), english.Percent(refused, decided))
 	}
+	text += ", not counting the last 5 seconds"
 	if r.Shadow > 0 {
 		text += "; shadow mode would add " + english.Plural(int64(r.Shadow), "refusal")
 	}

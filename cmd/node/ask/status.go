@@ -87,9 +87,6 @@ func (c *cluster) describe() string {
 	}
 	fmt.Fprintf(&b, "\nReplication lag %.3fs; partitions moving %d, given %d, taken %d\n",
 		c.Lag, c.Transfers.Moving, c.Transfers.Given, c.Transfers.Taken)
-	if r := c.Rollback; r != nil {
-		b.WriteString(printable(r.Text) + "\n")
-	}
 	b.WriteString(describeRefusals(c.Refusals))
 	if r := c.Refusals; r != nil {
 		b.WriteString(describePolicyAge(r.Policy) + describeDropped(r.Dropped))
@@ -97,6 +94,9 @@ func (c *cluster) describe() string {
 	b.WriteString("\n" + c.describeFaults())
 	for _, note := range c.Notes {
 		b.WriteString("Note: " + printable(note.Text) + "\n")
+	}
+	if r := c.Rollback; r != nil {
+		b.WriteString("\nDowngrade: " + printable(r.Text) + "\n")
 	}
 	return b.String()
 }

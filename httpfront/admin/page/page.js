@@ -73,7 +73,7 @@ function harmOf({ decided, refused, shadow, exhausted: e }) {
   const share = `${whole.format(refused)} of ${whole.format(decided)} requests (${percent(refused, decided)})`;
   const counted = e && `${whole.format(e.customers)} of ${e.complete ? "" : "the "}${whole.format(e.of)}${e.complete ? "" : " that could be read in time"}`;
   return [
-    decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute.",
+    decided ? `Refused in the last minute: ${share}.` : "No request was decided in the last minute, not counting the last 5 seconds.",
     shadow > 0 && `Shadow mode would refuse ${whole.format(shadow)} more.`,
     e && `Keys with an exhausted quota: ${counted}.`,
   ].filter(Boolean).join("\n");
