@@ -18,17 +18,11 @@ type node struct {
 
 	quickest time.Duration // of its calls; 0 before the first answer
 	awaited  time.Time     // since when it has owed an answer, if calls are under way
+	late     lateness
 
-	failed    bool      // whether the latest call failed
-	skipUntil time.Time // if it did
-	timeouts  int       // in a row
-	timedOut  time.Time // when the latest of them was counted
-	abandoned bool      // whether the caller of the latest call gave up waiting
-
-	tested     time.Time // when its latest test began
-	testEnds   time.Time // the deadline of the first test since one last ended, or zero
-	passedTest bool      // whether it has answered a test, and no call has retried it since
-	warned     bool      // whether the log says that it fails its tests
+	health
+	abandoned bool // whether the caller of the latest call gave up waiting
+	warned    bool // whether the log says that it fails its tests beside a primary
 
 	pings  pings
 	served pathSet // the paths that weir has answered here
@@ -40,18 +34,24 @@ type nodePool struct {
 	all  []*node
 	next int // the node that the next call starts with
 
+	quickest time.Duration // of all answers
+	promptAt time.Time     // of the latest answer that was not late
+
 	owners  *owners // nil before the first hint
 	primary *node   // the latest to say so, unless it has stopped; may be nil
 
 	active      time.Time       // the latest timeout, or the latest call that has followed it without a pause of idleAfter
+	timeout     time.Duration   // of the client
+	testEnds    time.Time       // by when some test should end, or zero if none has begun since one ended
 	tests       context.Context // of all tests; nil before the first, and after Close
 	cancelTests context.CancelFunc
 }
 
 // A call tries the nodes by rank, the lowest first. The rank of any other healthy node is its number of calls under way.
 const (
-	rankRetry     = -2              // a failed node that is due for another try
-	rankPreferred = -1              // the primary, or else the owner that a hint names
+	rankRetry     = -2 // a failed node that is due for another try
+	rankPreferred = -1 // the primary, or else the owner that a hint names
+	rankSlow      = math.MaxInt - 2
 	rankPiledUp   = math.MaxInt - 1 // a primary that may hang; the other nodes wait for it, too, so they soon have as many calls
 	rankFailed    = math.MaxInt
 )
@@ -83,6 +83,8 @@ func (p *nodePool) rank(n, retry, owner *node, now time.Time) int {
 		return rankRetry
 	case n.failed:
 		return rankFailed
+	case p.isSlow(n, now):
+		return rankSlow
 	case n.abandoned:
 		return n.calls // it may hang, so it is not preferred
 	case n == p.primary:

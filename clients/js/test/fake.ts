@@ -1,4 +1,5 @@
 // Simulated nodes and time. Tests decide when nodes answer and when time passes, so they know which requests are waiting.
+import { performance } from "node:perf_hooks";
 import type { TestContext } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
 import { Client, type ClientOptions } from "weir-client";
@@ -21,6 +22,18 @@ async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await turn();
 }
 
+/** Lets the test set the part of its time for which the event loop is busy. */
+export function fakeLoad(t: TestContext): { load: number } {
+  const loop = { load: 0 };
+  const times = { active: 0, idle: 0 };
+  t.mock.method(performance, "eventLoopUtilization", () => {
+    times.active += loop.load;
+    times.idle += 1 - loop.load;
+    return times;
+  });
+  return loop;
+}
+
 /** Returns a client, its unanswered calls, a function that lets time pass, and settle. */
 export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
   const calls: Call[] = [];
@@ -34,7 +47,7 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
         return resolve(new Response(pings.answer, { status: pings.status }));
       }
       if (String(body).includes("weir-client:verify")) {
-        return tests.areAnswered ? resolve(Response.json([allowed])) : reject(new Error("lost"));
+        return tests.areAnswered ? resolve(Response.json([allowed])) : signal?.addEventListener("abort", () => reject(signal.reason));
       }
       const requests = JSON.parse(body as string);
       const end = (settleCall: () => void) => {
@@ -59,6 +72,7 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
   let now = 1000;
   t.mock.timers.enable({ apis: ["setTimeout"] });
   t.mock.method(performance, "now", () => now);
+  const loop = fakeLoad(t);
   const pass = async (ms: number) => {
     await settle();
     for (const end = now + ms; now < end; ) {
@@ -68,5 +82,5 @@ export function fake(t: TestContext, options: Partial<ClientOptions> = {}) {
     }
   };
   const weir = new Client({ nodes: ["http://one"], whenAway: "closed", onAway: () => {}, fetch: send as typeof fetch, ...options });
-  return { weir, calls, pings, tests, pass, settle };
+  return { weir, calls, pings, tests, loop, pass, settle };
 }

@@ -4,12 +4,14 @@ import type { Connect, Detach, Response, Send } from "../transport/connect.js";
 import { NotProcessed } from "../transport/unprocessed.js";
 import type { ApiAction } from "../types.js";
 import { Tests } from "./background.js";
-import { overdueAfter } from "./distance.js";
-import { Health } from "./health.js";
+import { busy, Load, overdueAfter, saturated } from "./distance.js";
+import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
 import { type Address, type Answer, post, shown } from "./post.js";
+import { Pace } from "./slow.js";
+import { Standby } from "./standby.js";
 
 interface Node extends Address {
   /** Calls under way. */
@@ -34,9 +36,14 @@ function newNode(url: string, send: Send, allPings?: Pings[]): Node {
 /** The nodes of a cluster. Any of them answers any request. */
 export class Nodes {
   readonly urls: readonly string[];
+  /** Whether this process was short of CPU time at the latest answer. */
+  isSaturated = false;
+  readonly #processLoad = new Load();
   readonly #connect: (url: string) => Send;
   readonly #nodes: Node[];
   readonly #hints: Hints<Node>;
+  readonly #health: ClusterHealth;
+  readonly #pace: Pace;
   readonly #tests: Tests;
   readonly #timeout: number;
   readonly #logMistake = mistakeLogger();
@@ -59,7 +66,10 @@ export class Nodes {
     const allPings: Pings[] = [];
     this.#nodes = this.urls.map((url) => newNode(url, this.#connect(url), allPings));
     this.#hints = new Hints(this.#nodes);
-    this.#tests = new Tests(this.#nodes, timeout, detach, () => this.#primary);
+    const healths = this.#nodes.map(({ health }) => health);
+    this.#health = new ClusterHealth(healths, timeout);
+    this.#pace = new Pace(healths);
+    this.#tests = new Tests(this.#nodes, timeout, detach, this.#health, new Standby(() => this.#primary?.health), this.#pace);
     this.#timeout = timeout;
     this.#next = Math.floor(Math.random() * urls.length); // so that the processes of an API do not all start with the same node
   }
@@ -80,7 +90,7 @@ export class Nodes {
 
   /** Whether the next call retries a failed node. It should contain only one request, because the node may still hang. */
   isRetrying(once: boolean): boolean {
-    return this.#due(this.#nodes, performance.now(), once) !== undefined;
+    return this.#health.due(this.#nodes, performance.now(), once) !== undefined;
   }
 
   /** Sends a request to one address, without failover, and returns the answer or the error. */
@@ -128,6 +138,7 @@ export class Nodes {
         node.quickest = Math.min(node.quickest ?? Infinity, node.awaited - sent);
         this.#learn(node, keys, response);
         node.health.succeed();
+        this.#notePace(node, sent, bodies.length > 1);
         if (node === this.#announced) this.#tests.start(node.awaited); // the primary may be new
         return doubtful ? answers.map((answer, i) => repeated(answer, path, bodies[i]!)) : answers;
       } catch (error) {
@@ -145,13 +156,21 @@ export class Nodes {
         const mayRepeat = !once || !doubtful;
         const getsSecondTry = mayRepeat && left > 0 && nodes[i + 1] === node;
         if (!getsSecondTry) node.health.fail(sent, share);
-        if (node.health.hasTimedOut) this.#tests.noteTimeout(now);
+        if (node.health.hasTimedOut) this.#health.noteTimeout(now);
         if (!mayRepeat) break;
       } finally {
         node.calls--;
       }
     }
     throw away(failures);
+  }
+
+  #notePace({ url, health, awaited: now }: Node, sent: number, isBatch: boolean): void {
+    const load = this.#processLoad.measure(now);
+    this.isSaturated = load >= saturated;
+    if (!this.#pace.note(health, sent, now, isBatch || load >= busy)) return;
+    const took = Math.round(now - sent);
+    console.warn(`weir: a node is slow, so others go first: ${shown(url)} took ${took} ms; check its CPU load and network`);
   }
 
   /** Notes what an answer says about the primary, or about the owners of a request with these keys. */
@@ -166,14 +185,14 @@ export class Nodes {
 
   /**
    * Returns the nodes in the order to try them: first a failed node that is due for another try, then healthy nodes with the
-   * fewest calls first, then nodes that failed lately, except those that hang. The primary or owner leads the healthy nodes, unless calls
+   * fewest calls first, then slow and failed nodes, except those that hang. The primary or owner leads the healthy nodes, unless calls
    * pile up there. With `mustTry` it omits none: a charge or a release would be lost, although the nodes may be back.
    */
   #order(now: number, once: boolean, mustTry: boolean, owner: Node | undefined): Node[] {
     const first = this.#next++ % this.#nodes.length;
     const nodes = [...this.#nodes.slice(first), ...this.#nodes.slice(0, first)];
-    const due = this.#due(nodes, now, once);
-    due?.health.beginRetry(now, this.#tests.areStale(now));
+    const due = this.#health.due(nodes, now, once);
+    if (due) this.#health.beginRetry(due.health, now);
     const rank = (node: Node) => (node === due ? -2 : node.health.hasFailed ? Infinity : this.#load(node, owner, now));
     nodes.sort((a, b) => (rank(a) < rank(b) ? -1 : rank(a) > rank(b) ? 1 : 0));
     return !mustTry && nodes.some(hangs) ? nodes.filter((node) => node === due || !hangs(node)) : nodes;
@@ -184,17 +203,9 @@ export class Nodes {
    * so they soon have as many calls.
    */
   #load(node: Node, owner: Node | undefined, now: number): number {
+    if (this.#pace.isSlow(node.health, now)) return Number.MAX_SAFE_INTEGER;
     if (node === this.#primary) return this.#pilesUp(node, now) && now - node.awaited >= batchTime ? Number.MAX_VALUE : -1;
     return node === owner && !this.#pilesUp(node, now) ? -1 : node.calls;
-  }
-
-  /**
-   * Returns a failed node that is due for another try. A call that can be sent only once would be lost at a node that still hangs,
-   * so it retries one only if no node is healthy.
-   */
-  #due(nodes: readonly Node[], now: number, once: boolean): Node | undefined {
-    if (once && nodes.some((node) => !node.health.hasFailed)) return undefined;
-    return nodes.find((node) => node.health.isDue(now) && this.#tests.permitRetry(node, now));
   }
 
   /** Reports whether a node has several calls under way, and its next answer is overdue. */
