@@ -37,6 +37,9 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 	for _, m := range regexp.MustCompile("(?m)^\\| `(weir_\\w+(?:{[\\w,]+})?)` \\|.*$").FindAllStringSubmatch(nodetest.ReadFile(t, docs+"metrics.md"), -1) {
 		listed[m[1]] = m[0]
 	}
+	_, kinds, _ := strings.Cut(nodetest.ReadFile(t, docs+"metrics.md"), "### Kinds of faults\n")
+	kinds, _, _ = strings.Cut(kinds, "\n#")
+	listed["weir_fault{kind}"] += kinds
 	exists := map[string]bool{}
 	for name, family := range families {
 		if !strings.HasPrefix(name, "weir_") {
