@@ -172,6 +172,8 @@ func TestWrongUsageIsExplained(t *testing.T) {
 		{"status --port 9000", `unknown flag --port; did you mean "--admin"?` + "\n"},
 		{"why --user ann", `unknown flag --user; did you mean "--account"?` + "\n"},
 		{"override set --plan PRO", `unknown flag --plan; did you mean "--flag"?` + "\n"},
+		{"--admin-port 1", `unknown flag --admin-port; did you mean "--admin"?` + "\n"},
+		{"status --http a", `unknown flag --http; did you mean "--admin"?` + "\n"},
 		{"status --peers a", "unknown flag --peers; see weir help status\n"},
 		{"-p 9000", "unknown flag -p; see weir help serve\n"},
 		{"policy check -xsecret", "unknown flag -x; see weir help policy check\n"},
