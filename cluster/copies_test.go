@@ -227,3 +227,34 @@ func TestRestartsGiveAFloodNoFurtherRoom(t *testing.T) {
 		})
 	}
 }
+
+// Each restart forgets the newcomers, until the node has no room for another.
+func TestJunkFromBeforeRestartsIsDropped(t *testing.T) {
+	withSmallFleet(t, "-", 1, func(_ *testing.T, f *smallFleet) {
+		customers := f.spend(f.monthly(1000), 2)
+		f.spend(f.monthly(8900), 1)
+		for range 4 {
+			f.save("n1")
+			f.kill("n1")
+			f.up("n1")
+			f.spend(f.monthly(1000), 1)
+		}
+		f.spend(f.monthly(3000), 1)
+		f.expectKept("new customers", f.spend(f.monthly(50), 2), 2)
+		f.expectKept("earlier ones", customers, 2)
+	})
+}
+
+func TestAccountsKeepAnEighthBesideCopiesOfInventedKeys(t *testing.T) {
+	withSmallFleet(t, "--", 0, func(t *testing.T, f *smallFleet) {
+		f.spend(f.monthly(18_000), 2)
+		f.down("n2")
+		accounts := f.monthly(smallCapacity/8 + 100)
+		for i := range accounts {
+			accounts[i].Fingerprint &^= 1 // see leaky.Anonymous
+		}
+		f.spend(accounts, 1)
+		f.expectKept("accounts", accounts[:smallCapacity/8], 1)
+		same(t, "held", f.fullest(), 18_000+smallCapacity/8)
+	})
+}
