@@ -54,9 +54,9 @@ export class Health {
     return this.hasTimedOut && !this.#hasPassedTest;
   }
 
-  /** Reports whether a retry has timed out in the last `ms` milliseconds. */
+  /** Reports whether the node hangs, and a call has tried it in the last `ms` milliseconds. */
   isResting(ms: number): boolean {
-    return this.#timeouts > maxTimeouts && isWithin(ms, this.#timedOut, performance.now());
+    return this.hangs && isWithin(ms, this.#skipUntil, performance.now() + skipTime);
   }
 
   passTest(): void {

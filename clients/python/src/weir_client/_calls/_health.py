@@ -130,7 +130,7 @@ class ClusterHealth:
         """A quick failure shows no hang. But with a retry after each, a few hung addresses would stop a worker."""
         self._test_ends = math.inf
         rest = REST_FACTOR * self._timeout * (len(self.nodes) - 1)
-        is_resting = node.timeouts > MAX_TIMEOUTS and is_within(rest, node.timed_out)
+        is_resting = node.timeouts >= MAX_TIMEOUTS and is_within(rest, node.skip_until - SKIP_TIME)
         is_worth_a_retry = was_quick and not is_resting
         if has_answered or is_worth_a_retry:
             node.passed_test = True
