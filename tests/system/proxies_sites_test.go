@@ -75,13 +75,15 @@ func TestAddingWeirLeavesSitesAsTheyWere(t *testing.T) {
 				same(t, fmt.Sprint(v, "pages left"), v.pagesLeft(t, loopback.At(1, 8080)), fmt.Sprint(1000-len(siteRequests)-1))
 			}
 
-			for v, status := range map[siteVisitor]string{siteStranger: s.stranger, siteMember: "200"} {
+			countLogins := func(v siteVisitor, status string) {
 				statuses := map[string]int{}
 				for range 20 {
 					statuses[v.see(t, after, "GET /api/login")[:3]]++
 				}
 				same(t, fmt.Sprint(v, "logins"), fmt.Sprint(statuses), fmt.Sprint(map[string]int{status: 2, "429": 18}))
 			}
+			countLogins(siteStranger, s.stranger) // first, as below: a cache keeps the first visitor's page
+			countLogins(siteMember, "200")
 			refusal := siteMember.see(t, after, "GET /api/login")
 			if !strings.Contains(refusal, "Cache-Control:[no-store]") || !strings.Contains(refusal, "RATE_LIMITED") {
 				t.Errorf("the refusal: %s", refusal)
