@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"weir/bench/internal/turns"
+	"weir/bench/load"
 	"weir/bench/report"
 )
 
@@ -19,7 +21,8 @@ type application struct {
 
 const (
 	inPython = "PYTHONPATH=clients/python/src:bench/client clients/python/.venv/bin/python -B -m "
-	gunicorn = inPython + "gunicorn --bind 127.0.0.1:PORT "
+	gunicorn = inPython + "gunicorn --bind 127.0.0.1:PORT --keep-alive 600 " // connections rest during the others' turns
+	uvicorn  = inPython + "uvicorn --port PORT --timeout-keep-alive 600 --no-access-log "
 	// With a shared listener, one worker often accepts all connections, which halves the rate of that run.
 	threaded = gunicorn + "--workers 2 --threads 8 --reuse-port "
 )
@@ -28,11 +31,14 @@ var applications = []application{
 	{"Flask, gunicorn, 2 × 8 threads", "Flask-Limiter", threaded + "application:with_flask()", 1000},
 	{"Flask, gunicorn, 4 sync workers", "Flask-Limiter", gunicorn + "--workers 4 application:with_flask()", 1000},
 	{"Django, gunicorn, 2 × 8 threads", "django-ratelimit", threaded + "application:with_django()", 1000},
-	{"FastAPI, uvicorn", "slowapi", inPython + "uvicorn --port PORT --no-access-log --factory application:with_fastapi", 1000},
+	{"FastAPI, uvicorn", "slowapi", uvicorn + "--factory application:with_fastapi", 1000},
 	{"Express", "express-rate-limit", "NODE_ENV=production node bench/client/application.js PORT", 5000},
 	{"net/http", "redis_rate", "BIN/nethttp PORT", 10_000},
 	{grpcApplication, "redis_rate", "BIN/nethttp PORT grpc", 10_000},
 }
+
+// peersWithHeaders are also measured with all their headers on, because weir sends five.
+var peersWithHeaders = []string{"Flask-Limiter", "express-rate-limit"}
 
 const applicationPolicy = `version: 1
 buckets: {user: {limit: %d, window: 365d}}
@@ -40,7 +46,7 @@ routes: {"*": [user]}
 response: {headers: always}
 `
 
-const applicationsHeader = `| application | its usual limiter | requests/s, weir ÷ that | spread | requests/s: no limiter; weir; that ` +
+const applicationsHeader = `| application | its usual limiter | requests/s, weir ÷ that | 95 % interval | requests/s: no limiter; weir; that ` +
 	`| CPU µs that each adds to the application: weir; that | a refused caller: requests/s, weir ÷ that |
 |---|---|---|---|---|---|---|
 `
@@ -64,87 +70,118 @@ func (c *comparison) applications() error {
 	return nil
 }
 
-func (c *comparison) compareApplication(a application) (rows string, _ error) {
+// lineUp has the sites of one application.
+type lineUp struct {
+	control        *site // has no limiter
+	layouts, peers []*site
+}
+
+func (l *lineUp) limited() []*site { return slices.Concat(l.layouts, l.peers) }
+func (l *lineUp) all() []*site     { return append(l.limited(), l.control) }
+
+func (l *lineUp) stop() {
+	for _, s := range l.all() {
+		s.stop()
+	}
+}
+
+// startLimiters starts the servers of each limiter, and adds its site.
+func (c *comparison) startLimiters(l *lineUp, a application) error {
 	policy, err := c.writePolicy(fmt.Appendf(nil, applicationPolicy, a.limit))
 	if err != nil {
-		return "", err
+		return err
 	}
 	nodes, err := c.startWithDisks(c.weir, 3, policy)
 	if err != nil {
-		return "", err
+		return err
 	}
-	defer nodes.stop()
-	redis, err := c.startRedis(true)
-	if err != nil {
-		return "", err
-	}
-	defer redis.stop()
-
-	control := &site{limiter: "none"}
-	peer := &site{limiter: "redis", servers: "redis://" + redis.hosts[0]}
-	layouts := []*site{siteWithWeir(a.name, nodes)}
+	l.layouts = append(l.layouts, &site{name: a.name, limiter: "weir", servers: nodes})
 	if c.knowPrimary(c.weir) {
 		primary, err := c.startPrimary(policy)
 		if err != nil {
-			return "", err
+			return err
 		}
-		defer primary.stop()
-		layouts = append(layouts, siteWithWeir(withPrimary+a.name, primary))
+		l.layouts = append(l.layouts, &site{name: withPrimary + a.name, limiter: "weir", servers: primary})
 	}
-	limited := append([]*site{peer}, layouts...)
-	all := append([]*site{control}, limited...)
-	for _, s := range all {
-		defer s.stop()
+	peers := []*site{{name: a.peer, limiter: "redis"}}
+	if slices.Contains(peersWithHeaders, a.peer) {
+		peers = append(peers, &site{name: a.peer + " with headers on", limiter: "redis-headers"})
+	}
+	for _, peer := range peers {
+		if peer.servers, err = c.redisWithReplica(); err != nil {
+			return err
+		}
+		l.peers = append(l.peers, peer)
+	}
+	return nil
+}
+
+// siteWarmup is the number of rounds in which applications compile their code, and meet their callers.
+const siteWarmup = 4
+
+func (c *comparison) compareApplication(a application) (rows string, _ error) {
+	l := &lineUp{control: &site{limiter: "none", servers: new(target)}}
+	defer l.stop()
+	if err := c.startLimiters(l, a); err != nil {
+		return "", err
+	}
+	for _, s := range l.all() {
 		if err := s.start(c.ctx, a); err != nil {
 			return "", err
 		}
 	}
-	served, err := c.loadInTurn(2*c.pairs-1, customersOfSite, all...)
+	if _, err := c.loadInTurn(siteWarmup, customersOfSite, l.all()); err != nil {
+		return "", err
+	}
+	served, err := c.loadInTurn(c.usual.Rounds*3/2, customersOfSite, l.all())
 	if err != nil {
 		return "", err
 	}
-	err = errors.Join(peer.verify(c.countedByRedis(redis.hosts[0], a.limit)), peer.exhaust(c.ctx, a.limit))
-	for _, weir := range layouts {
-		err = errors.Join(err, weir.verify(c.countedByWeir(weir.servers)), weir.exhaust(c.ctx, a.limit))
-	}
-	if err != nil {
-		return "", err
-	}
-	refused, err := c.loadInTurn(c.pairs, abuserOfSite, limited...)
-	if err != nil {
-		return "", err
-	}
-
-	rate := func(s *site) string { return report.Count(uint64(report.Median(served[s].rates))) }
-	added := func(s *site) float64 { return report.Median(served[s].cpu) - report.Median(served[control].cpu) }
-	for _, weir := range layouts {
-		ratio := report.Ratio("", served[weir].rates, served[peer].rates)
-		rows += fmt.Sprintf("| %s | %s | **%.2f×** | %s | %s; %s; %s | %.0f; %.0f | %.2f× |\n", weir.row, a.peer, ratio.Value, ratio.Spread,
-			rate(control), rate(weir), rate(peer), added(weir), added(peer), report.Ratio("", refused[weir].rates, refused[peer].rates).Value)
-	}
-	return rows, nil
-}
-
-func siteWithWeir(row string, nodes *target) *site {
-	return &site{row: row, limiter: "weir", servers: "http://" + strings.Join(nodes.hosts, ",http://")}
-}
-
-// siteFigures has the requests a second, and the application's CPU µs for a request, of each run.
-type siteFigures struct{ rates, cpu []float64 }
-
-// loadInTurn loads one site after another, for so many rounds after a warm-up.
-func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites ...*site) (map[*site]siteFigures, error) {
-	all := make(map[*site]siteFigures)
-	for round := range 1 + rounds {
-		for _, s := range sites {
-			rate, cpu, err := s.load(c.ctx, callers, c.duration)
-			if err != nil {
-				return nil, fmt.Errorf("with the limiter %s: %w", s.limiter, err)
-			}
-			if round > 0 {
-				all[s] = siteFigures{append(all[s].rates, rate), append(all[s].cpu, cpu)}
-			}
+	for _, s := range l.limited() {
+		if err := errors.Join(s.verify(c.countedFor(s, a.limit)), s.exhaust(c.ctx, a.limit)); err != nil {
+			return "", err
 		}
 	}
-	return all, nil
+	refused, err := c.loadInTurn((c.usual.Rounds+1)/2, abuserOfSite, l.limited())
+	if err != nil {
+		return "", err
+	}
+	return l.rows(served, refused), nil
+}
+
+// siteResults holds the turns of each site.
+type siteResults map[*site][]*load.Result
+
+// rows compares each layout with each peer.
+func (l *lineUp) rows(served, refused siteResults) (rows string) {
+	rate := func(s *site) string { return report.Figure(turns.Decisions(served[s]).Value()) }
+	cpu := func(s *site) float64 { return turns.ServerCPU(served[s]).Value() }
+	added := func(s *site) string { return report.Figure(cpu(s) - cpu(l.control)) }
+	for _, peer := range l.peers {
+		for _, weir := range l.layouts {
+			serving := report.Ratio("", turns.Decisions(served[weir]), turns.Decisions(served[peer]))
+			refusing := report.Ratio("", turns.Decisions(refused[weir]), turns.Decisions(refused[peer]))
+			rows += fmt.Sprintf("| %s | %s | **%s×** | %s | %s; %s; %s | %s; %s | %s×%s |\n",
+				weir.name, peer.name, report.Figure(serving.Value), serving.Interval,
+				rate(l.control), rate(weir), rate(peer), added(weir), added(peer), report.Figure(refusing.Value), refusing.Aside())
+		}
+	}
+	return rows
+}
+
+// loadInTurn lets the sites take turns.
+func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites []*site) (siteResults, error) {
+	var sides []turns.Side
+	for _, s := range sites {
+		sides = append(sides, turns.Side{CPU: s.servers.cpu, Run: func() (*load.Result, error) { return s.load(c.ctx, callers, c.usual) }})
+	}
+	all, err := turns.Take(c.ctx, rounds, sides...)
+	if err != nil {
+		return nil, err
+	}
+	bySite := make(siteResults)
+	for i, s := range sites {
+		bySite[s] = all[i]
+	}
+	return bySite, nil
 }

@@ -2,24 +2,24 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"io"
-	"net/http"
-	"os/exec"
+	"math/rand/v2"
 	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
 	"google.golang.org/grpc"
 
+	"weir/bench/client"
+	"weir/bench/internal/turns"
+	"weir/bench/load"
 	"weir/bench/process"
 	weir "weir/clients/go"
 )
 
 // siteCallers is a range of accounts.
 type siteCallers struct {
-	first, last int
+	first, last uint64
 	refused     bool
 }
 
@@ -30,14 +30,23 @@ var (
 
 // site is a running [application].
 type site struct {
-	limiter, servers string // see client/application.js
-	row              string // its name in the table, if it asks weir
+	name    string  // in the table
+	limiter string  // see client/application.js
+	servers *target // of the limiter
 
-	url        string
-	conns      []*grpc.ClientConn // nil unless it serves gRPC
-	process    *process.Process
-	served     int64 // requests of customers
-	unfinished int64 // at most so many more were under way when wrk stopped
+	callers load.Lasting
+	conns   []*grpc.ClientConn // nil unless it serves gRPC
+	process *process.Process
+	served  int64 // requests of customers
+}
+
+// urls returns the addresses of the limiter's servers.
+func (s *site) urls() string {
+	scheme := "redis://"
+	if s.limiter == "weir" {
+		scheme = "http://"
+	}
+	return scheme + strings.Join(s.servers.hosts, ","+scheme)
 }
 
 func (s *site) start(ctx context.Context, a application) error {
@@ -46,18 +55,19 @@ func (s *site) start(ctx context.Context, a application) error {
 		return err
 	}
 	_, port, _ := strings.Cut(free[0].HTTP, ":")
-	s.url = "http://127.0.0.1:" + port + "/items"
-	line := fmt.Sprintf("LIMITER=%s SERVERS=%s LIMIT=%d %s", s.limiter, s.servers, a.limit, strings.Replace(a.command, "PORT", port, 1))
+	line := fmt.Sprintf("LIMITER=%s SERVERS=%s LIMIT=%d %s", s.limiter, s.urls(), a.limit, strings.Replace(a.command, "PORT", port, 1))
 	if s.process, err = process.Start(a.name, "", "env", strings.Fields(line)...); err != nil {
 		return err
 	}
+	dial := s.dialHTTP
 	if a.name == grpcApplication {
-		if err := s.dialGRPC("127.0.0.1:" + port); err != nil {
-			return err
-		}
+		dial = s.dialGRPC
+	}
+	if err := dial("127.0.0.1:" + port); err != nil {
+		return err
 	}
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(100 * time.Millisecond) {
-		if err = s.expect(ctx, customersOfSite.first, http.StatusOK); err == nil {
+		if err = s.expect(ctx, customersOfSite.first, load.Allowed); err == nil {
 			s.served++
 			return nil
 		}
@@ -65,73 +75,68 @@ func (s *site) start(ctx context.Context, a application) error {
 	return err
 }
 
+func (s *site) dialHTTP(address string) error {
+	format, err := load.Template("GET", "/items", "X-User: "+load.Placeholder+"\r\n", "", "")
+	s.callers.Connect = func(int) (load.Caller, error) { return format.HTTP(address, 1) }
+	return err
+}
+
 func (s *site) stop() {
+	s.callers.Close()
 	for _, conn := range s.conns {
 		conn.Close()
 	}
 	if s.process != nil {
 		s.process.Stop(time.Second)
 	}
+	s.servers.stop()
 }
 
-// expect sends one request of a caller.
-func (s *site) expect(ctx context.Context, caller, status int) error {
-	if s.conns != nil {
-		return callGRPC(ctx, s.conns[0], caller, status != http.StatusOK)
-	}
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.url, nil)
+// expect sends one request of an account.
+func (s *site) expect(ctx context.Context, account uint64, want load.Verdict) error {
+	caller, err := s.callers.Dial(0)
 	if err != nil {
 		return err
 	}
-	r.Header.Set("X-User", fmt.Sprint("user", caller))
-	response, err := (&http.Client{Timeout: patience}).Do(r)
-	if err != nil {
+	got := make([]load.Verdict, 1)
+	if err := caller.Call([]uint64{account}, got, false); err != nil {
 		return err
 	}
-	defer response.Body.Close()
-	if response.StatusCode != status {
-		return fmt.Errorf("with the limiter %s, a request gets %d instead of %d", s.limiter, response.StatusCode, status)
+	if got[0] != want {
+		return fmt.Errorf("with the limiter %s, a caller does not get exactly its limit", s.limiter)
 	}
-	_, err = io.Copy(io.Discard, response.Body)
-	return err
+	return ctx.Err()
 }
 
 // exhaust checks that the abuser gets exactly its limit.
 func (s *site) exhaust(ctx context.Context, limit int64) error {
 	for range limit {
-		if err := s.expect(ctx, abuserOfSite.first, http.StatusOK); err != nil {
+		if err := s.expect(ctx, abuserOfSite.first, load.Allowed); err != nil {
 			return err
 		}
 	}
-	return s.expect(ctx, abuserOfSite.first, http.StatusTooManyRequests)
+	return s.expect(ctx, abuserOfSite.first, load.Refused)
 }
 
-// load runs wrk for whole seconds, and returns the requests a second and the application's CPU µs for each.
-func (s *site) load(ctx context.Context, callers siteCallers, duration time.Duration) (rate, cpu float64, _ error) {
-	if s.conns != nil {
-		return s.loadGRPC(ctx, callers, duration)
+// load takes one turn. The CPU time in its result is the application's.
+func (s *site) load(ctx context.Context, callers siteCallers, turn turns.Schedule) (*load.Result, error) {
+	r, err := load.Run(ctx, load.Config{
+		Dial: s.callers.Dial, Connections: connections, Batch: 1, CPU: s.process.CPUWithChildren,
+		Spread: load.Uniform, First: callers.first, Keys: callers.last - callers.first + 1, Seed: rand.Uint64(),
+		Warmup: turn.Warmup, Duration: turn.Length,
+	})
+	if err != nil {
+		return nil, err
 	}
-	before, errBefore := s.process.CPUWithChildren()
-	arguments := fmt.Sprintf("-t1 -c%d -d%d -s bench/client/application.lua %s -- %d %d", connections, max(duration/time.Second, 1), s.url, callers.first, callers.last)
-	out, errWrk := exec.CommandContext(ctx, "wrk", strings.Fields(arguments)...).CombinedOutput()
-	after, errAfter := s.process.CPUWithChildren()
-	_, result, _ := strings.Cut(string(out), "result: ")
-	var answered, refused, failed, micros int64
-	_, errResult := fmt.Sscan(result, &answered, &refused, &failed, &micros)
-	if err := errors.Join(errBefore, errWrk, errAfter, errResult); err != nil {
-		return 0, 0, fmt.Errorf("%w: %s", err, out)
-	}
-	wrong := refused
+	wrong := r.Refused
 	if callers.refused {
-		wrong = answered - refused
+		wrong = r.Admitted
 	}
-	if wrong+failed > 0 {
-		return 0, 0, fmt.Errorf("%d of %d answers are wrong, and %d requests have failed", wrong, answered, failed)
+	if wrong > 0 || len(r.Errors) > 0 {
+		return nil, fmt.Errorf("with the limiter %s, %d answers are wrong, and these requests have failed: %v", s.limiter, wrong, r.Errors)
 	}
-	s.served += answered - refused
-	s.unfinished += connections
-	time.Sleep(100 * time.Millisecond) // those would take CPU time from the next site
-	return float64(answered) / float64(micros) * 1e6, float64((after - before).Microseconds()) / float64(answered), nil
+	s.served += r.Admitted
+	return r, nil
 }
 
 // verify compares what the limiter has counted for the customers with what the site has served.
@@ -139,10 +144,18 @@ func (s *site) verify(counted int64, err error) error {
 	if err != nil {
 		return err
 	}
-	if counted < s.served || counted > s.served+s.unfinished {
+	if counted != s.served {
 		return fmt.Errorf("the limiter %s has counted %d of %d requests", s.limiter, counted, s.served)
 	}
 	return nil
+}
+
+// countedFor returns what a site's limiter has counted.
+func (c *comparison) countedFor(s *site, limit int64) (int64, error) {
+	if s.limiter == "weir" {
+		return c.countedByWeir(s.urls())
+	}
+	return c.countedByRedis(s.servers.hosts[0], limit)
 }
 
 func (c *comparison) countedByWeir(nodes string) (sum int64, _ error) {
@@ -152,7 +165,7 @@ func (c *comparison) countedByWeir(nodes string) (sum int64, _ error) {
 	}
 	defer limits.Close()
 	for i := customersOfSite.first; i <= customersOfSite.last; i++ {
-		d, err := limits.Decide(c.ctx, weir.Request{Route: "*", Action: weir.Peek, Caller: weir.Caller{Account: fmt.Sprint("user", i)}})
+		d, err := limits.Decide(c.ctx, weir.Request{Route: "*", Action: weir.Peek, Caller: weir.Caller{Account: client.NameOf(i)}})
 		if err != nil {
 			return 0, err
 		}

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"weir/bench/client"
+	"weir/bench/internal/turns"
 	"weir/bench/load"
-	"weir/bench/report"
 )
 
 var refundOn = regexp.MustCompile(`, refund_on: \[.*?\]`)
@@ -50,7 +50,7 @@ func (c *comparison) againstBaselineWithDelay() error {
 	return c.againstBaseline()
 }
 
-var saturatedCPU = &measure{"64 concurrent: servers' CPU µs per decision", cpu, true}
+var saturatedCPU = &measure{"64 concurrent: servers' CPU µs per decision", turns.ServerCPU, true}
 
 func (p *pairing) ordinaryBuilds() error {
 	prepare := p.ordinary
@@ -79,9 +79,9 @@ func (p *pairing) saturatedBuilds() error {
 // The machine's speed changes from second to second by more than two builds differ, and so affects both alike.
 func (p *pairing) measureTogether(run client.Run, measures ...*measure) error {
 	what := measures[0].name
-	config := load.Config{Warmup: p.warmup, Duration: 2 * p.duration}
-	all := make(results, len(p.clients))
-	for range p.pairs {
+	config := load.Config{Warmup: p.usual.Warmup, Duration: 2 * p.usual.Length}
+	all := make(turns.Results, len(p.clients))
+	for range p.usual.Rounds {
 		errs := make([]error, len(p.clients))
 		var running sync.WaitGroup
 		for i, a := range p.clients {
@@ -98,11 +98,11 @@ func (p *pairing) measureTogether(run client.Run, measures ...*measure) error {
 	}
 	for i, a := range p.clients {
 		for _, result := range all[i] {
-			p.report.Runs = append(p.report.Runs, report.Run{Of: a.name + ", " + what, Result: result})
+			p.report.AddRun(a.name+", "+what, result)
 		}
 	}
 	for _, m := range measures {
-		p.row(report.Ratio(p.name+", "+m.name, all.of(0, m.figure), all.of(1, m.figure)))
+		p.row(all.Ratio(p.name+", "+m.name, m.figure, 0, 1))
 	}
 	return nil
 }

@@ -81,7 +81,7 @@ func (a *apiClient) stop() error {
 // subject returns a subject that executes and verifies a run for a route. Unless the run names its first
 // account or organisation, these are new each time.
 func (a *apiClient) subject(what string, r route, template client.Run) subject {
-	return subject{name: a.name + ", " + what, change: func(*load.Config) {}, run: func(_ context.Context, config load.Config) (*load.Result, error) {
+	execute := func(_ context.Context, config load.Config) (*load.Result, error) {
 		run := template
 		run.Route, run.Limit, run.Every = r.name, r.model.Limit, r.model.Window.Microseconds()/r.model.Limit
 		run.Quota, run.MonthEnds = monthlyQuota, endOfMonth(time.Now()).Unix()
@@ -93,7 +93,8 @@ func (a *apiClient) subject(what string, r route, template client.Run) subject {
 			run.FirstOrg = config.First
 		}
 		return a.execute(run)
-	}}
+	}
+	return subject{name: a.name + ", " + what, servers: a.servers, change: func(*load.Config) {}, run: execute}
 }
 
 // execute executes and verifies a run. It adds the servers' CPU time, including that of the warm-up.

@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"weir/bench/internal/turns"
+	"weir/bench/process"
 	"weir/bench/report"
 )
 
@@ -23,15 +25,15 @@ import (
 type comparison struct {
 	programs
 	ctx       context.Context
-	directory string        // for files; it is removed at the end
-	policy    string        // the file of policy.yaml
-	warmup    time.Duration // of each run
-	duration  time.Duration
-	pairs     int           // how often each subject runs, in turn
-	keys      uint64        // number of keys
-	inTable   uint64        // keys for bench/table
-	drain     time.Duration // time for nodes to return memory
-	first     uint64        // key of the latest run
+	directory string // for files; it is removed at the end
+	policy    string // the file of policy.yaml
+	usual     turns.Schedule
+	long      turns.Schedule // for the README's table
+	duration  time.Duration  // measurements without turns last multiples of it
+	keys      uint64         // number of keys
+	inTable   uint64         // keys for bench/table
+	drain     time.Duration  // time for nodes to return memory
+	first     uint64         // key of the latest run
 	report    report.Report
 	progress  io.Writer
 
@@ -45,6 +47,9 @@ type comparison struct {
 	floods        floodFlags
 
 	failoverSeconds int // after the event
+
+	ticks    func() (process.Ticks, error)
+	controls []float64 // of the running part
 }
 
 const (
@@ -64,7 +69,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	c := &comparison{
 		programs: programs{baseline: f.Baseline}, ctx: ctx, directory: directory, customerCount: f.Customers, progress: stderr,
 		candidates: f.Redis, loads: f.Loads, frameworks: f.Frameworks, profiles: f.Profiles,
-		warmup: 200 * time.Millisecond, duration: time.Second, pairs: 5, keys: 20_000, inTable: 10_000_000, drain: time.Minute,
+		ticks: process.ReadTicks, duration: time.Second, keys: 20_000, inTable: 10_000_000, drain: time.Minute,
 	}
 	c.nodeCounts = []int{3, 9, 20}
 	c.floods = f.Flood
@@ -75,9 +80,10 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		c.failoverSeconds = int(c.floods.Seconds)
 		c.customerCount /= 10
 		c.nodeCounts = []int{3}
-		c.warmup, c.duration, c.pairs, c.keys, c.inTable, c.drain = 50*time.Millisecond, 100*time.Millisecond, 3, 2_000, 600_000, 12*time.Second
+		c.duration, c.keys, c.inTable, c.drain = 100*time.Millisecond, 2_000, 600_000, 12*time.Second
 	}
-	c.pairs = cmp.Or(int(f.Pairs), c.pairs)
+	c.usual = f.schedule(16)
+	c.long = f.schedule(80)
 	c.duration = cmp.Or(f.Duration, c.duration)
 	if c.policy, err = c.writePolicy([]byte(policyText)); err != nil {
 		return err
@@ -89,7 +95,15 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		c.weir = f.Flood.Node[0]
 	}
 	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command(), Partial: len(f.Only) > 0}
+	if f.withholdsNoise() {
+		if err := c.checkMachine(f.parts()); err != nil {
+			return err
+		}
+	}
 	err = c.runParts(f.parts(), func() error { return f.save(&c.report) })
+	if f.withholdsNoise() {
+		err = errors.Join(err, withheld(&c.report))
+	}
 	if len(c.report.Unverified()) > 0 {
 		err = errors.Join(err, errors.New("not everything was verified"))
 	}
@@ -110,6 +124,9 @@ func (f *compareFlags) save(r *report.Report) error {
 	}
 	if err := writeSectionCharts(r, f.Out); err != nil {
 		return err
+	}
+	if f.withholdsNoise() {
+		r = r.WithoutNoisyParts()
 	}
 	if f.Update {
 		return updateResults(r)
@@ -153,7 +170,7 @@ func machine() string {
 func (c *comparison) row(r report.Row) {
 	r.Part = c.part
 	c.report.Rows = append(c.report.Rows, r)
-	c.logf("  %s: %s %s", r.What, report.Figure(r.Value), r.Unit)
+	c.logf("  %s: %s %s %s", r.What, report.Figure(r.Value), r.Unit, r.Interval)
 }
 
 // logf writes a line of progress.

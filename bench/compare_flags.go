@@ -1,12 +1,15 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os/exec"
 	"slices"
 	"strings"
 	"time"
+
+	"weir/bench/internal/turns"
 )
 
 // compareFlags are the flags of the comparison.
@@ -18,17 +21,32 @@ type compareFlags struct {
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
 	Update   bool     `help:"Rewrite the measured blocks of bench/RESULTS.md and the README's tables, and draw the charts."`
 
+	DespiteNoise bool `help:"With --update, also publish the parts for which the machine was too noisy, and label them."`
+
 	Customers uint64 `default:"100000" help:"Overrides and reported customers in the part customers, up to 1048576. The part million has ten times as many, up to a million. --quick takes a tenth." placeholder:"N"`
 
 	Frameworks []string      `enum:"Flask,Django,FastAPI,Express,net/http,gRPC" help:"Run only these in the part applications: ${enum}." placeholder:"NAME"`
 	Baseline   string        `help:"Compare with this other build of weir, instead of the peers." placeholder:"PATH"`
 	Loads      []string      `enum:"idle,900,new-callers,64,512,600,new-orgs" help:"Compare with peers or the baseline only under these loads: ${enum}." placeholder:"LOAD"`
-	Pairs      uint8         `help:"Pairs of runs for each ratio, instead of 5." placeholder:"N"`
-	Duration   time.Duration `help:"Length of a run, instead of 1s. Longer runs are multiples of it." placeholder:"TIME"`
+	Pairs      uint8         `help:"Turns of each side, instead of 16, or 80 for the README's table." placeholder:"N"`
+	Duration   time.Duration `help:"Length of a turn, instead of 250ms. Longer runs are multiples of it." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
 	Flood floodFlags `embed:"" group:"The parts flood, failover and proxies"`
 }
+
+// schedule returns a schedule with so many rounds, unless the flags change it.
+func (f *compareFlags) schedule(rounds int) turns.Schedule {
+	length := turns.Length
+	if f.Quick {
+		rounds = 3
+		length = 100 * time.Millisecond
+	}
+	return turns.Schedule{Rounds: cmp.Or(int(f.Pairs), rounds), Warmup: turns.Warmup, Length: cmp.Or(f.Duration, length)}
+}
+
+// withholdsNoise reports whether the pages get only the parts that ran on a quiet machine.
+func (f *compareFlags) withholdsNoise() bool { return f.Update && !f.DespiteNoise }
 
 // parts returns the chosen parts.
 func (f *compareFlags) parts() []part {
@@ -77,6 +95,9 @@ func (f *compareFlags) check() error {
 	if len(f.Flood.Node) > 1 && !slices.Equal(f.Only, []string{"flood"}) {
 		return errors.New("--node: three builds need --only flood")
 	}
+	if f.DespiteNoise && !f.Update {
+		return errors.New("--despite-noise: it needs --update")
+	}
 	if !f.Update {
 		return nil
 	}
@@ -118,6 +139,9 @@ func (f *compareFlags) command() string {
 	}
 	if f.Update {
 		command += " --update"
+	}
+	if f.DespiteNoise {
+		command += " --despite-noise"
 	}
 	if len(f.Only) > 0 {
 		command += " --only " + strings.Join(f.Only, ",")

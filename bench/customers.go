@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/bench/internal/turns"
 	"weir/bench/load"
 	"weir/bench/process"
 	"weir/bench/report"
@@ -237,9 +238,8 @@ func (b *customerBench) countAll() error {
 	if err := errors.Join(b.awaitRecords("names", b.count, b.with.addresses), add(1)); err != nil {
 		return err
 	}
-	row := report.Ratio("a customer's first request of a month, batches of 100: nodes' CPU µs per decision", cpu[:1], cpu[1:])
-	row.Spread = "" // there is one pair
-	b.row(row)
+	const what = "a customer's first request of a month, batches of 100: nodes' CPU µs per decision"
+	b.row(report.Ratio(what, report.Mean(cpu[0]), report.Mean(cpu[1])))
 	return nil
 }
 
@@ -256,9 +256,9 @@ func (b *customerBench) compareBatches() error     { return b.compareKnown(100, 
 
 // compareKnown compares the requests of customers who have counted before.
 func (b *customerBench) compareKnown(batch, rate int) error {
-	config := load.Config{Connections: 12, Rate: float64(rate), Warmup: b.warmup, Duration: 3 * b.duration}
-	all := make(results, 2)
-	for range b.pairs {
+	config := load.Config{Connections: 12, Rate: float64(rate), Warmup: b.usual.Warmup, Duration: 3 * b.usual.Length}
+	all := make(turns.Results, 2)
+	for range b.usual.Rounds {
 		pair, err := b.loadBoth(config, batch)
 		if err != nil {
 			return err
@@ -267,7 +267,7 @@ func (b *customerBench) compareKnown(batch, rate int) error {
 		all[1] = append(all[1], pair[1])
 	}
 	what := fmt.Sprintf("known customers, %d calls/s, batches of %d: nodes' CPU µs per call", rate, batch)
-	b.row(report.Ratio(what, all.of(0, cpu), all.of(1, cpu)))
+	b.row(all.Ratio(what, turns.ServerCPU, 0, 1))
 	return b.profile(what, b.with, func() error {
 		config.Duration = profileTime
 		_, err := b.loadBoth(config, batch)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/bench/client"
+	"weir/bench/internal/turns"
 	"weir/bench/process"
 	"weir/bench/relay"
 )
@@ -16,9 +17,9 @@ const roundTrip = 5 * time.Millisecond
 const farHost = "127.0.0.2"
 
 var (
-	farMedian = &measure{"returning callers: p50 (µs)", p50, true}
-	farTail   = &measure{"returning callers: p99 (µs)", p99, true}
-	farNew    = &measure{"new callers: p99 (µs)", p99, true}
+	farMedian = &measure{"returning callers: p50 (µs)", turns.P50, true}
+	farTail   = &measure{"returning callers: p99 (µs)", turns.P99, true}
+	farNew    = &measure{"new callers: p99 (µs)", turns.P99, true}
 )
 
 // delay measures the README's request on a slow network, in two partitions and in one.

@@ -4,8 +4,8 @@ import (
 	_ "embed"
 
 	"weir/bench/client"
+	"weir/bench/internal/turns"
 	"weir/bench/load"
-	"weir/bench/report"
 )
 
 //go:embed team.yaml
@@ -35,7 +35,9 @@ func (c *comparison) kinds() error {
 		defer clients[i].stop()
 	}
 	through := func(i int, r route) subject {
-		return clients[i].subject(r.name, r, client.Run{Accounts: c.keys, Orgs: c.keys / 100, AtOnce: connections})
+		first := c.newKeys() // for all its turns, or these would have little but first requests
+		run := client.Run{First: first, Accounts: c.keys / 4, FirstOrg: first, Orgs: c.keys / 100, AtOnce: connections}
+		return clients[i].subject(r.name, r, run)
 	}
 	plain, err := formatOf(sessions, open)
 	if err != nil {
@@ -43,18 +45,19 @@ func (c *comparison) kinds() error {
 	}
 	ofTeam := load.Decide(`{"route":"` + team.name + `","params":{"org":"` + load.Placeholder + `"},` +
 		`"caller":{"account":"` + load.Placeholder + `","credential":"session","ip":"2001:` + load.GroupedPlaceholder + `::1"}}`)
-	all, err := c.inTurn(through(0, open), through(0, period), through(0, slots), through(1, team),
+	all, err := c.inTurn(c.usual, through(0, open), through(0, period), through(0, slots), through(1, team),
 		overHTTP(clusters[0], plain, 1, verified(open)), overHTTP(clusters[1], ofTeam, 1, verified(team)), through(0, fixed), through(0, rolling),
 		through(0, refunded))
 	if err != nil {
 		return err
 	}
-	c.row(report.Ratio("a `period` against a leaky bucket: nodes' CPU µs per decision", all.of(1, cpu), all.of(0, cpu)))
-	c.row(report.Ratio("a `fixed` span against a leaky bucket: nodes' CPU µs per decision", all.of(6, cpu), all.of(0, cpu)))
-	c.row(report.Ratio("a `rolling` span against a leaky bucket: nodes' CPU µs per decision", all.of(7, cpu), all.of(0, cpu)))
-	c.row(report.Ratio("a `period` whose every request is refunded against one without refunds: nodes' CPU µs per request", all.of(8, cpu), all.of(1, cpu)))
-	c.row(report.Ratio("taking and releasing a slot against a leaky bucket: requests/s", all.of(2, calls), all.of(0, calls)))
-	c.row(report.Ratio("user, organisation and address limits against the chat route: decisions/s", all.of(3, calls), all.of(0, calls)))
-	c.row(report.Ratio("user, organisation and address limits against the chat route, plain HTTP: calls/s", all.of(5, calls), all.of(4, calls)))
+	c.row(all.Ratio("a `period` against a leaky bucket: nodes' CPU µs per decision", turns.ServerCPU, 1, 0))
+	c.row(all.Ratio("a `fixed` span against a leaky bucket: nodes' CPU µs per decision", turns.ServerCPU, 6, 0))
+	c.row(all.Ratio("a `rolling` span against a leaky bucket: nodes' CPU µs per decision", turns.ServerCPU, 7, 0))
+	c.row(all.Ratio("a `period` whose every request is refunded against one without refunds: nodes' CPU µs per request",
+		turns.ServerCPU, 8, 1))
+	c.row(all.Ratio("taking and releasing a slot against a leaky bucket: requests/s", turns.Decisions, 2, 0))
+	c.row(all.Ratio("user, organisation and address limits against the chat route: decisions/s", turns.Decisions, 3, 0))
+	c.row(all.Ratio("user, organisation and address limits against the chat route, plain HTTP: calls/s", turns.Decisions, 5, 4))
 	return nil
 }

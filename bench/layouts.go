@@ -4,8 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"os/exec"
-	"time"
+	"slices"
 
+	"weir/bench/internal/turns"
 	"weir/bench/report"
 )
 
@@ -44,28 +45,21 @@ func (c *comparison) compareLayouts(p pairing, kind, policy string, peer starter
 	if p.hasPrimary {
 		sides = append(sides, askedBy(kind, func() (*target, error) { return c.startPrimary(policy) }))
 	}
+	p.hasTwin = slices.Contains(controlledParts, c.part)
+	if p.hasTwin {
+		sides = append(sides, peer)
+	}
 	return c.compare(p, sides, steps...)
 }
 
 func (c *comparison) redisWithReplica() (*target, error) { return c.startRedis(true) }
 
-// shortened returns the length of a run, such that a turn of three sides takes as long as one of two.
-func (p *pairing) shortened(run time.Duration) time.Duration {
-	if p.hasPrimary {
-		return run * 2 / 3
-	}
-	return run
-}
-
 // reportLayouts adds a row for each layout, from the results of the sides of [comparison.compareLayouts].
-func (p *pairing) reportLayouts(m *measure, all results) {
+func (p *pairing) reportLayouts(m *measure, all turns.Results) {
 	what := p.name + ", " + m.name
-	ring := all.of(0, m.figure)
-	peer := all.of(1, m.figure)
-	primary := all.of(2, m.figure)
-	p.publish(m, "ring", report.Ratio(what, ring, peer))
-	row := report.Ratio(withPrimary+what, primary, peer)
-	gain := report.Ratio("", primary, ring)
-	row.Note += fmt.Sprintf("; %.2f× the ring (%s)", gain.Value, gain.Spread)
+	p.publish(m, "ring", all.Ratio(what, m.figure, ringSide, peerSide))
+	row := all.Ratio(withPrimary+what, m.figure, primarySide, peerSide)
+	gain := all.Ratio("", m.figure, primarySide, ringSide)
+	row.Note += fmt.Sprintf("; %s× the ring%s", report.Figure(gain.Value), gain.Aside())
 	p.publish(m, "primary", row)
 }

@@ -48,6 +48,7 @@ func TestInvalidCommandsNameTheFlag(t *testing.T) {
 		"compare --rows nothing":                              "matches none of calm, ",
 		"compare --rows (":                                    "--rows: ",
 		"compare --node a,b":                                  "--node: give one",
+		"compare --despite-noise":                             "needs --update",
 		"compare --update --quick":                            "--update: ",
 	} {
 		var out bytes.Buffer

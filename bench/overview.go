@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"regexp"
 	"strconv"
+	"strings"
+
+	"weir/bench/report"
 )
 
 // headline is a row of the overview. It names the rows of the page that have its throughput and its latency.
@@ -22,10 +25,11 @@ var headlines = []headline{
 	{"Redis Cluster", "Redis Cluster, 64 concurrent", "Redis Cluster, 900 decisions/s: p50"},
 	{"Gubernator", "Gubernator, 64 concurrent", "Gubernator, 900 decisions/s: p50"},
 	{"envoyproxy/ratelimit", "3 | 1 |", ""},
-	{"Flask-Limiter", "Flask, gunicorn, 2", ""},
+	{"Flask-Limiter, with threads", "Flask, gunicorn, 2 × 8 threads | Flask-Limiter |", ""},
+	{"Flask-Limiter, with sync workers", "Flask, gunicorn, 4 sync workers | Flask-Limiter |", ""},
 	{"django-ratelimit", "Django,", ""},
 	{"slowapi, in FastAPI", "FastAPI,", ""},
-	{"express-rate-limit", "Express |", ""},
+	{"express-rate-limit", "Express | express-rate-limit |", ""},
 	{"redis_rate, in net/http", "net/http |", ""},
 	{"redis_rate, in gRPC", "gRPC", ""},
 }
@@ -49,7 +53,21 @@ func overviewOf(results string) string {
 		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer,
 			outcomesOf(results, h.throughput, "won", "**lost**"), outcomesOf(results, h.latency, "**lost**", "won"))
 	}
-	return table
+	return table + noiseCaveat(results, namesOf(pageParts())...)
+}
+
+// noiseCaveat returns a paragraph that names those of the parts that a page labels as too noisy, or "".
+func noiseCaveat(page string, parts ...string) string {
+	var noisy []string
+	for _, part := range parts {
+		if report.IsNoisy(page, part) {
+			noisy = append(noisy, "`"+part+"`")
+		}
+	}
+	if len(noisy) == 0 {
+		return ""
+	}
+	return "\n**The machine was too noisy** during these parts of the benchmark: " + strings.Join(noisy, ", ") + ".\n"
 }
 
 // outcomesOf returns the cells of both layouts. Only some parts measure a primary, and the others leave its cell empty.
@@ -61,7 +79,7 @@ func outcomesOf(page, row, above, below string) string {
 	return outcomeOf(page, row, above, below) + " | " + primary
 }
 
-// outcomeOf returns the first ratio of a row, with the word for a spread that lies above 1 or below it.
+// outcomeOf returns the first ratio of a row, with the word for an interval that lies above 1 or below it.
 func outcomeOf(page, row, above, below string) string {
 	if row == "" {
 		return ""

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"weir/bench/client"
+	"weir/bench/internal/turns"
 	"weir/bench/load"
 	"weir/bench/report"
 )
@@ -22,31 +22,36 @@ const (
 // measure is a figure by which a pairing compares its sides.
 type measure struct {
 	name          string
-	figure        func(*load.Result) float64
+	figure        turns.Figure
 	lowerIsBetter bool
 }
 
 var (
-	returningLatency = &measure{"900 decisions/s: p50 (µs)", p50, true}
-	returningTail    = &measure{"900 decisions/s: p99 (µs)", p99, true}
-	newLatency       = &measure{"900 decisions/s, new callers: p50 (µs)", p50, true}
-	serversCPU       = &measure{"900 decisions/s: servers' CPU µs per decision", cpu, true}
-	throughput64     = &measure{"64 concurrent: decisions/s", decisions, false}
-	throughput512    = &measure{"512 concurrent: decisions/s", decisions, false}
-	newOrgs          = &measure{"64 concurrent, all organisations new: decisions/s", decisions, false}
+	returningLatency = &measure{"900 decisions/s: p50 (µs)", turns.P50, true}
+	returningTail    = &measure{"900 decisions/s: p99 (µs)", turns.P99, true}
+	newLatency       = &measure{"900 decisions/s, new callers: p50 (µs)", turns.P50, true}
+	serversCPU       = &measure{"900 decisions/s: servers' CPU µs per decision", turns.ServerCPU, true}
+	throughput64     = &measure{"64 concurrent: decisions/s", turns.Decisions, false}
+	throughput512    = &measure{"512 concurrent: decisions/s", turns.Decisions, false}
+	single64         = &measure{"64 connections: decisions/s", turns.Decisions, false}
+	single600        = &measure{"600 connections: decisions/s", turns.Decisions, false}
+	newOrgs          = &measure{"64 concurrent, all organisations new: decisions/s", turns.Decisions, false}
 )
 
 // chartedMeasures are measured in every language.
 var chartedMeasures = []*measure{returningLatency, serversCPU, throughput64, throughput512}
 
-// bestPeer returns the subject with the best median, apart from the first.
-func (m *measure) bestPeer(all results) int {
+// readmeMeasures are those of the README's table.
+var readmeMeasures = []*measure{throughput64, single64, returningLatency, returningTail}
+
+// bestPeer returns the subject with the best figure, apart from the first.
+func (m *measure) bestPeer(all turns.Results) int {
 	merit := func(subject int) float64 {
-		median := report.Median(all.of(subject, m.figure))
+		value := m.figure(all[subject]).Value()
 		if m.lowerIsBetter {
-			return -median
+			return -value
 		}
-		return median
+		return value
 	}
 	best := 1
 	for subject := 2; subject < len(all); subject++ {
@@ -65,10 +70,18 @@ type pairing struct {
 	charted  bool
 
 	hasPrimary bool // whether the sides are the ring, the peer, and nodes with a primary
+	hasTwin    bool // whether the last side is the peer once more
 
 	*comparison
 	clients []*apiClient
 }
+
+// The order of the sides of a pairing.
+const (
+	ringSide = iota
+	peerSide
+	primarySide
+)
 
 // starter starts one side of a pairing.
 type starter func() (*target, error)
@@ -132,56 +145,67 @@ func (p *pairing) once(what string, run client.Run) error {
 	return nil
 }
 
-// runInTurn executes a run on all sides in turn, several times.
-func (p *pairing) runInTurn(what string, run client.Run, duration time.Duration) (results, error) {
+// runInTurn lets clients take turns at a run.
+func (p *pairing) runInTurn(schedule turns.Schedule, clients []*apiClient, what string, run client.Run) (turns.Results, error) {
 	var subjects []subject
-	for _, a := range p.clients {
-		s := a.subject(what, search, run)
-		execute := s.run
-		s.run = func(ctx context.Context, config load.Config) (*load.Result, error) {
-			if err := p.awaitQuiet(); err != nil {
-				return nil, err
-			}
-			if run.Pause > 0 {
-				config.Warmup /= 2 // no queue has to build up
-			}
-			config.Duration = p.shortened(duration)
-			return execute(ctx, config)
-		}
-		subjects = append(subjects, s)
+	for _, a := range clients {
+		subjects = append(subjects, a.subject(what, search, run))
 	}
-	return p.inTurn(subjects...)
+	return p.inTurn(schedule, subjects...)
 }
 
-// measure executes a run on all sides in turn, and adds a row for each of the measures.
+// rivals returns the clients of all sides but the twin.
+func (p *pairing) rivals() []*apiClient {
+	if p.hasTwin {
+		return p.clients[:len(p.clients)-1]
+	}
+	return p.clients
+}
+
+// measure lets the sides take turns at a run, and adds a row for each of the measures.
 func (p *pairing) measure(run client.Run, measures ...*measure) error {
-	return p.measureFor(p.duration, run, measures...)
+	return p.measureFor(p.usual, run, measures...)
 }
 
-func (p *pairing) measureFor(duration time.Duration, run client.Run, measures ...*measure) error {
-	all, err := p.runInTurn(measures[0].name, run, duration)
+// measureFor is like measure, with a schedule. The rows of the README's table get the long one instead, and a control.
+func (p *pairing) measureFor(schedule turns.Schedule, run client.Run, measures ...*measure) error {
+	isControlled := func(m *measure) bool { return p.hasTwin && slices.Contains(readmeMeasures, m) }
+	clients := p.rivals()
+	if slices.ContainsFunc(measures, isControlled) {
+		schedule = p.long
+		clients = p.clients
+	}
+	all, err := p.runInTurn(schedule, clients, measures[0].name, run)
 	if err != nil {
 		return err
 	}
 	for _, m := range measures {
-		if p.hasPrimary {
-			p.reportLayouts(m, all)
-			continue
+		p.reportRivals(m, all[:len(p.rivals())])
+		if isControlled(m) {
+			p.reportControl(m, all)
 		}
-		peer := m.bestPeer(all)
-		row := report.Ratio(p.name+", "+m.name, all.of(0, m.figure), all.of(peer, m.figure))
-		if len(all) > 2 {
-			row.Note += " of " + p.clients[peer].servers.name
-		}
-		p.publish(m, "ring", row)
 	}
 	what := p.name + ", " + measures[0].name
 	if p.hasPrimary {
-		if err := p.profileSide("primary, "+what, p.clients[2], run); err != nil {
+		if err := p.profileSide("primary, "+what, p.clients[primarySide], run); err != nil {
 			return err
 		}
 	}
-	return p.profileSide(what, p.clients[0], run)
+	return p.profileSide(what, p.clients[ringSide], run)
+}
+
+// reportRivals adds the rows that compare weir with the peer.
+func (p *pairing) reportRivals(m *measure, all turns.Results) {
+	if p.hasPrimary {
+		p.reportLayouts(m, all)
+		return
+	}
+	peer := m.bestPeer(all)
+	row := all.Ratio(p.name+", "+m.name, m.figure, ringSide, peer)
+	if len(all) > 2 {
+		row.Note += " of " + p.clients[peer].servers.name
+	}
+	p.publish(m, "ring", row)
 }
 
 // publish adds a layout's row, and its bar if the chart shows the measure.
@@ -222,19 +246,4 @@ func (p *pairing) shares(while time.Duration) ([]float64, error) {
 		used[i] /= seconds
 	}
 	return used, err
-}
-
-// awaitQuiet waits up to two seconds while servers still work for an earlier run, so that they do not slow the next.
-func (p *pairing) awaitQuiet() error {
-	for range 40 {
-		used, err := p.shares(50 * time.Millisecond)
-		var sum float64
-		for _, share := range used {
-			sum += share
-		}
-		if err != nil || sum < 0.3 {
-			return err
-		}
-	}
-	return nil
 }

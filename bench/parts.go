@@ -78,7 +78,12 @@ func (c *comparison) runParts(parts []part, save func() error) error {
 		c.logf("%s", p.name)
 		c.part = p.name
 		rows := c.report.Rows
-		if err := p.run(c); err != nil {
+		noise, err := c.watchNoise(p.run)
+		c.report.SetNoise(p.name, noise)
+		if excess := noise.Excess(); excess != "" {
+			c.logf("  too noisy: %s", excess)
+		}
+		if err != nil {
 			fault := fmt.Sprintf("the part %s has failed: %v", p.name, err)
 			c.logf("%s", fault)
 			c.report.Faults = append(c.report.Faults, fault)

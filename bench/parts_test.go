@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/bench/process"
 	"weir/bench/report"
 )
 
@@ -16,7 +17,7 @@ func TestFailedPartKeepsTheOthers(t *testing.T) {
 			return err
 		}
 	}
-	c := &comparison{ctx: t.Context(), progress: io.Discard}
+	c := &comparison{ctx: t.Context(), progress: io.Discard, ticks: func() (process.Ticks, error) { return process.Ticks{}, nil }}
 	var saved []int
 	err := c.runParts([]part{{"a", ending(nil)}, {"b", ending(errors.New("no port"))}, {"c", ending(nil)}}, func() error {
 		saved = append(saved, len(c.report.Rows))

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -14,20 +13,24 @@ import (
 
 // withFigures returns a README whose figures agree with the pages of results and of failovers.
 func withFigures(readme, results, failovers string) string {
-	readme = withBlock(readme, "speed", speedTable(results)+"\n"+speedRemarks(results))
-	return withBlock(readme, "failover", failoverTable(failovers))
+	caveat := noiseCaveat(results, "go", "single", "delay", "increx", "peers")
+	readme = withBlock(readme, "speed", speedTable(results)+"\n"+speedRemarks(results)+caveat)
+	return withBlock(readme, "failover", failoverTable(failovers)+noiseCaveat(failovers, "failover"))
 }
 
 func speedTable(results string) string {
 	row := func(title, name string, format func(float64) string) string {
-		m := mediansOf(results, name, format)
+		m := figuresOf(results, name, format)
 		return tableRow(title, m.ring, m.primary, m.peer)
 	}
-	return tableHeading("what", "weir", "weir with `--primary`", "Redis with a replica") +
-		row("decisions a second, from the Go client", "Go, "+throughput64.name, inHundreds) +
-		row("decisions a second, in single calls", "single calls, 64 connections: decisions/s", inHundreds) +
-		row("latency, median", "Go, "+returningLatency.name, inMilliseconds) +
-		row("latency, 99th percentile", "Go, "+returningTail.name, inMilliseconds)
+	table := tableHeading("what", "weir", "weir with `--primary`", "Redis with a replica") +
+		row("decisions a second, from the Go client", "Go, "+throughput64.name, report.Figure) +
+		row("decisions a second, in single calls", "single calls, "+single64.name, report.Figure) +
+		row("latency, median", "Go, "+returningLatency.name, inMilliseconds)
+	if report.IsNoisy(results, "go") {
+		return table
+	}
+	return table + row("latency, 99th percentile", "Go, "+returningTail.name, inMilliseconds)
 }
 
 // speedRemarks returns a sentence for each further comparison. None names a winner, because the next run may have another.
@@ -35,36 +38,34 @@ func speedRemarks(results string) string {
 	const remarks = "- On a slow network, with round trips of 5 ms, a decision takes %s with weir, %s with `--primary`, and %s with Redis.\n" +
 		"- With `INCREX`, which does less than the script, Redis makes %s decisions a second, against weir's %s, or %s with `--primary`.\n" +
 		"- Three instances of Gubernator make %s decisions a second, against weir's %s.\n"
-	slow := mediansOf(results, "README's request, returning callers: p50 (µs)", inMilliseconds)
-	increx := mediansOf(results, "INCREX, "+throughput64.name, inHundreds)
-	gubernator := mediansOf(results, "Gubernator, "+throughput64.name, inHundreds)
+	slow := figuresOf(results, "README's request, returning callers: p50 (µs)", inMilliseconds)
+	increx := figuresOf(results, "INCREX, "+throughput64.name, report.Figure)
+	gubernator := figuresOf(results, "Gubernator, "+throughput64.name, report.Figure)
 	return fmt.Sprintf(remarks,
 		slow.ring, slow.primary, slow.peer,
 		increx.peer, increx.ring, increx.primary,
 		gubernator.peer, gubernator.ring)
 }
 
-// medians are the formatted figures of the sides of one comparison.
-type medians struct{ ring, primary, peer string }
+// figures are the formatted figures of the sides of one comparison.
+type figures struct{ ring, primary, peer string }
 
-// mediansPattern matches the note of [report.Ratio], without its commas.
-var mediansPattern = regexp.MustCompile(`^([\d.]+) against ([\d.]+)`)
+// figuresPattern matches the note of [report.Ratio], without its commas.
+var figuresPattern = regexp.MustCompile(`^([\d.]+) against ([\d.]+)`)
 
-func mediansOf(results, row string, format func(float64) string) medians {
+func figuresOf(results, row string, format func(float64) string) figures {
 	side := func(row string, i int) string {
-		found := mediansPattern.FindStringSubmatch(strings.ReplaceAll(cellOf(results, "medians", row), ",", ""))
+		found := figuresPattern.FindStringSubmatch(strings.ReplaceAll(cellOf(results, "figures", row), ",", ""))
 		if found == nil {
 			return notMeasured
 		}
 		value, _ := strconv.ParseFloat(found[i], 64)
 		return format(value)
 	}
-	return medians{ring: side(row, 1), primary: side(withPrimary+row, 1), peer: side(row, 2)}
+	return figures{ring: side(row, 1), primary: side(withPrimary+row, 1), peer: side(row, 2)}
 }
 
-func inHundreds(n float64) string { return report.Count(uint64(math.Round(n/100)) * 100) }
-
-func inMilliseconds(microseconds float64) string { return fmt.Sprintf("%.2f ms", microseconds/1000) }
+func inMilliseconds(microseconds float64) string { return report.Figure(microseconds/1000) + " ms" }
 
 func failoverTable(failovers string) string {
 	row := func(title, event, column, unit string) string {

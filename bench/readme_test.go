@@ -36,7 +36,7 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 		t.Fatal(err)
 	}
 	row := func(what string, weir, peer float64) report.Row {
-		r := report.Ratio(what, []float64{weir}, []float64{peer})
+		r := report.Ratio(what, report.Mean(weir), report.Mean(peer))
 		r.Part = "go"
 		return r
 	}
@@ -46,7 +46,7 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 			row("Go, 64 concurrent: decisions/s", 9_949, 28_150),
 			row("primary: Go, 64 concurrent: decisions/s", 158_312, 28_150),
 			row("Go, 900 decisions/s: p50 (µs)", 403, 299),
-			row("primary: Go, 900 decisions/s: p50 (µs)", 88.5, 299),
+			row("primary: Go, 900 decisions/s: p50 (µs)", 88.4, 299),
 			row("Go, 900 decisions/s: p99 (µs)", 1471, 776),
 			row("README's request, returning callers: p50 (µs)", 10_969, 5526),
 			row("primary: README's request, returning callers: p50 (µs)", 5538, 5526),
@@ -70,12 +70,12 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 
 | what | weir | weir with "--primary" | Redis with a replica |
 |---|---|---|---|
-| decisions a second, from the Go client | 9,900 | 158,300 | 28,200 |
+| decisions a second, from the Go client | 9,900 | 160,000 | 28,000 |
 | decisions a second, in single calls | not measured | not measured | not measured |
-| latency, median | 0.40 ms | 0.09 ms | 0.30 ms |
-| latency, 99th percentile | 1.47 ms | not measured | 0.78 ms |
+| latency, median | 0.40 ms | 0.088 ms | 0.30 ms |
+| latency, 99th percentile | 1.5 ms | not measured | 0.78 ms |
 
-- On a slow network, with round trips of 5 ms, a decision takes 10.97 ms with weir, 5.54 ms with "--primary", and 5.53 ms with Redis.
+- On a slow network, with round trips of 5 ms, a decision takes 11 ms with weir, 5.5 ms with "--primary", and 5.5 ms with Redis.
 - With "INCREX", which does less than the script, Redis makes 2,000 decisions a second, against weir's 1,000, or 3,000 with "--primary".
 - Three instances of Gubernator make 5,000 decisions a second, against weir's 4,000.
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/bench/internal/turns"
 	"weir/bench/report"
 )
 
@@ -63,33 +64,41 @@ func (c *comparison) needRedis() (err error) {
 // chooseRedis measures the candidates, each with a replica. All later parts use the one with the highest throughput.
 func (c *comparison) chooseRedis() error {
 	var builds []redisBuild
-	var sides []starter
 	for _, name := range c.candidates {
 		build, err := findRedis(name)
 		if err != nil {
 			return fmt.Errorf("--redis: %w", err)
 		}
 		builds = append(builds, build)
-		own := &comparison{programs: programs{redis: build}, ctx: c.ctx, directory: c.directory}
-		sides = append(sides, func() (*target, error) { return own.startRedis(true) })
 	}
-	choose := func(p *pairing) error {
+	all, err := c.saturateRedis(c.usual, builds...)
+	if err != nil {
+		return err
+	}
+	var rates []float64
+	for i, build := range builds {
+		row := report.Absolute(build.version+", 64 concurrent", "decisions/s", turns.Decisions(all[i]))
+		c.row(row)
+		rates = append(rates, row.Value)
+	}
+	c.redis = builds[slices.Index(rates, slices.Max(rates))]
+	return nil
+}
+
+// saturateRedis lets the builds take turns at 64 concurrent requests, each with a replica.
+func (c *comparison) saturateRedis(schedule turns.Schedule, builds ...redisBuild) (all turns.Results, _ error) {
+	var sides []starter
+	for _, build := range builds {
+		own := &comparison{programs: programs{redis: build}, ctx: c.ctx, directory: c.directory}
+		sides = append(sides, own.redisWithReplica)
+	}
+	err := c.compare(pairing{language: golang}, sides, step{run: func(p *pairing) error {
 		run, err := p.saturating(64)
 		if err != nil {
 			return err
 		}
-		all, err := p.runInTurn(throughput64.name, run, p.duration)
-		if err != nil {
-			return err
-		}
-		var medians []float64
-		for i, build := range builds {
-			row := report.Absolute(build.version+", 64 concurrent", "decisions/s", all.of(i, decisions))
-			c.row(row)
-			medians = append(medians, row.Value)
-		}
-		c.redis = builds[slices.Index(medians, slices.Max(medians))]
-		return nil
-	}
-	return c.compare(pairing{language: golang}, sides, step{run: choose})
+		all, err = p.runInTurn(schedule, p.clients, throughput64.name, run)
+		return err
+	}})
+	return all, err
 }

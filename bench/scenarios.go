@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"weir/bench/internal/turns"
 	"weir/bench/load"
-	"weir/bench/report"
 )
 
 // formatOf returns the format of requests of these callers for a route.
@@ -36,12 +36,14 @@ func (c *comparison) batches() error {
 		s := overHTTP(weir, format, n, func(config *load.Config) {
 			config.Model = open.model
 			// With this many connections, a call for a thousand decisions takes a while.
-			config.Duration = max(config.Duration, time.Duration(n)*400*time.Microsecond)
+			call := time.Duration(n) * 400 * time.Microsecond
+			config.Warmup = max(config.Warmup, call)
+			config.Duration = max(config.Duration, call)
 		})
 		s.name = fmt.Sprintf("weir, batch of %d", n)
 		subjects = append(subjects, s)
 	}
-	all, err := c.inTurn(subjects...)
+	all, err := c.inTurn(c.usual, subjects...)
 	if err != nil {
 		return err
 	}
@@ -49,7 +51,7 @@ func (c *comparison) batches() error {
 		if n == 1 {
 			continue
 		}
-		c.row(report.Ratio(fmt.Sprintf("one node, batches of %d against single calls: decisions/s", n), all.of(i, decisions), all.of(0, decisions)))
+		c.row(all.Ratio(fmt.Sprintf("one node, batches of %d against single calls: decisions/s", n), turns.Decisions, i, 0))
 	}
 	return nil
 }
@@ -70,7 +72,7 @@ func (c *comparison) nodes() error {
 		defer weir.stop()
 		subjects = append(subjects, overHTTP(weir, format, 1, verified(open)))
 	}
-	all, err := c.inTurn(subjects...)
+	all, err := c.inTurn(c.usual, subjects...)
 	if err != nil {
 		return err
 	}
@@ -78,7 +80,7 @@ func (c *comparison) nodes() error {
 		if n == 1 {
 			continue
 		}
-		c.row(report.Ratio(fmt.Sprintf("%d nodes against one, on the same cores: calls/s", n), all.of(i, calls), all.of(0, calls)))
+		c.row(all.Ratio(fmt.Sprintf("%d nodes against one, on the same cores: calls/s", n), turns.Decisions, i, 0))
 	}
 	return nil
 }
@@ -109,13 +111,13 @@ func (c *comparison) hotKeys() error {
 		uniform.name = "weir, 3 nodes, many keys, " + kind.how
 		subjects = append(subjects, hot, uniform)
 	}
-	all, err := c.inTurn(subjects...)
+	all, err := c.inTurn(c.usual, subjects...)
 	if err != nil {
 		return err
 	}
 	for i, kind := range kinds {
-		c.row(report.Ratio("three nodes, one hot key against many, "+kind.how+": calls/s",
-			all.of(2*i, calls), all.of(2*i+1, calls)))
+		c.row(all.Ratio("three nodes, one hot key against many, "+kind.how+": calls/s",
+			turns.Decisions, 2*i, 2*i+1))
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (p *pairing) idle() error {
 		return err
 	}
 	used, err := p.shares(5 * p.duration)
-	for i, a := range p.clients {
+	for i, a := range p.rivals() {
 		p.row(report.Row{What: a.servers.name + ", idle: CPU time", Value: 100 * used[i], Unit: "% of a core"})
 	}
 	return err
@@ -76,13 +76,15 @@ func (p *pairing) returningCallers() error {
 	return p.measure(run, returningLatency, serversCPU)
 }
 
-// returningCallersWithTail also measures the p99. That needs longer runs: a second has only nine slower requests.
+// returningCallersWithTail also measures the p99. That needs more turns: a second has only nine slower requests.
 func (p *pairing) returningCallersWithTail() error {
 	run, err := p.ordinary()
 	if err != nil {
 		return err
 	}
-	return p.measureFor(5*p.duration, run, returningLatency, returningTail, serversCPU)
+	schedule := p.usual
+	schedule.Rounds *= 2
+	return p.measureFor(schedule, run, returningLatency, returningTail, serversCPU)
 }
 
 // newCallers measures ordinary load in which each request has a new account of a known organisation.
@@ -113,8 +115,10 @@ func (p *pairing) saturated(atOnce int, m *measure) error {
 }
 
 // firstOfMonth measures requests that are each the first of their organisation. Their number is fixed, because
-// weir keeps only a million names.
+// weir keeps only a million names. Turns are long and few, because names still spread after the last answer.
 func (p *pairing) firstOfMonth() error {
 	n := 2 * p.keys
-	return p.measure(client.Run{Accounts: n, Orgs: n, Requests: n, AtOnce: 64}, newOrgs)
+	schedule := p.usual
+	schedule.Rounds = min(schedule.Rounds, 5)
+	return p.measureFor(schedule, client.Run{Accounts: n, Orgs: n, Requests: n, AtOnce: 64}, newOrgs)
 }

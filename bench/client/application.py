@@ -20,7 +20,8 @@ def with_flask() -> Any:
     app.get("/items")(lambda: "")
     if LIMITER == "weir":
         Weir(app, client=Client(SERVERS, when_away="closed"), caller=lambda http: {"account": http.headers["X-User"]})
-    elif LIMITER == "redis":
+    elif LIMITER.startswith("redis"):
+        app.config["RATELIMIT_HEADERS_ENABLED"] = LIMITER == "redis-headers"
         Limiter(lambda: request.headers["X-User"], app=app, default_limits=[f"{LIMIT}/year"], storage_uri=SERVERS)
     return app
 

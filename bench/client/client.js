@@ -46,13 +46,16 @@ async function execute(run) {
 
   async function askFor(milliseconds) {
     const latency = createHistogram();
+    const latencies = [];
     const began = performance.now();
     const caller = async () => {
       for (let now = began; run.requests ? sent < run.requests : now < began + milliseconds; now = performance.now()) {
         const n = nextAccount();
         try {
           const allowed = await isAllowed(run, nameOf(run.first + n), nameOf(run.first_org + (n % run.orgs)));
-          latency.record(Math.ceil((performance.now() - now) * 1e6));
+          const took = performance.now() - now;
+          latency.record(Math.ceil(took * 1e6));
+          if (run.pause) latencies.push(took * 1000);
           result[allowed ? "admitted" : "refused"]++;
         } catch (error) {
           result.errors[error.message] = (result.errors[error.message] ?? 0) + 1;
@@ -61,14 +64,15 @@ async function execute(run) {
       }
     };
     await Promise.all(Array.from({ length: run.at_once }, caller));
-    return { latency, seconds: (performance.now() - began) / 1000 };
+    return { latency, latencies, seconds: (performance.now() - began) / 1000 };
   }
 
   if (!run.requests) await askFor(run.warmup);
-  const { latency, seconds } = await askFor(run.duration);
+  const { latency, latencies, seconds } = await askFor(run.duration);
   const calls = latency.count;
   return {
     ...result, seconds, calls, calls_per_second: calls / seconds, decisions_per_second: calls / seconds,
+    latencies_us: latencies,
     latency_us: { p50: latency.percentile(50) / 1000, p99: latency.percentile(99) / 1000, max: latency.max / 1000 },
   };
 }

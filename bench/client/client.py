@@ -142,6 +142,7 @@ class Execution:
             "calls_per_second": calls / seconds,
             "decisions_per_second": calls / seconds,
             "latency_us": {"p50": times[calls // 2], "p99": times[calls * 99 // 100], "max": times[-1]},
+            "latencies_us": self.latencies if self.run["pause"] else [],
             "admitted": self.answers.count(True),
             "refused": self.answers.count(False),
             "errors": Counter(self.errors),

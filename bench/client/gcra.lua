@@ -10,5 +10,6 @@ local after = tat + every
 if after - now > full then
   return {0, math.floor((full - (tat - now)) / every), after - now - full, tat - now}
 end
-redis.call('SET', KEYS[1], string.format('%.0f', after), 'PX', math.ceil((after - now) / 1000))
+-- The key lives for a whole window. One that ended with its last unit would expire during another side's turn.
+redis.call('SET', KEYS[1], string.format('%.0f', after), 'PX', math.ceil(full / 1000))
 return {1, math.floor((full - (after - now)) / every), 0, after - now}

@@ -13,6 +13,7 @@ if used >= quota or after - now > full then
   local wait = used >= quota and month or after - now - full
   return {0, wait, math.floor((full - (tat - now)) / every), tat - now, quota - used, month}
 end
-redis.call('SET', KEYS[1], string.format('%.0f', after), 'PX', math.ceil((after - now) / 1000))
+-- The key lives for a whole window. One that ended with its last unit would expire during another side's turn.
+redis.call('SET', KEYS[1], string.format('%.0f', after), 'PX', math.ceil(full / 1000))
 if redis.call('INCR', KEYS[2]) == 1 then redis.call('EXPIREAT', KEYS[2], ARGV[4]) end
 return {1, 0, math.floor((full - (after - now)) / every), after - now, quota - used - 1, month}

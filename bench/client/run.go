@@ -31,7 +31,7 @@ type Run struct {
 	Orgs     uint64 `json:"orgs"`
 
 	AtOnce int   `json:"at_once"` // concurrent callers; in Python at most 512
-	Pause  int64 `json:"pause"`   // mean milliseconds that each caller waits between requests
+	Pause  int64 `json:"pause"`   // mean milliseconds that each caller waits between requests; if any, the result has all latencies
 
 	// A run either sends a number of requests, for one account after another, and only counts the
 	// answers. Or it asks for random accounts, for so many milliseconds before and during a measurement.
@@ -109,9 +109,10 @@ func (r *Run) measure(ctx context.Context, clientOf Callers) (*load.Result, erro
 	return load.Run(ctx, load.Config{
 		Dial:        func(i int) (load.Caller, error) { return newWorker(clientOf(i), r), nil },
 		Connections: r.AtOnce, Batch: 1, Spread: spread, Keys: r.Accounts, First: r.First, Seed: rand.Uint64(),
-		Pause:    time.Duration(r.Pause) * time.Millisecond,
-		Warmup:   time.Duration(r.Warmup) * time.Millisecond,
-		Duration: time.Duration(r.Duration) * time.Millisecond,
+		KeepLatencies: r.Pause > 0,
+		Pause:         time.Duration(r.Pause) * time.Millisecond,
+		Warmup:        time.Duration(r.Warmup) * time.Millisecond,
+		Duration:      time.Duration(r.Duration) * time.Millisecond,
 	})
 }
 

@@ -38,7 +38,7 @@ func (o *options) countFailures(ctx context.Context) error {
 		signal syscall.Signal
 	}{{"no signal", 0}, {"SIGTERM", syscall.SIGTERM}, {"SIGKILL", syscall.SIGKILL}, {"SIGSTOP", syscall.SIGSTOP}} {
 		var columns [4][]string
-		for round := range o.Rounds {
+		for round := range o.rounds(5) {
 			d, err := o.failNode(ctx, round%3, event.signal)
 			if err != nil {
 				return err
@@ -58,7 +58,7 @@ func (o *options) countFailures(ctx context.Context) error {
 
 // failNode starts three nodes, and sends one of them the signal under load.
 func (o *options) failNode(ctx context.Context, node int, signal syscall.Signal) (damage, error) {
-	var s setup
+	s := setup{network: weirNetwork}
 	defer s.stop()
 	if err := s.startWeir(3); err != nil {
 		return damage{}, err
@@ -69,12 +69,18 @@ func (o *options) failNode(ctx context.Context, node int, signal syscall.Signal)
 	var counts tally
 	signalled := make(chan error, 1)
 	time.AfterFunc(failAfter, func() { signalled <- s.service[node].Signal(signal) })
-	_, err := load.Run(ctx, load.Config{Dial: counts.dial, Connections: 64, Rate: rate, Batch: 1, Spread: load.Uniform, Keys: scarceKeys, Duration: loadFor})
+	dial := func(worker int) (load.Caller, error) {
+		caller, err := s.dial(worker)
+		return countingCaller{caller, &counts}, err
+	}
+	_, err := load.Run(ctx, load.Config{
+		Dial: dial, Connections: 64, Rate: rate, Batch: 1, Spread: load.Uniform, Keys: scarceKeys, Duration: loadFor,
+	})
 	if err := errors.Join(err, <-signalled); err != nil {
 		return damage{}, err
 	}
 	d := counts.damage()
-	d.unanswered, err = counter("failure_mode_allowed")
+	d.unanswered, err = s.counter("failure_mode_allowed")
 	return d, err
 }
 
@@ -89,11 +95,6 @@ func (t *tally) damage() (d damage) {
 		d.excess += max(beyond, 0)
 	}
 	return d
-}
-
-func (t *tally) dial(worker int) (load.Caller, error) {
-	caller, err := dial(worker)
-	return countingCaller{caller, t}, err
 }
 
 // countingCaller is a load.Caller that adds its answers to a tally.

@@ -19,9 +19,16 @@ import (
 type options struct {
 	Only     string        `enum:"speed,failures," default:"" help:"Measure only speed or failures."`
 	Nodes    []int         `default:"1,3" enum:"1,3" help:"The sizes of the clusters whose speed is measured."`
-	Rounds   int           `default:"5" help:"How often to repeat each measurement."`
-	Duration time.Duration `default:"4s" help:"The length of one measurement of speed."`
+	Rounds   int           `help:"How often to repeat each measurement, instead of 40 turns of speed and 5 failures."`
+	Duration time.Duration `default:"250ms" help:"The length of a turn."`
 	Timeout  time.Duration `default:"20ms" help:"How long Envoy waits for weir while a node fails."`
+}
+
+func (o *options) rounds(usual int) int {
+	if o.Rounds > 0 {
+		return o.Rounds
+	}
+	return usual
 }
 
 func main() {
@@ -29,10 +36,11 @@ func main() {
 	cli := kong.Parse(&o)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	api, err := net.Listen("tcp", address(1, 3000))
-	cli.FatalIfErrorf(err)
-	go fasthttp.Serve(api, func(*fasthttp.RequestCtx) {}) // the API behind Envoy
-	o.Rounds = max(o.Rounds, 1)
+	for _, network := range []string{weirNetwork, originalNetwork} {
+		api, err := net.Listen("tcp", network+"1:3000")
+		cli.FatalIfErrorf(err)
+		go fasthttp.Serve(api, func(*fasthttp.RequestCtx) {}) // the API behind Envoy
+	}
 	if o.Only != "failures" {
 		cli.FatalIfErrorf(o.compareSpeed(ctx))
 		fmt.Println()

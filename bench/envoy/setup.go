@@ -16,16 +16,20 @@ import (
 
 // setup is a running Envoy with a rate limit service.
 type setup struct {
+	network string
 	service []*process.Process // weir's nodes, or Redis and the original
 	envoy   *process.Process
 }
 
-// network replaces 127.0.0. in Envoy's configuration, so that its ports are free.
-const network = "127.9.9."
+// The networks of the two sides. Each replaces 127.0.0. in Envoy's configuration, so that its ports are free.
+const (
+	weirNetwork     = "127.9.9."
+	originalNetwork = "127.9.8."
+)
 
 const startTimeout = 30 * time.Second
 
-func address(host, port int) string { return fmt.Sprintf("%s%d:%d", network, host, port) }
+func (s *setup) address(host, port int) string { return fmt.Sprintf("%s%d:%d", s.network, host, port) }
 
 // add waits for a process of the service that has just been started.
 func (s *setup) add(p *process.Process, err error) error {
@@ -38,10 +42,10 @@ func (s *setup) add(p *process.Process, err error) error {
 
 func (s *setup) startWeir(nodes int) error {
 	for i := 1; i <= nodes; i++ {
-		at := process.Addresses{HTTP: address(i, 8080), Admin: address(i, 8081), Gossip: address(i, 7946), RPC: address(i, 7947)}
-		flags := []string{"--envoy", address(i, 8082), "--envoy-config", "bench/envoy/config"}
+		at := process.Addresses{HTTP: s.address(i, 8080), Admin: s.address(i, 8081), Gossip: s.address(i, 7946), RPC: s.address(i, 7947)}
+		flags := []string{"--envoy", s.address(i, 8082), "--envoy-config", "bench/envoy/config"}
 		if i > 1 {
-			flags = append(flags, "--join", address(1, 7946))
+			flags = append(flags, "--join", s.address(1, 7946))
 		}
 		if err := s.add(process.StartNode("bin/weir", fmt.Sprint("weir-", i), at, flags...)); err != nil {
 			return err
@@ -53,13 +57,13 @@ func (s *setup) startWeir(nodes int) error {
 // startOriginal starts instances of envoyproxy/ratelimit, and one Redis that neither saves nor replicates.
 // They inherit further settings from the environment.
 func (s *setup) startOriginal(instances int) error {
-	err := s.add(process.Start("Redis", "Ready to accept", "redis-server", "--bind", network+"1", "--save", ""))
+	err := s.add(process.Start("Redis", "Ready to accept", "redis-server", "--bind", s.network+"1", "--save", ""))
 	for i := 1; i <= instances && err == nil; i++ {
-		host := fmt.Sprint(network, i)
+		host := fmt.Sprint(s.network, i)
 		err = s.add(process.Start("the original", "Listening for gRPC", "env",
 			"HOST="+host, "DEBUG_HOST="+host, "GRPC_HOST="+host, "GRPC_PORT=8082", "USE_STATSD=false", "DISABLE_STATS=true",
 			"RUNTIME_ROOT=bench", "RUNTIME_SUBDIRECTORY=envoy", "RUNTIME_WATCH_ROOT=false",
-			"REDIS_SOCKET_TYPE=tcp", "REDIS_URL="+address(1, 6379), "bin/service_cmd"))
+			"REDIS_SOCKET_TYPE=tcp", "REDIS_URL="+s.address(1, 6379), "bin/service_cmd"))
 	}
 	return err
 }
@@ -80,7 +84,7 @@ func (s *setup) startEnvoy(timeout time.Duration, keys ...string) error {
 	}
 	config := regexp.MustCompile(`rate_limits:(\s+- actions.*)+`).ReplaceAllString(string(documented), "rate_limits: ["+strings.Join(descriptors, ", ")+"]")
 	config = floodFilters.ReplaceAllString(config, "- name: ratelimit")
-	config = strings.NewReplacer("127.0.0.", network, "0.0.0.0", network+"1").Replace(config)
+	config = strings.NewReplacer("127.0.0.", s.network, "0.0.0.0", s.network+"1").Replace(config)
 	config = strings.Replace(config, "timeout: 5s", fmt.Sprintf("timeout: %gs", timeout.Seconds()), 1) // the filter's, not the health check's
 	s.envoy, err = process.Start("Envoy", "starting workers", "envoy", "--config-yaml", config, "--disable-hot-restart")
 	if err != nil {
@@ -112,17 +116,17 @@ func (s *setup) cpu() (sum time.Duration, err error) {
 }
 
 // dial returns a client of Envoy.
-func dial(int) (load.Caller, error) {
+func (s *setup) dial(int) (load.Caller, error) {
 	format, err := load.Template("GET", "/"+load.Placeholder, "", "", "")
 	if err != nil {
 		return nil, err
 	}
-	return format.HTTP(address(1, 8000), 1)
+	return format.HTTP(s.address(1, 8000), 1)
 }
 
 // counter returns a counter of Envoy's rate limit filter.
-func counter(name string) (int, error) {
-	resp, err := http.Get("http://" + address(1, 9901) + "/stats?filter=ratelimit." + name + "$")
+func (s *setup) counter(name string) (int, error) {
+	resp, err := http.Get("http://" + s.address(1, 9901) + "/stats?filter=ratelimit." + name + "$")
 	if err != nil {
 		return 0, err
 	}

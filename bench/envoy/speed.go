@@ -2,65 +2,90 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"time"
 
+	"weir/bench/internal/turns"
 	"weir/bench/load"
+	"weir/bench/process"
 	"weir/bench/report"
 )
 
-// figures has a value for each round.
-type figures struct{ rate, p99, cpu []float64 }
-
 func (o *options) compareSpeed(ctx context.Context) error {
-	fmt.Println("| nodes | descriptors | requests/s | p99 (ms) | CPU µs for each request |\n|---|---|---|---|---|")
+	before, errBefore := process.ReadTicks()
+	fmt.Println("| nodes | descriptors | requests/s | p99 (µs) | CPU µs for each request |\n|---|---|---|---|---|")
 	for _, nodes := range o.Nodes {
 		for _, keys := range [][]string{{"api_key"}, {"api_key", "path"}} {
-			var weir, original figures
-			for range o.Rounds {
-				if err := o.measure(ctx, &weir, (*setup).startWeir, nodes, keys); err != nil {
-					return fmt.Errorf("weir: %w", err)
-				}
-				if err := o.measure(ctx, &original, (*setup).startOriginal, nodes, keys); err != nil {
-					return fmt.Errorf("the original: %w", err)
-				}
+			all, err := o.measure(ctx, nodes, keys)
+			if err != nil {
+				return err
 			}
 			fmt.Printf("| %d | %d | %s | %s | %s |\n", nodes, len(keys),
-				cell(weir.rate, original.rate), cell(weir.p99, original.p99), cell(weir.cpu, original.cpu))
+				cell(all, turns.Decisions), cell(all, turns.P99), cell(all, turns.ServerCPU))
 		}
 	}
-	return nil
+	after, errAfter := process.ReadTicks()
+	fmt.Print(report.Noise{Steal: after.StealSince(before)}.Paragraph("envoy"))
+	return errors.Join(errBefore, errAfter)
 }
 
-func cell(weir, original []float64) string {
-	r := report.Ratio("", weir, original)
-	return fmt.Sprintf("**%.2f×** (%s): %s against %s", r.Value, r.Spread, report.Figure(report.Median(weir)), report.Figure(report.Median(original)))
+func cell(all turns.Results, figure turns.Figure) string {
+	r := all.Ratio("", figure, 0, 1)
+	return fmt.Sprintf("**%s×**%s: %s", report.Figure(r.Value), r.Aside(), r.Note)
 }
 
-// measure starts a service, and adds one round to its figures.
-func (o *options) measure(ctx context.Context, f *figures, start func(*setup, int) error, nodes int, keys []string) error {
-	var s setup
-	defer s.stop()
-	if err := start(&s, nodes); err != nil {
-		return err
+// measure lets weir and the original take turns, each behind its own Envoy.
+func (o *options) measure(ctx context.Context, nodes int, keys []string) (turns.Results, error) {
+	weir := &contender{name: "weir", setup: setup{network: weirNetwork}}
+	defer weir.stop()
+	original := &contender{name: "the original", setup: setup{network: originalNetwork}}
+	defer original.stop()
+	if err := errors.Join(weir.startWeir(nodes), original.startOriginal(nodes)); err != nil {
+		return nil, err
 	}
-	// The timeout is long, so that no request passes without its decision.
-	if err := s.startEnvoy(5*time.Second, keys...); err != nil {
-		return err
+	var sides []turns.Side
+	for _, c := range []*contender{weir, original} {
+		// The timeout is long, so that no request passes without its decision.
+		if err := c.startEnvoy(5*time.Second, keys...); err != nil {
+			return nil, err
+		}
+		c.callers.Connect = c.dial
+		defer c.callers.Close()
+		if _, err := c.turn(ctx, time.Second); err != nil { // a warm-up
+			return nil, err
+		}
+		sides = append(sides, turns.Side{CPU: c.cpu, Run: func() (*load.Result, error) { return c.turn(ctx, o.Duration) }})
 	}
+	return turns.Take(ctx, o.rounds(40), sides...)
+}
+
+// contender is one side of the comparison.
+type contender struct {
+	setup
+	name    string
+	callers load.Lasting
+	passed  int64 // requests of all turns
+}
+
+// turn sends requests for a while, and checks that the service has allowed each.
+func (c *contender) turn(ctx context.Context, length time.Duration) (*load.Result, error) {
 	r, err := load.Run(ctx, load.Config{
-		Dial: dial, Connections: 64, Batch: 1, Spread: load.Uniform, Keys: 10_000, Warmup: time.Second, Duration: o.Duration, CPU: s.cpu,
+		Dial: c.callers.Dial, Connections: 64, Batch: 1, Spread: load.Uniform, Keys: 10_000, Seed: rand.Uint64(),
+		Warmup: turns.Warmup, Duration: length, CPU: c.cpu, KeepLatencies: true,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	decided, err := counter("ok")
+	decided, err := c.counter("ok")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if !r.Verified || r.Refused > 0 || int64(decided) != r.Admitted {
-		return fmt.Errorf("%d requests passed, %d of them with a decision; %d were refused; errors: %v", r.Admitted, decided, r.Refused, r.Errors)
+	c.passed += r.Admitted
+	if !r.Verified || r.Refused > 0 || int64(decided) != c.passed {
+		return nil, fmt.Errorf("%s: %d requests passed, %d of them with a decision; %d were refused; errors: %v %v",
+			c.name, c.passed, decided, r.Refused, r.Errors, r.Faults)
 	}
-	f.rate, f.p99, f.cpu = append(f.rate, r.CallsPerSecond), append(f.p99, r.Latency.P99/1000), append(f.cpu, r.ServerCPU)
-	return nil
+	return r, nil
 }

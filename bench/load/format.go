@@ -19,7 +19,7 @@ const (
 	Degraded
 )
 
-// Placeholders for the number of a key in a body or a path: its decimal digits, or the digits in the
+// Placeholders for the number of a key in a request: its decimal digits, or the digits in the
 // groups of an IPv6 address.
 const (
 	Placeholder        = "{key}"
@@ -38,7 +38,7 @@ const (
 type Format struct {
 	Method  string
 	Path    string // may have placeholders
-	Headers string // additional ones, each with CR LF
+	Headers string // additional ones, each with CR LF; may have placeholders
 	Body    string // of one decision; may have placeholders
 	Array   bool   // a call for several decisions has a JSON array of bodies
 
@@ -69,12 +69,11 @@ func (f *Format) prepare(host string, batch int) (*prepared, error) {
 	if batch > 1 && len(p.ends) > 0 {
 		return nil, errors.New("a path with a key asks for one decision at a time")
 	}
-	head := func(length int) string {
-		return fmt.Sprintf("%s %s HTTP/1.1\r\nHost: %s\r\n%sContent-Length: %d\r\n\r\n", f.Method, path, host, f.Headers, length)
-	}
+	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: %s\r\n", f.Method, path, host)
+	head += p.expand(f.Headers, len(head))
 	// The length of the body does not depend on where it begins.
 	length := len(new(prepared).expand(body, 0))
-	p.text = []byte(head(length))
+	p.text = fmt.Appendf(nil, "%sContent-Length: %d\r\n\r\n", head, length)
 	p.text = append(p.text, p.expand(body, len(p.text))...)
 	return p, nil
 }

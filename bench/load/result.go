@@ -22,6 +22,8 @@ type Result struct {
 	ServerCPU          float64     `json:"server_cpu_us_per_call,omitempty"`
 	ClientCPU          float64     `json:"client_cpu_us_per_call"` // of the process that sends the calls
 
+	Latencies []float64 `json:"latencies_us,omitempty"` // of each call, with KeepLatencies
+
 	// Of an open loop, to tell whether the generator was the bottleneck.
 	Oversleep float64 `json:"-"` // p99 of the microseconds by which idle workers started late
 	Busy      float64 `json:"-"` // share of the time that workers spent in calls

@@ -32,6 +32,8 @@ type Config struct {
 	Model       Model  // expected bucket of each key; zero: not verified
 	Seed        uint64
 
+	KeepLatencies bool // so that percentiles can span several runs
+
 	Until <-chan struct{} // ends an open loop before its Duration; nil: never
 
 	CPU      func() (time.Duration, error) // processor time of the target so far; nil: not measured
@@ -190,7 +192,7 @@ func (w *worker) closed(ctx context.Context) {
 		}
 		w.choose()
 		answered, ok := w.call(sent)
-		if ok && sent >= w.from && answered < w.to {
+		if ok && sent >= w.from { // also if it ends late, or a short run would miss its slowest calls
 			w.record(answered - sent)
 		}
 	}
@@ -289,6 +291,9 @@ func describe(err error) string {
 func (w *worker) record(latency time.Duration) {
 	w.histogram.RecordValue(min(int64(latency), w.histogram.HighestTrackableValue()))
 	w.calls++
+	if w.KeepLatencies {
+		w.result.Latencies = append(w.result.Latencies, float64(latency)/float64(time.Microsecond))
+	}
 }
 
 // measureCPU measures the processor time of the target and of this process.
@@ -349,6 +354,7 @@ func (r *run) result() *Result {
 		oversleep.Merge(w.oversleep)
 		res.Busy += w.busy.Seconds() / res.Seconds / float64(r.Connections)
 		res.Calls += w.calls
+		res.Latencies = append(res.Latencies, w.result.Latencies...)
 		res.Admitted += w.result.Admitted
 		res.Refused += w.result.Refused
 		res.Degraded += w.result.Degraded

@@ -92,7 +92,7 @@ func (c *chart) bar(b Bar, one float64) {
 	colour := colours[slices.Index(c.series, b.Series)%len(colours)]
 	c.text(barsBegin-8, c.y+11, `font-size="11" text-anchor="end" fill="#59636e"`, b.Series)
 	fmt.Fprintf(c, `<rect x="%d" y="%d" width="%.1f" height="%d" fill="%s"/>`+"\n", barsBegin, c.y, b.Ratio*one, barHeight, colour)
-	c.text(chartWidth-margin, c.y+11, `font-size="12" text-anchor="end"`, fmt.Sprintf("%.2f×", b.Ratio))
+	c.text(chartWidth-margin, c.y+11, `font-size="12" text-anchor="end"`, Figure(b.Ratio)+Times)
 	c.y += barStep
 }
 

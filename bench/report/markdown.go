@@ -59,21 +59,21 @@ func (r *Report) summary() string {
 func (r *Report) table(parts []string) string {
 	for _, s := range r.Sections {
 		if slices.Equal(parts, []string{s.Part}) {
-			return s.image() + r.origin() + "\n\n" + s.Text + r.peers(parts)
+			return s.image() + r.origin() + "\n\n" + s.Text + r.peers(parts) + r.noise(parts)
 		}
 	}
 	var b strings.Builder
-	b.WriteString("| what | result | spread | medians |\n|---|---|---|---|\n")
+	b.WriteString("| what | result | 95 % interval | figures |\n|---|---|---|---|\n")
 	for _, part := range parts {
 		for _, row := range r.Rows {
 			if row.Part != part {
 				continue
 			}
 			result := "**" + row.withUnit(Figure(row.Value)) + "**"
-			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.What, result, row.Spread, row.Note)
+			fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", row.What, result, row.Interval, row.Note)
 		}
 	}
-	return b.String() + r.peers(parts)
+	return b.String() + r.peers(parts) + r.noise(parts)
 }
 
 // image returns a paragraph with the section's chart, or "".

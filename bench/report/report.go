@@ -5,8 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"math"
-	"slices"
+	"strconv"
 	"time"
 
 	"weir/bench/load"
@@ -26,6 +25,7 @@ type Report struct {
 	Faults  []string  `json:"faults,omitempty"` // that belong to no single run
 
 	Peers    map[string][]string `json:"peers,omitempty"` // names with versions, by part
+	Noise    map[string]Noise    `json:"noise,omitempty"` // by part
 	Sections []Section           `json:"sections,omitempty"`
 }
 
@@ -47,12 +47,12 @@ type Section struct {
 
 // Row is one figure.
 type Row struct {
-	Part   string  `json:"part"` // of the comparison
-	What   string  `json:"what"`
-	Value  float64 `json:"value"`
-	Unit   string  `json:"unit"`
-	Spread string  `json:"spread,omitempty"`
-	Note   string  `json:"note,omitempty"`
+	Part     string  `json:"part"` // of the comparison
+	What     string  `json:"what"`
+	Value    float64 `json:"value"`
+	Unit     string  `json:"unit"`
+	Interval string  `json:"spread,omitempty"` // of 95 % confidence
+	Note     string  `json:"note,omitempty"`
 }
 
 // Run is one of the runs behind a figure.
@@ -61,48 +61,40 @@ type Run struct {
 	Result *load.Result `json:"result"`
 }
 
+// AddRun records a run, without its single latencies.
+func (r *Report) AddRun(of string, result *load.Result) {
+	kept := *result
+	kept.Latencies = nil
+	r.Runs = append(r.Runs, Run{Of: of, Result: &kept})
+}
+
 // Times is the unit of a ratio.
 const Times = "×"
 
-// Ratio returns a row for pairs of measurements: the median of a/b.
-func Ratio(what string, a, b []float64) Row {
-	ratios := make([]float64, len(a))
-	for i := range a {
-		if b[i] != 0 { // 0 if the server never answered, which is a fault of the run
-			ratios[i] = a[i] / b[i]
-		}
-	}
-	return Row{
-		What: what, Value: Median(ratios), Unit: Times,
-		Spread: fmt.Sprintf("%.2f–%.2f", slices.Min(ratios), slices.Max(ratios)),
-		Note:   fmt.Sprintf("%s against %s", Figure(Median(a)), Figure(Median(b))),
-	}
-}
-
-// Absolute returns a row for repeated measurements of one subject.
-func Absolute(what, unit string, values []float64) Row {
-	return Row{What: what, Value: Median(values), Unit: unit, Spread: Figure(slices.Min(values)) + "–" + Figure(slices.Max(values))}
-}
-
-// Median returns the median, for an even number the upper one.
-func Median(of []float64) float64 {
-	of = slices.Sorted(slices.Values(of))
-	return of[len(of)/2]
-}
-
-// Figure formats a number with three significant digits, or without decimals.
+// Figure formats a number with two significant digits.
 func Figure(v float64) string {
+	rounded, _ := strconv.ParseFloat(fmt.Sprintf("%.2g", v), 64)
 	switch {
-	case v >= 10_000:
-		return Count(uint64(v))
-	case math.Abs(v) >= 100:
-		return fmt.Sprintf("%.0f", v)
+	case v == 0:
+		return "0"
+	case v < 0:
+		return "-" + Figure(-v)
+	case rounded >= 10:
+		return Count(uint64(rounded))
 	}
-	return fmt.Sprintf("%.3g", v)
+	return fmt.Sprintf("%#.2g", v)
 }
 
 // Count formats a whole number with commas between the thousands.
 func Count(n uint64) string { return english.Number(int64(n)) }
+
+// Aside returns the interval in parentheses after a space, or "" if there is none.
+func (r Row) Aside() string {
+	if r.Interval == "" {
+		return ""
+	}
+	return " (" + r.Interval + ")"
+}
 
 func (r Row) withUnit(number string) string {
 	if r.Unit == Times {

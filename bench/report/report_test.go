@@ -12,7 +12,7 @@ import (
 )
 
 func sample() *Report {
-	ratio := Ratio("calls", []float64{10, 30, 20}, []float64{20, 20, 20})
+	ratio := Ratio("calls", Mean(10, 30, 20), Mean(20, 60, 40))
 	ratio.Part = "go"
 	return &Report{
 		Date: time.Date(2026, 12, 7, 0, 0, 0, 0, time.UTC), Machine: "m", Command: "bench/run", Took: "1s",
@@ -26,9 +26,9 @@ func sample() *Report {
 }
 
 const (
-	head      = "| what | result | spread | medians |\n|---|---|---|---|\n"
-	goRows    = "| calls | **1×** | 0.50–1.50 | 20 against 20 |\n"
-	tableRows = "| bytes | **27.1 B** |  |  |\n| time | **1,012,345 ns** |  |  |\n"
+	head      = "| what | result | 95 % interval | figures |\n|---|---|---|---|\n"
+	goRows    = "| calls | **0.50×** | 0.50–0.50 | 20 against 40 |\n"
+	tableRows = "| bytes | **27 B** |  |  |\n| time | **1,000,000 ns** |  |  |\n"
 	summary   = "`bench/run`, 2026-12-07, m. It took 1s.\n" +
 		"All 1 runs were verified: every call answered, and none refused or admitted against its limit.\n"
 )

@@ -7,7 +7,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -29,10 +28,6 @@ func (s state) nanoseconds(keys uint64, takes int) float64 {
 		s.take(&c, begin)
 	}
 	return float64(time.Since(began).Nanoseconds()) / float64(takes)
-}
-
-func spread(of []float64) string {
-	return fmt.Sprintf("%.3g–%.3g", slices.Min(of), slices.Max(of))
 }
 
 // memory fills a node and measures its memory.
@@ -110,7 +105,7 @@ func status(name string) int64 {
 func growth(of size) []report.Row {
 	keys := of.keys
 	const few = 1000
-	var ratios, longest, grown, percentile, percentileGrown []float64
+	var longest, grown, percentile, percentileGrown []float64
 	for range rounds {
 		table := newTables()
 		rule := ruleOf(1_000_000, leaky.MaxWindow)
@@ -128,14 +123,11 @@ func growth(of size) []report.Row {
 		})
 		longest, grown = append(longest, a.longest()), append(grown, b.longest())
 		percentile, percentileGrown = append(percentile, a.at(0.9999)), append(percentileGrown, b.at(0.9999))
-		ratios = append(ratios, a.longest()/b.longest())
 	}
-	return []report.Row{{
-		What:  fmt.Sprintf("longest decision while the tables grow to %s keys, against grown tables (µs)", report.Count(keys)),
-		Value: report.Median(ratios), Unit: report.Times, Spread: spread(ratios),
-		Note: fmt.Sprintf("%.0f against %.0f; p99.99: %.1f against %.1f",
-			report.Median(longest), report.Median(grown), report.Median(percentile), report.Median(percentileGrown)),
-	}}
+	what := fmt.Sprintf("longest decision while the tables grow to %s keys, against grown tables (µs)", report.Count(keys))
+	row := report.Ratio(what, report.Mean(longest...), report.Mean(grown...))
+	row.Note += "; mean p99.99: " + report.Ratio("", report.Mean(percentile...), report.Mean(percentileGrown...)).Note
+	return []report.Row{row}
 }
 
 // count takes from each key once.
@@ -242,9 +234,7 @@ func sizes(of size) (figures []report.Row) {
 		for range rounds {
 			took = append(took, table.nanoseconds(n, int(min(keys, 2_000_000))))
 		}
-		figures = append(figures, report.Row{
-			What: fmt.Sprintf("one decision among %s keys", report.Count(n)), Value: report.Median(took), Unit: "ns", Spread: spread(took),
-		})
+		figures = append(figures, report.Absolute(fmt.Sprintf("one decision among %s keys", report.Count(n)), "ns", report.Mean(took...)))
 	}
 	return figures
 }
