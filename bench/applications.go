@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"weir/bench/internal/turns"
 	"weir/bench/load"
 	"weir/bench/report"
@@ -117,7 +119,7 @@ func (c *comparison) startLimiters(l *lineUp, a application) error {
 }
 
 // siteWarmup is the number of rounds in which applications compile their code, and meet their callers.
-const siteWarmup = 4
+const siteWarmup = 3
 
 func (c *comparison) compareApplication(a application) (rows string, _ error) {
 	l := &lineUp{control: &site{limiter: "none", servers: new(target)}}
@@ -133,16 +135,18 @@ func (c *comparison) compareApplication(a application) (rows string, _ error) {
 	if _, err := c.loadInTurn(siteWarmup, customersOfSite, l.all()); err != nil {
 		return "", err
 	}
-	served, err := c.loadInTurn(c.usual.Rounds*3/2, customersOfSite, l.all())
+	served, err := c.loadInTurn(c.usual.Rounds, customersOfSite, l.all())
 	if err != nil {
 		return "", err
 	}
+	var checks errgroup.Group
 	for _, s := range l.limited() {
-		if err := errors.Join(s.verify(c.countedFor(s, a.limit)), s.exhaust(c.ctx, a.limit)); err != nil {
-			return "", err
-		}
+		checks.Go(func() error { return errors.Join(s.verify(c.countedFor(s, a.limit)), s.exhaust(c.ctx, a.limit)) })
 	}
-	refused, err := c.loadInTurn((c.usual.Rounds+1)/2, abuserOfSite, l.limited())
+	if err := checks.Wait(); err != nil {
+		return "", err
+	}
+	refused, err := c.loadInTurn(min(c.usual.Rounds, 5), abuserOfSite, l.limited())
 	if err != nil {
 		return "", err
 	}
@@ -169,11 +173,12 @@ func (l *lineUp) rows(served, refused siteResults) (rows string) {
 	return rows
 }
 
-// loadInTurn lets the sites take turns.
+// loadInTurn lets the sites take turns. These are longer than usual, because a request can wait for 100 ms.
 func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites []*site) (siteResults, error) {
+	turn := turns.Schedule{Warmup: 3 * c.usual.Warmup, Length: 2 * c.usual.Length}
 	var sides []turns.Side
 	for _, s := range sites {
-		sides = append(sides, turns.Side{CPU: s.servers.cpu, Run: func() (*load.Result, error) { return s.load(c.ctx, callers, c.usual) }})
+		sides = append(sides, turns.Side{CPU: s.servers.cpu, Run: func() (*load.Result, error) { return s.load(c.ctx, callers, turn) }})
 	}
 	all, err := turns.Take(c.ctx, rounds, sides...)
 	if err != nil {
