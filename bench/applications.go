@@ -178,6 +178,7 @@ func (c *comparison) loadInTurn(rounds int, callers siteCallers, sites []*site) 
 	turn := turns.Schedule{Warmup: 3 * c.usual.Warmup, Length: 2 * c.usual.Length}
 	var sides []turns.Side
 	for _, s := range sites {
+		s.callers.Close() // a worker that started late has none of the earlier connections
 		sides = append(sides, turns.Side{CPU: s.servers.cpu, Run: func() (*load.Result, error) { return s.load(c.ctx, callers, turn) }})
 	}
 	all, err := turns.Take(c.ctx, rounds, sides...)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -120,14 +121,17 @@ func (s *site) exhaust(ctx context.Context, limit int64) error {
 
 // load takes one turn. The CPU time in its result is the application's.
 func (s *site) load(ctx context.Context, callers siteCallers, turn turns.Schedule) (*load.Result, error) {
+	before, errBefore := s.process.CPUWithChildren()
 	r, err := load.Run(ctx, load.Config{
-		Dial: s.callers.Dial, Connections: connections, Batch: 1, CPU: s.process.CPUWithChildren,
+		Dial: s.callers.Dial, Connections: connections, Batch: 1,
 		Spread: load.Uniform, First: callers.first, Keys: callers.last - callers.first + 1, Seed: rand.Uint64(),
 		Warmup: turn.Warmup, Duration: turn.Length,
 	})
-	if err != nil {
+	after, errAfter := s.process.CPUWithChildren()
+	if err := errors.Join(errBefore, err, errAfter); err != nil {
 		return nil, err
 	}
+	r.ServerCPU = float64((after - before).Microseconds()) / float64(max(r.Admitted+r.Refused, 1))
 	wrong := r.Refused
 	if callers.refused {
 		wrong = r.Admitted

@@ -84,7 +84,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	}
 	c.usual = f.schedule(16)
 	c.long = f.schedule(80)
-	c.duration = cmp.Or(f.Duration, c.duration)
+	c.duration = max(f.Duration, c.duration)
 	if c.policy, err = c.writePolicy([]byte(policyText)); err != nil {
 		return err
 	}

@@ -29,7 +29,7 @@ type compareFlags struct {
 	Baseline   string        `help:"Compare with this other build of weir, instead of the peers." placeholder:"PATH"`
 	Loads      []string      `enum:"idle,900,new-callers,64,512,600,new-orgs" help:"Compare with peers or the baseline only under these loads: ${enum}." placeholder:"LOAD"`
 	Pairs      uint8         `help:"Turns of each side, instead of 16, or 80 for the README's table." placeholder:"N"`
-	Duration   time.Duration `help:"Length of a turn, instead of 250ms. Longer runs are multiples of it." placeholder:"TIME"`
+	Duration   time.Duration `help:"Length of a turn, instead of 250ms. With long turns, lower --pairs." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
 	Flood floodFlags `embed:"" group:"The parts flood, failover and proxies"`

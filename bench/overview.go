@@ -53,7 +53,7 @@ func overviewOf(results string) string {
 		table += fmt.Sprintf("| %s | %s | %s |\n", h.peer,
 			outcomesOf(results, h.throughput, "won", "**lost**"), outcomesOf(results, h.latency, "**lost**", "won"))
 	}
-	return table + noiseCaveat(results, namesOf(pageParts())...)
+	return table + noiseCaveat(results, append(namesOf(pageParts()), "envoy")...)
 }
 
 // noiseCaveat returns a paragraph that names those of the parts that a page labels as too noisy, or "".

@@ -147,6 +147,9 @@ func (p *pairing) once(what string, run client.Run) error {
 
 // runInTurn lets clients take turns at a run.
 func (p *pairing) runInTurn(schedule turns.Schedule, clients []*apiClient, what string, run client.Run) (turns.Results, error) {
+	if run.AtOnce > connections {
+		schedule.Warmup *= 3 // it must outlast the first calls, which all start together
+	}
 	var subjects []subject
 	for _, a := range clients {
 		subjects = append(subjects, a.subject(what, search, run))
