@@ -48,8 +48,8 @@ routes: {"*": [user]}
 response: {headers: always}
 `
 
-const applicationsHeader = `| application | its usual limiter | requests/s, weir ÷ that | 95 % interval | requests/s: no limiter; weir; that ` +
-	`| CPU µs that each adds to the application: weir; that | a refused caller: requests/s, weir ÷ that |
+const applicationsHeader = `| application | its usual limiter | requests/s, weir ÷ that | 95 % interval ` +
+	`| requests/s: no limiter; weir; that | CPU µs that each adds to the application: weir; that | a refused caller: requests/s, weir ÷ that |
 |---|---|---|---|---|---|---|
 `
 

@@ -70,7 +70,8 @@ func TestNineteenOfTwentyIntervalsHoldTheTrueRatio(t *testing.T) {
 
 func TestFigureHasTwoSignificantDigits(t *testing.T) {
 	for v, want := range map[float64]string{
-		0: "0", 0.0456: "0.046", 0.5: "0.50", 0.996: "1.0", 1.37: "1.4", 9.96: "10", 584: "580", 5788: "5,800", 19_264: "19,000", -123: "-120",
+		0: "0", 0.0456: "0.046", 0.5: "0.50", 0.996: "1.0", 1.37: "1.4", 9.96: "10",
+		584: "580", 5788: "5,800", 19_264: "19,000", -123: "-120",
 	} {
 		if got := Figure(v); got != want {
 			t.Errorf("%v: got %q, want %q", v, got, want)
