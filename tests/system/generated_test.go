@@ -3,14 +3,11 @@
 package system
 
 import (
-	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/internal/testkit/nodetest"
 )
@@ -103,22 +100,4 @@ func generatorCommands(t *testing.T) (commands []string) {
 		}
 	}
 	return commands
-}
-
-// shell runs a command in a folder, and returns its output.
-func shell(t *testing.T, folder, command string) string {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute) // the first run downloads and compiles
-	defer cancel()
-	cmd := exec.CommandContext(ctx, "sh", "-c", command)
-	cmd.Dir = folder
-	cmd.Env = append(cmd.Environ(), "GOFLAGS=-trimpath") // shares the build cache with other folders
-	cmd.WaitDelay = 10 * time.Second
-	var errors strings.Builder
-	cmd.Stderr = &errors
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s%s", command, err, out, errors.String())
-	}
-	return string(out)
 }
