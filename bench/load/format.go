@@ -66,11 +66,11 @@ func (f *Format) prepare(host string, batch int) (*prepared, error) {
 	}
 	p := new(prepared)
 	path := p.expand(f.Path, len(f.Method)+1)
-	if batch > 1 && len(p.ends) > 0 {
-		return nil, errors.New("a path with a key asks for one decision at a time")
-	}
 	head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: %s\r\n", f.Method, path, host)
 	head += p.expand(f.Headers, len(head))
+	if batch > 1 && len(p.ends) > 0 {
+		return nil, errors.New("a header or a path with a key asks for one decision at a time")
+	}
 	// The length of the body does not depend on where it begins.
 	length := len(new(prepared).expand(body, 0))
 	p.text = fmt.Appendf(nil, "%sContent-Length: %d\r\n\r\n", head, length)
