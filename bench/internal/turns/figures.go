@@ -34,7 +34,7 @@ func ClientCPU(side []*load.Result) report.Sample {
 // P50 is the median latency in microseconds. The turns must have kept their latencies.
 func P50(side []*load.Result) report.Sample { return percentileOf(side, 50) }
 
-// P99 is like [P50], for the 99th percentile.
+// P99 is the 99th percentile of the same latencies.
 func P99(side []*load.Result) report.Sample { return percentileOf(side, 99) }
 
 func meanOf(side []*load.Result, read func(*load.Result) (value, weight float64)) report.Sample {

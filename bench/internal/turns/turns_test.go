@@ -53,10 +53,10 @@ func TestTurnEndsWhenItsServersRest(t *testing.T) {
 
 func TestFiguresAreThoseOfAllTurnsTogether(t *testing.T) {
 	side := []*load.Result{
-		{Calls: 30, Seconds: 1, DecisionsPerSecond: 30, ServerCPU: 10, ClientCPU: 1, Latencies: []float64{1, 2, 3, 4}},
+		{Calls: 30, Seconds: 1, DecisionsPerSecond: 30, ServerCPU: 10, ClientCPU: 1, Latencies: []float64{1, 2, 5, 6}},
 		{Calls: 10, Seconds: 4, DecisionsPerSecond: 2.5, ServerCPU: 50, ClientCPU: 9, Latencies: []float64{90}},
 	}
-	for want, figure := range map[float64]Figure{8: Decisions, 20: ServerCPU, 3: ClientCPU, 90: P99} {
+	for want, figure := range map[float64]Figure{8: Decisions, 20: ServerCPU, 3: ClientCPU, 5: P50, 90: P99} {
 		if got := figure(side).Value(); got != want {
 			t.Errorf("got %v, want %v", got, want)
 		}
