@@ -35,7 +35,7 @@ func (c *comparison) kinds() error {
 		defer clients[i].stop()
 	}
 	through := func(i int, r route) subject {
-		first := c.newKeys() // for all its turns, or these would have little but first requests
+		first := c.newKeys() // all turns share these keys, so that most callers are known
 		run := client.Run{First: first, Accounts: c.keys / 4, FirstOrg: first, Orgs: c.keys / 100, AtOnce: connections}
 		return clients[i].subject(r.name, r, run)
 	}
