@@ -36,4 +36,18 @@
 //
 // The disk, the replicated records and backups are packages under internal/. parts.go has what they may
 // use of a Cluster, and forward.go their exported names.
+//
+// # Costs
+//
+// No node owns more than 1.25 times its share of the partitions. Each node sends 20 heartbeats a second to each other
+// node, so with 50 nodes, allow each 80 kB/s besides the traffic of its requests:
+//
+//	WEIR_TEST_EFFORT=full go test -v -run TestGrowth ./cluster -growth.nodes 50 -timeout 20m
+//
+// A batch waits for its slowest holder. Without billing days, all reported customers begin a period at the same
+// instant, and every node gets each name. If a node is unheard for 100 ms, the others keep a journal of their counters,
+// and copy it to the replicas for ten seconds.
+//
+// An exhausted window without costs or wait hardly needs its holder: each node repeats the refusal from memory for up
+// to a tenth of a second. Other kinds always ask the holder.
 package cluster

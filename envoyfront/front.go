@@ -3,6 +3,10 @@
 // It only translates: a call becomes descriptors (request.go), the limiter decides them, and the
 // decision becomes the response (response.go). Where the protocol is silent, the front follows
 // envoyproxy/ratelimit. docs/envoy.md lists the differences.
+//
+// A node waits for others for three quarters of the gateway's deadline at most, and then on_unreachable decides. With
+// its default, while a node hangs, each other node may admit the whole limit for 0.15 seconds, and charges of that time
+// may be lost. A call that a gateway retries, or that a node stops waiting for, may count twice.
 package envoyfront
 
 import (

@@ -11,6 +11,18 @@ import (
 	"weir/policy"
 )
 
+// The hits of a call determine its action:
+//
+//	the call has                    action                             OVER_LIMIT if
+//	hits_addend, 1 if 0 or absent   take                               the hits do not fit
+//	1 in a descriptor               take                               the hit does not fit
+//	more in a descriptor            charge, even if it is refused      the bucket ends beyond its limit
+//	0 in a descriptor               none                               the bucket is beyond its limit
+//	is_negative_hits                refund                             never
+//
+// A descriptor matches only a rule of its own depth. At each level a key with its value beats the first matching
+// wildcard, and that beats the key alone. Without a match, or in an unknown domain, the status is OK without a limit.
+
 // weir differs from envoyproxy/ratelimit in five rare cases:
 //
 //   - A ban also refuses a call with 0 hits, so a gateway that asks with 0 hits admits no banned client.

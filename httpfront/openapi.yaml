@@ -24,11 +24,17 @@ info:
     also be sent as an integer. On the API port, a field's empty object may be `[]`, and its empty list `{}`. Empty `buckets` beside
     `route` or `path`, and an empty `undo` outside a refund, count as left out.
 
+    **Some texts in an error's `detail` never change,** because clients match them. `this node is not ready to decide`, `too many
+    connections`, `too many long bodies at once` and `the request did not arrive in time` say that the call was not processed, so even
+    a charge can go to another node. `unknown member`, and the ending `upgrade it first`, say that a node is too old for a field or a
+    feature.
+
     **A policy can add credentials, and choose the headers, status and body of its responses.** A node with such a policy serves this
     document with open types for them. So generate clients from a node that runs your policy.
 
     **For Java, openapi-generator needs two options.** Without `--model-name-mappings Override=CustomerOverride`, the client does not
     compile. Without `--additional-properties containerDefaultToNull=true`, it sends empty `costs`, with which a refund returns nothing.
+    That client cannot read a limit above 2,147,483,647.
 
     **Changes by operators are logged with their author,** and `/v1/history` lists those of a customer. The author is the name of the
     token, or else the query parameter `by`, such as `?by=anna`, or else the address of the client. On the API port, a reset, refund or
@@ -205,6 +211,8 @@ paths:
 
         Some rules count the outcome of a request: send `take` before it, and `succeed` or `fail` afterwards.
 
+        If callers compete for the last unit of a rule, one gets it, and weir at once refunds what the others took from other rules.
+
         The body can be a list of 1 to 1000 such bodies. The answer is then a list in the same order. weir works on them at the same
         time, as if each had a call of its own. An invalid body gets an `error` in its place.
 
@@ -309,6 +317,10 @@ paths:
         - A check with `hold` takes one slot, and a `cost` above 1 is an error. A refused call keeps no slot, even in
           mode `each`.
         - The policy's `on_unreachable` and `on_full` apply here, too. Blocks and `bypass_flag` do not.
+
+        Mode `all` without a common `group` needs up to five round trips. If one bucket refuses after others were taken, weir refunds
+        those at once; until then, they may have refused other callers. If a node fails or is slow during such a call, units taken
+        there may stay spent, and `degraded` does not always show this.
       security: [token: [decide]]
       requestBody:
         required: true
@@ -386,6 +398,9 @@ paths:
       description: |-
         For nginx (`auth_request`), Caddy (`forward_auth`) and Traefik (ForwardAuth), before they pass on a request. Any method works.
         Only nodes with `--forward-auth` serve it.
+
+        Call it without a trailing slash, or every request counts as one for `/`. Buckets with a condition or `keyed_by: email` are not
+        counted.
 
         For an allowed request the answer has the headers to send to the client. Otherwise it is the refusal itself, or a 400 if weir
         cannot decide about the request. A policy can choose other headers, and any status from 400 to 599.
@@ -1125,6 +1140,8 @@ paths:
         as it arrives: it adds what it lacks, and undoes no later change. So the call can be repeated after an error.
 
         With the header `Prefer: processing`, the node sends the interim status 102 every five seconds, as long as it advances.
+
+        Run one restore at a time. A node refuses a second one only if it reaches the node that runs the first.
       parameters:
         - {name: confirm, in: query, description: The `id` in the answer to the check., schema: {type: string}}
         - {name: by, in: query, description: The author. By default the address of the client., schema: {type: string, maxLength: 64}}
@@ -2171,6 +2188,17 @@ components:
 
         `charge`, `refund` and `reset` are allowed, and show what a `peek` of one unit would show afterwards. Never repeat a `charge` or a `refund` that
         a node may have received.
+
+        A `take` with a cost of 0 always fits, even in debt; only a ban or a block refuses it. A `peek` reports the longest wait if
+        several buckets refuse. It starts no penalty, so a take may get a longer wait, and a key that occurs twice in mode `each` gets
+        the same answer twice. While the limit is 0, `charge` and `refund` do nothing.
+
+        weir does not know which units a `refund` means: if a reservation has drained already, its refund returns units of later
+        requests. Other nodes may go on refusing for 0.1 seconds after a `refund` or `reset` of a bucket that counts requests.
+
+        A `charge` or `refund` that is lost in a failure has a `degraded` answer. A bucket whose state is unknown is then missing from
+        `buckets`, or has `remaining` 0 in `checks`. A full node loses a charge to a new bucket; its answer is `degraded`, too, but
+        shows the charge.
       type: string
       enum: [take, peek, charge, refund, reset, release, renew]
 
@@ -2361,7 +2389,9 @@ components:
           RateLimit-Reset: *number
 
     Buckets:
-      description: The results of the buckets, in order, up to the first refusal.
+      description: |-
+        The results of the buckets, in order, up to the first refusal. Ignore their `reset_after` under a ban, and in the answer to a
+        `reserved_at`, whose period may have ended.
       type: array
       items: {$ref: '#/components/schemas/Bucket'}
 
@@ -2381,7 +2411,9 @@ components:
         debt: {$ref: '#/components/schemas/Debt'}
         used: {$ref: '#/components/schemas/Used'}
         never:
-          description: 'Only present as `true`: the cost is above the limit, so waiting does not help.'
+          description: |-
+            Only present as `true`: the cost is above the limit, so waiting does not help, and `retry_after` is 0. Headers and body
+            still ask the caller to wait for as long as a full bucket takes to drain, or until the period ends.
           type: boolean
           x-const: true
         assumed:

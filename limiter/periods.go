@@ -32,6 +32,17 @@ import (
 	"weir/policy"
 )
 
+// The node that receives a request chooses the period by its own clock. If the clocks of two nodes differ by a second,
+// the old and the new period are both open for that second, each with its own limit. A node whose clock is set into
+// another period counts in that period, from 0 if its count has expired, which takes at least a minute after the
+// period's end.
+//
+// Without report or an override, a customer whose billing day changes begins at 0, unless both days end the month
+// together, as 30 and 31 in February.
+//
+// In a network split, nodes cannot agree on a customer's period. If the two sides then get different billing days for
+// the customer, the day that was chosen first wins when they reunite, and what the other side has counted is forgotten.
+
 // resolvePeriods directs each check that has a period to the counter of the period in which it counts. It returns the
 // items that it has resolved: all, or those before one whose period depends on what they do.
 func (l *Limiter) resolvePeriods(ctx context.Context, p *engine.InForce, items []*Item) []*Item {

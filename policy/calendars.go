@@ -9,6 +9,17 @@ import (
 	"weir/internal/counting/kinds"
 )
 
+// After an edit of a calendar, all nodes count by the new one, even those that still have the old file, and snapshots
+// keep the edit. A node that was cut off catches up within seconds, but drops what it has counted in another period
+// meanwhile. A node that starts with the earlier calendar logs a warning, and follows the others.
+//
+// The running period ends at the new calendar's next boundary. If a month in UTC gets the zone Europe/Berlin on 31
+// January at 23:30 UTC, that is on 28 February, because February has begun in Berlin.
+//
+// If an edit cuts January short, a report or an override's calendar that is added before 1 February can mistake it for
+// the customer's running period, and continue its count. A reported count stays for the usual length of one period,
+// from the former end or from the new one. So a January that now ends on 15 February may be gone on 4 March.
+
 // Two rare edits of a calendar:
 //
 //   - The calendar belongs to the bucket's name. If you change the key as well, the counts under the former key also

@@ -21,5 +21,103 @@
 // lacks the route. Methods return it whatever WhenAway says: otherwise a typing error in
 // the API would switch its limits off.
 //
-// The package imports only the standard library, so you can copy its folder.
+// # The module
+//
+// The package imports only the standard library. So to keep your own versions of the modules that
+// you share with weir, copy its folder into your project, without its tests and subfolders, and
+// import the copy.
+//
+// The module has no public address. To build without a clone beside your project, run go mod
+// vendor. Or push weir to your git server, list the server in GOPRIVATE, and use
+// -replace=weir=git.example.com/tools/weir.git@main.
+//
+// The remaining sections also hold for the clients for JavaScript and Python.
+//
+// # Batches and retries
+//
+//   - If the nodes are 1 ms or more away, waiting for the calls under way would take too long. Up
+//     to 64 requests then get calls of their own.
+//   - If the client has only one address, a load balancer may be behind it. So the client tries a
+//     failed call there once more, on a connection that has just answered, or else on a new one.
+//   - A load balancer without healthy nodes may answer 404. If weir has answered the same path at
+//     that address before, the client treats the 404 as a failure of the node.
+//   - Beside a primary, a wrong address of another node would show only in a failure. So the client
+//     checks once a minute that it can reach the others, and logs one warning for each that it
+//     cannot.
+//   - The client ignores HTTP_PROXY.
+//
+// # Hung nodes
+//
+// A test call goes to /v1/check and counts nothing. It may last as long as the client's timeout, so
+// a timeout above one second slows the recovery. While another node is healthy, only a test call
+// can bring a hung node back into use, even a primary.
+//
+// After three timeouts in a row, the client stops waiting for hung nodes. Calls that time out
+// together are one timeout, so a short stall does not turn the limits off. Time in which the
+// client's own process was stopped or busy does not count. These calls still try the nodes, and
+// wait:
+//
+//   - Charges, refunds and resets, and calls that renew or release a slot, because they would be
+//     lost otherwise.
+//   - A request for each address every 30 seconds, in case only the test calls time out.
+//   - A request for each address every second, if test calls fail within half the timeout, because
+//     they then say nothing about a hang. So let your proxy forward /v1/check, and let your own
+//     transport work outside a request. If the tests get a 5xx or no answer at all, each further
+//     address adds three timeouts to that second.
+//   - The first request after 1.5 seconds without any, because an idle client sends no test calls.
+//     Every request therefore waits in a worker that serves one at a time, and takes longer than
+//     that for each.
+//   - A request about every three seconds, if nothing can run in the background, as in a serverless
+//     function that is frozen between requests. The client may then need that long for each address
+//     to notice a node's return.
+//
+// # Slow nodes
+//
+// An answer is late if it takes 50 ms more than four of the client's quickest round trips to any
+// node, so distance alone makes no node slow. Calls that were under way together count as one, and
+// a late batch does not count. Only requests show whether the other nodes answer sooner than a slow
+// primary. If they do not, finding out costs one or two requests a hop every five seconds.
+//
+// # DNS
+//
+// If a lookup fails or takes over 50 ms, the client logs one line, and connects to the addresses
+// that the name last had, for up to a day. If it cannot connect to them, it waits for the lookup.
+// With a transport of your own, each new connection needs DNS.
+//
+// The answer "no such name" can come from a failing resolver, but the name may also be gone, and
+// its address given to another server. So after that answer, the client drops an address once
+// another server answers there, or weir has not answered there for two minutes.
+//
+// # The log
+//
+// A wrong address or certificate gets an error that says how to fix it. Outages of less than a
+// second are summed up, in at most one line every ten seconds. A refund that names a bucket with
+// nothing to refund is logged once for that bucket. It need not be a mistake: the bucket may be
+// optional, or exempt this caller.
+//
+// # IDs
+//
+// All middleware turns an account or a param into the same string, so services in different
+// languages share a count. A number, a UUID or an ObjectId counts as its text; in Go, pass
+// id.String() or id.Hex(). Bytes that are not UTF-8, or more than 256, count as their SHA-256 in
+// hex. Where weir finds the route by the path, languages count such values apart. Except in a JWT,
+// Go then hashes only the text between ";", ".", ":" and "\", so that /two;%ff still counts as
+// /two.
+//
+// # Preflights
+//
+// A browser's preflight request that reaches the middleware might go on to a handler. So it counts
+// by the visitor's address, under the policy's OPTIONS route or "*". It passes uncounted if the
+// policy has no such route, or if a key of that route needs an account or a param. An OPTIONS
+// request with a body, with an account or without Origin is no preflight.
+//
+// # Several limits on one request
+//
+// If a request passes two limits that count the same caller in the same bucket, both count, because
+// the second may be a handler's sub-request. The client logs one warning that names the bucket.
+// Limits with other callers, params or buckets both count without a warning. In Go and JavaScript
+// that includes two routes that share only the global bucket, so give one of them {global: 0}.
+//
+// The middleware warns of a method that changes after the limit only if the override changes the
+// request itself, and not a copy.
 package weir

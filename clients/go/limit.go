@@ -37,6 +37,8 @@ type Options struct {
 	// Prepare may change the request to weir, for example to add Params, Costs or a customer's
 	// own Limits. Params is not nil, and empty values in it count as missing. If Prepare returns
 	// false, the request goes ahead without a decision.
+	//
+	// To have a request over the limit refused instead of delayed, set its CanWait to false.
 	Prepare func(*http.Request, *Request) bool
 
 	// RevokeSession revokes the token of a request whose session the global limit has refused.
@@ -77,6 +79,8 @@ type Options struct {
 //
 // A request keeps its slots in concurrency limits until next returns or panics, even if its client
 // disconnects, and while a hijacked connection is open. The response ends only after their release.
+//
+// The handler gets a copy of the request. Outer middleware sees its changes, as of Form, once the handler has returned.
 func (c *Client) Limit(next http.Handler, options Options) http.Handler {
 	return &middleware{options, c, next}
 }

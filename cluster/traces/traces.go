@@ -7,6 +7,10 @@
 //
 // All methods work on a nil Tracer and a nil Span, so callers need not know whether tracing
 // is on.
+//
+// If the collector is too slow, a node drops spans without a message; the log reports only failed exports. The binary
+// retries exports, and follows OpenTelemetry's variables for compression and client certificates. An embedded node does
+// neither.
 package traces
 
 import (

@@ -36,10 +36,10 @@ type serveFlags struct {
 	JoinTimeout    time.Duration `help:"If no seed answers for this long, serve alone and keep trying." default:"10s" placeholder:"DURATION" group:"Cluster:"`
 	Expect         int           `help:"Do not decide before this node sees this many members, itself included; 2 is right for three nodes." default:"1" placeholder:"N" group:"Cluster:"`
 	Cluster        string        `help:"Label of the cluster; nodes with different labels never form one cluster." default:"weir" placeholder:"LABEL" group:"Cluster:"`
-	ForwardTimeout time.Duration `help:"How long to wait for a silent node before its replica is asked." default:"100ms" placeholder:"DURATION" group:"Cluster:"`
+	ForwardTimeout time.Duration `help:"How long to wait for a silent node before its replica is asked; at least 1ms." default:"100ms" placeholder:"DURATION" group:"Cluster:"`
 	Replicas       int           `help:"Replicas of each partition: 0 or 1." default:"1" enum:"1,0" placeholder:"N" group:"Cluster:"`
 
-	AvailabilityZone string `help:"Zone of this node, such as eu-west-1a; the replicas of its partitions go to other zones." placeholder:"NAME" group:"Cluster:"`
+	AvailabilityZone string `help:"Zone of this node, such as eu-west-1a, in up to 63 letters, digits, -, _ and .; the replicas of its partitions go to other zones." placeholder:"NAME" group:"Cluster:"`
 
 	Primary string `help:"Node that holds all counts while it is active; the same on every node." placeholder:"NAME" group:"Cluster:"`
 
@@ -69,7 +69,7 @@ type serveFlags struct {
 	ShowAccounts bool `help:"Name accounts in weir top, weir why and the status page. They stay in memory for ten minutes, and out of logs and metrics." group:"Protection:"`
 
 	DrainDelay   time.Duration `help:"How long to stay unready before leaving, so that load balancers notice." default:"0s" placeholder:"DURATION" group:"Stopping:"`
-	DrainTimeout time.Duration `help:"Time limit for the whole stop, including the delay." default:"20s" placeholder:"DURATION" group:"Stopping:"`
+	DrainTimeout time.Duration `help:"Time limit for the whole stop, including the delay, and at least a second more." default:"20s" placeholder:"DURATION" group:"Stopping:"`
 
 	LogFormat string     `help:"text or json." enum:"text,json" default:"text" placeholder:"FORMAT" group:"Log, on standard error:"`
 	LogLevel  slog.Level `help:"debug, info, warn or error." default:"info" placeholder:"LEVEL" group:"Log, on standard error:"`

@@ -92,6 +92,9 @@ func losses(reported map[string]cluster.MemberStatus) []overview.Fault {
 }
 
 // headroomNotes returns a note if some member cannot tell now whether it has the fault [faults.NoHeadroom].
+//
+// A node has that fault if the stop of one other node would take it to nine tenths of a bound. The fault neither begins
+// nor ends while partitions move or a member is missing. A node that keeps all counts, or none, never has it.
 func headroomNotes(reported map[string]cluster.MemberStatus) []overview.Note {
 	for _, status := range reported {
 		if status.HeadroomUnknown {

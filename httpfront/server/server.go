@@ -5,6 +5,24 @@
 // The API listener uses fasthttp, because HTTP costs more than a decision and net/http
 // would add half as much again. The admin listener uses net/http, because pprof and
 // Prometheus need it.
+//
+// # Bounds
+//
+//	what                                      at most                                 beyond it
+//	connections to the API port               16,384, or fewer with few files         503
+//	connections to the admin port             1,024, or a sixteenth of the files      503
+//	the headers of a request                  16 KiB                                  431
+//	its body                                  4 MiB; 32 MiB with chunks' framing      413
+//	all arriving bodies above 8 KiB           64 MiB                                  503, the longest first
+//	the time for a request to the API port    10 s                                    408
+//	the time to read its answer               10 s                                    the connection is closed
+//
+// A node reads 8 KiB of a body before it checks the token.
+//
+// Apart from health checks and the empty status page, the admin port answers only to known host names: the address
+// where it listens, the advertised address, that of the connection, the names in --admin-host, and, for tunnels,
+// localhost with the loopback addresses. It also refuses requests that a foreign web page could cause. So a wiki can
+// link to the status page, but not to /metrics.
 package server
 
 import (

@@ -6,6 +6,10 @@
 //
 // A take in two partitions needs two rounds, because a request that the first group refuses must not count in the
 // second, even for a moment. One round with a refund would be faster, but a lost refund would overcharge for good.
+//
+// Mode all and Envoy's calls need one round trip for all their partitions while each count is less than half full, and
+// its limit is at least 100 times the cost; otherwise three. Partitions with room for fewer than 100 requests are taken
+// one by one, so that the losers of a race leave the larger partitions alone. A request can then take five round trips.
 package txn
 
 import (

@@ -2,6 +2,14 @@
 //
 // traffic.go makes the requests, and preflight.go checks the nodes. Package load then sends each rate that steps.go
 // chooses, and ledger.go compares the answers with the limits and the cluster's counts.
+//
+// The test begins with 500 requests a second, and doubles the rate until the cluster misses the goal twice. Three more
+// steps close in on the highest rate that meets it. Latency counts from when a call was due. If the generator may have
+// caused a miss, and no call failed, the verdict is "Inconclusive".
+//
+// It leaves out routes with a count that real callers share, such as key: [route], unless they are named. With a
+// policy, it checks that no bucket has exceeded its limit, that quotas have counted the allowed units, and that all
+// slots are free again. It names each bucket that it could not compare, with the reason.
 package capacity
 
 import (

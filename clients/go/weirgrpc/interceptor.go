@@ -2,6 +2,11 @@
 //
 // A call's route is POST /package.Service/Method, and a stream is one request. Handlers get their permit
 // from [weir.PermitFrom]. docs/grpc.md has the codes of refusals, and the rules of refunds.
+//
+// Over bufconn, all calls without an account count as 127.0.0.1, and slog gets one warning.
+//
+// A refusal has the trailer grpc-retry-pushback-ms, so a client whose retry policy lists its code sleeps for the whole
+// wait. If that exceeds the call's deadline, or 24.8 days, the client gets the refusal at once.
 package weirgrpc
 
 import (

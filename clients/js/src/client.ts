@@ -68,6 +68,19 @@ const optionNames = ["nodes", "whenAway", "fallback", "token", "timeout", "maxCo
  * If no node answers, charges, refunds and resets of buckets always throw an {@link AwayError}. The client does not send a
  * charge or refund to a second node if the first may have processed it. So the buckets may or may not have changed; do not
  * repeat the call.
+ *
+ * All of weir's clients treat batches, hung and slow nodes, DNS and IDs alike; clients/go/doc.go has these rules. In JavaScript:
+ *
+ * - A process that is short of CPU time combines requests however far the nodes are. It takes no node for slow, and only avoids
+ *   one while calls pile up there.
+ * - The client ignores `HTTP_PROXY`, but the package global-agent sends its calls through the proxy.
+ * - Test calls for a hung node cannot run in Cloudflare Workers, or while your code blocks the event loop. A request then waits
+ *   for the node about every three seconds.
+ * - A program may have to wait for a test call before it ends: for its DNS lookup, or for up to one timeout if the call is still
+ *   connecting, or uses your own `fetch` or `dispatcher`.
+ * - In Cloudflare Workers, and in Deno with a list of allowed hosts, each new connection needs DNS. In Workers, the client does
+ *   not warn of nodes that it cannot reach beside a primary.
+ * - The client logs an error if you misspell an option.
  */
 export class Client extends DeprecatedClient {
   readonly #nodes: Nodes;

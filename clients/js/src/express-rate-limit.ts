@@ -14,6 +14,9 @@ export interface Hits {
 /**
  * A store for express-rate-limit: `rateLimit({ store: new WeirStore({ nodes }) })`. Each limiter needs its own. Without a limiter,
  * as in a script, `get`, `decrement` and `resetKey` apply to all limiters with the prefix.
+ *
+ * Limiters share their counts only if both prefix and window are the same. A window beyond 366 days is an error. In a script,
+ * `resetKey` reaches up to 16 different windows. Later calls for a key wait for its refund or reset, for `timeout` at most.
  */
 export class WeirStore {
   readonly prefix: string;

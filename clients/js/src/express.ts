@@ -72,6 +72,36 @@ export type Middleware<Request> = (req: Request, res: ExpressResponse | UpgradeS
  *
  * Put the middleware after your authentication. It also takes plain Node requests, such as those of `ws` and Socket.IO, which
  * Express never sees.
+ *
+ * Patterns:
+ *
+ * - With an optional parameter, as in `/a{/:id}`, the path `/a` counts as the route `/a` if the policy lists that, and otherwise
+ *   as `/a/:id`.
+ * - Parameters are strings. To give `7` and `07` one count, return the number from the option `params`.
+ * - A named wildcard, such as `/*object`, is a parameter, too. To count by the rest of a path, use one in place of `/*`.
+ * - In a list, `/a/*` does not match `/a`. To match both, write `/a{/*rest}`. If you mount a list under a path with a wildcard,
+ *   `GET /` in the list also matches paths that the list lacks.
+ *
+ * If a request passes a second limit that would ask the very same through the same client, that limit may reuse the permit,
+ * unless it is finished or refunded. But a second limit counts, and warns, if it looks like a handler's sub-request:
+ *
+ * - in Fastify, Koa and plain Node;
+ * - if a wrapper calls the limit in place of the router, as OpenTelemetry and Sentry do;
+ * - if several routers share one result of `limit()`, or if you call `limit()` during the request;
+ * - at a `use(limit())` after a route has passed the request on with `next()`.
+ *
+ * If a handler dispatches its own `req` and `res` again with the same URL, such sub-requests can share a permit, one at each
+ * limit. To count all parts of such a batch, make the limit when a part arrives: `use((req, res, next) => limit()(req, res,
+ * next))`. A router reads its bare mount path `/api` as `/api/`. That can be another route, so a limit outside the router and one
+ * inside both count it.
+ *
+ * The warning about a method that changes after the limit covers only `POST` requests.
+ *
+ * With express-ws, add the middleware with `app.use`. A socket that weir refuses is closed.
+ *
+ * A handler can still refund after `res.destroy(error)`, which `pipeline` calls when its source fails, unless the connection had
+ * closed before. A response that is destroyed before its first byte counts as a 500. So `refund_on: [5xx]` refunds it even if the
+ * visitor has caused the failure, as by uploading bad gzip that you pipe into the response.
  */
 export function limiter<Request extends NodeRequest = ExpressRequest>(client: Client, options: LimitOptions<Request, AnyId> = {}) {
   checkOptions(options);

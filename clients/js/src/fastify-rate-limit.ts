@@ -32,7 +32,12 @@ function readArguments(settings: Settings, third: number, fourth = -1): { window
   return { window: timeWindow, max: thirdIsMax ? third : givenMax };
 }
 
-/** Returns a store for @fastify/rate-limit: `app.register(rateLimit, { store: weirStore({ nodes }) })`. */
+/**
+ * Returns a store for @fastify/rate-limit: `app.register(rateLimit, { store: weirStore({ nodes }) })`.
+ *
+ * `prefix` replaces `nameSpace`. Limiters share their counts only if both prefix and window are the same. If `timeWindow` is a
+ * function, all its values share one count. A window beyond 366 days is an error, and `exponentialBackoff` stops growing there.
+ */
 export function weirStore({ prefix = "fastify-rate-limit-", ...options }: StoreOptions): new (settings: object) => FastifyStore {
   const counters = new Counters(new StoreClient(options), prefix);
   return class Store {

@@ -40,6 +40,21 @@ const refusals = new WeakSet<object>();
  * - `limit(matchedRoutes)` limits all routes behind it by Hono's own patterns.
  *
  * Put the middleware after your authentication.
+ *
+ * Hono does not distinguish handlers from middleware, so several patterns may match one request. `limit(matchedRoutes)` counts
+ * the first of them that the policy lists, which can cost a second call to weir.
+ *
+ * - It ignores a parameter's regular expression, so write `:id{[0-9]+}` as `:id` in the policy.
+ * - With `/a/:id?`, the path `/a` counts as the route `/a` if the policy lists that, and otherwise as `/a/:id`.
+ * - Parameters are strings. To give `7` and `07` one count, return the number from the option `params`.
+ * - To count by the rest of a path, use a parameter such as `/:object{.+}` in place of `/*`.
+ * - `/a/*` also serves `/a`. With `limit()`, list both routes in the policy.
+ *
+ * A second limit that would ask the very same through the same client may reuse the permit. `methodOverride` dispatches a new
+ * request, so a limit before it counts both the `POST` and the `DELETE`, without a warning.
+ *
+ * On Bun, Deno and Cloudflare Workers, a stream can refund after your route's function has returned only if `refund_on` lists the
+ * word `handler`.
  */
 export function limiter<Context extends HonoContext = HonoContext>(client: Client, options: HonoLimitOptions<Context, AnyId> = {}) {
   checkOptions(options, "basePath");

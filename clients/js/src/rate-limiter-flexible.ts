@@ -32,6 +32,10 @@ function checkPoints(points: number): void {
 /**
  * A limiter of rate-limiter-flexible: `new RateLimiterWeir({ weir: { nodes }, points: 5, duration: 60 })`. The library's base class
  * provides blocks, insurance and even execution, and calls the methods that begin with an underscore.
+ *
+ * A duration of 0 (forever) is 366 days. Points are whole numbers, and a count stops at about 50 billion. The constructor throws
+ * if `points` is that high, so count bandwidth in kilobytes. If two processes `set` or `block` a key at once, their values do not
+ * add up.
  */
 export class RateLimiterWeir extends Base {
   readonly #counters: Counters;

@@ -3,6 +3,21 @@
 // A snapshot (save.go) has the whole state, and the change log beside it (changes.go) what has changed since that
 // snapshot began. load.go reads both. The package sends no message: other nodes merge what it has loaded like any
 // other copy.
+//
+// # Files
+//
+//   - FILE has all counts, blocks, and the policy's former windows and calendars. It is written at the first start,
+//     when the node stops, and every 30 seconds; above 3 MB, every 10 seconds for each MB. It is also written when
+//     FILE.changes is twice as large, and above 5 MB.
+//   - FILE.changes has the changes since then, and the names of the nodes. It is written twice a second, and no request
+//     waits for that. Changes that have waited 5 seconds for the disk are a fault. If a part is damaged, any copy that
+//     has the missing changes overrules this one; without one, those counts keep their earlier values.
+//   - FILE.records belongs to package recordfile. It is written before a write of overrides is answered, and gets names
+//     within a second.
+//   - FILE.lock keeps a second node from using the same files.
+//
+// If nodes keep crashing, FILE and FILE.changes grow to about 100 bytes a count, and a few MB. Each start also keeps a
+// copy of the counts that have changed since the last one, until all nodes have been back for 30 seconds.
 package disk
 
 import (

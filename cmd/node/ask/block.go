@@ -25,6 +25,8 @@ type Block struct {
 func (*Block) Help() string {
 	return `Blocking an account covers its sessions, its bot, its admin API keys, the credentials that the policy declares, and bearer tokens that name no application. Add --application to block the tokens of one. Blocking an address or a network covers requests without an account. Blocking a param bans its value in every bucket whose key has it.
 
+A block lasts at most 30 days. That of a network needs the role admin. Accounts with the policy's bypass_flag pass any block.
+
 Examples:
 
 	weir block --account 1001 --for 1h --reason "ticket 4711"

@@ -53,6 +53,10 @@ func (*OverrideSet) Help() string {
 
 The command prints the limits before and after, and whether the customer is refused now.
 
+Amounts may be written 10000, 10,000 or 10_000, and durations 12h, 3d or 2w. --until also takes tomorrow, and a time with an offset, such as 2027-01-04T09:00:00+01:00. period-end means the periods of the buckets that the override changes, or else all periods of the customer. A later edit of the policy's calendar does not move that end.
+
+Setting an override again with only a new reason, or another order of its plans, does not make it later than others. The node refuses an unknown bucket, plan or zone, a bucket whose key lacks the customer, a limit that the bucket cannot hold, and a past end.
+
 Examples:
 
 	weir override set --param org=acme --flag PRO --billing-day 15
@@ -198,6 +202,8 @@ type OverrideList struct {
 // Help implements kong.HelpProvider.
 func (*OverrideList) Help() string {
 	return `Lists the overrides that have not ended, of all customers or of one. Where those of a customer disagree, the lower one wins, and the list marks what is overruled. Each page of up to 10,000 overrides is a table of its own, or with --json one line.
+
+CSV has an apostrophe before formulas and numbers, as in '007 and '=1+1, and control characters as \u000a. An import undoes that, and also the additions of --spreadsheet. weir usage escapes names in the same way.
 
 Examples:
 

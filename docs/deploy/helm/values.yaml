@@ -15,11 +15,18 @@ replicas: 3
 # Pod 0 holds all counts, so that a request takes one round trip. size.buckets must then fit every count of the cluster.
 # The first three pods get a Service each, for clients. A certificate in tls.existingSecret needs these names, too.
 # These Services stay until you delete them, even without a primary.
+# Once all clients ask the chart's main Service again, delete them: kubectl delete service weir-0 weir-1 weir-2. Move the clients
+# beforehand if Argo CD or another tool prunes objects, or if you roll back to the chart of release 0.11 or earlier, which keeps
+# neither the Services nor their names in its certificate. After such a rollback, return to a primary with helm upgrade: older versions
+# of Helm refuse a second rollback, because the Services exist. Volumes do not grow when you set this.
 primary: false
 
 # The name of your own Secret. Without it, the first installation generates one.
 existingSecret: ""
 
+# A customer takes 1,100 bytes of memory and 1,200 of disk, with one monthly quota and an override; count it twice if it has two
+# quotas. A count takes 77 and 120 bytes. Counts may fill half of a node's memory, and customers get the other half, less 128 MiB. A
+# pod has at least 1 GiB of each.
 size:
   customers: 100000 # with an override or a reported quota, in the whole cluster; at most 900,000
   # Keys that clients can invent, such as params and addresses, get only about half of the capacity. So count each of them twice.
@@ -41,6 +48,8 @@ admin:
   from: [] # peers that may reach port 8081, such as a billing system, or the proxy in front of the status page
   hosts: [] # host names under which they reach it, beside those of the Service
 
+# The chart works in a namespace that denies all traffic by default. If your clients and gateways are restricted in that way, give them
+# an egress rule for weir.
 networkPolicy:
   enabled: true
   egress: [] # further rules for nodes, backups and "helm test", such as one for a collector of traces
@@ -58,6 +67,10 @@ tls:
 forwardAuth:
   enabled: false
 
+# weir's pods stay out of an ambient mesh, so their clients call them directly. The mesh would tunnel all their traffic through port
+# 15008, and a network policy that opens it opens every port. Sidecars are not affected.
+# For a gateway in the root namespace, the network policy admits matching pods of all namespaces. If you also set envoyGateway, name
+# the gateway's own namespace where you can: every admitted pod may then use forward auth without a token.
 istio:
   enabled: false
   namespace: istio-system # of the gateway
@@ -67,6 +80,7 @@ istio:
   provider: weir # the name in meshConfig.extensionProviders
 
 # Needs Envoy Gateway 1.6 or later. Prefer 1.7 or later: 1.6 can count a request several times.
+# After two failures in a row, the gateway avoids a node, at first for five seconds.
 envoyGateway:
   enabled: false
   gateway: "" # required: the name of the Gateway
@@ -91,6 +105,7 @@ monitoring:
       podSelector:
         matchLabels: {app.kubernetes.io/name: prometheus}
 
+# A backup's job may run for an hour.
 backup:
   claim: "" # the name of your PersistentVolumeClaim; turns backups on
   schedule: "0 3 * * *"

@@ -1,5 +1,17 @@
 // Package webhook posts events to one receiver, as the Standard Webhooks specification describes.
 // Events wait in memory until the receiver accepts them, so it may get one twice, and in any order.
+//
+// A notice has the timestamp of the request that has caused it, the count after that request in used, and the limit
+// with the customer's overrides. Its key names the customer, also without report, but lacks e-mail and network
+// addresses. The wording of its text may change. A threshold gets a new ID in each period, under each limit, and each
+// time it is armed again.
+//
+// A failed delivery is retried after 1, 2, 4 seconds and so on, and then every 10 minutes. The sender obeys Retry-After
+// up to an hour, and drops an event that gets a 410. An event that has waited a minute is a fault. If no node takes the
+// queue of a stopping one, that node delivers for most of what is left of --drain-timeout, and then logs the IDs that
+// it drops.
+//
+// The URL and its host are never logged. A user:password@ in it becomes basic authentication.
 package webhook
 
 import (

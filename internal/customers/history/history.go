@@ -14,6 +14,11 @@
 // row has the customer's hash, the length of its change in 2 bytes, and the change.
 //
 // A blocked caller has the kind 'b', which its hash follows. The value is a [Blocked] in JSON.
+//
+// The history leaves out a change that changes nothing, the end of an override, and a change to an address or to a key
+// of /v1/check. The log has those of operators, and also reloads, purges, dismissed losses and forgotten members. It
+// names a customer by a hash, because a param may be a secret; GET /v1/overrides shows both. A change to a count, or to
+// the block of an account, is written just after it is made, so a node that is killed in between leaves it out.
 package history
 
 import (

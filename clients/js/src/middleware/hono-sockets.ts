@@ -7,6 +7,8 @@ const closings = new WeakMap<object, Promise<void>>();
 /**
  * Makes a WebSocket hold its slots until it closes: `upgradeWebSocket((c) => holdWhileOpen(c, { onMessage }))`. Bun, Deno and
  * Cloudflare Workers need it, because they do not show the socket to middleware. On Node it changes nothing.
+ *
+ * Without it, the middleware stops renewing the slots after `renewAfterDisconnect`, whether the socket is open or not.
  */
 export function holdWhileOpen<Events extends { onClose?(...args: never[]): unknown }>(c: object, events: NoInfer<Events>): Events {
   let close = () => {};

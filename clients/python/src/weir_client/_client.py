@@ -37,6 +37,14 @@ class Client(BaseClient[Sender]):
     Methods raise RequestError for an invalid request or token, whatever when_away is. If no node answers,
     actions other than take and peek always raise AwayError. Do not repeat a charge or refund then, because
     a node may have processed it.
+
+    The client logs to the logger weir_client. All of weir's clients treat batches, hung and slow nodes, DNS and IDs
+    alike; clients/go/doc.go has these rules. A Python process that is short of CPU time combines requests however far
+    the nodes are, and takes no node for slow.
+
+    With gevent, use patch_all(). If only threads are patched, the client sends no test calls, so a request waits for
+    a hung node each second. If only sockets are patched, as by `import grequests`, a call blocks all greenlets of its
+    thread.
     """
 
     def acquire(self, request: Request | Sequence[Check]) -> Permit:

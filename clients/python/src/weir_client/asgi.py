@@ -38,7 +38,15 @@ class WeirMiddleware:
     If a bucket has a `wait`, the middleware sleeps until the request's turn.
 
     A request holds its slots until the application has sent the response or has ended. If it goes on with a
-    stream or WebSocket whose client has left, renewal stops after renew_after_disconnect seconds.
+    stream or WebSocket whose client has left, renewal stops after renew_after_disconnect seconds (60).
+    Background tasks run after the release.
+
+    The path includes Starlette's mounts, but not root_path. The remarks of wsgi.WeirMiddleware on paths and
+    exceptions apply here, too. The middleware learns that a visitor has left only when the application does. Django
+    cancels such a request, so use weir_client.django there.
+
+    Starlette's TestClient counts as 127.0.0.1. Use it in a `with` block, or each request gets a new event loop, and
+    leaves a connection to weir open.
     """
 
     def __init__(

@@ -54,6 +54,9 @@ class WeirMiddleware:
     The setting WEIR is a dict with a weir_client.Client as "client", and optionally the functions caller, params,
     costs, details, revoke_session and on_notice of wsgi.WeirMiddleware. Here they get the HttpRequest. Each value
     may be a dotted path.
+
+    /de/login/ counts as /login/, and /items/7.json as /items/7. FORCE_SCRIPT_NAME is no part of the path. Under
+    ASGI, the view of a refundable request gets up to a minute to answer after its visitor has left.
     """
 
     def __init__(self, get_response: Callable[[Any], Any]) -> None:

@@ -19,6 +19,9 @@ def limit(caller: Callable[..., object]) -> Callable[..., Awaitable[None]]:
 
     The application needs asgi.WeirMiddleware, which has the client and the other options. It sends the headers
     and refusals, and counts a request by address if it fails before this dependency.
+
+    A refusal then replaces the application's answer, such as a 401. An unknown path keeps its 404, even if its bucket
+    needs an account.
     """
 
     async def admit(connection: HTTPConnection, sender: Annotated[Any, Depends(caller)]) -> None:

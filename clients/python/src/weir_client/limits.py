@@ -2,7 +2,19 @@
 
 Importing this module registers URIs such as weir://:TOKEN@one:8080,two:8080. The scheme weirs uses TLS, and
 async+weir and async+weirs are for limits.aio. The options are token, timeout, ca_file, tls, key_prefix and
-max_connection_age.
+max_connection_age, in the URI or in storage_options.
+
+The storage also has verify(). A window above 366 days raises RequestError.
+The strategies differ from those on Redis:
+
+- fixed-window is weir's `fixed`, as are incr, get and clear with any key. A negative amount stops at 0.
+- fixed-window-elastic-expiry of limits 3 and 4 is the same, and each hit moves the end. A hit that a failing node may
+  have received is not sent to another.
+- moving-window is weir's `rolling`: hits return up to a twentieth of the window late, never early, and the reset time
+  says so. A clock that your tests move has no effect. clear needs a key from key_for, and `weir why --key` takes
+  LIMITS: followed by that key.
+- sliding-window-counter has two `fixed` counters, so a hit takes two calls. Windows are aligned to the client's
+  clock, as in the memory and Memcached storages. Above 183 days, the previous window is forgotten early.
 """
 
 import re

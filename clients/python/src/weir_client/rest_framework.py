@@ -20,6 +20,8 @@ class WeirThrottle(BaseThrottle):  # type: ignore[misc]
 
     It needs weir_client.django.WeirMiddleware, which sends the headers and refusals. That also counts failed
     authentication, which no throttle sees.
+
+    A refusal then replaces the 401. An unknown path keeps its 404, even if its bucket needs an account.
     """
 
     def allow_request(self, request: Any, view: Any) -> bool:

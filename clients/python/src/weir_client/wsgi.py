@@ -36,6 +36,22 @@ class WeirMiddleware:
 
     cors returns the CORS headers for a request, as flask_cors(app) and django_cors() do. The middleware adds
     them to refusals, and answers preflights with them, without asking weir or the application.
+
+    The path does not include SCRIPT_NAME. Werkzeug's DispatcherMiddleware moves each part's prefix there, so wrap the
+    dispatcher as a whole. A path that routers read in conflicting ways, or that ends in a newline, gets a 400. If the
+    framework redirects /login to /login/, usually only the second request counts. A handler that calls other views
+    directly bypasses the middleware, so count those calls with acquire.
+
+    Path parameters are strings, so /u/7 and /u/007 have separate counts. With <int:id> they share one, in Django and
+    in a Flask application without URL converters of its own. Elsewhere, return the number from params.
+
+    If an option raises an HTTP exception of FastAPI, Flask or Django REST framework, the request gets its status, and
+    counts by the server's address for the visitor, not by an ip from caller. If caller keeps finding no account
+    because it runs before your authentication, the middleware logs one warning.
+
+    A handler that fails before the first chunk of its body counts as a 500. The server ends a stream, and so frees
+    its slots, at the first write that fails. Leave out the keys of the environ that begin with "weir." if you pass it
+    to yaml.safe_dump, msgspec, marshal or xmlrpc.
     """
 
     def __init__(

@@ -1,4 +1,7 @@
 // Package logqueue puts a bounded queue in front of a log, so that code which logs never waits for the log's reader.
+//
+// A node's queue has 8 MiB. If the reader is stuck or the disk is full, the node drops lines, and reports their number
+// later. It waits up to 2 seconds for the queue before it exits, and a crash loses the lines in it.
 package logqueue
 
 import (

@@ -3,6 +3,26 @@
 //
 // It sends one request at a time. Concurrent requests hold their units, so they would be refused even if the
 // application refunded every one.
+//
+// # Findings
+//
+// No limit applies, or not the intended one, if more than twice --expect requests in a row are served within --window,
+// or twice as many and the headers rule out the end of a fixed window. Without --expect, all --max requests must be
+// served, at over 110 a second.
+//
+// Each process counts alone, or the window is too short, if more than twice --expect plain requests are served in the
+// first quarter of --window, also after a refusal.
+//
+// A disguise is a fault if it is served right after a refusal, five times of five, or as often as a limit of 2 to 4
+// allows before units can return. If another handler may have answered, the finding is only a note. A forged credential
+// is only a note, too, unless the request lacks that header and each forged value proves to have its own count.
+//
+// The probe cannot tell if the limit may have refilled, if only the global bucket has refused, or if the request lacks
+// a credential's header, and one forged value gets the same 2xx --max times. Neither can it tell for an excess that the
+// end of a fixed window would explain: twice --expect requests in a row or, in the first quarter of a --window, more
+// than 1.25 × --expect + 1.
+//
+// The probe drops the conditional headers of a GET.
 package probe
 
 import (

@@ -224,6 +224,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refused or cannot read a new secret, tokens or certificate and keeps the old ones"
           description: "After a restart it could not return. weir status names the file and the error. Correct it; the node loads all of these files within seconds."
+      # If your certificates live for less than 14 days, alert on weir_certificate_expiry_timestamp_seconds instead.
       - alert: WeirCertificateExpires
         expr: weir_fault{kind="certificate"} == 1
         labels: {severity: warning}

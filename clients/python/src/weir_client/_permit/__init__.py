@@ -124,6 +124,18 @@ class Permit(BasePermit):
         """Give the units back to buckets that have refund_on, each at most once, and report whether any got them.
 
         It gives nothing after the permit's end, or once the work was cancelled. It does not raise for an outage.
+
+        A handler can refund until its response or stream ends, so a background task cannot. These are the signs that
+        the visitor has left:
+
+        - The code that refunds is handling GeneratorExit, CancelledError or anything else that is no Exception.
+        - With AsyncClient, from Python 3.11: the task that got the permit is cancelled.
+        - Under ASGI, the application receives the disconnect or fails to send, or Django cancels the view.
+        - Under WSGI, the server closes the response. gunicorn and Werkzeug also show their socket; other servers hide
+          an aborted upload.
+
+        In Python 3.11 and 3.12, a failed TaskGroup leaves its task marked as cancelled, so nothing is refunded. To
+        avoid that, run the group in a task of its own: `await asyncio.create_task(fan_out())`.
         """
         return any(call.result() for call in begin_refunds([self], (bucket, *buckets), may_block=True))
 
