@@ -13,38 +13,24 @@ import (
 
 // withFigures returns a README whose figures agree with the pages of results and of failovers.
 func withFigures(readme, results, failovers string) string {
-	caveat := noiseCaveat(results, "go", "single", "delay", "increx", "peers")
-	readme = withBlock(readme, "speed", speedTable(results)+"\n"+speedRemarks(results)+caveat)
-	return withBlock(readme, "failover", failoverTable(failovers)+noiseCaveat(failovers, "failover"))
+	caveat := noiseCaveat(results, "go", "single", "delay", "increx") + noiseCaveat(failovers, "failover")
+	heading := tableHeading("what", "weir", "weir with `--primary`", "Redis")
+	return withBlock(readme, "figures", heading+speedRows(results)+failoverRows(failovers)+caveat)
 }
 
-func speedTable(results string) string {
+func speedRows(results string) string {
 	row := func(title, name string, format func(float64) string) string {
 		m := figuresOf(results, name, format)
 		return tableRow(title, m.ring, m.primary, m.peer)
 	}
-	table := tableHeading("what", "weir", "weir with `--primary`", "Redis with a replica") +
-		row("decisions a second, from the Go client", "Go, "+throughput64.name, report.Figure) +
-		row("decisions a second, in single calls", "single calls, "+single64.name, report.Figure) +
-		row("latency, median", "Go, "+returningLatency.name, inMilliseconds)
-	if report.IsNoisy(results, "go") {
-		return table
+	rows := row("**decisions a second,** from the Go client", "Go, "+throughput64.name, report.Figure) +
+		row("in single calls", "single calls, "+single64.name, report.Figure) +
+		row("against `INCREX`, which does less than the script", "INCREX, "+throughput64.name, report.Figure) +
+		row("**latency,** median", "Go, "+returningLatency.name, inMilliseconds)
+	if !report.IsNoisy(results, "go") {
+		rows += row("99th percentile", "Go, "+returningTail.name, inMilliseconds)
 	}
-	return table + row("latency, 99th percentile", "Go, "+returningTail.name, inMilliseconds)
-}
-
-// speedRemarks returns a sentence for each further comparison. None names a winner, because the next run may have another.
-func speedRemarks(results string) string {
-	const remarks = "- On a slow network, with round trips of 5 ms, a decision takes %s with weir, %s with `--primary`, and %s with Redis.\n" +
-		"- With `INCREX`, which does less than the script, Redis makes %s decisions a second, against weir's %s, or %s with `--primary`.\n" +
-		"- Three instances of Gubernator make %s decisions a second, against weir's %s.\n"
-	slow := figuresOf(results, "README's request, returning callers: p50 (µs)", inMilliseconds)
-	increx := figuresOf(results, "INCREX, "+throughput64.name, report.Figure)
-	gubernator := figuresOf(results, "Gubernator, "+throughput64.name, report.Figure)
-	return fmt.Sprintf(remarks,
-		slow.ring, slow.primary, slow.peer,
-		increx.peer, increx.ring, increx.primary,
-		gubernator.peer, gubernator.ring)
+	return rows + row("median, with round trips of 5 ms", "README's request, returning callers: p50 (µs)", inMilliseconds)
 }
 
 // figures are the formatted figures of the sides of one comparison.
@@ -67,11 +53,11 @@ func figuresOf(results, row string, format func(float64) string) figures {
 
 func inMilliseconds(microseconds float64) string { return report.Figure(microseconds/1000) + " ms" }
 
-func failoverTable(failovers string) string {
-	row := func(title, event, column, unit string) string {
+func failoverRows(failovers string) string {
+	row := func(title, column, unit string) string {
 		cells := []string{title}
 		for _, server := range []string{flood.WeirName, flood.PrimaryName, quickSentinel} {
-			cell := cellOf(failovers, column, event, server)
+			cell := cellOf(failovers, column, killing, server)
 			if cell != notMeasured {
 				cell += unit
 			}
@@ -79,14 +65,9 @@ func failoverTable(failovers string) string {
 		}
 		return tableRow(cells...)
 	}
-	rows := func(title, event string) string {
-		return row("**"+title+":** a worker waits", event, "waited", " s") +
-			row("requests without an answer", event, "unanswered", "") +
-			row("requests allowed, but lost from the count", event, "lost", "")
-	}
-	return tableHeading("one of three servers", "weir", "weir with `--primary`", "Redis with Sentinel") +
-		rows("is killed", killing) +
-		rows("vanishes", vanishing)
+	return row("**one of three servers is killed:** a worker waits", "waited", " s") +
+		row("requests without an answer", "unanswered", "") +
+		row("requests allowed, but lost from the count", "lost", "")
 }
 
 // cellOf returns a column of the first row of a page's tables that begins with these cells.

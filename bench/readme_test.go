@@ -10,7 +10,7 @@ import (
 	"weir/bench/report"
 )
 
-const emptyReadme = "<!-- speed --><!-- end of speed -->\nbetween\n<!-- failover --><!-- end of failover -->\n"
+const emptyReadme = "<!-- figures --><!-- end of figures -->\n"
 
 func TestReadmeAgreesWithTheTables(t *testing.T) {
 	t.Chdir("..")
@@ -20,13 +20,12 @@ func TestReadmeAgreesWithTheTables(t *testing.T) {
 	if err := errors.Join(resultsErr, failoversErr, err); err != nil {
 		t.Fatal(err)
 	}
-	for want := range strings.SplitSeq(withFigures(emptyReadme, results, failovers), "between\n") {
-		if !strings.Contains(string(readme), want) {
-			t.Errorf("the README should have:\n%s", want)
-		}
-		if strings.Contains(want, notMeasured) {
-			t.Errorf("the results lack a figure of the README:\n%s", want)
-		}
+	want := withFigures(emptyReadme, results, failovers)
+	if !strings.Contains(string(readme), want) {
+		t.Errorf("the README should have:\n%s", want)
+	}
+	if strings.Contains(want, notMeasured) {
+		t.Errorf("the results lack a figure of the README:\n%s", want)
 	}
 }
 
@@ -52,7 +51,6 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 			row("primary: README's request, returning callers: p50 (µs)", 5538, 5526),
 			row("INCREX, 64 concurrent: decisions/s", 1000, 2000),
 			row("primary: INCREX, 64 concurrent: decisions/s", 3000, 2000),
-			row("Gubernator, 64 concurrent: decisions/s", 4000, 5000),
 		},
 		Sections: []report.Section{{Part: "failover", Text: flood.OutageHeading + `| stop | weir | 9 | 9 | 9 | 9.00 | 9.00 | 9 | 9 |
 | kill   | weir          | 9 | 0  | 9 | 0.00 | 9.00 | 2  | 9 |
@@ -66,33 +64,21 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 	if err := updateResults(&r); err != nil {
 		t.Fatal(err)
 	}
-	want := strings.ReplaceAll(`<!-- speed -->
+	want := strings.ReplaceAll(`<!-- figures -->
 
-| what | weir | weir with "--primary" | Redis with a replica |
+| what | weir | weir with "--primary" | Redis |
 |---|---|---|---|
-| decisions a second, from the Go client | 9,900 | 160,000 | 28,000 |
-| decisions a second, in single calls | not measured | not measured | not measured |
-| latency, median | 0.40 ms | 0.088 ms | 0.30 ms |
-| latency, 99th percentile | 1.5 ms | not measured | 0.78 ms |
-
-- On a slow network, with round trips of 5 ms, a decision takes 11 ms with weir, 5.5 ms with "--primary", and 5.5 ms with Redis.
-- With "INCREX", which does less than the script, Redis makes 2,000 decisions a second, against weir's 1,000, or 3,000 with "--primary".
-- Three instances of Gubernator make 5,000 decisions a second, against weir's 4,000.
-
-<!-- end of speed -->
-between
-<!-- failover -->
-
-| one of three servers | weir | weir with "--primary" | Redis with Sentinel |
-|---|---|---|---|
-| **is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
+| **decisions a second,** from the Go client | 9,900 | 160,000 | 28,000 |
+| in single calls | not measured | not measured | not measured |
+| against "INCREX", which does less than the script | 1,000 | 3,000 | 2,000 |
+| **latency,** median | 0.40 ms | 0.088 ms | 0.30 ms |
+| 99th percentile | 1.5 ms | not measured | 0.78 ms |
+| median, with round trips of 5 ms | 11 ms | 5.5 ms | 5.5 ms |
+| **one of three servers is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
 | requests without an answer | 0 | 1 | 16 |
 | requests allowed, but lost from the count | 2 | 12 | 0 |
-| **vanishes:** a worker waits | 0.40 s | 0.33 s | not measured |
-| requests without an answer | 3 | 5 | not measured |
-| requests allowed, but lost from the count | 4 | 15 | not measured |
 
-<!-- end of failover -->
+<!-- end of figures -->
 `, `"`, "`")
 	if got, err := os.ReadFile(readmePage); err != nil || string(got) != want {
 		t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)

@@ -11,7 +11,7 @@ import (
 
 // The policy is that of weir policy init, with the manual's routes.
 func TestRecipesThatAskTwiceCountOnceInGlobal(t *testing.T) {
-	manual := nodetest.ReadFile(t, "../clients/js/README.md") + nodetest.ReadFile(t, "../docs/recipes/brute-force.md")
+	manual := nodetest.ReadFile(t, docs+"frameworks/javascript.md") + nodetest.ReadFile(t, docs+"recipes/login.md")
 	routes := regexp.MustCompile(`(GET /visitors|POST /actions/login|POST /wrong-password): \[.*?\]`).FindAllString(manual, -1)
 	additions := `
   visitors: {limit: 6000, window: 1m}

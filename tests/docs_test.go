@@ -140,7 +140,7 @@ func TestExamplesOfGuidesWork(t *testing.T) {
 func TestExamplesOfOperationsWork(t *testing.T) {
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, allowancesPage)
-	if n := runExamples(t, oneBy(t, blocks[0].Text), blocks); n == 0 {
+	if n := runExamples(t, oneBy(t, nodetest.Block(t, allowancesPage, "limits.yaml")), blocks); n == 0 {
 		t.Errorf("%d examples were found", n)
 	}
 }
@@ -177,17 +177,18 @@ func runOnNodeWithPolicyFile(t *testing.T, blocks []nodetest.CodeBlock) {
 func TestExamplesOfTheReadmeWork(t *testing.T) {
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, readme)
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })
-	same(t, "the policy of the demo", nodetest.ReadFile(t, "../examples/limits.yaml"), blocks[at].Text)
-	if n := runExamples(t, oneBy(t, blocks[at].Text), blocks); n == 0 {
+	policy := nodetest.Block(t, readme, "limits.yaml")
+	same(t, "the policy of the demo", nodetest.ReadFile(t, "../examples/limits.yaml"), policy)
+	if n := runExamples(t, oneBy(t, policy), blocks); n == 0 {
 		t.Errorf("%d examples were found", n)
 	}
 }
 
 func TestPoliciesOnPagesAreValid(t *testing.T) {
 	recipes, _ := filepath.Glob("../docs/recipes/*.md") // the pattern is well-formed
-	reference := []string{policyPage, docs + "routes.md", docs + "responses.md", docs + "built-in.md"}
+	reference := []string{policyPage, docs + "routes.md", docs + "responses.md", docs + "built-in.md", docs + "addresses.md"}
 	guides := []string{readme, apiPage, allowancesPage, docs + "llm.md", docs + "grpc.md", proxiesPage, conceptsPage, startPage}
+	guides = append(guides, docs+"refunds.md", docs+"usage.md", docs+"frameworks/python.md")
 	for _, name := range slices.Concat(recipes, reference, guides) {
 		_, blocks := nodetest.ReadPage(t, name)
 		for _, b := range blocks {
@@ -237,7 +238,7 @@ func pages(t *testing.T) (pages []string) {
 
 func TestLinksBetweenPagesWork(t *testing.T) {
 	link := regexp.MustCompile(`\]\(([^)#:\s]*)(?:#([^)\s]+))?\)`)
-	goCode := regexp.MustCompile("(?s)```go\n.*?```") // a generic call looks like a link
+	goCode := regexp.MustCompile("(?s)```go\\s.*?```") // a generic call looks like a link
 	checked := 0
 	headings := map[string][]string{} // by file
 	for _, file := range pages(t) {

@@ -24,8 +24,8 @@ import (
 // oneForEnvoy starts a node that answers Envoy's protocol, with the rules of docs/envoy.md.
 func oneForEnvoy(t *testing.T, change ...func(*program.Config)) *nodetest.Cluster {
 	t.Helper()
-	_, blocks := nodetest.ReadPage(t, docs+"envoy.md")
-	rules, warnings, err := file.ParseDomains(nodetest.DefaultPolicy(t), map[string][]byte{"shop.yaml": []byte(blocks[0].Text)})
+	shop := nodetest.Block(t, docs+"envoy.md", "shop.yaml")
+	rules, warnings, err := file.ParseDomains(nodetest.DefaultPolicy(t), map[string][]byte{"shop.yaml": []byte(shop)})
 	if err != nil || len(warnings) > 0 {
 		t.Fatal(err, warnings)
 	}

@@ -67,10 +67,10 @@ func warning(n ast.Node) (message string, ok bool) {
 // remedy matches a message that says what to do.
 var remedy = regexp.MustCompile(`; (unless [^,]+, )?(add|check|give|let|look|open|please|raise|restart|run|set|weir) `)
 
-// Every warning, error and alert says what to do, or docs/logs.md does. That page quotes no line that does not exist.
+// Every warning, error and alert says what to do, or docs/troubleshooting.md does. That page quotes no line that does not exist.
 func TestLinesThatOperatorsSee(t *testing.T) {
 	messages, source := warnings(t)
-	page, err := os.ReadFile("../docs/logs.md")
+	page, err := os.ReadFile("../docs/troubleshooting.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func TestLinesThatOperatorsSee(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, tables, _ := strings.Cut(string(page), "| line |")
+	tables := strings.Join(regexp.MustCompile(`(?m)^\| log line \|.*\n(\|.*\n)+`).FindAllString(string(page), -1), "")
 	var quoted []string
 	for row := range strings.Lines(tables) {
 		if cells := strings.Split(row, "|"); len(cells) > 2 {
@@ -98,7 +98,7 @@ func TestLinesThatOperatorsSee(t *testing.T) {
 			explained = explained || strings.Contains(message, q)
 		}
 		if !explained {
-			t.Errorf("docs/logs.md: no row explains %q", message)
+			t.Errorf("docs/troubleshooting.md: no row explains %q", message)
 		}
 	}
 	for _, rule := range strings.Split(string(alerts), "- alert: ")[1:] {

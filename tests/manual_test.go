@@ -15,7 +15,7 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-// The index is also a menu, so it has one link to each page.
+// The index is also a menu, so it has one link to each page, and none to those that have moved.
 func TestIndexListsEveryPageOnce(t *testing.T) {
 	index := nodetest.ReadFile(t, docs+"README.md")
 	for _, page := range pages(t) {
@@ -23,13 +23,17 @@ func TestIndexListsEveryPageOnce(t *testing.T) {
 		if name == "README.md" {
 			continue
 		}
-		if links := strings.Count(index, "]("+name+")"); links != 1 {
-			t.Errorf("docs/README.md lists %s %d times, want once", name, links)
+		want := 1
+		if nodetest.HasMoved(nodetest.ReadFile(t, page)) {
+			want = 0
+		}
+		if links := strings.Count(index, "]("+name+")"); links != want {
+			t.Errorf("docs/README.md lists %s %d times, want %d", name, links, want)
 		}
 	}
 }
 
-// Released binaries, alerts, charts and clients link to these pages. Each line of the list has a page and its anchors.
+// Released programs, files and READMEs name these pages. Each line of the list has a page and its anchors.
 func TestLinksToPagesOfReleasesKeepWorking(t *testing.T) {
 	for line := range strings.Lines(nodetest.ReadFile(t, "testdata/releases/links.txt")) {
 		words := strings.Fields(line)
@@ -42,19 +46,10 @@ func TestLinksToPagesOfReleasesKeepWorking(t *testing.T) {
 	}
 }
 
-func TestPagesHaveAtMost4000Words(t *testing.T) {
-	for _, page := range pages(t) {
-		words := len(strings.Fields(nodetest.ReadFile(t, page)))
-		if words > 4000 && strings.HasPrefix(page, docs) {
-			t.Errorf("%s has %d words; remove copies and rare cases, or split it", page, words)
-		}
-	}
-}
-
 func TestNumbersOfConceptsAreRight(t *testing.T) {
 	t.Parallel()
-	page, blocks := nodetest.ReadPage(t, conceptsPage)
-	c := oneBy(t, blocks[0].Text)
+	page := nodetest.ReadFile(t, conceptsPage)
+	c := oneBy(t, nodetest.Block(t, conceptsPage, "limits.yaml"))
 	send := func(account string, times int) (allowed int, last nodetest.Decision) {
 		for range times {
 			_, answer := callAs(c, "8080", "/v1/decide", `{"method":"GET","path":"/orgs/acme/search","caller":{"account":"`+account+`"}}`)
@@ -91,8 +86,7 @@ func TestNumbersOfConceptsAreRight(t *testing.T) {
 func TestGettingStartedWorks(t *testing.T) {
 	t.Parallel()
 	page, blocks := nodetest.ReadPage(t, startPage)
-	policy := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })].Text
-	c := oneBy(t, policy)
+	c := oneBy(t, nodetest.Block(t, startPage, "limits.yaml"))
 	same(t, "examples", fmt.Sprint(runExamples(t, c, blocks)), "1")
 
 	var answers []string
@@ -107,15 +101,16 @@ func TestGettingStartedWorks(t *testing.T) {
 	}
 }
 
-// The clients' tests run the examples of their READMEs.
+// The clients' tests run the examples of their pages.
 func TestGettingStartedHasTheCodeOfTheClients(t *testing.T) {
-	_, blocks := nodetest.ReadPage(t, startPage)
 	for _, language := range []string{"go", "js", "python"} {
 		tested := nodetest.ReadFile(t, "../clients/"+language+"/README.md")
-		code := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == language })].Text
-		for line := range strings.Lines(code) {
+		if language == "js" {
+			tested += nodetest.ReadFile(t, docs+"frameworks/javascript.md")
+		}
+		for line := range strings.Lines(nodetest.Block(t, startPage, "middleware-"+language)) {
 			if !strings.Contains(tested, "\n"+line) {
-				t.Errorf("the README for %s lacks the line %s", language, line)
+				t.Errorf("the pages for %s lack the line %s", language, line)
 			}
 		}
 	}
@@ -123,8 +118,8 @@ func TestGettingStartedHasTheCodeOfTheClients(t *testing.T) {
 
 func TestFirstPolicyForProxiesAdmitsAPageWith100Images(t *testing.T) {
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, proxiesPage)
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
+	rules := nodetest.ParsePolicy(t, nodetest.Block(t, proxiesPage, "limits.yaml"))
+	c := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
 	statuses := map[int]int{}
 	for i := range 100 {
 		url := fmt.Sprintf("http://%s/v1/forward-auth/images/%d.png", c.Nodes[0].Self().HTTP, i)

@@ -29,7 +29,7 @@ func faultWith(customers int) string {
 
 func TestAdvertisedNumberOfCustomersCausesNoFault(t *testing.T) {
 	for _, c := range []struct{ file, pattern string }{
-		{"records.md", `Plan for at most (\S+) customers`},
+		{"scaling.md", `Plan for at most (\S+) customers`},
 		{"kubernetes.md", `size: {customers: (\d+)`},
 		{"deploy/helm/values.yaml", `customers: .* at most (\S+)`},
 		{"deploy/helm/values.schema.json", `"customers": .* at most (\S+)\.`},

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
+	"weir/internal/testkit/nodetest"
 )
 
 var ctx = context.Background()
@@ -317,12 +318,12 @@ func ExampleClient_Wait() {
 	// <nil>
 }
 
-// All Go code in README.md is part of the examples above or of the tests with frameworks, except the
-// first program, which a test in tests/system runs.
+// The client's code in the manual is part of the examples above or of the tests with frameworks, except the
+// first program, which has a name, and which a test in tests/system runs.
 func TestReadmeMatchesExamples(t *testing.T) {
-	page, err := os.ReadFile("README.md")
-	if err != nil {
-		t.Fatal(err)
+	page := nodetest.ReadFile(t, "README.md")
+	for _, name := range []string{"frameworks/go.md", "addresses.md", "refunds.md", "recipes/workers.md"} {
+		page += nodetest.ReadFile(t, "../../docs/"+name)
 	}
 	var code []byte
 	const frameworks = "../../tests/libraries/frameworks_test.go"
@@ -335,8 +336,8 @@ func TestReadmeMatchesExamples(t *testing.T) {
 	}
 	indent := regexp.MustCompile(`(?m)^\t*`)
 	examples := indent.ReplaceAllString(string(code), "")
-	shown := regexp.MustCompile("(?ms)^```go\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
-	for _, m := range shown[1:] {
+	shown := regexp.MustCompile("(?ms)^```go\n(.*?)^```$").FindAllStringSubmatch(page, -1)
+	for _, m := range shown {
 		if !strings.Contains(examples, indent.ReplaceAllString(m[1], "")) {
 			t.Errorf("no example contains\n%s", m[1])
 		}

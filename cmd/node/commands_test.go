@@ -69,7 +69,8 @@ func TestSharedFlagsAndVariablesWorkInEveryCommand(t *testing.T) {
 			if len(flag.Envs) == 0 || slices.Contains(listed, flag.Name) {
 				continue
 			}
-			if !strings.Contains(rowOfCommand(t, page, command.FullPath()), flag.Envs[0]) {
+			exception := regexp.MustCompile("`" + command.FullPath() + "` reads .*`" + flag.Envs[0] + "`")
+			if !exception.MatchString(page) {
 				t.Errorf("%s reads %s, which the page does not say; add env:\"-\" to the flag", command.FullPath(), flag.Envs[0])
 			}
 		}

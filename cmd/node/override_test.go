@@ -182,8 +182,9 @@ func TestChangesAreLoggedWithTheirAuthor(t *testing.T) {
 
 func TestExamplesOfOverridesWork(t *testing.T) {
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, "../../docs/overrides.md")
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), nil)
+	const page = "../../docs/overrides.md"
+	_, blocks := nodetest.ReadPage(t, page)
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, nodetest.Block(t, page, "limits.yaml")), nil)
 	examples, file := 0, ""
 	for _, b := range blocks {
 		if b.Language == "csv" {

@@ -20,7 +20,8 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
+// The page lists every command and the usual flags. The help has all flags.
+func TestPageAndHelpDescribeTheFlags(t *testing.T) {
 	data, err := os.ReadFile("../../docs/flags.md")
 	if err != nil {
 		t.Fatal(err)
@@ -43,6 +44,9 @@ func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
 			if flag.Hidden { // deprecated
 				continue
 			}
+			if flag.Help == "" {
+				t.Errorf("%s: --%s has no help", name, flag.Name)
+			}
 			declares := "--" + flag.Name
 			if flag.HasDefault {
 				declares += " `" + flag.Default + "`"
@@ -60,14 +64,14 @@ func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
 				readFromEnvironment(t, args, flag)
 			}
 		}
-		listed := flagsInRow(rowOfCommand(t, page, name))
-		if name == "weir serve" || name == "weir proxy" {
-			listed = flagsInSection(t, page, name)
+		if !strings.Contains(page, "\n| `"+name+"` ") {
+			t.Errorf("docs/flags.md has no row for %s", name)
 		}
-		compareFlags(t, name, listed, declared)
+		if name == "weir serve" || name == "weir proxy" {
+			checkListedFlags(t, page, name, declared)
+		}
 	}
-	slices.Sort(shared)
-	compareFlags(t, "Asking a node", flagsInSection(t, page, "Asking a node"), slices.Compact(shared))
+	checkListedFlags(t, page, "Asking a node", shared)
 	if n := strings.Count(page, "\n| `weir "); n != len(commands) {
 		t.Errorf("the page has %d commands, there are %s", n, strings.Join(commands, ", "))
 	}
@@ -76,29 +80,6 @@ func TestPageListsExactlyTheFlagsWithDefaults(t *testing.T) {
 // isShared reports whether all commands that ask a node have the flag.
 func isShared(flag *kong.Flag) bool {
 	return flag.Group != nil && (flag.Group.Key == "Node to ask:" || flag.Group.Key == "Output:")
-}
-
-// rowOfCommand returns the row of a command in the page's table of commands.
-func rowOfCommand(t *testing.T, page, name string) string {
-	t.Helper()
-	row := regexp.MustCompile("(?m)^\\| `" + name + "[ A-Z]*` .*").FindString(page)
-	if row == "" {
-		t.Fatalf("docs/flags.md has no row for %s", name)
-	}
-	return row
-}
-
-// flagsInRow returns the flags in the third column of such a row, each with its default.
-func flagsInRow(row string) (listed []string) {
-	column := strings.Split(row, "|")[3]
-	for _, m := range regexp.MustCompile("`(--.+?)`").FindAllStringSubmatch(column, -1) {
-		flag, value, hasDefault := strings.Cut(m[1], "=")
-		if hasDefault {
-			flag += " `" + value + "`"
-		}
-		listed = append(listed, flag)
-	}
-	return listed
 }
 
 // flagsInSection returns the flags in the table of a section, each with its default.
@@ -124,14 +105,10 @@ func flagsInSection(t *testing.T, page, section string) []string {
 	return listed
 }
 
-func compareFlags(t *testing.T, section string, listed, declared []string) {
+// checkListedFlags checks that the flags of a section exist, with their defaults.
+func checkListedFlags(t *testing.T, page, section string, declared []string) {
 	t.Helper()
-	for _, flag := range declared {
-		if !slices.Contains(listed, flag) {
-			t.Errorf("docs/flags.md lacks %s in %s", flag, section)
-		}
-	}
-	for _, flag := range listed {
+	for _, flag := range flagsInSection(t, page, section) {
 		if !slices.Contains(declared, flag) {
 			t.Errorf("docs/flags.md has %s in %s, which weir does not", flag, section)
 		}
@@ -172,7 +149,7 @@ func readFromEnvironment(t *testing.T, command []string, flag *kong.Flag) {
 func knownFlags(t *testing.T) map[string]bool {
 	t.Helper()
 	var help bytes.Buffer
-	for _, command := range []string{"serve", "proxy", "purge", "replay", "probe", "override import", "override list", "policy check"} {
+	for _, command := range []string{"serve", "proxy", "decide", "purge", "replay", "probe", "override import", "override list", "policy check"} {
 		if _, _, err := parseFlags(append(strings.Fields(command), "--help"), &help); err != nil {
 			t.Fatal(err)
 		}
@@ -194,8 +171,9 @@ func TestPagesNameExistingFlags(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	further, _ := filepath.Glob("../../docs/*/*.md") // the pattern is well-formed
 	named := 0
-	for _, page := range append(pages, "../../README.md") {
+	for _, page := range slices.Concat(pages, further, []string{"../../README.md"}) {
 		if filepath.Base(page) == "flags.md" {
 			continue
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -311,12 +310,11 @@ func TestProxyReadsNoVariables(t *testing.T) {
 
 func TestSidecarOfThePageLimitsAnApplication(t *testing.T) {
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, "../../docs/proxy.md")
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.HasPrefix(b.Text, "initContainers") })
+	sidecar := nodetest.Block(t, "../../docs/proxy.md", "sidecar")
 	var pod struct {
 		InitContainers []struct{ Args []string } `yaml:"initContainers"`
 	}
-	if err := yaml.Unmarshal([]byte(blocks[at].Text), &pod); err != nil {
+	if err := yaml.Unmarshal([]byte(sidecar), &pod); err != nil {
 		t.Fatal(err)
 	}
 	c := nodetest.NewCredentials(t)

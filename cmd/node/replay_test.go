@@ -13,13 +13,12 @@ import (
 func TestReplayCommand(t *testing.T) {
 	t.Parallel()
 	const sample = "../../examples/access.log"
-	_, blocks := nodetest.ReadPage(t, "../../docs/replay.md")
 	for _, tt := range []struct {
 		args   string
 		status int
 		says   string
 	}{
-		{"", exitOK, blocks[1].Text},
+		{"", exitOK, nodetest.Block(t, "../../docs/replay.md", "report")},
 		{"", exitOK, "refused   ········▂█▅···············▅······  peak 13/15s at Mar  2 09:03:15\n"},
 		{"", exitOK, "  118  GET /orders/:id\n   28  GET /search\n"},
 		{"--json", exitOK, `{"requests":313,"refused":32,"skipped":0,`},

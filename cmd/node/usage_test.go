@@ -5,7 +5,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -139,17 +138,14 @@ b       yes          5          5           0s           0s
 `, "", "decide", "--bucket", "b", "--http", node)
 }
 
-// The page has a policy, and later a console block. acme and globex have spent something before.
+// acme and globex have spent something before.
 func TestPageOfUsageShowsWhatCommandsPrint(t *testing.T) {
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, "../../docs/usage.md")
-	first := func(language string) string {
-		return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == language })].Text
-	}
-	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, first("yaml")), testclock.New())}
+	block := func(name string) string { return nodetest.Block(t, "../../docs/usage.md", name) }
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, block("limits.yaml")), testclock.New())}
 	c.spend("acme", 4500, "")
 	c.spend("globex", 4100, "")
-	for _, step := range strings.Split(first("console"), "$ weir ")[1:] {
+	for _, step := range strings.Split(block("commands"), "$ weir ")[1:] {
 		args, shown, _ := strings.Cut(step, "\n")
 		same(t, args, c.run(args), "0 "+shown)
 	}

@@ -1,5 +1,9 @@
 # Envoy in front of an API. Its ext_authz filter asks weir about each request, and passes on the
-# allowed ones. ../proxies.md explains this file and how to try it.
+# allowed ones. envoy.md says how to add it to your configuration.
+#
+# Envoy cannot bound the open responses of an address, so one address can fill the bound of 20,000 in 40
+# seconds. With the filter all_addresses, a flood from many addresses delays weir's answers less. But one
+# address can then lock everybody out in four seconds, with streams or slow uploads.
 
 # Without a free file descriptor Envoy cannot ask weir. Start it with ulimit -n 65536 or more.
 overload_manager:
@@ -21,7 +25,7 @@ static_resources:
                 # Append the client's address to X-Forwarded-For. Do not set skip_xff_append, or weir counts
                 # the address that the client has forged.
                 use_remote_address: true
-                # Behind a load balancer ("Addresses" in ../proxies.md has the number, and the policy's):
+                # Behind a load balancer (../addresses.md has the number, and the policy's):
                 # xff_num_trusted_hops: 1
                 # weir accepts 16 KiB of headers. Clients must not be able to exceed that.
                 max_request_headers_kb: 12

@@ -1,5 +1,8 @@
 # Lets Envoy Gateway refuse the flood of one address before it asks weir. See ../gateways.md.
 # If your Gateway or its routes have objects of these kinds already, add the fields to those.
+#
+# Envoy Gateway, at least up to 1.8.4 and 1.9.1, remembers only 20 addresses for each route, so an exhausted
+# address is refilled once 20 others have called. Version 1.10 remembers 10,000.
 apiVersion: gateway.envoyproxy.io/v1alpha1
 kind: BackendTrafficPolicy
 metadata: {name: weir-flood, namespace: gateways}
@@ -21,7 +24,7 @@ metadata: {name: weir-flood, namespace: gateways}
 spec:
   targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}]
   headers: {disableRateLimitHeaders: true}
-  # Behind a load balancer; see "Addresses" in ../proxies.md:
+  # Behind a load balancer; see ../addresses.md:
   # clientIPDetection: {xForwardedFor: {numTrustedHops: 1}}
 ---
 # Name this in the Gateway's spec.infrastructure.parametersRef. By default weir is asked first.

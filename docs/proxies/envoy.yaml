@@ -22,7 +22,7 @@ static_resources:
                 stat_prefix: api
                 # Otherwise each client chooses its own address, with X-Forwarded-For.
                 use_remote_address: true
-                # If there is a load balancer in front of Envoy ("Addresses" in ../proxies.md has the number):
+                # If there is a load balancer in front of Envoy (../addresses.md has the number):
                 # xff_num_trusted_hops: 1
                 # Clients must not be able to exhaust weir's memory for calls with long keys.
                 max_request_headers_kb: 12

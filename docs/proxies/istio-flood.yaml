@@ -21,7 +21,7 @@ spec:
             gradient_controller_config:
               concurrency_limit_params: {max_concurrency_limit: 2048, concurrency_update_interval: 60s}
               min_rtt_calc_params: {min_concurrency: 2048, interval: 3600s}
-    # Raise this if many visitors share an address. Behind a load balancer, see "Addresses" in ../proxies.md.
+    # Raise this if many visitors share an address. Behind a load balancer, see ../addresses.md.
     - applyTo: HTTP_FILTER
       match: {context: GATEWAY}
       patch:

@@ -1,4 +1,4 @@
-# Traefik's static configuration for traefik.yaml. See ../proxies.md.
+# Traefik's static configuration for traefik.yaml. See traefik.md.
 global: {checkNewVersion: false, sendAnonymousUsage: false}
 providers:
   file: {filename: docs/proxies/traefik.yaml}
@@ -11,7 +11,7 @@ entryPoints:
       # for those calls. Give it the service's own address instead.
       middlewares: [weir@file] # runs before the middlewares of each router
     # If there is a load balancer in front of Traefik, list its addresses here, and set
-    # trusted_hops in weir's policy and depth in traefik.yaml: see "Addresses" in ../proxies.md.
+    # trusted_hops in weir's policy and depth in traefik.yaml: see ../addresses.md.
     # forwardedHeaders: {trustedIPs: [10.0.0.0/8]}
   weir: # only for Traefik itself: keep it on loopback
     address: 127.0.0.1:8001

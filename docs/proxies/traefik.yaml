@@ -1,5 +1,5 @@
 # Traefik in front of an API. It asks weir about each request, and passes on the allowed ones.
-# This dynamic configuration needs traefik-static.yaml and Traefik 3.7. See ../proxies.md.
+# This dynamic configuration needs traefik-static.yaml and Traefik 3.7. See traefik.md.
 http:
   routers:
     api:
@@ -29,7 +29,7 @@ http:
     # Refuse a flood before it makes weir's answers late. Both count requests in progress, including
     # HTTP/2 streams and WebSockets. Raise the first if many visitors share an address, and the second
     # if your API holds more requests open.
-    weir-address: # behind a load balancer, set depth: see "Addresses" in ../proxies.md
+    weir-address: # behind a load balancer, set depth: see ../addresses.md
       inFlightReq: {amount: 500, sourceCriterion: {ipStrategy: {depth: 0}}}
     weir-all: # weir-clean has removed this header, so all requests have one source
       inFlightReq: {amount: 2048, sourceCriterion: {requestHeaderName: X-Forwarded-Uri}}
@@ -71,7 +71,7 @@ http:
         healthCheck: {path: /readyz, interval: 250ms, timeout: 2s} # ends before the first retry
     weir-any:
       loadBalancer: {servers: *nodes, serversTransport: weir}
-    weir-none: # a fallback that fails at once: see "When weir does not answer" in ../proxies.md
+    weir-none: # a fallback that fails at once: see traefik.md
       loadBalancer: {servers: [{url: "http://127.0.0.1:0"}]}
 
   serversTransports:

@@ -73,7 +73,7 @@ func wordsOf(path []string) []string {
 // readReference returns the pages that describe the fields of a policy.
 func readReference(t *testing.T) string {
 	var pages strings.Builder
-	for _, name := range []string{"policy", "routes", "responses", "proxies", "handlers", "built-in"} {
+	for _, name := range []string{"policy", "routes", "responses", "proxies", "addresses", "handlers", "built-in"} {
 		pages.WriteString(readPage(t, "../../docs/"+name+".md"))
 	}
 	return pages.String()
@@ -92,7 +92,7 @@ func TestReferenceNamesEveryChoiceAndPlaceholder(t *testing.T) {
 func TestReferenceHasTypeDefaultAndExampleOfEveryField(t *testing.T) {
 	page := readReference(t)
 	rows := strings.Join(regexp.MustCompile(`(?m)^\| field.* \| type \| default \| meaning \|\n(\|.*\n)+`).FindAllString(page, -1), "")
-	examples := strings.Join(regexp.MustCompile("(?s)```yaml\n.*?```").FindAllString(page, -1), "")
+	examples := strings.Join(regexp.MustCompile("(?s)```yaml\\s.*?```").FindAllString(page, -1), "")
 	eachField(nil, func(path []string) {
 		name := path[len(path)-1]
 		if !regexp.MustCompile("(?m)^\\| \\[?`(\\w+\\.)?" + name + "`\\S*( \\| [^|]+){3} \\|$").MatchString(rows) {

@@ -13,7 +13,8 @@ from pathlib import Path
 INDEX = Path("docs/README.md")
 IMAGES = (".png", ".svg")
 CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|`[^`\n]+`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)]*)?\)")
-NAMED_FENCE = re.compile(r"(?m)^```(\w+) (\S+)$")
+FILE_FENCE = re.compile(r"(?m)^```(\w+) (\S+\.\w+)$")
+NAMED_FENCE = re.compile(r"(?m)^```(\w+) [\w-]+$")  # the name is only for tests
 ENTRY = re.compile(r"(?m)^- \[(.+?)\]\((.+?)\)")
 
 
@@ -63,7 +64,8 @@ def copy_page(page: Path, pages: Path) -> None:
         return f"]({link.rstrip('/')}.md)"
 
     text = CODE_OR_LINK.sub(follow, page.read_text("utf-8"))
-    write(pages / page, NAMED_FENCE.sub(r'```\1 title="\2"', text))
+    text = NAMED_FENCE.sub(r"```\1", text)
+    write(pages / page, FILE_FENCE.sub(r'```\1 title="\2"', text))
 
 
 def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:

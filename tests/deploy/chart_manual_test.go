@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-var yamlBlock = regexp.MustCompile("(?s)```yaml\n(.*?)```")
+var yamlBlock = regexp.MustCompile("(?s)```yaml[^\n]*\n(.*?)```")
 
 // example returns the only block of YAML in docs/kubernetes.md and docs/gateways.md that contains the text.
 func example(t *testing.T, text string) string {

@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -19,14 +18,16 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
+const javaScriptPage = docs + "frameworks/javascript.md"
+
 // Jupyter's server runs behind weir proxy with the policy and the command of the recipe.
 func TestApplicationWorksBehindRecipe(t *testing.T) {
 	effort.Gate(t)
 	needs(t, "python3")
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, docs+"recipes/unchanged-app.md")
+	const recipe = docs + "recipes/unchanged-app.md"
 	net, folder := nodetest.NewLoopback(t), t.TempDir()
-	rules := strings.Replace(blocks[0].Text, "limit: 600", "limit: 3", 1)
+	rules := strings.Replace(nodetest.Block(t, recipe, "limits.yaml"), "limit: 600", "limit: 3", 1)
 
 	shell(t, folder, "python3 -m pip install -q --no-compile --target packages jupyter-server==2.21.3")
 	jupyter := exec.Command("python3", "-m", "jupyter_server", "--allow-root", "--ip", net.Host(2), "--port", "3000", "--IdentityProvider.token=secret")
@@ -34,7 +35,7 @@ func TestApplicationWorksBehindRecipe(t *testing.T) {
 	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
 	beside(t, jupyter)
 	awaitServer(t, "http://"+net.At(2, 3000)+"/api")
-	p := &proxied{t: t, proxy: startWeirProxy(t, blocks[1].Text, rules, net.At(2, 3000))}
+	p := &proxied{t: t, proxy: startWeirProxy(t, nodetest.Block(t, recipe, "proxy"), rules, net.At(2, 3000))}
 
 	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
 	status, _ := request(t, "PUT", "http://"+p.proxy+"/api/contents/large.txt?token=secret", upload)
@@ -102,9 +103,8 @@ func threeNodesWith(t *testing.T, rules string) string {
 	return "http://" + strings.Join(nodetest.Start(t, 3, nodetest.ParsePolicy(t, rules), testclock.New()).Addresses(), ",http://")
 }
 
-// testOtherFrameworks runs frameworks.js, which tests the lines of the client's README and the recipe against brute force.
+// testOtherFrameworks runs frameworks.js, which tests the manual's lines for JavaScript.
 func testOtherFrameworks(t *testing.T, folder string) {
-	const recipe = docs + "recipes/brute-force.md"
 	const additions = `
   two: {limit: 2, window: 1h, refund_on: [404]}
   monthly: {limit: 2, period: month, key: [params.org]}
@@ -121,18 +121,17 @@ routes:
   POST /work: [running]
   GET /visitors: [visitors]
   "*": []`
-	_, blocks := nodetest.ReadPage(t, recipe)
-	nodes := threeNodesWith(t, strings.Replace(blocks[0].Text, "\nroutes:", additions, 1))
-	shell(t, folder, fmt.Sprintf("node frameworks.js %s %q %q", nodes, absolute(t, client+"/README.md"), absolute(t, recipe)))
+	rules := nodetest.Block(t, docs+"recipes/login.md", "penalties")
+	nodes := threeNodesWith(t, strings.Replace(rules, "\nroutes:", additions, 1))
+	shell(t, folder, fmt.Sprintf("node frameworks.js %s %q", nodes, absolute(t, "../..")))
 }
 
-// testTwoHooksUnderStarterPolicy adds the README's route for Fastify's second hook to the policy of weir policy init.
+// testTwoHooksUnderStarterPolicy adds the manual's route for Fastify's second hook to the policy of weir policy init.
 func testTwoHooksUnderStarterPolicy(t *testing.T, folder string) {
-	readme := absolute(t, client+"/README.md")
-	route := regexp.MustCompile(`GET /visitors: \[.*?\]`).FindString(nodetest.ReadFile(t, readme))
+	route := regexp.MustCompile(`GET /visitors: \[.*?\]`).FindString(nodetest.ReadFile(t, javaScriptPage))
 	edits := strings.NewReplacer("\nroutes:", "  visitors: {limit: 6000, window: 1m}\nroutes:\n  "+route, "{limit: 50,", "{limit: 10,")
 	nodes := threeNodesWith(t, edits.Replace(nodetest.ReadFile(t, "../../cmd/node/starter.yaml")))
-	shell(t, folder, fmt.Sprintf("node two-hooks.js %s %q", nodes, readme))
+	shell(t, folder, fmt.Sprintf("node two-hooks.js %s %q", nodes, absolute(t, "../..")))
 }
 
 // testOpenAIGivesUpOnQuota checks that the SDK reports the refusal of the example's monthly budget.
@@ -146,7 +145,7 @@ func testOpenAIGivesUpOnQuota(t *testing.T, folder string) {
 	same(t, "the SDK", shell(t, folder, "node openai.js"), "429 spend after 1 call\n")
 }
 
-// nextPreamble has the names that the README's route handler and server action use.
+// nextPreamble has the names that the manual's route handler and server action use.
 const nextPreamble = `import { headers } from "next/headers";
 import { redirect } from "next/navigation";
 import { Client, RefusedError } from "weir-client";
@@ -156,17 +155,14 @@ const sendCode = (request) => ({ status: Number(request.nextUrl.searchParams.get
 const checkPassword = (password) => password === "right";
 `
 
-// buildNext builds an application with the lines of the client's README.
+// buildNext builds an application with the lines of the manual.
 func buildNext(t *testing.T, folder string) {
-	_, blocks := nodetest.ReadPage(t, client+"/README.md")
-	blockWith := func(text string) string {
-		return blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, text) })].Text
-	}
+	block := func(name string) string { return nodetest.Block(t, javaScriptPage, name) }
 	edits := strings.NewReplacer("static/", "static/|own/", "whenAway:", "timeout: Number(process.env.LIMITER_TIMEOUT ?? 1000), whenAway:")
-	saveText(t, filepath.Join(folder, "middleware.js"), edits.Replace(blockWith("next/server")))
+	saveText(t, filepath.Join(folder, "middleware.js"), edits.Replace(block("next-middleware")))
 	handlers := filepath.Join(folder, "app", "[kind]", "[id]", "route.js")
-	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+blockWith("function POST"))
-	saveText(t, filepath.Join(folder, "app", "actions.js"), blockWith("use server")+nextPreamble)
+	saveText(t, handlers, nextPreamble+nodetest.ReadFile(t, handlers)+block("next-handler"))
+	saveText(t, filepath.Join(folder, "app", "actions.js"), block("next-action")+nextPreamble)
 	shell(t, folder, "NEXT_TELEMETRY_DISABLED=1 node_modules/.bin/next build")
 }
 
@@ -203,7 +199,7 @@ func cacheControlOf(t *testing.T, arguments string) string {
 	return shell(t, ".", "curl -s --noproxy '*' -o /dev/null -w '%header{cache-control}' "+arguments)
 }
 
-// testNextFailsOpen runs the middleware of the client's README in the edge runtime.
+// testNextFailsOpen runs the middleware of the manual in the edge runtime.
 func testNextFailsOpen(t *testing.T, folder string) {
 	net := nodetest.NewLoopback(t)
 	node := nodetest.Run(t, nil, net.Flags(1, "--policy", tempFile(t, "limits.yaml", yearlyPolicy))...)

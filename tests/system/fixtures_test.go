@@ -52,11 +52,7 @@ func TestFixturesOfTheManualWork(t *testing.T) {
 	effort.Gate(t)
 	needs(t, "node")
 	t.Parallel()
-	fixture := func(language string) string {
-		_, rest, _ := strings.Cut(nodetest.ReadFile(t, "../../docs/testing.md"), "```"+language+"\n")
-		code, _, _ := strings.Cut(rest, "```")
-		return code
-	}
+	fixture := func(language string) string { return nodetest.Block(t, docs+"testing.md", "fixture-"+language) }
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"limits.yaml": fixturePolicy,

@@ -46,7 +46,7 @@ func newGateway(t *testing.T) *gateway {
 	_, blocks := nodetest.ReadPage(t, "../../docs/llm.md")
 	host := nodetest.NewLoopback(t).Host(1)
 	g := &gateway{
-		node: nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New()),
+		node: nodetest.Start(t, 1, nodetest.ParsePolicy(t, nodetest.Block(t, "../../docs/llm.md", "llm.yaml")), testclock.New()),
 		url:  "http://" + host + ":3000", code: make(map[string]string),
 	}
 	here := strings.NewReplacer("127.0.0.1:8080", g.node.Next(), "127.0.0.1", host,

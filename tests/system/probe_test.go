@@ -43,7 +43,7 @@ func TestPythonFrameworksWithstandProbe(t *testing.T) {
 // probeOnNode probes the applications of probed.js, whose packages are installed in the folder.
 func probeOnNode(t *testing.T, folder string) {
 	list := nodetest.NewLoopback(t).Host(1)
-	node := exec.Command("node", "probed.js", list, absolute(t, client+"/README.md"), absolute(t, docs+"recipes/brute-force.md"))
+	node := exec.Command("node", "probed.js", list, absolute(t, "../.."))
 	node.Dir = folder
 	node.Env = append(os.Environ(), "LIMITER_NODES="+startProbedNode(t))
 	beside(t, node)
@@ -60,7 +60,7 @@ func probeOnNode(t *testing.T, folder string) {
 	}
 }
 
-// probeSockets probes the handshakes of the README's lines for ws and Socket.IO. The folder has the client installed.
+// probeSockets probes the handshakes of the manual's lines for ws and Socket.IO. The folder has the client installed.
 func probeSockets(t *testing.T, folder string) {
 	const main = `
 import { createServer } from "node:http";
@@ -70,8 +70,7 @@ if (process.argv[2] === "withSocketIO")
   server.on("upgrade", (req, socket) => req.url.startsWith("/socket.io/") || socket.on("error", () => {}).end("HTTP/1.1 404 Not Found\r\n\r\n"));
 ({ withWs, withSocketIO })[process.argv[2]](server.listen(3000, process.argv[3]));
 `
-	_, recipe, _ := strings.Cut(nodetest.ReadFile(t, client+"/README.md"), "```ts sockets.ts\n")
-	recipe, _, _ = strings.Cut(recipe, "```")
+	recipe := nodetest.Block(t, javaScriptPage, "sockets.ts")
 	folder = filepath.Join(folder, "sockets")
 	tools := absolute(t, client+"/node_modules")
 	shell(t, ".", fmt.Sprintf("mkdir -p %q/node_modules && ln -s %q/ws %[2]q/socket.io %[1]q/node_modules", folder, tools))
@@ -150,14 +149,12 @@ func TestProxiesWithstandProbe(t *testing.T) {
 		probeHolds(t, 3, "-H", "X-Forwarded-For: 203.0.113.1", "http://"+e.proxy+orders)
 	})
 	t.Run("recipes", func(t *testing.T) {
-		start := func(recipe string) string {
-			_, blocks := nodetest.ReadPage(t, docs+"recipes/"+recipe)
-			node := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
-			return "http://" + startNginxWith(t, node.Next(), blocks[1].Text)
-		}
-		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", start("api-keys.md")+orders)
+		block := func(recipe, name string) string { return nodetest.Block(t, docs+"recipes/"+recipe, name) }
+		rules := nodetest.ParsePolicy(t, block("api-keys.md", "limits.yaml"))
+		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
+		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", "http://"+startNginxWith(t, node.Next(), block("api-keys.md", "nginx"))+orders)
 
-		_, blocks := nodetest.ReadPage(t, docs+"recipes/unchanged-app.md")
-		probeHolds(t, 10, "-d", "password=wrong", "http://"+startWeirProxy(t, blocks[1].Text, blocks[0].Text, startEchoAPI(t))+"/login")
+		proxy := startWeirProxy(t, block("unchanged-app.md", "proxy"), block("unchanged-app.md", "limits.yaml"), startEchoAPI(t))
+		probeHolds(t, 10, "-d", "password=wrong", "http://"+proxy+"/login")
 	})
 }

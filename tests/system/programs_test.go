@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,11 +23,11 @@ func TestPythonProgramOfPagePrintsWhatItSays(t *testing.T) {
 	if _, err := exec.LookPath("python3"); err != nil {
 		t.Skip(err)
 	}
-	_, blocks := nodetest.ReadPage(t, "../../docs/asking.md")
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "python" })
-	api := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[0].Text), testclock.New()).Nodes[0].Self().HTTP
-	printed, err := exec.CommandContext(t.Context(), "python3", "-c", strings.ReplaceAll(blocks[at].Text, "127.0.0.1:8080", api)).CombinedOutput()
-	if want := blocks[at+1].Text; err != nil || string(printed) != want {
+	block := func(name string) string { return nodetest.Block(t, docs+"asking.md", name) }
+	api := nodetest.Start(t, 1, nodetest.ParsePolicy(t, block("limits.yaml")), testclock.New()).Nodes[0].Self().HTTP
+	program := strings.ReplaceAll(block("client.py"), "127.0.0.1:8080", api)
+	printed, err := exec.CommandContext(t.Context(), "python3", "-c", program).CombinedOutput()
+	if want := block("output"); err != nil || string(printed) != want {
 		t.Errorf("%v\n got %s\nwant %s", err, printed, want)
 	}
 }
@@ -42,17 +41,15 @@ func TestPythonProgramOfPageLetsTheNodeClose(t *testing.T) {
 		w.Write([]byte(`{"allowed":true}`))
 	}))
 	defer weir.Close()
-	_, blocks := nodetest.ReadPage(t, "../../docs/asking.md")
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "python" })
-	program := strings.NewReplacer("127.0.0.1:8080", weir.Listener.Addr().String(), "timeout=0.3", "timeout=60").Replace(blocks[at].Text)
+	code := nodetest.Block(t, docs+"asking.md", "client.py")
+	program := strings.NewReplacer("127.0.0.1:8080", weir.Listener.Addr().String(), "timeout=0.3", "timeout=60").Replace(code)
 	same(t, "output", strings.TrimSpace(outputIn(t, ".", "python3", "-c", program)), "go ahead\ngo ahead\ngo ahead")
 }
 
 func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
 	t.Parallel()
-	page, blocks := nodetest.ReadPage(t, "../../clients/go/README.md")
-	at := slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "go" })
-	if !strings.Contains(page, "`import weir \"weir/clients/go\"`") {
+	const page = "../../clients/go/README.md"
+	if !strings.Contains(nodetest.ReadFile(t, page), "`import weir \"weir/clients/go\"`") {
 		t.Error("the page does not say what to import")
 	}
 	repository, err := filepath.Abs("../..")
@@ -68,11 +65,11 @@ func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
 	}
 	weir := nodetest.Start(t, 1, nodetest.ParsePolicy(t, nodetest.ReadFile(t, "../../examples/limits.yaml")), testclock.New()).Next()
 	program := "package main\n\nimport (\n\t\"fmt\"\n\t\"log\"\n\t\"net/http\"\n\n\tweir \"weir/clients/go\"\n)\n\nfunc main() {\n" +
-		strings.NewReplacer("127.0.0.1:8080", weir, "127.0.0.1:3000", api).Replace(blocks[at].Text) + "}\n"
+		strings.NewReplacer("127.0.0.1:8080", weir, "127.0.0.1:3000", api).Replace(nodetest.Block(t, page, "first-limit")) + "}\n"
 	if err := os.WriteFile(filepath.Join(dir, "api", "main.go"), []byte(program), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, edit, _ := strings.Cut(blocks[at-1].Text, "cd api && ")
+	_, edit, _ := strings.Cut(nodetest.Block(t, page, "install"), "cd api && ")
 	build := exec.Command("sh", "-ec", "go mod init example.com/api\n"+edit+"go build -o api .")
 	build.Dir, build.Env = filepath.Join(dir, "api"), append(os.Environ(), "GOFLAGS=-mod=readonly -trimpath", "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -94,7 +91,7 @@ func TestGoProgramOfPageEndsWithRefusal(t *testing.T) {
 		status, _ := nodetest.ReadAnswer(client.Post("http://"+api+"/resend-code", "", nil))
 		got += strconv.Itoa(status) + " "
 	}
-	if want := blocks[at+2].Text; strings.TrimSpace(got) != strings.TrimSpace(want) {
+	if want := nodetest.Block(t, page, "statuses"); strings.TrimSpace(got) != strings.TrimSpace(want) {
 		t.Errorf("it answers %s, want %s", got, want)
 	}
 }

@@ -159,8 +159,8 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 func TestAlertOfAPIServersFiresAndEnds(t *testing.T) {
 	needs(t, "promtool")
 	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, docs+"failures.md")
-	rules := tempFile(t, "rules.yaml", "groups:\n- name: api\n  rules:\n  "+strings.ReplaceAll(blocks[0].Text, "\n", "\n  "))
+	alert := nodetest.Block(t, docs+"failures.md", "alert")
+	rules := tempFile(t, "rules.yaml", "groups:\n- name: api\n  rules:\n  "+strings.ReplaceAll(alert, "\n", "\n  "))
 	promtool(t, "", "test", "rules", tempFile(t, "test.yaml", "rule_files: ["+rules+`]
 tests:
 - interval: 1m

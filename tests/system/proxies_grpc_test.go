@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -39,8 +38,7 @@ func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 	go api.Serve(listener)
 	defer api.Stop()
 
-	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
-	lines := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return strings.Contains(b.Text, "grpc-status") })].Text
+	lines := nodetest.Block(t, docs+"proxies/nginx.md", "grpc")
 	proxy := startNginxWith(t, self.HTTP, lines, [2]string{passToAPI, "grpc_pass " + listener.Addr().String() + ";"},
 		[2]string{":8000;\n", ":8000 http2;\n"}, [2]string{"default_server", "default_server http2"})
 	conn, err := grpc.NewClient(proxy, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())

@@ -125,11 +125,11 @@ func (s existingSite) files(t *testing.T, hasWeir bool) map[string]string {
 		return map[string]string{"nginx.conf": strings.NewReplacer(
 			"http {", "events {}\nhttp {"+s.outer, "# your site", s.lines,
 			"443", "8000", "example.pem", "DIR/cert", "example.key", "DIR/key",
-		).Replace(sideOfDiff(t, "nginx-server.conf", hasWeir))}
+		).Replace(sideOfDiff(t, "nginx.md", hasWeir))}
 	case "caddy":
 		return map[string]string{"Caddyfile": "\n" + strings.NewReplacer(
 			"example.com", ":8000", "# your site", s.lines, "# only tls", s.outer+"\n#",
-		).Replace(sideOfDiff(t, "weir.caddy", hasWeir))}
+		).Replace(sideOfDiff(t, "caddy.md", hasWeir))}
 	case "traefik":
 		static := shipped("traefik-static.yaml")
 		if !hasWeir {
@@ -148,20 +148,14 @@ func (s existingSite) files(t *testing.T, hasWeir bool) map[string]string {
 	return map[string]string{"envoy-ext-authz.yaml": replaceFirst(t, file, "port_value: 3000", "port_value: PORT")}
 }
 
-// sideOfDiff returns the text before or after the manual's diff that mentions the file.
-func sideOfDiff(t *testing.T, file string, isAfter bool) string {
+// sideOfDiff returns the text before or after the diff on a proxy's page.
+func sideOfDiff(t *testing.T, page string, isAfter bool) string {
 	otherSide := `\+`
 	if isAfter {
 		otherSide = "-"
 	}
-	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
-	for _, b := range blocks {
-		if b.Language == "diff" && strings.Contains(b.Text, file) {
-			return regexp.MustCompile(`(?m)^(`+otherSide+`.*\n|.)`).ReplaceAllString(b.Text, "")
-		}
-	}
-	t.Fatalf("the manual has no diff with %s", file)
-	return ""
+	diff := nodetest.Block(t, docs+"proxies/"+page, "change")
+	return regexp.MustCompile(`(?m)^(`+otherSide+`.*\n|.)`).ReplaceAllString(diff, "")
 }
 
 func replaceFirst(t *testing.T, text, pattern, replacement string) string {

@@ -8,17 +8,10 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
-// commandOfProxyPage returns the block of commands that begins with these words.
-func commandOfProxyPage(t *testing.T, start string) string {
+// commandOfProxyPage returns the block of commands with this name on a proxy's page.
+func commandOfProxyPage(t *testing.T, page, name string) string {
 	t.Helper()
-	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
-	for _, b := range blocks {
-		if b.Language == "bash" && strings.HasPrefix(b.Text, start) {
-			return strings.TrimSpace(b.Text)
-		}
-	}
-	t.Fatalf("the page has no command %s", start)
-	return ""
+	return strings.TrimSpace(nodetest.Block(t, docs+"proxies/"+page, name))
 }
 
 // ordinaryNginx has the usual lines of PHP, WebSockets, certbot and a load balancer. Some resemble those that do not fit.
@@ -55,7 +48,7 @@ http {
 func TestGrepFindsSitesOfNginxThatThePrivateHopChanges(t *testing.T) {
 	t.Parallel()
 	needs(t, "nginx")
-	command := strings.Replace(commandOfProxyPage(t, "sudo nginx -T"), "sudo nginx", `nginx -p "$PWD" -e stderr -c nginx.conf`, 1)
+	command := strings.Replace(commandOfProxyPage(t, "nginx.md", "check-fit"), "sudo nginx", `nginx -p "$PWD" -e stderr -c nginx.conf`, 1)
 	loopback := nodetest.NewLoopback(t)
 	for _, line := range []string{
 		"",
@@ -94,7 +87,7 @@ func TestCurlShowsWhetherASnippetOfCaddyStillProtects(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			curl := commandOfProxyPage(t, "curl")
+			curl := commandOfProxyPage(t, "caddy.md", "check-login")
 			kind := proxyKinds()["caddy"]
 			p := &proxied{t: t, net: nodetest.NewLoopback(t)}
 			p.proxy = p.net.At(2, 8000)

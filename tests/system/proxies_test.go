@@ -37,8 +37,7 @@ type proxied struct {
 func startProxied(t *testing.T, kind proxyKind, edits [][2]string, hops int, flags ...string) *proxied {
 	t.Helper()
 	p := &proxied{t: t, net: nodetest.NewLoopback(t)}
-	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
-	rules := blocks[slices.IndexFunc(blocks, func(b nodetest.CodeBlock) bool { return b.Language == "yaml" })].Text
+	rules := nodetest.Block(t, docs+"proxies.md", "limits.yaml")
 	rules = strings.Replace(rules, "window: 1m", "window: 5h", 1) // no unit drains during a test
 	var many []string
 	for i := range 16 {
@@ -198,7 +197,7 @@ const orders = "/shops/42/orders"
 var forged = []string{"X-Weir-Flags", "RATE_LIMIT_BYPASS", "X-Weir-Account", "7", "X-Forwarded-For", "203.0.113.9", "X-Original-URI", "/free",
 	"X-Forwarded-Uri", "/free", "X-Forwarded-Method", "POST", "X-Original-Method", "POST"}
 
-// The proxies have the configuration of docs/proxies.md.
+// The proxies have the configuration of docs/proxies.
 func TestProxiesLimitAnAPI(t *testing.T) {
 	t.Parallel()
 	for name, kind := range proxyKinds() {

@@ -124,8 +124,7 @@ func TestEnvoyFilterCarriesUploadsAndWebSockets(t *testing.T) {
 func TestPoliciesForProxiesStripNoPrefixes(t *testing.T) {
 	t.Parallel()
 	for _, page := range []string{"proxy.md", "proxies.md", "recipes/api-keys.md", "recipes/unchanged-app.md"} {
-		_, blocks := nodetest.ReadPage(t, docs+page)
-		if !strings.Contains(blocks[0].Text, "\nstrip_prefixes: []") {
+		if !strings.Contains(nodetest.Block(t, docs+page, "limits.yaml"), "\nstrip_prefixes: []") {
 			t.Errorf("the policy of %s lacks strip_prefixes: []", page)
 		}
 	}

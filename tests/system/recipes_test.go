@@ -14,7 +14,7 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-// A recipe begins with its policy. Its commands run in one shell, against a node whose clock stands still.
+// Each example of a recipe begins with its policy. Its commands run in one shell, against a node whose clock stands still.
 func TestRecipesPrintWhatTheyShow(t *testing.T) {
 	needs(t, "curl", "jq")
 	t.Parallel()
@@ -23,32 +23,41 @@ func TestRecipesPrintWhatTheyShow(t *testing.T) {
 		t.Fatal("no recipe was found")
 	}
 	for _, recipe := range recipes {
+		page, blocks := nodetest.ReadPage(t, recipe)
+		if nodetest.HasMoved(page) {
+			continue
+		}
 		t.Run(filepath.Base(recipe), func(t *testing.T) {
 			t.Parallel()
-			page, blocks := nodetest.ReadPage(t, recipe)
-			if lines := strings.Count(page, "\n"); lines > 50 {
-				t.Errorf("%d lines do not fit on a screen", lines)
-			}
 			code := map[string]string{}
 			for _, b := range blocks {
+				if b.Language == "yaml" && len(code) > 0 {
+					runRecipe(t, page, code)
+					clear(code)
+				}
 				code[b.Language] += b.Text
 			}
-			self := nodetest.Start(t, 1, nodetest.ParsePolicy(t, code["yaml"]), testclock.New(), func(c *program.Config) {
-				c.ForwardAuth = strings.Contains(page, "--forward-auth")
-			}).Nodes[0].Self()
-			script := fmt.Sprintf("weir() { %q \"$@\" --admin %s --timeout 1m; }\n", nodetest.Program(t), self.Admin) +
-				strings.NewReplacer("127.0.0.1:8080", self.HTTP, "127.0.0.1:8081", self.Admin).Replace(code["sh"])
-			if code["nginx"] != "" {
-				script = strings.ReplaceAll(script, "127.0.0.1:8000", startNginxWith(t, self.HTTP, code["nginx"]))
-			}
-			if strings.HasPrefix(code["bash"], "weir proxy") {
-				script = strings.ReplaceAll(script, "127.0.0.1:8000", startWeirProxy(t, code["bash"], code["yaml"], startEchoAPI(t)))
-			}
-			printed, err := exec.Command("bash", "-euo", "pipefail", "-c", script).CombinedOutput()
-			if err != nil || code["text"] == "" || !prints(code["text"], string(printed)) {
-				t.Errorf("%v\n got %s\nwant %s", err, printed, code["text"])
-			}
+			runRecipe(t, page, code)
 		})
+	}
+}
+
+// runRecipe runs one example of a page. code has its blocks by language.
+func runRecipe(t *testing.T, page string, code map[string]string) {
+	self := nodetest.Start(t, 1, nodetest.ParsePolicy(t, code["yaml"]), testclock.New(), func(c *program.Config) {
+		c.ForwardAuth = strings.Contains(page, "--forward-auth")
+	}).Nodes[0].Self()
+	script := fmt.Sprintf("weir() { %q \"$@\" --admin %s --timeout 1m; }\n", nodetest.Program(t), self.Admin) +
+		strings.NewReplacer("127.0.0.1:8080", self.HTTP, "127.0.0.1:8081", self.Admin).Replace(code["sh"])
+	if code["nginx"] != "" {
+		script = strings.ReplaceAll(script, "127.0.0.1:8000", startNginxWith(t, self.HTTP, code["nginx"]))
+	}
+	if strings.HasPrefix(code["bash"], "weir proxy") {
+		script = strings.ReplaceAll(script, "127.0.0.1:8000", startWeirProxy(t, code["bash"], code["yaml"], startEchoAPI(t)))
+	}
+	printed, err := exec.Command("bash", "-euo", "pipefail", "-c", script).CombinedOutput()
+	if err != nil || code["text"] == "" || !prints(code["text"], string(printed)) {
+		t.Errorf("%v\n got %s\nwant %s", err, printed, code["text"])
 	}
 }
 

@@ -58,16 +58,16 @@ func TestGettingStartedReachesItsRefusal(t *testing.T) {
 	t.Parallel()
 	needs(t, "curl")
 	const page = docs + "getting-started.md"
-	address := startWeirProxy(t, blockOf(t, page, "weir proxy"), blockOf(t, page, "limit: 3"), startEchoAPI(t))
-	printed := shell(t, t.TempDir(), strings.ReplaceAll(blockOf(t, page, "for i in"), "127.0.0.1:8000", address))
-	same(t, "statuses", strings.TrimSpace(printed), strings.TrimSpace(blockOf(t, page, "200 429")))
+	address := startWeirProxy(t, nodetest.Block(t, page, "proxy"), nodetest.Block(t, page, "limits.yaml"), startEchoAPI(t))
+	printed := shell(t, t.TempDir(), strings.ReplaceAll(nodetest.Block(t, page, "four-requests"), "127.0.0.1:8000", address))
+	same(t, "statuses", strings.TrimSpace(printed), strings.TrimSpace(nodetest.Block(t, page, "statuses")))
 }
 
 func TestReadmesProxyAsksTheDemosCluster(t *testing.T) {
 	t.Parallel()
 	policy := strings.Replace(nodetest.ReadFile(t, "../../examples/limits.yaml"), "30s", "365d", 1)
 	cluster := nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), nil)
-	line := strings.Replace(blockOf(t, "../../README.md", "weir proxy"), "127.0.0.1:8080", cluster.Next(), 1)
+	line := strings.Replace(nodetest.Block(t, "../../README.md", "proxy"), "127.0.0.1:8080", cluster.Next(), 1)
 	url := "http://" + startWeirProxy(t, line, "", startEchoAPI(t)) + "/resend-code"
 	nodetest.Eventually(t, "a request is refused", func() bool {
 		status, _ := request(t, "POST", url, "")
@@ -121,7 +121,7 @@ func startFront(t *testing.T, program string, pairs ...string) *proxied {
 
 // startLogin returns the address of an application that refunds a right password, as the page says.
 func startLogin(t *testing.T) string {
-	name, value, _ := strings.Cut(strings.TrimSpace(blockOf(t, docs+"proxy.md", "Weir-Refund")), ": ")
+	name, value, _ := strings.Cut(strings.TrimSpace(nodetest.Block(t, docs+"proxy.md", "refund")), ": ")
 	app := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery == "right" {
 			w.Header().Set(name, value)
@@ -131,7 +131,7 @@ func startLogin(t *testing.T) string {
 	return app.Listener.Addr().String()
 }
 
-func policyOfProxyPage(t *testing.T) string { return blockOf(t, docs+"proxy.md", "version: 1") }
+func policyOfProxyPage(t *testing.T) string { return nodetest.Block(t, docs+"proxy.md", "limits.yaml") }
 
 // logIn returns the statuses of seven logins, each of which forges another address.
 func (p *proxied) logIn(host int, password string) string {
@@ -160,7 +160,8 @@ func TestNginxServesWhileWeirProxyIsDownAndLimitsWhenItReturns(t *testing.T) {
 	t.Parallel()
 	app := startLogin(t)
 	address := nodetest.NewLoopback(t).At(1, 8000)
-	upstream := strings.NewReplacer("127.0.0.1:8000", address, "127.0.0.1:3000", app).Replace(blockOf(t, docs+"proxy.md", "upstream app"))
+	lines := nodetest.Block(t, docs+"proxy.md", "nginx-backup")
+	upstream := strings.NewReplacer("127.0.0.1:8000", address, "127.0.0.1:3000", app).Replace(lines)
 	p := startFront(t, "nginx", "OUTER", upstream, "127.0.0.1:8000", "app")
 	for range 2 {
 		same(t, "without weir", p.logIn(20, "wrong"), "map[200:7]")
@@ -191,7 +192,7 @@ func TestSiteWithFastCGISeesItsVisitor(t *testing.T) {
 		"127.0.0.1:8000", startWeirProxy(t, behindOneProxy, policyOfProxyPage(t), hosts.At(3, 3000)),
 		"127.0.0.1:3000", hosts.At(3, 3000),
 		"# your root and locations", fmt.Sprintf(site, script.Addr(), line),
-	).Replace(blockOf(t, docs+"proxy.md", "absolute_redirect"))
+	).Replace(nodetest.Block(t, docs+"proxy.md", "nginx-php"))
 	startFront(t, "nginx", "OUTER", servers)
 	seen := siteMember.see(t, "https://"+hosts.At(2, 8443), "GET /page")
 	if want := "example.com:8000 /page true " + siteMember.host + ":"; !strings.Contains(seen, want) {

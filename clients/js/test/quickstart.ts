@@ -44,7 +44,7 @@ async function listening(port: number): Promise<void> {
   }
 }
 
-// Runs the README's server and command at other addresses, and compares the output.
+// Runs the manual's server and command at other addresses, and compares the output.
 test("the README's first example prints what the README shows", async (t) => {
   const port = await freePort();
   const program = new URL("examples/server.here.js", import.meta.url);
@@ -54,9 +54,9 @@ test("the README's first example prints what the README shows", async (t) => {
   t.after(() => server.kill());
   await listening(port);
 
-  const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
-  const command = between(readme, "The policy admits one such request in 30 seconds:\n\n```sh\n", "```");
-  const printed = between(readme, `${command}\`\`\`\n\`\`\`text\n`, "```");
+  const page = readFileSync(new URL("../../../docs/frameworks/javascript.md", import.meta.url), "utf8");
+  const command = between(page, "```sh two-requests\n", "```");
+  const printed = between(page, "```text statuses\n", "```");
   const here = command.replace("curl", `curl --interface ${freshAddress()}`).replace("127.0.0.1:3000/", `${host}:${port}/`);
   assert.equal(execFileSync("bash", ["-c", here], { encoding: "utf8" }).trim(), printed.trim());
 });

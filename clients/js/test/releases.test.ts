@@ -72,9 +72,14 @@ function unpack(release: string): void {
   }
   // The first release rejected a limit of 0, which nodes now read as a ban.
   edit(`${folder}/test/check.test.ts`, (text) => text.replace(/(rejects.*limit: )0/, "$1-1"));
-  // From 0.6 on, some examples are on a page outside the client's folder.
-  edit(`${folder}/test/examples.js`, (text) => text.replace("../../../docs/stores.md", "../stores.md"));
-  writeFileSync(`${folder}/stores.md`, spawnSync("git", ["show", `${release}:docs/stores.md`]).stdout);
+  // From 0.6 on, some examples are on pages outside the client's folder.
+  edit(`${folder}/test/examples.js`, (text) =>
+    text.replaceAll(/\.\.\/\.\.\/\.\.\/(docs\/\S+\.md)/g, (_, page: string) => {
+      const copy = page.replaceAll("/", "-");
+      writeFileSync(`${folder}/${copy}`, spawnSync("git", ["show", `${release}:${page}`]).stdout);
+      return `../${copy}`;
+    }),
+  );
   run(process.execPath, `${folder}/test/examples.js`);
   compile(folder, ["src"], { rootDir: "src", outDir: "dist", declaration: true, noCheck: true, types: [] });
   // A class with private fields fits no other class, and programs pass today's client to the middleware.

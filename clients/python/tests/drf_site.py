@@ -8,7 +8,7 @@ from logins import client, run_example
 from weir_client import Decision
 
 urlpatterns: list[Any] = []
-behind_one_proxy = run_example("behind_one_proxy")["behind_one_proxy"]
+behind_one_proxy = run_example("behind-one-proxy")["behind_one_proxy"]
 
 
 class Authentication:
@@ -50,7 +50,7 @@ def ninja_api() -> tuple[Any, Any]:
 
     api = NinjaAPI(auth=TokenAuth())
     api.get("/page")(lambda request: "")
-    return api.urls, run_example("TokenAuth", TokenAuth=TokenAuth)["token_owner"]
+    return api.urls, run_example("ninja", TokenAuth=TokenAuth)["token_owner"]
 
 
 def application(caller: str) -> Any:
@@ -59,11 +59,11 @@ def application(caller: str) -> Any:
     from django.http import HttpResponse
     from django.urls import path
 
-    page = run_example("MIDDLEWARE +=", MIDDLEWARE=[f"{__name__}.behind_one_proxy"])
+    page = run_example("django", MIDDLEWARE=[f"{__name__}.behind_one_proxy"])
     callers = {"none": None, "page": page["WEIR"]["caller"], "ip": lambda _: {"ip": "192.0.2.99"}, "raises": reject}
     callers["ninja"] = lambda request: token_owner(request)
     framework = {"DEFAULT_AUTHENTICATION_CLASSES": [f"{__name__}.Authentication"]}
-    run_example("WeirThrottle", REST_FRAMEWORK=framework)
+    run_example("throttle", REST_FRAMEWORK=framework)
     settings.configure(
         ROOT_URLCONF=__name__,
         ALLOWED_HOSTS=["*"],

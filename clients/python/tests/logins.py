@@ -1,14 +1,14 @@
-"""The applications of test_logins. They authenticate with a JWT, and are limited by the README's lines."""
+"""The applications of test_logins. They authenticate with a JWT, and are limited by the manual's lines."""
 
 import os
-import re
 from collections import Counter
 from collections.abc import Iterator
 from types import SimpleNamespace
 from typing import Annotated, Any
 
 import jwt
-from harness import HERE, PATIENCE
+from harness import PATIENCE
+from manual import example
 
 from weir_client import AsyncClient, Client, asgi
 
@@ -23,9 +23,8 @@ def client() -> Client:
     return Client(os.environ["NODE"], when_away="raise", timeout=PATIENCE)
 
 
-def run_example(text: str, **names: Any) -> dict[str, Any]:
-    examples = re.findall(r"```python\n(.*?)```", (HERE / "../README.md").read_text(), re.DOTALL)
-    exec(next(code for code in examples if text in code), names)
+def run_example(name: str, **names: Any) -> dict[str, Any]:
+    exec(example(name), names)
     return names
 
 
@@ -63,7 +62,7 @@ def with_flask() -> Any:
     app = flask.Flask(__name__)
     app.secret_key = SECRET
     flask_login.LoginManager(app).request_loader(load)
-    run_example("flask_login", app=app, weir=client())
+    run_example("flask-login", app=app, weir=client())
     flask_cors.CORS(app, origins=[ORIGIN])
     app.get("/public", endpoint="public")(lambda: "")
     app.get("/<page>")(flask_login.login_required(lambda page: work(page, flask_login.current_user.get_id())))
@@ -89,7 +88,7 @@ def with_fastapi() -> Any:
         await socket.close()
 
     names = {"Annotated": Annotated, "APIRouter": APIRouter, "Depends": Depends, "User": Any}
-    router = run_example("APIRouter", current_user=current_user, **names)["router"]
+    router = run_example("fastapi-login", current_user=current_user, **names)["router"]
     router.get("/{page}")(view)
     router.websocket("/socket")(greet)
     mounted = FastAPI()
@@ -117,7 +116,7 @@ def with_drf(has_caller: bool = False) -> Any:
         "DEFAULT_AUTHENTICATION_CLASSES": ["rest_framework_simplejwt.authentication.JWTStatelessUserAuthentication"],
         "DEFAULT_PERMISSION_CLASSES": ["rest_framework.permissions.IsAuthenticated"],
     }
-    run_example("WeirThrottle", REST_FRAMEWORK=framework)
+    run_example("throttle", REST_FRAMEWORK=framework)
     settings.configure(
         ROOT_URLCONF=__name__,
         ALLOWED_HOSTS=["*"],

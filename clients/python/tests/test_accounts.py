@@ -1,6 +1,5 @@
 """Each user gets a count wherever Flask or FastAPI authenticates, or else one warning names the remedy."""
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -11,8 +10,9 @@ import flask
 import pytest
 from flask.views import MethodView
 from flask_httpauth import HTTPBasicAuth
-from harness import HERE, PATIENCE, Node
+from harness import PATIENCE, Node
 from logins import run_example
+from manual import example
 from starlette.testclient import TestClient
 from werkzeug.local import LocalProxy
 
@@ -30,15 +30,10 @@ routes: {GET /own: [own], "GET /orgs/:org": [org], "*": [user]}
 """
 
 
-def readme_policy(text: str) -> str:
-    blocks: list[str] = re.findall(r"```yaml\n(.*?)```", (HERE / "../README.md").read_text(), re.DOTALL)
-    return next(block for block in blocks if text in block)
-
-
 @pytest.fixture
 def node(binary: str, tmp_path: Path) -> Iterator[Node]:
     _log.warn_once.cache_clear()
-    (tmp_path / "limits.yaml").write_text(readme_policy("lockout") + POLICY)
+    (tmp_path / "limits.yaml").write_text(example("lockout", "yaml") + POLICY)
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
         yield node
 
@@ -68,7 +63,7 @@ def flask_site(weir: Client) -> dict[str, Any]:
     api = flask.Blueprint("api", __name__)
     api.get("/api", endpoint="page")(lambda: "")
     names = {"app": flask.Flask(__name__), "api": api, "auth": auth, "authenticate": authenticate}
-    return run_example("limiter.limit", Weir=Weir, weir=weir, g=flask.g, **names)
+    return run_example("blueprint", Weir=Weir, weir=weir, g=flask.g, **names)
 
 
 @pytest.mark.parametrize("path", ["/api", "/reports", "/class", "/nested"])
@@ -112,7 +107,7 @@ def test_visitor_without_its_key_never_passes(weir: Client, binary: str, tmp_pat
 
     assert status_with(weir) == 500
     assert "optional: true" in only_warning(caplog)
-    (tmp_path / "optional.yaml").write_text(readme_policy("optional"))
+    (tmp_path / "optional.yaml").write_text(example("optional", "yaml"))
     with Node(binary, policy=tmp_path / "optional.yaml") as node:
         assert status_with(Client(node.url, when_away="raise", timeout=PATIENCE)) == 401
 
@@ -130,7 +125,7 @@ def test_lockout_hides_the_right_password(weir: Client) -> None:
 
     site = flask_site(weir)
     names = {"request": flask.request, "abort": flask.abort, "is_right": is_right}
-    run_example("check_password", auth=site["auth"], weir=weir, **names)
+    run_example("passwords", auth=site["auth"], weir=weir, **names)
     assert statuses(site["app"].test_client(), "/reports", "a") == [200]
     guesses = [answer("wrong") for _ in range(100)]
     assert answer("right") == guesses[-1]
@@ -140,7 +135,7 @@ def test_lockout_hides_the_right_password(weir: Client) -> None:
 def test_stranger_spends_nothing_of_an_organisation(weir: Client) -> None:
     members = {"a": SimpleNamespace(org="acme")}
     user: Any = LocalProxy(lambda: members.get(getattr(flask.request.authorization, "username", "")))
-    app = run_example("(none)", Weir=Weir, app=flask.Flask(__name__), weir=weir, current_user=user)["app"]
+    app = run_example("organisation", Weir=Weir, app=flask.Flask(__name__), weir=weir, current_user=user)["app"]
     app.get("/orgs/<org>")(lambda org: ("", 200 if user else 403))
     assert statuses(app.test_client(), "/orgs/acme", "eaa") == [403, 200, 429]
 

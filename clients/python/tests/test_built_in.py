@@ -65,7 +65,7 @@ def test_refusal_of_a_handler_has_no_headers_of_the_route(api: Any) -> None:
 
 def test_slow_mode_of_the_readme(node: Node, key: str) -> None:
     weir = Client(node.url, when_away="raise", timeout=PATIENCE)
-    send = run_example("send_message", weir=weir, request=flask.request)["send_message"]
+    send = run_example("slow-mode", weir=weir, request=flask.request)["send_message"]
     channel = SimpleNamespace(id="1", in_guild=True, seconds=3600)
     with flask.Flask(__name__).test_request_context():
         first, second, of_bot = (

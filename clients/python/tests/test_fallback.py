@@ -66,7 +66,7 @@ def test_bad_values_are_errors() -> None:
 
 def test_readme(dead: str, monkeypatch: Any) -> None:
     monkeypatch.setattr(_fallback, "monotonic_ns", lambda: 0)
-    names = run_example("Fallback(", app=flask.Flask(__name__), Weir=Weir, nodes=f"http://{dead}")
+    names = run_example("fallback", app=flask.Flask(__name__), Weir=Weir, nodes=f"http://{dead}")
     api = werkzeug.test.Client(names["application"])
     paths = ["/"] * 101 + ["/health"]
     statuses = [api.get(path, environ_base={"REMOTE_ADDR": "192.0.2.1"}).status_code for path in paths]

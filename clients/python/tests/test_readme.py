@@ -10,39 +10,35 @@ import flask
 import flask_limiter
 import httpx
 from flask_cors import CORS
-from harness import HERE, PATIENCE, Fake, Node, eventually
+from harness import PATIENCE, Fake, Node, eventually
+from manual import example
 from starlette.middleware.cors import CORSMiddleware
 from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Check, Client, asgi, wsgi
 from weir_client.flask import Weir
 
-PAGES = ["../README.md", "../../../docs/stores.md", "../../../docs/llm.md"]
 
-
-def run_example(text: str, node: Node, **names: Any) -> dict[str, Any]:
-    """Runs the first example that contains the text."""
-    pages = "".join((HERE / page).read_text() for page in PAGES)
-    code = next(code for code in re.findall(r"```python\n(.*?)```", pages, re.DOTALL) if text in code)
-    code = re.sub(r"weir://[\d.:]+", rf"\g<0>?timeout={PATIENCE}", code)
+def run_example(name: str, node: Node, **names: Any) -> dict[str, Any]:
+    code = re.sub(r"weir://[\d.:]+", rf"\g<0>?timeout={PATIENCE}", example(name))
     exec(code.replace("127.0.0.1:8080", node.host).replace("when_away", f"timeout={PATIENCE}, when_away"), names)
     return names
 
 
 def test_storage(node: Node, key: str) -> None:
     app = flask.Flask(__name__)
-    limiter = run_example("weir://", node, Limiter=flask_limiter.Limiter, get_remote_address=lambda: key)["limiter"]
+    limiter = run_example("storage", node, Limiter=flask_limiter.Limiter, get_remote_address=lambda: key)["limiter"]
     limiter.init_app(app)
     app.get("/")(limiter.limit("1/year")(lambda: ""))
     assert [app.test_client().get("/").status_code for _ in range(2)] == [200, 429]
 
 
 def test_both_middlewares_share_a_limit_of_the_main_readme(binary: str, tmp_path: Path) -> None:
-    policy = re.findall(r"```yaml\n(.*?)```", (HERE / "../../../README.md").read_text(), re.DOTALL)[0]
+    policy = example("limits.yaml", "yaml")
     (tmp_path / "limits.yaml").write_text(policy.replace("window: 30s", "window: 30d"))  # for a slow machine
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
-        first = TestClient(run_example("AsyncClient(", node, app=fastapi.FastAPI())["app"], client=("127.0.0.1", 1))
-        second = run_example("Weir(app", node, app=flask.Flask(__name__))["app"].test_client()
+        first = TestClient(run_example("asgi", node, app=fastapi.FastAPI())["app"], client=("127.0.0.1", 1))
+        second = run_example("flask", node, app=flask.Flask(__name__))["app"].test_client()
         answers = [api.post("/resend-code") for api in (first, second, first)]
     assert [(a.status_code, "Retry-After" in a.headers) for a in answers] == [(404, False), (429, True), (429, True)]
 
@@ -57,7 +53,7 @@ def test_caller(binary: str, tmp_path: Path) -> None:
             "application": flask.Response(status=404),
             "weir": Client(node.url, when_away="raise", timeout=PATIENCE),
         }
-        names = run_example("def caller", node, wsgi=wsgi, authenticate=lambda e: users.get(e["HTTP_X_USER"]), **names)
+        names = run_example("wsgi", node, wsgi=wsgi, authenticate=lambda e: users.get(e["HTTP_X_USER"]), **names)
         api = httpx.Client(transport=httpx.WSGITransport(names["application"]), base_url="http://api")
         answers = [api.get("/", headers={"X-User": user}).status_code for user in ["ann", "bob", ""] * 2]
     assert answers == [404, 404, 404, 404, 429, 429]
@@ -66,9 +62,9 @@ def test_caller(binary: str, tmp_path: Path) -> None:
 def test_cors(node: Node, dead: str) -> None:
     weirs = (kind(f"http://{dead}", when_away="closed") for kind in (AsyncClient, Client))
     first = run_example(
-        "CORSM", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware
+        "asgi-cors", node, app=fastapi.FastAPI(), weir=next(weirs), asgi=asgi, CORSMiddleware=CORSMiddleware
     )
-    second = run_example("CORS(", node, app=flask.Flask(__name__), weir=next(weirs), Weir=Weir, CORS=CORS)
+    second = run_example("flask-cors", node, app=flask.Flask(__name__), weir=next(weirs), Weir=Weir, CORS=CORS)
     for api in (TestClient(first["app"]), second["app"].test_client()):
         answer = api.get("/", headers={"Origin": "https://app.example"})
         assert (answer.status_code, answer.headers["Access-Control-Allow-Origin"]) == (503, "https://app.example")
@@ -76,7 +72,7 @@ def test_cors(node: Node, dead: str) -> None:
 
 
 def test_verify(node: Node, dead: str, capsys: Any) -> None:
-    run_example("weir.verify", node, weir=Client(f"http://{dead}", when_away="open"))
+    run_example("verify", node, weir=Client(f"http://{dead}", when_away="open"))
     assert capsys.readouterr().out.startswith(f"starting although a node is unavailable: http://{dead}: ")
 
 
@@ -91,14 +87,14 @@ def test_examples_survive_an_outage(dead: str) -> None:
     assert (names["reservation"].decision.away, names["used"]) == (True, 120)
 
     responses = [flask.Response(status=429, headers={"Retry-After": "7"}), flask.Response()]
-    names = run_example("pause", node, weir=names["weir"], Check=Check, call_provider=lambda _: responses.pop(0))
+    names = run_example("worker", node, weir=names["weir"], Check=Check, call_provider=lambda _: responses.pop(0))
     sleeps: list[float] = []
     names["time"] = SimpleNamespace(sleep=sleeps.append)
     assert (names["run"]("job").status_code, sleeps) == (200, [7])
 
 
 def test_no_request_waits_for_a_correction_in_the_background(node: Node, fake: Fake) -> None:
-    in_background = run_example("in_background", node)["in_background"]
+    in_background = run_example("in-background", node)["in_background"]
     ended, errors = threading.Event(), list[Exception]()
 
     def hang(_: Any) -> bytes:
@@ -121,7 +117,7 @@ def test_waiting(node: Node) -> None:
     responses = [*(flask.Response(status=429, headers=each) for each in headers), flask.Response()]
     with Client(node.url, when_away="raise", timeout=PATIENCE) as client:
         weir = Mock(wraps=client)
-        names = run_example("pause", node, weir=weir, Check=Check, call_provider=lambda _: responses.pop(0))
+        names = run_example("worker", node, weir=weir, Check=Check, call_provider=lambda _: responses.pop(0))
         sleep = Mock(side_effect=lambda _: client.check(names["provider"], action="reset"))
         names["time"] = SimpleNamespace(time=lambda: 1600, sleep=sleep)
         weir.pause.side_effect = lambda checks, _: client.pause(checks, 3000)
@@ -138,8 +134,8 @@ def test_permits(binary: str, tmp_path: Path) -> None:
         "routes: {POST /login: [bad_logins], POST /exports: [exports]}\n"
     )
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
-        app = run_example("Weir(app", node, app=flask.Flask(__name__))["app"]
-        run_example("permit_of", node, app=app, request=flask.request, redirect=flask.redirect, is_right=str.__eq__)
+        app = run_example("flask", node, app=flask.Flask(__name__))["app"]
+        run_example("refund", node, app=app, request=flask.request, redirect=flask.redirect, is_right=str.__eq__)
         answers = [app.test_client().post("/login", data={"name": "a", "password": guess}) for guess in "aaba"]
         assert [answer.status_code for answer in answers] == [302, 302, 302, 429]
 

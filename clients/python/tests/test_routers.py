@@ -1,7 +1,6 @@
 """What routers make of a path, with the real frameworks. test_versions runs this file with their oldest versions."""
 
 import asyncio
-import re
 import uuid
 from collections.abc import Iterator
 from contextlib import nullcontext
@@ -23,6 +22,7 @@ from django.core.exceptions import ImproperlyConfigured
 from django.core.wsgi import get_wsgi_application
 from harness import HERE, PATIENCE, Node
 from limits.strategies import STRATEGIES
+from manual import example
 
 import weir_client.limits  # noqa: F401
 from weir_client import AsyncClient, Client, asgi, wsgi
@@ -130,8 +130,7 @@ def test_django_test_client_is_limited_by_its_user(site: None, weir: Client, key
 
 
 def test_django_settings_of_the_readme(site: None, node: Node) -> None:
-    examples = re.findall(r"```python\n(.*?)```", (HERE / "../README.md").read_text(), re.DOTALL)
-    code = next(code for code in examples if "MIDDLEWARE +=" in code)
+    code = example("django")
     names: dict[str, Any] = {"MIDDLEWARE": [*USUAL, "django_site.authenticate"]}
     exec(code.replace("127.0.0.1:8080", node.host).replace("when_away", f"timeout={PATIENCE}, when_away"), names)
     settings.MIDDLEWARE, settings.WEIR = names["MIDDLEWARE"], names["WEIR"]

@@ -14,11 +14,11 @@
 //	check.go       each action in one bucket          the same
 //	window.go      rate limits                        concepts.md, "Rate limits"
 //	ledger.go      all other kinds                    concepts.md, "Kinds of limit"
-//	block.go       block_for                          policy.md, "Blocks"
+//	block.go       block_for                          policy.md, "Penalties"
 //	calendar.go    the ends of periods                policy.md, "Periods"
 //	period.go      a customer's running period        policy.md, "Billing days"
 //	override.go    overrides                          overrides.md
 //	period_end.go  overrides until the period ends    the same
 //	usage.go       the usage list                     usage.md
-//	notices.go     notices                            notices.md, "When a notice is due"
+//	notices.go     notices                            usage.md, "Notices"
 package model

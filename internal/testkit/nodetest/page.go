@@ -3,6 +3,8 @@ package nodetest
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -16,17 +18,31 @@ func ReadFile(t testing.TB, path string) string {
 	return string(data)
 }
 
-// CodeBlock is a fenced code block of a page.
-type CodeBlock struct{ Language, Text string }
+// CodeBlock is a fenced code block of a page. Its name follows the language in the fence, and may be missing.
+type CodeBlock struct{ Language, Name, Text string }
 
-var codeBlock = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
+var codeBlock = regexp.MustCompile("(?ms)^```(\\w+)(?: (\\S+))?\n(.*?)^```$")
 
 // ReadPage returns the text of a Markdown file, and its code blocks.
 func ReadPage(t testing.TB, path string) (text string, blocks []CodeBlock) {
 	t.Helper()
 	text = ReadFile(t, path)
 	for _, m := range codeBlock.FindAllStringSubmatch(text, -1) {
-		blocks = append(blocks, CodeBlock{m[1], m[2]})
+		blocks = append(blocks, CodeBlock{Language: m[1], Name: m[2], Text: m[3]})
 	}
 	return text, blocks
 }
+
+// Block returns the text of the code block with this name. It ends the test unless the page has exactly one.
+func Block(t testing.TB, path, name string) string {
+	t.Helper()
+	_, blocks := ReadPage(t, path)
+	blocks = slices.DeleteFunc(blocks, func(b CodeBlock) bool { return b.Name != name })
+	if len(blocks) != 1 {
+		t.Fatalf("%s has %d blocks with the name %s, want 1", path, len(blocks), name)
+	}
+	return blocks[0].Text
+}
+
+// HasMoved reports whether the text of a page only points to its new home. Released programs still name such a page.
+func HasMoved(page string) bool { return strings.Count(page, "\n") == 3 }

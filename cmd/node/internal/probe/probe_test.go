@@ -236,8 +236,7 @@ func TestFindsTrustedHeaders(t *testing.T) {
 	same(t, summary(trusting("X-Real-IP", "")), "fault; fault: a new X-Real-IP")
 	same(t, summary(trusting("", "X-Weir-Account")), "fault; fault: a new X-Weir-Account")
 
-	_, blocks := nodetest.ReadPage(t, "../../../../docs/probe.md")
-	_, shown, _ := strings.Cut(blocks[0].Text, "\n")
+	_, shown, _ := strings.Cut(nodetest.Block(t, "../../../../docs/probe.md", "example"), "\n")
 	same(t, trusting("X-Forwarded-For", "").String(), shown)
 }
 

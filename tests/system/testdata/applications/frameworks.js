@@ -1,4 +1,4 @@
-// Runs lines of the manual in real frameworks. The arguments are the URLs of the nodes, and the pages.
+// Runs lines of the manual in real frameworks. The arguments are the URLs of the nodes, and the repository.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
@@ -29,9 +29,9 @@ import { limiter, permitOf } from "weir-client/express";
 import { WeirStore } from "weir-client/express-rate-limit";
 import { runnerFor } from "./manual.js";
 
-const [urls, ...pages] = process.argv.slice(2);
+const [urls, repository] = process.argv.slice(2);
 const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
-const run = runnerFor(pages);
+const run = runnerFor(repository);
 
 async function serve(t, handler) {
   const server = createServer(handler).listen(0, "127.0.0.1");
@@ -71,7 +71,7 @@ test("Fastify", async (t) => {
     request.user = { id: request.headers.user };
     reply.header("Access-Control-Allow-Origin", "*");
   });
-  run("addHook", { app, weir, limiter });
+  run("fastify", { app, weir, limiter });
   const handler = t.mock.fn(async () => "done");
   app.get("/signin", async (request) => signIn(request.raw));
   await app.get("/app/login", handler).ready();
@@ -99,14 +99,14 @@ async function withJwt(t, addLimits) {
 }
 
 test("Fastify counts the user of a route's own onRequest", async (t) => {
-  const post = await withJwt(t, (app) => run("addHook", { app, weir, limiter }));
+  const post = await withJwt(t, (app) => run("fastify", { app, weir, limiter }));
   assert.equal(await post("198.18.0.1", ["a", "b", "c", "d", "a", "a"]), "read read read read read 429");
 });
 
 test("Fastify limits wrong tokens with the second hook", async (t) => {
   const post = await withJwt(t, (app) => {
-    run("addHook", { app, weir, limiter });
-    run("GET /visitors", { app, weir, limiter });
+    run("fastify", { app, weir, limiter });
+    run("fastify-visitors", { app, weir, limiter });
   });
   assert.equal(await post("198.18.0.2", ["e", "", "", ""]), "read 401 401 429");
   assert.equal(await post("198.18.0.3", ["e", "e"]), "read 429");
@@ -117,7 +117,7 @@ test("Koa", async (t) => {
     ctx.state.user = { id: ctx.get("user") };
     return next();
   });
-  run("ctx.req", { app, weir, limiter });
+  run("koa", { app, weir, limiter });
   app.use((ctx) => {
     if (ctx.path === "/app/login") ctx.body = "done";
     if (ctx.path === "/signin") ctx.body = signIn(ctx.req);
@@ -127,12 +127,12 @@ test("Koa", async (t) => {
 
 test("Koa and Fastify count the address that the proxy has appended", async (t) => {
   const koa = new Koa({ proxy: true });
-  run("ctx.req", { app: koa, weir, limiter });
+  run("koa", { app: koa, weir, limiter });
   koa.use((ctx) => {
     ctx.body = "done";
   });
   const app = fastify({ trustProxy: true });
-  run("addHook", { app, weir, limiter });
+  run("fastify", { app, weir, limiter });
   await app.get("/app/login", async () => "done").ready();
   for (const [network, handler] of [koa.callback(), app.routing].entries()) {
     const site = await serve(t, handler);
@@ -168,7 +168,7 @@ test("NestJS on Fastify", async (t) => {
 
 test("tRPC counts each call of a batch", async (t) => {
   const trpc = initTRPC.create();
-  const procedure = run("TRPCError", { t: trpc, weir, TRPCError, RefusedError, getHTTPStatusCodeFromError }, "procedure");
+  const procedure = run("trpc", { t: trpc, weir, TRPCError, RefusedError, getHTTPStatusCodeFromError }, "procedure");
   const outcomes = {
     missing: () => Promise.reject(new TRPCError({ code: "NOT_FOUND" })),
     right: ({ permit }) => permit.refund("two"),
@@ -218,7 +218,7 @@ for (const [style, authenticate] of passportStyles.entries()) {
 test("GraphQL counts each wrong password of one query", async () => {
   const schema = buildSchema("type Query { me: ID } type Mutation { login(password: String): Boolean }");
   const checkPassword = (password) => password === "right";
-  schema.getMutationType().getFields().login.resolve = run("GraphQLError", { weir, RefusedError, GraphQLError, checkPassword }, "login");
+  schema.getMutationType().getFields().login.resolve = run("graphql", { weir, RefusedError, GraphQLError, checkPassword }, "login");
   const passwords = [...Array(25).fill("right"), ...Array(21).fill("wrong")];
   const source = `mutation { ${passwords.map((password, i) => `try${i}: login(password: "${password}")`)} }`;
   const { data, errors } = await graphql({ schema, source, contextValue: { caller: { ip: "192.0.2.1" } } });
@@ -228,7 +228,7 @@ test("GraphQL counts each wrong password of one query", async () => {
 
 test("MCP 2 counts the tool calls that succeed or are cancelled", (t) => testMcp(t, McpServer, NodeStreamableHTTPServerTransport));
 
-test("MCP 1 does so with the README's change", (t) => {
+test("MCP 1 does so with the manual's change", (t) => {
   const edit = (code) => code.replace(/const \{ http.*/, "const { authInfo, signal } = args.at(-1);");
   return testMcp(t, McpServer1, StreamableHTTPServerTransport, edit);
 });
@@ -237,7 +237,7 @@ async function testMcp(t, Server, Transport, edit) {
   const server = new Server({ name: "shop", version: "1" });
   let outcome;
   run(
-    "registerTool",
+    "mcp",
     { server, weir, accountOf: (auth) => auth.extra.user, search: (context) => outcome(context.mcpReq ?? context) },
     "",
     edit,
@@ -284,7 +284,7 @@ test("a stranger spends nothing of an organisation", async (t) => {
     req.user = req.headers.user === "ann" ? { id: "ann", org: "acme" } : undefined;
     next();
   });
-  run("(none)", { app, weir, limiter });
+  run("organisation", { app, weir, limiter });
   app.get("/orgs/:org/search", (req, res) => res.sendStatus(req.user ? 200 : 401));
   const site = await serve(t, app);
   await statuses(`${site}//orgs/acme/search`, ["eve"]); // a path that only weir takes for the route
@@ -295,7 +295,7 @@ test("while weir is unreachable", async (t) => {
   t.mock.method(performance, "now", () => 1000);
   const app = express();
   const nodes = [await serve(t, (_, res) => res.writeHead(503).end())];
-  const unanswered = run("fallback:", { app, nodes, Client, Counter, limiter, logIn: assert.fail }, "unanswered");
+  const unanswered = run("fallback", { app, nodes, Client, Counter, limiter, logIn: assert.fail }, "unanswered");
   const site = await serve(t, app);
   assert.equal(await statuses(site, Array(101).fill("")), `${"404 ".repeat(100)}429`);
   assert.equal(await statuses(`${site}/health`, [""]), "200");

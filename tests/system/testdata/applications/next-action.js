@@ -1,4 +1,4 @@
-// Posts the server action of the client's README to the site in the argument. /login and /checkout have its form, and /home has not.
+// Posts the server action of the manual to the site in the argument. /login and /checkout have its form, and /home has not.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 

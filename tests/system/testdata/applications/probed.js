@@ -1,4 +1,4 @@
-// The applications of probe_test.go, set up for one proxy. The arguments are a host, whose port 3000 lists their URLs, and the pages.
+// The applications of probe_test.go, set up for one proxy. The arguments are a host, whose port 3000 lists their URLs, and the repository.
 import { once } from "node:events";
 import { createServer } from "node:http";
 import fastifyRateLimit from "@fastify/rate-limit";
@@ -29,8 +29,8 @@ import { WeirThrottlerStorage } from "weir-client/nestjs-throttler";
 import { RateLimiterWeir } from "weir-client/rate-limiter-flexible";
 import { runnerFor } from "./manual.js";
 
-const [host, ...pages] = process.argv.slice(2);
-const run = runnerFor(pages);
+const [host, repository] = process.argv.slice(2);
+const run = runnerFor(repository);
 const options = { nodes: [process.env.LIMITER_NODES], timeout: 60_000 };
 const weir = new Client({ ...options, whenAway: "throw" });
 const day = 86_400_000;
@@ -58,7 +58,7 @@ async function withFastify(trustProxy, addLimit) {
 
 function withKoa() {
   const app = new Koa({ proxy: true });
-  run("ctx.req", { app, weir, limiter });
+  run("koa", { app, weir, limiter });
   app.use((ctx) => {
     if (/^(GET \/runs|HEAD \/runs|POST \/login)\/?$/i.test(`${ctx.method} ${ctx.path}`)) ctx.body = "done"; // as @koa/router
   });
@@ -76,7 +76,7 @@ async function withNest(adapter, guard) {
   Controller()(Pages);
   class Root {
     configure(consumer) {
-      if (!guard) run("forRoutes", { consumer, weir, limiter, accountOf: () => undefined });
+      if (!guard) run("nestjs", { consumer, weir, limiter, accountOf: () => undefined });
     }
   }
   Module({ controllers: [Pages], ...guard })(Root);
@@ -88,7 +88,7 @@ async function withNest(adapter, guard) {
 
 function withTRPC() {
   const t = initTRPC.create();
-  const procedure = run("TRPCError", { t, weir, TRPCError, RefusedError, getHTTPStatusCodeFromError }, "procedure");
+  const procedure = run("trpc", { t, weir, TRPCError, RefusedError, getHTTPStatusCodeFromError }, "procedure");
   const createContext = ({ req }) => ({ ip: appended(req.headers["x-forwarded-for"]) });
   return createHTTPHandler({ router: t.router({ login: procedure.mutation(() => "done") }), createContext });
 }
@@ -114,7 +114,7 @@ const applications = {
   "Express with a list": withExpress(limiter(weir)(["GET /runs", "POST /login"])),
   Hono: withHono(limitHono()),
   "Hono with matchedRoutes": withHono(limitHono(matchedRoutes)),
-  Fastify: await withFastify(true, (app) => run("addHook", { app, weir, limiter })),
+  Fastify: await withFastify(true, (app) => run("fastify", { app, weir, limiter })),
   Koa: withKoa(),
   "NestJS on Express": await withNest(new ExpressAdapter(newExpress())),
   "NestJS on Fastify": await withNest(new FastifyAdapter({ trustProxy: "loopback" })),

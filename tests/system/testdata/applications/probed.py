@@ -8,7 +8,7 @@ from typing import Any
 import refunds
 from werkzeug.middleware.proxy_fix import ProxyFix
 
-README = Path(__file__).parents[4] / "clients/python/README.md"
+PAGE = Path(__file__).parents[4] / "docs/addresses.md"
 STORAGE = os.environ["LIMITER_NODES"].replace("http:", "weir:") + "?timeout=60"
 
 
@@ -19,7 +19,7 @@ def with_flask(extension: bool) -> Any:
 def with_django(throttle: bool) -> Any:
     from django.conf import settings
 
-    [lines] = re.findall(r"(?s)def behind_one_proxy.*?(?=```)", README.read_text())
+    [lines] = re.findall(r"(?s)def behind_one_proxy.*?(?=```)", PAGE.read_text())
     exec(lines, globals())
     app = refunds.with_django(throttle)
     settings.MIDDLEWARE.insert(0, f"{__name__}.behind_one_proxy")

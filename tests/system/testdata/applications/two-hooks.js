@@ -1,16 +1,16 @@
-// Runs the README's two hooks for Fastify under a global limit of 10. The arguments are the nodes, and the README.
+// Runs the manual's two hooks for Fastify under a global limit of 10. The arguments are the nodes, and the repository.
 import assert from "node:assert/strict";
 import fastify from "fastify";
 import { Client } from "weir-client";
 import { limiter } from "weir-client/express";
 import { runnerFor } from "./manual.js";
 
-const [urls, ...pages] = process.argv.slice(2);
+const [urls, repository] = process.argv.slice(2);
 const weir = new Client({ nodes: urls.split(","), whenAway: "throw", timeout: 60_000 });
 const warnings = [];
 console.warn = (line) => warnings.push(line);
 const app = fastify();
-for (const hook of ["addHook", "GET /visitors"]) runnerFor(pages)(hook, { app, weir, limiter });
+for (const hook of ["fastify", "fastify-visitors"]) runnerFor(repository)(hook, { app, weir, limiter });
 app.addHook("onRequest", async (request) => {
   request.user = { id: request.headers.user };
 });

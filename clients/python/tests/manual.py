@@ -1,0 +1,22 @@
+"""Finds the examples of the manual by the names in their fences."""
+
+import re
+from pathlib import Path
+
+ROOT = Path(__file__).parents[3]
+PAGES = [
+    "README.md",
+    "clients/python/README.md",
+    "docs/frameworks/python.md",
+    "docs/addresses.md",
+    "docs/llm.md",
+    "docs/recipes/workers.md",
+    "docs/refunds.md",
+    "docs/stores.md",
+]
+
+
+def example(name: str, language: str = "python") -> str:
+    manual = "".join((ROOT / page).read_text() for page in PAGES)
+    [code] = re.findall(rf"```{language} {re.escape(name)}\n(.*?)```", manual, re.DOTALL)
+    return str(code)
