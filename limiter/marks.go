@@ -12,20 +12,20 @@ package limiter
 //
 // With two thresholds, that makes five checks instead of one. But a request that skipped its marks could miss that the count
 // has fallen, and the next notice would be lost. A bucket without notify reads none.
-
-import (
-	"weir/internal/counting/tally"
-	"weir/leaky"
-)
-
-// A threshold is armed again when the count falls a fifth below it, and at least 2 units: to 640 for a threshold of
-// 800. A request that passes two thresholds causes two notices. A large reservation causes them, too, because weir
-// cannot tell an estimate from a real cost. In shadow mode, a threshold such as 120% works.
+//
+// Well below means by a fifth, and by at least 2 units: 640 for a threshold of 800. A return to an earlier limit
+// repeats nothing. A request that passes two thresholds causes two notices. A large reservation causes them, too,
+// because weir cannot tell an estimate from a real cost. In shadow mode, a threshold such as 120% works.
 //
 // A node that fails between setting a mark and sending its notice loses that notice, and a merge causes none. If a mark
 // cannot be set, because its node is unreachable or full, only the request that crosses the threshold sends a notice. A
 // later request may repeat it, under the same ID. So may the two sides of a split, and a node that drops marks with the
 // counts of a flood.
+
+import (
+	"weir/internal/counting/tally"
+	"weir/leaky"
+)
 
 // mark is the count of a mark. It only grows. The steps leave space for the sum of several copies after a split.
 type mark int64

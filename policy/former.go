@@ -9,10 +9,6 @@ import (
 	"weir/leaky"
 )
 
-// After a change of a window, a caller can get the limit once more in three cases: while nodes have different policies;
-// at a node that has joined since, or restarted without a snapshot; and if the window changes twice without a request
-// in between.
-
 // After returns the policy for a node that used another one before. Where a window has
 // changed, checks name the bucket under the former window, so that its used units still
 // count. The policy knows only the latest former window of a bucket. It also takes over the

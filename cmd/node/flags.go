@@ -69,7 +69,7 @@ type serveFlags struct {
 	ShowAccounts bool `help:"Name accounts in weir top, weir why and the status page. They stay in memory for ten minutes, and out of logs and metrics." group:"Protection:"`
 
 	DrainDelay   time.Duration `help:"How long to stay unready before leaving, so that load balancers notice." default:"0s" placeholder:"DURATION" group:"Stopping:"`
-	DrainTimeout time.Duration `help:"Time limit for the whole stop, including the delay, and at least a second more." default:"20s" placeholder:"DURATION" group:"Stopping:"`
+	DrainTimeout time.Duration `help:"Time limit for the whole stop, including the delay; at least a second longer than --drain-delay." default:"20s" placeholder:"DURATION" group:"Stopping:"`
 
 	LogFormat string     `help:"text or json." enum:"text,json" default:"text" placeholder:"FORMAT" group:"Log, on standard error:"`
 	LogLevel  slog.Level `help:"debug, info, warn or error." default:"info" placeholder:"LEVEL" group:"Log, on standard error:"`

@@ -19,6 +19,8 @@
 //
 // A node reads 8 KiB of a body before it checks the token.
 //
+// # Web pages
+//
 // Apart from health checks and the empty status page, the admin port answers only to known host names: the address
 // where it listens, the advertised address, that of the connection, the names in --admin-host, and, for tunnels,
 // localhost with the loopback addresses. It also refuses requests that a foreign web page could cause. So a wiki can

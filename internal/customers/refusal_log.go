@@ -13,20 +13,18 @@ import (
 	"weir/policy"
 )
 
-// The log is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account,
-// and in clear text the visitor's address, the application, the route, the bucket and the values of its params, up to
-// 128 bytes and none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. Of a path that
-// falls to "*" it keeps the first word, as in GET /v1/users/*; of an unlisted route name, the words and placeholders.
-//
-// With --show-accounts it also has the accounts, including those that shadow mode would refuse. Any node then shows
-// them to the role admin, and in the answers of weir why also to the role support.
-
 // refusalLog remembers which requests this node has refused, so that an operator can see why a caller is
 // limited. It is safe for concurrent use.
 //
 // It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
 // displaces no record of an account. A caller belongs to one page of its half. In a full page, a new
 // record replaces the one whose latest refusal is oldest. A full log takes 10 to 20 MB.
+//
+// It is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account, and in
+// clear text the visitor's address, the application, the route, the bucket and the values of its params, up to 128
+// bytes and none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. Of a path that falls
+// to "*" it keeps the first word, as in GET /v1/users/*; of an unlisted route name, the words and placeholders. With
+// --show-accounts it also has the accounts, including those that shadow mode would refuse.
 type refusalLog struct {
 	seed                maphash.Seed
 	accounts, addresses [logPages]logPage

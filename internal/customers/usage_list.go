@@ -19,11 +19,6 @@ import (
 //
 // A running period shows the limit that applies now, with the overrides in force. A period that has ended shows the
 // limit of its last take, and a late charge or refund has that limit, too, unless it was a ban.
-//
-// A reported bucket never refuses an unlimited plan, even after a failure, unless an override sets a limit or a block.
-// It sends such a plan neither headers nor notices. In shadow mode, a request that another bucket refuses adds nothing
-// beyond the limit. Within the limit, and under an unlimited plan, it counts if it has reached this bucket first; mode
-// all prevents that.
 
 // UsageList has counts, the fullest first. It takes 48 bytes for each.
 type UsageList struct {

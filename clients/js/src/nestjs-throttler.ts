@@ -38,8 +38,8 @@ interface Rule {
  * A hit takes from two counts, or from neither. The rolling one begins anew if `ttl` changes. The fixed one, the gate, runs on, so it
  * limits hits with a computed `ttl`. A block is weir's `block_for` where that fits. Otherwise the storage fills the gate.
  *
- * With version 6 of the library the window is rolling, as in its memory storage. With version 5 it is fixed, as on Redis. So
- * counts begin anew when you upgrade the library.
+ * That gives version 6 of the library a rolling window, as in its memory storage. Version 5 gets a fixed one, as on Redis.
+ * So counts begin anew when you upgrade the library.
  */
 export class WeirThrottlerStorage {
   readonly #client: StoreClient;

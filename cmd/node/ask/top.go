@@ -19,7 +19,7 @@ type Top struct {
 func (*Top) Help() string {
 	return `Covers all nodes and the last ten minutes. Lists the most refusals, what shadow mode would refuse, and the requests that fall to "*" because no other route matches. To see what a caller was refused, pass its hash to weir why. Nodes with --show-accounts also name accounts.
 
---busiest leaves out whoever was sampled only once or twice, routes without buckets, /v1/check, allowances and Envoy's descriptors.
+--busiest leaves out whoever was sampled only once or twice, routes without buckets, accounts with the bypass_flag, /v1/check, allowances and Envoy's descriptors.
 
 Examples:
 

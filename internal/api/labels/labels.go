@@ -1,9 +1,8 @@
 // Package labels bounds the number of series in metrics.
 //
-// Each bucket of the policy adds two series to a node, or three in shadow mode. A node keeps 10,000 labels with values
-// of Envoy's descriptors, of up to 256 bytes, until it restarts; further hits count under the path of the rule. Control
-// characters become "?". Of more than 2,000 rules, the first 2,000 with traffic get series, and the rest count as
-// "(other)".
+// A node keeps 10,000 labels with values of Envoy's descriptors, of up to 256 bytes, until it restarts; further hits
+// count under the path of the rule. Control characters become "?". Of more than 2,000 rules, the first 2,000 with
+// traffic get series, and the rest count as "(other)".
 package labels
 
 import "sync"
