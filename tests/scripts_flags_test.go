@@ -2,9 +2,11 @@ package tests
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,6 +23,7 @@ func checkoutOfScripts(t *testing.T, programs map[string]string) string {
 		}
 	}
 	must(os.CopyFS(filepath.Join(dir, "scripts"), os.DirFS("../scripts")))
+	must(os.CopyFS(filepath.Join(dir, ".ci"), os.DirFS("../.ci")))
 	must(os.Mkdir(filepath.Join(dir, "bin"), 0o700))
 	for _, name := range []string{"bash", "dirname", "sed", "sort"} {
 		path, err := exec.LookPath(name)
@@ -43,13 +46,24 @@ func runScript(dir, line string) string {
 	return fmt.Sprint(command.ProcessState.ExitCode(), " ", first)
 }
 
+// scriptsOfCheckout returns the paths of all scripts. Only these have no extension.
+func scriptsOfCheckout(t *testing.T) []string {
+	t.Helper()
+	var names []string
+	for _, pattern := range []string{".ci/*", "scripts/*", "scripts/lib/*"} {
+		found, _ := fs.Glob(os.DirFS(".."), pattern) // the pattern is well-formed
+		names = append(names, found...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return filepath.Ext(name) != "" || name == "scripts/lib" })
+}
+
 func TestScriptsAnswerHelp(t *testing.T) {
 	dir := checkoutOfScripts(t, nil)
-	const scripts = "build cluster demo each-module faults fuzz install lib/image lib/js-env lib/pack-chart lib/pack-clients package pods python-env race release screenshots site soak test tools version"
-	for name := range strings.FieldsSeq(scripts) {
-		comment := strings.Split(nodetest.ReadFile(t, "../scripts/"+name), "\n")[1]
-		same(t, name, runScript(dir, "scripts/"+name+" --help"), "0"+comment[1:])
+	for _, name := range scriptsOfCheckout(t) {
+		comment := strings.Split(nodetest.ReadFile(t, "../"+name), "\n")[1]
+		same(t, name, runScript(dir, name+" --help"), "0"+comment[1:])
 	}
+	same(t, "a word", runScript(dir, ".ci/compat full"), "2 unknown argument full; see .ci/compat --help")
 	same(t, "a typo", runScript(dir, "scripts/package --quik"), "2 unknown flag --quik; see scripts/package --help")
 }
 

@@ -86,7 +86,7 @@ func TestUnreleasedFeatureLeavesNoWayBack(t *testing.T) {
 	defer func(since string) { row.Since = since }(row.Since)
 	row.Since = ""
 	release, text := GoBack([]Use{{Feature: Records}, {Feature: Spans}}, false, PolicyField{})
-	want := "Cannot go back to any release: 0.13 would refuse fixed, rolling and wait, which are in use"
+	want := "Cannot go back to any release: " + numbers[len(numbers)-1] + " would refuse fixed, rolling and wait, which are in use"
 	if release != "" || text != want {
 		t.Errorf("%q, %q; want %q", release, text, want)
 	}

@@ -24,3 +24,14 @@ accept_flags() {
     esac
   done
 }
+
+# accept_only_flags KNOWN ARGUMENT...: is accept_flags for a script that has no other arguments.
+accept_only_flags() {
+  local argument
+  accept_flags "$@"
+  for argument in "${@:2}"; do
+    [[ $argument != -* ]] || continue
+    echo "unknown argument $argument; see $0 --help" >&2
+    exit 2
+  done
+}
