@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,7 +14,7 @@ import (
 func withFigures(readme, results, failovers string) string {
 	caveat := noiseCaveat(results, "go", "single", "delay", "increx") + noiseCaveat(failovers, "failover")
 	heading := tableHeading("what", "weir", "weir with `--primary`", "Redis")
-	return withBlock(readme, "figures", heading+speedRows(results)+failoverRows(failovers)+caveat)
+	return withBlock(readme, "figures", heading+speedRows(results)+killRows(failovers)+caveat)
 }
 
 func speedRows(results string) string {
@@ -53,7 +52,7 @@ func figuresOf(results, row string, format func(float64) string) figures {
 
 func inMilliseconds(microseconds float64) string { return report.Figure(microseconds/1000) + " ms" }
 
-func failoverRows(failovers string) string {
+func killRows(failovers string) string {
 	row := func(title, column, unit string) string {
 		cells := []string{title}
 		for _, server := range []string{flood.WeirName, flood.PrimaryName, quickSentinel} {
