@@ -24,12 +24,16 @@ func TestBackupKeepsItsOldStateUntilAMergeIsComplete(t *testing.T) {
 		})
 		return sum
 	}
-	updates := 0
+	arrived := 0 // words of the merge, of which B must not get all
 	h.lose = func(m packet) bool {
-		if m.Kind == update {
-			updates++
+		if m.Kind != update {
+			return false
 		}
-		return m.Kind == update && updates > 2
+		if arrived > 0 {
+			return true
+		}
+		arrived += len(m.Words)
+		return false
 	}
 	h.run(500 * time.Millisecond)
 	expect(t, "units at A and B", [2]int64{units("A"), units("B")}, [2]int64{5 * counters, 0})
