@@ -34,7 +34,11 @@ func TestApplicationWorksBehindRecipe(t *testing.T) {
 	jupyter.Dir = t.TempDir()
 	jupyter.Env = append(os.Environ(), "PYTHONPATH="+filepath.Join(folder, "packages"), "HOME="+folder)
 	beside(t, jupyter)
-	awaitServer(t, "http://"+net.At(2, 3000)+"/api")
+	// Its imports take many seconds of CPU time, which it shares with the other tests.
+	nodetest.Within(t, 10*time.Minute, "Jupyter answers", func() bool {
+		status, _ := nodetest.Get(t, "http://"+net.At(2, 3000)+"/api")
+		return status == http.StatusOK
+	})
 	p := &proxied{t: t, proxy: startWeirProxy(t, nodetest.Block(t, recipe, "proxy"), rules, net.At(2, 3000))}
 
 	upload := fmt.Sprintf(`{"type": "file", "format": "text", "content": %q}`, largeBody)
