@@ -224,7 +224,7 @@ func TestRareSchedules(t *testing.T) {
 			},
 		},
 		"a holder learns that its backup has yielded to another one": {
-			seed: 4012219850569, members: 6, class: "pauses",
+			seed: 4012219850570, members: 6, class: "pauses",
 			changes: []change{
 				{at: 300, what: "leave", who: 7},
 				{at: 1164, what: "pause", who: 3, long: 3608},
