@@ -236,12 +236,7 @@ test("MCP 1 does so with the manual's change", (t) => {
 async function testMcp(t, Server, Transport, edit) {
   const server = new Server({ name: "shop", version: "1" });
   let outcome;
-  run(
-    "mcp",
-    { server, weir, accountOf: (auth) => auth.extra.user, search: (context) => outcome(context.mcpReq ?? context) },
-    "",
-    edit,
-  );
+  run("mcp", { server, weir, accountOf: (auth) => auth.extra.user, search: (context) => outcome(context.mcpReq ?? context) }, "", edit);
   const transport = new Transport({ sessionIdGenerator: () => "session" });
   await server.connect(transport);
   const site = await serve(t, (req, res) => transport.handleRequest(Object.assign(req, { auth: { extra: { user: t.name } } }), res));
