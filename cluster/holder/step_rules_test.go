@@ -1,6 +1,10 @@
 package holder
 
-import "testing"
+import (
+	"testing"
+
+	"weir/rpc"
+)
 
 func TestContestedPartitionIsNotIdle(t *testing.T) {
 	b := backupB(t).sees("B", "C")
@@ -61,4 +65,15 @@ func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
 	revoked.isIdle(false)
 	owing.p.lease.backup.inFlight = fresh
 	owing.isIdle(false)
+}
+
+// A's messages arrive, but it answers no heartbeat. So it may soon choose another backup, whatever it has just said.
+func TestBackupIsNotIdleWhileItsHolderIsUnreachable(t *testing.T) {
+	b := backupB(t)
+	b.h.hold = func(m packet) bool { return m.from == "A" && m.Kind == pong }
+	b.waits(unreachableAfter + Beat).is(roleBackup, 1, "A")
+	b.receives("A", rpc.Message{Kind: currentHolder, Flags: flagBackup, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number})
+	expect(t, "confirmation after the answer", b.p.confirmedAtPause, uint64(1))
+	b.isIdle(false).ticks()
+	expect(t, "confirmation after a tick", b.p.confirmedAtPause, uint64(0))
 }
