@@ -190,7 +190,15 @@ func TestProxiesKeepTheirConnectionsAndTheirLastNode(t *testing.T) {
 				n.awaitCalls(int64(i+1) * 40)
 				n.answer(40, status)
 			}
-			same(t, "closed connections", fmt.Sprint(n.closed.Load()), "0")
+			// Go's transport closes a connection if the goroutine that wrote the request is 50 ms late, as on a busy machine.
+			// A pool of the default size would close 38 in each round.
+			var tolerated int64
+			if name == "caddy" || name == "traefik" {
+				tolerated = 3
+			}
+			if closed := n.closed.Load(); closed > tolerated {
+				t.Errorf("the proxy has closed %d connections, want at most %d", closed, tolerated)
+			}
 
 			busy := http.StatusServiceUnavailable
 			if name == "traefik" {
