@@ -71,7 +71,7 @@ func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
 func TestBackupIsNotIdleWhileItsHolderIsUnreachable(t *testing.T) {
 	b := backupB(t)
 	b.h.hold = func(m packet) bool { return m.from == "A" && m.Kind == pong }
-	b.waits(unreachableAfter + Beat).is(roleBackup, 1, "A")
+	b.waits(unreachableAfter+Beat).is(roleBackup, 1, "A")
 	b.receives("A", rpc.Message{Kind: currentHolder, Flags: flagBackup, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number})
 	expect(t, "confirmation after the answer", b.p.confirmedAtPause, uint64(1))
 	b.isIdle(false).ticks()
