@@ -135,6 +135,28 @@ func TestOnlyADenialIsRefundedAfterTheVisitorHasLeft(t *testing.T) {
 	same(t, "outcomes", s.outcomes(), "abandoned 1, served 3")
 }
 
+func TestApplicationLearnsOfALeavingVisitorUnlessARefundIsLeft(t *testing.T) {
+	t.Parallel()
+	for _, statuses := range []string{"5xx", "500, 503", "handler"} {
+		app := startWorkshop(t)
+		s := startSite(t, refunding(statuses), app.url)
+		outlasts := make(chan bool, 1)
+		s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+			outlasts <- visitOf(r).answered != nil // or the test would pass after refundPatience
+			return s.upstream.RoundTrip(r)
+		})
+		visitor := s.open("POST /")
+		upstream := <-app.began
+		if <-outlasts {
+			t.Fatalf("%s: the request outlasts its visitor", statuses)
+		}
+		s.leave(visitor)
+		awaitClosed(t, upstream)
+		s.awaitRequests(0)
+		same(t, statuses, fmt.Sprint(s.outcomes(), ", remaining ", s.remaining()), "abandoned 1, remaining 9")
+	}
+}
+
 func TestBrokenBodyIsACounted400(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, refunding("4xx, 5xx"), serve(t, func(w http.ResponseWriter, r *http.Request) {

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
@@ -24,10 +25,12 @@ func (c *wire) expect(from io.Reader, want string) {
 	same(c.t, "bytes", string(got), want)
 }
 
+const switching = "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
+
 // echoSocket accepts an upgrade, and sends back what it gets.
 func echoSocket(c *wire) {
 	if r, err := http.ReadRequest(c.in); err == nil && r.Header.Get("Upgrade") == "websocket" {
-		io.Copy(c.send("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"), c.in)
+		io.Copy(c.send(switching), c.in)
 	}
 }
 
@@ -51,6 +54,17 @@ func TestWebSocketHoldsItsSlotUntilItCloses(t *testing.T) {
 		s.awaitRequests(1)
 		same(t, "free slots", s.remaining(), 1)
 	}
+}
+
+func TestWebSocketEndsAfterTheApplicationHasClosedIt(t *testing.T) {
+	t.Parallel()
+	app := startWorkshop(t)
+	s := startSite(t, twoSlots, app.url, func(c *Config) { c.lingerTime = time.Millisecond })
+	c := s.open("GET /", "Connection: Upgrade", "Upgrade: websocket")
+	app.finish <- switching
+	same(t, "handshake", c.response().StatusCode, 101)
+	s.awaitRequests(0) // although the visitor keeps its side open
+	same(t, "free slots", s.remaining(), 2)
 }
 
 func TestEventsArriveOneByOne(t *testing.T) {

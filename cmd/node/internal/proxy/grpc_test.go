@@ -1,0 +1,292 @@
+package proxy
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
+
+	"weir/internal/testkit/nodetest"
+)
+
+// serveH2C starts an application that speaks HTTP/2 without TLS, and returns its URL.
+func serveH2C(t *testing.T, handler http.HandlerFunc) string {
+	app := httptest.NewUnstartedServer(handler)
+	app.Config.Protocols = new(http.Protocols)
+	app.Config.Protocols.SetUnencryptedHTTP2(true)
+	app.Start()
+	t.Cleanup(func() {
+		app.CloseClientConnections()
+		app.Close()
+	})
+	return strings.Replace(app.URL, "http", "h2c", 1)
+}
+
+// serveGRPC starts a server that handles every method alike, and returns it with its URL.
+func serveGRPC(t *testing.T, handle func(grpc.ServerStream) error) (*grpc.Server, string) {
+	l := listen(t)
+	app := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error { return handle(stream) }))
+	go app.Serve(l)
+	t.Cleanup(app.Stop)
+	return app, "h2c://" + l.Addr().String()
+}
+
+// openStream begins a bidirectional call, which fails after two minutes.
+func (s *site) openStream(ctx context.Context) grpc.ClientStream {
+	s.t.Helper()
+	conn, err := grpc.NewClient(s.address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+	must(s.t, err)
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	s.t.Cleanup(func() {
+		cancel()
+		conn.Close()
+	})
+	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, "/a.B/C")
+	must(s.t, err)
+	return stream
+}
+
+func nextCode(stream grpc.ClientStream) codes.Code {
+	return status.Code(stream.RecvMsg(new(emptypb.Empty)))
+}
+
+func TestStatusArrivesWhileTheClientsSideIsOpen(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name   string
+		greets bool
+		dies   bool
+		want   codes.Code
+	}{
+		{"the server ends the call", true, false, codes.Aborted},
+		{"the server ends it without a message", false, false, codes.Aborted},
+		{"the server dies", true, true, codes.Internal},
+		{"the server dies before its first message", false, true, codes.Unavailable},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			began := make(chan struct{})
+			finish := make(chan struct{})
+			app, url := serveGRPC(t, func(stream grpc.ServerStream) error {
+				stream.RecvMsg(new(emptypb.Empty))
+				if c.greets {
+					stream.SendMsg(new(emptypb.Empty))
+				}
+				close(began)
+				<-finish
+				return status.Error(codes.Aborted, "enough")
+			})
+			s := startSite(t, twoSlots, url)
+			stream := s.openStream(t.Context())
+			must(t, stream.SendMsg(new(emptypb.Empty)))
+			<-began
+			if c.greets {
+				same(t, "the message", nextCode(stream), codes.OK)
+			}
+			if c.dies {
+				app.Stop()
+			}
+			close(finish)
+			same(t, "status", nextCode(stream), c.want)
+			s.awaitRequests(0)
+			same(t, "free slots", s.remaining(), 2)
+		})
+	}
+}
+
+func TestCallThatIsRejectedUnreadKeepsItsStatus(t *testing.T) {
+	t.Parallel()
+	_, url := serveGRPC(t, func(grpc.ServerStream) error { return status.Error(codes.Unauthenticated, "who?") })
+	s := startSite(t, generous, url)
+	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		body := r.Body
+		r.Body = http.NoBody
+		resp, err := s.upstream.RoundTrip(r)
+		body.Close() // the transport's two goroutines may do this before the proxy looks at the response
+		body.Read(make([]byte, 1))
+		return resp, err
+	})
+	same(t, "status", nextCode(s.openStream(t.Context())), codes.Unauthenticated)
+}
+
+func TestStreamsThatAreCancelledFreeTheirSlots(t *testing.T) {
+	t.Parallel()
+	began := make(chan struct{})
+	ended := make(chan struct{}, 2)
+	_, url := serveGRPC(t, func(stream grpc.ServerStream) error {
+		began <- struct{}{}
+		<-stream.Context().Done()
+		ended <- struct{}{}
+		return nil
+	})
+	s := startSite(t, twoSlots, url)
+	ctx, cancel := context.WithCancel(t.Context())
+	for range 2 {
+		s.openStream(ctx)
+		<-began
+	}
+	cancel()
+	s.awaitRequests(0)
+	same(t, "free slots", s.remaining(), 2)
+	<-ended
+	<-ended
+}
+
+// A framer is a visitor that writes the frames of HTTP/2 itself.
+type framer struct {
+	*http2.Framer
+	wire *wire
+
+	streamWindow, window int // as the proxy has announced them, less what is used
+}
+
+func dialHTTP2(t *testing.T, address string) *framer {
+	c := dial(t, address).send(http2.ClientPreface)
+	f := &framer{Framer: http2.NewFramer(c, c.in), wire: c, streamWindow: 65535, window: 65535}
+	f.ReadMetaHeaders = hpack.NewDecoder(4096, nil)
+	must(t, f.WriteSettings())
+	f.sync()
+	return f
+}
+
+// sync returns when the proxy has taken all earlier frames.
+func (f *framer) sync() {
+	must(f.wire.t, f.WritePing(false, [8]byte{}))
+	awaitFrame[*http2.PingFrame](f)
+}
+
+func awaitFrame[T http2.Frame](f *framer) T {
+	for {
+		frame, err := f.ReadFrame()
+		must(f.wire.t, err)
+		if wanted, ok := frame.(T); ok {
+			return wanted
+		}
+		switch frame := frame.(type) {
+		case *http2.SettingsFrame:
+			if size, ok := frame.Value(http2.SettingInitialWindowSize); ok {
+				f.streamWindow = int(size)
+			}
+		case *http2.WindowUpdateFrame:
+			if frame.StreamID == 0 {
+				f.window += int(frame.Increment)
+			}
+		}
+	}
+}
+
+// post begins a request, and sends a body of that size. It fails if the connection's window has no room for it.
+func (f *framer) post(id uint32, path, contentType string, size int, isComplete bool) {
+	t := f.wire.t
+	t.Helper()
+	var block bytes.Buffer
+	fields := hpack.NewEncoder(&block)
+	for _, field := range [][2]string{
+		{":method", "POST"}, {":scheme", "http"}, {":authority", "a"}, {":path", path}, {"content-type", contentType},
+	} {
+		fields.WriteField(hpack.HeaderField{Name: field[0], Value: field[1], Sensitive: true})
+	}
+	must(t, f.WriteHeaders(http2.HeadersFrameParam{StreamID: id, BlockFragment: block.Bytes(), EndHeaders: true}))
+	f.window -= size
+	if f.window < 0 {
+		t.Fatalf("request %d must wait for the window of the connection", id)
+	}
+	for size > 0 {
+		piece := min(size, 16384)
+		size -= piece
+		must(t, f.WriteData(id, isComplete && size == 0, make([]byte, piece)))
+	}
+}
+
+// stallUploads keeps the transport from reading the bodies for /stalled, as an application without window does.
+func (s *site) stallUploads(until <-chan struct{}) {
+	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path == "/stalled" {
+			select {
+			case <-until:
+			case <-r.Context().Done():
+			}
+		}
+		return s.upstream.RoundTrip(r)
+	})
+}
+
+func TestStalledUploadsLeaveRoomForOtherCalls(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, func(_ http.ResponseWriter, r *http.Request) { io.ReadAll(r.Body) }))
+	s.stallUploads(nil)
+	f := dialHTTP2(t, s.address)
+	for i := range uint32(15) {
+		f.post(2*i+1, "/stalled", "application/grpc", f.streamWindow, false)
+	}
+	f.post(101, "/", "application/grpc", 1000, true)
+	answer := awaitFrame[*http2.MetaHeadersFrame](f)
+	same(t, "the answer", fmt.Sprint(answer.StreamID, answer.PseudoValue("status")), "101200")
+}
+
+func TestStalledUploadsThatAreCancelledFreeTheirSlots(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, twoSlots, serveH2C(t, ok))
+	s.stallUploads(nil)
+	f := dialHTTP2(t, s.address)
+	for _, id := range []uint32{1, 3} {
+		f.post(id, "/stalled", "application/grpc", 1000, false)
+	}
+	nodetest.Eventually(t, "the slots are taken", func() bool { return s.remaining() == 0 })
+	for _, id := range []uint32{1, 3} {
+		must(t, f.WriteRSTStream(id, http2.ErrCodeCancel))
+	}
+	s.awaitRequests(0)
+	same(t, "free slots", s.remaining(), 2)
+}
+
+func TestCompleteCallsThatAreCancelledKeepTheirSlots(t *testing.T) {
+	t.Parallel()
+	for _, contentType := range []string{"application/grpc", "application/json"} {
+		for _, path := range []string{"/read", "/stalled"} {
+			t.Run(contentType+path, func(t *testing.T) {
+				t.Parallel()
+				began := make(chan string, 10)
+				finish := make(chan struct{})
+				s := startSite(t, twoSlots, serveH2C(t, func(_ http.ResponseWriter, r *http.Request) {
+					body, err := io.ReadAll(r.Body)
+					began <- fmt.Sprint(len(body), err)
+					<-finish
+				}))
+				defer close(finish)
+				sent := make(chan struct{}, 10)
+				hasLeft := make(chan struct{})
+				s.stallUploads(hasLeft)
+				next := s.reverse.Transport
+				s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+					sent <- struct{}{}
+					return next.RoundTrip(r)
+				})
+				f := dialHTTP2(t, s.address)
+				for _, id := range []uint32{1, 3} {
+					f.post(id, path, contentType, 1000, true)
+					<-sent
+					must(t, f.WriteRSTStream(id, http2.ErrCodeCancel))
+				}
+				f.sync()
+				close(hasLeft)
+				same(t, "the bodies", <-began+", "+<-began, "1000 <nil>, 1000 <nil>")
+				for range 8 {
+					same(t, "a further request", s.status("GET /"), 429)
+				}
+			})
+		}
+	}
+}
