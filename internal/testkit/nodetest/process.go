@@ -141,8 +141,15 @@ func RunBehind(t testing.TB, command, env []string, args ...string) *Process {
 // RunLine is Run for any command line, such as that of an earlier release.
 func RunLine(t testing.TB, env []string, line ...string) *Process {
 	t.Helper()
-	d := &Process{T: t, Cmd: exec.Command(line[0], line[1:]...), Stdout: new(Output), Stderr: new(Output), exited: make(chan struct{})}
-	d.Cmd.Env = append(os.Environ(), env...)
+	cmd := exec.Command(line[0], line[1:]...)
+	cmd.Env = append(os.Environ(), env...)
+	return RunCmd(t, cmd)
+}
+
+// RunCmd is RunLine for a command that needs more than a line, such as further files.
+func RunCmd(t testing.TB, cmd *exec.Cmd) *Process {
+	t.Helper()
+	d := &Process{T: t, Cmd: cmd, Stdout: new(Output), Stderr: new(Output), exited: make(chan struct{})}
 	d.Cmd.Stdout, d.Cmd.Stderr = d.Stdout, d.Stderr
 	if err := d.Cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -155,7 +162,7 @@ func RunLine(t testing.TB, env []string, line ...string) *Process {
 		d.Cmd.Process.Kill()
 		<-d.exited
 		if t.Failed() {
-			t.Logf("%v\nstdout: %s\nstderr: %s", line, d.Stdout, d.Stderr)
+			t.Logf("%v\nstdout: %s\nstderr: %s", cmd.Args, d.Stdout, d.Stderr)
 		}
 	})
 	return d

@@ -1,7 +1,11 @@
 package proxy
 
 import (
+	"bufio"
 	"fmt"
+	"io"
+	"net"
+	"net/http"
 	"strings"
 	"testing"
 )
@@ -76,9 +80,42 @@ func TestRequestWithoutAParamGets400(t *testing.T) {
 	same(t, "outcomes", s.outcomes(), "invalid 2, refused 1, served 1")
 }
 
-func TestPolicyWithoutTheRouteIsReported(t *testing.T) {
+func TestWarnsOfHopsThatGiveAllVisitorsOneCount(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, strings.Replace(strict, `"*"`, "GET /a", 1), serve(t, ok))
-	same(t, "status", s.status("GET /b"), 500)
-	same(t, "a remedy is logged", strings.Contains(s.logged.String(), `\"*\" for all others`), true)
+	for _, c := range []struct {
+		hops         int
+		pairs        []string
+		header, want string
+	}{
+		{0, nil, "Accept: */*", ""},
+		{0, nil, "X-Forwarded-For: 192.0.2.1", "give --trusted-hops 1"},
+		{1, nil, "X-Forwarded-For: 192.0.2.1", ""},
+		{2, nil, "X-Forwarded-For: 192.0.2.1", "let your proxy send the header"},
+		{1, []string{"ip=CF-Connecting-IP"}, "CF-Connecting-IP: 192.0.2.1", ""},
+		{2, []string{"ip=CF-Connecting-IP"}, "CF-Connecting-IP: 192.0.2.1", "give --trusted-hops 1 for a header with one address"},
+		{2, []string{"ip=CF-Connecting-IP"}, "Accept: */*", "let your proxy send the header"},
+	} {
+		s := startSite(t, generous, serve(t, ok), func(config *Config) { config.TrustedHops = c.hops }, withHeaders(t, c.pairs...))
+		s.tally(3, head("GET /", c.header))
+		same(t, fmt.Sprint(c), s.remedies(), c.want)
+	}
+	for address, want := range map[string]bool{"10.0.0.1": true, "fd00::1": true, "::1": true, "192.0.2.1": false, "": false} {
+		same(t, address, isNearby(address), want)
+	}
+}
+
+func TestPeersOfAUnixSocketCountAsLoopback(t *testing.T) {
+	t.Parallel()
+	l := listenUnix(t)
+	s := startSiteAt(t, l, strict, serve(t, ok), behindProxy)
+	for _, header := range []string{"X-Forwarded-For: 192.0.2.1", "Accept: */*"} {
+		c, err := net.Dial("unix", s.address)
+		must(t, err)
+		defer c.Close()
+		io.WriteString(c, head("GET /", header))
+		resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+		must(t, err)
+		same(t, header, fmt.Sprint(resp.StatusCode, resp.Header["X-Ratelimit-Remaining"]), "200 [1]")
+	}
+	same(t, "remaining", s.remaining(), 1)
 }

@@ -1,0 +1,106 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"time"
+)
+
+const (
+	// defaultFirstGrace is how long a new connection may be silent during a stop. Its client may be busy, or lose a
+	// packet. Unlike that of an idle connection, it does not expect a close.
+	defaultFirstGrace = 500 * time.Millisecond
+
+	pollInterval = 5 * time.Millisecond
+)
+
+// Close accepts no further connections, and waits for the requests of the present ones until ctx ends. It then closes
+// all connections, and waits for the release of their slots. It fails if it has cut off anything but WebSockets and
+// event streams, which need not end.
+func (p *Proxy) Close(ctx context.Context) error {
+	p.drain(ctx)
+	cutsOff := p.finite.Load() > 0
+	p.listener.Close()
+	<-p.served
+	p.hangUp()
+	p.listener.closeAll()
+	for p.requests.Load() > 0 { // only their calls to weir remain, which have timeouts
+		time.Sleep(pollInterval)
+	}
+	p.upstream.closeIdle()
+	if cutsOff {
+		return errors.New("requests were still under way at the end of --drain-timeout, and were cut off")
+	}
+	return nil
+}
+
+// drain lets each connection end with an answer that says Connection: close, or after a moment of silence.
+//
+// [http.Server.Shutdown] would drop each request whose head it has not read yet, wait 5 s for an unused connection,
+// and notice the last answer up to 500 ms late.
+func (p *Proxy) drain(ctx context.Context) {
+	p.isStopping.Store(true)
+	p.listener.Listener.Close() // a connection that is accepted may still wait for its place
+	firstGrace := cmp.Or(p.config.firstGrace, defaultFirstGrace)
+	if p.upstream.h2c != nil {
+		p.sendGoAway(ctx, firstGrace)
+	}
+	for ctx.Err() == nil {
+		hasAll := isClosed(p.served) // before the look at the connections, which could otherwise miss one
+		isQuiet := p.closeSilent(firstGrace) == 0
+		if hasAll && isQuiet && p.finite.Load() == 0 {
+			return
+		}
+		time.Sleep(pollInterval)
+	}
+}
+
+// sendGoAway tells the clients of HTTP/2 to make their next calls on a new connection. Only Shutdown can do that.
+// It waits first, because Shutdown drops the requests of HTTP/1.1 that are just arriving.
+func (p *Proxy) sendGoAway(ctx context.Context, wait time.Duration) {
+	select {
+	case <-time.After(wait):
+	case <-ctx.Done():
+	}
+	sending, cancel := context.WithTimeout(ctx, grace)
+	defer cancel()
+	p.server.Shutdown(sending) // it fails if connections remain
+}
+
+// closeSilent closes the connections that have no request and bring none. It returns how many others a stop waits for.
+func (p *Proxy) closeSilent(firstGrace time.Duration) (left int) {
+	for _, c := range p.listener.all() {
+		state := http.ConnState(c.state.Load())
+		allowed := grace
+		if state == http.StateNew {
+			allowed = firstGrace
+		}
+		switch {
+		case state == http.StateHijacked: // a WebSocket
+		case state != http.StateActive && c.isSilentFor(allowed):
+			c.abort()
+		default:
+			left++
+		}
+	}
+	return left
+}
+
+// stopCountingAsFinite is for the request's end, or for the head of a response that need not end.
+func (v *visit) stopCountingAsFinite() {
+	if v.isFinite {
+		v.isFinite = false
+		v.proxy.finite.Add(-1)
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}
