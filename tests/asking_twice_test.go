@@ -9,7 +9,7 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-// The policy is that of weir policy init, with the manual's routes.
+// The policy is that of weir policy init, with its global limit and the manual's routes.
 func TestRecipesThatAskTwiceCountOnceInGlobal(t *testing.T) {
 	manual := nodetest.ReadFile(t, docs+"frameworks/javascript.md") + nodetest.ReadFile(t, docs+"recipes/login.md")
 	routes := regexp.MustCompile(`(GET /visitors|POST /actions/login|POST /wrong-password): \[.*?\]`).FindAllString(manual, -1)
@@ -18,7 +18,8 @@ func TestRecipesThatAskTwiceCountOnceInGlobal(t *testing.T) {
   bad_logins: {limit: 20, window: 1h, key: [ip64]}
 routes:
   ` + strings.Join(routes, "\n  ")
-	rules := strings.Replace(nodetest.ReadFile(t, "../cmd/node/starter.yaml"), "\nroutes:", additions, 1)
+	edits := strings.NewReplacer("\nroutes:", additions, "# global:", "global:")
+	rules := edits.Replace(nodetest.ReadFile(t, "../cmd/node/starter.yaml"))
 	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())
 	for ip, second := range map[string]string{
 		"192.0.2.1": `"route": "GET /visitors"`,

@@ -2,22 +2,32 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
 	"weir/policy/file"
 )
+
+func starterWithGlobal() string {
+	return strings.Replace(string(starterPolicy), "# global:", "global:", 1)
+}
 
 func TestStarterPolicyIsValid(t *testing.T) {
 	t.Parallel()
 	expect(t, exitOK, string(starterPolicy), "", "policy", "init")
-	withExamples := strings.ReplaceAll(string(starterPolicy), "\n  # ", "\n  ")
+	withExamples := strings.ReplaceAll(starterWithGlobal(), "\n  # ", "\n  ")
 	for _, source := range []string{string(starterPolicy), withExamples} {
 		p, warnings, err := file.Parse("starter", []byte(source))
-		if err != nil || len(warnings) > 0 || p.Fallback == nil || !p.Response.Always || !p.KeepSessions {
-			t.Errorf("got %+v, warnings %v, error %v", p, warnings, err)
+		if err != nil || len(warnings) > 0 || p.Fallback == nil || !p.Response.Always {
+			t.Fatalf("got %+v, warnings %v, error %v", p, warnings, err)
+		}
+		if source == withExamples && !p.KeepSessions {
+			t.Error("the example of global logs users out")
 		}
 	}
 }
@@ -64,5 +74,16 @@ buckets:
 			t.Errorf("%s: status %d and %q", routes, status, stdout)
 		}
 		same(t, routes, strings.ReplaceAll(stderr, path, "FILE"), want)
+	}
+}
+
+func TestStarterPolicyAdmitsAPageWith100Images(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, string(starterPolicy)), testclock.New())
+	for i := range 101 {
+		answer := c.Decide(fmt.Sprintf(`{"method": "GET", "path": "/images/%d.png", "caller": {"ip": "203.0.113.7"}}`, i))
+		if !nodetest.Parse[nodetest.Decision](t, answer).Allowed {
+			t.Fatalf("request %d: %s", i+1, answer)
+		}
 	}
 }

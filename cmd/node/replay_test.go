@@ -13,17 +13,18 @@ import (
 func TestReplayCommand(t *testing.T) {
 	t.Parallel()
 	const sample = "../../examples/access.log"
+	withGlobal := writeLimits(t, starterWithGlobal())
 	for _, tt := range []struct {
 		args   string
 		status int
 		says   string
 	}{
-		{"", exitOK, nodetest.Block(t, "../../docs/replay.md", "report")},
+		{"--policy starter.yaml", exitOK, nodetest.Block(t, "../../docs/replay.md", "report")},
 		{"", exitOK, "refused   ········▂█▅···············▅······  peak 13/15s at Mar  2 09:03:15\n"},
 		{"", exitOK, "  118  GET /orders/:id\n   28  GET /search\n"},
 		{"--json", exitOK, `{"requests":313,"refused":32,"skipped":0,`},
 		{"--ignore-accounts", exitOK, "8  192.0.2.8\n"},
-		{"--compare starter.yaml", exitOK, "Newly refused: 0 requests"},
+		{"--compare " + withGlobal, exitOK, "Newly refused: 0 requests"},
 		{"--max-refused 10.23%", exitOK, "(10.2%)"},
 		{"--max-refused 10.22%", exitFailed, "32 of 313 requests are refused"},
 		{"--max-refused 0", exitFailed, "32 of 313 requests are refused"},
@@ -42,7 +43,7 @@ func TestReplayCommand(t *testing.T) {
 		{sample, exitUsage, "given twice"},
 		{"starter.yaml", exitUsage, "starter.yaml has no readable line"},
 	} {
-		status, stdout, stderr := command(strings.Fields("replay --policy starter.yaml " + tt.args + " " + sample)...)
+		status, stdout, stderr := command(strings.Fields("replay --policy " + withGlobal + " " + tt.args + " " + sample)...)
 		if status != tt.status || !strings.Contains(stdout+stderr, tt.says) {
 			t.Errorf("%s: status %d, want %d and %q in\n%s%s", tt.args, status, tt.status, tt.says, stdout, stderr)
 		}

@@ -15,7 +15,8 @@ routes:
   "*": [default] # all other routes
 
 # One more limit for each caller, over all limited routes.
-global: {limit: 50, window: 1s, effect: none}
+# It suits an API, but would refuse the images of a large page.
+# global: {limit: 50, window: 1s, effect: none}
 
 response:
   headers: always # X-RateLimit-* for every caller

@@ -133,7 +133,10 @@ routes:
 // testTwoHooksUnderStarterPolicy adds the manual's route for Fastify's second hook to the policy of weir policy init.
 func testTwoHooksUnderStarterPolicy(t *testing.T, folder string) {
 	route := regexp.MustCompile(`GET /visitors: \[.*?\]`).FindString(nodetest.ReadFile(t, javaScriptPage))
-	edits := strings.NewReplacer("\nroutes:", "  visitors: {limit: 6000, window: 1m}\nroutes:\n  "+route, "{limit: 50,", "{limit: 10,")
+	edits := strings.NewReplacer(
+		"\nroutes:", "  visitors: {limit: 6000, window: 1m}\nroutes:\n  "+route,
+		"# global: {limit: 50,", "global: {limit: 10,",
+	)
 	nodes := threeNodesWith(t, edits.Replace(nodetest.ReadFile(t, "../../cmd/node/starter.yaml")))
 	shell(t, folder, fmt.Sprintf("node two-hooks.js %s %q", nodes, absolute(t, "../..")))
 }

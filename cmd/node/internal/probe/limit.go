@@ -188,7 +188,7 @@ func (p *prober) reportNoRefusal(ctx context.Context, last response, took time.D
 	}
 }
 
-// usualLimit stands for a missing --expect. It is the global limit of weir policy init, for each second.
+// usualLimit stands for a missing --expect. It is the global limit that weir policy init suggests, for each second.
 const usualLimit = 50
 
 // isLikeLogin reports whether the probe expects few requests that change data. A password's hash makes them slow, but

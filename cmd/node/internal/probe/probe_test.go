@@ -155,7 +155,8 @@ const (
 	withGlobal  = "global: {limit: 50, window: 1s, effect: none}\n"
 )
 
-func starter(t *testing.T) string { return nodetest.ReadFile(t, "../../starter.yaml") }
+// starter returns the policy of weir policy init, with its example of a global limit.
+func starter(t *testing.T) string { return nodetest.ReadFile(t, "../../starter.yaml") + withGlobal }
 
 func TestFindsMiddlewareAfterTheRoute(t *testing.T) {
 	s := newSite(t, policyWith(five))
