@@ -106,8 +106,8 @@ func TestTopShowsRefusals(t *testing.T) {
 BUCKET                       REFUSED
 guild:emojis:list::guild_id        1
 
-CALLER                                    REFUSED
-a70f4aa261fa813f (account 1001, blocked)        2
+CALLER                                                       REFUSED
+a70f4aa261fa813f (account 1001, blocked) (from 203.0.113.7)        2
 
 What a caller requests: weir why --caller HASH
 `, "", admin("top")...)

@@ -64,8 +64,9 @@ func TestAnswersAreEscaped(t *testing.T) {
 	for _, found := range []*reasons{&r, &limited, &last, &penalized} {
 		found.judge()
 	}
-	top := top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
+	top := top{Top: activity.Top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}}
 	top.Callers[0].Hash = evil
+	top.addresses = map[string]string{evil: describeOrigin([]limiter.Refusal{{IP: evil}})}
 	caller := (&Caller{Account: evil}).name()
 	for _, tt := range []struct {
 		lines int
