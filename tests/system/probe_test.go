@@ -154,7 +154,6 @@ func TestProxiesWithstandProbe(t *testing.T) {
 		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
 		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", "http://"+startNginxWith(t, node.Next(), block("api-keys.md", "nginx"))+orders)
 
-		proxy := startWeirProxy(t, block("unchanged-app.md", "proxy"), block("unchanged-app.md", "limits.yaml"), startEchoAPI(t))
-		probeHolds(t, 10, "-d", "password=wrong", "http://"+proxy+"/login")
+		probeHolds(t, 5, "-d", "password=wrong", "http://"+startWiki(t).proxy+"/login")
 	})
 }

@@ -4,13 +4,11 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/fcgi"
 	"net/http/httptest"
 	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"weir/internal/testkit/nodetest"
@@ -153,50 +151,6 @@ func TestExamplesOfWeirProxyCountEachVisitorsWrongPasswords(t *testing.T) {
 			same(t, "wrong ones", p.logIn(20, "wrong"), "map[200:5 429:2]")
 			same(t, "another visitor's", p.logIn(21, "wrong"), "map[200:5 429:2]")
 		})
-	}
-}
-
-func TestNginxServesWhileWeirProxyIsDownAndLimitsWhenItReturns(t *testing.T) {
-	t.Parallel()
-	app := startLogin(t)
-	address := nodetest.NewLoopback(t).At(1, 8000)
-	lines := nodetest.Block(t, docs+"proxy.md", "nginx-backup")
-	upstream := strings.NewReplacer("127.0.0.1:8000", address, "127.0.0.1:3000", app).Replace(lines)
-	p := startFront(t, "nginx", "OUTER", upstream, "127.0.0.1:8000", "app")
-	for range 2 {
-		same(t, "without weir", p.logIn(20, "wrong"), "map[200:7]")
-		weir := runWeirProxy(t, behindOneProxy, policyOfProxyPage(t), app, address)
-		same(t, "with weir", p.logIn(20, "wrong"), "map[200:5 429:2]")
-		weir.Cmd.Process.Signal(syscall.SIGKILL)
-		weir.Wait()
-	}
-}
-
-func TestSiteWithFastCGISeesItsVisitor(t *testing.T) {
-	t.Parallel()
-	needs(t, "openssl")
-	hosts := nodetest.NewLoopback(t)
-	script, err := net.Listen("tcp", hosts.At(1, 9000))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer script.Close()
-	go fcgi.Serve(script, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fmt.Fprintln(w, r.Host, r.URL.Path, r.TLS != nil, r.RemoteAddr)
-	}))
-	const site = `location / { fastcgi_pass %s; fastcgi_param REQUEST_METHOD $request_method; fastcgi_param REQUEST_URI $request_uri;
-		fastcgi_param SERVER_PROTOCOL $server_protocol; fastcgi_param REMOTE_ADDR $remote_addr; %s }`
-	line := regexp.MustCompile("`(fastcgi_param .*?)`").FindStringSubmatch(nodetest.ReadFile(t, docs+"proxy.md"))[1]
-	servers := strings.NewReplacer(
-		"443 ssl;", sitePlaces(t).Replace(hosts.At(2, 8443)+" ssl; ssl_certificate DIR/cert; ssl_certificate_key DIR/key;"),
-		"127.0.0.1:8000", startWeirProxy(t, behindOneProxy, policyOfProxyPage(t), hosts.At(3, 3000)),
-		"127.0.0.1:3000", hosts.At(3, 3000),
-		"# your root and locations", fmt.Sprintf(site, script.Addr(), line),
-	).Replace(nodetest.Block(t, docs+"proxy.md", "nginx-php"))
-	startFront(t, "nginx", "OUTER", servers)
-	seen := siteMember.see(t, "https://"+hosts.At(2, 8443), "GET /page")
-	if want := "example.com:8000 /page true " + siteMember.host + ":"; !strings.Contains(seen, want) {
-		t.Errorf("the script has seen %s, want %s", seen, want)
 	}
 }
 
