@@ -207,7 +207,7 @@ func (k *kubernetes) checkZone() {
 // checkSidecar offers the API server a pod with the sidecar of the manual.
 func (k *kubernetes) checkSidecar() {
 	const pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: app, namespace: default}\nspec:\n  containers: [{name: app, image: app}]\n"
-	_, sidecar, _ := strings.Cut(string(readFile(k.t, "../proxy.md")), "```yaml sidecar\n")
+	_, sidecar, _ := strings.Cut(string(readFile(k.t, "../kubernetes.md")), "```yaml sidecar\n")
 	sidecar, _, _ = strings.Cut(sidecar, "```")
 	sidecar = "  " + strings.ReplaceAll(sidecar, "\n", "\n  ")
 	create := "kubectl create --dry-run=server --warnings-as-errors -n default -f " + k.write("sidecar.yaml", pod+sidecar)
