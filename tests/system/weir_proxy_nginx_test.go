@@ -114,7 +114,7 @@ func TestTwoPHPSitesKeepTheirNamesPortAndVisitor(t *testing.T) {
 		{"GET / HTTP/1.0", "wiki", "wiki.example"},
 		{"GET https://wiki.example/ HTTP/1.0\r\nHost: shop.example", "wiki", "wiki.example"},
 	} {
-		want := fmt.Sprintf("site=%s name=%[1]s.example port=8443 scheme=https https=true host=%s visitor=%s", tt.site, tt.host, siteMember.host)
-		same(t, tt.head, sendHead(t, public, tt.head), want)
+		const want = "site=%s name=%[1]s.example port=8443 scheme=https https=true host=%s visitor=%s"
+		same(t, tt.head, sendHead(t, public, tt.head), fmt.Sprintf(want, tt.site, tt.host, siteMember.host))
 	}
 }
