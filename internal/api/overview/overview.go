@@ -3,8 +3,7 @@ package overview
 
 import "weir/cluster/faults"
 
-// ProxyLabel is the label of the lone node that weir proxy runs with --policy. That node cannot go back to a release by
-// itself, and early releases have no proxy, so it has no [Rollback].
+// ProxyLabel is the label of the lone node that weir proxy runs with --policy.
 const ProxyLabel = "inside weir proxy"
 
 // Cluster is the answer of GET /v1/cluster.
@@ -17,8 +16,8 @@ type Cluster struct {
 	Faults    []Fault   `json:"faults"`          // what an operator should mend
 	Notes     []Note    `json:"notes,omitempty"` // what an operator should know
 	Members   []Member  `json:"members"`
-	Rollback  *Rollback `json:"rollback,omitempty"` // nil in the answers of older releases, and with [ProxyLabel]
-	Refusals  *Refusals `json:"refusals,omitempty"` // nil in those of older releases, and unless the request asks for them
+	Rollback  *Rollback `json:"rollback,omitempty"` // nil in the answers of older releases
+	Refusals  *Refusals `json:"refusals,omitempty"` // the same, and unless the request asks for them
 
 	Primary string `json:"primary,omitempty"` // the member that owns every partition, if one applies
 
