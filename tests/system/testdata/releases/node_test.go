@@ -7,10 +7,16 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"testing"
 	"time"
 )
 
 var binary = flag.String("weir", "", "the binary that runs the nodes")
+
+// nodetest stands in for the internal package, so that a test beside the examples of 0.14 compiles. That test does not run.
+var nodetest struct {
+	ReadFile func(*testing.T, string) string
+}
 
 // startNodeWithClock is called by the examples of 0.9, with the real clock.
 func startNodeWithClock(rules string, _ func() time.Time) (address string, stop func()) {
