@@ -18,7 +18,7 @@ func TestBasePathAndIgnoreSettleACheck(t *testing.T) {
 		{"GET /shop/search", "--base-path=/shop/", exitOK, fits},
 		{"GET /a/search,GET /b/search", "--base-path=/a,--base-path=/b", exitOK, fits},
 		{"GET /shop/search", "--base-path=/", exitFailed, "GET /shop/search; the nearest is GET /search\n"},
-		{"GET /search", "--base-path=/shop", exitFailed, "GET /search; the nearest is GET /shop/search, so add /shop to strip_prefixes\n"},
+		{"GET /search", "--base-path=/shop", exitFailed, "is GET /shop/search, so set strip_prefixes: [/shop, /api, /v<digits>]\n"},
 		{"GET /search", "--base-path=shop", exitUsage, `"shop" is no path`},
 		{"GET /search,OPTIONS /*,GET /ws/{room}", "--base-path=/,--ignore=OPTIONS /*,--ignore=GET /ws/{room}", exitOK, fits},
 		{"OPTIONS /*,GET /ws/{room}", "--ignore=GET /ws/:room", exitFailed, "no operation: 1\n  OPTIONS /*; documents seldom list OPTIONS, so check the path and give --ignore 'OPTIONS /*'\n"},

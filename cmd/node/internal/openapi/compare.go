@@ -39,7 +39,7 @@ func (d *Document) Compare(p *policy.Policy, options Options) *Report {
 		m := miss{route: route.Name, nearest: nearest.String()}
 		if o := c.withoutBase.reaching[route]; o != nil {
 			m.nearest = o.String()
-			m.prefix = o.bases[0]
+			m.prefixes = append([]string{o.bases[0]}, p.StripPrefixes...)
 		}
 		r.misses = append(r.misses, m)
 	}

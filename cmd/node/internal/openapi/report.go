@@ -19,9 +19,9 @@ type Report struct {
 
 // miss is a route that matches no operation.
 type miss struct {
-	route   string
-	nearest string
-	prefix  string // without which the nearest operation would match; may be empty
+	route    string
+	nearest  string
+	prefixes []string // the strip_prefixes with which the nearest operation would match; may be empty
 }
 
 // Fits reports whether each route that could be examined matches an operation.
@@ -48,8 +48,8 @@ func (r *Report) String() string {
 	var lines []string
 	for _, m := range r.misses {
 		line := m.route + "; the nearest is " + m.nearest
-		if m.prefix != "" {
-			line += ", so add " + m.prefix + " to strip_prefixes"
+		if len(m.prefixes) > 0 { // the whole list, because it replaces the default
+			line += ", so set strip_prefixes: [" + strings.Join(m.prefixes, ", ") + "]"
 		} else if strings.HasPrefix(m.route, "OPTIONS ") {
 			line = fmt.Sprintf("%s; documents seldom list OPTIONS, so check the path and give --ignore '%[1]s'", m.route)
 		}
