@@ -60,18 +60,25 @@ func (b *bodyParts) Decode(ctx *kong.DecodeContext) error {
 // Help implements kong.HelpProvider.
 func (*probeFlags) Help() string {
 	return `It repeats one request until that is refused, and then sends it in disguises: with forged headers, other spellings of the path, and
-other methods. It needs no node, token or policy. It calls only the URL's host, and follows no redirect.
-
-The requests are real: they spend the limit, and can start a block. So use staging and a test account. The disguises take about 100 further
-requests, and up to four times --max more if forged credentials are served.
-To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.
-
-Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
+other methods. The requests are real: they spend the limit, and can start a block. So use staging and a test account.
 
 Examples:
 
+	# Test a limit of 100 requests a minute
 	weir probe --expect 100 --window 1m http://127.0.0.1:3000/search
-	weir probe --yes --expect 5 --window 15m -d 'user=test&password=wrong' http://127.0.0.1:3000/login`
+
+	# Test the limit on wrong passwords
+	weir probe --yes --expect 5 --window 15m -d 'user=test&password=wrong' \
+	    http://127.0.0.1:3000/login
+
+Notes:
+
+Exit status: 0 if the limit held, 1 for a fault, 2 if it could not tell.
+
+The probe needs no node, token or policy. It calls only the URL's host, and follows no redirect.
+
+The disguises take about 100 further requests, and up to four times --max more if forged credentials are served.
+To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.`
 }
 
 // run prints the report, and returns the exit status.

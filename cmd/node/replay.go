@@ -51,20 +51,28 @@ type replayFlags struct {
 
 // Help implements kong.HelpProvider.
 func (*replayFlags) Help() string {
-	return `It needs no node. It detects the logs of nginx, Apache, Caddy, Traefik, HAProxy, Envoy, Istio, AWS load balancers,
-CloudFront, IIS, Cloudflare and Google Cloud, also as Docker, kubectl and syslog print them.
-
-Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without an offset, as in HAProxy's log, they count as UTC. Up to 64 MiB of lines may be out of order; lines that come too late for their place are left out and counted. So sort a larger log that has the newest line first, as with gcloud logging read --order=asc.
-
---overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.
-
-Exit status: 0, or 1 above --max-refused, or 2 after an error.
+	return `It shows whom the policy would have refused, and needs no node. It detects the logs of nginx, Apache, Caddy, Traefik, HAProxy,
+Envoy, Istio, AWS load balancers, CloudFront, IIS, Cloudflare and Google Cloud, also as Docker, kubectl and syslog print them.
 
 Examples:
 
+	# Try a policy on two logs
 	weir replay --policy limits.yaml access.log access.log.2.gz
-	weir replay --policy limits.yaml --compare old.yaml --max-refused 0.1% access.log
-	kubectl logs deploy/proxy | weir replay --policy limits.yaml --path /api`
+
+	# Compare it with the old one, and fail if it refuses more than 0.1%
+	weir replay --policy limits.yaml --compare old.yaml --max-refused 0.1% \
+	    access.log
+
+	# Replay the requests below /api from standard input
+	kubectl logs deploy/proxy | weir replay --policy limits.yaml --path /api
+
+Notes:
+
+Exit status: 0, or 1 above --max-refused, or 2 after an error.
+
+Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without an offset, as in HAProxy's log, they count as UTC. Up to 64 MiB of lines may be out of order; lines that come too late for their place are left out and counted. So sort a larger log that has the newest line first, as with gcloud logging read --order=asc.
+
+--overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
 }
 
 // run prints the report, and returns the exit status.

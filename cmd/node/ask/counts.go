@@ -15,12 +15,19 @@ type Purge struct {
 
 // Help implements kong.HelpProvider.
 func (*Purge) Help() string {
-	return `Drops the counts of periods that began while a node was filling up, and have counted no more than their first request. In a period of less than a day, that request must have cost one unit; --up-to drops larger counts. Counts of accounts stay. A real customer whose count is dropped gets its units back, and weir usage calls the list of that period incomplete. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.
+	return `Frees capacity after a flood of invented keys. Counts of accounts stay. A real customer whose count is dropped gets its units back, and weir usage calls the list of that period incomplete.
 
 Examples:
 
+	# See how many counts would go
 	weir purge --dry-run
-	weir purge --up-to 1`
+
+	# Drop the counts of at most one unit
+	weir purge --up-to 1
+
+Notes:
+
+It drops the counts of periods that began while a node was filling up, and have counted no more than their first request. In a period of less than a day, that request must have cost one unit; --up-to drops larger counts. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.`
 }
 
 // Run drops the counters on all nodes.
@@ -74,6 +81,7 @@ func (*Dismiss) Help() string {
 
 Example:
 
+	# Accept the loss of a node that is gone for good
 	weir dismiss`
 }
 

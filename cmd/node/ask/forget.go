@@ -18,6 +18,7 @@ func (*Forget) Help() string {
 
 Example:
 
+	# Remove the failed member weir-2
 	weir forget weir-2`
 }
 

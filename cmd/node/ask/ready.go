@@ -11,11 +11,16 @@ type Ready struct {
 
 // Help implements kong.HelpProvider.
 func (*Ready) Help() string {
-	return `For the health checks of containers, which have no curl. Exit status: 0 if the node is ready, else 2.
+	return `For the health checks of containers, which have no curl.
 
 Example:
 
-	weir ready --http 10.0.0.1:8080`
+	# Check a node on another machine
+	weir ready --http 10.0.0.1:8080
+
+Notes:
+
+Exit status: 0 if the node is ready, else 2.`
 }
 
 // Run returns an error with the reason if the node is not ready.

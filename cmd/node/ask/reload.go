@@ -14,11 +14,16 @@ type Reload struct {
 
 // Help implements kong.HelpProvider.
 func (*Reload) Help() string {
-	return `Loads the policy file of the node at once, and prints its errors. It also says which buckets the edits of the last hour have made begin anew, and when edited periods end. Every node also reads its own files by itself, within two seconds after a change. So this command shows whether the new file is good; weir status shows whether all nodes use it.
+	return `Loads the policy file of the node at once, and prints its errors. Every node also reads its own files by itself, within two seconds after a change. So this command shows whether the new file is good; weir status shows whether all nodes use it.
 
 Example:
 
-	weir reload`
+	# Load an edited policy
+	weir reload
+
+Notes:
+
+It also says which buckets the edits of the last hour have made begin anew, and when edited periods end.`
 }
 
 // Run prints which policy is in force now.

@@ -24,20 +24,27 @@ type Restore struct {
 
 // Help implements kong.HelpProvider.
 func (*Restore) Help() string {
-	return `Adds what the cluster lacks, and never undoes a later change. The cluster needs the hash key of the old one. It may have any size, and may be counting already. The cluster checks the whole file before anything changes. Repeating a restore is harmless.
+	return `Adds what the cluster lacks from a file of weir backup, and never undoes a later change. The cluster needs the hash key of the old one. It may have any size, and may be counting already.
+
+Examples:
+
+	# Check a backup, and count what would change
+	weir restore weir.backup --dry-run
+
+	# Restore it
+	weir restore weir.backup
+
+Notes:
+
+Exit status: 0, or 1 if the restore is incomplete, or 2 after an error.
+
+The cluster checks the whole file before anything changes. Repeating a restore is harmless.
 
 If a part could not be restored or saved, the command names it, and a repeat can finish it. It gives up when the node has made no progress for a minute, so a proxy in front of the admin port must pass on the interim status 102. In a node's pod, it keeps a backup from standard input in memory; restore a large one with the chart's job.
 
 A cluster that has started from copies of the old cluster's snapshots may refuse the file, because the counts would not add up; restore into a new cluster then. Until they expire, restored counts take 16 more bytes each. A reset or refund in the new cluster may not apply to units that a later restore brings, so repeat it afterwards.
 
-If the old cluster had chosen two periods for a customer, as in a split, a repeated restore can add up the units of both. If it has edited the calendar of a running period, a bucket without report goes on with the backup's count alone, so restore before you send traffic. After a recent edit of a window, the backup's units under the former window apply only to callers that the new cluster has not counted in that bucket.
-
-Exit status: 0, or 1 if the restore is incomplete, or 2 after an error.
-
-Examples:
-
-	weir restore weir.backup --dry-run
-	weir restore weir.backup`
+If the old cluster had chosen two periods for a customer, as in a split, a repeated restore can add up the units of both. If it has edited the calendar of a running period, a bucket without report goes on with the backup's count alone, so restore before you send traffic. After a recent edit of a window, the backup's units under the former window apply only to callers that the new cluster has not counted in that bucket.`
 }
 
 // Run checks and restores the backup, and reports whether that is complete. stderr gets the progress.
