@@ -31,7 +31,7 @@ import (
 // gave after loading it. The tests stop the clock at the time of the snapshot, so its periods never end.
 // To add a release:
 //
-//	WEIR_TEST_PROGRAM=/path/to/its/weir go test ./tests -run SnapshotsOfReleases -record COMMIT
+//	WEIR_TEST_PROGRAM=/path/to/its/weir go test ./tests -run OfReleases -record COMMIT
 var record = flag.String("record", "", "write the test data of this release")
 
 // stored is the state that a release has saved.
