@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/http2"
@@ -241,8 +242,9 @@ func TestStalledUploadsThatAreCancelledFreeTheirSlots(t *testing.T) {
 	s := startSite(t, twoSlots, serveH2C(t, ok))
 	s.stallUploads(nil)
 	f := dialHTTP2(t, s.address)
+	whole := f.window
 	for _, id := range []uint32{1, 3} {
-		f.post(id, "/stalled", "application/grpc", 1000, false)
+		f.post(id, "/stalled", "application/grpc", f.streamWindow, false)
 	}
 	nodetest.Eventually(t, "the slots are taken", func() bool { return s.remaining() == 0 })
 	for _, id := range []uint32{1, 3} {
@@ -250,6 +252,8 @@ func TestStalledUploadsThatAreCancelledFreeTheirSlots(t *testing.T) {
 	}
 	s.awaitRequests(0)
 	same(t, "free slots", s.remaining(), 2)
+	f.sync()
+	same(t, "the window, which a read after the reset would raise twice", f.window, whole)
 }
 
 func TestCompleteCallsThatAreCancelledKeepTheirSlots(t *testing.T) {
@@ -264,7 +268,7 @@ func TestCompleteCallsThatAreCancelledKeepTheirSlots(t *testing.T) {
 					body, err := io.ReadAll(r.Body)
 					began <- fmt.Sprint(len(body), err)
 					<-finish
-				}))
+				}), func(c *Config) { c.stallTime = forever })
 				defer close(finish)
 				sent := make(chan struct{}, 10)
 				hasLeft := make(chan struct{})
@@ -288,5 +292,73 @@ func TestCompleteCallsThatAreCancelledKeepTheirSlots(t *testing.T) {
 				}
 			})
 		}
+	}
+}
+
+// turnFirstAway serves HTTP/2, and turns the first request away after that many bytes of its body. On further connections,
+// it answers with the size of the body.
+func turnFirstAway(size int, turnAway func(*http2.Framer)) func(*wire) {
+	var isLater atomic.Bool
+	return func(c *wire) {
+		if isLater.Swap(true) {
+			count := func(w http.ResponseWriter, r *http.Request) {
+				body, _ := io.ReadAll(r.Body)
+				fmt.Fprint(w, len(body))
+			}
+			new(http2.Server).ServeConn(c.TCPConn, &http2.ServeConnOpts{Handler: http.HandlerFunc(count)})
+			return
+		}
+		c.in.Discard(len(http2.ClientPreface))
+		f := http2.NewFramer(c, c.in)
+		f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 1 << 20})
+		f.WriteWindowUpdate(0, 1<<20)
+		for read := 0; ; {
+			frame, err := f.ReadFrame()
+			if err != nil {
+				return
+			}
+			if data, ok := frame.(*http2.DataFrame); ok {
+				read += len(data.Data())
+			}
+			if frame.Header().StreamID != 0 && read == size {
+				turnAway(f)
+				return
+			}
+		}
+	}
+}
+
+func TestOnlyCallsThatTheApplicationTurnsAwayAreSentAgain(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		name          string
+		before, after int // bytes of the body
+		isReset       bool
+		want          string
+	}{
+		{"a whole body", 50_000, 0, false, "50000"},
+		{"a body that follows its head", 0, 7, false, "7"},
+		{"a part of a body", 3, 100_000, false, "100003"},
+		{"a long body", 70_000, 0, false, "Bad Gateway\n"},
+		{"an error", 1, 0, true, "Bad Gateway\n"},
+	} {
+		isGivenUp := make(chan struct{})
+		app := serveRaw(t, turnFirstAway(c.before, func(f *http2.Framer) {
+			if c.isReset {
+				f.WriteRSTStream(1, http2.ErrCodeProtocol)
+			}
+			f.WriteGoAway(0, http2.ErrCodeNo, nil)
+			f.WritePing(false, [8]byte{})
+			for frame, err := f.ReadFrame(); err == nil && frame.Header().Type != http2.FramePing; {
+				frame, err = f.ReadFrame()
+			}
+			close(isGivenUp)
+		}))
+		s := startSite(t, generous, strings.Replace(app, "http", "h2c", 1))
+		s.upstream.keepTime = forever
+		visitor := s.open("POST /", fmt.Sprint("Content-Length: ", c.before+c.after)).send(strings.Repeat("x", c.before))
+		<-isGivenUp
+		_, got := visitor.send(strings.Repeat("x", c.after)).answer()
+		same(t, c.name, got, c.want)
 	}
 }

@@ -29,7 +29,6 @@ var oddExchanges = map[string]struct{ request, response string }{
 	"lower-case method":  {request: head("get /")},
 	"GET with a body":    {request: head("GET /", "Content-Length: 2") + "{}"},
 	"empty POST":         {request: head("POST /", "Content-Length: 0")},
-	"chunks":             {request: head("POST /", "Transfer-Encoding: chunked") + "1\r\na\r\n2\r\nbc\r\n0\r\n\r\n"},
 	"repeated headers":   {request: head("GET /", "Cookie: a=1", "Cookie: b=2", "Accept: a", "Accept: b", "X-Empty:", "X_Under: 1")},
 	"bytes in a header":  {request: head("GET /", "X-Name: \xe9\xff")},
 	"large cookie":       {request: head("GET /", "Cookie: a="+strings.Repeat("x", 40_000))},
@@ -37,6 +36,9 @@ var oddExchanges = map[string]struct{ request, response string }{
 	"range":              {request: head("GET /", "Range: bytes=0-1", "Accept-Encoding: br", "User-Agent: a")},
 	"forwarded": {request: head("GET /", "X-Forwarded-For: 192.0.2.1", "X-Forwarded-For: 192.0.2.2", "X-Forwarded-Proto: https",
 		"X-Forwarded-Host: a.example", "X-Forwarded-Port: 443", "X-Real-Ip: 192.0.2.2", "Forwarded: for=192.0.2.2")},
+
+	// The proxy gives chunks a connection of their own, and says so.
+	"chunks": {request: head("POST /", "Transfer-Encoding: chunked", "Connection: close") + "1\r\na\r\n2\r\nbc\r\n0\r\n\r\n"},
 
 	"HEAD":            {head("HEAD /"), "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n"},
 	"untyped HTML":    {response: "HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n<html>"},
