@@ -18,8 +18,8 @@ func TestPackageKeepsNeedrestartFromRestartingWeir(t *testing.T) {
 	}
 	script := "use strict;\nmy %nrconf = (override_rc => {qr(^dbus) => 0});\n" + nodetest.ReadFile(t, "../../"+found[1]) + `
 		my $rules = $nrconf{override_rc};
-		for my $unit (qw(weir.service dbus.service weird.service my-weir.service)) {
+		for my $unit (qw(weir.service dbus.service weird.service my-weir.service weir-proxy@shop.service weir-proxy.service)) {
 			print "$unit=$rules->{$_};" for grep { $unit =~ $_ } keys %$rules;
 		}`
-	same(t, "exceptions", outputIn(t, ".", "perl", "-e", script), "weir.service=0;dbus.service=0;")
+	same(t, "exceptions", outputIn(t, ".", "perl", "-e", script), "weir.service=0;dbus.service=0;weir-proxy@shop.service=0;")
 }
