@@ -62,13 +62,13 @@ func TestFlagsOfASiteOverrideThoseOfTheProxyUnit(t *testing.T) {
 }
 
 func TestProxyUnitLeavesTimeForTheSnapshot(t *testing.T) {
-	const longestDrain, snapshot = time.Minute, 20 * time.Second // as proxy.env says
+	const longestStop = 2 * time.Minute // the longest drain that proxy.env allows, and as long for the snapshot
 	grace, err := time.ParseDuration(unitSetting(t, "TimeoutStopSec") + "s")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if grace <= longestDrain+snapshot {
-		t.Errorf("SIGKILL comes after %s, but the proxy may take %s to stop", grace, longestDrain+snapshot)
+	if grace < longestStop {
+		t.Errorf("SIGKILL comes after %s, but the proxy may take %s to stop", grace, longestStop)
 	}
 }
 
