@@ -79,3 +79,12 @@ func TestProxyUnitHasTheSandboxOfANode(t *testing.T) {
 		t.Errorf("the proxy's unit ends with\n%s\nand the node's with\n%s", ofProxy, ofNode)
 	}
 }
+
+// The service's limit would count successful restarts, and the socket's would block the start after a correction.
+func TestProxyUnitsHaveNoStartLimit(t *testing.T) {
+	for _, unit := range []string{"weir-proxy@.service", "weir-proxy@.socket"} {
+		if !strings.Contains(nodetest.ReadFile(t, deployDir+unit), "\nStartLimitIntervalSec=0\n") {
+			t.Errorf("%s has systemd's default start limit", unit)
+		}
+	}
+}
