@@ -64,9 +64,9 @@ func (p *Proxy) sendGoAway(ctx context.Context, wait time.Duration) {
 	case <-time.After(wait):
 	case <-ctx.Done():
 	}
-	sending, cancel := context.WithTimeout(ctx, grace)
-	defer cancel()
-	p.server.Shutdown(sending) // it fails if connections remain
+	ended, end := context.WithCancel(ctx)
+	end()
+	p.server.Shutdown(ended) // it would wait for the connections, which drain does better
 }
 
 // closeSilent closes the connections that have no request and bring none. It returns how many others a stop waits for.
@@ -79,6 +79,8 @@ func (p *Proxy) closeSilent(firstGrace time.Duration) (left int) {
 		}
 		switch {
 		case state == http.StateHijacked: // a WebSocket
+		case state == http.StateIdle && c.isHTTP2.Load(): // net/http closes it after the GOAWAY
+			left++
 		case state != http.StateActive && c.isSilentFor(allowed):
 			c.abort()
 		default:
