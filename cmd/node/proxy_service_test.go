@@ -189,7 +189,7 @@ func TestProxyObeysWhenAwayOnceItsTokenIsRejected(t *testing.T) {
 		same(t, rule, p.statuses(4, "/"), want)
 		same(t, rule, strings.Split(p.counters(), "\n")[0], "weir_client_unanswered_total 4")
 		p.stop()
-		same(t, "warnings", fmt.Sprint(strings.Count(p.Stderr.String(), "check --token-file, and restart the proxy")), "1")
+		same(t, "warnings", fmt.Sprint(strings.Count(p.Stderr.String(), "check that all nodes accept --token-file, and then restart the proxy")), "1")
 	}
 }
 
