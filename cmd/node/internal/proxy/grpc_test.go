@@ -297,15 +297,18 @@ func TestCompleteCallsThatAreCancelledKeepTheirSlots(t *testing.T) {
 
 // turnFirstAway serves HTTP/2, and turns the first request away after that many bytes of its body. On further connections,
 // it answers with the size of the body.
-func turnFirstAway(size int, turnAway func(*http2.Framer)) func(*wire) {
+func turnFirstAway(t *testing.T, size int, turnAway func(*http2.Framer)) func(*wire) {
+	counter := serveH2C(t, func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		fmt.Fprint(w, len(body))
+	})
 	var isLater atomic.Bool
 	return func(c *wire) {
 		if isLater.Swap(true) {
-			count := func(w http.ResponseWriter, r *http.Request) {
-				body, _ := io.ReadAll(r.Body)
-				fmt.Fprint(w, len(body))
-			}
-			new(http2.Server).ServeConn(c.TCPConn, &http2.ServeConnOpts{Handler: http.HandlerFunc(count)})
+			next := dial(c.t, strings.TrimPrefix(counter, "h2c://"))
+			defer next.Close()
+			go io.Copy(c, next)
+			io.Copy(next, c)
 			return
 		}
 		c.in.Discard(len(http2.ClientPreface))
@@ -343,7 +346,7 @@ func TestOnlyCallsThatTheApplicationTurnsAwayAreSentAgain(t *testing.T) {
 		{"an error", 1, 0, true, "Bad Gateway\n"},
 	} {
 		isGivenUp := make(chan struct{})
-		app := serveRaw(t, turnFirstAway(c.before, func(f *http2.Framer) {
+		app := serveRaw(t, turnFirstAway(t, c.before, func(f *http2.Framer) {
 			if c.isReset {
 				f.WriteRSTStream(1, http2.ErrCodeProtocol)
 			}
