@@ -37,7 +37,7 @@ func TestFullOfLiveBuckets(t *testing.T) {
 			`{"bucket":"global","allowed":true,"limit":50,"remaining":50,"retry_after":0,"reset_after":0},` +
 			`{"bucket":"plain","allowed":true,"limit":2,"remaining":2,"retry_after":0,"reset_after":0}]}`,
 			"weir_full_total{policy=\"admit\"} 20\nweir_full_total{policy=\"refuse\"} 0\n"},
-		{"refuse", refused, looked, "weir_full_total{policy=\"admit\"} 0\nweir_full_total{policy=\"refuse\"} 10\n"},
+		{"refuse", refused, looked, "weir_full_total{policy=\"admit\"} 0\nweir_full_total{policy=\"refuse\"} 22\n"},
 	} {
 		t.Run(c.onFull, func(t *testing.T) {
 			n := start(t, smallRoom(c.onFull, 16))

@@ -13,12 +13,12 @@ import (
 // kind takes several words, or the check waits for a turn or has a block, two calls for the same bucket must not overlap.
 //
 // If the node has no room for a new bucket, the result has the flag NoRoom, see [Room]. A charge is then lost. A
-// charge of 0 reports whether that would happen.
+// charge of 0 reports whether that would happen, and so does a take of 0 with a block.
 func (t *Table) Apply(action leaky.Action, c *leaky.Check, now int64, changed func(fingerprint uint64)) leaky.Result {
 	if c.Block != nil {
 		return t.applyWithBlock(action, c, now, changed)
 	}
-	return t.applyToBucket(action, c, now, changed)
+	return t.room.notePeek(action, t.applyToBucket(action, c, now, changed))
 }
 
 func (t *Table) applyToBucket(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {

@@ -30,8 +30,12 @@ func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, c
 		return res
 	case rest > 0:
 		return blocked(t.ownResult(leaky.Peek, c, now, changed), rest)
+	case c.Cost == 0 && !c.PeekOnly:
+		if res, lacks := t.lacksRoomForCharge(c, now); lacks {
+			return res
+		}
 	}
-	res := t.ownResult(action, c, now, changed)
+	res := t.room.notePeek(action, t.ownResult(action, c, now, changed))
 	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
 		return blocked(res, t.startBlock(c, now, changed))
 	}
@@ -72,13 +76,31 @@ func (t *Table) overcharges(c *leaky.Check, now int64) bool {
 	return exhausted(c, res) || res.Never && c.Cost > 0
 }
 
+// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or the block that
+// this charge would start. Only a block refuses a cost of 0, so the key would otherwise have no limit.
+func (t *Table) lacksRoomForCharge(c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
+	unit := *c
+	unit.Cost = 1
+	res := t.ownResult(leaky.Peek, &unit, now, ignoreChange)
+	if exhausted(c, res) && t.lacksRoomForBlock(c.Block) {
+		t.room.countEarlyRefusal()
+		res.RetryAfter = min(res.RetryAfter, c.Block.For[0]) // room may return long before a period ends
+		return res, true
+	}
+	return t.room.notePeek(leaky.Peek, res), res.NoRoom
+}
+
+func (t *Table) lacksRoomForBlock(b *penalty.Block) bool {
+	return len(b.For) > 0 && t.Get(b.End()) == 0 && t.room.lacks(b.End(), &blockRoom)
+}
+
 // startBlock starts the next block, and returns its duration. That is 0 if the node has no room for it.
 func (t *Table) startBlock(c *leaky.Check, now int64, changed report) time.Duration {
 	b := c.Block
 	if len(b.For) == 0 {
 		return 0
 	}
-	if t.Get(b.End()) == 0 && t.room.lacks(b.End(), &blockRoom) {
+	if t.lacksRoomForBlock(b) {
 		t.room.countRefusal()
 		return 0
 	}

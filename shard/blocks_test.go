@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/counting/inflow"
 	"weir/internal/counting/kinds"
 	"weir/internal/counting/penalty"
 	"weir/leaky"
@@ -134,5 +135,29 @@ func TestApplyAllocatesNothing(t *testing.T) {
 		if allocations != 0 {
 			t.Errorf("%s: %v allocations", c.Rule.Kind(), allocations)
 		}
+	}
+}
+
+func TestRefusedPeeksAreCountedButAreNoFlood(t *testing.T) {
+	room := NewRoom(160)
+	room.SetRefuse(true)
+	table := NewTable(room)
+	for i := range uint64(160) {
+		table.Set(100+2*i, leaky.Word(spanStart+int64(48*time.Hour)), spanStart)
+	}
+	gauge := inflow.Of(room)
+	gauge.Expect()
+	c := spanCheck(leaky.Bucket, 2, 2*time.Hour)
+	for range 10 {
+		table.Apply(leaky.Peek, &c, spanStart, ignoreChange)
+	}
+	if _, refused := room.TurnedAway(); refused != 10 || gauge.Overrun() {
+		t.Errorf("%d turned away, overrun: %t; want 10 and false", refused, gauge.Overrun())
+	}
+	for range 10 {
+		table.Apply(leaky.Take, &c, spanStart, ignoreChange)
+	}
+	if _, refused := room.TurnedAway(); refused != 20 || !gauge.Overrun() {
+		t.Errorf("%d turned away, overrun: %t; want 20 and true", refused, gauge.Overrun())
 	}
 }

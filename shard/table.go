@@ -4,6 +4,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/counting/kinds"
 	"weir/internal/counting/tally"
 	"weir/leaky"
 )
@@ -191,10 +192,18 @@ func (t *Table) peek(c *leaky.Check, now int64) leaky.Result {
 	fingerprint := valid(c.Fingerprint)
 	p := t.first.Load().locate(fingerprint)
 	res := c.Rule.Peek(p.word, now, c.Cost)
-	if !p.claimed && res.Allowed && c.Cost > 0 && !c.PeekOnly && t.room.lacks(fingerprint, &c.Rule) {
+	if !p.claimed && res.Allowed && needsRoom(c) && t.room.lacks(fingerprint, &c.Rule) {
 		return t.room.peek(res)
 	}
 	return res
+}
+
+// needsRoom reports whether a take of the check leads to a count.
+func needsRoom(c *leaky.Check) bool {
+	if c.PeekOnly && !kinds.Of(c.Rule.Kind()).CountsLater {
+		return false
+	}
+	return c.Cost > 0
 }
 
 // Get returns the bucket's word, or 0 if there is none.

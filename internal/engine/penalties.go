@@ -22,7 +22,8 @@ func (e *Engine) readPenalties(ctx context.Context, p *InForce, checks []leaky.C
 	var at []int
 	for i, check := range checks {
 		if check.Block != nil && !check.Rule.Bans() {
-			check.Cost = 0 // only a penalty refuses that
+			check.Cost = 0        // only a penalty refuses that,
+			check.PeekOnly = true // even on a full node
 			t.Checks = append(t.Checks, check)
 			at = append(at, i)
 		}

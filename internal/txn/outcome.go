@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"slices"
 	"time"
 
 	"weir/leaky"
@@ -67,7 +66,17 @@ func (o *Outcome) Exhausted() bool { return !o.Allowed && o.Computed() }
 
 // Taken reports whether holders have taken all checks, so that a refund returns no units of others.
 func (t *Txn) Taken() bool {
-	return t.Action.Takes() && !t.refused && !slices.ContainsFunc(t.Outcomes, func(o Outcome) bool { return o.Cause != Decided })
+	if !t.Action.Takes() || t.refused {
+		return false
+	}
+	for i := range t.Outcomes {
+		cause := t.Outcomes[i].Cause
+		lostNothing := cause == Full && t.Checks[i].Cost == 0
+		if cause != Decided && !lostNothing {
+			return false
+		}
+	}
+	return true
 }
 
 // keep turns the reply about a group into outcomes.

@@ -52,6 +52,7 @@ type Traits struct {
 	MinDebt        time.Duration // or by this long if that is more
 	Metered        bool          // a bucket of this kind counts the cost of requests, even if its policy does not say so
 	NoRefund       bool          // a refund cannot undo a take
+	CountsLater    bool          // a take only peeks, but needs room for the count that a further call stores
 	CachesRefusals bool          // units seldom return early, so other nodes may repeat a refusal for a moment
 
 	// What becomes of the units if the window changes. Without either trait the bucket begins anew.
@@ -73,9 +74,9 @@ var table = [...]Traits{
 		Drains: true, CachesRefusals: true, Carries: true,
 	},
 	{Number: 1, Name: "quota", MaxLimit: MaxTicks, Carries: true},
-	{Number: 2, Name: "lockout", MinLimit: 1, MaxLimit: MaxTicks, NoRefund: true, Carries: true},
+	{Number: 2, Name: "lockout", MinLimit: 1, MaxLimit: MaxTicks, NoRefund: true, CountsLater: true, Carries: true},
 	{Number: 3, Name: "cooldown", MinLimit: 1, MaxLimit: 1, Carries: true},
-	{Number: 4, Name: "cooldown_start", MinLimit: 1, MaxLimit: 1, NoRefund: true, Carries: true},
+	{Number: 4, Name: "cooldown_start", MinLimit: 1, MaxLimit: 1, NoRefund: true, CountsLater: true, Carries: true},
 	{
 		Number: 5, Name: "meter", Field: Window, Options: rateOptions, MaxLimit: MaxRate,
 		Drains: true, DebtWindows: 10, MinDebt: time.Hour, Metered: true, Carries: true,
