@@ -58,6 +58,8 @@ func TestNamedRouteFindsThatOfAnyMethod(t *testing.T) {
 		"POST /help/*":      {"ANY /help/*", "ANY /help/*"},
 		"ANY /help/*":       {"ANY /help/*", "ANY /help/*"},
 		"HEAD /help/*":      {"GET /help/*", "GET /help/*"},
+		"CONNECT /help/*":   {"GET /help/*", "GET /help/*"},
+		"CONNECT /help/faq": {"ANY /help/faq", "ANY /help/faq"},
 		"POST /shops/{id}":  {"ANY /shops/:id", "ANY /shops/:id"},
 		"DELETE /shops/:id": {"error", "DELETE /shops/:shop"},
 		"POST /help/:page":  {"error", "ANY /help/*"},

@@ -14,13 +14,11 @@ import (
 const maxEmail = 1024
 
 // hashEmail returns the hash of an e-mail address, so that nodes do not store addresses.
-// The second result is false if the text has no address.
-func hashEmail(text string) (key [sha256.Size]byte, ok bool) {
+// It hashes other text alike, but the second result is then false.
+func hashEmail(text string) (key [sha256.Size]byte, isAddress bool) {
 	text = strings.TrimSpace(text)
-	if at := strings.LastIndexByte(text, '@'); at <= 0 || at == len(text)-1 {
-		return key, false
-	}
-	return sha256.Sum256([]byte(normalizeEmail(text))), true
+	at := strings.LastIndexByte(text, '@')
+	return sha256.Sum256([]byte(normalizeEmail(text))), at > 0 && at < len(text)-1
 }
 
 // normalizeEmail returns one spelling for a mailbox: in lower case, with composed accents, and

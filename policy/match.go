@@ -113,8 +113,11 @@ func (b *branch) find(segments, values []string) (*Route, []string) {
 }
 
 // find returns the route for a whole path, and how many segments it has stripped as prefixes. Without a route for HEAD,
-// that of GET counts.
+// that of GET counts. It also counts for CONNECT, which opens a WebSocket over HTTP/2.
 func (m *matcher) find(method string, segments []string) (route *Route, values []string, stripped int) {
+	if method == "CONNECT" {
+		method = "GET"
+	}
 	root := m.roots[method]
 	if root == nil {
 		root = m.roots[AnyMethod]

@@ -71,6 +71,10 @@ func TestFind(t *testing.T) {
 		{"HEAD", "/search", "HEAD /search"},
 		{"get", "/guilds/42", `GET /guilds/:guild_id guild_id="42"`},
 
+		// CONNECT opens a WebSocket over HTTP/2.
+		{"CONNECT", "/guilds/42", `GET /guilds/:guild_id guild_id="42"`},
+		{"connect", "/search", "GET /search"},
+
 		// A slash at the end only matters if two routes differ by it.
 		{"GET", "/search", "GET /search"},
 		{"GET", "/search/", "GET /search/"},
@@ -90,6 +94,15 @@ func TestFind(t *testing.T) {
 		{"GET", "/guilds/me.json", `GET /guilds/:guild_id guild_id="me.json" + GET /guilds/me`},
 		{"GET", "/guilds/example.com", `GET /guilds/:guild_id guild_id="example.com"`},
 		{"GET", "/files/list.csv", "GET /files/* + GET /files/list"},
+
+		// Rails cuts it off before it decodes.
+		{"GET", "/health.a%2Eb", "nothing + GET /health"},
+		{"GET", "//api//health.%2e%2e;x//?a.b", "nothing + GET /health"},
+		{"GET", "/health.min.js", "nothing"},
+		{"GET", "/health.min.j%73", "nothing"},
+		{"GET", "/health.a%2Eb.js", "nothing"},
+		{"GET", "/health.a%2Eb/x", "nothing"},
+		{"GET", "/guilds/42.a%2Eb", `GET /guilds/:guild_id guild_id="42.a.b"`},
 
 		// Prefixes are dropped, unless a route has them.
 		{"GET", "/api/guilds/42", `GET /guilds/:guild_id guild_id="42"`},

@@ -103,6 +103,7 @@ func (p *Policy) appendMatches(dst []match, method, target string) ([]match, err
 			dst = p.matcher.appendMatches(dst, method, h.read(segments))
 		}
 	}
+	dst = p.matcher.appendEncodedFormat(dst, method, path)
 	if last := len(segments) - 1; segments[last] == "/" { // to Go's ServeMux, a slash at the end
 		segments[last] = ""
 		dst = p.matcher.appendMatches(dst, method, segments)
@@ -248,6 +249,21 @@ func (m *matcher) appendMatches(dst []match, method string, segments []string) [
 		if route, values, _ := m.find(method, segments); route != nil && route.endsWithLiteral() {
 			dst = appendNew(dst, route, values)
 		}
+	}
+	return dst
+}
+
+// appendEncodedFormat appends the route that Rails finds for a valid path such as /login.a%2Eb. Rails cuts off the format
+// before it decodes, so only a literal dot begins it.
+func (m *matcher) appendEncodedFormat(dst []match, method, path string) []match {
+	path = strings.TrimRight(path, "/")
+	dot := strings.LastIndexByte(path, '.')
+	if dot <= strings.LastIndexByte(path, '/')+1 || !strings.Contains(strings.ToUpper(path[dot:]), "%2E") {
+		return dst
+	}
+	segments, _ := decodePath(path[:dot]) // valid, because no escape or character contains a dot
+	if route, values, _ := m.find(method, clean.read(segments)); route != nil && route.endsWithLiteral() {
+		return appendNew(dst, route, values)
 	}
 	return dst
 }

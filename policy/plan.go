@@ -3,6 +3,7 @@ package policy
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/leaky"
@@ -86,9 +87,13 @@ func (p *Policy) Plan(plan *Plan, keys Keys, req *Request) error {
 		return p.planRequestPath(plan, keys, req)
 	}
 	plan.Route, plan.Params = req.Route, req.Params
-	route, ok := p.Route(req.Route)
+	name := req.Route
+	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect { // see matcher.find
+		name = "GET " + path
+	}
+	route, ok := p.Route(name)
 	if !ok {
-		route, ok = p.routeOfAnyMethod(req.Route)
+		route, ok = p.routeOfAnyMethod(name)
 	}
 	if ok {
 		plan.Route = route.Name

@@ -3,6 +3,7 @@ package policy
 import (
 	"crypto/sha256"
 	"net/netip"
+	"strings"
 )
 
 // planner makes the checks of a request for one route.
@@ -131,6 +132,10 @@ func (p *planner) appendKey(key []byte, b *Bucket, caller []byte) (_ []byte, fir
 		case KeyEmail:
 			var hash [sha256.Size]byte
 			hash, ok = hashEmail(p.req.Email)
+			// A visitor's typing error must not fail the request. Optional buckets skip it, because programs send them placeholders.
+			if !b.optional {
+				ok = strings.TrimSpace(p.req.Email) != ""
+			}
 			key = appendPart(appendPart(key, part.String()), hash[:])
 		case KeyParam:
 			name, params = params[0], params[1:]
@@ -173,11 +178,8 @@ func (k KeyPart) requestField(param string) string {
 }
 
 func (p *planner) missingError(field string, b *Bucket) error {
-	switch {
-	case field == "caller.ip" && p.req.Caller.IP != "":
+	if field == "caller.ip" && p.req.Caller.IP != "" {
 		return fieldErrorf(field, "the bucket %q needs an IP address, and this is not one", b.Name)
-	case field == "email" && p.req.Email != "":
-		return fieldErrorf(field, "the bucket %q needs an e-mail address, and this is not one", b.Name)
 	}
 	return fieldErrorf(field, "the bucket %q needs %s", b.Name, field)
 }
