@@ -214,7 +214,7 @@ func TestNewKeyIsRefusedAtItsLimitWhileOnlyPenaltiesLackCapacity(t *testing.T) {
 	}
 }
 
-func TestExamineShowsNoPenaltyThatFullNodeCouldNotStart(t *testing.T) {
+func TestExamineShowsRefusalButNoPenaltyThatFullNodeCouldNotStart(t *testing.T) {
 	onSmallNodes(t, "admit", countingKinds[0], func(t *testing.T, n *floodedNodes) {
 		n.chargeWrongPassword()
 		n.flood(50)
@@ -223,6 +223,7 @@ func TestExamineShowsNoPenaltyThatFullNodeCouldNotStart(t *testing.T) {
 		same(t, "error", err, nil)
 		same(t, "used", found.Limits[0].Used, 5)
 		same(t, "penalty", found.Limits[0].BlockedUntil, time.Time{})
+		same(t, "wait", found.Limits[0].RetryAfter, 900)
 	})
 }
 

@@ -74,9 +74,9 @@ func partOf(o policy.Override) SourcePart {
 func isUnread(c *engine.Count) bool { return c.Unread() && !c.Check.Rule.Bans() }
 
 // waitOf returns the seconds for which a counter refuses a request of one unit. If all routes ask its bucket at a cost of 0,
-// only a ban or a penalty does.
+// only a ban or a penalty does, or a full node that has no room for the penalty.
 func (r *examiner) waitOf(c *engine.Count) float64 {
-	var wait time.Duration
+	wait := c.UnstoredPenalty
 	needsUnit := !r.costsNothing(c.Bucket) || c.Check.Rule.Bans()
 	if o := &c.Outcome; o.Exhausted() && needsUnit {
 		wait = engine.RetryAfter(c.Check.Rule, o.Result)

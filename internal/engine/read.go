@@ -24,7 +24,7 @@ type Reader struct {
 	Paced bool
 	// AsksOwners finds the period of a proposed name as a decision would, at its owner. Otherwise this node finds it.
 	AsksOwners bool
-	// WithPenalties makes [Read] set the PenaltyEnd of each count.
+	// WithPenalties makes [Read] set the PenaltyEnd and UnstoredPenalty of each count.
 	WithPenalties bool
 
 	ctx    context.Context
@@ -73,6 +73,9 @@ type Count struct {
 	Outcome    txn.Outcome
 	Moved      bool      // the spent share lies in the window of another plan, which Check now has
 	PenaltyEnd time.Time // zero if none lasts, see [Engine.PenaltyEnds]
+
+	// UnstoredPenalty is the wait of a take of cost 0 that is refused because the node has no room for its penalty.
+	UnstoredPenalty time.Duration
 }
 
 // Used returns the units that the counter holds.
@@ -192,4 +195,11 @@ func (r *Reader) peek(t *txn.Txn, counts []*Count) {
 		}
 	}
 	r.engine.readPenalties(r.ctx, r.Policy, t.Checks, func(i int, end time.Time) { counts[i].PenaltyEnd = end })
+	for i, c := range counts {
+		if !c.Outcome.Exhausted() || !c.PenaltyEnd.IsZero() {
+			t.Checks[i].Block = nil
+		}
+	}
+	const needsRoom = true
+	r.engine.peekAtCostZero(r.ctx, r.Policy, t.Checks, needsRoom, func(i int, wait time.Duration) { counts[i].UnstoredPenalty = wait })
 }
