@@ -19,8 +19,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 
 /** A request with slots or refundable units. It renews slots while the handler runs, and gives both back before the response ends. */
 final class Visit implements AsyncListener {
-  private static final int ABORTED = 0; // no bucket lists this status
-
   private final Refund refund;
   private final Weir weir;
   private final JsonObject take;
@@ -28,7 +26,7 @@ final class Visit implements AsyncListener {
   private final AtomicBoolean isAsync = new AtomicBoolean();
   private final AtomicBoolean isEnded = new AtomicBoolean();
   private volatile Future<?> renewal;
-  private volatile HttpServletResponse response;
+  private volatile Outcome outcome;
 
   Visit(Weir weir, JsonObject take, JsonObject decision, Refund refund) {
     this.weir = weir;
@@ -43,19 +41,30 @@ final class Visit implements AsyncListener {
       long interval = Math.max(1, (long) (decision.get("hold_for").getAsDouble() * 1000 / 3));
       renewal = timer.scheduleAtFixedRate(() -> send("renew"), interval, interval, TimeUnit.MILLISECONDS);
     }
-    this.response = response;
+    var upload = new Upload(request);
+    outcome = new Outcome(upload, response);
     var open = new OpenResponse(response, request.getMethod());
-    int status = ABORTED;
+    int status = Outcome.ABORTED;
     try {
-      chain.doFilter(watch(request, open), open);
-      status = response.getStatus();
+      chain.doFilter(watch(upload, open), open);
+      status = outcome.afterReturn();
     } catch (IOException | ServletException | RuntimeException e) {
-      status = statusAfter(e);
+      status = outcome.afterException(e);
       throw e;
     } finally {
       if (!isAsync.get()) { // an asynchronous handler has only begun
         end(status);
       }
+    }
+  }
+
+  /** Runs an asynchronous dispatch. After a failure in it, the container would send its error page before it tells the listener. */
+  void resume(HttpServletRequest request, HttpServletResponse response, FilterChain chain) throws IOException, ServletException {
+    try {
+      chain.doFilter(request, response);
+    } catch (IOException | ServletException | RuntimeException e) {
+      end(outcome.afterException(e));
+      throw e;
     }
   }
 
@@ -85,30 +94,17 @@ final class Visit implements AsyncListener {
 
   @Override
   public void onComplete(AsyncEvent event) {
-    end(response.getStatus());
+    end(outcome.afterReturn());
   }
 
   @Override
   public void onTimeout(AsyncEvent event) {
-    end(statusAfter(null)); // the container sends its error page before onComplete
+    end(outcome.afterTimeout()); // the container sends its error page before onComplete
   }
 
   @Override
   public void onError(AsyncEvent event) {
-    end(statusAfter(event.getThrowable()));
-  }
-
-  /** Returns the status of a failed request. A visitor can cause an IOException by leaving, so that refunds nothing. */
-  private int statusAfter(Throwable failure) {
-    if (response.isCommitted() && response.getStatus() != HttpServletResponse.SC_OK && response.getStatus() < 499) {
-      return response.getStatus(); // such as a stranger's 401, which could not be delivered
-    }
-    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-      if (cause instanceof IOException) {
-        return ABORTED;
-      }
-    }
-    return response.isCommitted() ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR;
+    end(outcome.afterAsyncError(event.getThrowable()));
   }
 
   private void end(int status) {

@@ -18,13 +18,14 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 
-/** Limits every request by the policy's route for its method and path. Register it with async support. */
+/** Limits every request by the policy's route for its method and path. Register it with async support, for REQUEST and ASYNC. */
 public final class WeirFilter extends HttpFilter {
   private static final int MAX_ID_BYTES = 256;
   private static final int MAX_LANGUAGE_CHARS = 256;
 
   private final Weir weir;
   private final boolean failOpen;
+  private final String askedAttribute; // set once these nodes have been asked about a request: to its Visit, if it has one
   private final ScheduledThreadPoolExecutor renewals = new ScheduledThreadPoolExecutor(4);
 
   /**
@@ -35,16 +36,26 @@ public final class WeirFilter extends HttpFilter {
   public WeirFilter(List<URI> nodes, String token, long timeoutMillis, boolean failOpen) {
     this.weir = new Weir(List.copyOf(nodes), token, timeoutMillis, System::nanoTime);
     this.failOpen = failOpen;
+    this.askedAttribute = WeirFilter.class.getName() + nodes;
     renewals.setRemoveOnCancelPolicy(true);
   }
 
   @Override
   protected void doFilter(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
       throws IOException, ServletException {
+    if (request.getDispatcherType() == DispatcherType.ASYNC && request.getAttribute(askedAttribute) instanceof Visit visit) {
+      visit.resume(request, response, chain);
+      return;
+    }
     if (request.getDispatcherType() != DispatcherType.REQUEST) { // it was counted when it arrived
       chain.doFilter(request, response);
       return;
     }
+    if (request.getAttribute(askedAttribute) != null) { // the filter is registered twice, as a bean in Spring's security chain is
+      chain.doFilter(request, response);
+      return;
+    }
+    request.setAttribute(askedAttribute, true);
 
     JsonObject take = describe(request);
     JsonObject decision;
@@ -55,7 +66,7 @@ public final class WeirFilter extends HttpFilter {
         throw rejection; // a mistake in the policy, the token or this filter
       }
       forbidCaching(response);
-      response.sendError(HttpServletResponse.SC_BAD_REQUEST);
+      response.setStatus(HttpServletResponse.SC_BAD_REQUEST);
       return;
     }
     if (decision == null) {
@@ -71,7 +82,9 @@ public final class WeirFilter extends HttpFilter {
     if (!allowed) {
       refuse(response, decision);
     } else if (decision.has("hold") || decision.has("refundable")) {
-      new Visit(weir, take, decision, Refund.of(weir, take, decision, request)).run(request, response, chain, renewals);
+      var visit = new Visit(weir, take, decision, Refund.of(weir, take, decision, request));
+      request.setAttribute(askedAttribute, visit);
+      visit.run(request, response, chain, renewals);
     } else {
       chain.doFilter(request, response);
     }
@@ -121,7 +134,7 @@ public final class WeirFilter extends HttpFilter {
     }
     forbidCaching(response);
     response.setHeader("Retry-After", "1");
-    response.sendError(HttpServletResponse.SC_SERVICE_UNAVAILABLE);
+    response.setStatus(HttpServletResponse.SC_SERVICE_UNAVAILABLE); // Spring Security would answer sendError with a 401 or 302
   }
 
   /** Keeps a cache from sending one visitor's refusal to others. */

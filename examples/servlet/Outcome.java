@@ -1,0 +1,70 @@
+package example;
+
+import jakarta.servlet.http.HttpServletResponse;
+import java.io.IOException;
+
+/**
+ * Finds the status by which a request is refunded. A visitor who leaves causes an IOException, and must pay. But a database that is
+ * down causes one, too, so the state of the request and the response must tell them apart.
+ */
+record Outcome(Upload upload, HttpServletResponse response) {
+  static final int ABORTED = 0; // no bucket lists this status
+
+  /** Returns the status after the handler has returned. It may have caught the failure of an upload, and answered with a 500. */
+  int afterReturn() {
+    return unlessUploadIsBroken(response.getStatus());
+  }
+
+  /** Returns the status after the handler has thrown an exception. */
+  int afterException(Throwable failure) {
+    if (response.isCommitted()) {
+      return afterCommit(failure);
+    }
+    // Spring Security answers these two once they have passed this filter. As 500s, wrong passwords would be refunded.
+    if (hasCause(failure, "org.springframework.security.core.AuthenticationException")) {
+      return HttpServletResponse.SC_UNAUTHORIZED;
+    }
+    if (hasCause(failure, "org.springframework.security.access.AccessDeniedException")) {
+      return HttpServletResponse.SC_FORBIDDEN;
+    }
+    return unlessUploadIsBroken(HttpServletResponse.SC_INTERNAL_SERVER_ERROR);
+  }
+
+  /** Returns the status after the container has reported an error of an asynchronous request, such as a closed connection. */
+  int afterAsyncError(Throwable failure) {
+    if (response.isCommitted()) {
+      return afterCommit(failure);
+    }
+    return isIo(failure) ? ABORTED : afterException(failure);
+  }
+
+  int afterTimeout() {
+    return unlessUploadIsBroken(response.isCommitted() ? response.getStatus() : HttpServletResponse.SC_INTERNAL_SERVER_ERROR);
+  }
+
+  private int afterCommit(Throwable failure) {
+    int status = response.getStatus();
+    boolean needsDelivery = status == HttpServletResponse.SC_OK || status == 499; // a stranger's 401 is refunded even if it has left
+    return needsDelivery && isIo(failure) ? ABORTED : unlessUploadIsBroken(status);
+  }
+
+  private int unlessUploadIsBroken(int status) {
+    return status >= 500 && upload.isBroken() ? ABORTED : status;
+  }
+
+  static boolean isIo(Throwable failure) {
+    return hasCause(failure, IOException.class.getName());
+  }
+
+  /** Compares names, so that the filter compiles without Spring. */
+  private static boolean hasCause(Throwable failure, String className) {
+    for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+      for (Class<?> type = cause.getClass(); type != null; type = type.getSuperclass()) {
+        if (type.getName().equals(className)) {
+          return true;
+        }
+      }
+    }
+    return false;
+  }
+}
