@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -53,7 +54,7 @@ func TestServletFilter(t *testing.T) {
 			t.Skip(err)
 		}
 	}
-	weir := newFilterProxy(t)
+	weir := newFilterProxy(t, servletPolicy)
 	unready := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}))
@@ -134,15 +135,16 @@ func TestServletFilter(t *testing.T) {
 	})
 }
 
-// filterProxy stands in front of a node. It requires the token, counts renewals, and delays
+// filterProxy stands in front of a node. It requires the token, counts renewals and releases, and delays
 // releases and refunds, so that a client would overtake one that came after its response.
 type filterProxy struct {
 	*httptest.Server
 	renewals atomic.Int64
+	releases atomic.Int64 // that the node has answered
 }
 
-func newFilterProxy(t *testing.T) *filterProxy {
-	address := nodetest.Start(t, 1, nodetest.ParsePolicy(t, servletPolicy), testclock.New()).Next()
+func newFilterProxy(t *testing.T, policy string) *filterProxy {
+	address := nodetest.Start(t, 1, nodetest.ParsePolicy(t, policy), testclock.New()).Next()
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	forward.Transport = &http.Transport{DisableKeepAlives: true}
 	p := &filterProxy{}
@@ -160,6 +162,9 @@ func newFilterProxy(t *testing.T) *filterProxy {
 			p.renewals.Add(1)
 		}
 		forward.ServeHTTP(w, r)
+		if bytes.Contains(body, []byte(`"action":"release"`)) {
+			p.releases.Add(1)
+		}
 	}))
 	t.Cleanup(p.Close)
 	return p
@@ -170,11 +175,16 @@ type servletAPI string
 
 // compileServlet compiles the example with a program of testdata/servlet, and returns the class path.
 func compileServlet(t *testing.T, program string) string {
+	return compileFilter(t, servletExample+"/pom.xml", "testdata/servlet/"+program)
+}
+
+// compileFilter compiles the example and further files with the dependencies of a pom.xml, and returns the class path.
+func compileFilter(t *testing.T, pom string, files ...string) string {
 	classes := t.TempDir()
-	classPath := classes + string(os.PathListSeparator) + filepath.Join(servletJars(t), "*")
+	classPath := classes + string(os.PathListSeparator) + filepath.Join(servletJars(t, pom), "*")
 	sources, _ := filepath.Glob(servletExample + "/*.java")
-	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", classPath, "-d", classes, "testdata/servlet/"+program)
-	javac.Args = append(javac.Args, sources...)
+	javac := exec.CommandContext(t.Context(), "javac", "-proc:none", "-cp", classPath, "-d", classes)
+	javac.Args = slices.Concat(javac.Args, sources, files)
 	for _, option := range quickJVM {
 		javac.Args = append(javac.Args, "-J"+option)
 	}
@@ -192,14 +202,13 @@ func startServlet(t *testing.T, nodes ...string) (_ servletAPI, log fmt.Stringer
 	return servletAPI("http://127.0.0.1:" + strings.TrimSpace(tomcat.Stdout.String())), tomcat.Stderr
 }
 
-// servletJars returns a directory with the example's dependencies. Maven is slow, so it runs
+// servletJars returns a directory with the dependencies of a pom.xml. Maven is slow, so it runs
 // only once for each version of pom.xml.
-func servletJars(t *testing.T) string {
+func servletJars(t *testing.T, pom string) string {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		cache = t.TempDir()
 	}
-	pom := servletExample + "/pom.xml"
 	jars := filepath.Join(cache, "weir", fmt.Sprintf("servlet-%.8x", sha256.Sum256([]byte(nodetest.ReadFile(t, pom)))))
 	complete := filepath.Join(jars, "complete")
 	if _, err := os.Stat(complete); err == nil {
