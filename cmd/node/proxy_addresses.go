@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -57,6 +58,21 @@ func (f *proxyFlags) adminAddress() string {
 
 // checkLoop refuses an application at one of the proxy's own addresses.
 func (f *proxyFlags) checkLoop(to *url.URL) error {
+	err := f.findLoop(to)
+	if err == nil || !strings.EqualFold(to.Hostname(), "localhost") {
+		return err
+	}
+	// The name stands for two addresses, and the application may listen at the one that the proxy leaves free.
+	for _, ip := range []string{"::1", "127.0.0.1"} {
+		other := &url.URL{Scheme: to.Scheme, Host: net.JoinHostPort(ip, portOf(to))}
+		if f.findLoop(other) == nil {
+			return fmt.Errorf("%w. If the application listens at %s, write --to %s", err, other.Host, other)
+		}
+	}
+	return err
+}
+
+func (f *proxyFlags) findLoop(to *url.URL) error {
 	switch {
 	case leadsTo(to, f.adminAddress()):
 		return fmt.Errorf("--to: visitors would reach the proxy's admin port at %s; choose another port with --admin", f.adminAddress())

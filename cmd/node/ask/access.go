@@ -22,8 +22,6 @@ import (
 	"time"
 
 	"github.com/go-json-experiment/json"
-
-	"weir/cmd/node/internal/credentials"
 )
 
 // Access holds the flags that every command needs to reach a node. They also read the environment
@@ -36,6 +34,7 @@ type Access struct {
 	JSON      bool          `name:"json" help:"Print the answer as the node sends it." group:"Output:"`
 
 	chosen   string    // see choose
+	files    *files    // see load
 	warnings io.Writer // see WarnTo
 }
 
@@ -47,6 +46,9 @@ var errNotFound = errors.New("HTTP 404: this is the other port of the node, or a
 // and begin with "DELETE ". Otherwise the method is POST if there is a body. The node accepts tokens of
 // the given roles.
 func (a *Access) send(address, path string, body []byte, roles ...string) ([]byte, error) {
+	if err := a.load(); err != nil {
+		return nil, err
+	}
 	address, err := a.choose(address)
 	if err != nil {
 		return nil, err
@@ -55,10 +57,7 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 	if err != nil {
 		return nil, err
 	}
-	client, err := a.client(node)
-	if err != nil {
-		return nil, err
-	}
+	client := a.client(node)
 	method := http.MethodGet
 	if body != nil {
 		method = http.MethodPost
@@ -74,12 +73,8 @@ func (a *Access) send(address, path string, body []byte, roles ...string) ([]byt
 		return nil, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	if a.TokenFile != "" {
-		token, err := credentials.Token(a.TokenFile, roles, loginName())
-		if err != nil {
-			return nil, err
-		}
-		req.Header.Set("Authorization", "Bearer "+token)
+	if err := a.authorize(req, roles...); err != nil {
+		return nil, err
 	}
 	var connected atomic.Bool // until then, nothing is sent
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }}
@@ -125,17 +120,14 @@ func (a *Access) locate(address string) (*url.URL, error) {
 	return u, nil
 }
 
-func (a *Access) client(node *url.URL) (*http.Client, error) {
-	config, err := a.tls(node.Hostname())
-	if err != nil {
-		return nil, err
-	}
+func (a *Access) client(node *url.URL) *http.Client {
+	config := a.files.tls(node.Hostname())
 	a.warnOfProxy(node)
 	return &http.Client{
 		Timeout:       a.Timeout,
 		Transport:     &http.Transport{Proxy: findProxy, TLSClientConfig: config, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }, // nodes never redirect
-	}, nil
+	}
 }
 
 // receive returns the body of an answer with status 200, or the problem that another one reports.

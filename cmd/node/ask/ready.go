@@ -13,10 +13,13 @@ type Ready struct {
 func (*Ready) Help() string {
 	return `For the health checks of containers, which have no curl.
 
-Example:
+Examples:
 
 	# Check a node on another machine
 	weir ready --http 10.0.0.1:8080
+
+	# Check a weir proxy that runs with --admin 127.0.0.1:8001
+	weir ready --admin 127.0.0.1:8001
 
 Notes:
 

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/cmd/node/internal/credentials"
 	"weir/internal/storage/backup"
 )
 
@@ -21,6 +20,9 @@ const streamTimeout = time.Minute
 // stream sends a request to the admin port, with GET if body is nil, and passes the body of the answer to read.
 // The call may take any time, as long as the node makes progress.
 func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) error) error {
+	if err := p.load(); err != nil {
+		return err
+	}
 	address, err := p.choose(p.Admin)
 	if err != nil {
 		return err
@@ -29,10 +31,7 @@ func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) err
 	if err != nil {
 		return err
 	}
-	client, err := p.client(node)
-	if err != nil {
-		return err
-	}
+	client := p.client(node)
 	client.Timeout = 0
 
 	method := http.MethodGet
@@ -52,12 +51,8 @@ func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) err
 		req.Header.Set("Expect", "100-continue") // otherwise a refusal could get lost in the upload
 		client.Transport.(*http.Transport).ExpectContinueTimeout = time.Second
 	}
-	if p.TokenFile != "" {
-		token, err := credentials.Token(p.TokenFile, []string{"admin"}, loginName())
-		if err != nil {
-			return err
-		}
-		req.Header.Set("Authorization", "Bearer "+token)
+	if err := p.authorize(req, "admin"); err != nil {
+		return err
 	}
 
 	err = p.follow(client, req, read)

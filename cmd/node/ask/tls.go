@@ -4,37 +4,15 @@ import (
 	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
-	"fmt"
-
-	"weir/cmd/node/internal/credentials"
 )
 
 // tls returns the settings with which a client trusts the node at the host.
-func (a *Access) tls(host string) (*tls.Config, error) {
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if a.CA != "" {
-		roots, err := credentials.Authorities(a.CA)
-		if err != nil {
-			return nil, err
-		}
-		config.RootCAs = roots
+func (f *files) tls(host string) *tls.Config {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: f.roots}
+	if f.certificate != nil {
+		trust(config, f.certificate, host)
 	}
-	if a.TLSCert != "" {
-		data, err := credentials.ReadFile("tls-cert", a.TLSCert)
-		if err != nil {
-			return nil, err
-		}
-		block, rest := pem.Decode(data)
-		for block != nil && block.Type != "CERTIFICATE" { // the file may also contain the key
-			block, rest = pem.Decode(rest)
-		}
-		if block == nil {
-			return nil, fmt.Errorf("--tls-cert: %s contains no certificate", a.TLSCert)
-		}
-		trust(config, block.Bytes, host)
-	}
-	return config, nil
+	return config
 }
 
 // trust makes a client accept the node's own certificate under every name, because it may lack

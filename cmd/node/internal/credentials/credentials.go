@@ -13,18 +13,22 @@ import (
 	"weir/internal/text/textfile"
 )
 
-// Token returns a token of the file. A line holds a token, or a role, a token and perhaps a name. The role must be
-// one of roles, or else support, for which the node decides.
+// Tokens is the content of a token file. A line holds a token, or a role, a token and perhaps a name.
+type Tokens struct{ path, text string }
+
+// ReadTokens reads the file of --token-file.
+func ReadTokens(path string) (Tokens, error) {
+	data, err := ReadFile("token-file", path)
+	return Tokens{path, string(data)}, err
+}
+
+// Choose returns a token whose role is one of roles, or else support, for which the node decides.
 //
 // A node's file may have the tokens of several people, and the name of a token is the author of a change. So the token
 // of the user comes first, and then one without a name.
-func Token(path string, roles []string, user string) (string, error) {
-	data, err := ReadFile("token-file", path)
-	if err != nil {
-		return "", err
-	}
+func (t Tokens) Choose(roles []string, user string) (string, error) {
 	var own, unnamed, named, support []string
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(t.text) {
 		field := strings.Fields(line)
 		switch {
 		case len(field) == 0 || strings.HasPrefix(field[0], "#"):
@@ -44,7 +48,7 @@ func Token(path string, roles []string, user string) (string, error) {
 	if usable := slices.Concat(own, unnamed, named, support); len(usable) > 0 {
 		return usable[0], nil
 	}
-	return "", fmt.Errorf("--token-file: %s has no token with the role %s", path, strings.Join(roles, " or "))
+	return "", fmt.Errorf("--token-file: %s has no token with the role %s", t.path, strings.Join(roles, " or "))
 }
 
 // Authorities returns the CAs in a file.
@@ -63,11 +67,16 @@ func Authorities(path string) (*x509.CertPool, error) {
 // ReadFile reads the file that a flag names.
 func ReadFile(flag, path string) ([]byte, error) {
 	data, err := textfile.Read(path)
-	switch {
-	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("--%s: %w; run the command as root, or as the user of the node", flag, err)
-	case err != nil:
+	if err != nil {
 		return nil, fmt.Errorf("--%s: %w", flag, err)
 	}
 	return data, nil
+}
+
+// IfDenied adds a remedy to the error of a file that the user may not read. It returns other errors unchanged.
+func IfDenied(err error, remedy string) error {
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w; %s", err, remedy)
+	}
+	return err
 }
