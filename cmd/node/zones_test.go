@@ -18,7 +18,7 @@ func TestZoneComesFromTheEnvironment(t *testing.T) {
 		n, _ := open(t, func(c *program.Config) { c.HTTP, c.Admin, c.Gossip, c.RPC = "", "", "", "" })
 		same(t, "zone", n.Self().Zone, zone)
 		status, stdout, _ := command("status", "--admin", n.Self().Admin)
-		if status != exitOK || !strings.Contains(stdout, "\n\n"+want+"\nDowngrade: ") || strings.Contains(stdout, "ZONE") != (zone != "") {
+		if status != exitOK || !strings.HasSuffix(stdout, "\n\n"+want) || strings.Contains(stdout, "ZONE") != (zone != "") {
 			t.Errorf("in zone %q, weir status exits with %d and prints\n%s", zone, status, stdout)
 		}
 	}

@@ -93,9 +93,9 @@ func TestUnreleasedFeatureLeavesNoWayBack(t *testing.T) {
 }
 
 func TestUnreleasedFieldLeavesNoWayBack(t *testing.T) {
-	newest := PolicyField{"refund_on", "0.8"}.OrNewer(PolicyField{"novelty", "0.999"})
+	newest := PolicyField{Name: "refund_on", Since: "0.8"}.OrNewer(PolicyField{Name: "novelty", Since: "0.999"})
 	release, text := GoBack([]Use{{Feature: Blocks}}, false, newest)
-	want := "Cannot go back to any release: " + numbers[len(numbers)-1] + " would refuse novelty in the policy"
+	want := "Cannot go back to any release: " + numbers[len(numbers)-1] + " does not know the field `novelty` in the policy"
 	if release != "" || text != want {
 		t.Errorf("%q, %q; want %q", release, text, want)
 	}

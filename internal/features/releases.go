@@ -29,8 +29,16 @@ func readList() (numbers, commits []string) {
 // PolicyField is a field or value of a policy that earlier releases refuse. Package file has their table. Every
 // release accepts the zero value.
 type PolicyField struct {
-	Name  string
-	Since string // the number of its first release, which may be the next one
+	Name    string
+	Since   string // the number of its first release, which may be the next one
+	IsValue bool   // Name describes a value in words
+}
+
+func (f PolicyField) describe() string {
+	if f.IsValue {
+		return f.Name
+	}
+	return "the field `" + f.Name + "`"
 }
 
 // NewestFieldOf returns the place in which a *policy.Policy keeps the newest field of its file. Package policy sets it,
@@ -66,19 +74,19 @@ func GoBack(uses []Use, zoned bool, newest PolicyField) (release, text string) {
 	for _, use := range uses {
 		f := use.Feature.Newest()
 		if first := firstRelease(f.Since); first > oldest && f.Rollback != "" {
-			oldest, loss = first, f.Rollback+use.Detail
+			oldest, loss = first, "would "+f.Rollback+use.Detail
 		}
 	}
 	if first := newest.firstRelease(); first > oldest {
-		oldest, loss = first, "refuse "+newest.Name+" in the policy"
+		oldest, loss = first, "does not know "+newest.describe()+" in the policy"
 	}
 	switch oldest {
 	case len(Releases):
-		return "", fmt.Sprintf("Cannot go back to any release: %s would %s", numbers[oldest-1], loss)
+		return "", fmt.Sprintf("Cannot go back to any release: %s %s", numbers[oldest-1], loss)
 	case 0:
 		text = fmt.Sprintf("Can go back to release %s, with the flags and policy fields that it knows", numbers[0])
 	default:
-		text = fmt.Sprintf("Can go back to release %s, but %s would %s", numbers[oldest], numbers[oldest-1], loss)
+		text = fmt.Sprintf("Can go back to release %s, but %s %s", numbers[oldest], numbers[oldest-1], loss)
 	}
 	if zoned && oldest < firstRelease("0.4") {
 		text += ". Remove --availability-zone first"

@@ -61,7 +61,7 @@ var laterValues = []struct {
 	{"0.3", "counts: costs.NAME", func(v placed) bool { return v.path == inBucket+"counts" && strings.HasPrefix(v.text, "costs.") }},
 	{"0.3", "a param in the key of a rule", func(v placed) bool { return v.isIn(inRule+"key") && strings.HasPrefix(v.text, "params.") }},
 
-	{"0.4", "unlimited", func(v placed) bool { return strings.HasSuffix(v.path, ".flags.*") && v.text == "unlimited" }},
+	{"0.4", "the value unlimited", func(v placed) bool { return strings.HasSuffix(v.path, ".flags.*") && v.text == "unlimited" }},
 	{"0.4", "the method ANY", func(v placed) bool { return v.isRoute() && strings.HasPrefix(strings.ToUpper(v.key), "ANY ") }},
 	{"0.4", "the cost of a route", func(v placed) bool { return v.isIn("routes.") && v.kind == mapping }},
 	{"0.4", "a text as a body", func(v placed) bool { return v.path == "response.refusal.body" && v.kind == text }},
@@ -127,7 +127,7 @@ func newestField(section string, values []*value) (newest features.PolicyField) 
 		}
 		for _, later := range laterValues {
 			if later.matches(v) {
-				newest = newest.OrNewer(features.PolicyField{Name: later.name, Since: later.since})
+				newest = newest.OrNewer(features.PolicyField{Name: later.name, Since: later.since, IsValue: true})
 			}
 		}
 		if len(v.values) > 0 {

@@ -54,6 +54,7 @@ func TestParseFindsTheNewestField(t *testing.T) {
 			t.Fatalf("%s: %v", row[2], err)
 		}
 		want := features.PolicyField{Since: row[0], Name: row[1]}
+		want.IsValue = strings.Contains(want.Name, " ") // no field has a space
 		if want.Name == "" {
 			want = features.PolicyField{}
 		}

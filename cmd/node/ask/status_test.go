@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"strings"
 	"testing"
 
 	"weir/internal/api/overview"
@@ -25,5 +26,30 @@ Note: Zone a\u001b[2J\u000a
 `
 	if got := c.describe(); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
+	}
+}
+
+func TestStatusShowsTheWayBackOnlyWhenItMatters(t *testing.T) {
+	open := &overview.Rollback{Release: "5671c91", Text: "Can go back"}
+	closed := &overview.Rollback{Text: "Cannot go back"}
+	for _, tt := range []struct {
+		name, label, versions string
+		rollback              *overview.Rollback
+		want                  string
+	}{
+		{"one node", "weir", "a", open, ""},
+		{"one release", "weir", "a a a", open, ""},
+		{"an upgrade", "weir", "a a b", open, "\nDowngrade: Can go back\n"},
+		{"no way back", "weir", "a a a", closed, "\nDowngrade: Cannot go back\n"},
+		{"a node that does not say", "weir", "a b", nil, ""},
+		{"a proxy", overview.ProxyLabel, "a", closed, ""},
+	} {
+		c := cluster{Label: tt.label, Rollback: tt.rollback}
+		for version := range strings.FieldsSeq(tt.versions) {
+			c.Members = append(c.Members, overview.Member{Version: version})
+		}
+		if _, got, _ := strings.Cut(c.describe(), "No faults\n"); got != tt.want {
+			t.Errorf("%s: the status ends with %q, want %q", tt.name, got, tt.want)
+		}
 	}
 }
