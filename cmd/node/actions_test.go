@@ -106,3 +106,41 @@ prompt  yes       9,000      6,500           0s       2d 12h
 	expect(t, exitUsage, "", `weir: --cost: "1.000" may have a fraction or a separator of thousands; write 1000 if that is meant`+"\n",
 		strings.Fields(decide+"--cost 1.000")...)
 }
+
+func TestDecideNamesTheQuotaThatAcceptsACost(t *testing.T) {
+	t.Parallel()
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, `version: 1
+buckets:
+  user:    {limit: 20, window: 1s}
+  slots:   {limit: 2, hold: 1m}
+  hourly:  {limit: 100, fixed: 1h, key: [params.org]}
+  daily:   {limit: 100, period: day, key: [params.org]}
+  monthly: {limit: 1000, period: month, key: [params.org], report: true}
+routes:
+  GET /orgs/:org/search: [user, monthly]
+  GET /orgs/:org/export: [daily, monthly]
+  GET /orgs/:org/events: [hourly]
+  GET /me: [user]`), testclock.New())}
+	c.run("decide --account ann --path /orgs/acme/search")
+	const nothing = "1 nothing changed: no bucket counts the cost of this request. "
+	for _, action := range []string{"charge", "refund"} {
+		quota := func(flags string) string {
+			return "To " + action + " 50 in a quota, give " + flags +
+				" and the params of its key, without a route, a path or another bucket. "
+		}
+		for request, want := range map[string]string{
+			"--path /orgs/acme/search":                        quota("--bucket monthly"),
+			"--bucket user --bucket monthly --param org=acme": quota("--bucket monthly"),
+			"--path /orgs/acme/export":                        quota("--bucket daily or --bucket monthly"),
+			"--path /orgs/acme/events":                        quota("--bucket hourly"),
+			"--path /me":                                      "",
+			"--bucket slots":                                  "",
+		} {
+			got := c.firstLine("decide --account ann --cost 50 --action " + action + " " + request)
+			same(t, action+" "+request, got, nothing+want+"Leave out --cost to "+action+" one request")
+		}
+	}
+	const advised = "decide --cost 50 --bucket monthly --param org=acme --action "
+	same(t, "charge", c.firstLine(advised+"charge"), "0 org=acme: charged 50; 51 of 1,000 used in monthly")
+	same(t, "refund", c.firstLine(advised+"refund"), "0 org=acme: refunded 50; 1 of 1,000 used in monthly")
+}

@@ -11,7 +11,10 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-const assumedNote = "assumed: requests may bring another plan or limit, so the numbers may differ; only periods with report: true remember them\n"
+const (
+	assumedFigures = "assumed: these figures hold unless your API sends a plan or a limit with the request"
+	assumedNote    = assumedFigures + ". If a bucket with a period has report: true, weir remembers what your API sends\n"
+)
 
 const repeatFields = "The API server's billing day or limit may select another answer; repeat them with --billing-day, --flag and --limit\n"
 
@@ -145,4 +148,22 @@ func TestWhySaysHowManyLimitsItLeavesOut(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(c.run("why --param model=m")), "\n")
 	same(t, "rows", fmt.Sprint(len(lines)-4), "200")
 	same(t, "the last", lines[len(lines)-1], "Left out: 3 more limits; weir usage lists all that are reported")
+}
+
+func TestAssumedLimitsMentionReportOnlyWhereItHelps(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct{ fields, command, want string }{
+		{"window: 1m", "why --ip 192.0.2.1", assumedFigures + "\n"},
+		{"period: day", "why --ip 192.0.2.1", assumedFigures + "\n"}, // no address is reported
+		{"fixed: 1h", "why --account ann", assumedFigures + "\n"},
+		{"period: day", "why --account ann", assumedNote},
+		{"window: 1m", "override set --account ann --extra user=1", assumedFigures + "\n"},
+		{"period: day", "override set --account ann --extra user=1", assumedNote},
+	} {
+		rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {user: {limit: 3, "+tt.fields+"}}\nroutes: {'*': [user]}")
+		c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, rules, testclock.New())}
+		c.DecideMany(4, `{"method":"GET","path":"/","caller":{"ip":"192.0.2.1"}}`)
+		c.DecideMany(4, `{"method":"GET","path":"/","caller":{"account":"ann"}}`)
+		same(t, tt.fields+", "+tt.command, linesWith(c.run(tt.command), "assumed: "), tt.want)
+	}
 }

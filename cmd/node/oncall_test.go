@@ -213,7 +213,8 @@ func TestWhyExplainsRefusals(t *testing.T) {
 
 BUCKET                   USED  LIMIT  ALL BACK BY              LIMIT FROM
 global (credential=bot)    6%     50  2026-01-01 00:00:01 UTC  policy (assumed)
-`+assumedNote+`
+`+assumedFigures+`
+
 LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 00:00:00      2  bot         203.0.113.7  guild:emojis:list::guild_id  GET /guilds/:guild_id/emojis
 `, "", why...)

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -28,6 +29,11 @@ func (d *Decide) peekBefore() []bucket {
 	if d.Action != "reset" && d.Action != "refund" || d.ReservedAt != "" {
 		return nil
 	}
+	return d.peekBuckets()
+}
+
+// peekBuckets returns all buckets of the request, or nil if they are unknown.
+func (d *Decide) peekBuckets() []bucket {
 	peek := d.request()
 	peek.Action, peek.Cost, peek.Costs, peek.Mode = "peek", nil, nil, ""
 	found, _, err := d.decide("/v1/decide", peek)
@@ -35,6 +41,27 @@ func (d *Decide) peekBefore() []bucket {
 		return nil
 	}
 	return found.Buckets
+}
+
+func (d *Decide) isCorrection() bool { return d.Action == "charge" || d.Action == "refund" }
+
+// suggestQuota follows a charge or refund whose cost no bucket has counted. A quota that counts requests accepts that
+// cost if the request names no other bucket. suggestQuota returns the sentence that says so, or "" if there is no quota.
+func (d *Decide) suggestQuota() string {
+	if !d.isCorrection() || d.Cost == nil || d.ReservedAt != "" || len(d.Bucket) == 1 {
+		return ""
+	}
+	var flags []string
+	for _, b := range d.peekBuckets() {
+		if b.Used != nil { // no window. The answer does not tell a quota from a concurrency limit
+			flags = append(flags, "--bucket "+printable(b.Bucket))
+		}
+	}
+	if len(flags) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". To %s %s in a quota, give %s and the params of its key, without a route, a path or another bucket",
+		d.Action, english.Number(*d.Cost), strings.Join(flags, " or "))
 }
 
 // describeErased returns the units that the changed buckets had before, as in "4,500 in monthly". known is false if

@@ -127,17 +127,20 @@ func (d *decision) describeRefusal() string {
 }
 
 // describeFailure says why a charge, refund or reset was not carried out, or returns "" if it was.
-func (d *decision) describeFailure(action string, hasCost bool) string {
+func (d *Decide) describeFailure(found *decision) string {
+	action := d.Action
+	hasCost := d.Cost != nil || len(d.Costs) > 0
 	switch {
-	case d.Degraded:
+	case found.Degraded:
 		return "degraded: the " + action + " may not have reached every bucket. Check with --action peek before you repeat it"
-	case len(d.Buckets) == 0 && action == "reset":
+	case len(found.Buckets) == 0 && action == "reset":
 		return "nothing changed: no bucket counts this request"
-	case len(d.Buckets) == 0 && hasCost:
-		return "nothing changed: no bucket counts the cost of this request. Leave out --cost to " + action + " one request"
-	case len(d.Buckets) == 0:
+	case len(found.Buckets) == 0 && hasCost:
+		remedy := d.suggestQuota() + ". Leave out --cost to " + action + " one request"
+		return "nothing changed: no bucket counts the cost of this request" + remedy
+	case len(found.Buckets) == 0:
 		return "nothing changed: no bucket counts this as a request. Buckets that count cost need --cost"
-	case (action == "charge" || action == "refund") && !slices.ContainsFunc(d.Buckets, func(b bucket) bool { return b.Limit > 0 }):
+	case d.isCorrection() && !slices.ContainsFunc(found.Buckets, func(b bucket) bool { return b.Limit > 0 }):
 		return "nothing changed: a " + action + " does not affect a bucket with the limit 0"
 	}
 	return ""

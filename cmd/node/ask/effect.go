@@ -106,7 +106,8 @@ func describeChanges(changes []preview.Change, given map[string]string) string {
 	var b strings.Builder
 	t.write(&b)
 	if isAssumed {
-		b.WriteString(assumedNote)
+		isAssumedPeriod := func(c preview.Change) bool { return c.Assumed && !c.Ends.IsZero() }
+		b.WriteString(assumedNote(slices.ContainsFunc(changes, isAssumedPeriod)))
 	}
 	return b.String()
 }

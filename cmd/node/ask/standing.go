@@ -172,9 +172,21 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 	return t
 }
 
-const assumedNote = "assumed: requests may bring another plan or limit, so the numbers may differ; only periods with report: true remember them\n"
+// assumedNote explains the mark "(assumed)". suggestsReport says whether report: true would remove one.
+func assumedNote(suggestsReport bool) string {
+	const note = "assumed: these figures hold unless your API sends a plan or a limit with the request"
+	if suggestsReport {
+		return note + ". If a bucket with a period has report: true, weir remembers what your API sends\n"
+	}
+	return note + "\n"
+}
 
 func isAssumed(s limiter.Standing) bool { return s.Assumed }
+
+// lacksReport reports whether an assumed limit is a period with a readable key. That of an address is empty, and has no report.
+func lacksReport(s limiter.Standing) bool {
+	return s.Assumed && kinds.Labelled(s.Kind).Calendar && len(s.Key) > 0
+}
 
 // describeLimits returns the table of limits, and a line for each reason why it may be incomplete or wrong.
 func (r *reasons) describeLimits() string {
@@ -196,7 +208,7 @@ func (r *reasons) describeLimits() string {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")
 	}
 	if slices.ContainsFunc(limits, isAssumed) {
-		b.WriteString(assumedNote)
+		b.WriteString(assumedNote(slices.ContainsFunc(limits, lacksReport)))
 	}
 	return b.String()
 }
