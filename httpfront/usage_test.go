@@ -44,7 +44,7 @@ func TestUsageAnswers(t *testing.T) {
 	for path, want := range map[string]string{
 		"/v1/usage?bucket=monthly&above=80.5%25": `{"usage":[` + e + `}],"total":1,"incomplete":[]}`,
 		"/v1/usage?param=org=e":                  `{"usage":[` + e + `}],"total":1,"incomplete":[]}`,
-		"/v1/usage?previous=true":                `{"usage":[],"total":0,"incomplete":[]}`,
+		"/v1/usage?previous=true":                `{"usage":[],"total":0,"parts":["org"],"incomplete":[]}`,
 		"/v1/usage?bucket=month":                 `400 bucket: unknown bucket "month"; use monthly`,
 		"/v1/usage?account=1":                    "400 account: no reported bucket counts by account; use params.org",
 		"/v1/usage?above=NaN":                    "400 above: write a percentage, such as 80",

@@ -72,7 +72,9 @@ monthly  org==1+1\u001b      2   5,000    0%  2026-01-01 00:00 UTC  2026-02-01 0
 		"--param org=own --csv":     head + own,
 		"--above 100":               "0 No count is listed for the running period at or above 100%\n",
 		"--previous":                "0 No count is listed for the previous period\n",
-		"--previous --json":         `0 {"usage":[],"total":0,"incomplete":[]}` + "\n",
+		"--previous --json":         `0 {"usage":[],"total":0,"parts":["org"],"incomplete":[]}` + "\n",
+		"monthly --previous --csv":  head,
+		"--above 100 --csv":         head,
 		"--above 0.8":               `2 weir: --above: write a percentage such as 80%, not "0.8"` + "\n",
 		"--csv --json":              "2 weir: --csv contradicts --json; give only one of them\n",
 		"team":                      `2 weir: NODE: HTTP 400: bucket: the bucket "team" is not reported; that needs a period and report: true` + "\n",
@@ -148,5 +150,33 @@ func TestPageOfUsageShowsWhatCommandsPrint(t *testing.T) {
 	for _, step := range strings.Split(block("commands"), "$ weir ")[1:] {
 		args, shown, _ := strings.Cut(step, "\n")
 		same(t, args, c.run(args), "0 "+shown)
+	}
+}
+
+func TestEmptyUsageHasTheColumnsOfItsRows(t *testing.T) {
+	t.Parallel()
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, `version: 1
+buckets:
+  caller: {limit: 9, period: month, report: true}
+  member: {limit: 9, period: month, report: true, key: [account, params.org]}
+  app:    {limit: 9, period: month, report: true, key: [application, route]}
+  clash:  {limit: 9, period: month, report: true, key: [params.account]}
+  all:    {limit: 9, period: month, report: true, key: []}
+  other:  {limit: 9, period: month, key: [params.team]}
+routes:
+  GET /a: [caller, member, app, clash, all, other]`), testclock.New())}
+	c.Decide(`{"route":"GET /a","params":{"org":"acme","account":"7","team":"a"},"caller":{"account":"ann","application":"shop"}}`)
+	for args, columns := range map[string]string{
+		"caller":           "account,credential,",
+		"member":           "account,params.org,",
+		"app":              "application,route,",
+		"clash":            "params.account,",
+		"all":              "",
+		"--param org=acme": "account,params.org,",
+		"":                 "account,application,credential,params.org,params.account,route,",
+	} {
+		want := "0 bucket," + columns + "used,limit,starts,ends"
+		same(t, args+" with rows", c.firstLine("usage --csv "+args), want)
+		same(t, args+" without", c.run("usage --csv --previous "+args), want+"\n")
 	}
 }

@@ -69,6 +69,9 @@ func (a *Admin) listUsage(r *server.Request) server.Answer {
 		page.Next, page.Parts = next.String(), list.Parts()
 		a.usage.keep(list, a.Now())
 	}
+	if list.total == 0 { // no row shows the columns of an export
+		page.Parts = list.Parts()
+	}
 	return answer(page, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
 }
 

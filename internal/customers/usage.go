@@ -10,6 +10,7 @@ import (
 	"weir/internal/engine"
 	"weir/internal/features"
 	"weir/internal/records"
+	"weir/internal/records/names"
 	"weir/internal/records/override"
 	"weir/internal/system/fair"
 	"weir/internal/text/spelling"
@@ -82,6 +83,9 @@ func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) 
 		list.mayLack(sv.engine.LearnGaps(ctx))
 	}
 	list.rank(q.Top)
+	if list.Len() == 0 {
+		list.parts = q.parts(r.Policy.Policy)
+	}
 	if len(list.rows) < cap(list.rows)*3/4 {
 		list.rows = slices.Clone(list.rows)
 	}
@@ -113,6 +117,29 @@ func (sv *Service) endedOverrides(p *policy.Policy, now time.Time) map[Subject][
 func (q *UsageQuery) selects(b *policy.Bucket) bool {
 	isNamed := q.Bucket == "" || q.Bucket == b.Name
 	return isNamed && b.Report
+}
+
+// parts returns the sorted names of the parts that the keys of the selected counts would have.
+func (q *UsageQuery) parts(p *policy.Policy) (parts []string) {
+	others := map[policy.KeyPart]string{
+		policy.KeyCaller: names.Credential, policy.KeyApplication: names.Application, policy.KeyRoute: names.Route,
+	}
+	for _, b := range p.Buckets {
+		isMissing := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
+		if !q.selects(b) || slices.ContainsFunc(q.Subjects, isMissing) {
+			continue
+		}
+		for _, param := range b.Subjects() {
+			parts = append(parts, policy.PartOf(param))
+		}
+		for _, part := range b.Parts() {
+			if name, ok := others[part]; ok {
+				parts = append(parts, name)
+			}
+		}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
 }
 
 // needsNames reports whether the query may select a counter that only its name leads to.

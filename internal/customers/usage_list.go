@@ -104,7 +104,8 @@ func (u *UsageList) After(p UsagePosition) int {
 	return i
 }
 
-// Parts returns the sorted names of the parts that the keys have, omitted ones included. The caller must not change them.
+// Parts returns the sorted names of the parts that the keys have, omitted ones included. An empty list has those that
+// the policy gives to its buckets. The caller must not change them.
 func (u *UsageList) Parts() []string { return u.parts }
 
 func (u *UsageList) mayLack(g records.Gathered) {

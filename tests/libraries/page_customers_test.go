@@ -391,3 +391,13 @@ func (s *shop) readsAmountsAndEnds() {
 		same(s.t, text, read(fmt.Sprintf("new Date(1000 * values.parseEnd({value: %q}, %d)).toJSON().slice(0, 16)", text, testclock.Epoch+3600)), want)
 	}
 }
+
+func TestStatusPageDownloadsAnEmptyListWithItsColumns(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	s := newShop(t)
+	s.open("")
+	s.shows("#quota-count", "0 quotas, read at N.")
+	s.click("#download")
+	same(t, "the file", s.downloaded("usage.csv"), "bucket,params.org,used,limit,starts,ends\n")
+}

@@ -27,8 +27,9 @@ const cellOf = (name) => guardFormulas(guard(printable(name).replaceAll("\n", "\
 const columnOf = (part) => cellOf(/^(account|credential|application|route|params\..*)$/.test(part) ? part : `params.${part}`);
 
 // usageCSV returns rows of /v1/usage as weir usage --csv does, with a column for each part of their keys.
-export function usageCSV(usage) {
-  const parts = [...new Set(usage.flatMap((row) => Object.keys(row.key)))].sort();
+// knownParts are those that the node has named, as it does for an empty list.
+export function usageCSV(usage, knownParts) {
+  const parts = [...new Set([...knownParts, ...usage.flatMap((row) => Object.keys(row.key))])].sort();
   const head = ["bucket", ...parts.map(columnOf), "used", "limit", "starts", "ends"];
   const cells = ({ bucket, key, used, limit, starts, ends }) => {
     const names = [bucket, ...parts.map((part) => (Object.hasOwn(key, part) ? key[part] : ""))];

@@ -90,6 +90,7 @@ async function download() {
   if (!filter) return;
   const usage = [];
   const gaps = new Set();
+  let parts = [];
   let after;
   do {
     write($("downloaded"), `Reading the counts… ${usage.length ? whole.format(usage.length) : ""}`);
@@ -97,11 +98,12 @@ async function download() {
     if (!answer) return write($("downloaded"), `Nothing saved: ${problem}`);
     usage.push(...answer.usage);
     for (const gap of answer.incomplete) gaps.add(gap);
+    parts = answer.parts ?? parts;
     after = answer.next;
   } while (after);
   const words = ["usage", filter.bucket, filter.previous && "previous", filter.above && `above-${filter.above}`, gaps.size && "incomplete"];
   const name = `${words.filter(Boolean).join("-")}.csv`;
-  save(name, usageCSV(usage));
+  save(name, usageCSV(usage, parts));
   write($("downloaded"), `${name} has ${quotas(usage.length)}.${gaps.size ? ` It is incomplete: ${[...gaps].join("; ")}.` : ""}`);
 }
 
