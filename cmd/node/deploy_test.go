@@ -219,3 +219,23 @@ func service(t *testing.T) deployment {
 	}
 	return d
 }
+
+// A port that Docker publishes leads to the container's own address, so loopback would not answer.
+func TestLinesForDockerRunStartANodeThatDecides(t *testing.T) {
+	dir := filepath.Dir(writeLimits(t, proxyPolicy))
+	lines := regexp.MustCompile(`docker run .*-p 127\.0\.0\.1:8080:8080 .*"weir:\$VERSION"(.*)`)
+	for _, file := range []string{deployDir + "Dockerfile", "../../docs/operations.md"} {
+		text := regexp.MustCompile(`\\\n#?`).ReplaceAllString(nodetest.ReadFile(t, file), "")
+		var limits []string
+		for _, line := range lines.FindAllStringSubmatch(text, -1) {
+			args := strings.Fields(strings.ReplaceAll(line[1], "/etc/weir", dir))
+			n, _ := open(t, func(c *program.Config) {
+				same(t, line[0], c.HTTP, ":8080")
+				c.HTTP, c.Admin, c.Gossip, c.RPC = "", "", "", ""
+			}, args...)
+			_, answer, _ := command("decide", "--json", "--http", n.Self().HTTP, "--path", "/users/@me", "--account", "1")
+			limits = append(limits, regexp.MustCompile(`"bucket":"(global|pages)","allowed":true`).FindString(answer))
+		}
+		same(t, file, strings.Join(limits, " "), `"bucket":"global","allowed":true "bucket":"pages","allowed":true`)
+	}
+}

@@ -11,7 +11,10 @@
 #   sed -n 's/^metrics //p' config/tokens > config/metrics-token
 #   docker run --rm "weir:$VERSION" policy init > config/policy.yaml     # then write your own
 #
-# Then start them: docker compose up -d --wait
+# Then start them, and look at the cluster:
+#
+#   docker compose up -d --wait
+#   docker compose exec one weir status
 name: weir
 
 x-node: &node

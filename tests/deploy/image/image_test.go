@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,6 +48,27 @@ func TestImageHasPinnedZonesAndCAs(t *testing.T) {
 		if got := time.Date(2026, 12, 2, 0, 0, 0, 0, zone).UTC().Format(time.RFC3339); got != want {
 			t.Errorf("in %s, 1 December ends at %s, want %s", name, got, want)
 		}
+	}
+}
+
+// "docker exec CONTAINER weir status" needs it. .ci/image checks the same in the image of scripts/lib/image.
+func TestDockerfilePutsWeirOnThePath(t *testing.T) {
+	dockerfile, err := os.ReadFile("../../../docs/deploy/Dockerfile")
+	check(t, err)
+	variable := regexp.MustCompile(`(?m)^ENV (PATH=(.*))$`).FindStringSubmatch(string(dockerfile))
+	step := regexp.MustCompile(`(?m)^RUN (.*\bln -s .*)$`).FindStringSubmatch(string(dockerfile))
+	if variable == nil || step == nil {
+		t.Fatal("the Dockerfile sets no PATH, or makes no link")
+	}
+	if got := settings("/weir").Env; !slices.Equal(got, variable[1:2]) {
+		t.Errorf("scripts/lib/image sets %q, but the Dockerfile %q", got, variable[1])
+	}
+	root := t.TempDir()
+	check(t, os.WriteFile(filepath.Join(root, "weir"), []byte("#!/bin/sh\necho found\n"), 0o755))
+	run(t, "sh", "-c", strings.ReplaceAll(step[1], "/image", root))
+	search := strings.ReplaceAll(":"+variable[2], ":", ":"+root)[1:]
+	if said := run(t, "env", "PATH="+search, "weir"); said != "found\n" {
+		t.Errorf("weir says %q", said)
 	}
 }
 

@@ -36,6 +36,7 @@ func main() {
 func settings(entrypoint string) v1.Config {
 	return v1.Config{
 		Entrypoint:   strings.Fields(entrypoint),
+		Env:          []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"},
 		User:         "65532:65532",
 		ExposedPorts: map[string]struct{}{"8080/tcp": {}, "8081/tcp": {}, "7946/tcp": {}, "7946/udp": {}, "7947/tcp": {}},
 	}
