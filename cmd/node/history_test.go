@@ -79,7 +79,7 @@ func TestHistoryListsWhoChangedWhat(t *testing.T) {
 		"weir: NODE: HTTP 403: the role support works on one customer at a time; send one override, not a list\n")
 	same(t, "no customer", run(supportFile, "history"), "weir: name the customer with one of --account ID and --param NAME=VALUE\n")
 	const goBack = "First remove the names and the role support from the --tokens-file"
-	if status := run(nodeFile, "status"); !strings.Contains(status, goBack) {
+	if status := run(nodeFile, "status --json"); !strings.Contains(status, goBack) {
 		t.Errorf("the status lacks %q:\n%s", goBack, status)
 	}
 }
