@@ -26,8 +26,7 @@ routes:
 const (
 	login         = `{"route":"POST /login","caller":{"ip":"203.0.113.7"}}`
 	wrongPassword = `{"buckets":["bad_logins"],"action":"charge","caller":{"ip":"203.0.113.7"}}`
-	brought       = "plans or limits that requests bring"
-	onlyBrought   = "\nNot examined, apart from recent refusals: " + brought
+	onlyBrought   = "\nThis holds unless your API sends a plan or a limit with the request"
 	whyAddress    = "why --ip 203.0.113.7"
 )
 
@@ -184,7 +183,7 @@ allowances:
 `)
 	const request = `{"buckets":["user","everyone"],"caller":{"account":"ann"}}`
 	const unexamined = "\nNot examined, apart from recent refusals: bearer tokens of applications, mails, org and log_in/address"
-	c.expectVerdict("why --account ann", "0 Account ann is not limited now"+strings.Replace(unexamined, " and", ",", 1)+" and "+brought, request, true)
+	c.expectVerdict("why --account ann", "0 Account ann is not limited now"+onlyBrought+unexamined, request, true)
 	c.expectVerdict("why --account bob", "1 Account bob may be limited now: unless its requests bring a higher limit, they are refused "+
 		"by bucket everyone, free again in 1h"+unexamined, request, false)
 }

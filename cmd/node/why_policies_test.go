@@ -84,7 +84,8 @@ func TestWhyIsBriefForAHealthyCustomer(t *testing.T) {
 	c := startThree(t, withBucketM("limit: 15, period: month, key: [params.org]}, user: {limit: 5, window: 1h", "m, user"))
 	c.Decide(requestOrg)
 	same(t, "why", c.run(whyOrg), `0 org=a is not limited now
-Not examined, apart from recent refusals: user and plans or limits that requests bring
+This holds unless your API sends a plan or a limit with the request
+Not examined, apart from recent refusals: user
 
 BUCKET  USED  LIMIT  ALL BACK BY           LIMIT FROM
 m          1     15  2026-02-01 00:00 UTC  policy

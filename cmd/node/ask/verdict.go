@@ -169,7 +169,7 @@ func resetCommand(bucket string, key map[string]string, ip string) commandText {
 	return c.with("application", key[names.Application]).with("ip", ip)
 }
 
-// describeUnexamined returns one line with the buckets that the verdict does not cover.
+// describeUnexamined says what the verdict assumes, and which buckets it does not cover.
 func (r *reasons) describeUnexamined() string {
 	if r.lacksVerdict && !r.isOlder {
 		return "This node runs an earlier release, which examines only the limits and refusals listed here\n"
@@ -181,12 +181,13 @@ func (r *reasons) describeUnexamined() string {
 	if more := len(buckets) - most; more > 1 {
 		buckets = append(buckets[:most], number(more)+" more")
 	}
+	text := ""
 	mayRefuse := func(s limiter.Standing) bool { return s.Assumed && s.Enforced }
 	if r.Verdict.State == customers.NotLimited && slices.ContainsFunc(r.Limits, mayRefuse) {
-		buckets = append(buckets, "plans or limits that requests bring")
+		text = "This holds unless your API sends a plan or a limit with the request\n"
 	}
-	if len(buckets) == 0 {
-		return ""
+	if len(buckets) > 0 {
+		text += "Not examined, apart from recent refusals: " + printable(enumerate(buckets)) + "\n"
 	}
-	return "Not examined, apart from recent refusals: " + printable(enumerate(buckets)) + "\n"
+	return text
 }
