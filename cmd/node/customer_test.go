@@ -134,7 +134,7 @@ Counts may be too low: counts were lost
 
 BUCKET  USED  LIMIT  ALL BACK BY  LIMIT FROM
 b          ?      5  -            policy
-?: the node with this count did not answer; see weir status
+?: the node with this count did not answer, or is full; see weir status
 `, "", "why", "--param", "org=a", "--admin", node)
 }
 

@@ -202,7 +202,7 @@ func (r *reasons) describeLimits() string {
 		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + "; weir usage lists all that are reported\n")
 	}
 	if slices.ContainsFunc(r.Limits, func(s limiter.Standing) bool { return s.Unread }) {
-		b.WriteString("?: the node with this count did not answer; see weir status\n")
+		b.WriteString("?: the node with this count did not answer, or is full; see weir status\n")
 	}
 	if slices.ContainsFunc(r.Limits, keepsShare) {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")
