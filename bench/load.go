@@ -10,7 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weir/bench/internal/capacity"
-	"weir/bench/load"
+	"weir/bench/internal/load"
 )
 
 // loadFlags are the flags of a single run.
@@ -60,7 +60,7 @@ func (f *loadFlags) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("--spread: %w", err)
 	}
-	if _, known := fixedCallers[callers(f.Callers)]; !known {
+	if _, known := fixedCallers[f.Callers]; !known {
 		return fmt.Errorf("--callers: %q is none of session, bot, address", f.Callers)
 	}
 	config := load.Config{

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"strings"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	"weir/internal/text/textfile"
 )
 

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,10 +12,14 @@ import (
 	"time"
 
 	"weir/bench/internal/capacity"
-	"weir/bench/load"
+	"weir/bench/internal/load"
+	"weir/bench/internal/routes"
 	"weir/internal/text/textfile"
 	"weir/policy/file"
 )
+
+//go:embed policy.yaml
+var policyText string
 
 // fixedFlags are the flags of a test that repeats one request: a route of bench/policy.yaml, or a template.
 type fixedFlags struct {
@@ -33,10 +38,10 @@ type fixedFlags struct {
 const fixedAccount = `"account":"` + capacity.Prefix + load.Placeholder + `","ip":"2001:db8::1"`
 
 // fixedCallers has the fields of each kind of caller. None of them can be a customer.
-var fixedCallers = map[callers]string{
-	sessions:  fixedAccount + `,"credential":"session"`,
-	bots:      fixedAccount + `,"credential":"bot","bot":true`,
-	addresses: `"ip":"2001:db8:` + load.SubnetPlaceholder + `::1"`,
+var fixedCallers = map[string]string{
+	"session": fixedAccount + `,"credential":"session"`,
+	"bot":     fixedAccount + `,"credential":"bot","bot":true`,
+	"address": `"ip":"2001:db8:` + load.SubnetPlaceholder + `::1"`,
 }
 
 // fixedRequest is the request of such a test.
@@ -90,21 +95,20 @@ func (f *loadFlags) fixedRequest(target load.Target) (*fixedRequest, error) {
 	if f.Fixed.Template != "" {
 		return f.Fixed.readTemplate(f.Target[len(f.Target)-1])
 	}
-	r, err := routeOf(f.Fixed.Limit)
+	r, err := routes.WithLimit(f.Fixed.Limit)
 	if err != nil {
 		return nil, err
 	}
-	who := callers(f.Callers)
-	if who == addresses && f.Fixed.First+f.Fixed.Keys > load.Subnets {
+	if f.Callers == "address" && f.Fixed.First+f.Fixed.Keys > load.Subnets {
 		return nil, fmt.Errorf("with --callers address, --first plus --keys must be at most %d", load.Subnets)
 	}
-	format := load.Decide(fmt.Sprintf(`{"route":%q,"params":{"guild_id":"%s1"},"caller":{%s}}`, r.name, capacity.Prefix, fixedCallers[who]))
+	format := load.Decide(fmt.Sprintf(`{"route":%q,"params":{"guild_id":"%s1"},"caller":{%s}}`, r.Name, capacity.Prefix, fixedCallers[f.Callers]))
 	own, _, err := file.Parse("bench/policy.yaml", []byte(policyText))
 	if err != nil {
 		return nil, err
 	}
 	if capacity.Runs(target, own) {
-		return &fixedRequest{format: format, model: r.model}, nil
+		return &fixedRequest{format: format, model: r.Model}, nil
 	}
 	format.Inspect = nil // another policy may have no bucket for the route, or refuse with another status
 	remedy := "To verify them, give the nodes' policy file, or built-in if they have none:\n  " + f.command() + " --policy built-in"

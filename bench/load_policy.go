@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/bench/internal/capacity"
-	"weir/bench/report"
+	"weir/bench/internal/report"
 	"weir/policy"
 	"weir/policy/file"
 )

@@ -17,7 +17,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	"weir/internal/program"
 )
 
@@ -136,19 +136,6 @@ func TestManualNamesExistingFlags(t *testing.T) {
 	for _, name := range flag.FindAllString(section, -1) {
 		if !slices.Contains(known, name) {
 			t.Errorf("there is no flag %s", name)
-		}
-	}
-}
-
-func TestCheckRefusesTheArgumentsOfALoadTest(t *testing.T) {
-	for arguments, want := range map[string]string{
-		"laod":             "unexpected argument laod",
-		"--target x":       "unknown flag --target",
-		"--quick --update": "--update: the figures of --quick are not to be quoted",
-		"--quick":          "<nil>",
-	} {
-		if err := run(t.Context(), strings.Fields("check "+arguments), io.Discard, io.Discard); fmt.Sprint(err) != want {
-			t.Errorf("%s: got %v, want %s", arguments, err, want)
 		}
 	}
 }

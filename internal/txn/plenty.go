@@ -13,7 +13,7 @@ import (
 // takes them in its first round. The holder makes sure of that: each check comes with a guard, a peek
 // for half the limit, and a group with a refused guard is only peeked at.
 //
-// This saves three nodes 7 to 13 % of their CPU time for the route of bench/team.yaml in mode all. Builds with and
+// This saves three nodes 7 to 13 % of their CPU time for the route of bench/compare/team.yaml in mode all. Builds with and
 // without it got the same calls at the same time on a busy machine, where equal builds differed by 1 to 6 %.
 
 const (

@@ -23,7 +23,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	weir "weir/clients/go"
 	"weir/policy"
 )

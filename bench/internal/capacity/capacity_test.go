@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	"weir/internal/program"
 	"weir/policy/file"
 )

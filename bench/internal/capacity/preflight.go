@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	weir "weir/clients/go"
 	"weir/policy"
 )

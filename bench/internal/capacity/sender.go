@@ -6,7 +6,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	weir "weir/clients/go"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 )
 
 const (

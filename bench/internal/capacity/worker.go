@@ -3,7 +3,7 @@ package capacity
 import (
 	"errors"
 
-	"weir/bench/load"
+	"weir/bench/internal/load"
 	weir "weir/clients/go"
 )
 

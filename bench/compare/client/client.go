@@ -1,0 +1,116 @@
+// Package client measures clients of API servers: the Go client of weir, and a client of Redis that
+// runs a script. client.js and client.py do the same for the route [Search].
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"weir/bench/compare/internal/credentials"
+	weir "weir/clients/go"
+)
+
+// Routes whose requests have an organisation. Those of all others have a guild.
+const (
+	Search = "GET /orgs/:org/search"   // of examples/limits.yaml
+	Team   = "GET /orgs/:org/projects" // of team.yaml; each account has its own address
+)
+
+// Refunded is a route of kinds.yaml. The client refunds each of its requests, as the middleware does after a listed status.
+const Refunded = "GET /guilds/:guild_id/bans"
+
+// Ask requests a decision about an account.
+type Ask func(ctx context.Context, run *Run, account uint64) (allowed bool, err error)
+
+// Callers returns the client of each concurrent caller. It is not safe for concurrent use.
+type Callers func(caller int) Ask
+
+// Shared returns callers that all use one client.
+func Shared(ask Ask) Callers { return func(int) Ask { return ask } }
+
+// NewCallers returns callers that use the client with that name. The process never closes it.
+func NewCallers(name, address string, access credentials.Set) (Callers, error) {
+	switch name {
+	case WeirSingle:
+		return separatelyAtNodes(strings.Split(address, ",")), nil
+	case RedisSingle:
+		return separately(strings.Split(address, ","), connectRedis), nil
+	}
+	ask, err := newShared(name, address, access)
+	return Shared(ask), err
+}
+
+// New returns a client for concurrent use, of servers without protection. The process never closes it.
+func New(name, address string) (Ask, error) { return newShared(name, address, credentials.Set{}) }
+
+func newShared(name, address string, access credentials.Set) (Ask, error) {
+	switch name {
+	case "weir":
+		return newWeir(address, access)
+	case Redis, RedisIncrex, RedisCluster, RedisClusterTagged:
+		return newRueidis(name, address, access)
+	}
+	return nil, fmt.Errorf("%q is none of weir, %s, %s, %s, %s", name, Redis, RedisIncrex, RedisCluster, RedisClusterTagged)
+}
+
+func newWeir(address string, access credentials.Set) (Ask, error) {
+	var nodes []string
+	for host := range strings.SplitSeq(address, ",") {
+		nodes = append(nodes, access.URL(host))
+	}
+	client, err := weir.New(weir.Config{Nodes: nodes, WhenAway: weir.Closed, TLS: access.TLS, Token: access.Token})
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, run *Run, account uint64) (bool, error) {
+		request := run.request(account)
+		d, err := client.Decide(ctx, request)
+		if d.Hold != "" && !d.Degraded {
+			request.Action, request.Hold = weir.Release, d.Hold
+			d, err = client.Decide(ctx, request)
+		}
+		if run.Route == Refunded && d.Allowed && !d.Degraded {
+			if len(d.Refundable) != 1 {
+				return false, errors.New("the take is not refundable")
+			}
+			request.Action = weir.Refund
+			request.Undo = []string{d.Refundable[0].Bucket}
+			if receipt := d.Refundable[0].Receipt; receipt != "" {
+				request.Receipts = []string{receipt}
+			}
+			request.ReservedAt = d.ReservedAt
+			d, err = client.Decide(ctx, request)
+		}
+		switch {
+		case err != nil:
+			return false, err
+		case d.Away:
+			return false, errors.New("no node has answered")
+		case d.Degraded:
+			return false, errors.New("the decision is degraded")
+		case run.Route == Search && d.Headers["X-RateLimit-Remaining"] == "":
+			return false, errors.New("the decision has no headers")
+		}
+		return d.Allowed, nil
+	}, nil
+}
+
+var guild = map[string]string{"guild_id": "42"}
+
+// request returns an account's request. That for Search is what the middleware sends in front of an http.ServeMux.
+func (r *Run) request(account uint64) weir.Request {
+	name := NameOf(account)
+	request := weir.Request{Route: r.Route, Caller: weir.Caller{Account: name, IP: "203.0.113.7"}}
+	switch r.Route {
+	case Search:
+		request.Params, request.CanWait = map[string]string{"org": r.OrgOf(account)}, true
+	case Team:
+		request.Params, request.Caller.Credential = map[string]string{"org": r.OrgOf(account)}, weir.Session
+		request.Caller.IP = "2001:" + name[:4] + ":" + name[4:8] + ":" + name[8:12] + "::1"
+	default:
+		request.Params, request.Caller.Credential = guild, weir.Session
+	}
+	return request
+}

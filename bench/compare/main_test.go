@@ -1,0 +1,143 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weir/bench/internal/report"
+	"weir/policy/file"
+)
+
+func TestInvalidCommandsNameTheFlag(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                      `expected "compare"`,
+		"client other 127.0.0.1:1":              "\"other\" is none of",
+		"compare --programs /nowhere":           "/nowhere/weir",
+		"compare --only nothing":                `--only: "nothing" is none of redis, go, `,
+		"compare --only baseline":               "needs --baseline",
+		"compare --update --only notify":        "has no part notify",
+		"compare --update --loads 64 --pairs 9": "without --loads 64 --pairs 9",
+		"compare --loads 65":                    "--loads",
+		"compare --duration=-1s":                "--duration: ",
+		"compare --baseline /nowhere/weir":      "--baseline: ",
+		"compare --update --no-redis":           "without --no-redis",
+		"compare --rows nothing":                "matches none of calm, ",
+		"compare --rows (":                      "--rows: ",
+		"compare --node a,b":                    "--node: give one",
+		"compare --despite-noise":               "needs --update",
+		"compare --update --quick":              "--update: ",
+	} {
+		var out bytes.Buffer
+		err := run(t.Context(), strings.Fields(args), &out, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, not %q", args, err, want)
+		}
+	}
+}
+
+// The Redis script gets its limits from the benchmark, and weir from the README's policy.
+func TestRedisGetsTheLimitsOfTheReadme(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join("../..", readmePolicy))
+	if err != nil {
+		t.Fatal(err)
+	}
+	byOrg, err := withUsersByOrg(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range [][]byte{text, byOrg} {
+		p, _, err := file.Parse(readmePolicy, text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		found, ok := p.Route(search.Name)
+		if !ok || len(found.Buckets) != 2 {
+			t.Fatal(found)
+		}
+		user, monthly := found.Buckets[0].Bucket.Rule, found.Buckets[1].Bucket.Rule
+		if user.Limit() != search.Model.Limit || user.Window() != search.Model.Window || monthly.Limit() != monthlyQuota {
+			t.Errorf("%d in %s, and %d in a month", user.Limit(), user.Window(), monthly.Limit())
+		}
+	}
+}
+
+func TestResultsHaveABlockForEachPart(t *testing.T) {
+	var page string
+	for _, name := range pages {
+		text, err := readResults(filepath.Join("../..", name))
+		if err != nil {
+			t.Fatal(err)
+		}
+		page += text
+	}
+	var r report.Report
+	for _, part := range namesOf(pageParts()) {
+		r.Rows = append(r.Rows, report.Row{Part: part, What: "row of " + part})
+	}
+	page = r.Update(page)
+	for _, row := range r.Rows {
+		if !strings.Contains(page, "| "+row.What+" |") {
+			t.Errorf("no block names %s", row.Part)
+		}
+	}
+}
+
+// chdirToPages changes to a new directory with short pages, for --update to rewrite.
+func chdirToPages(t *testing.T) {
+	t.Helper()
+	t.Chdir(t.TempDir())
+	for _, name := range pages {
+		if err := errors.Join(os.MkdirAll("bench", 0o700), os.WriteFile(name, []byte("<!-- measured: go -->\n<!-- end -->\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := os.WriteFile(readmePage, []byte(emptyReadme), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
+	chdirToPages(t)
+	var r report.Report
+	for _, part := range []string{"go", "javascript", "python"} {
+		r.Rows = append(r.Rows, report.Row{Part: part, What: "a row"})
+		if err := updateResults(&r); err != nil {
+			t.Fatal(err)
+		}
+		if page, err := os.ReadFile(resultsPage); err != nil || bytes.Count(page, []byte("a row")) != 1 {
+			t.Errorf("after %s: %v: %s", part, err, page)
+		}
+		if _, err := os.Stat(resultsChart); (err == nil) != (part == "python") {
+			t.Errorf("after %s: %v", part, err)
+		}
+	}
+}
+
+func TestUpdateOfASectionKeepsTheSummary(t *testing.T) {
+	const before = "<!-- measured: run -->\nold\n<!-- end -->\n<!-- measured: flood -->\n"
+	r := report.Report{Command: "c", Machine: "m", Took: "1s", Partial: true}
+	r.Sections = []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}
+	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n<!-- end -->"
+	if got := r.Update(before + "<!-- end -->"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCheckRefusesTheArgumentsOfALoadTest(t *testing.T) {
+	for arguments, want := range map[string]string{
+		"laod":             "unexpected argument laod",
+		"--target x":       "unknown flag --target",
+		"--quick --update": "--update: the figures of --quick are not to be quoted",
+		"--quick":          "<nil>",
+	} {
+		if err := run(t.Context(), strings.Fields("check "+arguments), io.Discard, io.Discard); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", arguments, err, want)
+		}
+	}
+}

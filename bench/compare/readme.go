@@ -1,0 +1,96 @@
+package main
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/bench/compare/internal/flood"
+	"weir/bench/internal/report"
+)
+
+// withFigures returns a README whose figures agree with the pages of results and of failovers.
+func withFigures(readme, results, failovers string) string {
+	caveat := noiseCaveat(results, "go", "single", "delay", "increx") + noiseCaveat(failovers, "failover")
+	heading := tableHeading("what", "weir", "weir with `--primary`", "Redis")
+	return withBlock(readme, "figures", heading+speedRows(results)+killRows(failovers)+caveat)
+}
+
+func speedRows(results string) string {
+	row := func(title, name string, format func(float64) string) string {
+		m := figuresOf(results, name, format)
+		return tableRow(title, m.ring, m.primary, m.peer)
+	}
+	rows := row("**decisions a second,** from the Go client", "Go, "+throughput64.name, report.Figure) +
+		row("in single calls", "single calls, "+single64.name, report.Figure) +
+		row("against `INCREX`, which does less than the script", "INCREX, "+throughput64.name, report.Figure) +
+		row("**latency,** median", "Go, "+returningLatency.name, inMilliseconds)
+	if !report.IsNoisy(results, "go") {
+		rows += row("99th percentile", "Go, "+returningTail.name, inMilliseconds)
+	}
+	return rows + row("median, with round trips of 5 ms", "README's request, returning callers: p50 (µs)", inMilliseconds)
+}
+
+// figures are the formatted figures of the sides of one comparison.
+type figures struct{ ring, primary, peer string }
+
+// figuresPattern matches the note of [report.Ratio], without its commas.
+var figuresPattern = regexp.MustCompile(`^([\d.]+) against ([\d.]+)`)
+
+func figuresOf(results, row string, format func(float64) string) figures {
+	side := func(row string, i int) string {
+		found := figuresPattern.FindStringSubmatch(strings.ReplaceAll(cellOf(results, "figures", row), ",", ""))
+		if found == nil {
+			return notMeasured
+		}
+		value, _ := strconv.ParseFloat(found[i], 64)
+		return format(value)
+	}
+	return figures{ring: side(row, 1), primary: side(withPrimary+row, 1), peer: side(row, 2)}
+}
+
+func inMilliseconds(microseconds float64) string { return report.Figure(microseconds/1000) + " ms" }
+
+func killRows(failovers string) string {
+	row := func(title, column, unit string) string {
+		cells := []string{title}
+		for _, server := range []string{flood.WeirName, flood.PrimaryName, quickSentinel} {
+			cell := cellOf(failovers, column, killing, server)
+			if cell != notMeasured {
+				cell += unit
+			}
+			cells = append(cells, cell)
+		}
+		return tableRow(cells...)
+	}
+	return row("**one of three servers is killed:** a worker waits", "waited", " s") +
+		row("requests without an answer", "unanswered", "") +
+		row("requests allowed, but lost from the count", "lost", "")
+}
+
+// cellOf returns a column of the first row of a page's tables that begins with these cells.
+func cellOf(page, column string, first ...string) string {
+	at := -1 // the column's index in the current table
+	for line := range strings.Lines(page) {
+		cells := strings.Split(strings.Trim(line, "|\r\n"), "|")
+		for i := range cells {
+			cells[i] = strings.TrimSpace(cells[i])
+		}
+		switch {
+		case at < 0:
+			at = slices.Index(cells, column)
+		case at >= len(cells): // the table has ended
+			at = -1
+		case slices.Equal(cells[:min(len(first), at)], first):
+			return cells[at]
+		}
+	}
+	return notMeasured
+}
+
+func tableHeading(titles ...string) string {
+	return tableRow(titles...) + strings.Repeat("|---", len(titles)) + "|\n"
+}
+
+func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |\n" }

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"strings"
+	"testing"
+
+	"weir/bench/compare/internal/flood"
+	"weir/bench/internal/report"
+)
+
+const emptyReadme = "<!-- figures --><!-- end of figures -->\n"
+
+func TestReadmeAgreesWithTheTables(t *testing.T) {
+	t.Chdir("../..")
+	results, resultsErr := readResults(resultsPage)
+	failovers, failoversErr := readResults(failoverPage)
+	readme, err := os.ReadFile(readmePage)
+	if err := errors.Join(resultsErr, failoversErr, err); err != nil {
+		t.Fatal(err)
+	}
+	want := withFigures(emptyReadme, results, failovers)
+	if !strings.Contains(string(readme), want) {
+		t.Errorf("the README should have:\n%s", want)
+	}
+	if strings.Contains(want, notMeasured) {
+		t.Errorf("the results lack a figure of the README:\n%s", want)
+	}
+}
+
+func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
+	chdirToPages(t)
+	if err := os.WriteFile(failoverPage, []byte("<!-- measured: failover -->\n<!-- end -->\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	row := func(what string, weir, peer float64) report.Row {
+		r := report.Ratio(what, report.Mean(weir), report.Mean(peer))
+		r.Part = "go"
+		return r
+	}
+	r := report.Report{
+		Rows: []report.Row{
+			row("Go, 64 concurrent, all organisations new: decisions/s", 1, 2),
+			row("Go, 64 concurrent: decisions/s", 9_949, 28_150),
+			row("primary: Go, 64 concurrent: decisions/s", 158_312, 28_150),
+			row("Go, 900 decisions/s: p50 (µs)", 403, 299),
+			row("primary: Go, 900 decisions/s: p50 (µs)", 88.4, 299),
+			row("Go, 900 decisions/s: p99 (µs)", 1471, 776),
+			row("README's request, returning callers: p50 (µs)", 10_969, 5526),
+			row("primary: README's request, returning callers: p50 (µs)", 5538, 5526),
+			row("INCREX, 64 concurrent: decisions/s", 1000, 2000),
+			row("primary: INCREX, 64 concurrent: decisions/s", 3000, 2000),
+		},
+		Sections: []report.Section{{Part: "failover", Text: flood.OutageHeading + `| stop | weir | 9 | 9 | 9 | 9.00 | 9.00 | 9 | 9 |
+| kill   | weir          | 9 | 0  | 9 | 0.00 | 9.00 | 2  | 9 |
+| kill   | primary       | 9 | 1  | 9 | 0.10 | 9.00 | 12 | 9 |
+| kill   | Sentinel, 5 s | 9 | 9  | 9 | 9.00 | 9.00 | 9  | 9 |
+| kill   | Sentinel, 1 s | 9 | 16 | 9 | 2.18 | 9.00 | 0  | 9 |
+| vanish | weir          | 9 | 3  | 9 | 0.40 | 9.00 | 4  | 9 |
+| vanish | primary       | 9 | 5  | 9 | 0.33 | 9.00 | 15 | 9 |
+`}},
+	}
+	if err := updateResults(&r); err != nil {
+		t.Fatal(err)
+	}
+	want := strings.ReplaceAll(`<!-- figures -->
+
+| what | weir | weir with "--primary" | Redis |
+|---|---|---|---|
+| **decisions a second,** from the Go client | 9,900 | 160,000 | 28,000 |
+| in single calls | not measured | not measured | not measured |
+| against "INCREX", which does less than the script | 1,000 | 3,000 | 2,000 |
+| **latency,** median | 0.40 ms | 0.088 ms | 0.30 ms |
+| 99th percentile | 1.5 ms | not measured | 0.78 ms |
+| median, with round trips of 5 ms | 11 ms | 5.5 ms | 5.5 ms |
+| **one of three servers is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
+| requests without an answer | 0 | 1 | 16 |
+| requests allowed, but lost from the count | 2 | 12 | 0 |
+
+<!-- end of figures -->
+`, `"`, "`")
+	if got, err := os.ReadFile(readmePage); err != nil || string(got) != want {
+		t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)
+	}
+}

@@ -1,0 +1,28 @@
+package main
+
+import (
+	"fmt"
+
+	"weir/bench/compare/client"
+	"weir/bench/compare/internal/turns"
+)
+
+// singleCalls compares the README's request without batches and pipelines, as proxies send it.
+func (c *comparison) singleCalls() error {
+	redis := askedBy(client.RedisSingle, c.redisWithReplica)
+	p := pairing{name: "single calls", language: golang}
+	return c.compareLayouts(p, client.WeirSingle, readmePolicy, redis, onConnections(64, single64), onConnections(600, single600))
+}
+
+func onConnections(n int, throughput *measure) step {
+	name := fmt.Sprint(n, " connections: ")
+	return step{fmt.Sprint(n), func(p *pairing) error {
+		run, err := p.saturating(n)
+		if err != nil {
+			return err
+		}
+		return p.measure(run, throughput,
+			&measure{name + "servers' CPU µs per decision", turns.ServerCPU, true},
+			&measure{name + "generator's CPU µs per decision", turns.ClientCPU, true})
+	}}
+}
