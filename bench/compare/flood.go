@@ -128,9 +128,16 @@ func (c *comparison) floodRows() error {
 			results = append(results, result)
 		}
 	}
-	section := report.Section{Part: "flood", Text: table + notes, Chart: flood.Chart(results), Results: results}
-	c.report.Sections = append(c.report.Sections, section)
+	c.report.Sections = append(c.report.Sections, floodSection(results, table, notes))
 	return c.ctx.Err()
+}
+
+// floodSection begins with the findings. Notes on missing runs follow these, because the findings cannot speak for them.
+func floodSection(results []*flood.Result, table, notes string) report.Section {
+	return report.Section{
+		Part: "flood", Findings: flood.Findings(results) + notes, Text: report.Fold("All runs", table),
+		Chart: flood.Chart(results), Results: results,
+	}
 }
 
 // runTrial plays a row in a process and a network of its own.

@@ -141,3 +141,13 @@ func TestCheckRefusesTheArgumentsOfALoadTest(t *testing.T) {
 		}
 	}
 }
+
+func TestSectionBeginsWithItsFindingsAndFoldsItsTable(t *testing.T) {
+	r := report.Report{Command: "c", Machine: "m", Sections: []report.Section{proxiesSection(nil, "| a |\n", "A fault.\n")}}
+	const begin = "<!-- measured: proxies -->\n"
+	const want = begin + "\nA fault.\n\n`c`, 0001-01-01, m.\n\n" +
+		"<details markdown>\n<summary>All rows</summary>\n\n| a |\n\n</details>\n\n<!-- end -->"
+	if got := r.Update(begin + "<!-- end -->"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -46,16 +46,23 @@ func (c *comparison) proxies() error {
 			c.report.Faults = append(c.report.Faults, fault)
 		}
 	}
-	text := table + faults
+	section := proxiesSection(results, table, faults)
 	if c.floods.selects(proxies.CostsTitle) && !c.floods.NoRedis {
 		if table, err = c.costsOfProxies(weir); err != nil {
 			return err
 		}
 		fmt.Fprint(c.progress, table)
-		text += "\n" + table
+		section.Text += "\n" + table
 	}
-	c.report.Sections = append(c.report.Sections, report.Section{Part: "proxies", Text: text, Results: results})
+	c.report.Sections = append(c.report.Sections, section)
 	return nil
+}
+
+// proxiesSection begins with the findings and the faults.
+func proxiesSection(results []*proxies.Result, table, faults string) report.Section {
+	return report.Section{
+		Part: "proxies", Findings: proxies.Findings(results) + faults, Text: report.Fold("All rows", table), Results: results,
+	}
 }
 
 // costsOfProxies returns the table of [proxies.Costs].

@@ -83,6 +83,7 @@ def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
         # Only what a code host does, too. The default set would give $, ^ and ~ a meaning.
         "markdown_extensions": [
             "tables",
+            "md_in_html",  # for tables in <details markdown>
             "pymdownx.highlight",
             "pymdownx.superfences",
             {"toc": {"permalink": True, "slugify": {"kwds": {"case": "lower"}}}},

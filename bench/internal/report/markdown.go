@@ -59,7 +59,7 @@ func (r *Report) summary() string {
 func (r *Report) table(parts []string) string {
 	for _, s := range r.Sections {
 		if slices.Equal(parts, []string{s.Part}) {
-			return s.image() + r.origin() + "\n\n" + s.Text + r.peers(parts) + r.noise(parts)
+			return s.opening() + s.image() + r.origin() + "\n\n" + s.Text + r.peers(parts) + r.noise(parts)
 		}
 	}
 	var b strings.Builder
@@ -74,6 +74,19 @@ func (r *Report) table(parts []string) string {
 		}
 	}
 	return b.String() + r.peers(parts) + r.noise(parts)
+}
+
+// opening returns the section's findings as a paragraph, or "".
+func (s Section) opening() string {
+	if s.Findings == "" {
+		return ""
+	}
+	return s.Findings + "\n"
+}
+
+// Fold returns a table that a page shows only after a click on its title.
+func Fold(title, table string) string {
+	return "<details markdown>\n<summary>" + title + "</summary>\n\n" + table + "\n</details>\n"
 }
 
 // image returns a paragraph with the section's chart, or "".

@@ -43,6 +43,8 @@ type Section struct {
 	Text    string `json:"-"` // Markdown
 	Chart   string `json:"-"` // SVG; may be empty
 	Results any    `json:"results"`
+
+	Findings string `json:"-"` // Markdown that comes before all else; may be empty
 }
 
 // Row is one figure.

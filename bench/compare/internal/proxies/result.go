@@ -78,11 +78,7 @@ func (r *Result) Check() error {
 	if r.Row.Proxy == hastyEnvoy || r.Row.Nodes == 1 {
 		return nil // these rows only measure
 	}
-	want := r.Row.Load.Clients
-	if r.Row.floods() {
-		want = limit
-	}
-	if r.Passed != want {
+	if want := r.Row.allowed(); r.Passed != want {
 		return fmt.Errorf("%d requests passed instead of %d", r.Passed, want)
 	}
 	if r.Row.Load.Addresses > 1 && r.Row.Proxy != weirProxy {

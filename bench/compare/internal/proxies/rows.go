@@ -50,6 +50,14 @@ func (r Row) Title() string { return r.Proxy + "/" + r.Name }
 // In other rows it fails closed, so that the table shows each request without a decision.
 func (r Row) floods() bool { return r.Load.Caller == byAddress || r.Load.Caller == byKey }
 
+// allowed returns how many requests of the load should reach the API.
+func (r Row) allowed() int {
+	if r.floods() {
+		return limit
+	}
+	return r.Load.Clients
+}
+
 // Rows returns all rows.
 func Rows() (rows []Row) {
 	key := Row{Name: "key", Nodes: 3, Seconds: 6, Load: Load{Clients: 6000, Addresses: 200, Caller: byKey}}
