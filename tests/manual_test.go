@@ -20,7 +20,7 @@ func TestIndexListsEveryPageOnce(t *testing.T) {
 	index := nodetest.ReadFile(t, docs+"README.md")
 	for _, page := range pages(t) {
 		name := strings.TrimPrefix(page, docs)
-		if name == "README.md" {
+		if name == "README.md" || name == "../bench/README.md" { // indexes themselves
 			continue
 		}
 		want := 1
