@@ -87,7 +87,7 @@ func (p *pairing) measureTogether(run client.Run, measures ...*measure) error {
 		for i, a := range p.clients {
 			running.Go(func() {
 				var result *load.Result
-				result, errs[i] = a.subject(what, search, run).run(p.ctx, config)
+				result, errs[i] = a.subject(what, p.route(), run).run(p.ctx, config)
 				all[i] = append(all[i], result)
 			})
 		}

@@ -46,8 +46,11 @@ type apiClient struct {
 	servers *target
 
 	// Of all runs:
-	charged int64             // requests that must count in their organisation's month
+	charged int64             // requests that must count in their last bucket, such as the organisation's month
 	orgs    map[uint64]uint64 // the ranges of organisations: their number by the first one
+
+	accounts map[uint64]uint64 // the ranges of accounts, likewise
+	answered int64
 
 	process   *exec.Cmd
 	runs      io.WriteCloser
@@ -59,6 +62,7 @@ type apiClient struct {
 func (c *comparison) startClient(l language, servers *target) (*apiClient, error) {
 	command := append(c.clientCommand(l, servers.kind), strings.Join(servers.hosts, ","))
 	a := &apiClient{name: fmt.Sprintf("%s, from %s", servers.name, l), servers: servers, orgs: make(map[uint64]uint64)}
+	a.accounts = make(map[uint64]uint64)
 	a.process = exec.CommandContext(c.ctx, command[0], command[1:]...)
 	a.process.Stderr = &a.diagnosis
 	runs, err := a.process.StdinPipe()
@@ -84,8 +88,9 @@ func (a *apiClient) stop() error {
 func (a *apiClient) subject(what string, r routes.Route, template client.Run) subject {
 	execute := func(_ context.Context, config load.Config) (*load.Result, error) {
 		run := template
-		run.Route, run.Limit, run.Every = r.Name, r.Model.Limit, r.Model.Window.Microseconds()/r.Model.Limit
+		run.Route, run.Limit, run.Every = r.Name, r.Model.Limit, every(r.Model)
 		run.Quota, run.MonthEnds = monthlyQuota, endOfMonth(time.Now()).Unix()
+		run.GlobalLimit, run.GlobalEvery = chatGlobal.Limit, every(chatGlobal)
 		run.Warmup, run.Duration = config.Warmup.Milliseconds(), config.Duration.Milliseconds()
 		if run.First == 0 {
 			run.First = config.First
@@ -112,6 +117,8 @@ func (a *apiClient) execute(run client.Run) (*load.Result, error) {
 	after, errAfter := a.servers.cpu()
 	result.ServerCPU = float64((after - before).Microseconds()) / float64(max(result.Admitted+result.Refused, 1))
 	a.orgs[run.FirstOrg] = run.Orgs
+	a.accounts[run.First] = run.Accounts
+	a.answered += result.Admitted + result.Refused
 	a.charged += result.Admitted
 	if a.servers.isGubernator() || a.servers.kind == client.RedisIncrex { // they decide the limits of a call one by one
 		a.charged += result.Refused

@@ -14,7 +14,11 @@ var controlledParts = []string{"go", "single"}
 
 // reportControl adds a row for the peer against its twin, which is the last side.
 func (p *pairing) reportControl(m *measure, all turns.Results) {
-	row := all.Ratio("control, Redis ÷ its twin: "+m.name, m.figure, peerSide, len(all)-1)
+	name := m.name
+	if p.isChat {
+		name = chatRows + name
+	}
+	row := all.Ratio("control, Redis ÷ its twin: "+name, m.figure, peerSide, len(all)-1)
 	p.row(row)
 	if m != returningTail { // a single stall moves a p99, also on a quiet machine
 		p.controls = append(p.controls, row.Value)

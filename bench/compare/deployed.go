@@ -29,7 +29,11 @@ func (c *comparison) readme(l language, steps ...step) error {
 func (c *comparison) inGo() error {
 	p := pairing{name: string(golang), language: golang, charted: true}
 	// New organisations come last, because their names enlarge all later snapshots.
-	return c.compareLayouts(p, "weir", readmePolicy, c.redisWithReplica, whenIdle, at900WithTail, withNewCallers, at64, at512, withNewOrgs)
+	err := c.compareLayouts(p, "weir", readmePolicy, c.redisWithReplica, whenIdle, at900WithTail, withNewCallers, at64, at512, withNewOrgs)
+	if err != nil {
+		return err
+	}
+	return c.compareChat(p, "weir", c.redisWithReplica, at900, at64)
 }
 
 func (c *comparison) inJavaScript() error { return c.readme(javaScript, usualSteps...) }

@@ -21,6 +21,8 @@ var headlines = []headline{
 	{"the same, in single calls", "single calls, 64 connections: decisions/s", ""},
 	{"the same, only new customers", "Go, 64 concurrent, all organisations new", ""},
 	{"the same, on a slow network", "", "README's request, returning callers: p50"},
+	{"the same, for the chat route", chatRows + "Go, 64 concurrent:", chatRows + "Go, 900 decisions/s: p50"},
+	{"the same, for the chat route in single calls", chatRows + "single calls, 64 connections: decisions/s", ""},
 	{"Redis with `INCREX`, from Go", "INCREX, 64 concurrent", "INCREX, 900 decisions/s: p50"},
 	{"Redis Cluster", "Redis Cluster, 64 concurrent", "Redis Cluster, 900 decisions/s: p50"},
 	{"Gubernator", "Gubernator, 64 concurrent", "Gubernator, 900 decisions/s: p50"},

@@ -10,6 +10,7 @@ import (
 	"weir/bench/compare/internal/turns"
 	"weir/bench/internal/load"
 	"weir/bench/internal/report"
+	"weir/bench/internal/routes"
 )
 
 const (
@@ -62,12 +63,13 @@ func (m *measure) bestPeer(all turns.Results) int {
 	return best
 }
 
-// pairing compares weir with a peer. Both get the README's request through the clients of one language. A peer may
+// pairing compares weir with a peer. Both get the same request through the clients of one language. A peer may
 // run in several configurations, of which each row shows the best.
 type pairing struct {
 	name     string // begins each row
 	language language
 	charted  bool
+	isChat   bool // whether the request is the chat route instead of the README's
 
 	hasPrimary bool // whether the sides are the ring, the peer, and nodes with a primary
 	hasTwin    bool // whether the last side is the peer once more
@@ -114,7 +116,7 @@ func (c *comparison) compare(p pairing, sides []starter, steps ...step) error {
 		p.clients = append(p.clients, client)
 	}
 	for _, atOnce := range []int{ordinaryCallers, 64} { // Python has another client for each
-		hot := client.Run{Accounts: 1, Orgs: 1, AtOnce: atOnce, Requests: uint64(3 * search.Model.Limit)}
+		hot := client.Run{Accounts: 1, Orgs: 1, AtOnce: atOnce, Requests: uint64(3 * p.route().Model.Limit)}
 		if err := p.once("one hot account", hot); err != nil {
 			return err
 		}
@@ -128,17 +130,36 @@ func (c *comparison) compare(p pairing, sides []starter, steps ...step) error {
 		}
 	}
 	for _, a := range p.clients {
-		if err := awaitCounted(c.ctx, a.counted, a.charged, time.Second); err != nil {
+		if err := p.verifyCounts(a); err != nil {
 			c.report.Faults = append(c.report.Faults, fmt.Sprintf("%s: %v", a.name, err))
 		}
 	}
 	return nil
 }
 
+func (p *pairing) route() routes.Route {
+	if p.isChat {
+		return chat
+	}
+	return search
+}
+
+// verifyCounts returns an error unless the counts of a client's servers agree with its answers.
+func (p *pairing) verifyCounts(a *apiClient) error {
+	if !p.isChat {
+		return awaitCounted(p.ctx, a.counted, a.charged, time.Second)
+	}
+	counts, err := p.countChat(p.ctx, a)
+	if err != nil {
+		return err
+	}
+	return counts.check(a.answered, a.charged)
+}
+
 // once executes a run on each side.
 func (p *pairing) once(what string, run client.Run) error {
 	for _, a := range p.clients {
-		if _, err := p.run(a.subject(what, search, run)); err != nil {
+		if _, err := p.run(a.subject(what, p.route(), run)); err != nil {
 			return err
 		}
 	}
@@ -152,7 +173,7 @@ func (p *pairing) runInTurn(schedule turns.Schedule, clients []*apiClient, what 
 	}
 	var subjects []subject
 	for _, a := range clients {
-		subjects = append(subjects, a.subject(what, search, run))
+		subjects = append(subjects, a.subject(what, p.route(), run))
 	}
 	return p.inTurn(schedule, subjects...)
 }
@@ -222,7 +243,7 @@ func (p *pairing) publish(m *measure, layout string, row report.Row) {
 
 func (p *pairing) profileSide(what string, weir *apiClient, run client.Run) error {
 	return p.profile(what, weir.servers, func() error {
-		s := weir.subject("profile", search, run)
+		s := weir.subject("profile", p.route(), run)
 		s.change = func(config *load.Config) { config.Duration = profileTime }
 		_, err := p.run(s)
 		return err

@@ -29,7 +29,10 @@ func speedRows(results string) string {
 	if !report.IsNoisy(results, "go") {
 		rows += row("99th percentile", "Go, "+returningTail.name, inMilliseconds)
 	}
-	return rows + row("median, with round trips of 5 ms", "README's request, returning callers: p50 (µs)", inMilliseconds)
+	return rows + row("median, with round trips of 5 ms", "README's request, returning callers: p50 (µs)", inMilliseconds) +
+		row("**the chat route:** decisions a second, from the Go client", chatRows+"Go, "+throughput64.name, report.Figure) +
+		row("in single calls", chatRows+"single calls, "+single64.name, report.Figure) +
+		row("median latency", chatRows+"Go, "+returningLatency.name, inMilliseconds)
 }
 
 // figures are the formatted figures of the sides of one comparison.

@@ -49,6 +49,12 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 			row("Go, 900 decisions/s: p99 (µs)", 1471, 776),
 			row("README's request, returning callers: p50 (µs)", 10_969, 5526),
 			row("primary: README's request, returning callers: p50 (µs)", 5538, 5526),
+			row("chat route, Go, 64 concurrent: decisions/s", 41_000, 15_000),
+			row("primary: chat route, Go, 64 concurrent: decisions/s", 52_000, 15_000),
+			row("chat route, single calls, 64 connections: decisions/s", 13_000, 14_000),
+			row("primary: chat route, single calls, 64 connections: decisions/s", 17_000, 14_000),
+			row("chat route, Go, 900 decisions/s: p50 (µs)", 310, 350),
+			row("primary: chat route, Go, 900 decisions/s: p50 (µs)", 290, 350),
 			row("INCREX, 64 concurrent: decisions/s", 1000, 2000),
 			row("primary: INCREX, 64 concurrent: decisions/s", 3000, 2000),
 		},
@@ -74,6 +80,9 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 | **latency,** median | 0.40 ms | 0.088 ms | 0.30 ms |
 | 99th percentile | 1.5 ms | not measured | 0.78 ms |
 | median, with round trips of 5 ms | 11 ms | 5.5 ms | 5.5 ms |
+| **the chat route:** decisions a second, from the Go client | 41,000 | 52,000 | 15,000 |
+| in single calls | 13,000 | 17,000 | 14,000 |
+| median latency | 0.31 ms | 0.29 ms | 0.35 ms |
 | **one of three servers is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
 | requests without an answer | 0 | 1 | 16 |
 | requests allowed, but lost from the count | 2 | 12 | 0 |

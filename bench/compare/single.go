@@ -7,11 +7,15 @@ import (
 	"weir/bench/compare/internal/turns"
 )
 
-// singleCalls compares the README's request without batches and pipelines, as proxies send it.
+// singleCalls compares the README's request and the chat route without batches and pipelines, as proxies send them.
 func (c *comparison) singleCalls() error {
 	redis := askedBy(client.RedisSingle, c.redisWithReplica)
 	p := pairing{name: "single calls", language: golang}
-	return c.compareLayouts(p, client.WeirSingle, readmePolicy, redis, onConnections(64, single64), onConnections(600, single600))
+	err := c.compareLayouts(p, client.WeirSingle, readmePolicy, redis, onConnections(64, single64), onConnections(600, single600))
+	if err != nil {
+		return err
+	}
+	return c.compareChat(p, client.WeirSingle, redis, onConnections(64, single64))
 }
 
 func onConnections(n int, throughput *measure) step {

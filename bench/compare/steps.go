@@ -57,7 +57,7 @@ func (p *pairing) ordinary() (client.Run, error) {
 		if a.servers.isGubernator() {
 			warmup.AtOnce = connections // its client learns no owners, and a lone call waits for the timer of the peers' batches
 		}
-		if _, err := p.run(a.subject("warm-up", search, warmup)); err != nil {
+		if _, err := p.run(a.subject("warm-up", p.route(), warmup)); err != nil {
 			return run, err
 		}
 	}

@@ -18,6 +18,9 @@ const (
 	Team   = "GET /orgs/:org/projects" // of team.yaml; each account has its own address
 )
 
+// Chat is the chat route. Both of its buckets belong to the caller.
+const Chat = "GET /guilds/:guild_id/emojis"
+
 // Refunded is a route of kinds.yaml. The client refunds each of its requests, as the middleware does after a listed status.
 const Refunded = "GET /guilds/:guild_id/bans"
 
@@ -97,7 +100,16 @@ func newWeir(address string, access credentials.Set) (Ask, error) {
 	}, nil
 }
 
-var guild = map[string]string{"guild_id": "42"}
+const guildID = "42"
+
+var guild = map[string]string{"guild_id": guildID}
+
+// PeekChat returns the request that shows an account's counts for [Chat].
+func PeekChat(account uint64) weir.Request {
+	request := (&Run{Route: Chat}).request(account)
+	request.Action = weir.Peek
+	return request
+}
 
 // request returns an account's request. That for Search is what the middleware sends in front of an http.ServeMux.
 func (r *Run) request(account uint64) weir.Request {

@@ -44,8 +44,8 @@ func QuotaDigest() string { return fmt.Sprintf("%x", sha1.Sum([]byte(quotaScript
 
 // scripts asks Redis through rueidis.
 type scripts struct {
-	redis              rueidis.Client
-	gcra, month, quota *rueidis.Lua
+	redis       rueidis.Client
+	gcra, month *rueidis.Lua
 }
 
 func newRueidis(name, address string, access credentials.Set) (Ask, error) {
@@ -53,7 +53,7 @@ func newRueidis(name, address string, access credentials.Set) (Ask, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &scripts{redis, rueidis.NewLuaScript(gcraScript), rueidis.NewLuaScript(monthScript), rueidis.NewLuaScript(quotaScript)}
+	s := &scripts{redis, rueidis.NewLuaScript(gcraScript), rueidis.NewLuaScript(monthScript)}
 	switch name {
 	case RedisIncrex:
 		return s.askIncrex, nil
@@ -66,10 +66,11 @@ func newRueidis(name, address string, access credentials.Set) (Ask, error) {
 }
 
 func (s *scripts) ask(ctx context.Context, run *Run, account uint64) (bool, error) {
-	if run.Route != Search {
+	if run.Route != Search && run.Route != Chat {
 		return s.takeUser(ctx, run, account)
 	}
-	return s.takeBoth(ctx, run, Users+NameOf(account), Counters+run.OrgOf(account))
+	first, second := run.call().keys(run, account)
+	return s.takeBoth(ctx, run, first, second)
 }
 
 func (s *scripts) askTagged(ctx context.Context, run *Run, account uint64) (bool, error) {
@@ -110,9 +111,9 @@ func (s *scripts) takeUser(ctx context.Context, run *Run, account uint64) (bool,
 	return isAllowed(s.gcra.Exec(ctx, s.redis, keys, []string{decimal(run.Every), decimal(run.Limit)}))
 }
 
-func (s *scripts) takeBoth(ctx context.Context, run *Run, user, month string) (bool, error) {
-	limits := []string{decimal(run.Every), decimal(run.Limit), decimal(run.Quota), decimal(run.MonthEnds)}
-	return isAllowed(s.quota.Exec(ctx, s.redis, []string{user, month}, limits))
+func (s *scripts) takeBoth(ctx context.Context, run *Run, first, second string) (bool, error) {
+	call := run.call()
+	return isAllowed(call.lua.Exec(ctx, s.redis, []string{first, second}, call.limits(run)))
 }
 
 func decimal(n int64) string { return strconv.FormatInt(n, 10) }

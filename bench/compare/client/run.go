@@ -24,6 +24,10 @@ type Run struct {
 	Quota     int64 `json:"quota"`      // of each organisation in a month
 	MonthEnds int64 `json:"month_ends"` // Unix time
 
+	// The global bucket of [Chat], as Limit and Every.
+	GlobalLimit int64 `json:"global_limit"`
+	GlobalEvery int64 `json:"global_every"`
+
 	// Accounts and organisations are ranges of numbers. The accounts are dealt to the organisations in turn.
 	First    uint64 `json:"first"`
 	Accounts uint64 `json:"accounts"` // 0: each request has a new one

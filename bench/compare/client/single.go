@@ -14,7 +14,7 @@ import (
 )
 
 // The clients that give each caller its own connection, and neither batch nor pipeline. Both fill in a
-// template, write it with one system call, and read only the verdict of the answer. They send [Search].
+// template, write it with one system call, and read only the verdict of the answer. They send [Search] or [Chat].
 const (
 	WeirSingle  = "weir-single"
 	RedisSingle = "redis-single"
@@ -51,18 +51,24 @@ func separatelyAtNodes(hosts []string) Callers {
 }
 
 func connectWeir(target load.Target) Ask {
-	const template = `{"route":"` + Search + `","params":{"org":"%s"},"caller":{"account":"%s","ip":"203.0.113.7"}}`
+	const search = `{"route":"` + Search + `","params":{"org":"%s"},"caller":{"account":"%s","ip":"203.0.113.7"}}`
+	const chat = `{"route":"` + Chat + `","params":{"guild_id":"` + guildID + `"},` +
+		`"caller":{"account":"%s","credential":"session","ip":"203.0.113.7"}}`
 	connection := target.Connect()
 	var body []byte
 	return func(_ context.Context, run *Run, account uint64) (bool, error) {
-		body = fmt.Appendf(body[:0], template, run.OrgOf(account), NameOf(account))
+		if run.Route == Chat {
+			body = fmt.Appendf(body[:0], chat, NameOf(account))
+		} else {
+			body = fmt.Appendf(body[:0], search, run.OrgOf(account), NameOf(account))
+		}
 		answer, err := connection.Post("/v1/decide", body)
 		switch {
 		case err != nil:
 			return false, err
 		case bytes.Contains(answer, []byte(`"degraded":true`)):
 			return false, errors.New("the decision is degraded")
-		case !bytes.Contains(answer, []byte(`"X-RateLimit-Remaining"`)):
+		case run.Route == Search && !bytes.Contains(answer, []byte(`"X-RateLimit-Remaining"`)):
 			return false, errors.New("the decision has no headers")
 		}
 		return bytes.HasPrefix(answer, []byte(`{"allowed":true`)), nil
@@ -71,7 +77,7 @@ func connectWeir(target load.Target) Ask {
 
 const redisTimeout = 10 * time.Second // as that of a [load.Connection]
 
-// redisConnection runs quota.lua. It dials when it has to, so it is usable after an error.
+// redisConnection runs the script of one route, which its first call loads. It dials when it has to, so it is usable after an error.
 type redisConnection struct {
 	host    string
 	conn    net.Conn // nil: to be dialled
@@ -80,12 +86,6 @@ type redisConnection struct {
 	limits  string // the last arguments of that run's commands
 	command []byte
 }
-
-// The beginnings of a command. A connection's first call loads the script.
-var (
-	withScript = "*9\r\n" + bulk("EVAL", quotaScript, "2")
-	withDigest = "*9\r\n" + bulk("EVALSHA", QuotaDigest(), "2")
-)
 
 // bulk encodes arguments in Redis's protocol.
 func bulk(arguments ...string) (text string) {
@@ -98,7 +98,8 @@ func bulk(arguments ...string) (text string) {
 func connectRedis(host string) Ask { return (&redisConnection{host: host}).ask }
 
 func (c *redisConnection) ask(_ context.Context, run *Run, account uint64) (bool, error) {
-	head := withDigest
+	call := run.call()
+	head := call.withDigest
 	if c.conn == nil {
 		conn, err := net.DialTimeout("tcp", c.host, redisTimeout)
 		if err != nil {
@@ -106,15 +107,14 @@ func (c *redisConnection) ask(_ context.Context, run *Run, account uint64) (bool
 		}
 		c.conn = conn
 		c.reader = bufio.NewReader(conn)
-		head = withScript
+		head = call.withScript
 	}
 	if c.run != run {
 		c.run = run
-		c.limits = bulk(decimal(run.Every), decimal(run.Limit), decimal(run.Quota), decimal(run.MonthEnds))
+		c.limits = bulk(call.limits(run)...)
 	}
-	user := Users + NameOf(account)
-	month := Counters + run.OrgOf(account)
-	c.command = fmt.Appendf(c.command[:0], "%s$%d\r\n%s\r\n$%d\r\n%s\r\n%s", head, len(user), user, len(month), month, c.limits)
+	first, second := call.keys(run, account)
+	c.command = fmt.Appendf(c.command[:0], "%s$%d\r\n%s\r\n$%d\r\n%s\r\n%s", head, len(first), first, len(second), second, c.limits)
 	allowed, err := c.exchange()
 	if err != nil {
 		c.conn.Close()
@@ -133,7 +133,7 @@ func (c *redisConnection) exchange() (bool, error) {
 	return readVerdict(c.reader)
 }
 
-// readVerdict reads an answer of quota.lua: six numbers, of which the first is the verdict.
+// readVerdict reads the answer to a [call]: six numbers, of which the first is the verdict.
 func readVerdict(r *bufio.Reader) (allowed bool, _ error) {
 	head, err := r.ReadSlice('\n')
 	if err != nil {
