@@ -102,7 +102,8 @@ func (f *loadFlags) fixedRequest(target load.Target) (*fixedRequest, error) {
 	if f.Callers == "address" && f.Fixed.First+f.Fixed.Keys > load.Subnets {
 		return nil, fmt.Errorf("with --callers address, --first plus --keys must be at most %d", load.Subnets)
 	}
-	format := load.Decide(fmt.Sprintf(`{"route":%q,"params":{"guild_id":"%s1"},"caller":{%s}}`, r.Name, capacity.Prefix, fixedCallers[f.Callers]))
+	who := fixedCallers[f.Callers]
+	format := load.Decide(fmt.Sprintf(`{"route":%q,"params":{"guild_id":"%s1"},"caller":{%s}}`, r.Name, capacity.Prefix, who))
 	own, _, err := file.Parse("bench/policy.yaml", []byte(policyText))
 	if err != nil {
 		return nil, err

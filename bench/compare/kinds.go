@@ -47,8 +47,8 @@ func (c *comparison) kinds() error {
 	ofTeam := load.Decide(`{"route":"` + team.Name + `","params":{"org":"` + load.Placeholder + `"},` +
 		`"caller":{"account":"` + load.Placeholder + `","credential":"session","ip":"2001:` + load.GroupedPlaceholder + `::1"}}`)
 	all, err := c.inTurn(c.usual, through(0, routes.Open), through(0, period), through(0, slots), through(1, team),
-		overHTTP(clusters[0], plain, 1, verified(routes.Open)), overHTTP(clusters[1], ofTeam, 1, verified(team)), through(0, fixed), through(0, rolling),
-		through(0, refunded))
+		overHTTP(clusters[0], plain, 1, verified(routes.Open)), overHTTP(clusters[1], ofTeam, 1, verified(team)),
+		through(0, fixed), through(0, rolling), through(0, refunded))
 	if err != nil {
 		return err
 	}

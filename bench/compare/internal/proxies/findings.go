@@ -30,7 +30,8 @@ func Findings(results []*Result) (text string) {
 			failed += r.Bystander.failed()
 			sent += r.Bystander.Sent
 		}
-		return fmt.Sprintf("The proxies were set to fail closed, and failed %s of %s requests. %s", count(failed), count(sent), slowest(some))
+		return fmt.Sprintf("The proxies were set to fail closed, and failed %s of %s requests. %s",
+			count(failed), count(sent), slowest(some))
 	})
 	return text
 }
