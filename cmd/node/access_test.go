@@ -52,7 +52,7 @@ func TestCommandsReportUnusableAnswersInOneLine(t *testing.T) {
 			{"https" + strings.TrimPrefix(web.URL, "http"), "https" + strings.TrimPrefix(web.URL, "http") + ": the node does not use TLS; ask " + web.URL},
 			{web.URL + "/page", web.URL + "/page: this is not " + command.not},
 			{web.URL + "/else", web.URL + "/else: this is not " + command.not},
-			{web.URL + "/other", web.URL + "/other: HTTP 404: this is the other port of the node, or an earlier version"},
+			{web.URL + "/other", web.URL + "/other: HTTP 404: this is the other port of the node, an earlier version, or weir proxy --nodes"},
 			{web.URL + "/red", web.URL + "/red: HTTP 302"},
 			{web.URL + "/rude/", web.URL + `/rude/: HTTP 418: \u001b]0;title\u0007 \u202egnp\u009b`},
 			{"localhost", `"localhost" is neither a URL nor host:port`},

@@ -144,3 +144,18 @@ routes:
 	same(t, "charge", c.firstLine(advised+"charge"), "0 org=acme: charged 50; 51 of 1,000 used in monthly")
 	same(t, "refund", c.firstLine(advised+"refund"), "0 org=acme: refunded 50; 1 of 1,000 used in monthly")
 }
+
+func TestDecideNamesTheFlagOfAMissingField(t *testing.T) {
+	t.Parallel()
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, `version: 1
+buckets:
+  org:     {limit: 9, window: 1h, key: [params.org]}
+  account: {limit: 9, window: 1h, key: [account]}
+  ip:      {limit: 9, window: 1h, key: [ip64]}
+  email:   {limit: 9, window: 1h, key: [email]}`), testclock.New())
+	for bucket, want := range map[string]string{"org": "--param org=VALUE", "account": "--account", "ip": "--ip", "email": "--email"} {
+		_, _, says := command("decide", "--action", "reset", "--bucket", bucket, "--http", c.Nodes[0].Self().HTTP)
+		_, flag, _ := strings.Cut(says, "; add ")
+		same(t, bucket, flag, want+"\n")
+	}
+}

@@ -72,7 +72,8 @@ BUCKET  ALLOWED  LIMIT  REMAINING  RETRY AFTER  RESET AFTER
 global  no          50          0        0.02s           1s
 `, "", decide("--route", "GET /experiments", "--account", "g1", "--ip", "192.0.2.1", "--locale", "pt-BR")...)
 
-	expect(t, exitFailed, "refused because the request had no usable address of the client\n\nHTTP/1.1 403 Forbidden\n\n"+`{"code":"FORBIDDEN","message":"You are not allowed to do that."}`+"\n", "",
+	expect(t, exitFailed, "refused because the request had no usable address of the client\n\nHTTP/1.1 403 Forbidden\n\n"+`{"code":"FORBIDDEN","message":"You are not allowed to do that."}`+"\n"+
+		"\nName the caller with --account or --ip, or a bucket that callers share with --bucket instead of a route\n", "",
 		decide("--route", "GET /experiments")...)
 	expect(t, exitOK, "allowed\n", "", decide("--route", "GET /dl/*", "--ip", "192.0.2.1")...)
 
@@ -90,7 +91,7 @@ X-RateLimit-Scope: user
 `, "", decide("--route", "GET /experiments", "--account", "b1", "--credential", "bot")...)
 
 	node := "weir: http://" + c.Nodes[0].Self().HTTP
-	expect(t, exitUsage, "", node+": HTTP 400: route: give a route, or buckets\n", decide()...)
+	expect(t, exitUsage, "", node+": HTTP 400: route: give a route, or buckets; add --route, --path or --bucket\n", decide()...)
 	expect(t, exitUsage, "", node+": HTTP 400: params.guild_id: an empty value\n", decide("--route", "GET /guilds/:guild_id/emojis", "--param", "guild_id=")...)
 }
 

@@ -30,5 +30,5 @@ Exit status: 0 if the node is ready, else 2.`
 func (r *Ready) Run() error {
 	r.TokenFile = "" // everyone may ask
 	_, err := r.send(cmp.Or(r.Admin, r.HTTP), "/readyz", nil)
-	return err
+	return suggestProxy(err, r.HTTP, r.Admin)
 }

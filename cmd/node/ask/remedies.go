@@ -1,0 +1,39 @@
+package ask
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+const defaultAPI = "127.0.0.1:8080"
+
+// suggestProxy adds a remedy if nothing listens at the default address of the API. The node of a proxy has only an admin port.
+func suggestProxy(err error, api, admin string) error {
+	if errors.Is(err, errRefused) && api == defaultAPI && admin == "" {
+		return fmt.Errorf("%w; to ask weir proxy --policy, add --admin 127.0.0.1:8081", err)
+	}
+	return err
+}
+
+// suggestFlag adds the flag for a field that the node misses in a request.
+func (d *Decide) suggestFlag(err error) error {
+	p, ok := errors.AsType[*problem](err)
+	if !ok {
+		return err
+	}
+	if p.Field == "route" && d.Route == "" && d.Path == "" && len(d.Bucket) == 0 {
+		return fmt.Errorf("%w; add --route, --path or --bucket", err)
+	}
+	if !strings.HasSuffix(p.Detail, " needs "+p.Field) {
+		return err
+	}
+	if name, isParam := strings.CutPrefix(p.Field, "params."); isParam {
+		return fmt.Errorf("%w; add --param %s=VALUE", err, printable(name))
+	}
+	switch p.Field {
+	case "caller.account", "caller.application", "caller.ip", "email":
+		return fmt.Errorf("%w; add --%s", err, strings.TrimPrefix(p.Field, "caller."))
+	}
+	return err
+}
