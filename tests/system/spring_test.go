@@ -52,6 +52,7 @@ func TestSpringBoot(t *testing.T) {
 		"weir.nodes=weir:8080":                      "weir.nodes has weir:8080",
 		"weir.when-away=":                           "set weir.when-away",
 		"weir.timeout=0":                            "weir.timeout must be",
+		"weir.login-paths=":                         "weir.login-paths is empty",
 		"weir.login-paths=signin":                   "weir.login-paths has signin",
 		"weir.login-path=/signin":                   "[weir.login-path] were left unbound",
 	}

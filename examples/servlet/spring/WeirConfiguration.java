@@ -50,6 +50,7 @@ public class WeirConfiguration {
       }
       Assert.isTrue(timeout.toMillis() > 0, "weir.timeout must be at least 1ms");
       Assert.notNull(whenAway, "set weir.when-away to open or closed");
+      Assert.notEmpty(loginPaths, "weir.login-paths is empty; list the paths of your logins, or leave it out for /login");
       for (String path : loginPaths) {
         Assert.isTrue(path.startsWith("/"), "weir.login-paths has " + path + "; write a path, such as /login");
       }
@@ -106,7 +107,9 @@ public class WeirConfiguration {
    * The login's path may be listed with or without the context path and the servlet's path.
    */
   private boolean isLogin(HttpServletRequest request) {
-    RequestPath path = ServletRequestPathUtils.parse(request);
+    var cached = (RequestPath) request.getAttribute(ServletRequestPathUtils.PATH_ATTRIBUTE);
+    RequestPath path = ServletRequestPathUtils.parseAndCache(request); // early versions of Spring 6 have no parse
+    ServletRequestPathUtils.setParsedRequestPath(cached, request);
     PathContainer withinContext = path.subPath(path.contextPath().elements().size());
     PathContainer withinServlet = path.pathWithinApplication();
     return logins.stream().anyMatch(login -> login.matches(path) || login.matches(withinContext) || login.matches(withinServlet));
