@@ -54,7 +54,7 @@ func TestBenchAsksAtATerminal(t *testing.T) {
 	}
 	dir := benchWithoutNpm(t)
 	const asks = benchNames + "Install them with apt-get? [y/N] "
-	const declined = "1 " + asks + "Nothing was installed. --only chooses parts, which may need fewer."
+	const declined = "1 " + asks + "Nothing was installed. With --only or --redis, a run may need fewer packages."
 	for answer, want := range map[string]string{"y": "7 " + asks + benchInstalls, "n": declined, "": declined} {
 		atTerminal := "USER_ID=0 SHELL=bin/bash " + script + " --echo never -qec '" + benchCommand + "' /dev/null <<<'" + answer + "'"
 		same(t, "the answer "+answer, strings.ReplaceAll(runScript(dir, onOneLine(atTerminal)), "\r", ""), want)

@@ -40,10 +40,13 @@ func (s *setup) add(p *process.Process, err error) error {
 	return p.AwaitReady(startTimeout)
 }
 
+// configRoot is the folder in which both sides find envoy/config.
+const configRoot = "bench/compare"
+
 func (s *setup) startWeir(nodes int) error {
 	for i := 1; i <= nodes; i++ {
 		at := process.Addresses{HTTP: s.address(i, 8080), Admin: s.address(i, 8081), Gossip: s.address(i, 7946), RPC: s.address(i, 7947)}
-		flags := []string{"--envoy", s.address(i, 8082), "--envoy-config", "bench/compare/envoy/config"}
+		flags := []string{"--envoy", s.address(i, 8082), "--envoy-config", configRoot + "/envoy/config"}
 		if i > 1 {
 			flags = append(flags, "--join", s.address(1, 7946))
 		}
@@ -62,7 +65,7 @@ func (s *setup) startOriginal(instances int) error {
 		host := fmt.Sprint(s.network, i)
 		err = s.add(process.Start("the original", "Listening for gRPC", "env",
 			"HOST="+host, "DEBUG_HOST="+host, "GRPC_HOST="+host, "GRPC_PORT=8082", "USE_STATSD=false", "DISABLE_STATS=true",
-			"RUNTIME_ROOT=bench", "RUNTIME_SUBDIRECTORY=envoy", "RUNTIME_WATCH_ROOT=false",
+			"RUNTIME_ROOT="+configRoot, "RUNTIME_SUBDIRECTORY=envoy", "RUNTIME_WATCH_ROOT=false",
 			"REDIS_SOCKET_TYPE=tcp", "REDIS_URL="+s.address(1, 6379), "bin/service_cmd"))
 	}
 	return err
