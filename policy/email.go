@@ -14,9 +14,12 @@ import (
 const maxEmail = 1024
 
 // hashEmail returns the hash of an e-mail address, so that nodes do not store addresses.
-// It hashes other text alike, but the second result is then false.
+// It also hashes other text that is not blank, but the second result is then false.
 func hashEmail(text string) (key [sha256.Size]byte, isAddress bool) {
 	text = strings.TrimSpace(text)
+	if text == "" { // as in most requests for a bucket with keyed_by
+		return key, false
+	}
 	at := strings.LastIndexByte(text, '@')
 	return sha256.Sum256([]byte(normalizeEmail(text))), at > 0 && at < len(text)-1
 }
