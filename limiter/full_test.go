@@ -58,7 +58,8 @@ type floodedNodes struct {
 // onSmallNodes runs a test on one node, and on three with replicas.
 func onSmallNodes(t *testing.T, onFull, kind string, test func(*testing.T, *floodedNodes)) {
 	const domain = "domain: shop\ndescriptors: [{key: k, rate_limit: {unit: day, requests_per_unit: 5}}]\n"
-	rules, _, err := file.ParseDomains(limitertest.Parse(t, fmt.Sprintf(logins, onFull, kind)), map[string][]byte{"shop.yaml": []byte(domain)})
+	base := limitertest.Parse(t, fmt.Sprintf(logins, onFull, kind))
+	rules, _, err := file.ParseDomains(base, map[string][]byte{"shop.yaml": []byte(domain)})
 	same(t, "error", err, nil)
 	for _, names := range [][]string{{"a"}, {"a", "b", "c"}} {
 		t.Run(fmt.Sprint(onFull, ", ", kind, ", ", names), func(t *testing.T) {
@@ -187,6 +188,17 @@ func TestTakeOfCostZeroWithPenaltyFollowsOnFull(t *testing.T) {
 			same(t, "guesses", guess(n.login, n.chargeWrongPassword), want)
 		})
 	}
+}
+
+func TestFullNodeRefusesNoCostOfZeroInShadowMode(t *testing.T) {
+	onSmallNodes(t, "refuse", "window: 2h, enforce: false", func(t *testing.T, n *floodedNodes) {
+		n.flood(45)
+		same(t, "no capacity for the penalty", guess(n.login, n.chargeWrongPassword), "50 allowed")
+	})
+	onSmallNodes(t, "refuse", "window: 2h, enforce: false", func(t *testing.T, n *floodedNodes) {
+		n.flood(50)
+		same(t, "no capacity for the count", guess(n.login, n.chargeWrongPassword), "50 allowed degraded")
+	})
 }
 
 func TestKeyWithoutCapacityForItsPenaltyIsRefusedAtItsLimit(t *testing.T) {

@@ -85,7 +85,7 @@ func TestImpossibleStartEndsWithOneLine(t *testing.T) {
 		{"busy gossip port", ports("--gossip", busy.Addr().String()), "--gossip: " + busy.Addr().String() + " is in use by another process"},
 		{"foreign address", ports("--http", "192.0.2.1:0"), "--http: 192.0.2.1:0 is not an address of this machine"},
 		{"foreign gossip address", ports("--gossip", "192.0.2.1:0", "--insecure"), "--gossip: 192.0.2.1:0 is not an address of this machine"},
-		{"unspecified without advertise", []string{"--http", "0.0.0.0:0"}, "--advertise"},
+		{"unspecified without advertise", []string{"--http", "0.0.0.0:0"}, "a single node may use --advertise localhost"},
 		{"gossip beyond loopback", []string{"--gossip", "192.0.2.1:7946"}, "--gossip"},
 		{"rpc beyond loopback", []string{"--advertise", "192.0.2.1", "--rpc", "0.0.0.0:0"}, "--insecure"},
 		{"admin beyond loopback", []string{"--advertise", "192.0.2.1", "--admin", ":0"}, "--admin"},
