@@ -78,7 +78,7 @@ type diskNode struct{ c *Cluster }
 func (n diskNode) With(partition uint32, f func(*holder.Partition)) {
 	p := &n.c.partitions[partition]
 	p.mu.Lock()
-	defer p.mu.Unlock()
+	defer p.unlock()
 	f(p.Partition)
 }
 

@@ -15,6 +15,6 @@ func (c *Cluster) Prolong(from, to time.Time) {
 		p.mu.Lock()
 		p.Prolong(first, until, c.clock())
 		p.tickSoon()
-		p.mu.Unlock()
+		p.unlock()
 	}
 }

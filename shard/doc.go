@@ -68,7 +68,8 @@
 //     rebuild has copied it, the copy is too low, the compare-and-swap to moved fails, and
 //     the higher word is copied. Refund and Set can lower a word. They hold the mutex, so
 //     they never run between the two steps.
-//   - Every dropped word had expired, so it meant the same as no word.
+//   - Every dropped word had expired, so it meant the same as no word. A concurrent call never
+//     decides at an earlier instant, see [Table.Advance].
 //
 // With the build tag invariants the code checks these claims while it runs. The tests
 // compare the table with a map behind a mutex, under random operations and with

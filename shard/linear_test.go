@@ -3,6 +3,8 @@ package shard_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -14,46 +16,77 @@ import (
 	"weir/shard"
 )
 
+// step is by how much the clock of a history moves at a time: a third of a unit.
+const step = int64(time.Hour / 8 / 3)
+
 // operation is one call of a table.
 type operation struct {
-	name string
-	cost int64
-	word leaky.Word // for merge and set
+	name     string
+	check    leaky.Check
+	word     leaky.Word // for merge and set
+	from, to int64      // the clock before and after the call
 }
 
-// model returns the sequential behaviour of one bucket. Its state is the word.
-func model(r leaky.Rule) porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return leaky.Word(0) },
-		Step: func(state, input, output any) (bool, any) {
-			word, op, res := state.(leaky.Word), input.(operation), output.(leaky.Result)
-			switch op.name {
-			case "take":
-				next, want := r.Take(word, t0, op.cost)
-				return res == want, next
-			case "peek":
-				return res == r.Peek(word, t0, op.cost), word
-			case "refund":
-				return true, r.Refund(word, t0, op.cost)
-			case "merge":
-				return true, leaky.Merge(word, op.word)
-			case "set":
-				return true, op.word
-			}
-			panic(op.name)
-		},
-		DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v: %+v", input, output) },
+// bucket is the state of the model.
+type bucket struct {
+	word    leaky.Word
+	written int64 // the instant of its last change, or 0 if it is empty
+}
+
+// at returns the word and the result of the operation at an instant.
+func (op operation) at(word leaky.Word, now int64) (leaky.Word, leaky.Result) {
+	r, cost := op.check.Rule, op.check.Cost
+	switch op.name {
+	case "take":
+		return r.Take(word, now, cost)
+	case "peek":
+		return word, r.Peek(word, now, cost)
+	case "refund":
+		word = r.Refund(word, now, cost)
+		return word, r.Balance(word, now)
+	case "merge":
+		return leaky.Merge(word, op.word), leaky.Result{}
 	}
+	return op.word, leaky.Result{}
 }
 
-// Goroutines use one bucket while another one makes the table grow and rebuild. The
+// model is the sequential behaviour of one bucket. A call may choose any instant between its start and its end, but a
+// decision none before the last change of the word.
+var model = porcupine.NondeterministicModel{
+	Init: func() []any { return []any{bucket{}} },
+	Step: func(state, input, output any) (possible []any) {
+		b, op := state.(bucket), input.(operation)
+		from := op.from
+		if op.name != "merge" && op.name != "set" {
+			from = max(from, b.written)
+		}
+		for now := from; now <= op.to; now += step {
+			switch word, res := op.at(b.word, now); {
+			case res != output:
+			case word == b.word:
+				possible = append(possible, b)
+			case word == 0:
+				possible = append(possible, bucket{})
+			default:
+				possible = append(possible, bucket{word, now})
+			}
+		}
+		return possible
+	},
+	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v: %+v", input, output) },
+}
+
+// Goroutines use one bucket while the clock moves, and another one makes the table grow and rebuild. The
 // results must be those of some sequential order.
 func TestHistoriesAreLinearizable(t *testing.T) {
 	const callers, calls, histories = 4, 25, 60
-	r := rule(t, 8, time.Hour)
-	interval := leaky.Word(time.Hour / 8)
+	// A word that changes and changes back is the same state, which the model could not tell. So refunds use units that
+	// are a nanosecond longer, and no two copies are the same.
+	taking, refunding := rule(t, 8, time.Hour), rule(t, 8, time.Hour+8)
 	for seed := range uint64(histories) {
 		table := shard.NewTable(shard.NewRoom(0))
+		var steps, order atomic.Int64
+		clock := func() int64 { return t0 + steps.Load()*step }
 		events := make([][]porcupine.Operation, callers)
 		stop := make(chan struct{})
 		var around, wg sync.WaitGroup
@@ -64,39 +97,37 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 					return
 				default:
 				}
-				table.Merge(key, leaky.Word(t0+1+int64(key%2)*second), t0)
+				now := table.Advance(clock(), clock)
+				table.Merge(key, leaky.Word(now+1+int64(key%2)*step), now)
 				if key%16 == 0 {
-					table.Rebuild(t0 + 1)
+					table.Rebuild(now)
+					runtime.Gosched()
 				}
 			}
 		})
-		var clock atomic.Int64
 		for caller := range callers {
 			wg.Go(func() {
 				random := rand.New(rand.NewPCG(seed, uint64(caller)))
 				for range calls {
+					steps.Add(random.Int64N(2))
+					called := order.Add(1)
 					op := operation{
-						name: []string{"take", "take", "take", "peek", "refund", "merge", "set"}[random.IntN(7)],
-						cost: random.Int64N(4),
-						word: leaky.Word(t0) + interval*leaky.Word(1+random.Int64N(8)),
+						name:  []string{"take", "take", "take", "peek", "refund", "merge", "set"}[random.IntN(7)],
+						check: leaky.Check{Fingerprint: 7, Rule: taking, Cost: random.Int64N(4)},
+						from:  clock(),
 					}
-					c := leaky.Check{Fingerprint: 7, Rule: r, Cost: op.cost}
-					var res leaky.Result
-					called := clock.Add(1)
-					switch op.name {
-					case "take":
-						res = table.Take(&c, t0)
-					case "peek":
-						res = table.Peek(&c, t0)
-					case "refund":
-						table.Refund(&c, t0)
-					case "merge":
-						table.Merge(7, op.word, t0)
-					case "set":
-						table.Set(7, op.word, t0)
+					op.word = leaky.Word(op.from + 3*step*(1+random.Int64N(8)) - called*int64(time.Microsecond))
+					if op.name == "refund" {
+						op.check.Rule = refunding
 					}
+					now := table.Advance(op.from, clock)
+					if random.IntN(2) == 0 {
+						runtime.Gosched() // so that others overtake it, even on one CPU
+					}
+					res := op.apply(table, now)
+					op.to = clock()
 					events[caller] = append(events[caller], porcupine.Operation{
-						ClientId: caller, Input: op, Output: res, Call: called, Return: clock.Add(1),
+						ClientId: caller, Input: op, Output: res, Call: called, Return: order.Add(1),
 					})
 				}
 			})
@@ -104,15 +135,24 @@ func TestHistoriesAreLinearizable(t *testing.T) {
 		wg.Wait()
 		close(stop)
 		around.Wait()
-		var history []porcupine.Operation
-		for _, e := range events {
-			history = append(history, e...)
-		}
-		switch porcupine.CheckOperationsTimeout(model(r), history, 30*time.Second) {
-		case porcupine.Illegal:
+		if history := slices.Concat(events...); !porcupine.CheckOperations(model.ToModel(), history) {
 			t.Fatalf("history %d has no sequential order: %v", seed, history)
-		case porcupine.Unknown:
-			t.Fatalf("history %d could not be checked in time", seed)
 		}
 	}
+}
+
+func (op operation) apply(table *shard.Table, now int64) leaky.Result {
+	switch op.name {
+	case "take":
+		return table.Take(&op.check, now)
+	case "peek":
+		return table.Peek(&op.check, now)
+	case "refund":
+		return table.Refund(&op.check, now)
+	case "merge":
+		table.Merge(7, op.word, now)
+	case "set":
+		table.Set(7, op.word, now)
+	}
+	return leaky.Result{}
 }
