@@ -179,7 +179,7 @@ func TestLateHandshakesOfANewClusterLoseNothing(t *testing.T) {
 // Customers begin to ask at each moment while the others find n3 slow, and before n3 knows that.
 func TestOnlyDegradedAnswersExceedAQuotaWhileANodeBecomesSlow(t *testing.T) {
 	effort.Long(t)
-	for _, trip := range []time.Duration{45 * time.Millisecond, 90 * time.Millisecond} {
+	for _, trip := range []time.Duration{45 * time.Millisecond, 90 * time.Millisecond, 110 * time.Millisecond} {
 		withSlowFleet(t, func(t *testing.T, f *slowFleet) {
 			f.launch(namesOf(3)...)
 			f.finish("the start")
@@ -194,7 +194,7 @@ func TestOnlyDegradedAnswersExceedAQuotaWhileANodeBecomesSlow(t *testing.T) {
 			}
 			asking.Wait()
 			n3 := f.process("n3")
-			same(t, "replicas have taken over", n3.Replication().Held < n3.View().Owned("n3"), true)
+			same(t, "replicas have taken over", n3.Replication().Held < n3.View().Owned("n3"), trip > forwardTimeout)
 		})
 	}
 }

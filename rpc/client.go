@@ -208,6 +208,9 @@ func (c *Client) open() (*link, *Error) {
 		return nil, c.error(CodeUnavailable, "no hello", err)
 	}
 	c.measured(sent, received, clock)
+	if heard := c.cfg.Heard; heard != nil { // a handshake takes two round trips, which would count as silence against the first calls
+		heard(c.peer)
+	}
 	l.capabilities = h.capabilities
 	c.primary.Store(new(h.primary))
 	c.zone.Store(new(h.zone))

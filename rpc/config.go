@@ -41,7 +41,7 @@ type Config struct {
 	// Replies wait for it, so it must return soon.
 	Behind func(peer string, by time.Duration)
 
-	// Heard is called for each reply of a peer, even if its call has ended. It must return soon.
+	// Heard is called for each handshake and each reply of a peer, even if its call has ended. It must return soon.
 	Heard func(peer Node)
 
 	// Patience returns how much longer to wait for a peer when the timeout of a call is over. It

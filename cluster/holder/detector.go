@@ -31,7 +31,7 @@ const (
 // whether this node itself was paused. It is safe for concurrent use. All times are readings of
 // one steady clock.
 //
-// A peer whose answers stay late counts as slow, see late.go. It is treated like a silent one
+// A peer whose answers stay late and miss the timeout counts as slow, see late.go. It is treated like a silent one
 // until it has done better for a second. If most peers seem slow, the node suspects itself: it
 // takes nothing over, and waits longer for answers.
 type Detector struct {
@@ -371,7 +371,7 @@ func (d *Detector) checkItself(now int64) bool {
 		alive++
 		last := c.lateness.last
 		justLate := last != 0 && now-last < int64(d.calm.Overdue)
-		if c.isSlow(now) || justLate {
+		if c.staysLate(now) || justLate {
 			slow++
 		}
 		if justLate || c.unanswered != 0 && now-c.unanswered >= int64(d.RelayTimeout()) {

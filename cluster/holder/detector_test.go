@@ -106,10 +106,19 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 		phases []phase
 	}{
 		{"all answer quickly", "BCD", []phase{{trips{"B": 10, "C": 10, "D": 10}, 2000, ""}}},
-		{"one answers in 40 ms, the relay timeout", "BCD", []phase{
+		{"one answers in 100 ms, the forward timeout", "BCD", []phase{
 			{trips{"B": 30, "C": 10, "D": 10}, 2000, ""},
-			{trips{"B": 40, "C": 10, "D": 10}, 2380, ""}, // the first late answer came at 2090
-			{trips{"B": 40, "C": 10, "D": 10}, 2390, "B"},
+			{trips{"B": 100, "C": 10, "D": 10}, 2440, ""}, // the first late answer came at 2150
+			{trips{"B": 100, "C": 10, "D": 10}, 2450, "B"},
+			{trips{"B": 40, "C": 10, "D": 10}, 5000, "B"}, // 40 ms are still late
+			{trips{"B": 30, "C": 10, "D": 10}, 6040, ""},
+			{trips{"B": 90, "C": 10, "D": 10}, 9000, ""},
+		}},
+		{"late answers within the timeout make no node slow", "BCD", []phase{
+			{trips{"B": 140, "C": 10, "D": 10}, 40, ""}, // the first heartbeat has waited for its connection
+			{trips{"B": 90, "C": 10, "D": 10}, 2000, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 2140, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 2150, "B"},
 		}},
 		{"one is silent from the start", "BCD", []phase{
 			{trips{"C": 10, "D": 10}, 140, ""},
@@ -119,15 +128,15 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 			{trips{"B": 10, "C": 10, "D": 10}, 2060, ""}, // the answer to the ping of 2050
 		}},
 		{"three late answers do not make a node slow", "BCD", []phase{
-			{trips{"B": 60, "C": 10, "D": 10}, 190, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 140, ""},
 			{trips{"B": 10, "C": 10, "D": 10}, 2000, ""},
 		}},
 		{"a slow node is trusted after a second of quick answers", "BCD", []phase{
-			{trips{"B": 60, "C": 10, "D": 10}, 350, ""},
-			{trips{"B": 60, "C": 10, "D": 10}, 360, "B"},
-			{trips{"B": 60, "C": 10, "D": 10}, 990, "B"}, // the last late answer is to the ping of 950
-			{trips{"B": 10, "C": 10, "D": 10}, 2000, "B"},
-			{trips{"B": 10, "C": 10, "D": 10}, 2010, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 390, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 400, "B"},
+			{trips{"B": 100, "C": 10, "D": 10}, 990, "B"}, // the last late answer is to the ping of 950
+			{trips{"B": 10, "C": 10, "D": 10}, 2040, "B"},
+			{trips{"B": 10, "C": 10, "D": 10}, 2050, ""},
 		}},
 		{"most seem slow: this node suspects itself", "BCD", []phase{
 			{trips{"B": 60, "C": 60, "D": 10}, 400, "?"},
@@ -135,10 +144,10 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 		}},
 		{"late answers do not count if this node suspected itself", "BCD", []phase{
 			{trips{"B": 60, "C": 60, "D": 10}, 400, "?"},
-			{trips{"B": 60, "C": 10, "D": 10}, 1450, "?"}, // the last late answer of C came at 460
-			{trips{"B": 60, "C": 10, "D": 10}, 1460, ""},
-			{trips{"B": 60, "C": 10, "D": 10}, 1800, ""},
-			{trips{"B": 60, "C": 10, "D": 10}, 1810, "B"},
+			{trips{"B": 100, "C": 10, "D": 10}, 1450, "?"}, // the last late answer of C came at 460
+			{trips{"B": 100, "C": 10, "D": 10}, 1460, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 1790, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 1800, "B"},
 		}},
 		{"most are silent: this node suspects itself and waits for 300 ms", "BCD", []phase{
 			{trips{"D": 10}, 30, ""},

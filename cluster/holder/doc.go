@@ -17,6 +17,7 @@
 //     there are never two backups.
 //  3. When the owner's own view agrees, the holder stops deciding, and sends the lease together with
 //     the last changes. Calls wait for this one round trip. The old holder becomes the backup.
+//     If calls overtake the grant for longer than the forward timeout, it takes the lease back.
 //  4. The new holder builds a backup where the view wants it, and then lets the others delete
 //     their copies.
 //
@@ -45,7 +46,8 @@
 //	verdict       threshold                                     consequence
 //	late          a heartbeat took 40 ms*                       none, unless most peers are late
 //	silent        no frame for 150 ms*                          its backup takes over if a survey suggests it
-//	slow          only late answers, at least 4, for 300 ms*    calls stop waiting for it; lasts a second
+//	slow          only late answers, at least 4, for 300 ms*;   calls stop waiting for it; lasts a second
+//	              then one that took 100 ms*
 //	deaf          no answer to a heartbeat for 700 ms           calls stop waiting for it
 //	unresponsive  silent or slow                                it gets no lease, unless the holder leaves
 //	circuit open  unresponsive, or its connection broke         calls go to its backup first

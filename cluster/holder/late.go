@@ -12,7 +12,8 @@ import (
 // a peer only if that is
 //
 //   - silent: no frame has arrived on any connection, and its heartbeat is overdue by the forward timeout;
-//   - slow: all its answers have been late for three forward timeouts, while this node and most others did well;
+//   - slow: all its answers have been late for three forward timeouts, while this node and most others did well, and
+//     then one has missed that timeout. A takeover from a living node loses units, which mere delay does not justify;
 //   - or deaf: it sends, but has answered no heartbeat for seven forward timeouts.
 //
 // Time in which this node did not run is held against no peer. While either node is overloaded, a peer may be silent
@@ -37,8 +38,9 @@ type lateness struct {
 	events    int   // in that series; answers that arrive together are one
 	last      int64 // when the latest arrived
 	trip      int64 // how long that one took
-	slowUntil int64
-	improved  bool // an answer has been quick since the peer was last found slow
+	lateUntil int64
+	improved  bool // an answer has been quick since the peer was last found to stay late
+	timedOut  bool // an answer has missed the forward timeout while the peer stayed late
 }
 
 // SetOverloaded says whether calls wait long for their turn at this node. Its next heartbeats tell the others.
@@ -73,22 +75,28 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	}
 	l.last, l.trip = now, trip
 	isProven := l.events >= slowEvents && now-l.since >= int64(d.limits(c).Slow)
-	isStill := c.isSlow(now) && !l.improved // a stall of this node does not make it quick
-	if isProven || isStill {
-		l.slowUntil = now + int64(slowFor)
-		l.improved = false
+	isStill := c.staysLate(now) && !l.improved // a stall of this node does not make it quick
+	if !isProven && !isStill {
+		return // even a timeout proves nothing yet: the first heartbeats also wait for their connection
 	}
+	wasSlow := c.staysLate(now) && l.timedOut
+	l.timedOut = wasSlow || trip >= int64(d.limits(c).Timeout)
+	l.lateUntil = now + int64(slowFor)
+	l.improved = false
 }
 
-func (c *contact) isSlow(now int64) bool { return now < c.lateness.slowUntil }
+// staysLate reports whether the peer has given a long series of late answers within the last second.
+func (c *contact) staysLate(now int64) bool { return now < c.lateness.lateUntil }
 
 // slow reports whether the peer is slow, and not this node. The caller must hold mu.
-func (d *Detector) slow(now int64, c *contact) bool { return !d.checkItself(now) && c.isSlow(now) }
+func (d *Detector) slow(now int64, c *contact) bool {
+	return !d.checkItself(now) && c.staysLate(now) && c.lateness.timedOut
+}
 
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
 func (d *Detector) pongFlags(now int64, c *contact) uint8 {
 	flags := uint8(flagPatient)
-	if c.isSlow(now) && d.slow(now, c) { // the first test is cheaper
+	if c.staysLate(now) && d.slow(now, c) { // the first test is cheaper
 		flags |= flagTooSlow
 	}
 	if !d.absence.ended {
@@ -140,7 +148,7 @@ func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
 		heard = heard && d.silence(now, c.activeAt) < d.calm.Silence
-		quick = quick && !c.isSlow(now)
+		quick = quick && !c.staysLate(now)
 	}
 	return heard, quick
 }
@@ -195,7 +203,7 @@ func (d *Detector) Lag(now int64) (longest time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, c := range d.contacts {
-		if c.alive && c.isSlow(now) {
+		if c.alive && c.staysLate(now) {
 			longest = max(longest, time.Duration(c.lateness.trip))
 		}
 	}

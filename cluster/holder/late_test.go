@@ -106,13 +106,13 @@ func TestOverloadOfEitherNodeDoublesTheSilence(t *testing.T) {
 }
 
 func TestOverloadedNodeStillFindsAVerySlowPeer(t *testing.T) {
-	for trip, want := range map[int64]string{70: "", 80: "B"} {
+	for trip, want := range map[int64]string{190: "", 200: "B"} {
 		b := calmHeartbeats()
 		b.p.SetOverloaded(true)
 		b.trip["B"] = trip
-		b.until(1720)
+		b.until(1840)
 		expect(t, "after 590 ms of late answers", b.unresponsive("B", "C"), "")
-		b.until(1730)
+		b.until(1850)
 		expect(t, "after 600 ms", b.unresponsive("B", "C"), want)
 	}
 }
@@ -163,7 +163,7 @@ func TestSilenceBeginsAtOneTimeForTakeoversCallsAndPings(t *testing.T) {
 // This node's ticks come 20 ms late, as on a busy machine.
 func TestSlowPeerStaysSlowWhileThisNodeStalls(t *testing.T) {
 	b := calmHeartbeats()
-	b.trip["B"] = 90
+	b.trip["B"] = 110
 	b.until(2010)
 	for range 30 {
 		b.now += 70

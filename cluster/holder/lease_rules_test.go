@@ -117,7 +117,7 @@ func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
 
 func TestOnlyALeavingHolderGrantsToASlowOwner(t *testing.T) {
 	a := holderA(t)
-	a.p.peers.contacts[id("B")].lateness.slowUntil = a.h.now + int64(slowFor)
+	a.p.peers.contacts[id("B")].lateness = lateness{lateUntil: a.h.now + int64(slowFor), timedOut: true}
 	a.sees("B", "A").ticks().sends("")
 	a.h.leave("A")
 	a.ticks().sends("offerLease to B")

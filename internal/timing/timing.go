@@ -35,7 +35,8 @@ type Limits struct {
 	Silence time.Duration // without a frame, after which a replica may take over
 	Call    time.Duration // without a frame, after which a call ends; Silence unless the forward timeout is below MinOverdue
 	Late    time.Duration // a round trip that takes this long is late
-	Slow    time.Duration // of late answers only, after which the peer is slow
+	Slow    time.Duration // of late answers only, after which one that takes Timeout makes the peer slow
+	Timeout time.Duration // of a forward
 
 	// Overload does not extend these.
 	MaxSilence time.Duration // replaces Silence at a node that suspects itself
@@ -59,6 +60,7 @@ func derive(forward, factor time.Duration) Limits {
 		Call:       factor * (Beat + forward),
 		Late:       factor * overdue * 2 / 5,
 		Slow:       factor * overdue * 3,
+		Timeout:    factor * forward,
 		MaxSilence: 3 * overdue,
 		Deaf:       7 * overdue,
 	}
