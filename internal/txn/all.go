@@ -188,7 +188,10 @@ func (t *Txn) supply(from int) (n int64, takes bool) {
 // It refunds only what a holder has reported as taken, and only once. If that holder dies first, its
 // backup may refund units of other callers. But the crash has then lost the take as well, so both together
 // stay within what any crash may lose. Units that a silent node may have taken, and those that this node
-// decided alone, stay spent. A bucket is never emptier after the refund than without the transaction.
+// decided alone, stay spent.
+//
+// A refund does not know whose units it returns. If a reset comes between the take and the refund, the refund erases
+// units that others have taken since, up to the transaction's own cost.
 func (e *Executor) undo(ctx context.Context, began time.Time) {
 	var losers []*Txn
 	for _, t := range e.open {
