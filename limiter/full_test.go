@@ -239,6 +239,20 @@ func TestExamineShowsRefusalButNoPenaltyThatFullNodeCouldNotStart(t *testing.T) 
 	})
 }
 
+func TestLookAtAKeyWithoutCapacityForItsPenaltyIsNoSignOfAFullNode(t *testing.T) {
+	onSmallNodes(t, "admit", countingKinds[0], func(t *testing.T, n *floodedNodes) {
+		n.flood(45)
+		for range 5 {
+			n.chargeWrongPassword()
+		}
+		before := n.refusals()
+		found, err := n.Next().Examine(t.Context(), limiter.Question{IP: guesser, Bucket: "bad_logins"})
+		same(t, "error", err, nil)
+		same(t, "wait", found.Limits[0].RetryAfter, 900)
+		same(t, "counted refusals", n.refusals(), before)
+	})
+}
+
 func TestCostOfZeroWithoutCapacityKeepsOtherRefunds(t *testing.T) {
 	onSmallNodes(t, "admit", countingKinds[0], func(t *testing.T, n *floodedNodes) {
 		n.flood(50)
