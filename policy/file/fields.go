@@ -124,7 +124,7 @@ const noNumber = -1
 var (
 	integerPattern   = regexp.MustCompile(`^(0|[1-9]\d*(_\d+)*)$`)
 	exponentPattern  = regexp.MustCompile(`^([1-9])(?:\.(\d+))?e\+(\d\d?)$`)
-	separatorPattern = regexp.MustCompile(`^\d+([,.'’\pZ]\d{2,3})*[,.'’\pZ]\d{3}$`)
+	separatorPattern = regexp.MustCompile(`^[1-9]\d*([,.'’\pZ]\d{2,3})*[,.'’\pZ]\d{3}$`)
 )
 
 // integer returns a number from least to most, or noNumber. It refuses 010 and 1,000, which have

@@ -160,3 +160,21 @@ func TestSpansThatCannotHoldAreErrors(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsAboutABurstAdviseKeepingIt(t *testing.T) {
+	const limit = `p:2: the limit of bucket "b" is `
+	for fields, want := range map[string]string{
+		"limit: 0.2, window: 1s, burst: 10": limit + "0.2; write a whole number for a longer window: limit: 12, window: 1m",
+		"limit: 0.001, window: 1s":          limit + "0.001; write a number from 0 to 4294967295, in plain digits",
+		"limit: .5, window: 1m":             limit + ".5; write a whole number for a longer window: limit: 30, window: 1h, burst: 1",
+		"limit: ten, window: 1s, burst: 10": limit + "ten; write a number from 0 to 4294967295, in plain digits",
+		"limit: 5, period: day, burst: 10": `p:2: the burst of bucket "b" belongs to buckets with a window; ` +
+			"write window instead of period, or leave it out",
+		"limit: 5, window: 1s, flags: {A: {limit: x, burst: 2}}": `p:2: the limit of flag "A" is x; ` +
+			"write a number from 0 to 4294967295, in plain digits",
+	} {
+		if _, _, err := file.Parse("p", []byte("version: 1\nbuckets: {b: {"+fields+"}}")); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", fields, err, want)
+		}
+	}
+}

@@ -3,6 +3,9 @@ package file
 import (
 	"cmp"
 	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -32,6 +35,9 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 		b.Wait = r.window(f["wait"])
 	}
 	rule := func(of *value) leaky.Rule {
+		if kind.Drains && r.refusesFraction(of, window, f["burst"]) {
+			return leaky.Rule{}
+		}
 		n := r.integer(of, 0, most)
 		if !kind.Drains || n == noNumber || window == 0 {
 			return r.newRule(of, leaky.Kind(kind.Number), n, window)
@@ -42,11 +48,13 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 		}
 		return rule
 	}
+	before := len(r.errors)
 	b.Rule = rule(limit)
+	isValid := limit != nil && window != 0 && len(r.errors) == before
 	flags := r.entries(f["flags"], "flag", "SOME_FLAG: 1200")
 	hasPace := f["burst"] != nil || slices.ContainsFunc(flags, func(e *value) bool { return e.kind == mapping })
 	paced := kind.Drains && hasPace
-	if paced {
+	if paced && isValid { // otherwise it would look like a ban, which has no burst
 		b.Pace, b.Rule = r.pace(b, policy.NewPace(b.Rule.Limit(), r.burst(f["burst"], b.Rule.Limit()), window), v)
 	}
 	for _, e := range flags {
@@ -77,14 +85,42 @@ func (r *reader) kind(f fields) *kinds.Traits {
 	}
 	kind, stray := kinds.Choose(given)
 	for field := range stray.Each() {
-		owner := "buckets without " + kind.Field.Noun()
-		if only := kinds.Owner(field); only != 0 && only != field {
-			owner = "buckets with " + only.Noun()
+		only, v := kinds.Owner(field), f[field.String()]
+		if only == 0 || only == field {
+			r.forbid(f, "buckets without "+kind.Field.Noun(), field.String())
+			continue
 		}
-		r.forbid(f, owner, field.String())
+		r.add(v.line, "%s belongs to buckets with %s; write %s instead of %s, or leave it out", v.name, only.Noun(), only, kind.Field)
 	}
 	return kind
 }
+
+// refusesFraction adds an error if a rate is a fraction, such as 0.2, that a longer window makes whole. It reports whether it did.
+func (r *reader) refusesFraction(limit *value, window time.Duration, burst *value) bool {
+	if limit == nil || !fractionPattern.MatchString(limit.text) {
+		return false
+	}
+	rate, _ := new(big.Rat).SetString(limit.text) // the pattern allows only numbers
+	if rate.IsInt() {
+		return false
+	}
+	keep := ""
+	if burst == nil { // or it would grow with the limit
+		keep = fmt.Sprintf(", burst: %d", new(big.Int).Quo(rate.Num(), rate.Denom()).Int64()+1)
+	}
+	window = cmp.Or(window, time.Second)
+	for _, longer := range []string{"1m", "1h", "1d"} {
+		length, _ := policy.ParseWindow(longer) // it is valid
+		if n := new(big.Rat).Mul(rate, big.NewRat(int64(length), int64(window))); n.IsInt() {
+			r.wrong(limit, fmt.Sprintf("a whole number for a longer window: limit: %s, window: %s%s", n.Num(), longer, keep))
+			return true
+		}
+	}
+	return false
+}
+
+// fractionPattern leaves out numbers such as 1.000, whose point may separate thousands.
+var fractionPattern = regexp.MustCompile(`^(0?\.\d{1,9}|\d{1,9}\.\d{1,2})$`)
 
 // flagPace reads a flag's limit, or a mapping that may also have its window and its burst.
 func (r *reader) flagPace(b *policy.Bucket, v *value) policy.Pace {
@@ -93,7 +129,11 @@ func (r *reader) flagPace(b *policy.Bucket, v *value) policy.Pace {
 		f = r.fields(v, "limit", "window", "burst")
 		limit = r.required(v, f, "limit", "60")
 	}
-	pace := b.Pace.With(max(r.integer(limit, 0, policy.MaxBucketLimit), 0))
+	n := r.integer(limit, 0, policy.MaxBucketLimit)
+	if n == noNumber {
+		return b.Pace
+	}
+	pace := b.Pace.With(n)
 	if f["window"] != nil {
 		pace.Window = r.window(f["window"])
 	}

@@ -131,7 +131,7 @@ var errorCases = []errorCase{
 	{"limits", "version: 1\nbuckets:\n  a: {limit: 1.5, window: 1s}\n  b: {limit: 1e3, window: 1s}\n  c: {limit: 0x10, window: 1s}\n  d: {limit: 0o7, window: 1s}\n" +
 		"  e: {limit: 1_000, window: 1s}\n  f: {limit: +5, window: 1s}\n  g: {limit: \"5\", window: 1s}\n  h: {limit: -5, window: 1s}\n  i: {limit: 010, window: 1s}\n" +
 		"  j: {limit: , window: 1s}\n  k: {limit: [5], window: 1s}\n  l: {limit: .inf, window: 1s}\n  m: {limit: 5 000, window: 1s}\n", []string{
-		`p.yaml:3: the limit of bucket "a" is 1.5; write a number from 0 to 4294967295, in plain digits`,
+		`p.yaml:3: the limit of bucket "a" is 1.5; write a whole number for a longer window: limit: 90, window: 1m, burst: 2`,
 		`p.yaml:4: the limit of bucket "b" is 1e3; write a number from 0 to 4294967295, in plain digits`,
 		`p.yaml:5: the limit of bucket "c" is 0x10; write a number from 0 to 4294967295, in plain digits`,
 		`p.yaml:6: the limit of bucket "d" is 0o7; write a number from 0 to 4294967295, in plain digits`,
