@@ -1,5 +1,6 @@
 # In the style of GitHub's REST API.
 version: 1
+mode: all # a request that a later bucket refuses spends nothing in core
 buckets:
   public:  {limit: 60, period: hour, key: [anonymous], status: 403}
   core:    {limit: 5000, period: hour, key: [account], optional: true, status: 403, flags: {ENTERPRISE: 15_000}}

@@ -41,6 +41,7 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 		noteOpenQuotas(stderr, f.File, p)
 		noteRefundedSuccesses(stderr, f.File, p)
 		noteLongPeriods(stderr, f.File, p)
+		noteOrder(stderr, f.File, p)
 	}
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
 	if f.RoundTrips && p != nil {
