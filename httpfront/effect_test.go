@@ -45,6 +45,7 @@ func TestPolicyPreviewAnswersWithoutLoading(t *testing.T) {
 	same(t, "answer", regexp.MustCompile(`"[0-9a-f]{16}"`).ReplaceAllString(strings.TrimSpace(r.Body), "H"),
 		`{"in_force":H,"effect":{"locked_out":0,"freed":0,"buckets":[{"bucket":"monthly","lower":0,"higher":1,"locked_out":0,"freed":0}],"changes":[],`+
 			`"unchecked":["user: the limit goes from 2 per 1s to 1 per 1s, and the bucket is not reported","monthly: the bucket is removed, so requests that name it get 400","month: it is new, and enforced; try it with enforce: false"],"incomplete":[],"warnings":[],`+
+			`"invalid":["monthly: the bucket is removed, so requests that name it get 400"],`+
 			`"inert":{"count":1,"first":[{"override":"override of org=acme","cause":"flags: no bucket with params.org in its key has the plan \"PRO\""}]},`+
 			`"anew":[{"bucket":"month","reason":"its name is new, and the counts of the removed \"monthly\" do not carry over"}]},"whole":true}`)
 	same(t, "the policy in force stays", n.limiter.Policy() == inForce, true)

@@ -33,7 +33,7 @@ func (p *AdminPort) changeOverrides(target string, request any, found answer) (l
 // describeEffect describes what a policy or a list of overrides would do.
 func describeEffect(e *preview.Effect) string {
 	var b strings.Builder
-	b.WriteString(headline(e) + "\n")
+	b.WriteString(describeInvalid(e.Invalid) + headline(e) + "\n")
 	if len(e.Buckets) > 0 {
 		t := &table{numbers: []bool{false, true, true, true, true}}
 		t.add("BUCKET", "LOWER", "HIGHER", "LOCKED OUT", "FREED")
@@ -58,6 +58,18 @@ func describeEffect(e *preview.Effect) string {
 }
 
 func number(n int) string { return english.Number(int64(n)) }
+
+// describeInvalid returns a paragraph with the edits that may make requests invalid, if there are any.
+func describeInvalid(edits []string) string {
+	if len(edits) == 0 {
+		return ""
+	}
+	text := "Requests may now be invalid, so that your API answers them with 500:\n"
+	for _, edit := range edits {
+		text += "  " + printable(edit) + "\n"
+	}
+	return text + "\n"
+}
 
 func headline(e *preview.Effect) string {
 	lockedOut := english.Plural(int64(e.LockedOut), "customer")
@@ -160,7 +172,7 @@ func describeCaveats(e *preview.Effect) string {
 			b.WriteString(prefix + printable(text) + "\n")
 		}
 	}
-	add("Not checked: ", e.Unchecked)
+	add("Not checked: ", slices.DeleteFunc(slices.Clone(e.Unchecked), func(edit string) bool { return slices.Contains(e.Invalid, edit) }))
 	add("Counts may be too low: ", e.Incomplete)
 	add("warning: ", e.Warnings)
 	return b.String()

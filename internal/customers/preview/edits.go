@@ -57,9 +57,10 @@ func (c *comparison) listBucketEdits() {
 	for _, b := range BucketsOf(c.world.policy) {
 		next := c.successor(b)
 		if next == nil {
-			c.leaveUnchecked(b.Name, "the bucket is removed, so requests that name it get 400")
+			c.invalidates(b.Name, "the bucket is removed, so requests that name it get 400")
 			continue
 		}
+		c.checkNamedKey(b, next)
 		if !c.keepsCounts(b) { // the effect says that it begins anew
 			continue
 		}
@@ -86,6 +87,20 @@ func (c *comparison) listBucketEdits() {
 	}
 }
 
+// checkNamedKey notes a new part in the key of a bucket that no route lists, so that requests name it.
+func (c *comparison) checkNamedKey(before, after *policy.Bucket) {
+	i := slices.IndexFunc(neededParts(after), func(part string) bool { return !slices.Contains(neededParts(before), part) })
+	if i < 0 || after.Shadow {
+		return
+	}
+	isListed := slices.ContainsFunc(RoutesOf(c.next.policy), func(r *policy.Route) bool {
+		return slices.ContainsFunc(r.Buckets, func(listed policy.RouteBucket) bool { return listed.Bucket == after })
+	})
+	if !isListed {
+		c.invalidates(after.Name, "requests that name it now need "+neededParts(after)[i])
+	}
+}
+
 // isNew reports whether the policy in force lacks a bucket of the next one.
 func (c *comparison) isNew(b *policy.Bucket) bool {
 	_, existed := c.world.policy.BucketOrGlobal(b.Name)
@@ -104,6 +119,7 @@ func (c *comparison) listRuleEdits() {
 			c.compareRule(before, r)
 		} else if hadOperation {
 			c.leaveUnchecked(r.Label, "the rule is new")
+			c.checkRuleKey(r)
 		}
 		delete(former, r.Label)
 	}
@@ -114,11 +130,47 @@ func (c *comparison) listRuleEdits() {
 	}
 }
 
+// checkRuleKey notes a field of a rule's key that no rule of its operation requires today.
+func (c *comparison) checkRuleKey(r *policy.OperationRule) {
+	operation, _ := c.world.policy.Operation(r.Operation)
+	var required []string
+	for _, other := range operation.Rules {
+		required = append(required, neededFields(other)...)
+	}
+	for _, field := range neededFields(r) {
+		if !slices.Contains(required, field) {
+			c.invalidates(r.Label, "its requests now need "+field)
+			return
+		}
+	}
+}
+
+// neededFields returns what a request of an operation must have, or else the rule makes it invalid.
+func neededFields(r *policy.OperationRule) (fields []string) {
+	if r.Optional {
+		return nil
+	}
+	for _, part := range r.Key {
+		switch part {
+		case policy.KeyParam:
+		case policy.KeyIP, policy.KeyIP64, policy.KeySubnet:
+			fields = append(fields, "subject.ip")
+		default:
+			fields = append(fields, "subject."+part.String())
+		}
+	}
+	for _, name := range r.KeyParams {
+		fields = append(fields, "params."+name)
+	}
+	return fields
+}
+
 func (c *comparison) compareRule(before, after *policy.OperationRule) {
 	was, is := c.world.limitOfRule(before), c.next.limitOfRule(after)
 	if is.isStricter(&was) {
 		c.leaveUnchecked(after.Label, describeTightening("", &was, &is)+", and operations are not reported")
 	}
+	c.checkRuleKey(after)
 	c.compareFields(after.Label, before, after, harmless{
 		"Rule":  true, // see above
 		"Index": true, "Notes": true, "Shape": true, "Code": true, "WaitUnit": true, "Scope": true, "Response": true,

@@ -21,8 +21,9 @@ type Effect struct {
 
 	// Of a policy.
 
-	Inert *Finding `json:"inert,omitzero"` // overrides that become inert
-	Anew  []Anew   `json:"anew,omitzero"`
+	Invalid []string `json:"invalid,omitzero"` // those of Unchecked that may make valid requests invalid
+	Inert   *Finding `json:"inert,omitzero"`   // overrides that become inert
+	Anew    []Anew   `json:"anew,omitzero"`
 
 	// Of overrides.
 

@@ -153,6 +153,12 @@ func (c *comparison) compareCalendars() {
 	}
 }
 
+// invalidates is leaveUnchecked for an edit after which requests may be invalid, so that the API fails them.
+func (c *comparison) invalidates(name, cause string) {
+	c.leaveUnchecked(name, cause)
+	c.effect.Invalid = appendNew(c.effect.Invalid, name+": "+cause)
+}
+
 func (c *comparison) leaveUnchecked(bucket, cause string) {
 	c.effect.Unchecked = appendNew(c.effect.Unchecked, bucket+": "+cause)
 }

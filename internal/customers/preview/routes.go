@@ -13,10 +13,14 @@ import (
 // customers use a route, so it evaluates none.
 func (c *comparison) listRouteEdits() {
 	for _, r := range RoutesOf(c.world.policy) {
-		if next, kept := c.next.policy.Route(r.Name); kept {
+		switch next, kept := c.next.policy.Route(r.Name); {
+		case kept:
 			c.compareRoute(r, next)
-		} else {
+		case c.next.policy.Fallback == nil:
+			c.invalidates(r.Name, "the route is removed")
+		default:
 			c.leaveUnchecked(r.Name, "the route is removed")
+			c.checkFallback(r)
 		}
 	}
 	for _, r := range RoutesOf(c.next.policy) {
@@ -25,6 +29,14 @@ func (c *comparison) listRouteEdits() {
 		if counts && !existed {
 			c.compareNewRoute(r)
 		}
+	}
+}
+
+// checkFallback notes what the requests of a removed route may lack for the buckets of "*".
+func (c *comparison) checkFallback(removed *policy.Route) {
+	fallen := policy.Route{Name: removed.Name} // its path supplies no params any more
+	for _, b := range certainBuckets(c.next.policy.Fallback) {
+		c.checkKey(removed, &fallen, b)
 	}
 }
 
@@ -45,14 +57,14 @@ func (c *comparison) compareBuckets(before, after *policy.Route) {
 			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
 		default:
 			c.compareCost(before, after, b.Name)
-			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow {
+			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow || !containsAll(neededParts(was), neededParts(b)) {
 				c.checkKey(before, after, b)
 			}
 		}
 	}
 	for _, listed := range before.Buckets {
 		if listed.Condition != "" && !lists(after, listed) {
-			c.leaveUnchecked(after.Name, "its condition "+listed.Condition+" is removed")
+			c.invalidates(after.Name, "its condition "+listed.Condition+" is removed")
 		}
 	}
 	if c.next.policy.Global == nil || c.world.policy.Global == nil {
@@ -127,7 +139,7 @@ func (c *comparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
 			warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", r.Name, part, b.Name)
 			c.effect.Warnings = appendNew(c.effect.Warnings, warning)
 		default:
-			c.leaveUnchecked(r.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", part, b.Name))
+			c.invalidates(r.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", part, b.Name))
 			return
 		}
 	}

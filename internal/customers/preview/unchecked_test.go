@@ -70,7 +70,7 @@ func TestPreviewListsEachEditThatIsNotKnownToBeHarmless(t *testing.T) {
 		{[]string{"credentials: [api_key]\n", ""}, "the policy: credentials changes"},
 		{[]string{"{exempt: [10.0.0.0/8]}", "{required: true}"}, "the policy: client_ip changes; the policy: client_ip.exempt changes"},
 		{[]string{"version: 1", "version: 1\nstrip_prefixes: [/x]\nmode: all"}, "the policy: strip_prefixes changes; the policy: mode changes"},
-		{[]string{"    address:", "    user: {kind: bucket, key: account, limit: 5, window: 15m}\n    address:"}, "log_in/user: the rule is new"},
+		{[]string{"    address:", "    user: {kind: bucket, key: account, limit: 5, window: 15m}\n    address:"}, "log_in/user: the rule is new; log_in/user: its requests now need subject.account"},
 		{[]string{"log_in:", "sign_in:"}, "log_in/address: the rule is removed"},
 	}
 	synctest.Test(t, func(t *testing.T) {
@@ -119,4 +119,25 @@ func TestPreviewNamesWhatRequestsNeedOnceShadowModeEnds(t *testing.T) {
 			same(t, key, fmt.Sprint(e.Warnings, e.Unchecked), want)
 		})
 	}
+}
+
+func TestPreviewNamesTheEditsThatMayMakeRequestsInvalid(t *testing.T) {
+	const named = "buckets:\n  named: {limit: 1, window: 1m}"
+	rules := strings.Replace(shop, "buckets:", named, 1)
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules), Names: []string{"a"}})
+		for _, edit := range []struct{ old, new, want string }{
+			{"[params.org], exempt", "[params.org, email], exempt", "POST /hooks: its requests now need email for hooks, unless that is optional"},
+			{"[params.org], exempt", "[params.org, email], optional: true, exempt", ""},
+			{"limit: 1, window: 1m", "limit: 1, window: 1m, key: [account]", "named: requests that name it now need caller.account"},
+			{named, "buckets:", "named: the bucket is removed, so requests that name it get 400"},
+			{"key: email", "key: phone", "log_in/address: its requests now need subject.phone"},
+			{"  \"*\": [spare]\n", "", "*: the route is removed"},
+			{"  GET /users: [spare]\n", "", ""},
+			{"limit: 5000", "limit: 1000", ""},
+		} {
+			e := s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, strings.Replace(rules, edit.old, edit.new, 1)))
+			same(t, edit.old+" to "+edit.new, strings.Join(e.Invalid, "; "), edit.want)
+		}
+	})
 }
