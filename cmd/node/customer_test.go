@@ -57,7 +57,8 @@ func TestWhyShowsWhereALimitComesFrom(t *testing.T) {
 	c := startReporting(t)
 	c.spend("acme", 5000, `,"billing_day":15`)
 	same(t, "spent without a refusal", c.run("why --param org=acme"), `1 org=acme is limited now: refused by bucket monthly, with 5,000 of 5,000 used, until 2026-01-15 00:00 UTC
-Not examined, apart from recent refusals: team and user
+Not examined: team and user
+user needs the account: add --account ID
 
 BUCKET    USED  LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
@@ -69,7 +70,8 @@ monthly  5,000  5,000  2026-01-15 00:00 UTC  policy
 	const lifted = " is not limited now. It was last refused at 00:00:00 UTC by bucket monthly (org=acme)"
 	same(t, "a member after an extra", c.firstLine("why --account ann"), "0 Account ann"+lifted)
 	same(t, "after an extra", c.run("why --param org=acme"), "0 org=acme"+lifted+`
-Not examined, apart from recent refusals: team and user
+Not examined: team and user
+user needs the account: add --account ID
 
 BUCKET    USED   LIMIT  ALL BACK BY           LIMIT FROM
 monthly  5,000  15,000  2026-01-15 00:00 UTC  5,000 from policy + 10,000 from override "launch" until 2026-01-04 00:00 UTC
@@ -93,7 +95,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS  BUCKET              ROUTE
 	c.run("override set --param org=plan --flag PRO")
 	c.run("override set --param org=set --name deal --limit monthly=9")
 	for org, want := range map[string]string{"flag": "plan PRO", "own": "request", "plan": "plan PRO, set by override", "set": `override "deal"`} {
-		_, source, _ := strings.Cut(strings.Split(c.run("why --param org="+org), "\n")[4], "UTC  ")
+		_, source, _ := strings.Cut(strings.Split(c.run("why --param org="+org), "\n")[5], "UTC  ")
 		same(t, org, source, want)
 	}
 	same(t, "unknown", c.run("why --param og=acme"), `2 weir: NODE: HTTP 400: params.og: no limit counts by params.og; use org or team`+"\n")
@@ -116,10 +118,11 @@ func TestWhyAppliesNewOverridesToRefusals(t *testing.T) {
 func TestWhySaysWhatItDoesNotKnow(t *testing.T) {
 	t.Parallel()
 	c := startReporting(t)
-	same(t, "unused", c.firstLine("why --param team=a"), "0 team=a is not limited now")
+	same(t, "unused", c.firstLine("why --param team=a"), "0 No limit of team=a refuses now, or has refused in the last ten minutes")
 	c.Decide(`{"buckets":["team"],"params":{"team":"a"},"action":"charge","cost":10}`)
 	same(t, "assumed", c.run("why --param team=a"), `1 team=a may be limited now: unless its requests bring a higher limit, they are refused by bucket team, with 10 of 10 used, until 2026-02-01 00:00 UTC
-Not examined, apart from recent refusals: monthly and user
+Not examined: monthly and user
+user needs the account: add --account ID
 
 BUCKET  USED  LIMIT  ALL BACK BY           LIMIT FROM
 team      10     10  2026-02-01 00:00 UTC  policy (assumed)

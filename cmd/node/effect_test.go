@@ -123,7 +123,7 @@ org=o3    monthly  5,000   5,000  6,000  freed
 	same(t, "an invalid file", c.preview("limit: 5000", "limt: 5000")[:56], `2 weir: NODE: HTTP 400: policy: FILE:3: bucket "monthly"`)
 	same(t, "a file for Envoy", c.preview(planRules, "domain: a\ndescriptors: []"),
 		"2 weir: NODE: HTTP 400: policy: this is a file for --envoy-config, whose customers weir cannot list; give a policy file\n")
-	same(t, "nothing has changed", c.firstLine("why --param org=o2"), "0 org=o2 is not limited now")
+	same(t, "nothing has changed", c.firstLine("why --param org=o2"), "0 No limit of org=o2 refuses now, or has refused in the last ten minutes")
 }
 
 func TestDryRunShowsTheEffectAndTheRows(t *testing.T) {
@@ -151,7 +151,7 @@ LINE  OVERRIDE              BEFORE    AFTER
    3  "top-up" of org=full  -         monthly +100, until 2026-02-01 00:00 UTC
    5  "plan" of org=late    -         no plan
 `)
-	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 org=acme is not limited now")
+	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 No limit of org=acme refuses now, or has refused in the last ten minutes")
 }
 
 // effectOf runs a command, and returns the paragraph about its effect.

@@ -29,7 +29,7 @@ func TestWhyShowsTheShareOfAWindow(t *testing.T) {
 	c.run("override set --param team=a --extra burst=5 --by anna")
 	text, _, _ := strings.Cut(c.run("why --param team=a"), "assumed: ")
 	same(t, "why", text, `1 team=a may be limited now: unless its requests bring a higher limit, they are refused by bucket burst, free again in 4m
-Not examined, apart from recent refusals: monthly
+Not examined: monthly
 
 BUCKET  USED  LIMIT  ALL BACK BY              LIMIT FROM
 burst   100%     15  2026-01-01 01:00:00 UTC  10 from policy (assumed) + 5 from override

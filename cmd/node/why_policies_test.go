@@ -83,9 +83,10 @@ func TestWhyIsBriefForAHealthyCustomer(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, withBucketM("limit: 15, period: month, key: [params.org]}, user: {limit: 5, window: 1h", "m, user"))
 	c.Decide(requestOrg)
-	same(t, "why", c.run(whyOrg), `0 org=a is not limited now
+	same(t, "why", c.run(whyOrg), `0 No limit of org=a refuses now, or has refused in the last ten minutes
 This holds unless your API sends a plan or a limit with the request
-Not examined, apart from recent refusals: user
+Not examined: user
+user needs the account: add --account ID
 
 BUCKET  USED  LIMIT  ALL BACK BY           LIMIT FROM
 m          1     15  2026-02-01 00:00 UTC  policy

@@ -56,6 +56,8 @@ type explanation struct {
 	Verdict     customers.Verdict `json:"verdict"`
 	NotExamined []string          `json:"not_examined"` // buckets and rules, of which the verdict knows only recent refusals
 
+	NeedAccount []string `json:"need_account,omitempty"` // those of NotExamined that count each account, if only params are given
+
 	Blocks   []callerBlock     `json:"blocks"`
 	Refusals []limiter.Refusal `json:"refusals"`
 	Missing  []string          `json:"missing"` // members that did not answer
@@ -267,7 +269,21 @@ func (a *Admin) search(ctx context.Context, e *explanation, s *selector) server.
 	} else {
 		a.examine(ctx, e, limiter.Question{Subjects: subjects, Bucket: s.Bucket}, s.Limits)
 	}
+	if len(subjects) > 0 {
+		e.NeedAccount = countingAccounts(a.Limiter.Policy(), e.NotExamined)
+	}
 	return e.answer(ctx)
+}
+
+// countingAccounts returns those of the named buckets whose key has the account.
+func countingAccounts(p *policy.Policy, names []string) (found []string) {
+	hasAccount := func(part policy.KeyPart) bool { return part == policy.KeyCaller || part == policy.KeyAccount }
+	for _, name := range names {
+		if b, ok := p.BucketOrGlobal(name); ok && slices.ContainsFunc(b.Parts(), hasAccount) {
+			found = append(found, name)
+		}
+	}
+	return found
 }
 
 // person names an account with all its credentials, an address, a network, or one caller by its hash.

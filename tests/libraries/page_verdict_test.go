@@ -23,7 +23,7 @@ routes: {POST /login: [{bad_logins: 0}]}`
 
 	s.open("#params.org=acme")
 	s.shows("#reason", "Not limited now. Last refused at N by monthly (org=acme) (1 time since N).")
-	s.shows("#doubts p", "Not examined, apart from recent refusals: bad_logins and plans or limits that requests bring.")
+	s.shows("#doubts p", "Not examined: bad_logins and plans or limits that requests bring.")
 	s.enter("search", "203.0.113.7")
 	s.shows("#reason", "Refused: bad_logins blocks it until Thu, Jan 1, 2026, 00:15 UTC, for exceeding the limit.")
 	s.shows("#doubts p", "Only a reset of the bucket lifts its block early. weir why prints that command.", "Not examined, apart from recent refusals: monthly.")

@@ -40,6 +40,8 @@ func (r *reasons) describeVerdict(caller string) string {
 
 func (r *reasons) describeFree(caller string) string {
 	switch {
+	case r.lacksCaller() && len(r.Refusals) == 0:
+		return "No limit of " + caller + " refuses now, or has refused in the last ten minutes\n"
 	case len(r.Refusals) > 0:
 		last := &r.Refusals[0]
 		if last.Reason != "no_identity" { // which refuses until the API server sends an address
@@ -53,6 +55,10 @@ func (r *reasons) describeFree(caller string) string {
 	}
 	return caller + " is not limited now, and was not refused in the last ten minutes\n"
 }
+
+// lacksCaller reports whether the operator has given only params, and some buckets count by something else. Their
+// refusals are missing, too.
+func (r *reasons) lacksCaller() bool { return r.hasOnlyParams && len(r.NotExamined) > 0 }
 
 func (r *reasons) causesInLimits() (causes []string) {
 	for _, s := range r.Verdict.Limits {
@@ -186,8 +192,24 @@ func (r *reasons) describeUnexamined() string {
 	if r.Verdict.State == customers.NotLimited && slices.ContainsFunc(r.Limits, mayRefuse) {
 		text = "This holds unless your API sends a plan or a limit with the request\n"
 	}
-	if len(buckets) > 0 {
+	switch {
+	case len(buckets) == 0:
+	case r.lacksCaller():
+		text += "Not examined: " + printable(enumerate(buckets)) + "\n" + describeNeedOfAccount(r.NeedAccount)
+	default:
 		text += "Not examined, apart from recent refusals: " + printable(enumerate(buckets)) + "\n"
 	}
 	return text
+}
+
+// describeNeedOfAccount returns a line that says how to examine the buckets which count each account, if there are any.
+func describeNeedOfAccount(buckets []string) string {
+	const remedy = " the account: add --account ID\n"
+	switch len(buckets) {
+	case 0:
+		return ""
+	case 1:
+		return printable(buckets[0]) + " needs" + remedy
+	}
+	return number(len(buckets)) + " of them need" + remedy
 }

@@ -7,7 +7,7 @@ import { showOverrides } from "./overrides.js";
 import { setPrevious } from "./refund.js";
 import { showRefusals } from "./refusals.js";
 import { $, children, clock, create, exact, isSupport, list, mark, read, whole, write } from "./shared.js";
-import { isCustomer, labelOf, subjectAt } from "./subjects.js";
+import { hasOnlyParams, isCustomer, labelOf, subjectAt } from "./subjects.js";
 
 const interval = 30000; // milliseconds between two updates; each asks every node
 
@@ -28,9 +28,16 @@ function complete({ limits = [], overrides = [], incomplete = [], not_examined: 
 
 function notExamined({ unexamined, verdict, limits }) {
   const names = unexamined.filter((name) => !verdict.refusals.some((r) => r.bucket === name));
+  const lacksRefusals = names.length > 0 && hasOnlyParams(subject);
   const shown = names.length > 6 ? [...names.slice(0, 5), `${whole.format(names.length - 5)} more`] : names;
   if (verdict.state === "not_limited" && limits.some((l) => l.assumed && l.enforced)) shown.push("plans or limits that requests bring");
+  if (lacksRefusals) return `Not examined: ${list(shown)}.`;
   return shown.length && `Not examined, apart from recent refusals: ${list(shown)}.`;
+}
+
+function needOfAccount({ need_account: buckets = [] }) {
+  const who = buckets.length === 1 ? `${buckets[0]} needs` : `${whole.format(buckets.length)} of them need`;
+  return buckets.length && `${who} the account: search for that.`;
 }
 
 function notesOf(answer) {
@@ -51,6 +58,7 @@ function notesOf(answer) {
     omitted && `These are the ${limits.length} fullest of ${whole.format(limits.length + omitted)} limits.`,
     isUnknown && "This view has no count and no override. Check the spelling: Acme is not acme.",
     notExamined(answer),
+    needOfAccount(answer),
   ].filter(Boolean);
 }
 

@@ -3,7 +3,7 @@
 import { countOf, leftOf, nameOf, needsOf } from "./bars.js";
 import { isBucket, showBucket } from "./limits.js";
 import { $, authorOf, duration, exact, hour, isSupport, list, mark, number, rows, write } from "./shared.js";
-import { parseParams, readable } from "./subjects.js";
+import { hasOnlyParams, labelOf, parseParams, readable } from "./subjects.js";
 import { dateOf } from "./values.js";
 
 const bucketOf = ({ bucket, params }) => (params ? `${bucket} (${readable(params)})` : bucket || "the limit in the request");
@@ -66,7 +66,7 @@ function refusedNow({ verdict: { state, limits, refusals }, blocks }, subject) {
   return r ? `One unit passes, but a cost of ${number(r.oversized)} is ${recurs(r)}` : "";
 }
 
-function notRefused({ verdict, refusals: [r], missing, incomplete }, subject) {
+function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined }, subject) {
   const last = r && `Last refused at ${hour(r.last)} ${cause(r)} ${details(r)}.`;
   if (r?.reason === "no_identity") return last; // without an address, weir refuses whatever comes
   if (!verdict.state) return "Unknown: a node of an earlier release has answered. Refresh, or use weir why.";
@@ -74,6 +74,7 @@ function notRefused({ verdict, refusals: [r], missing, incomplete }, subject) {
   const isUnsure = missing.length || incomplete.length;
   if (isUnsure) return `Not limited now, as far as weir knows. ${last ?? ""}`.trim();
   if (r) return `Not limited now. ${last}`;
+  if (unexamined.length && hasOnlyParams(subject)) return `No limit of ${labelOf(subject)} refuses now, or has refused in the last ten minutes.`;
   const isNetwork = subject.ip?.includes("/");
   if (isNetwork) return "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.";
   return "Not limited now, and not refused in the last ten minutes.";

@@ -41,3 +41,6 @@ export function paramsOf(key) {
 
 // isCustomer reports whether a subject can have overrides.
 export const isCustomer = ({ account, params }) => (account ? 1 : 0) + Object.keys(params ?? {}).length === 1;
+
+// hasOnlyParams reports whether a subject names no caller, so that buckets of each caller cannot be examined.
+export const hasOnlyParams = ({ params, account, ip, caller_hash: hash }) => Boolean(params) && !(account || ip || hash);
