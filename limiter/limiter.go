@@ -53,6 +53,7 @@ type Limiter struct {
 
 	checks      Outcomes
 	blocked     atomic.Uint64
+	rejections  rejections
 	longPeriods atomic.Bool
 }
 

@@ -54,6 +54,7 @@ func (l *Limiter) planOperation(p *engine.InForce, name string, request *policy.
 	}
 	plan, err := p.PlanOperation(l.engine.Keys, operation, request)
 	if err != nil {
+		l.rejections.add(plan.Lack, request.Action)
 		return nil, err
 	}
 	c := &operationCall{Limiter: l, plan: &plan, texts: l.texts.in(request.Locale, request.AcceptLanguage)}

@@ -13,8 +13,8 @@ func throttled(log *slog.Logger) *slog.Logger {
 	return slog.New(&throttle{Handler: log.Handler(), recent: new(recent)})
 }
 
-// throttle logs each warning and error once a minute. Messages are constants, so only the nodes and
-// hosts that they are about multiply them: a line counts for the member in the attribute "node", or
+// throttle logs each warning and error once a minute. Messages are constants, so only the nodes, buckets and
+// hosts that they are about multiply them: a line counts for the name in the attribute "node" or "bucket", or
 // for the host in "peer". Lines at level info are left out only if they name a peer, because
 // strangers can cause them. The attribute "left_out" says how many lines like this one the minute
 // before left out.
@@ -29,7 +29,7 @@ const (
 	maxOrigins  = 256 // in a minute; beyond it, all other hosts count as one
 )
 
-// subject is the node or host that a line is about.
+// subject is the node, bucket or host that a line is about.
 type subject struct {
 	name string
 	peer bool // it may be a stranger
@@ -82,7 +82,7 @@ func (t *throttle) Handle(ctx context.Context, r slog.Record) error {
 // connection, so it does not count.
 func (s subject) or(a slog.Attr) subject {
 	switch a.Key {
-	case "node":
+	case "node", "bucket":
 		return subject{name: a.Value.String()}
 	case "peer":
 		peer := a.Value.String()

@@ -60,6 +60,7 @@ type OperationPlan struct {
 	SlowMode bool        // the operation has slow mode, which the answer to a peek describes
 	Bypass   bool        // the caller is exempt from slow mode
 	Path     string      // the form field in the request; if empty, a refusal names that of the rule
+	Lack     Lack        // after an error, if that is its cause
 }
 
 // RuleCheck is a rule, and the check of its bucket.
@@ -98,6 +99,7 @@ func (p *Policy) PlanOperation(keys Keys, o *Operation, req *OperationRequest) (
 	}
 	checks, err := planner.checks(rules)
 	return OperationPlan{
+		Lack:     planner.lack,
 		Action:   action,
 		Checks:   checks,
 		SlowMode: slices.ContainsFunc(o.Rules, func(rule *OperationRule) bool { return rule.SlowMode }),
@@ -150,6 +152,7 @@ type operationPlanner struct {
 	subject   *Subject
 	params    Params
 	isIgnored bool // see Policy.isIgnored
+	lack      Lack
 }
 
 // checks returns the checks of the rules that count the request.
@@ -163,6 +166,7 @@ func (p *operationPlanner) checks(rules []*OperationRule) ([]RuleCheck, error) {
 				continue // API servers reset a channel when its interval changes, which gives it new buckets anyway
 			}
 			if needsOne && len(rules) == 1 || !needsOne && !rule.Optional {
+				p.lack = Lack{rule.Label, field}
 				return nil, fieldErrorf(field, "the rule %s needs %s", rule.Label, field)
 			}
 			missing = append(missing, strings.TrimPrefix(field, "subject."))

@@ -26,6 +26,7 @@ type Plan struct {
 	Extended bool              // some checks have a period or slots
 	Warning  Warning           // zero if the request does what it seems to
 	Skipped  []Skip            // buckets in shadow mode for which the request lacks a field
+	Lack     Lack              // after an error, if that is its cause
 
 	// Only [Policy.PlanSteps] sets these.
 	Now     time.Time    // that has chosen the periods and the overrides; zero if there are none
@@ -137,7 +138,7 @@ func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) er
 		return nil
 	}
 	room := [8]*Bucket{p.Global}
-	buckets, err := p.appendBuckets(room[:1], req, route, plan.Params)
+	buckets, err := p.appendBuckets(room[:1], req, route, plan)
 	if err != nil {
 		return err
 	}
@@ -179,14 +180,16 @@ func (p *Policy) planRoute(plan *Plan, keys Keys, req *Request, route *Route) er
 	plan.RevokeSession = hasAccount && !isBot && !p.KeepSessions && req.Caller.credential() == CredentialSession
 	plan.SuccessHeaders = isBot || !hasAccount && hasSecret(route, plan.Params)
 	if err = planner.addChecks(buckets, caller); err != nil {
+		lack := plan.Lack
 		plan.Reset()
+		plan.Lack = lack
 	}
 	return err
 }
 
 // appendBuckets appends the buckets that a request counts against. The route is nil if the
 // request names the buckets itself.
-func (p *Policy) appendBuckets(dst []*Bucket, req *Request, route *Route, params map[string]string) ([]*Bucket, error) {
+func (p *Policy) appendBuckets(dst []*Bucket, req *Request, route *Route, plan *Plan) ([]*Bucket, error) {
 	first := len(dst)
 	for _, condition := range req.When {
 		if !p.conditions[condition] {
@@ -212,13 +215,16 @@ func (p *Policy) appendBuckets(dst []*Bucket, req *Request, route *Route, params
 			continue // see skipsShadow
 		}
 		for _, name := range b.Placeholders {
-			switch value, ok := params[name]; {
-			case value != "" || route != nil && !route.HasParam(name):
-			case ok:
-				return nil, fieldErrorf("params."+name, "an empty value")
-			default:
-				return nil, fieldErrorf("params."+name, "the bucket %q needs params.%s", b.Name, name)
+			value, ok := plan.Params[name]
+			isNeeded := route == nil || route.HasParam(name)
+			if value != "" || !isNeeded {
+				continue
 			}
+			plan.Lack = Lack{b.Name, "params." + name}
+			if ok {
+				return nil, fieldErrorf("params."+name, "an empty value")
+			}
+			return nil, fieldErrorf("params."+name, "the bucket %q needs params.%s", b.Name, name)
 		}
 	}
 	if req.Email != "" || req.CanWait && p.waits {

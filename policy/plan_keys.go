@@ -45,6 +45,7 @@ func (p *planner) addChecks(buckets []*Bucket, caller []byte) error {
 					plan.skip(b, missing)
 					continue
 				}
+				plan.Lack = Lack{b.Name, missing}
 				return p.missingError(missing, b)
 			}
 			subject, anonymous = p.keys.hashSubject(key[:first]), p.isInventable(b)

@@ -32,6 +32,10 @@ type Config struct {
 	Shadow  func() map[string]uint64   // the same for refusals that shadow mode has left out; may be nil
 	Dropped func() uint64              // takes dropped since the start of the node; may be nil
 	Account func(caller uint64) string // of a caller that was just refused, or ""; may be nil
+
+	// Since the start of the node. Both may be nil together.
+	Rejected func() []Rejection
+	Decided  func() map[string]uint64 // by bucket
 }
 
 // Recorder holds the history of its own node, and copies of the others. It is safe for
@@ -61,11 +65,18 @@ type Recorder struct {
 	current int64                   // step of the last update
 	own     history
 	peers   map[string]*peer
+
+	// See rejections.go. mu protects them too.
+	rejected, served map[string]uint64 // at the last update
+	watched          map[string]bool   // buckets
 }
 
 // New returns a recorder with an empty history.
 func New(config Config) *Recorder {
-	return &Recorder{config: config, seed: maphash.MakeSeed(), current: stepOf(config.Now()), peers: make(map[string]*peer)}
+	return &Recorder{
+		config: config, seed: maphash.MakeSeed(), current: stepOf(config.Now()),
+		peers: make(map[string]*peer), watched: make(map[string]bool),
+	}
 }
 
 // Record counts a decision. The caller is a hash, or 0 if there is none.
@@ -118,6 +129,7 @@ func (r *Recorder) Update() {
 		s.Dropped += dropped - r.dropped
 		r.dropped = dropped
 	}
+	r.updateRejections(s)
 	s.Sampled += r.sampled.Swap(0) * sampleEvery
 	r.sample.drain(s)
 	r.drainRefused(&r.callers, s, &s.Callers)

@@ -93,6 +93,7 @@ func (r *Recorder) Merge(name, text string) error {
 		s.trim() // the other node may have another limit
 		s.Calls = s.Calls[:min(len(s.Calls), len(bounds)+1)]
 		*p.history.at(s.Number) = s
+		r.watch(s.Rejected)
 	}
 	return nil
 }

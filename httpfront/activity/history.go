@@ -22,6 +22,9 @@ type step struct {
 	ShadowKeys    counts `json:"shadow_keys,omitempty"`    // like Shadow, by params
 	Skipped       counts `json:"skipped,omitempty"`        // requests, by the missing field and the bucket
 
+	Rejected counts `json:"rejected,omitempty"` // invalid requests, like Skipped
+	Served   counts `json:"served,omitempty"`   // decisions, by the buckets that have ever had those
+
 	Dropped uint64 `json:"dropped,omitzero"` // takes
 
 	// Requests, as estimated from the sample.
@@ -47,6 +50,7 @@ func (s *step) trim() {
 	s.ShadowCallers = s.ShadowCallers.top(perStep)
 	s.ShadowKeys = s.ShadowKeys.top(perStep)
 	s.Skipped = s.Skipped.top(perStep)
+	s.Rejected = s.Rejected.top(perStep)
 	s.Busy = s.Busy.top(perStep)
 	s.Networks = s.Networks.top(perStep)
 	s.Anonymous = s.Anonymous.top(perStep)
@@ -65,7 +69,7 @@ func (s *step) addCalls(i int, n uint64) {
 }
 
 func (s *step) isEmpty() bool {
-	return s.Allowed+s.Refused+s.Dropped+s.Sampled == 0 && len(s.Calls) == 0
+	return s.Allowed+s.Refused+s.Dropped+s.Sampled == 0 && len(s.Calls)+len(s.Rejected) == 0
 }
 
 // add adds the totals of another step, without buckets and callers.

@@ -20,6 +20,7 @@ type Activity struct {
 	Missing  []string   `json:"missing"` // nodes that have not
 
 	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, over all steps
+	Broken  []Rejection       `json:"broken,omitempty"`        // see [Recorder.Broken]
 }
 
 // Minute has the durations of the last minute, like those of a step, and its refusals in shadow mode.
@@ -62,6 +63,7 @@ func (r *Recorder) Activity(state State, others []string) *Activity {
 	}
 	a.Minute = Minute{quantile(0.50, last.Calls), quantile(0.99, last.Calls), shadowed(histories, r.current)}
 	a.Dropped = r.droppedTakes()
+	a.Broken = r.broken()
 	a.Members = []Member{{r.config.Name, r.decided(&r.own), state}}
 	for _, name := range others {
 		if p := r.peers[name]; p != nil {
@@ -131,6 +133,8 @@ type Top struct {
 	Keys     []Key    `json:"keys,omitempty"`
 	Unlisted []Route  `json:"unlisted,omitempty"`
 
+	Rejected []Rejection `json:"rejected,omitempty"`
+
 	ShadowCallers []Caller `json:"shadow_callers,omitempty"` // whom buckets in shadow mode would have refused
 	ShadowKeys    []Key    `json:"shadow_keys,omitempty"`
 	ShadowSkipped []Skip   `json:"shadow_skipped,omitempty"`
@@ -169,13 +173,14 @@ type Bucket struct {
 func (r *Recorder) Top() *Top {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var callers, buckets, shadow, keys, unlisted counts
+	var callers, buckets, shadow, keys, unlisted, rejected counts
 	for s := range r.steps {
 		callers.addAll(s.Callers)
 		buckets.addAll(s.Buckets)
 		shadow.addAll(s.Shadow)
 		keys.addAll(s.Keys)
 		unlisted.addAll(s.Unlisted)
+		rejected.addAll(s.Rejected)
 	}
 	t := &Top{Seconds: int64(Steps * Step / time.Second), Callers: []Caller{}, Buckets: []Bucket{}}
 	for _, hash := range callers.ranked(20) {
@@ -193,6 +198,7 @@ func (r *Recorder) Top() *Top {
 	for _, route := range unlisted.ranked(20) {
 		t.Unlisted = append(t.Unlisted, Route{route, unlisted[route]})
 	}
+	t.Rejected = listRejections(rejected, 20)
 	r.listShadows(t)
 	r.listAccounts(t)
 	return t

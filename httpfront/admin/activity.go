@@ -32,6 +32,7 @@ func (a *Admin) WatchActivity(ctx context.Context) {
 			return
 		case <-time.After(now.Truncate(activity.Step).Add(activity.Step).Sub(now)):
 			a.fetchActivity(ctx)
+			a.warnOfBrokenBuckets()
 		}
 	}
 }

@@ -67,7 +67,7 @@ func New(config Config) *Admin {
 	a.Metrics = a.newRegistry()
 	a.Activity = activity.New(activity.Config{
 		Name: a.Cluster.Self(), Now: a.Now, Refused: a.refusals, Shadow: a.shadowRefusals,
-		Dropped: a.droppedTakes, Account: a.Limiter.RefusedAccount,
+		Dropped: a.droppedTakes, Account: a.Limiter.RefusedAccount, Rejected: a.rejections, Decided: a.decisions,
 	})
 	a.startPolicyAge()
 	a.Limiter.Observe(a.Activity)

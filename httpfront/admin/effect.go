@@ -126,6 +126,9 @@ func (a *Admin) countRefusals(ctx context.Context) *overview.Refusals {
 	history := a.Activity.Activity(activity.State{}, nil)
 	r := &overview.Refusals{Seconds: 60, Shadow: history.Minute.Shadow, Exhausted: a.Limiter.Effects().Exhausted(ctx)}
 	r.Dropped = history.Dropped
+	for _, each := range history.Broken {
+		r.Broken = append(r.Broken, overview.Rejection(each))
+	}
 	r.Policy = &a.policyAge().PolicyAge
 	for i := len(history.Refused) - int(r.Seconds/history.Step); i < len(history.Refused); i++ {
 		r.Refused += history.Refused[i]

@@ -105,6 +105,10 @@ func (c collector) collectDecisions(m metrics) {
 	if rules > labels.MaxRules {
 		send(labels.Other, false, other[0], other[1], other[2])
 	}
+	rejected := m.counter("weir_rejected_total", "Takes that were invalid because they lacked a field for a bucket or rule.", "bucket", "needs")
+	for _, r := range c.rejections() {
+		rejected(float64(r.Requests), r.Bucket, r.Needs)
+	}
 	checks := m.counter("weir_checks_total", "Generic limits that were taken, by outcome.", "outcome")
 	checks(float64(c.Limiter.CheckOutcomes().Allowed.Load()), "allowed")
 	checks(float64(c.Limiter.CheckOutcomes().Refused.Load()), "refused")

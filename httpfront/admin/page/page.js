@@ -27,16 +27,22 @@ function verdict({ cluster, activity }) {
   const broken = (...parts) => messages.push({ kind: "broken", parts });
   const moving = (names, text) => names.length && messages.push({ kind: "", parts: [text] });
 
+  for (const { bucket, needs, requests } of activity.broken ?? []) {
+    const count = { text: whole.format(requests), changes: true };
+    const remedy = "Send that field, or correct the bucket's key in the policy.";
+    broken(`Your API fails: nearly all requests of the bucket ${bucket} are invalid, and `, count, ` in the last minute lacked ${needs}. ${remedy}`);
+  }
   const now = cluster.faults.filter((f) => f.kind in harmful);
-  explainFaults(now, cluster, broken);
+  const full = cluster.faults.filter((f) => f.kind === "full" && !f.text.startsWith("is nearly"));
+  const first = [...now, ...full];
+  explainFaults(first, cluster, broken);
   const minute = (counts) => counts.slice(-60 / activity.step).reduce((a, b) => a + b, 0);
   const share = (100 * minute(activity.degraded)) / (minute(activity.allowed) + minute(activity.refused));
   if (share > 0.1) {
-    const why = now.length ? ` were made without their owner (${list(now.map((f) => `${f.member} ${harmful[f.kind]}`))}).`
-      : " may be wrong: a member did not answer in time, or was full. Its log says why.";
+    const why = explainDegraded(now, full);
     broken({ text: (share < 1 ? tenth : whole).format(share) + "\u00a0%", changes: true }, " of the last minute's decisions" + why);
   }
-  explainFaults(cluster.faults.filter((f) => !now.includes(f)), cluster, broken);
+  explainFaults(cluster.faults.filter((f) => !first.includes(f)), cluster, broken);
   const healthy = (name) => !cluster.faults.some((f) => f.member === name);
   const missing = activity.missing.filter(healthy);
   if (missing.length) broken(has(missing, "does", "do") + " not send any history, so the figures do not include it. Look at the log.");
@@ -51,6 +57,13 @@ function verdict({ cluster, activity }) {
   const well = n === 1 ? "One member, and it is well." : `All ${n} members are well.`;
   if (messages.length === 0) messages.push({ kind: "well", parts: [{ text: well, link: "#cluster" }] });
   return messages;
+}
+
+// explainDegraded ends the sentence about degraded decisions, given the harmful faults and those of full members.
+function explainDegraded(now, full) {
+  if (now.length) return ` were made without their owner (${list(now.map((f) => `${f.member} ${harmful[f.kind]}`))}).`;
+  if (full.length) return ` may be wrong: ${has(full.map((f) => f.member), "lacks", "lack")} capacity for new counts.`;
+  return " may be wrong: a member did not answer in time. Its log says why.";
 }
 
 // explainFaults adds a message for each fault. Members with the same fault share one.

@@ -142,6 +142,7 @@ function showOthers() {
   const unlisted = ten(top.unlisted).map((u) => [u.route, number(u.requests)]);
   showList("keys", ten(top.keys).map(keyRow));
   showList("shadowed", [...shadowed, ...ten(top.shadow_keys).map(keyRow)]);
+  showList("rejected", ten(top.rejected).map((r) => [`${r.bucket} needs ${r.needs}`, number(r.requests)]));
   showList("skipped", skipped);
   showList("unlisted", unlisted);
 }

@@ -12,6 +12,15 @@ type Refusals struct {
 
 	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, in the last ten minutes
 	Policy  *PolicyAge        `json:"policy,omitzero"`         // nil in the answers of older releases
+
+	Broken []Rejection `json:"broken,omitempty"` // of the buckets that reject nearly all of their requests
+}
+
+// Rejection has the requests of the last minute that were invalid because they lacked a value for a bucket.
+type Rejection struct {
+	Bucket   string `json:"bucket"`
+	Needs    string `json:"needs"`
+	Requests uint64 `json:"requests"`
 }
 
 // PolicyAge says since when the policy is in force.

@@ -1,0 +1,82 @@
+package activity
+
+import "strings"
+
+// A healthy API has invalid requests, too, such as those of visitors without an API key. So a bucket counts as broken only
+// if nearly all of its requests lack a value. The alert WeirRejectsRequests has the same bounds.
+const (
+	leastRejected     = 6 // in a minute
+	rejectedPerServed = 9
+)
+
+// Rejection has the requests that were invalid because they lacked a value for a bucket.
+type Rejection struct {
+	Bucket   string `json:"bucket"`
+	Needs    string `json:"needs"` // the field that they lack
+	Requests uint64 `json:"requests"`
+}
+
+// updateRejections adds the growth of the node's totals to a step. It keeps the decisions only of buckets that some node has
+// rejected requests for, because there may be thousands of others. The caller holds r.mu.
+func (r *Recorder) updateRejections(s *step) {
+	if r.config.Rejected == nil {
+		return
+	}
+	totals := make(map[string]uint64)
+	for _, each := range r.config.Rejected() {
+		totals[each.Needs+" "+each.Bucket] = each.Requests
+	}
+	r.rejected = s.Rejected.addGrowth(r.rejected, totals)
+	r.watch(s.Rejected)
+	var grown counts
+	r.served = grown.addGrowth(r.served, r.config.Decided())
+	for bucket := range r.watched {
+		s.Served.add(bucket, grown[bucket])
+	}
+}
+
+// watch notes the buckets of rejections. The caller holds r.mu.
+func (r *Recorder) watch(rejected counts) {
+	for name := range rejected {
+		_, bucket, _ := strings.Cut(name, " ")
+		r.watched[bucket] = true
+	}
+}
+
+// Broken returns the rejections of the last minute, on all nodes, of the buckets that have rejected nearly all of their
+// requests. Call Update first.
+func (r *Recorder) Broken() []Rejection {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.broken()
+}
+
+func (r *Recorder) broken() (broken []Rejection) {
+	var rejected, served, byBucket counts
+	for _, h := range r.histories() {
+		for number := r.current - minute; number < r.current; number++ {
+			rejected.addAll(h.at(number).Rejected)
+			served.addAll(h.at(number).Served)
+		}
+	}
+	all := listRejections(rejected, len(rejected))
+	for _, each := range all {
+		byBucket.add(each.Bucket, each.Requests)
+	}
+	for _, each := range all {
+		n := byBucket[each.Bucket]
+		if n >= leastRejected && n > rejectedPerServed*served[each.Bucket] {
+			broken = append(broken, each)
+		}
+	}
+	return broken
+}
+
+// listRejections returns the n most frequent rejections.
+func listRejections(rejected counts, n int) (list []Rejection) {
+	for _, name := range rejected.ranked(n) {
+		needs, bucket, _ := strings.Cut(name, " ")
+		list = append(list, Rejection{bucket, needs, rejected[name]})
+	}
+	return list
+}

@@ -1,0 +1,46 @@
+package limiter
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"weir/policy"
+)
+
+// rejections counts the takes that were invalid because they lacked a value for a limit. Policies bound its size.
+type rejections struct {
+	counts sync.Map // of *atomic.Uint64, by policy.Lack
+}
+
+// add counts a request that has failed, if it is such a take.
+func (r *rejections) add(lack policy.Lack, action string) {
+	isTake := action == "" || action == policy.Take.String()
+	if lack.Limit == "" || !isTake {
+		return
+	}
+	count, known := r.counts.Load(lack)
+	if !known {
+		count, _ = r.counts.LoadOrStore(lack, new(atomic.Uint64))
+	}
+	count.(*atomic.Uint64).Add(1)
+}
+
+// Rejected returns how many takes were invalid because they lacked a value for a limit. It leaves out the method OPTIONS,
+// because browsers send their preflights without credentials.
+func (l *Limiter) Rejected() map[policy.Lack]uint64 {
+	all := make(map[policy.Lack]uint64)
+	for lack, count := range l.rejections.counts.Range {
+		all[lack.(policy.Lack)] = count.(*atomic.Uint64).Load()
+	}
+	return all
+}
+
+// isPreflight reports whether the request has the method OPTIONS.
+func (i *Item) isPreflight() bool {
+	if i.Target != "" {
+		return i.Method == http.MethodOptions
+	}
+	return i.Request.Method == http.MethodOptions || strings.HasPrefix(i.Request.Route, http.MethodOptions+" ")
+}
