@@ -23,6 +23,7 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 	t.Parallel()
 	c := oneForEnvoy(t)
 	c.Decide(`{"route":"GET /guilds/:guild_id/emojis","params":{"guild_id":"1"},"caller":{"account":"1"}}`)
+	c.Decide(`[{"route":"GET /guilds/:guild_id/emojis","caller":{"account":"1"}}]`) // it is rejected
 	status, scraped := nodetest.Get(t, "http://"+c.Nodes[0].Self().Admin+"/metrics")
 	if status != http.StatusOK {
 		t.Fatalf("/metrics: %d %s", status, scraped)
@@ -64,7 +65,7 @@ func TestPageListsExactlyTheMetrics(t *testing.T) {
 		delete(listed, name)
 		for _, metric := range family.GetMetric() {
 			for _, label := range metric.GetLabel() {
-				open := slices.Contains([]string{"bucket", "endpoint", "code", "hash", "domain", "descriptor"}, label.GetName()) // with values from the policy or the code
+				open := slices.Contains([]string{"bucket", "endpoint", "code", "needs", "hash", "domain", "descriptor"}, label.GetName()) // with values from the policy or the code
 				if !open && !strings.Contains(row, "`"+label.GetValue()+"`") {
 					t.Errorf("metrics.md does not say what %s of %s=%q is", name, label.GetName(), label.GetValue())
 				}
@@ -140,5 +141,19 @@ func TestPanelsOfTheDashboardDoNotOverlap(t *testing.T) {
 	}
 	if len(taken) == 0 {
 		t.Error("it has no panels")
+	}
+}
+
+// Otherwise a panel would add up two clusters, or stay empty under another job's name.
+func TestEachQueryOfTheDashboardSelectsTheJob(t *testing.T) {
+	selectors := regexp.MustCompile(`\b(up|(weir|go|process)_\w+)\b(\{job="\$job")?`)
+	for _, p := range readDashboard(t).Panels {
+		for _, target := range p.Targets {
+			found := selectors.FindAllStringSubmatch(target.Expr, -1)
+			lacksJob := func(match []string) bool { return match[3] == "" }
+			if len(found) == 0 || slices.ContainsFunc(found, lacksJob) {
+				t.Errorf("%s: %s", p.Title, target.Expr)
+			}
+		}
 	}
 }

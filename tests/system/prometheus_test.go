@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -29,8 +30,11 @@ type prometheus struct {
 	address string
 }
 
+// chartJob is the job of the chart's release weir in the namespace shop.
+const chartJob = "weir.shop"
+
 // startPrometheus runs Prometheus with the example configuration, including its lines for protected
-// nodes, but with other addresses and shorter intervals.
+// nodes, but with other addresses and shorter intervals. It scrapes the nodes a second time, as chartJob.
 func startPrometheus(t *testing.T, p *nodetest.Credentials, f *fleet) *prometheus {
 	t.Helper()
 	config := nodetest.ReadFile(t, docs+"prometheus.yaml")
@@ -48,6 +52,8 @@ func startPrometheus(t *testing.T, p *nodetest.Credentials, f *fleet) *prometheu
 		}
 		config = strings.Replace(config, edit[0], edit[1], 1)
 	}
+	_, job, _ := strings.Cut(config, "scrape_configs:\n")
+	config += strings.Replace(job, "job_name: weir", "job_name: "+chartJob, 1)
 	p.Write("prometheus.yaml", []byte(config))
 	p.Write("metrics.token", []byte(nodetest.MetricsToken))
 	p.Write("ca.pem", p.CA.PEM())
@@ -90,6 +96,20 @@ func (s *prometheus) has(expression string) {
 	eventually(s.t, "there is data for "+expression, func() bool { return len(s.query(expression)) > 0 })
 }
 
+// sendInvalidRequests sends a request that lacks a param, and one with a wrong token.
+func sendInvalidRequests(t *testing.T, f *fleet) {
+	t.Helper()
+	token := f.Token
+	defer func() { f.Token = token }()
+	for token, want := range map[string]int{token: http.StatusBadRequest, "outdated": http.StatusUnauthorized} {
+		f.Token = token
+		body := strings.NewReader(`{"route":"GET /items/:id","caller":{"account":"1"}}`)
+		if status, text := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(1, 8080)+"/v1/decide", body)); status != want {
+			t.Fatalf("got %d %s, want %d", status, text, want)
+		}
+	}
+}
+
 // All queries of the dashboard and the rules must return data.
 func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	needs(t, "prometheus", "promtool")
@@ -99,6 +119,7 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	f := protectedFleet(p, 3, true, "--envoy", "127.0.0.1:0", "--envoy-config", p.Path("shop.yaml"))
 	f.AwaitAgreement(3, 1, 2, 3)
 	f.Spend(0, 10, 1)
+	sendInvalidRequests(t, f)
 	status, scraped := f.Get(f.Net.At(1, 8081) + "/metrics")
 	if status != http.StatusOK {
 		t.Fatalf("/metrics: %d %s", status, scraped)
@@ -107,15 +128,23 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 
 	s := startPrometheus(t, p, f)
 	expressions := 0
-	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
+	variables := strings.NewReplacer("$job", chartJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
 	var dashboard struct {
-		Panels []struct{ Targets []struct{ Expr string } }
+		Panels []struct {
+			Title   string
+			Targets []struct{ Expr string }
+		}
 	}
+	var faults string
 	if err := json.Unmarshal([]byte(nodetest.ReadFile(t, docs+"grafana.json")), &dashboard); err != nil {
 		t.Fatal(err)
 	}
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
+			if panel.Title == "Faults" {
+				faults = variables.Replace(target.Expr)
+				continue
+			}
 			s.has(variables.Replace(target.Expr))
 			expressions++
 		}
@@ -144,7 +173,7 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	}
 
 	firing := func() (alerts []string) {
-		for _, alert := range s.query(`ALERTS{alertname=~"WeirNodeIsDown|WeirMemberFailed", alertstate="firing"}`) {
+		for _, alert := range s.query(`ALERTS{alertname=~"WeirNodeIsDown|WeirMemberFailed", alertstate="firing", job="weir"}`) {
 			alerts = append(alerts, alert["alertname"]+" "+alert["instance"])
 		}
 		return alerts
@@ -153,6 +182,14 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	f.Kill(3)
 	eventually(t, "Prometheus alerts", func() bool {
 		return strings.Join(firing(), ", ") == "WeirMemberFailed , WeirNodeIsDown "+f.Net.At(3, 8081)
+	})
+	f.Kill(2)
+	eventually(t, "the dashboard shows only the faults that exist", func() bool {
+		kinds := s.query(faults)
+		has := func(kind string) bool {
+			return slices.ContainsFunc(kinds, func(series map[string]string) bool { return series["kind"] == kind })
+		}
+		return has("alone") && !has("webhook")
 	})
 }
 
