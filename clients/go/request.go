@@ -193,7 +193,7 @@ type Test struct {
 }
 
 // AllowanceRequest describes a use of an operation, which the policy limits.
-// docs/built-in.md lists the built-in operations and the fields that each needs.
+// "weir policy show" lists the built-in operations, and docs/built-in.md says what to send for them.
 type AllowanceRequest struct {
 	Action         Action             `json:"action,omitempty"`
 	Subject        Subject            `json:"subject"`
