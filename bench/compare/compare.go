@@ -92,7 +92,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	if len(f.Flood.Node) == 1 {
 		c.weir = f.Flood.Node[0]
 	}
-	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command(), Partial: len(f.Only) > 0}
+	c.report = report.Report{Date: time.Now(), Machine: machine(), Command: f.command()}
 	if f.withholdsNoise() {
 		if err := c.checkMachine(f.parts()); err != nil {
 			return err

@@ -102,28 +102,33 @@ func chdirToPages(t *testing.T) {
 	}
 }
 
-func TestUpdateDrawsTheChartOnlyFromAllClients(t *testing.T) {
-	chdirToPages(t)
-	var r report.Report
-	for _, part := range []string{"go", "javascript", "python"} {
-		r.Rows = append(r.Rows, report.Row{Part: part, What: "a row"})
-		if err := updateResults(&r); err != nil {
-			t.Fatal(err)
+// After a whole run, only Envoy's comparison has a second stamp. Parts that are repeated together add one.
+func TestPartsOfARunShareOneStampInTheResults(t *testing.T) {
+	page, err := readResults(filepath.Join("../..", resultsPage))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, parts := range [][]string{namesOf(pageParts()), {"go", "sizes", "nodes"}} {
+		r := report.Report{Machine: "2 cores of a machine"}
+		for _, part := range parts {
+			r.Sections = append(r.Sections, report.Section{Part: part})
+			r.SetNoise(part, report.Noise{})
 		}
-		if page, err := os.ReadFile(resultsPage); err != nil || bytes.Count(page, []byte("a row")) != 1 {
-			t.Errorf("after %s: %v: %s", part, err, page)
-		}
-		if _, err := os.Stat(resultsChart); (err == nil) != (part == "python") {
-			t.Errorf("after %s: %v", part, err)
+		page = r.Update(page)
+		for _, text := range []string{" cores of ", "Steal time"} {
+			if got, want := strings.Count(page, text), 2+i; got != want {
+				t.Errorf("after %v: the page has %q %d times, want %d", parts, text, got, want)
+			}
 		}
 	}
 }
 
-func TestUpdateOfASectionKeepsTheSummary(t *testing.T) {
-	const before = "<!-- measured: run -->\nold\n<!-- end -->\n<!-- measured: flood -->\n"
-	r := report.Report{Command: "c", Machine: "m", Took: "1s", Partial: true}
-	r.Sections = []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}
-	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n<!-- end -->"
+func TestSectionOnAPageWithoutStampsHasItsOwn(t *testing.T) {
+	const before = "<!-- measured: flood -->\n"
+	r := report.Report{Command: "c", Machine: "m", Sections: []report.Section{{Part: "flood", Text: "new\n", Chart: "<svg/>"}}}
+	r.SetNoise("flood", report.Noise{Steal: 0.01})
+	want := before + "\n![Chart of the table below](flood.svg)\n\n`c`, 0001-01-01, m.\n\nnew\n\n" +
+		"Steal time during `flood`: 1.0 %.\n\n<!-- end -->"
 	if got := r.Update(before + "<!-- end -->"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -47,10 +47,7 @@ func updateResults(r *report.Report) error {
 	if err := writeSectionCharts(r, filepath.Dir(resultsPage)); err != nil {
 		return err
 	}
-	if !r.Has("go", "javascript", "python") {
-		return nil
-	}
-	return writeTo(resultsChart, r.WriteChart)
+	return nil
 }
 
 // updateReadme copies the figures of the pages of results into the README.

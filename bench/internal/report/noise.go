@@ -55,23 +55,27 @@ func (r *Report) WithoutNoisyParts() *Report {
 	return &quiet
 }
 
-// noise returns the paragraphs on the noise of these parts.
-func (r *Report) noise(parts []string) (text string) {
-	for _, part := range parts {
-		if n, isKnown := r.Noise[part]; isKnown {
-			text += n.Paragraph(part)
-		}
+// noise returns the paragraphs on the noise of a part, or "" if that is unknown.
+func (r *Report) noise(part string) string {
+	n, isKnown := r.Noise[part]
+	if !isKnown {
+		return ""
 	}
-	return text
+	return n.Paragraph(part)
 }
 
 // Paragraph describes the noise of a part in Markdown.
 func (n Noise) Paragraph(part string) string {
-	text := fmt.Sprintf("\nSteal time during `%s`: %.1f %%.\n", part, 100*n.Steal)
-	if excess := n.Excess(); excess != "" {
-		text += noisyLabel(part) + " " + excess + ".\n"
+	return fmt.Sprintf("\nSteal time during `%s`: %.1f %%.\n", part, 100*n.Steal) + n.label(part)
+}
+
+// label returns a paragraph that says how the noise of a part breaks the rule, or "".
+func (n Noise) label(part string) string {
+	excess := n.Excess()
+	if excess == "" {
+		return ""
 	}
-	return text
+	return "\n" + noisyLabel(part) + " " + excess + ".\n"
 }
 
 func noisyLabel(part string) string { return "**The machine was too noisy for `" + part + "`:**" }

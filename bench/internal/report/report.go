@@ -18,7 +18,6 @@ type Report struct {
 	Machine string    `json:"machine"`
 	Command string    `json:"command"`
 	Took    string    `json:"took"`
-	Partial bool      `json:"partial,omitempty"` // only chosen parts have run
 	Rows    []Row     `json:"rows"`
 	Bars    []Bar     `json:"bars"`
 	Runs    []Run     `json:"runs"`

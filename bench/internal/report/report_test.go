@@ -29,7 +29,7 @@ const (
 	head      = "| what | result | 95 % interval | figures |\n|---|---|---|---|\n"
 	goRows    = "| calls | **0.50×** | 0.50–0.50 | 20 against 40 |\n"
 	tableRows = "| bytes | **27 B** |  |  |\n| time | **1,000,000 ns** |  |  |\n"
-	summary   = "`bench/run`, 2026-12-07, m. It took 1s.\n" +
+	summary   = "`bench/run`, 2026-12-07, m. It took 1s.\nSteal time was at most 0.0 % in each part.\n" +
 		"All 1 runs were verified: every call answered, and none refused or admitted against its limit.\n"
 )
 
@@ -52,7 +52,7 @@ func TestSummaryListsFaults(t *testing.T) {
 	badRun.Runs = append(badRun.Runs, Run{Of: "bad", Result: &load.Result{Faults: []string{"too many"}}})
 	badSum.Faults = []string{"bad: a wrong sum"}
 	for _, r := range []*Report{badRun, badSum} {
-		if text := r.summary(); !strings.Contains(text, "Not verified:\n\n- bad: ") || strings.Contains(text, "were verified") {
+		if text := r.summary(nil); !strings.Contains(text, "Not verified:\n\n- bad: ") || strings.Contains(text, "were verified") {
 			t.Error(text)
 		}
 	}
@@ -63,18 +63,16 @@ func measured(names, content string) string {
 }
 
 func TestUpdate(t *testing.T) {
-	const others = "\nTables that this command does not measure in full are from other runs.\n"
+	const stamp = "\nThe tables of `table`, `go` are from " + summary + "\n"
 	for name, c := range map[string]struct{ page, want string }{
 		"no blocks": {"# Results\n", "# Results\n"},
-		"empty blocks between prose": {
-			"a\n" + measured("run", "") + "b $1\n" + measured("go", "") + measured("hot", "") + "c\n",
-			"a\n" + measured("run", "\n"+summary+"\n") + "b $1\n" + measured("go", "\n"+head+goRows+"\n") + measured("hot", "") + "c\n",
+		"parts share a stamp": {
+			"a\n" + measured("run", "") + "b $1\n" + measured("table", "old\n") + measured("go", "") + measured("hot", "old\n") + "c\n",
+			"a\n" + measured("run", stamp) + "b $1\n" +
+				measured("table", "\n"+head+tableRows+"\n") + measured("go", "\n"+head+goRows+"\n") + measured("hot", "old\n") + "c\n",
 		},
-		"parts in the order of the block": {measured("table, go", "old\n"), measured("table, go", "\n"+head+tableRows+goRows+"\n")},
-		"a part did not run": {
-			measured("run", "old\n") + measured("go, python", "old\n") + measured("hot", "old\n"),
-			measured("run", "\n"+summary+others+"\n") + measured("go, python", "old\n") + measured("hot", "old\n"),
-		},
+		"no part of the page ran": {measured("run", "old\n") + measured("hot", "old\n"), measured("run", "old\n") + measured("hot", "old\n")},
+		"no block of stamps":      {measured("go", "old\n"), measured("go", "\n`bench/run`, 2026-12-07, m.\n\n"+head+goRows+"\n")},
 	} {
 		got := sample().Update(c.page)
 		if got != c.want {
@@ -86,22 +84,49 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-func TestRepeatedPartHasItsOwnStamp(t *testing.T) {
-	r := sample()
-	r.Partial = true
-	got := r.Update(measured("run", "whole\n") + measured("go", "old\n") + measured("hot", "old\n"))
-	want := measured("run", "whole\n") + measured("go", "\n"+summary+"\n"+head+goRows+"\n") + measured("hot", "old\n")
-	if got != want {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+func TestEachPartIsInTheStampOfItsLatestRun(t *testing.T) {
+	page := measured("run", "") + measured("go", "") + measured("tls", "") + measured("hot", "")
+	for _, step := range []struct {
+		command string
+		steal   map[string]float64 // by part
+		faults  []string
+		want    string
+	}{
+		{
+			"first", map[string]float64{"go": 0.01, "tls": 0.02, "hot": 0, "flood": 0.04}, []string{"a", "b"},
+			"The tables of `go`, `tls`, `hot` are from `first`, 0001-01-01, m. It took 1s.\nSteal time was at most 2.0 % in each part.\n" +
+				"\nNot verified:\n\n- a\n- b\n",
+		},
+		{
+			"noisy", map[string]float64{"go": 0.2, "tls": 0.03, "hot": 0.2}, nil,
+			"The tables of `go`, `hot` are from `first`, 0001-01-01, m. It took 1s.\nSteal time was at most 2.0 % in each part.\n" +
+				"\nNot verified:\n\n- a\n- b\n\n" +
+				"The tables of `tls` are from `noisy`, 0001-01-01, m. It took 1s.\nSteal time was at most 3.0 % in each part.\n",
+		},
+		{
+			"repeated", map[string]float64{"go": 0.001, "hot": 0}, nil,
+			"The tables of `tls` are from `noisy`, 0001-01-01, m. It took 1s.\nSteal time was at most 3.0 % in each part.\n\n" +
+				"The tables of `go`, `hot` are from `repeated`, 0001-01-01, m. It took 1s.\nSteal time was at most 0.1 % in each part.\n",
+		},
+	} {
+		r := Report{Command: step.command, Machine: "m", Took: "1s", Faults: step.faults}
+		for part, steal := range step.steal {
+			r.Rows = append(r.Rows, Row{Part: part})
+			r.SetNoise(part, Noise{Steal: steal})
+		}
+		page = r.WithoutNoisyParts().Update(page)
+		if want := measured("run", "\n"+step.want+"\n"); !strings.HasPrefix(page, want) {
+			t.Errorf("after the run %s: got\n%s\nwant\n%s", step.command, page, want)
+		}
 	}
 }
 
 func TestCheckBlocks(t *testing.T) {
 	for page, valid := range map[string]bool{
-		measured("run", "") + measured("go, table", "old\n"): true,
-		measured("og", ""):        false,
-		measured("run, go", ""):   false,
-		"<!-- measured: go -->\n": false,
+		measured("run", "") + measured("go", "old\n"):            true,
+		measured("og", ""):                                       false,
+		measured("go, table", ""):                                false,
+		"<!-- measured: go -->\n":                                false,
 		"<!-- measured: go -->\nprose\n" + measured("table", ""): false,
 	} {
 		if err := CheckBlocks(page, []string{"go", "table"}); (err == nil) != valid {
@@ -115,7 +140,7 @@ func TestTableNamesTheVersionsOfItsPeers(t *testing.T) {
 	r.AddPeer("go", "Valkey 9")
 	r.AddPeer("go", "Gubernator 2")
 	r.AddPeer("table", "Redis 8")
-	if got := r.table([]string{"go"}); got != head+goRows+"\nMeasured against Valkey 9 and Gubernator 2.\n" {
+	if got := r.table("go", ""); got != head+goRows+"\nMeasured against Valkey 9 and Gubernator 2.\n" {
 		t.Error(got)
 	}
 }
