@@ -31,7 +31,6 @@ var (
 func (c *comparison) compareChat(p pairing, kind string, peer starter, steps ...step) error {
 	p.name = chatRows + p.name
 	p.isChat = true
-	p.charted = false
 	return c.compareLayouts(p, kind, chatPolicy, peer, steps...)
 }
 

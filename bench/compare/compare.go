@@ -113,8 +113,12 @@ func (f *compareFlags) save(r *report.Report) error {
 	if err := os.MkdirAll(f.Out, 0o755); err != nil {
 		return err
 	}
+	var tables strings.Builder
+	if err := r.WriteMarkdown(&tables); err != nil {
+		return err
+	}
 	for name, write := range map[string]func(io.Writer) error{
-		"report.json": r.WriteJSON, "report.md": r.WriteMarkdown, "chart.svg": r.WriteChart,
+		"report.json": r.WriteJSON, "report.md": r.WriteMarkdown, "chart.svg": chartOf(tables.String()),
 	} {
 		if err := writeTo(filepath.Join(f.Out, name), write); err != nil {
 			return err

@@ -19,7 +19,7 @@ type compareFlags struct {
 	Redis    []string `default:"redis-server" env:"BENCH_REDIS" help:"Servers of Redis or Valkey. Of several, the fastest is compared." placeholder:"PATH"`
 	Out      string   `default:"bin/bench" help:"Directory to write report.json, report.md and the charts to."`
 	Only     []string `help:"Run only these parts: ${parts}." placeholder:"PART"`
-	Update   bool     `help:"Rewrite the measured blocks of bench/RESULTS.md and the README's tables, and draw the charts."`
+	Update   bool     `help:"Rewrite the measured blocks of the pages in bench and the README's figures, and draw the charts."`
 
 	DespiteNoise bool `help:"With --update, also publish the parts for which the machine was too noisy, and label them."`
 

@@ -22,12 +22,12 @@ func (c *comparison) againstRedis(p pairing, nodes int, policy string, steps ...
 
 // readme compares the README's request in a language.
 func (c *comparison) readme(l language, steps ...step) error {
-	p := pairing{name: string(l), language: l, charted: true}
+	p := pairing{name: string(l), language: l}
 	return c.againstRedis(p, 3, readmePolicy, steps...)
 }
 
 func (c *comparison) inGo() error {
-	p := pairing{name: string(golang), language: golang, charted: true}
+	p := pairing{name: string(golang), language: golang}
 	// New organisations come last, because their names enlarge all later snapshots.
 	err := c.compareLayouts(p, "weir", readmePolicy, c.redisWithReplica, whenIdle, at900WithTail, withNewCallers, at64, at512, withNewOrgs)
 	if err != nil {

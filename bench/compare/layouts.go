@@ -57,9 +57,9 @@ func (c *comparison) redisWithReplica() (*target, error) { return c.startRedis(t
 // reportLayouts adds a row for each layout, from the results of the sides of [comparison.compareLayouts].
 func (p *pairing) reportLayouts(m *measure, all turns.Results) {
 	what := p.name + ", " + m.name
-	p.publish(m, "ring", all.Ratio(what, m.figure, ringSide, peerSide))
+	p.row(all.Ratio(what, m.figure, ringSide, peerSide))
 	row := all.Ratio(withPrimary+what, m.figure, primarySide, peerSide)
 	gain := all.Ratio("", m.figure, primarySide, ringSide)
 	row.Note += fmt.Sprintf("; %s× the ring%s", report.Figure(gain.Value), gain.Aside())
-	p.publish(m, "primary", row)
+	p.row(row)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -17,7 +16,7 @@ func steadily(rate float64) []*load.Result {
 }
 
 func TestLayoutsStandSideBySide(t *testing.T) {
-	p := pairing{name: "Go", charted: true, comparison: &comparison{part: "go", progress: io.Discard}}
+	p := pairing{name: "Go", comparison: &comparison{part: "go", progress: io.Discard}}
 	p.reportLayouts(throughput64, turns.Results{steadily(50), steadily(100), steadily(150)})
 	page := withOverview(p.report.Update("<!-- overview --><!-- end of overview -->\n<!-- measured: go -->\n<!-- end -->\n"))
 	for _, want := range []string{
@@ -27,9 +26,5 @@ func TestLayoutsStandSideBySide(t *testing.T) {
 		if !strings.Contains(page, want) {
 			t.Errorf("%q is not in\n%s", want, page)
 		}
-	}
-	const want = "[{64 concurrent: decisions/s Go, ring 0.5 false} {64 concurrent: decisions/s Go, primary 1.5 false}]"
-	if got := fmt.Sprint(p.report.Bars); got != want {
-		t.Errorf("got %s, want %s", got, want)
 	}
 }

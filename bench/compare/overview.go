@@ -12,7 +12,7 @@ import (
 // headline is a row of the overview. It names the rows of the page that have its throughput and its latency.
 type headline struct{ peer, throughput, latency string }
 
-// headlines are the rows of the overview. It reads the page instead of a report, because the tables can come from several runs.
+// headlines are the rows of the overview.
 var headlines = []headline{
 	{"Redis with a replica, from Go", "Go, 64 concurrent:", "Go, 900 decisions/s: p50"},
 	{"the same, with TLS", "TLS, 64 concurrent", "TLS, 900 decisions/s: p50"},

@@ -1,19 +1,6 @@
 package main
 
-import (
-	"path/filepath"
-	"testing"
-)
-
-func TestOverviewAgreesWithTheTables(t *testing.T) {
-	page, err := readResults(filepath.Join("../..", resultsPage))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if page != withOverview(page) {
-		t.Errorf("the overview should be:\n%s", overviewOf(page))
-	}
-}
+import "testing"
 
 func TestOutcomeNeedsTheWholeInterval(t *testing.T) {
 	const page = "| a | **1.2×** | 1.01–1.30 |\n| b | **1.2×** | 0.99–1.30 |\n| c | **0.7×** (0.60–0.99) | **2×** (1.90–2.10) |\n"

@@ -9,7 +9,6 @@ import (
 	"weir/bench/compare/client"
 	"weir/bench/compare/internal/turns"
 	"weir/bench/internal/load"
-	"weir/bench/internal/report"
 	"weir/bench/internal/routes"
 )
 
@@ -39,9 +38,6 @@ var (
 	newOrgs          = &measure{"64 concurrent, all organisations new: decisions/s", turns.Decisions, false}
 )
 
-// chartedMeasures are measured in every language.
-var chartedMeasures = []*measure{returningLatency, serversCPU, throughput64, throughput512}
-
 // readmeMeasures are those of the README's table.
 var readmeMeasures = []*measure{throughput64, single64, returningLatency, returningTail}
 
@@ -68,7 +64,6 @@ func (m *measure) bestPeer(all turns.Results) int {
 type pairing struct {
 	name     string // begins each row
 	language language
-	charted  bool
 	isChat   bool // whether the request is the chat route instead of the README's
 
 	hasPrimary bool // whether the sides are the ring, the peer, and nodes with a primary
@@ -229,16 +224,7 @@ func (p *pairing) reportRivals(m *measure, all turns.Results) {
 	if len(all) > 2 {
 		row.Note += " of " + p.clients[peer].servers.name
 	}
-	p.publish(m, "ring", row)
-}
-
-// publish adds a layout's row, and its bar if the chart shows the measure.
-func (p *pairing) publish(m *measure, layout string, row report.Row) {
 	p.row(row)
-	if p.charted && slices.Contains(chartedMeasures, m) {
-		bar := report.Bar{Group: m.name, Series: p.name + ", " + layout, Ratio: row.Value, LowerIsBetter: m.lowerIsBetter}
-		p.report.Bars = append(p.report.Bars, bar)
-	}
 }
 
 func (p *pairing) profileSide(what string, weir *apiClient, run client.Run) error {

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 
 	"weir/bench/compare/internal/flood"
@@ -35,24 +32,6 @@ func speedRows(results string) string {
 		row("median latency", chatRows+"Go, "+returningLatency.name, inMilliseconds)
 }
 
-// figures are the formatted figures of the sides of one comparison.
-type figures struct{ ring, primary, peer string }
-
-// figuresPattern matches the note of [report.Ratio], without its commas.
-var figuresPattern = regexp.MustCompile(`^([\d.]+) against ([\d.]+)`)
-
-func figuresOf(results, row string, format func(float64) string) figures {
-	side := func(row string, i int) string {
-		found := figuresPattern.FindStringSubmatch(strings.ReplaceAll(cellOf(results, "figures", row), ",", ""))
-		if found == nil {
-			return notMeasured
-		}
-		value, _ := strconv.ParseFloat(found[i], 64)
-		return format(value)
-	}
-	return figures{ring: side(row, 1), primary: side(withPrimary+row, 1), peer: side(row, 2)}
-}
-
 func inMilliseconds(microseconds float64) string { return report.Figure(microseconds/1000) + " ms" }
 
 func killRows(failovers string) string {
@@ -70,26 +49,6 @@ func killRows(failovers string) string {
 	return row("**one of three servers is killed:** a worker waits", "waited", " s") +
 		row("requests without an answer", "unanswered", "") +
 		row("requests allowed, but lost from the count", "lost", "")
-}
-
-// cellOf returns a column of the first row of a page's tables that begins with these cells.
-func cellOf(page, column string, first ...string) string {
-	at := -1 // the column's index in the current table
-	for line := range strings.Lines(page) {
-		cells := strings.Split(strings.Trim(line, "|\r\n"), "|")
-		for i := range cells {
-			cells[i] = strings.TrimSpace(cells[i])
-		}
-		switch {
-		case at < 0:
-			at = slices.Index(cells, column)
-		case at >= len(cells): // the table has ended
-			at = -1
-		case slices.Equal(cells[:min(len(first), at)], first):
-			return cells[at]
-		}
-	}
-	return notMeasured
 }
 
 func tableHeading(titles ...string) string {

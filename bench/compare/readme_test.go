@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -11,23 +10,6 @@ import (
 )
 
 const emptyReadme = "<!-- figures --><!-- end of figures -->\n"
-
-func TestReadmeAgreesWithTheTables(t *testing.T) {
-	t.Chdir("../..")
-	results, resultsErr := readResults(resultsPage)
-	failovers, failoversErr := readResults(failoverPage)
-	readme, err := os.ReadFile(readmePage)
-	if err := errors.Join(resultsErr, failoversErr, err); err != nil {
-		t.Fatal(err)
-	}
-	want := withFigures(emptyReadme, results, failovers)
-	if !strings.Contains(string(readme), want) {
-		t.Errorf("the README should have:\n%s", want)
-	}
-	if strings.Contains(want, notMeasured) {
-		t.Errorf("the results lack a figure of the README:\n%s", want)
-	}
-}
 
 func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 	chdirToPages(t)

@@ -7,10 +7,13 @@ import (
 	"weir/bench/compare/internal/turns"
 )
 
+// singleName begins the rows of the part single.
+const singleName = "single calls"
+
 // singleCalls compares the README's request and the chat route without batches and pipelines, as proxies send them.
 func (c *comparison) singleCalls() error {
 	redis := askedBy(client.RedisSingle, c.redisWithReplica)
-	p := pairing{name: "single calls", language: golang}
+	p := pairing{name: singleName, language: golang}
 	err := c.compareLayouts(p, client.WeirSingle, readmePolicy, redis, onConnections(64, single64), onConnections(600, single600))
 	if err != nil {
 		return err

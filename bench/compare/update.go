@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"weir/bench/internal/report"
 )
@@ -30,41 +31,56 @@ func readResults(name string) (string, error) {
 	return string(page), nil
 }
 
-// updateResults writes a report into the pages of results and the README. It draws the chart if all its parts have run.
+// updateResults writes a report into the pages of results, and then updates the files that repeat their figures.
 func updateResults(r *report.Report) error {
 	for _, name := range pages {
 		page, err := readResults(name)
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(name, []byte(withOverview(r.Update(page))), 0o644); err != nil {
+		if err := os.WriteFile(name, []byte(r.Update(page)), 0o644); err != nil {
 			return err
 		}
-	}
-	if err := updateReadme(); err != nil {
-		return err
 	}
 	if err := writeSectionCharts(r, filepath.Dir(resultsPage)); err != nil {
 		return err
 	}
+	files, err := derivedFiles()
+	if err != nil {
+		return err
+	}
+	for name, text := range files {
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
-// updateReadme copies the figures of the pages of results into the README.
-func updateReadme() error {
+// derivedFiles returns by name what the overview, the chart and the README must be to agree with the tables.
+// It reads the pages instead of a report, because the tables can come from several runs.
+func derivedFiles() (map[string]string, error) {
 	results, err := readResults(resultsPage)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	failovers, err := readResults(failoverPage)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	readme, err := os.ReadFile(readmePage)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	return os.WriteFile(readmePage, []byte(withFigures(string(readme), results, failovers)), 0o644)
+	var chart strings.Builder
+	if err := chartOf(results)(&chart); err != nil {
+		return nil, err
+	}
+	return map[string]string{
+		resultsPage:  withOverview(results),
+		resultsChart: chart.String(),
+		readmePage:   withFigures(string(readme), results, failovers),
+	}, nil
 }
 
 // writeSectionCharts writes the chart of each section to a file with the name of its part.

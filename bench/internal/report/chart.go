@@ -10,10 +10,10 @@ import (
 
 // Bar is a ratio of weir to Redis in the chart.
 type Bar struct {
-	Group         string  `json:"group"`  // the measurement, as "load: figure (unit)"
-	Series        string  `json:"series"` // the client and the layout
-	Ratio         float64 `json:"ratio"`
-	LowerIsBetter bool    `json:"lower_is_better"`
+	Group         string // the measurement, as "load: figure (unit)"
+	Series        string // the client and the layout
+	Ratio         float64
+	LowerIsBetter bool
 }
 
 // The layout of the chart, in pixels.
@@ -38,14 +38,14 @@ type chart struct {
 }
 
 // WriteChart writes the bars as an SVG image. It has its own background, so that it suits any page.
-func (r *Report) WriteChart(w io.Writer) error {
+func WriteChart(w io.Writer, bars []Bar) error {
 	const title = "The README's request: three nodes of weir ÷ Redis with a replica"
-	c := &chart{y: 32, series: distinct(r.Bars, func(b Bar) string { return b.Series })}
+	c := &chart{y: 32, series: distinct(bars, func(b Bar) string { return b.Series })}
 	c.text(margin, c.y, `font-size="16" font-weight="600"`, title)
 	c.y += 20
 	c.text(margin, c.y, `fill="#59636e"`, "The ring is the default; --primary gives one node all counts.")
-	c.panel("Time: shorter is better", slices.DeleteFunc(slices.Clone(r.Bars), func(b Bar) bool { return !b.LowerIsBetter }))
-	c.panel("Throughput: longer is better", slices.DeleteFunc(slices.Clone(r.Bars), func(b Bar) bool { return b.LowerIsBetter }))
+	c.panel("Time: shorter is better", slices.DeleteFunc(slices.Clone(bars), func(b Bar) bool { return !b.LowerIsBetter }))
+	c.panel("Throughput: longer is better", slices.DeleteFunc(slices.Clone(bars), func(b Bar) bool { return b.LowerIsBetter }))
 	return c.write(w, title)
 }
 

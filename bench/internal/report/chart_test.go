@@ -11,14 +11,14 @@ import (
 )
 
 func TestChartDrawsBarsToScale(t *testing.T) {
-	r := Report{Bars: []Bar{
+	ratios := []Bar{
 		{"64 concurrent: decisions/s", "Go", 40, false},
 		{"some load: p50 (µs)", "Go", 0.5, true},
 		{"64 concurrent: decisions/s", "<Python>", 2, false},
 		{"some load: p50 (µs)", "<Python>", 0.75, true},
-	}}
+	}
 	var out bytes.Buffer
-	if err := r.WriteChart(&out); err != nil {
+	if err := WriteChart(&out, ratios); err != nil {
 		t.Fatal(err)
 	}
 	var image struct {

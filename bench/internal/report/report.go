@@ -19,7 +19,6 @@ type Report struct {
 	Command string    `json:"command"`
 	Took    string    `json:"took"`
 	Rows    []Row     `json:"rows"`
-	Bars    []Bar     `json:"bars"`
 	Runs    []Run     `json:"runs"`
 	Faults  []string  `json:"faults,omitempty"` // that belong to no single run
 
