@@ -179,6 +179,8 @@ func TestExamplesOfTheReadmeWork(t *testing.T) {
 	_, blocks := nodetest.ReadPage(t, readme)
 	policy := nodetest.Block(t, readme, "limits.yaml")
 	same(t, "the policy of the demo", nodetest.ReadFile(t, "../examples/limits.yaml"), policy)
+	// A test in tests/system compiles and runs the program of the client's page.
+	same(t, "the Go middleware", nodetest.Block(t, readme, "first-limit"), nodetest.Block(t, "../clients/go/README.md", "first-limit"))
 	if n := runExamples(t, oneBy(t, policy), blocks); n == 0 {
 		t.Errorf("%d examples were found", n)
 	}

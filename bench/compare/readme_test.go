@@ -11,7 +11,7 @@ import (
 
 const emptyReadme = "<!-- figures --><!-- end of figures -->\n"
 
-func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
+func TestUpdateWritesTheFiguresOfTheReadme(t *testing.T) {
 	chdirToPages(t)
 	if err := os.WriteFile(failoverPage, []byte("<!-- measured: failover -->\n<!-- end -->\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -39,6 +39,7 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 			row("primary: chat route, Go, 900 decisions/s: p50 (µs)", 290, 350),
 			row("INCREX, 64 concurrent: decisions/s", 1000, 2000),
 			row("primary: INCREX, 64 concurrent: decisions/s", 3000, 2000),
+			row("Gubernator, 64 concurrent: decisions/s", 8600, 2000),
 		},
 		Sections: []report.Section{{Part: "failover", Text: flood.OutageHeading + `| stop | weir | 9 | 9 | 9 | 9.00 | 9.00 | 9 | 9 |
 | kill   | weir          | 9 | 0  | 9 | 0.00 | 9.00 | 2  | 9 |
@@ -56,18 +57,21 @@ func TestUpdateWritesTheTableOfTheReadme(t *testing.T) {
 
 | what | weir | weir with "--primary" | Redis |
 |---|---|---|---|
-| **decisions a second,** from the Go client | 9,900 | 160,000 | 28,000 |
-| in single calls | not measured | not measured | not measured |
-| against "INCREX", which does less than the script | 1,000 | 3,000 | 2,000 |
-| **latency,** median | 0.40 ms | 0.088 ms | 0.30 ms |
-| 99th percentile | 1.5 ms | not measured | 0.78 ms |
-| median, with round trips of 5 ms | 11 ms | 5.5 ms | 5.5 ms |
-| **the chat route:** decisions a second, from the Go client | 41,000 | 52,000 | 15,000 |
-| in single calls | 13,000 | 17,000 | 14,000 |
-| median latency | 0.31 ms | 0.29 ms | 0.35 ms |
-| **one of three servers is killed:** a worker waits | 0.00 s | 0.10 s | 2.18 s |
-| requests without an answer | 0 | 1 | 16 |
-| requests allowed, but lost from the count | 2 | 12 | 0 |
+| chat route: batched decisions a second | 41,000 | 52,000 | 15,000 |
+| chat route: single decisions a second | 13,000 | 17,000 | 14,000 |
+| chat route: median latency | 0.31 ms | 0.29 ms | 0.35 ms |
+| search: batched decisions a second | 9,900 | 160,000 | 28,000 |
+| search: single decisions a second | not measured | not measured | not measured |
+| search: median latency | 0.40 ms | 0.088 ms | 0.30 ms |
+
+More on the search, with "--primary" in parentheses:
+
+- **If a server is killed** at 400 requests a second, API workers wait 0.00 s (0.10 s), against 2.18 s with Redis Sentinel set to 1 s.
+  weir leaves 0 (1) requests unanswered, and Redis 16. weir forgets 2 (12) allowed requests, and Redis 0.
+- **The 99th percentile** is 1.5 ms (not measured), against Redis' 0.78 ms. [Short turns](bench/METHOD.md#turns) can understate it.
+- **With round trips of 5 ms,** the median is 11 ms (5.5 ms), against Redis' 5.5 ms.
+- In batches, weir has 0.50 (1.5) times the rate of Redis' **"INCREX"**, which does less than the script,
+  and 4.3 times that of **Gubernator**.
 
 <!-- end of figures -->
 `, `"`, "`")

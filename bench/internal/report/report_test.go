@@ -71,7 +71,7 @@ func TestUpdate(t *testing.T) {
 			"a\n" + measured("run", stamp) + "b $1\n" +
 				measured("table", "\n"+head+tableRows+"\n") + measured("go", "\n"+head+goRows+"\n") + measured("hot", "old\n") + "c\n",
 		},
-		"no part of the page ran": {measured("run", "old\n") + measured("hot", "old\n"), measured("run", "old\n") + measured("hot", "old\n")},
+		"no part of the page ran": {measured("run", "") + measured("hot", ""), measured("run", "") + measured("hot", "")},
 		"no block of stamps":      {measured("go", "old\n"), measured("go", "\n`bench/run`, 2026-12-07, m.\n\n"+head+goRows+"\n")},
 	} {
 		got := sample().Update(c.page)

@@ -49,5 +49,6 @@ func (r *Report) summary(parts []string) string {
 	if len(r.Runs) == 0 { // most sections have none
 		return text
 	}
-	return text + fmt.Sprintf("All %d runs were verified: every call answered, and none refused or admitted against its limit.\n", len(r.Runs))
+	const verified = "All %d runs were verified: every call answered, and none refused or admitted against its limit.\n"
+	return text + fmt.Sprintf(verified, len(r.Runs))
 }

@@ -1,0 +1,68 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+// margin is the factor by which a ratio has differed between processors: see "The verdict" in METHOD.md.
+const margin = 1.25
+
+// outcome says whether a ratio of weir to Redis and its interval support a claim.
+type outcome func(ratio, lowest, highest float64) bool
+
+// A win must exceed the margin. A loss is admitted as soon as it exceeds the noise.
+func farAbove(_, lowest, _ float64) bool { return lowest > margin }
+func above(_, lowest, _ float64) bool    { return lowest > 1 }
+func below(_, _, highest float64) bool   { return highest < 1 }
+func level(ratio, _, _ float64) bool     { return 1/margin <= ratio && ratio <= margin }
+
+// verdict is the README's paragraph, claim by claim, with the rows of the results on which each claim rests.
+var verdict = []struct {
+	words string
+	rows  map[string]outcome
+}{
+	{
+		"**In batches, weir is faster than a Redis script** if all counts of a request are on one node.",
+		map[string]outcome{chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove},
+	},
+	{"If they are on two, it is about level in batches,", map[string]outcome{batchedRow: level}},
+	{"and **slower in single calls and in latency.**", map[string]outcome{singleRow: below, latencyRow: above}},
+	{
+		"In that case, use `--primary` if one node can carry your load: it beats Redis in batches,",
+		map[string]outcome{withPrimary + batchedRow: farAbove},
+	},
+	{
+		"and is about level in single calls and median latency.",
+		map[string]outcome{withPrimary + singleRow: level, withPrimary + latencyRow: level},
+	},
+}
+
+func TestResultsSupportTheVerdictOfTheReadme(t *testing.T) {
+	t.Chdir("../..")
+	results, resultsErr := readResults(resultsPage)
+	readme, err := os.ReadFile(readmePage)
+	if err := errors.Join(resultsErr, err); err != nil {
+		t.Fatal(err)
+	}
+	var claims []string
+	for _, claim := range verdict {
+		claims = append(claims, claim.words)
+		for row, supports := range claim.rows {
+			ratio, _ := ratioOf(results, row)
+			interval := cellOf(results, "95 % interval", row)
+			var lowest, highest float64
+			if _, err := fmt.Sscanf(interval, "%f–%f", &lowest, &highest); err != nil || !supports(ratio, lowest, highest) {
+				t.Errorf("%q is %g× (%s), so reword the claim %q", row, ratio, interval, claim.words)
+			}
+		}
+	}
+	_, section, _ := strings.Cut(string(readme), "## How fast it is\n\n")
+	paragraph, _, _ := strings.Cut(section, "\n\n")
+	if got, want := strings.ReplaceAll(paragraph, "\n", " "), strings.Join(claims, " "); got != want {
+		t.Errorf("the README's verdict is\n%s\nbut this test checks\n%s", got, want)
+	}
+}
