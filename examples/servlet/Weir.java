@@ -12,6 +12,8 @@ import java.net.http.HttpResponse;
 import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
@@ -43,6 +45,11 @@ final class Weir {
   }
 
   private final HttpClient http = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private final ExecutorService calls = Executors.newCachedThreadPool(task -> {
+    var thread = new Thread(task, "weir");
+    thread.setDaemon(true);
+    return thread;
+  });
   private final List<URI> nodes;
   private final String token;
   private final long timeoutMillis;
@@ -132,7 +139,9 @@ final class Weir {
     if (token != null) {
       call.header("Authorization", "Bearer " + token);
     }
-    var pending = http.sendAsync(call.build(), HttpResponse.BodyHandlers.ofString());
+    // sendAsync would answer through the common pool, which the application may keep busy.
+    // The request's own timeout would not cover the look-up of a name, or the body.
+    var pending = calls.submit(() -> http.send(call.build(), HttpResponse.BodyHandlers.ofString()));
     try {
       return read(node, pending.get(timeoutMillis, TimeUnit.MILLISECONDS));
     } catch (ExecutionException | TimeoutException e) {
