@@ -12,18 +12,15 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.net.URI;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 
 /** Limits every request by the policy's route for its method and path. Register it with async support, for REQUEST and ASYNC. */
 public final class WeirFilter extends HttpFilter {
-  private static final int MAX_ID_BYTES = 256;
   private static final int MAX_LANGUAGE_CHARS = 256;
 
   private final Weir weir;
+  private final Accounts accounts = new Accounts();
   private final boolean failOpen;
   private final String askedAttribute; // set once these nodes have been asked about a request: to its Visit, if it has one
   private final ScheduledThreadPoolExecutor renewals = new ScheduledThreadPoolExecutor(4);
@@ -96,11 +93,12 @@ public final class WeirFilter extends HttpFilter {
   }
 
   /** Returns the request for weir. Add your flags, params and costs here. */
-  private static JsonObject describe(HttpServletRequest request) {
+  private JsonObject describe(HttpServletRequest request) {
     var caller = new JsonObject();
     caller.addProperty("ip", request.getRemoteAddr());
-    if (request.getRemoteUser() != null) {
-      caller.addProperty("account", identifier(request.getRemoteUser()));
+    String account = accounts.of(request);
+    if (account != null) {
+      caller.addProperty("account", account);
     }
     var take = new JsonObject();
     take.addProperty("method", request.getMethod());
@@ -111,19 +109,6 @@ public final class WeirFilter extends HttpFilter {
       take.addProperty("accept_language", language.substring(0, Math.min(language.length(), MAX_LANGUAGE_CHARS)));
     }
     return take;
-  }
-
-  /** Returns a value that weir accepts. Long ones are hashed, as the clients do. */
-  private static String identifier(String text) {
-    byte[] bytes = text.getBytes(UTF_8);
-    if (bytes.length <= MAX_ID_BYTES) {
-      return text;
-    }
-    try {
-      return HexFormat.of().formatHex(MessageDigest.getInstance("SHA-256").digest(bytes));
-    } catch (NoSuchAlgorithmException e) {
-      throw new AssertionError("every JDK has SHA-256", e);
-    }
   }
 
   private void fallBack(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
