@@ -141,6 +141,7 @@ type filterProxy struct {
 	*httptest.Server
 	renewals atomic.Int64
 	releases atomic.Int64 // that the node has answered
+	lastCall atomic.Pointer[[]byte]
 }
 
 func newFilterProxy(t *testing.T, policy string) *filterProxy {
@@ -155,6 +156,7 @@ func newFilterProxy(t *testing.T, policy string) *filterProxy {
 		}
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
+		p.lastCall.Store(&body)
 		switch {
 		case bytes.Contains(body, []byte(`"action":"release"`)), bytes.Contains(body, []byte(`"action":"refund"`)):
 			time.Sleep(50 * time.Millisecond)

@@ -1,6 +1,9 @@
 package system
 
 import (
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -11,12 +14,16 @@ import (
 	"weir/internal/testkit/nodetest"
 )
 
+const javaPage = docs + "frameworks/java.md"
+
 // A request for /quota holds a slot, so that its release tells the test that the filter has finished.
 const springPolicy = `version: 1
 mode: all
 buckets:
   two: {limit: 2, window: 1h}
   four: {limit: 4, window: 1h}
+  own: {limit: 4, window: 1h, key: [account]}
+  address: {limit: 2, window: 1h, key: [ip]}
   one: {limit: 1, hold: 1h}
   quota: {limit: 1, period: month, refund_on: [5xx]}
   members: {limit: 1, period: month, refund_on: [401, 403]}
@@ -25,6 +32,8 @@ routes:
   POST /shop/app/login: [two]
   GET /shop/app/token: [two]
   GET /four: [four]
+  PUT /four: [own]
+  ANY /cross-origin: [address]
   GET /slot: [one]
   POST /quota/:kind: [one, quota]
   PUT /quota/:kind: [members]
@@ -40,7 +49,8 @@ func TestSpringBoot(t *testing.T) {
 	settings := map[string]string{
 		"weir.nodes": weir.URL, "weir.token": servletToken, "weir.timeout": "1m", "weir.when-away": "closed",
 		"server.http2.enabled": "true", "shop.dead": dead,
-		"spring.autoconfigure.exclude": "org.springframework.boot.jetty.autoconfigure.servlet.JettyServletWebServerAutoConfiguration",
+		"spring.autoconfigure.exclude": "org.springframework.boot.jetty.autoconfigure.servlet.JettyServletWebServerAutoConfiguration," +
+			"org.springframework.boot.jetty.autoconfigure.actuate.web.server.JettyServletManagementContextAutoConfiguration",
 	}
 	const native = "Set server.forward-headers-strategy=native"
 	mistakes := map[string]string{
@@ -59,20 +69,24 @@ func TestSpringBoot(t *testing.T) {
 	const (
 		plain = "shop.own-filter=false"
 		twice = "shop.own-filter=true"
+		cors  = "shop.cors=true"
 		jetty = "spring.autoconfigure.exclude=org.springframework.boot.tomcat.autoconfigure.servlet.TomcatServletWebServerAutoConfiguration"
 		moved = "server.servlet.context-path=/shop spring.mvc.servlet.path=/app spring.security.filter.order=-200 " +
 			"shop.login=/app/login weir.login-paths=/login,/shop/*/token"
 	)
-	open, closed := "weir.when-away=open weir.nodes="+dead, "weir.nodes="+dead
-	variants := slices.AppendSeq([]string{plain, twice, jetty, moved, open, closed}, maps.Keys(mistakes))
+	managementPort, _, _ := strings.Cut(nodetest.Block(t, javaPage, "health-checks"), "=")
+	open := "weir.when-away=open weir.nodes=" + dead
+	closed := "weir.nodes=" + dead + " management.server.address=127.0.0.1 " + managementPort + "=0"
+	variants := slices.AppendSeq([]string{plain, twice, cors, jetty, moved, open, closed}, maps.Keys(mistakes))
 	started := startSpring(t, settings, variants)
 	visitors := 0
 	visit := func(t *testing.T, variant string) *springVisitor {
-		if _, err := strconv.Atoi(started[variant]); err != nil {
+		port, _, _ := strings.Cut(started[variant], " ")
+		if _, err := strconv.Atoi(port); err != nil {
 			t.Fatalf("the application with %s has not started: %s", variant, started[variant])
 		}
 		visitors++
-		return &springVisitor{t: t, host: "127.0.0.1:" + started[variant], id: visitors, password: "right"}
+		return &springVisitor{t: t, host: "127.0.0.1:" + port, id: visitors, password: "right"}
 	}
 
 	t.Run("limits wrong passwords at the form", func(t *testing.T) {
@@ -97,6 +111,55 @@ func TestSpringBoot(t *testing.T) {
 				same(t, variant+" requests", v.repeat("GET /four", 5), "200 200 200 200 429")
 				same(t, variant+" one slot", v.repeat("GET /slot", 2), "200 200")
 			}
+		}
+	})
+
+	t.Run("counts a principal without a name", func(t *testing.T) {
+		const advice = " until it implements UserDetails, or java.security.Principal with the user's ID as its name"
+		for token, account := range map[string]string{
+			"entity:ann":    "",
+			"described:ann": "",
+			"record:ann":    fmt.Sprintf("%x", sha256.Sum256([]byte("Member[name=ann, password=secret]"))),
+		} {
+			v := visit(t, plain)
+			v.token = token
+			same(t, token, v.repeat("GET /four", 5), "200 200 200 200 429")
+			same(t, token+" is sent as", weir.lastAccount(t), account)
+		}
+		v := visit(t, plain)
+		v.token = "entity:ann"
+		same(t, "under key: [account]", v.repeat("PUT /four", 1), "500")
+
+		warnings := splitLines(v.text("GET /warnings"))
+		slices.Sort(warnings)
+		same(t, "the log", strings.Join(warnings, "\n"), strings.Join([]string{
+			"users of shop.Tokens$Described count by address" + advice,
+			"users of shop.Tokens$Entity count by address" + advice,
+			"users of shop.Tokens$Member count by the SHA-256 of its toString" + advice,
+		}, "\n"))
+	})
+
+	t.Run("keeps a stable name", func(t *testing.T) {
+		before := visit(t, plain).text("GET /warnings")
+		for token, account := range map[string]string{
+			"printed:ann@cafe": "ann@cafe", "hashed:a": "shop.Tokens$Hashed@61", "string:uid=ann": "uid=ann", "x500:CN=ann": "CN=ann",
+			"principal:YQ==": "YQ==", "authenticated:Yg==": "Yg==", "details:Yw==": "Yw==", "subject:ZA==": "ZA==", "lazy:ZQ==": "ZQ==",
+		} {
+			v := visit(t, plain)
+			v.token = token
+			same(t, token, v.repeat("PUT /four", 5), "200 200 200 200 429")
+			same(t, token+" is sent as", weir.lastAccount(t), account)
+		}
+		same(t, "the log", visit(t, plain).text("GET /warnings"), before)
+	})
+
+	t.Run("with the manual's line for CORS, a browser reads a refusal, and preflights are free", func(t *testing.T) {
+		if line := nodetest.Block(t, javaPage, "cors"); !strings.Contains(nodetest.ReadFile(t, "testdata/spring/Shop.java"), line) {
+			t.Errorf("Shop.java lacks the manual's line %q", line)
+		}
+		v := visit(t, cors)
+		for _, statuses := range []string{"200 200", "200 200", "200 429"} {
+			same(t, "answers", v.crossOrigin("/cross-origin"), statuses+" https://app.example")
 		}
 	})
 
@@ -148,6 +211,14 @@ func TestSpringBoot(t *testing.T) {
 		same(t, "closed", visit(t, closed).guess("/login", 1), "503")
 	})
 
+	t.Run("the manual's port for health checks needs no node", func(t *testing.T) {
+		v := visit(t, closed)
+		same(t, "the application's port", v.repeat("GET /actuator/health/liveness", 1), "503")
+		_, port, _ := strings.Cut(started[closed], " ")
+		v.host = "127.0.0.1:" + port
+		same(t, "the management port", v.repeat("GET /actuator/health/liveness", 1), "200")
+	})
+
 	t.Run("does not start with a mistake", func(t *testing.T) {
 		for mistake, message := range mistakes {
 			if !strings.Contains(started[mistake], message) {
@@ -155,17 +226,38 @@ func TestSpringBoot(t *testing.T) {
 			}
 		}
 	})
+
+	// This comes last, because the pool stays occupied.
+	t.Run("needs no thread of the common pool", func(t *testing.T) {
+		v := visit(t, plain)
+		same(t, "the pool", v.text("POST /occupy-pool"), "3 threads wait")
+		if status := v.repeat("GET /slot", 1); status != "200" {
+			t.Fatalf("the status is %s, want 200", status) // further requests would each wait for the timeout
+		}
+		same(t, "the released slot", v.repeat("GET /slot", 1), "200")
+		same(t, "requests", v.repeat("GET /four", 5), "200 200 200 200 429")
+	})
+}
+
+// lastAccount returns the account of the filter's latest call.
+func (p *filterProxy) lastAccount(t *testing.T) string {
+	var call struct{ Caller struct{ Account string } }
+	if err := json.Unmarshal(*p.lastCall.Load(), &call); err != nil {
+		t.Fatal(err)
+	}
+	return call.Caller.Account
 }
 
 // startSpring runs testdata/spring/Shop.java once for each variant. A variant's properties replace the settings, which replace those of
 // the manual. All share one JVM, in which only the first start is slow.
-// It returns the port of each variant, or the reason why it has not started.
+// It returns the port and the management port of each variant, or the reason why it has not started.
 func startSpring(t *testing.T, settings map[string]string, variants []string) map[string]string {
-	classPath := compileFilter(t, "testdata/spring/pom.xml", "testdata/spring/Shop.java", servletExample+"/spring/WeirConfiguration.java")
+	classPath := compileFilter(t, "testdata/spring/pom.xml",
+		"testdata/spring/Shop.java", "testdata/spring/Tokens.java", servletExample+"/spring/WeirConfiguration.java")
 	line := slices.Concat([]string{"java"}, quickJVM, []string{"-cp", classPath, "-Djava.io.tmpdir=" + t.TempDir(),
-		"-Dserver.address=127.0.0.1", "-Dserver.port=0", "-Dspring.main.banner-mode=off", "-Dlogging.level.root=off"})
-	const page = docs + "frameworks/java.md"
-	properties := nodetest.Block(t, page, "application.properties") + nodetest.Block(t, page, "behind-a-proxy")
+		"-Dserver.address=127.0.0.1", "-Dserver.port=0", "-Dspring.main.banner-mode=off", "-Dlogging.level.root=off",
+		"-Dlogging.level.weir=warn", "-XX:ActiveProcessorCount=4"}) // with fewer than three, Java 17 uses no common pool
+	properties := nodetest.Block(t, javaPage, "application.properties") + nodetest.Block(t, javaPage, "behind-a-proxy")
 	line = append(line, "-Dspring.config.location="+tempFile(t, "application.properties", properties))
 	for name, value := range settings {
 		line = append(line, "-D"+name+"="+value)

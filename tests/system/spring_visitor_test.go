@@ -36,6 +36,7 @@ type springVisitor struct {
 	host           string
 	id             int
 	user, password string
+	token          string // for Tokens.java, in place of HTTP Basic
 	body           springBody
 	requests       int
 }
@@ -52,6 +53,9 @@ func (v *springVisitor) request(line string) *http.Request {
 	request.Header.Set("X-Forwarded-Prefix", fmt.Sprint("/x", v.requests))
 	request.Header.Set("Content-Type", cmp.Or(v.body.contentType, "text/plain"))
 	request.SetBasicAuth(fmt.Sprint("user", v.id, v.user), v.password)
+	if v.token != "" {
+		request.Header.Set("Authorization", "Bearer "+v.token)
+	}
 	return request
 }
 
@@ -75,6 +79,27 @@ func (v *springVisitor) repeat(line string, n int) string {
 		statuses = append(statuses, fmt.Sprint(status))
 	}
 	return strings.Join(statuses, " ")
+}
+
+// text returns the body of a response.
+func (v *springVisitor) text(line string) string {
+	_, body := nodetest.ReadAnswer(v.send(v.request(line)), nil)
+	return body
+}
+
+// crossOrigin sends a preflight and then a GET, as a browser does. It returns their statuses, and the origin that may read the second.
+func (v *springVisitor) crossOrigin(path string) string {
+	preflight := v.request("OPTIONS " + path)
+	preflight.Header.Set("Origin", "https://app.example")
+	preflight.Header.Set("Access-Control-Request-Method", "GET")
+	preflight.Header.Del("Authorization")
+	status, _ := nodetest.ReadAnswer(v.send(preflight), nil)
+
+	request := v.request("GET " + path)
+	request.Header.Set("Origin", "https://app.example")
+	response := v.send(request)
+	defer response.Body.Close()
+	return fmt.Sprint(status, " ", response.StatusCode, " ", response.Header.Get("Access-Control-Allow-Origin"))
 }
 
 // guess sends n wrong passwords to Spring's form. It returns the target of each redirect, or else the status.

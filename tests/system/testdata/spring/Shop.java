@@ -16,7 +16,13 @@ import java.net.URI;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ForkJoinPool;
+import java.util.concurrent.Semaphore;
+import java.util.logging.Logger;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnProperty;
@@ -34,6 +40,7 @@ import org.springframework.security.core.userdetails.User;
 import org.springframework.security.core.userdetails.UserDetailsService;
 import org.springframework.security.web.SecurityFilterChain;
 import org.springframework.security.web.access.intercept.AuthorizationFilter;
+import org.springframework.web.bind.annotation.CrossOrigin;
 import org.springframework.web.bind.annotation.RequestBody;
 import org.springframework.web.bind.annotation.RequestMapping;
 import org.springframework.web.bind.annotation.RequestParam;
@@ -49,6 +56,9 @@ import org.springframework.web.multipart.MultipartFile;
 @Import(WeirConfiguration.class)
 @RestController
 public class Shop {
+  private static final Logger WEIR_LOG = Logger.getLogger("weir");
+  private static final Queue<String> WARNINGS = new ConcurrentLinkedQueue<>();
+
   private final Environment environment;
   private volatile boolean isParked;
 
@@ -56,12 +66,16 @@ public class Shop {
     this.environment = environment;
   }
 
-  /** Starts an application for each argument, which has properties with spaces between them. Prints its port, or why it has failed. */
+  /** Starts an application for each argument, which has properties with spaces between them. Prints its ports, or why it has failed. */
   public static void main(String[] variants) {
+    WEIR_LOG.setFilter(entry -> {
+      WARNINGS.add(entry.getMessage());
+      return false;
+    });
     for (String variant : variants) {
       try {
         var context = SpringApplication.run(Shop.class, variant.split(" "));
-        System.out.println(context.getEnvironment().getProperty("local.server.port"));
+        System.out.println(context.getEnvironment().resolvePlaceholders("${local.server.port} ${local.management.port}"));
       } catch (RuntimeException e) {
         Throwable cause = e;
         while (cause.getCause() != null) {
@@ -83,6 +97,10 @@ public class Shop {
     http.formLogin(form -> form.loginProcessingUrl(environment.getProperty("shop.login", "/login")));
     http.httpBasic(Customizer.withDefaults());
     http.authorizeHttpRequests(requests -> requests.anyRequest().authenticated());
+    http.addFilterBefore(new Tokens(), AuthorizationFilter.class);
+    if (environment.containsProperty("shop.cors")) {
+      http.cors(Customizer.withDefaults());
+    }
     context.getBeanProvider(WeirFilter.class).ifAvailable(filter -> http.addFilterAfter(filter, AuthorizationFilter.class));
     if ("chain".equals(environment.getProperty("shop.forwarded"))) {
       http.addFilterBefore(new ForwardedHeaderFilter(), AuthorizationFilter.class);
@@ -130,6 +148,32 @@ public class Shop {
   @RequestMapping({"/four", "/slot", "/token", "/quota/ok"})
   String ok() {
     return "ok";
+  }
+
+  @CrossOrigin("https://app.example")
+  @RequestMapping("/cross-origin")
+  String crossOrigin() {
+    return "ok";
+  }
+
+  @RequestMapping("/warnings")
+  String warnings() {
+    return String.join("\n", WARNINGS);
+  }
+
+  /** Returns when every thread of the common pool waits for ever. */
+  @RequestMapping("/occupy-pool")
+  String occupyPool() {
+    int threads = ForkJoinPool.getCommonPoolParallelism();
+    var waiting = new Semaphore(0);
+    for (int i = 0; i < threads; i++) {
+      CompletableFuture.runAsync(() -> {
+        waiting.release();
+        new Semaphore(0).acquireUninterruptibly();
+      });
+    }
+    waiting.acquireUninterruptibly(threads);
+    return threads + " threads wait";
   }
 
   /** Fails as a JDBC driver does when it cannot connect. */

@@ -24,6 +24,10 @@
       <groupId>com.google.code.gson</groupId>
       <artifactId>gson</artifactId>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.boot</groupId>
+      <artifactId>spring-boot-starter-actuator</artifactId>
+    </dependency>
     <!-- One variant runs in Jetty. -->
     <dependency>
       <groupId>org.springframework.boot</groupId>
