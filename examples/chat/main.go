@@ -41,7 +41,7 @@ func newAPI(limits *weir.Client) http.Handler {
 	mux.HandleFunc("PATCH /users/@me", a.withUser(a.rename))
 	mux.HandleFunc("POST /channels/{channel_id}/messages", a.withUser(a.sendMessage))
 
-	return limits.Limit(mux, weir.Options{
+	limited := limits.Limit(mux, weir.Options{
 		Caller: func(r *http.Request) weir.Caller {
 			u, _ := a.db.userOf(token(r)) // without a user, the address counts
 			if u.Bot {
@@ -51,6 +51,7 @@ func newAPI(limits *weir.Client) http.Handler {
 		},
 		RevokeSession: func(r *http.Request, _ weir.Decision) { a.db.revoke(token(r)) },
 	})
+	return withPublishedSpelling(limited)
 }
 
 func token(r *http.Request) string { return r.Header.Get("Authorization") }
