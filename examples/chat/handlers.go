@@ -10,21 +10,10 @@ import (
 	weir "weir/clients/go"
 )
 
-// The built-in policy has the keys and limits of each operation. Send take before an operation, with these additions:
+// docs/built-in.md says what to send for each operation, under "What your API must send and do".
 //
-//   - resend_ip_authorization: send issue with the first mail.
-//   - Desktop handoff: peek, then look the code up. Send take if it exists, and fail otherwise.
-//   - Second factors: send succeed after a correct code, which clears the counters of account and ticket. A refusal
-//     looks like any wrong code, so attackers learn nothing. After the effect destroy_mfa_ticket, never accept that
-//     ticket.
-//   - send_phone_verification: if your provider demands a delay, send impose for the account, the number or both.
-//   - Profiles: send take for each field in the form, with "changed": false for unchanged values.
-//   - Slow mode: each interval has its own waits, so after a change of the interval everyone may send one message at
-//     once. If you set it back, the earlier waits apply again. reset ends the wait of one account, never those of a
-//     whole channel.
-//
-// When POST /users/@me/channels creates a group conversation, send "when": ["group"], or its limit of ten an hour does
-// not apply.
+// In slow mode each interval has its own waits, so after a change of the interval everyone may send one message at once.
+// If you set it back, the earlier waits apply again. reset ends the wait of one account, never those of a whole channel.
 //
 // The policy refuses a caller with neither account nor address even on routes that count nothing, and a peek reports
 // the first bucket that refuses, as a take does. Both hold for any policy that revokes sessions and has keyed_by:
