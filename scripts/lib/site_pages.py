@@ -3,6 +3,7 @@
 The Markdown files are written for a code host, so they also link to source files. Each of those becomes a page.
 """
 
+import html
 import json
 import os
 import re
@@ -10,7 +11,10 @@ import shutil
 import sys
 from pathlib import Path
 
+import yaml  # type: ignore[import-untyped]  # Zensical installs it
+
 INDEX = Path("docs/README.md")
+ALERTS = Path("docs/alerts.yaml")
 IMAGES = (".png", ".svg")
 CODE_OR_LINK = re.compile(r"(?ms)^ *```.*?^ *```|`[^`\n]+`|\]\((?P<path>[^)#:\s]+)(?P<anchor>#[^)]*)?\)")
 FILE_FENCE = re.compile(r"(?m)^```(\w+) (\S+\.\w+)$")
@@ -36,14 +40,28 @@ def write(path: Path, text: str) -> None:
     path.write_text(text, "utf-8")
 
 
+def listing(file: Path) -> str:
+    language = file.suffix.lstrip(".") or "text"
+    return f'\n``````{language} title="{file}"\n{file.read_text("utf-8").rstrip()}\n``````\n'
+
+
 def source_page(source: Path) -> str:
     """Return a page that shows a file, or the files of a folder. The search leaves it out."""
     files = [source] if source.is_file() else sorted(path for path in source.rglob("*") if path.is_file())
-    text = f"---\nsearch:\n  exclude: true\n---\n# {source.name}\n"
-    for file in files:
-        language = file.suffix.lstrip(".") or "text"
-        text += f'\n``````{language} title="{file}"\n{file.read_text("utf-8").rstrip()}\n``````\n'
-    return text
+    return f"---\nsearch:\n  exclude: true\n---\n# {source.name}\n" + "".join(listing(file) for file in files)
+
+
+def alerts_page() -> str:
+    """Return a page with a section for each alert, to which the search can lead, and then the file."""
+    text = "# Alerts\n\nThe rules for Prometheus are in [the file](#the-file) at the end.\n"
+    for group in yaml.safe_load(ALERTS.read_text("utf-8"))["groups"]:
+        for rule in group["rules"]:
+            if "alert" not in rule:
+                continue
+            summary = html.escape(rule["annotations"]["summary"])
+            remedy = html.escape(rule["annotations"]["description"])
+            text += f"\n## {rule['alert']}\n\n<p><b>{rule['labels']['severity']}:</b> {summary}</p>\n<p>{remedy}</p>\n"
+    return f'{text}\n## The file\n\n<div data-search-exclude markdown="1">\n{listing(ALERTS)}\n</div>\n'
 
 
 def copy_page(page: Path, pages: Path) -> None:
@@ -60,7 +78,7 @@ def copy_page(page: Path, pages: Path) -> None:
             (pages / target).parent.mkdir(parents=True, exist_ok=True)
             shutil.copyfile(target, pages / target)
             return match[0]
-        write(pages / f"{target}.md", source_page(target))
+        write(pages / f"{target}.md", alerts_page() if target == ALERTS else source_page(target))
         return f"]({link.rstrip('/')}.md)"
 
     text = CODE_OR_LINK.sub(follow, page.read_text("utf-8"))
@@ -75,6 +93,12 @@ def settings(sections: dict[str, dict[str, Path]]) -> dict[str, object]:
         "nav": [{name: [{title: str(page)} for title, page in pages.items()]} for name, pages in sections.items()],
         "theme": {
             "font": False,  # it would come from the internet
+            # The theme remembers a reader's entry. Only the first one follows later changes of the system's mode.
+            "palette": [
+                {"media": "(prefers-color-scheme)"},
+                {"media": "(prefers-color-scheme: light)", "scheme": "default"},
+                {"media": "(prefers-color-scheme: dark)", "scheme": "slate"},
+            ],
             "features": ["content.code.copy", "navigation.footer", "search.highlight"],
         },
         "extra_css": ["site.css"],
