@@ -76,8 +76,8 @@ func (c *chart) panel(heading string, bars []Bar) {
 	for _, group := range distinct(bars, groupOf) {
 		c.y += groupGap
 		load, figure, _ := strings.Cut(group, ": ")
-		c.text(margin, c.y+18, "", load)
-		c.text(margin, c.y+35, `fill="#59636e"`, strings.NewReplacer("p50 (µs)", "median latency", "µs", "time").Replace(figure))
+		c.text(margin, c.y+11, "", load)
+		c.text(margin, c.y+27, `fill="#59636e"`, strings.NewReplacer("p50 (µs)", "median latency", "µs", "time").Replace(figure))
 		for _, b := range bars {
 			if b.Group == group {
 				c.bar(b, one)
