@@ -40,14 +40,18 @@ final class Accounts {
 
   /** A real name may contain "=" and equal toString, too: "uid=ann" as a String, or the getUsername of a UserDetails. */
   private static boolean isOnlyToString(String name, Object principal) {
-    if (principal instanceof CharSequence) {
+    if (principal == null || principal instanceof CharSequence) {
       return false;
     }
     Object ownName = principal instanceof Principal named ? named.getName() : call(principal, "getName");
     if (name.equals(ownName) || name.equals(call(principal, "getUsername"))) {
       return false;
     }
-    return name.equals(call(principal, "toString"));
+    try {
+      return name.equals(principal.toString());
+    } catch (RuntimeException e) { // as for an entity with lazy fields; so the name has another source
+      return false;
+    }
   }
 
   /** Returns the result of a public method, or null if the target lacks it, or it fails. */

@@ -120,6 +120,7 @@ func TestSpringBoot(t *testing.T) {
 			"entity:ann":    "",
 			"described:ann": "",
 			"record:ann":    fmt.Sprintf("%x", sha256.Sum256([]byte("Member[name=ann, password=secret]"))),
+			"claims:ann":    fmt.Sprintf("%x", sha256.Sum256([]byte("{sub=ann}"))),
 		} {
 			v := visit(t, plain)
 			v.token = token
@@ -133,6 +134,7 @@ func TestSpringBoot(t *testing.T) {
 		warnings := splitLines(v.text("GET /warnings"))
 		slices.Sort(warnings)
 		same(t, "the log", strings.Join(warnings, "\n"), strings.Join([]string{
+			"users of java.util.Collections$UnmodifiableMap count by the SHA-256 of its toString" + advice,
 			"users of shop.Tokens$Described count by address" + advice,
 			"users of shop.Tokens$Entity count by address" + advice,
 			"users of shop.Tokens$Member count by the SHA-256 of its toString" + advice,

@@ -7,7 +7,9 @@ import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import java.security.Principal;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import javax.security.auth.x500.X500Principal;
 import org.springframework.security.authentication.AbstractAuthenticationToken;
 import org.springframework.security.core.AuthenticatedPrincipal;
@@ -33,6 +35,7 @@ final class Tokens extends HttpFilter {
       case "entity" -> new Token(new Entity());
       case "described" -> new Token(new Described(name));
       case "record" -> new Token(new Member(name, "secret"));
+      case "claims" -> new Token(Collections.unmodifiableMap(Map.of("sub", name))); // a class that the JDK hides
       case "printed" -> new Token(new Printed(name));
       case "hashed" -> new Token(new Hashed(name));
       case "string" -> new Token(name);
