@@ -18,7 +18,26 @@ var outputs = sync.Pool{New: func() any { return new(output) }}
 // newOutput returns an empty output, for one call of [Cluster.emit].
 func newOutput() *output { return outputs.Get().(*output) }
 
-// emit counts and sends the output, in one batch for each line of a peer.
+// class says which messages may share a frame.
+type class uint8
+
+const (
+	heartbeatMessage class = iota // on the line for calls. It must not wait for partitions
+	awaitedMessage                // on that line too, see [holder.CallsAwait]
+	otherMessage
+)
+
+func classOf(m *rpc.Message) class {
+	switch {
+	case !holder.AboutPartition(m):
+		return heartbeatMessage
+	case holder.CallsAwait(m):
+		return awaitedMessage
+	}
+	return otherMessage
+}
+
+// emit counts and sends the output, in one batch for each peer and class.
 func (c *Cluster) emit(out *output) {
 	c.stats.BucketsCopied.Add(int64(out.Copied))
 	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))
@@ -30,10 +49,10 @@ func (c *Cluster) emit(out *output) {
 	c.takeovers.add(c.now(), &out.Out)
 	members := c.members.Load()
 	for left := out.Messages; len(left) > 0; {
-		to, aboutPartition := left[0].To, holder.AboutPartition(&left[0].Message)
+		to, first := left[0].To, classOf(&left[0].Message)
 		batch, others := out.batch[:0], left[:0]
 		for i := range left {
-			if m := &left[i]; m.To == to && holder.AboutPartition(&m.Message) == aboutPartition {
+			if m := &left[i]; m.To == to && classOf(&m.Message) == first {
 				batch = append(batch, m.Message)
 			} else {
 				others = append(others, *m)

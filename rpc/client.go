@@ -16,7 +16,7 @@ type Client struct {
 	peer    Node
 	address string
 	calls   sync.Pool // of *call; one for each client, because a test must not use the channels of another
-	clock   offsets   // kept between connections, to notice a pause that broke one
+	clock   *offsets  // kept between connections, to notice a pause that broke one
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
@@ -45,10 +45,18 @@ type attempt struct {
 
 // NewClient returns a client of the peer at the address.
 func NewClient(cfg Config, peer Node, address string) *Client {
-	c := &Client{cfg: cfg.complete(), peer: peer, address: address, handshakeTime: handshakeTimeout}
+	c := &Client{cfg: cfg.complete(), peer: peer, address: address, clock: new(offsets), handshakeTime: handshakeTimeout}
 	c.calls.New = func() any { return newCall(c.cfg.Clock) }
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
+}
+
+// Sibling returns a client of the same peer with a connection of its own. The two share what they learn of the peer's clock,
+// so both can send words while only one makes calls.
+func (c *Client) Sibling() *Client {
+	sibling := NewClient(c.cfg, c.peer, c.address)
+	sibling.clock = c.clock
+	return sibling
 }
 
 // Decide asks the peer to decide. It returns when ctx ends, or after DefaultTimeout if ctx

@@ -2,6 +2,7 @@ package holder
 
 import (
 	"testing"
+	"time"
 
 	"weir/rpc"
 )
@@ -109,4 +110,15 @@ func TestLocalDecisionsCountAsSoonAsAGrantIsRefusedOrAccepted(t *testing.T) {
 	b := backupB(t).sees("B", "A")
 	b.h.takeLocally("B", 1, 3)
 	expect(t, "units at the new holder", b.gets("A", grantLease, 2, fresh).h.units("B", 1), 3)
+}
+
+// The grant does not arrive, so B passes calls back.
+func TestCallThatHasOvertakenAGrantWaitsAndThenTakesTheLeaseBack(t *testing.T) {
+	a := grantingA(t).waits(answerTimeout)
+	expect(t, "a new call", a.h.route("A", &Call{Hop: 1}), Route{Action: Forward, To: id("B")})
+	passedBack := &Call{Hop: maxHop}
+	expect(t, "one that B has passed back", a.h.route("A", passedBack).Action, Wait)
+	a.waits(60*time.Millisecond).is(roleGranting, 2, "B")
+	a.waits(20*time.Millisecond).is(roleHolder, 4, "A")
+	expect(t, "after the forward timeout", a.h.ready[passedBack], Route{Action: Decide, Degraded: true})
 }

@@ -61,6 +61,16 @@ const (
 // AboutPartition reports whether the message is for a partition, not for the failure detector.
 func AboutPartition(m *rpc.Message) bool { return m.Kind > pong && m.Kind < lastKind }
 
+// CallsAwait reports whether no node decides the partition while the message is under way. Send it on the connection of the
+// calls, so that it neither waits for copies, nor is overtaken by calls that then find no holder.
+func CallsAwait(m *rpc.Message) bool {
+	switch m.Kind {
+	case grantLease, grantAccepted, grantRefused, askStillHolder, stillHolder:
+		return true
+	}
+	return false
+}
+
 // IsPong reports whether the message answers a heartbeat.
 func IsPong(m *rpc.Message) bool { return m.Kind == pong }
 
