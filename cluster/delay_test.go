@@ -81,6 +81,9 @@ func (d delay) run(t *testing.T, f *slowFleet) {
 	time.Sleep(3 * time.Second)
 	stop()
 	asking.Wait()
+	if d.event == nothing {
+		same(t, "the fault", f.fault(), "slow")
+	}
 	isLate.Store(false)
 	f.finish("the event")
 	same(t, "degraded answers", degraded.Load(), 0)

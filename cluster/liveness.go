@@ -3,6 +3,7 @@ package cluster
 import (
 	"time"
 
+	"weir/ring"
 	"weir/rpc"
 )
 
@@ -22,3 +23,11 @@ func (c *Cluster) HearsAll() (heard, quick bool) { return c.peers.HearsAll(c.now
 // StoodStill returns the length of a pause of this process that has just ended, or 0. A call that seems to arrive
 // now may have waited that long.
 func (c *Cluster) StoodStill() time.Duration { return c.peers.StoodStill(c.now()) }
+
+// isLate reports whether calls avoid the member, or its answers stay late although they meet the timeout.
+func (c *Cluster) isLate(m ring.Member) bool {
+	if m.Name == c.self.Name {
+		return false
+	}
+	return c.Circuit(m.Name) || c.peers.Health(c.now(), rpc.Node{Name: m.Name, Boot: m.Boot}).Delay > 0
+}

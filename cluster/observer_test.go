@@ -107,14 +107,14 @@ func TestLogsSlowNode(t *testing.T) {
 		var slow atomic.Bool
 		w.net.Delay = func(from, to string) time.Duration {
 			if slow.Load() && (from == hostOf("n2") || to == hostOf("n2")) {
-				return 55 * time.Millisecond
+				return 30 * time.Millisecond
 			}
 			return hop
 		}
 		log, _ := w.journalOfFirst()
 		slow.Store(true)
 		time.Sleep(10 * time.Second)
-		log.want(`level=WARN msg="a node answers too slowly, so its replicas decide; look at its load, its CPU limit and its network" node=n2 delay=110ms`)
+		log.want(`level=WARN msg="a node answers too slowly, so calls wait or its replicas decide; look at its load, its CPU limit and its network" node=n2 delay=60ms`)
 		slow.Store(false)
 		time.Sleep(10 * time.Second)
 		log.want(`level=INFO msg="a node answers again" node=n2 after=7.3s`)

@@ -110,15 +110,16 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 			{trips{"B": 30, "C": 10, "D": 10}, 2000, ""},
 			{trips{"B": 100, "C": 10, "D": 10}, 2440, ""}, // the first late answer came at 2150
 			{trips{"B": 100, "C": 10, "D": 10}, 2450, "B"},
-			{trips{"B": 40, "C": 10, "D": 10}, 5000, "B"}, // 40 ms are still late
-			{trips{"B": 30, "C": 10, "D": 10}, 6040, ""},
-			{trips{"B": 90, "C": 10, "D": 10}, 9000, ""},
+			{trips{"B": 90, "C": 10, "D": 10}, 3540, "B"}, // the last timeout came at 2550
+			{trips{"B": 90, "C": 10, "D": 10}, 3550, ""},
 		}},
 		{"late answers within the timeout make no node slow", "BCD", []phase{
 			{trips{"B": 140, "C": 10, "D": 10}, 40, ""}, // the first heartbeat has waited for its connection
 			{trips{"B": 90, "C": 10, "D": 10}, 2000, ""},
-			{trips{"B": 100, "C": 10, "D": 10}, 2140, ""},
-			{trips{"B": 100, "C": 10, "D": 10}, 2150, "B"},
+			{trips{"B": 110, "C": 10, "D": 10}, 2150, ""}, // three timeouts may be lost packets
+			{trips{"B": 90, "C": 10, "D": 10}, 4000, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 4290, ""},
+			{trips{"B": 100, "C": 10, "D": 10}, 4300, "B"},
 		}},
 		{"one is silent from the start", "BCD", []phase{
 			{trips{"C": 10, "D": 10}, 140, ""},

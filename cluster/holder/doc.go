@@ -47,7 +47,7 @@
 //	late          a heartbeat took 40 ms*                       none, unless most peers are late
 //	silent        no frame for 150 ms*                          its backup takes over if a survey suggests it
 //	slow          only late answers, at least 4, for 300 ms*;   calls stop waiting for it; lasts a second
-//	              then one that took 100 ms*
+//	              4 of them took 100 ms*
 //	deaf          no answer to a heartbeat for 700 ms           calls stop waiting for it
 //	unresponsive  silent or slow                                it gets no lease, unless the holder leaves
 //	circuit open  unresponsive, or its connection broke         calls go to its backup first

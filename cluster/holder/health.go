@@ -12,7 +12,7 @@ type Health struct {
 	Silence    time.Duration // that counts against it: longer after a broken connection, shorter after a pause of this node
 	Unheard    time.Duration // since its last frame arrived
 	Unanswered time.Duration // since the oldest heartbeat without an answer was sent
-	Delay      time.Duration // of its last late answer if it is slow, or 0
+	Delay      time.Duration // of its last late answer if its answers stay late, or 0
 }
 
 // Health returns how the peer answers.
@@ -24,7 +24,7 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	if c.unanswered != 0 {
 		h.Unanswered = time.Duration(now - c.unanswered)
 	}
-	if d.slow(now, c) {
+	if c.staysLate(now) && !d.checkItself(now) {
 		h.Delay = time.Duration(c.lateness.trip)
 	}
 	return h

@@ -13,7 +13,7 @@ import (
 //
 //   - silent: no frame has arrived on any connection, and its heartbeat is overdue by the forward timeout;
 //   - slow: all its answers have been late for three forward timeouts, while this node and most others did well, and
-//     then one has missed that timeout. A takeover from a living node loses units, which mere delay does not justify;
+//     several have missed that timeout. A takeover from a living node loses units, which mere delay does not justify;
 //   - or deaf: it sends, but has answered no heartbeat for seven forward timeouts.
 //
 // Time in which this node did not run is held against no peer. While either node is overloaded, a peer may be silent
@@ -40,7 +40,9 @@ type lateness struct {
 	trip      int64 // how long that one took
 	lateUntil int64
 	improved  bool // an answer has been quick since the peer was last found to stay late
-	timedOut  bool // an answer has missed the forward timeout while the peer stayed late
+
+	timeouts    int   // events that have missed the forward timeout, each within slowFor of the one before
+	timeoutsEnd int64 // when they stop counting
 }
 
 // SetOverloaded says whether calls wait long for their turn at this node. Its next heartbeats tell the others.
@@ -76,13 +78,26 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	l.last, l.trip = now, trip
 	isProven := l.events >= slowEvents && now-l.since >= int64(d.limits(c).Slow)
 	isStill := c.staysLate(now) && !l.improved // a stall of this node does not make it quick
-	if !isProven && !isStill {
-		return // even a timeout proves nothing yet: the first heartbeats also wait for their connection
+	if isProven || isStill {
+		l.lateUntil = now + int64(slowFor)
+		l.improved = false
 	}
-	wasSlow := c.staysLate(now) && l.timedOut
-	l.timedOut = wasSlow || trip >= int64(d.limits(c).Timeout)
-	l.lateUntil = now + int64(slowFor)
-	l.improved = false
+	if !together && trip >= int64(d.limits(c).Timeout) {
+		l.noteTimeout(now)
+	}
+}
+
+func (l *lateness) noteTimeout(now int64) {
+	if now >= l.timeoutsEnd {
+		l.timeouts = 0
+	}
+	l.timeouts++
+	l.timeoutsEnd = now + int64(slowFor)
+}
+
+// keepsTimingOut reports whether the peer has missed the forward timeout more often than lost packets explain.
+func (l *lateness) keepsTimingOut(now int64) bool {
+	return l.timeouts >= slowEvents && now < l.timeoutsEnd
 }
 
 // staysLate reports whether the peer has given a long series of late answers within the last second.
@@ -90,7 +105,7 @@ func (c *contact) staysLate(now int64) bool { return now < c.lateness.lateUntil 
 
 // slow reports whether the peer is slow, and not this node. The caller must hold mu.
 func (d *Detector) slow(now int64, c *contact) bool {
-	return !d.checkItself(now) && c.staysLate(now) && c.lateness.timedOut
+	return !d.checkItself(now) && c.staysLate(now) && c.lateness.keepsTimingOut(now)
 }
 
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.

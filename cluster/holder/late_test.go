@@ -168,7 +168,7 @@ func TestSlowPeerStaysSlowWhileThisNodeStalls(t *testing.T) {
 	for range 30 {
 		b.now += 70
 		b.p.Tick(b.at(), &Out{})
-		b.p.Receive(b.at(), id("B"), &rpc.Message{Kind: pong, Flags: flagPatient, Number: uint64(b.at() - 90*ms)}, &Out{})
+		b.p.Receive(b.at(), id("B"), &rpc.Message{Kind: pong, Flags: flagPatient, Number: uint64(b.at() - 110*ms)}, &Out{})
 		b.p.Receive(b.at(), id("C"), &rpc.Message{Kind: pong, Flags: flagPatient, Number: uint64(b.at())}, &Out{})
 		expect(t, "unresponsive", b.unresponsive("B", "C"), "B")
 	}

@@ -117,7 +117,8 @@ func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
 
 func TestOnlyALeavingHolderGrantsToASlowOwner(t *testing.T) {
 	a := holderA(t)
-	a.p.peers.contacts[id("B")].lateness = lateness{lateUntil: a.h.now + int64(slowFor), timedOut: true}
+	end := a.h.now + int64(slowFor)
+	a.p.peers.contacts[id("B")].lateness = lateness{lateUntil: end, timeouts: slowEvents, timeoutsEnd: end}
 	a.sees("B", "A").ticks().sends("")
 	a.h.leave("A")
 	a.ticks().sends("offerLease to B")

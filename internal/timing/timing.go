@@ -35,7 +35,7 @@ type Limits struct {
 	Silence time.Duration // without a frame, after which a replica may take over
 	Call    time.Duration // without a frame, after which a call ends; Silence unless the forward timeout is below MinOverdue
 	Late    time.Duration // a round trip that takes this long is late
-	Slow    time.Duration // of late answers only, after which one that takes Timeout makes the peer slow
+	Slow    time.Duration // of late answers only, after which the peer is slow if several of them took Timeout
 	Timeout time.Duration // of a forward
 
 	// Overload does not extend these.

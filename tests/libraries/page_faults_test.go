@@ -178,7 +178,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 		s.process(3)
 		s.Signal(s.Hide(3), syscall.SIGSTOP)
 		defer s.callers.Steady()()
-		s.says(first, "weir-3 answers too slowly, so its replicas decide. Look at its load, its CPU limit and its network. If only large packets get lost, correct the MTU.")
+		s.says(first, "weir-3 answers too slowly, so calls wait or its replicas decide. Look at its load, its CPU limit and its network. If only large packets get lost, correct the MTU.")
 		s.says(second, "N of the last minute's decisions were made without their owner (weir-3 is slow).")
 		same(t, "link, since its own page would hang", seen[string](b, `document.querySelector("#verdict a").hash`), "#cluster")
 	})
