@@ -127,6 +127,13 @@ func (t *table) needsRebuild(size int) bool {
 	return t.end > 2*t.names+spare
 }
 
+// trim lets go of the names of former lists.
+func (t *table) trim() {
+	if t.end > 1+t.names {
+		t.rebuild(0)
+	}
+}
+
 // rebuild moves the lists that are not empty to new arrays, with room for a quarter more and a list of that size.
 func (t *table) rebuild(size int) {
 	slots := (t.lists + t.lists/4 + spare) * 4 / 3
