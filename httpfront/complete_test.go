@@ -3,6 +3,7 @@ package httpfront
 import (
 	"encoding/json"
 	"fmt"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"weir/httpfront/server"
+	"weir/internal/records"
 	"weir/internal/storage/backup"
 	"weir/internal/testkit/effort"
 	"weir/internal/testkit/fabric"
@@ -185,5 +187,31 @@ func TestLeavingNodeHandsItsNamesOverOrKnowsThatItHasNot(t *testing.T) {
 		same(t, "after the repair", n1.cluster.Records().Members().HandOver(t.Context()), true)
 		total, _ := n2.listed()
 		same(t, "customers", total, 100)
+	})
+}
+
+func TestNamesThatNoPeerHasConfirmedTakeNoFurtherMemory(t *testing.T) {
+	liveHeap := func() int {
+		runtime.GC()
+		runtime.GC() // pools keep their memory for one collection
+		var stats runtime.MemStats
+		runtime.ReadMemStats(&stats)
+		return int(stats.HeapAlloc)
+	}
+	virtually(t, func(t *testing.T, w *world) {
+		n1, _, _ := w.reporting()
+		w.net.Narrow("n1", fabric.Port{MTU: 1400})
+		const names, size = 2000, 10_000
+		before := liveHeap()
+		for i := range names {
+			value := strings.Repeat("x", size)
+			n1.cluster.NoteRecord(records.Record{Table: records.Names, Key: fmt.Sprint(i), Value: value, Expires: time.Unix(1<<32, 0)})
+			if i%500 == 499 {
+				same(t, "handed over", n1.cluster.Records().Members().HandOver(t.Context()), false)
+			}
+		}
+		if grown := liveHeap() - before; grown > names*size*3/2 {
+			t.Errorf("%d bytes of names take %d", names*size, grown)
+		}
 	})
 }

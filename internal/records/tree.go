@@ -56,10 +56,14 @@ func (s *Set) appendSlots(slots []slot, leaf int) []slot {
 	return append(slots, s.leaf(leaf).slots...)
 }
 
+func leafOf(t Table, keyHash uint64) int {
+	return int(t.stored())*leavesPerTable + int(keyHash%leavesPerTable)
+}
+
 // find returns the place of a key. The caller must hold one of the locks.
 func (s *Set) find(t Table, key string) place {
 	hash := s.hash(key)
-	p := place{leaf: int(t.stored())*leavesPerTable + int(hash%leavesPerTable), keyHash: hash}
+	p := place{leaf: leafOf(t, hash), keyHash: hash}
 	for at, slot := range s.leaf(p.leaf).slots {
 		if (slot.hash^hash)&keyBits == 0 && slot.entry.key() == key {
 			p.at, p.entry = at, slot.entry
@@ -67,6 +71,29 @@ func (s *Set) find(t Table, key string) place {
 		}
 	}
 	return p
+}
+
+// Ref refers to the key of an entry, and keeps none of its memory. A few keys can share one.
+type Ref uint32 // the leaf, and the keyBits of the slot
+
+// RefOf returns the reference to an entry's key.
+func (s *Set) RefOf(e Entry) Ref {
+	hash := s.hash(e.key())
+	return Ref(leafOf(e.table(), hash)<<16 | int(hash>>48))
+}
+
+// Resolve returns the entries that the set has now for these references.
+func (s *Set) Resolve(refs []Ref) (entries []Entry) {
+	for _, ref := range refs {
+		s.mu.RLock()
+		for _, slot := range s.leaf(int(ref >> 16)).slots {
+			if uint16(slot.hash>>48) == uint16(ref) {
+				entries = append(entries, slot.entry)
+			}
+		}
+		s.mu.RUnlock()
+	}
+	return entries
 }
 
 // replace puts e in a place, or clears the place if e is empty. It returns e as the set keeps it. The caller must hold writing.

@@ -17,14 +17,23 @@ type unshared struct {
 	entries int      // in all of them
 }
 
-type batch struct{ entries []records.Entry }
+// batch refers to its entries in the set. In a flood, copies could take more memory than the set itself.
+type batch struct{ refs []records.Ref }
+
+func (s *Store) newBatch(entries []records.Entry) *batch {
+	b := &batch{make([]records.Ref, len(entries))}
+	for i, e := range entries {
+		b.refs[i] = s.set.RefOf(e)
+	}
+	return b
+}
 
 // add adds a batch. Beyond the size of a table it forgets the oldest, whose records have probably been replaced.
 func (u *unshared) add(b *batch) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.batches = append(u.batches, b)
-	u.entries += len(b.entries)
+	u.entries += len(b.refs)
 	for u.entries > records.MaxRecords {
 		u.delete(0)
 	}
@@ -42,7 +51,7 @@ func (u *unshared) remove(batches ...*batch) {
 
 // delete must be called with mu held.
 func (u *unshared) delete(i int) {
-	u.entries -= len(u.batches[i].entries)
+	u.entries -= len(u.batches[i].refs)
 	u.batches = slices.Delete(u.batches, i, i+1)
 }
 
@@ -57,7 +66,7 @@ func (s *Store) HandOver(ctx context.Context) bool {
 	s.PushNotes(ctx)
 	for _, p := range s.heirs() {
 		for _, b := range s.unshared.list() {
-			if p.Silent() || !s.Push(ctx, p, b.entries) {
+			if p.Silent() || !s.Push(ctx, p, s.set.Resolve(b.refs)) {
 				break
 			}
 			s.unshared.remove(b)

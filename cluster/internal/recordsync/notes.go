@@ -80,7 +80,7 @@ func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
 	if len(entries) == 0 || len(s.heirs()) == 0 {
 		return
 	}
-	b := &batch{entries}
+	b := s.newBatch(entries)
 	s.unshared.add(b)
 	ctx, cancel := context.WithTimeout(ctx, pushNotesFor)
 	defer cancel()
