@@ -66,6 +66,7 @@ func New(p *policy.Policy, config Config) *Engine {
 	e := &Engine{Config: config, store: config.NewStore()}
 	e.executors.New = func() any { return txn.NewExecutor(e.NewStore()) }
 	e.inForce.Store(newInForce(p, nil))
+	e.Names.SetMemory(e.Cluster.Records().Memory().Own())
 	e.watchNames()
 	e.watchDrops()
 	e.watchOverrides()

@@ -12,6 +12,7 @@ type Set struct {
 	hashKey uint64
 	members Members
 	bound   Size // of each table
+	memory  Memory
 
 	// writing is held during a change and the calls that report it. Its holder may read without mu.
 	writing  sync.Mutex

@@ -32,6 +32,7 @@ It drops the counts of periods that began while a node was filling up, and have 
 
 // Run drops the counters on all nodes.
 func (p *Purge) Run(stdout io.Writer) error {
+	p.Timeout = max(p.Timeout, usageTimeout)
 	var found purged
 	line, err := p.ask(p.sign("/v1/purge", nil), struct {
 		UpTo   int64 `json:"up_to"`

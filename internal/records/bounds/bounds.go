@@ -34,6 +34,12 @@ var (
 	Blocks        = Bound{Label: "blocks", Noun: "blocked callers", Beyond: "no further caller can be blocked. Lift some blocks"}
 )
 
+// OfMemory returns the bound with the remedy for a cluster in which a lack of memory has lowered it.
+func (b Bound) OfMemory() Bound {
+	b.Beyond += ". Otherwise give the smallest node more memory"
+	return b
+}
+
 // Use says how much of a bound is in use. Held can exceed Most, as after a split.
 type Use struct {
 	Bound

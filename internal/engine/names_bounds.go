@@ -1,0 +1,64 @@
+package engine
+
+import "weir/internal/records"
+
+// MaxNames is the number of counters beyond which new customers get no names.
+const MaxNames = 1 << 20
+
+// NameShare returns how many bytes of names, as [records.Size] counts them, fit into a node with that much memory.
+// That is 76 MiB of 256, 230 MiB of 512, and the table's own bound from 1 GiB on, or if the memory is unknown.
+func NameShare(memory int64) int {
+	const reserve = 128 << 20 // for what does not shrink with the memory
+	if memory <= 0 {
+		return records.MaxBytes
+	}
+	return int(min(max((memory-reserve)*3/5, memory/4), records.MaxBytes))
+}
+
+// MostNameBytes returns the size beyond which this node records no further names. It keeps those of files, backups and
+// other nodes even beyond it.
+func (e *Engine) MostNameBytes() int { return NameShare(e.Cluster.Records().Memory().Least()) }
+
+// MostCustomers returns how many customers can have two names of the average size, so that a flood leaves room for the
+// next period. It is at most [MaxNames], and the node's capacity for buckets.
+func (e *Engine) MostCustomers() int {
+	fitting := e.MostNameBytes() / 2 / averageName(e.Cluster.Records().Size(records.Names))
+	most := min(max(fitting, 1), MaxNames)
+	if capacity := e.Cluster.Room().Capacity(); capacity > 0 {
+		return int(min(int64(most), capacity))
+	}
+	return most
+}
+
+// averageName returns the bytes of the average name in a table, or 1 if it has none.
+func averageName(table records.Size) int {
+	const marker = 60 // its key, and the overhead of a record
+	return max((table.Bytes-table.Markers*marker)/max(table.Records, 1), 1)
+}
+
+// roomForNames returns how many further names of the average size fit. It can be negative.
+func (e *Engine) roomForNames() int {
+	set := e.Cluster.Records()
+	size := set.Size(records.Names)
+	byBytes := (e.MostNameBytes() - records.MaxEntry - size.Bytes) / averageName(size)
+	return min(set.Bound(records.Names).Records-size.Records, byBytes)
+}
+
+// roomForCustomers returns how many new customers may get names. It can be negative.
+//
+// In a month's first days, customers still have the names of two earlier months, and a third may not fit for all. So
+// new customers get only the room that is left when each known one has a name for its running period.
+func (e *Engine) roomForCustomers() int {
+	known := e.Names.Len()
+	allowed, room := e.MostCustomers()-known, e.roomForNames()
+	if allowed <= room-known { // even if all have lapsed, so they need not be counted
+		return allowed
+	}
+	return min(allowed, room-e.Names.Lapsed(e.Now().Unix()))
+}
+
+// NamesAreFull reports whether new customers get no names.
+func (e *Engine) NamesAreFull() bool { return e.roomForCustomers() <= 0 }
+
+// tableIsFull reports whether known customers get no further names either.
+func (e *Engine) tableIsFull() bool { return e.roomForNames() <= 0 }
