@@ -4,15 +4,19 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	rls "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/connectivity"
@@ -211,6 +215,51 @@ func TestLogNamesUnmatchedDomainsAndKeys(t *testing.T) {
 		}
 		for text, want := range map[string]string{`domain="shpo\x1b"`: "1", "domain=d keys=plan,usr\n": "1", "keys=a": "0", "private": "0", "keys=": "100"} {
 			w.same(text, strings.Count(log.String(), text), want)
+		}
+	})
+}
+
+func TestUnfinishedHeadersCountInTheBudget(t *testing.T) {
+	effort.Long(t)
+	virtually(t, twoRules, func(w *world) {
+		head := bytes.NewBufferString(http2.ClientPreface)
+		f := http2.NewFramer(head, nil)
+		f.WriteSettings()
+		var block bytes.Buffer
+		hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: "a", Value: strings.Repeat("~", 256<<10-100)})
+		f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Next(16 << 10)})
+		for range 7 {
+			f.WriteContinuation(1, false, block.Next(16<<10))
+		}
+		var closed atomic.Int64
+		for range 520 { // 512 fit
+			c, err := w.net.Dialer("other")(w.t.Context(), "n1:8082")
+			w.must(err)
+			defer c.Close()
+			go func() {
+				io.Copy(io.Discard, c)
+				closed.Add(1)
+			}()
+			c.Write(head.Bytes())
+			synctest.Wait()
+		}
+		w.same("closed connections", closed.Load(), "8")
+		w.send(w.request("a=1"))
+	})
+}
+
+func TestFrontWarnsAtItsBoundOfConnections(t *testing.T) {
+	virtually(t, twoRules, func(w *world) {
+		var log bytes.Buffer
+		front := New(Config{Limiter: w.limiter, Log: slog.New(slog.NewTextHandler(&log, nil)), MaxConnections: 2})
+		front.Serve(w.net.Listen("n1:8083"))
+		defer front.Close(w.t.Context())
+		for _, want := range []string{"0", "0", "1"} {
+			c, err := w.net.Dialer("other")(w.t.Context(), "n1:8083")
+			w.must(err)
+			defer c.Close()
+			synctest.Wait()
+			w.same("warnings", strings.Count(log.String(), "too many connections of gateways"), want)
 		}
 	})
 }

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"weir/internal/system/fair"
+	"weir/internal/system/frames"
+	"weir/internal/system/memory"
 )
 
 // The bounds of this port:
@@ -20,8 +22,10 @@ import (
 //   - connections: 16,384, with 1,024 concurrent calls each; gateways reconnect after about 10 minutes.
 //   - a call: 10 s to arrive; 256 KiB of headers; 1,000 descriptors, 16,000 with their entries.
 //   - its message: 4 MiB; 256 KiB unpacked from gzip; 4 KiB for health and reflection.
-//   - all unfinished calls: 64 MiB, at least 16 KiB each. Beyond it, the host that holds most loses its largest
-//     connection. The 16 KiB of up to 12,288 decisions come on top, so that the node's queue is full first.
+//   - all unfinished calls and headers: 64 MiB, at least 16 KiB a call. Beyond it, the host that holds most loses its
+//     largest connection. The 16 KiB of up to 12,288 decisions come on top, so that the node's queue is full first.
+//
+// A node with less than 1 GiB has fewer connections and seats, in proportion.
 
 const (
 	maxMemory      = 64 << 20 // of all calls together
@@ -46,6 +50,7 @@ var (
 // loses its largest connection.
 type budget struct {
 	refused func(from net.Addr, cause error) // receives each call that the budget ends
+	memory  int64                            // of the process; less than 1 GiB lowers the number of seats
 
 	mu    sync.Mutex // also guards connections and calls
 	held  int64
@@ -59,11 +64,12 @@ type connection struct {
 	budget *budget
 	host   string
 
-	pending list.List // of *call that may receive more bytes, the oldest first
-	read    int64     // bytes since its start
-	charged int64     // sum of its calls
-	unsent  int64     // bytes of answers
-	held    int64     // its part of budget.held
+	pending list.List      // of *call that may receive more bytes, the oldest first
+	frames  frames.Scanner // for headers that have not ended, of which gRPC reports nothing
+	read    int64          // bytes since its start
+	charged int64          // sum of its calls
+	unsent  int64          // bytes of answers
+	held    int64          // its part of budget.held
 }
 
 // call is the share of one call in a budget.
@@ -88,7 +94,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: conn, budget: l.budget, host: fair.Host(conn)}
+	c := &connection{Conn: conn, budget: l.budget, host: fair.Host(conn), frames: frames.OfClient()}
 	c.update(func() { l.budget.conns[c] = true })
 	return c, nil
 }
@@ -103,7 +109,10 @@ func (c *connection) RemoteAddr() net.Addr { return address{c.Conn.RemoteAddr(),
 
 func (c *connection) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.update(func() { c.read += int64(n) })
+	c.update(func() {
+		c.read += int64(n)
+		c.frames.Scan(b[:n], func(frames.Frame) {})
+	})
 	return n, err
 }
 
@@ -131,7 +140,7 @@ func (c *connection) update(change func()) {
 	b.mu.Lock()
 	change()
 	if b.conns[c] {
-		held := c.charged + c.unsent
+		held := c.charged + c.unsent + int64(c.frames.Head())
 		if oldest := c.pending.Front(); oldest != nil {
 			held += min(c.read-oldest.Value.(*call).start, int64(c.pending.Len())*maxMessage)
 		}
@@ -199,7 +208,7 @@ func (c *call) takeSeat() {
 	if c.method != rls.RateLimitService_ShouldRateLimit_FullMethodName {
 		return
 	}
-	if b := c.conn.budget; b.seats < maxSeats {
+	if b := c.conn.budget; b.seats < memory.Scale(maxSeats, b.memory) {
 		b.seats++
 		c.seated = true
 		c.charge(-callMemory)

@@ -29,6 +29,7 @@ import (
 
 	"weir/internal/api/admission"
 	"weir/internal/system/fair"
+	"weir/internal/system/memory"
 	"weir/internal/system/socket"
 	"weir/limiter"
 )
@@ -90,7 +91,8 @@ func New(config Config) *Front {
 	}
 	config.MaxConnections = cmp.Or(config.MaxConnections, maxConnections)
 	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: config.MaxConnections}}
-	f.budget = budget{refused: f.refused, conns: make(map[*connection]bool)}
+	f.conns.Evicted = f.warnOfEviction
+	f.budget = budget{refused: f.refused, memory: memory.Limit(), conns: make(map[*connection]bool)}
 	f.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(newCodec()),
 		grpc.InTapHandle(f.admit),
@@ -114,6 +116,11 @@ func New(config Config) *Front {
 	reflection.Register(f.server)
 	f.setHealth(healthpb.HealthCheckResponse_NOT_SERVING)
 	return f
+}
+
+func (f *Front) warnOfEviction(c net.Conn) {
+	f.config.Log.Warn("too many connections of gateways, so one is closed; look for a flood, or raise the limit of open files or of memory",
+		"connections", f.config.MaxConnections, "peer", c.RemoteAddr().String())
 }
 
 // setHealth sets the health of the server, of the service, and of its name in envoyproxy/ratelimit.

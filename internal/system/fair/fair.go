@@ -10,7 +10,9 @@ import (
 
 // Conns is a set of connections with a limit.
 type Conns struct {
-	Limit int // set before the first Add
+	// Set these before the first Add.
+	Limit   int
+	Evicted func(net.Conn) // receives each connection that is closed for a new one; may be nil
 
 	mu   sync.Mutex
 	open []connection // the oldest first
@@ -35,6 +37,9 @@ func (c *Conns) Add(conn net.Conn) (closed net.Conn) {
 	c.mu.Unlock()
 	if closed != nil {
 		_ = closed.Close()
+		if c.Evicted != nil {
+			c.Evicted(closed)
+		}
 	}
 	return closed
 }

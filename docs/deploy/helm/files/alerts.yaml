@@ -128,6 +128,16 @@ groups:
         annotations:
           summary: "no descriptor of the domain {{ $labels.domain }} matches a rule"
           description: "The logs of the nodes name the keys that gateways send. Compare them, and their order, with /rlconfig on the admin port."
+      - alert: WeirRefusesConnections
+        # The series begins with the first refusal, which increase would miss.
+        expr: |-
+          increase(weir_http_requests_total{endpoint="none", code="503"}[5m]) > 0
+          or (weir_http_requests_total{endpoint="none", code="503"} unless weir_http_requests_total offset 5m)
+            and on (job, instance) up offset 5m == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has too many connections, and refuses new ones"
+          description: "They get 503, even for /readyz. The log of the node names the port, the bound and the hosts. Look for a flood, or for a client that does not reuse or close its connections. Otherwise raise the limit of open files, or give the node more memory."
       - alert: WeirDropsTakes
         expr: increase(weir_takes_dropped_total[5m]) > 0
         labels: {severity: warning}
