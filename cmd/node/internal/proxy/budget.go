@@ -1,0 +1,167 @@
+package proxy
+
+// The bound on connections allows for an ordinary request on each. But a visitor can make a connection hold much more:
+// a long head, or with HTTP/2 hundreds of requests and their unread bodies. All of that shares a quarter of the memory.
+// Beyond it, the connection that holds most is closed.
+//
+// A quarter is at least 16 KiB for each connection. So one whose head has no more than that and freeMemory is never
+// closed for it.
+
+import (
+	"bytes"
+	"net/http"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/net/http2"
+
+	"weir/internal/system/frames"
+)
+
+const (
+	freeMemory   = 8 << 10  // of each connection, which is not charged
+	lineMemory   = 200      // that net/http needs for a header besides its bytes
+	streamMemory = 48 << 10 // of a request over HTTP/2, without its head and body
+)
+
+// holdings is what a connection holds of the budget.
+type holdings struct {
+	charged atomic.Int64 // its part of listener.held; it changes with mu held
+
+	mu       sync.Mutex
+	isClosed bool
+	hasBegun bool // a request has its whole head, and the connection has not been idle since
+	head     int  // of the present request; with HTTP/2, the longest since the connection was idle
+
+	// Only HTTP/2 has these.
+	in, out    frames.Scanner
+	streams    map[uint32]struct{} // those that are open; a refusal's stays open until the visitor takes the answer
+	lastStream uint32
+	unread     int  // bytes of bodies that the server has not yet given back to the connection's window
+	hasWindow  bool // the server has opened that window, which gives nothing back
+}
+
+// received accounts for bytes from the visitor.
+func (h *holdings) received(p []byte) {
+	h.in.Scan(p, func(f frames.Frame) {
+		switch {
+		case f.Type == http2.FrameHeaders && f.StreamID > h.lastStream:
+			if h.streams == nil {
+				h.streams = make(map[uint32]struct{})
+			}
+			h.streams[f.StreamID] = struct{}{}
+			h.lastStream = f.StreamID
+		case f.Type == http2.FrameData:
+			h.unread += int(f.Length)
+		case f.Type == http2.FrameRSTStream:
+			delete(h.streams, f.StreamID)
+		}
+	})
+	if h.in.IsOther() && !h.hasBegun {
+		h.head += len(p) + lineMemory*bytes.Count(p, []byte("\n"))
+	}
+}
+
+// sent accounts for bytes to the visitor.
+func (h *holdings) sent(p []byte) {
+	if h.in.IsOther() {
+		return
+	}
+	h.out.Scan(p, func(f frames.Frame) {
+		switch f.Type {
+		case http2.FrameHeaders, http2.FrameData:
+			if f.Flags.Has(http2.FlagDataEndStream) {
+				delete(h.streams, f.StreamID)
+			}
+		case http2.FrameRSTStream:
+			delete(h.streams, f.StreamID)
+		case http2.FrameWindowUpdate:
+			if f.StreamID != 0 {
+				return
+			}
+			if h.hasWindow {
+				h.unread -= f.Increment
+			}
+			h.hasWindow = true
+		}
+	})
+}
+
+// begin accounts for a request whose head has arrived.
+func (h *holdings) begin(r *http.Request) {
+	size := len(r.Method) + len(r.Host) + len(r.RequestURI) + lineMemory*len(r.Trailer)
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + lineMemory
+		}
+	}
+	if !h.hasBegun { // the estimate may include the start of the body
+		h.head = 0
+	}
+	h.head = max(h.head, size)
+	h.hasBegun = true
+}
+
+// rest accounts for the end of the connection's last response.
+func (h *holdings) rest() {
+	h.head = 0
+	h.hasBegun = false
+}
+
+// size returns the bytes to charge while the server runs so many requests. One can outlast its stream.
+func (h *holdings) size(requests int) int {
+	switch {
+	case h.isClosed:
+		return 0
+	case h.in.IsOther():
+		return max(h.head-freeMemory, 0)
+	}
+	const headFactor = 2 // headers are compressed
+	streams := max(len(h.streams), requests)
+	return max(streams*(streamMemory+h.head)+headFactor*h.in.Head()+h.unread-freeMemory, 0)
+}
+
+// hold changes what the connection holds, and charges the budget.
+func (c *conn) hold(change func(*holdings)) {
+	h := &c.holdings
+	h.mu.Lock()
+	change(h)
+	size := int64(h.size(int(c.requests.Load())))
+	growth := size - h.charged.Swap(size)
+	if growth != 0 {
+		c.listener.held.Add(growth)
+	}
+	h.mu.Unlock()
+	if growth > 0 {
+		c.listener.enforceBudget()
+	}
+}
+
+// enforceBudget closes the connections that hold most, until the others fit.
+func (l *listener) enforceBudget() {
+	if l.held.Load() <= l.budget {
+		return
+	}
+	l.enforcing.Lock()
+	defer l.enforcing.Unlock()
+	for l.held.Load() > l.budget {
+		c := l.findLargest()
+		if c == nil {
+			return
+		}
+		l.warnings.log("long headers or HTTP/2 requests take too much memory, so a connection is closed; look for a flood, or add memory")
+		c.abort()
+	}
+}
+
+func (l *listener) findLargest() (found *conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var most int64
+	for c := range l.conns {
+		if charged := c.holdings.charged.Load(); charged > most {
+			found, most = c, charged
+		}
+	}
+	return found
+}

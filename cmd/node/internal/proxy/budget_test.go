@@ -1,0 +1,212 @@
+package proxy
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"golang.org/x/net/http2"
+	"golang.org/x/net/http2/hpack"
+
+	"weir/internal/testkit/nodetest"
+)
+
+func withBudget(bytes int64) func(*Config) { return func(c *Config) { c.Memory = 4 * bytes } }
+
+func (s *site) awaitHeld(bytes int64) {
+	s.t.Helper()
+	nodetest.Eventually(s.t, fmt.Sprint("the connections hold ", bytes, " bytes"), func() bool { return s.listener.held.Load() == bytes })
+}
+
+var (
+	cookies   = "Cookie: " + strings.Repeat("c", 16_000)
+	webSocket = "Connection: Upgrade\r\nUpgrade: websocket"
+)
+
+// beginHead sends a head of that size in two lines, but not its end.
+func (s *site) beginHead(size int) *wire {
+	const start = "GET / HTTP/1.1\r\nHost: "
+	return dial(s.t, s.address).send(start + strings.Repeat("x", size-len(start)))
+}
+
+func TestLongestUnfinishedHeadMakesRoomForAVisitor(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(100_000))
+	shorter := s.beginHead(50_000)
+	longest := s.beginHead(60_000)
+	s.awaitHeld(110_000 + 2*lineMemory - 2*freeMemory)
+	same(t, "a visitor with cookies", s.status("GET /", cookies), 200)
+	awaitClosed(t, longest)
+	same(t, "the shorter head", shorter.send("\r\n\r\n").status(), 200)
+	s.awaitHeld(0)
+	same(t, "warnings", strings.Count(s.logged.String(), "take too much memory"), 1)
+}
+
+func TestEachLineOfAHeadCounts(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(100_000))
+	awaitClosed(t, dial(t, s.address).send("GET / HTTP/1.1\r\n"+strings.Repeat("a:\r\n", 600)))
+	s.awaitConnections(0)
+	s.awaitHeld(0)
+}
+
+func TestCookiesAndBodiesDoNotAddUpOnAConnection(t *testing.T) {
+	t.Parallel()
+	app := serve(t, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+	s := startSite(t, generous, app, withBudget(1<<20))
+	c := dial(t, s.address)
+	for range 200 {
+		same(t, "status", c.send(head("POST /", cookies, "Content-Length: 50000")+strings.Repeat("\n", 50_000)).status(), 200)
+	}
+	s.awaitHeld(0)
+}
+
+func TestEveryConnectionCanBeAWebSocketWithCookies(t *testing.T) {
+	t.Parallel()
+	const connections = 20
+	s := startSite(t, generous, serveRaw(t, echoSocket), withConnections(connections), withBudget(connections*16<<10))
+	var sockets []*wire
+	for range connections {
+		c := s.open("GET /", webSocket, cookies)
+		same(t, "status", c.response().StatusCode, 101)
+		sockets = append(sockets, c)
+	}
+	message := strings.Repeat("\n", 50_000)
+	for _, c := range sockets {
+		n, _ := io.CopyN(io.Discard, c.send(message).in, int64(len(message)))
+		same(t, "echo", n, int64(len(message)))
+	}
+	same(t, "they hold their heads", s.listener.held.Load(), connections*8462)
+	for _, c := range sockets {
+		c.Close()
+	}
+	s.awaitHeld(0)
+}
+
+func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
+	t.Parallel()
+	app := startWorkshop(t)
+	s := startSite(t, generous, app.url, func(c *Config) { c.Memory = memoryPerUpload })
+	first := s.open("POST /", "Content-Length: 2").send("a")
+	<-app.began
+	second := s.open("POST /", "Content-Length: 1").send("a")
+	nodetest.Eventually(t, "the warning", func() bool { return strings.Contains(s.logged.String(), "too many uploads") })
+	third := s.open("GET /")
+	<-app.began
+	same(t, "further requests at the application", len(app.began), 0)
+	first.send("b")
+	<-app.began
+	for range 3 {
+		app.finish <- response(200)
+	}
+	same(t, "statuses", fmt.Sprint(first.status(), second.status(), third.status()), "200 200 200")
+	s.awaitRequests(0)
+	same(t, "turns", len(s.uploads), 0)
+}
+
+func TestStalledUploadsOfHTTP2CloseOnlyTheirConnection(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(1<<20))
+	s.stallUploads(nil)
+	modest, greedy := dialHTTP2(t, s.address), dialHTTP2(t, s.address)
+	for id := uint32(1); id <= 5; id += 2 {
+		greedy.post(id, "/stalled", "", streamWindow, false)
+	}
+	greedy.sync()
+	modest.post(1, "/stalled", "", 32<<10, false)
+	modest.sync()
+	s.awaitConnections(2)
+	modest.post(3, "/stalled", "", 0, false)
+	awaitClosed(t, greedy.wire)
+	must(t, modest.WriteRSTStream(1, http2.ErrCodeCancel))
+	must(t, modest.WriteRSTStream(3, http2.ErrCodeCancel))
+	modest.sync()
+	s.awaitHeld(0)
+}
+
+func TestFinishedCallsOfHTTP2HoldNothing(t *testing.T) {
+	t.Parallel()
+	app := serveH2C(t, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+	s := startSite(t, generous, app, withBudget(1<<20))
+	transport := &http.Transport{Protocols: new(http.Protocols)}
+	transport.Protocols.SetUnencryptedHTTP2(true)
+	defer transport.CloseIdleConnections()
+	for range 50 {
+		r, _ := http.NewRequest("POST", "http://"+s.address, bytes.NewReader(make([]byte, 300_001)))
+		r.Header.Set("Cookie", strings.Repeat("c", 16_000))
+		status, _ := nodetest.ReadAnswer(transport.RoundTrip(r))
+		same(t, "status", status, 200)
+	}
+	s.awaitHeld(0)
+	s.awaitConnections(1)
+}
+
+// The server keeps such a stream after its handler has returned.
+func TestRefusalsThatAVisitorDoesNotReadCount(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, refusesPOST, serveH2C(t, ok), withBudget(1<<20))
+	same(t, "the only POST", s.status("POST /"), 200)
+	f := dialHTTP2(t, s.address)
+	must(t, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0}))
+	for i := range uint32(21) {
+		f.post(2*i+1, "/", "", 1, true)
+		same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "429")
+	}
+	f.post(43, "/", "", 0, false)
+	awaitClosed(t, f.wire)
+}
+
+func TestUnfinishedHeadOfHTTP2Counts(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(streamMemory+20_000))
+	var block bytes.Buffer
+	hpack.NewEncoder(&block).WriteField(hpack.HeaderField{Name: "a", Value: strings.Repeat("~", 30_000)})
+	f := dialHTTP2(t, s.address)
+	must(t, f.WriteHeaders(http2.HeadersFrameParam{StreamID: 1, BlockFragment: block.Next(10_000)}))
+	s.awaitHeld(streamMemory + 20_000 - freeMemory)
+	f.WriteContinuation(1, false, block.Next(10_000))
+	awaitClosed(t, f.wire)
+}
+
+func TestHTTP2HasSmallFramesAndWindows(t *testing.T) {
+	t.Parallel()
+	settingOf := func(f *http2.Framer, id http2.SettingID) uint32 {
+		frame, _ := f.ReadFrame()
+		value, _ := frame.(*http2.SettingsFrame).Value(id)
+		return value
+	}
+	window := make(chan uint32, 1)
+	app := serveRaw(t, func(c *wire) {
+		c.in.Discard(len(http2.ClientPreface))
+		select {
+		case window <- settingOf(http2.NewFramer(c, c.in), http2.SettingInitialWindowSize):
+		default:
+		}
+	})
+	s := startSite(t, generous, strings.Replace(app, "http", "h2c", 1))
+	c := dial(t, s.address).send(http2.ClientPreface)
+	same(t, "a visitor's frames", settingOf(http2.NewFramer(c, c.in), http2.SettingMaxFrameSize), 16<<10)
+	s.open("GET /")
+	same(t, "the window of a response", <-window, 64<<10)
+}
+
+func TestOnlyTheFirstWebSocketsGetLargeBuffers(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveRaw(t, echoSocket), func(c *Config) { c.Memory = 4 << 20 })
+	nextSize := func() int {
+		buffer := s.buffers.Get()
+		defer s.buffers.Put(buffer)
+		return len(buffer)
+	}
+	same(t, "before", nextSize(), 32<<10)
+	c := s.open("GET /", webSocket)
+	same(t, "status", c.response().StatusCode, 101)
+	_, err := c.send("x").in.ReadByte()
+	must(t, err)
+	same(t, "beside a WebSocket", nextSize(), 4<<10)
+	c.Close()
+	nodetest.Eventually(t, "both buffers are back", func() bool { return s.buffers.largeLeft.Load() == 2 })
+}
