@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -34,13 +35,13 @@ func (d *Disk) save(path, note string, finishing func()) (int, error) {
 
 func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	clock, run := d.local.SavingClock(), d.beginSnapshot(path, note)
-	var records []merge.Record
+	var records annexRecords
 	annex := func(yield func([]byte) bool) {
 		finishing()
 		d.completeChangeLog(run)
 		more := yield(merge.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), d.node.Roster()))
-		for i := range records {
-			more = more && yield(records[i].Append(nil))
+		for _, encoded := range records.encoded {
+			more = more && yield(encoded)
 		}
 	}
 	n, err := snapshot.SaveWithAnnex(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), annex)
@@ -51,18 +52,27 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("cluster: %w", err)
 	}
-	for _, r := range records {
-		if r.Alone {
-			n += r.History.Words()
-		}
+	return n + records.aloneWords, nil
+}
+
+// annexRecords has the records of an annex until the words are written. It keeps them encoded: while a node is missing,
+// the copies of all journals would take over 50 MB.
+type annexRecords struct {
+	encoded    [][]byte
+	aloneWords int // in the records of local decisions
+}
+
+func (a *annexRecords) add(r merge.Record) {
+	a.encoded = append(a.encoded, bytes.Clone(r.Append(nil))) // without spare capacity
+	if r.Alone {
+		a.aloneWords += r.History.Words()
 	}
-	return n, nil
 }
 
 // entries returns the words of all partitions, and collects the records that go with them.
-func (d *Disk) entries(at int64, records *[]merge.Record) iter.Seq[snapshot.Entry] {
+func (d *Disk) entries(at int64, records *annexRecords) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
-		*records = nil
+		*records = annexRecords{}
 		var pacer fair.Pacer
 		asked := d.node.Requests()
 		for i := range uint32(ring.Partitions) {
@@ -77,10 +87,10 @@ func (d *Disk) entries(at int64, records *[]merge.Record) iter.Seq[snapshot.Entr
 				alone, decidedAlone = p.Alone()
 			})
 			if ok && r.History.Known() {
-				*records = append(*records, merge.Record{Partition: r.Partition, Revises: true, History: r.History})
+				records.add(merge.Record{Partition: r.Partition, Revises: true, History: r.History})
 			}
 			if decidedAlone {
-				*records = append(*records, alone)
+				records.add(alone)
 			}
 			for _, w := range r.Words {
 				if !yield(snapshot.Entry{Partition: r.Partition, Fingerprint: w.Fingerprint, Word: w.Word}) {
