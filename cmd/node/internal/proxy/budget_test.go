@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
@@ -86,14 +87,33 @@ func TestEveryConnectionCanBeAWebSocketWithCookies(t *testing.T) {
 	s.awaitHeld(0)
 }
 
+func withOneUpload(patience time.Duration) func(*Config) {
+	return func(c *Config) {
+		c.Memory = memoryPerUpload
+		c.turnTime = patience
+	}
+}
+
+func TestUploadThatGetsNoTurnGets503(t *testing.T) {
+	t.Parallel()
+	app := startWorkshop(t)
+	s := startSite(t, refunding("5xx"), app.url, withOneUpload(time.Millisecond))
+	s.uploads <- struct{}{} // as a stalled one does
+	same(t, "status", s.open("POST /", "Content-Length: 2").send("a").status(), 503)
+	same(t, "outcomes", s.outcomes(), "failed 1")
+	same(t, "the log", s.remedies(), "look for a flood, or add memory")
+	nodetest.Eventually(t, "the refund", func() bool { return s.remaining() == 10 })
+	same(t, "turns", len(s.uploads), 1)
+}
+
 func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
 	t.Parallel()
 	app := startWorkshop(t)
-	s := startSite(t, generous, app.url, func(c *Config) { c.Memory = memoryPerUpload })
+	s := startSite(t, generous, app.url, withOneUpload(forever))
 	first := s.open("POST /", "Content-Length: 2").send("a")
 	<-app.began
 	second := s.open("POST /", "Content-Length: 1").send("a")
-	nodetest.Eventually(t, "the warning", func() bool { return strings.Contains(s.logged.String(), "too many uploads") })
+	s.awaitRequests(2)
 	third := s.open("GET /")
 	<-app.began
 	same(t, "further requests at the application", len(app.began), 0)
