@@ -116,9 +116,10 @@ func (h *holdings) size(requests int) int {
 	case h.in.IsOther():
 		return max(h.head-freeMemory, 0)
 	}
-	const headFactor = 2 // headers are compressed
+	// Unfinished headers are compressed, and bodies arrive faster than those of closed connections are collected.
+	buffered := 2 * (h.in.Head() + h.unread)
 	streams := max(len(h.streams), requests)
-	return max(streams*(streamMemory+h.head)+headFactor*h.in.Head()+h.unread-freeMemory, 0)
+	return max(streams*(streamMemory+h.head)+buffered-freeMemory, 0)
 }
 
 // hold changes what the connection holds, and charges the budget.

@@ -112,6 +112,7 @@ func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
 	s := startSite(t, generous, app.url, withOneUpload(forever))
 	first := s.open("POST /", "Content-Length: 2").send("a")
 	<-app.began
+	same(t, "turns of the first", len(s.uploads), 1)
 	second := s.open("POST /", "Content-Length: 1").send("a")
 	s.awaitRequests(2)
 	third := s.open("GET /")
@@ -129,7 +130,7 @@ func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
 
 func TestStalledUploadsOfHTTP2CloseOnlyTheirConnection(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serveH2C(t, ok), withBudget(1<<20))
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(1_850_000))
 	s.stallUploads(nil)
 	modest, greedy := dialHTTP2(t, s.address), dialHTTP2(t, s.address)
 	for id := uint32(1); id <= 5; id += 2 {
