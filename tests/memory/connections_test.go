@@ -1,0 +1,308 @@
+package memory
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/systemtest"
+)
+
+const pages = `version: 1
+buckets:
+  pages:  {limit: 1000000, window: 1m}
+  closed: {limit: 1, window: 1h}
+routes:
+  GET /closed: [closed]
+  "*": [pages]
+`
+
+// application echoes WebSockets, and has a path for each way in which a request can last.
+func application(w http.ResponseWriter, r *http.Request) {
+	switch {
+	case r.Header.Get("Upgrade") != "":
+		c, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			return
+		}
+		defer c.Close()
+		io.WriteString(c, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n")
+		io.Copy(struct{ io.Writer }{c}, struct{ io.Reader }{c}) // splice would take further files
+	case r.URL.Path == "/sink":
+		io.Copy(io.Discard, r.Body)
+	case r.URL.Path == "/hold":
+		<-r.Context().Done()
+	case r.URL.Path == "/stream":
+		w.Write(filler[:40<<10])
+		http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	case r.URL.Path == "/download":
+		for range 1 << 10 {
+			if _, err := w.Write(filler[:16<<10]); err != nil {
+				return
+			}
+		}
+	}
+}
+
+var filler = []byte(strings.Repeat("x", 64<<10))
+
+// A site is a proxy with the application behind it.
+type site struct {
+	*nodetest.Process
+	t       *testing.T
+	net     nodetest.Loopback
+	address string
+}
+
+// startSite starts a proxy of so many MiB. It has a node of its own, unless it is a sidecar.
+func startSite(t *testing.T, mib int, scheme string, isSidecar bool) *site {
+	app := httptest.NewUnstartedServer(http.HandlerFunc(application))
+	app.Config.Protocols = new(http.Protocols)
+	app.Config.Protocols.SetHTTP1(true)
+	app.Config.Protocols.SetUnencryptedHTTP2(true)
+	app.Config.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 16 << 10, MaxReadFrameSize: 16 << 10} // the frames of a gRPC server
+	app.Start()
+	t.Cleanup(app.Close)
+	s := &site{t: t, net: nodetest.NewLoopback(t)}
+	s.address = s.net.At(1, 8000)
+	policy := systemtest.TempFile(t, "limits.yaml", pages)
+	flags := []string{"--policy", policy, "--admin", s.net.At(1, 8001)}
+	if isSidecar {
+		nodetest.Run(t, nil, s.net.Flags(2, "--policy", policy)...).AwaitReady()
+		flags = []string{"--nodes", s.net.At(2, 8080), "--when-away", "open"}
+	}
+	to := strings.Replace(app.URL, "http", scheme, 1)
+	s.Process = newGroup(t, mib).start(append([]string{"proxy", "--listen", s.address, "--to", to, "--trusted-hops", "0"}, flags...)...)
+	return s
+}
+
+// eachProxy runs a test for a proxy with a node of its own, and for a sidecar.
+func eachProxy(t *testing.T, mib int, test func(*testing.T, *site)) {
+	t.Run("policy", func(t *testing.T) { test(t, startSite(t, mib, "http", false)) })
+	t.Run("nodes", func(t *testing.T) { test(t, startSite(t, mib, "http", true)) })
+}
+
+func head(path string, headers ...string) string {
+	return "GET " + path + " HTTP/1.1\r\nHost: shop.example\r\n" + strings.Join(append(headers, "\r\n"), "\r\n")
+}
+
+const upgrade = "Connection: Upgrade\r\nUpgrade: websocket"
+
+var cookies = "Cookie: a=" + string(filler[:16_000])
+
+// status sends a head, and returns the status of the answer, or 0.
+func status(c net.Conn, head string) int {
+	io.WriteString(c, head)
+	resp, err := http.ReadResponse(bufio.NewReader(c), nil)
+	if err != nil {
+		return 0
+	}
+	if resp.StatusCode != http.StatusSwitchingProtocols {
+		io.Copy(io.Discard, resp.Body)
+	}
+	return resp.StatusCode
+}
+
+// A crowd is the connections of one host.
+type crowd struct {
+	conns  []net.Conn
+	served int
+}
+
+// gather opens up to so many connections, and passes each to use, which reports whether it was served. It ends early
+// if connections time out, as they do when they wait at a bound.
+func gather(t *testing.T, address string, most int, use func(net.Conn) bool) *crowd {
+	const workers, patience = 32, 10 * time.Second
+	all := new(crowd)
+	t.Cleanup(all.leave)
+	var mu sync.Mutex
+	var opened atomic.Int64
+	var working sync.WaitGroup
+	for range workers {
+		working.Go(func() {
+			for opened.Add(1) <= int64(most) {
+				deadline := time.Now().Add(patience)
+				c, err := net.DialTimeout("tcp", address, patience)
+				if err != nil {
+					return
+				}
+				c.SetDeadline(deadline)
+				isServed := use(c)
+				mu.Lock()
+				all.conns = append(all.conns, c)
+				if isServed {
+					all.served++
+				}
+				mu.Unlock()
+				if time.Now().After(deadline) {
+					return
+				}
+			}
+		})
+	}
+	working.Wait()
+	t.Logf("%d connections, %d served", len(all.conns), all.served)
+	return all
+}
+
+func (all *crowd) leave() {
+	for _, c := range all.conns {
+		c.(*net.TCPConn).SetLinger(0)
+		c.Close()
+	}
+}
+
+// visit sends requests from another host than the crowd's, and checks that all get 200. They also make garbage.
+func visit(t *testing.T, hosts nodetest.Loopback, address, head string, requests int) {
+	t.Helper()
+	dialer := net.Dialer{Timeout: time.Minute, LocalAddr: &net.TCPAddr{IP: net.ParseIP(hosts.Host(100))}}
+	c, err := dialer.Dial("tcp", address)
+	must(t, err)
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(2 * time.Minute))
+	for i := range requests {
+		if got := status(c, head); got != http.StatusOK {
+			t.Fatalf("request %d of a visitor got %d", i, got)
+		}
+	}
+}
+
+func (s *site) expectService() {
+	s.t.Helper()
+	visit(s.t, s.net, s.address, head("/", cookies), 3000)
+}
+
+func (s *site) expectWarning(text string) {
+	s.t.Helper()
+	same(s.t, "the log has "+text, strings.Contains(s.Stderr.String(), text), true)
+}
+
+// openWebSocket returns a function that opens a WebSocket, and has a message of that size echoed.
+func openWebSocket(size int, headers ...string) func(net.Conn) bool {
+	return func(c net.Conn) bool {
+		if status(c, head("/", append([]string{upgrade}, headers...)...)) != http.StatusSwitchingProtocols {
+			return false
+		}
+		c.Write(filler[:size])
+		_, err := io.CopyN(io.Discard, c, int64(size))
+		return err == nil
+	}
+}
+
+func openEventStream(c net.Conn) bool {
+	io.WriteString(c, head("/stream"))
+	_, err := io.CopyN(io.Discard, c, 40<<10)
+	return err == nil
+}
+
+func TestProxySurvivesLongLivedRequests(t *testing.T) {
+	for _, row := range []struct {
+		name string
+		mib  int
+		open func(net.Conn) bool
+	}{
+		{"quiet", 128, openWebSocket(1)},
+		{"busy", 256, openWebSocket(64 << 10)},
+		{"busy", 512, openWebSocket(64 << 10)},
+		{"events", 512, openEventStream},
+		{"cookies", 256, openWebSocket(64<<10, cookies)},
+		{"events", 256, openEventStream},
+		{"uploads", 256, sendOnly(head("/sink", "Content-Length: 1000000") + string(filler))},
+		{"long", 256, openWebSocket(1, "A: "+string(filler[:60_000]))},
+	} {
+		t.Run(fmt.Sprint(row.name, ",", row.mib), func(t *testing.T) {
+			eachProxy(t, row.mib, func(t *testing.T, s *site) {
+				all := gather(t, s.address, 7000, row.open)
+				(&crowd{conns: all.conns[:min(100, len(all.conns))]}).leave() // a visitor waits at the bound
+				s.expectService()
+			})
+		})
+	}
+}
+
+func TestProxyServesSixThousandWebSockets(t *testing.T) {
+	for name, open := range map[string]func(net.Conn) bool{"plain": openWebSocket(1), "cookies": openWebSocket(1, cookies)} {
+		t.Run(name, func(t *testing.T) {
+			eachProxy(t, 512, func(t *testing.T, s *site) {
+				all := gather(t, s.address, 6000, open)
+				s.expectService()
+				echoes := 0
+				for _, c := range all.conns {
+					c.SetDeadline(time.Now().Add(time.Minute))
+					c.Write(filler[:1])
+					n, _ := c.Read(make([]byte, 1))
+					echoes += n
+				}
+				same(t, "open WebSockets", echoes, 6000)
+			})
+		})
+	}
+}
+
+func TestProxySurvivesIdleConnections(t *testing.T) {
+	eachProxy(t, 128, func(t *testing.T, s *site) {
+		gather(t, s.address, 7000, func(c net.Conn) bool { return status(c, head("/closed")) == http.StatusTooManyRequests })
+		s.expectService()
+		s.expectWarning("too many connections")
+	})
+}
+
+// sendOnly returns a function that sends a text, and awaits no answer.
+func sendOnly(text string) func(net.Conn) bool {
+	return func(c net.Conn) bool {
+		_, err := io.WriteString(c, text)
+		return err == nil
+	}
+}
+
+func TestProxySurvivesUnfinishedHeads(t *testing.T) {
+	var lines strings.Builder
+	for i := 0; lines.Len() < 60_000; i++ {
+		fmt.Fprintf(&lines, "%x:\r\n", i)
+	}
+	for _, row := range []struct {
+		name, text  string
+		connections int
+	}{
+		{"line", "A: " + string(filler[:60_000]), 2000},
+		{"lines", lines.String(), 2000},
+		{"cookies", cookies, 7000},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			eachProxy(t, 256, func(t *testing.T, s *site) {
+				all := gather(t, s.address, row.connections, sendOnly("GET / HTTP/1.1\r\n"+row.text))
+				s.expectService()
+				all.leave()
+				s.expectService()
+			})
+		})
+	}
+}
+
+func TestNodeSurvivesConnections(t *testing.T) {
+	for name, use := range map[string]func(net.Conn) bool{
+		"idle":  func(c net.Conn) bool { return status(c, head("/healthz")) == http.StatusOK },
+		"heads": sendOnly("GET / HTTP/1.1\r\n" + cookies),
+	} {
+		for _, mib := range []int{128, 256, 512, 1024} {
+			t.Run(fmt.Sprint(name, ",", mib), func(t *testing.T) {
+				c := newCluster(t, 1, mib).start()
+				gather(t, c.net.At(1, 8080), 17_000, use)
+				visit(t, c.net, c.net.At(1, 8080), head("/readyz"), 3000)
+				if name == "idle" { // unfinished heads time out
+					same(t, "a warning", strings.Contains(c.nodes[0].Stderr.String(), "too many connections"), true)
+				}
+			})
+		}
+	}
+}

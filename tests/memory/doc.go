@@ -1,0 +1,2 @@
+// Package memory floods the binary under real limits of memory. Only scripts/memory runs its tests.
+package memory
