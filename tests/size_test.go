@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/engine"
 	"weir/internal/records"
 	"weir/internal/records/bounds"
 	"weir/internal/records/names"
@@ -15,7 +16,7 @@ import (
 
 // faultWith returns the fault of a cluster whose customers each have an override and a monthly quota, in the first
 // hours of a month: a customer then has three names. Its key, plan and zone have the 50 bytes that the manual allows.
-func faultWith(customers int) string {
+func faultWith(customers, mib int) string {
 	const recordOverhead = 48
 	name := (&names.Fields{Key: names.Key("").With("org", strings.Repeat("x", 50-len("org")))}).Encode()
 	nameBytes := len(name.RecordKey()) + len(name) + recordOverhead
@@ -23,7 +24,7 @@ func faultWith(customers int) string {
 		{Bound: bounds.Overrides, Held: customers, Most: records.MaxRecords},
 		{Bound: bounds.Customers, Held: customers, Most: limiter.MaxNames},
 		{Bound: bounds.Names, Held: 3 * customers, Most: 3 * records.MaxRecords},
-		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: records.MaxBytes},
+		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: engine.NameShare(int64(mib) << 20)},
 	})
 }
 
@@ -45,8 +46,26 @@ func TestAdvertisedNumberOfCustomersCausesNoFault(t *testing.T) {
 		if err != nil {
 			t.Errorf("%s: %v", c.file, err)
 		}
-		if fault := faultWith(customers); fault != "" {
+		if fault := faultWith(customers, 1024); fault != "" {
 			t.Errorf("%s advertises %d customers, but then a node %s", c.file, customers, fault)
 		}
+	}
+}
+
+func TestCustomersOfEachSizeOfMemoryCauseNoFault(t *testing.T) {
+	row := regexp.MustCompile(`\| reported customers \| (\S+) \| (\S+) \| (\S+) \|`).FindStringSubmatch(nodetest.ReadFile(t, docs+"scaling.md"))
+	if row == nil {
+		t.Fatal("scaling.md has no row of reported customers")
+	}
+	for i, mib := range []int{256, 512, 1024} {
+		customers, err := strconv.Atoi(strings.ReplaceAll(row[1+i], ",", ""))
+		same(t, "the error", err, nil)
+		same(t, "the fault of "+row[1+i], faultWith(customers, mib), "")
+	}
+}
+
+func TestShareOfNamesIsThatOfTheManual(t *testing.T) {
+	for mib, want := range map[int64]int{0: 512, 128: 32, 256: 76, 512: 230, 1024: 512, 2144: 512} {
+		same(t, "MiB of names", engine.NameShare(mib<<20)>>20, want)
 	}
 }

@@ -34,7 +34,6 @@ x-node: &node
     - state:/var/lib/weir
 
 x-settings: &settings
-  GOMEMLIMIT: 900MiB
   WEIR_JOIN: "one:7946,two:7946,three:7946"
   WEIR_EXPECT: "2" # members, itself included, that a node must see before it is ready
   WEIR_HTTP: ":8080"
