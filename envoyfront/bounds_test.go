@@ -263,3 +263,19 @@ func TestFrontWarnsAtItsBoundOfConnections(t *testing.T) {
 		}
 	})
 }
+
+func TestSmallNodeHasFewerSeats(t *testing.T) {
+	b := &budget{conns: map[*connection]bool{}, refused: func(net.Addr, error) {}, memory: 256 << 20}
+	pipe, _ := net.Pipe()
+	conn := &connection{Conn: pipe, budget: b}
+	b.conns[conn] = true
+	for range 4000 {
+		conn.begin(decideMethod, 512, func() {})
+	}
+	if b.seats != 3072 {
+		t.Errorf("%d seats are taken, want 3072", b.seats)
+	}
+	for conn.pending.Len() > 0 {
+		conn.pending.Front().Value.(*call).end()
+	}
+}

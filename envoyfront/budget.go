@@ -13,7 +13,7 @@ import (
 
 	"weir/internal/system/fair"
 	"weir/internal/system/frames"
-	"weir/internal/system/memory"
+	"weir/internal/system/scale"
 )
 
 // The bounds of this port:
@@ -208,7 +208,7 @@ func (c *call) takeSeat() {
 	if c.method != rls.RateLimitService_ShouldRateLimit_FullMethodName {
 		return
 	}
-	if b := c.conn.budget; b.seats < memory.Scale(maxSeats, b.memory) {
+	if b := c.conn.budget; b.seats < scale.Bound(maxSeats, b.memory) {
 		b.seats++
 		c.seated = true
 		c.charge(-callMemory)

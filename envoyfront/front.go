@@ -29,7 +29,6 @@ import (
 
 	"weir/internal/api/admission"
 	"weir/internal/system/fair"
-	"weir/internal/system/memory"
 	"weir/internal/system/socket"
 	"weir/limiter"
 )
@@ -92,7 +91,7 @@ func New(config Config) *Front {
 	config.MaxConnections = cmp.Or(config.MaxConnections, maxConnections)
 	f := &Front{config: config, health: health.NewServer(), metrics: newMetrics(config.Limiter), conns: fair.Conns{Limit: config.MaxConnections}}
 	f.conns.Evicted = f.warnOfEviction
-	f.budget = budget{refused: f.refused, memory: memory.Limit(), conns: make(map[*connection]bool)}
+	f.budget = budget{refused: f.refused, memory: config.Queue.Memory, conns: make(map[*connection]bool)}
 	f.server = grpc.NewServer(
 		grpc.ForceServerCodecV2(newCodec()),
 		grpc.InTapHandle(f.admit),

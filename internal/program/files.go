@@ -1,6 +1,6 @@
 package program
 
-import "weir/internal/system/memory"
+import "weir/internal/system/scale"
 
 // connectionsOfFronts returns how many connections each front may accept if the process has so many files and bytes.
 // The rest of the files is for other nodes, the admin listener and snapshots.
@@ -10,6 +10,6 @@ func connectionsOfFronts(files int, bytes int64, withEnvoy bool) (ofAPI, ofEnvoy
 	if withEnvoy {
 		share /= 2
 	}
-	ofAPI = min(share, most, memory.Scale(2*most, bytes)) // one takes about half the memory of a gateway's
-	return ofAPI, min(share, memory.Scale(most, bytes))
+	ofAPI = min(share, most, scale.Bound(2*most, bytes)) // one takes about half the memory of a gateway's
+	return ofAPI, min(share, scale.Bound(most, bytes))
 }
