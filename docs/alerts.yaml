@@ -129,11 +129,7 @@ groups:
           summary: "no descriptor of the domain {{ $labels.domain }} matches a rule"
           description: "The logs of the nodes name the keys that gateways send. Compare them, and their order, with /rlconfig on the admin port."
       - alert: WeirRefusesConnections
-        # The series begins with the first refusal, which increase would miss.
-        expr: |-
-          increase(weir_http_requests_total{endpoint="none", code="503"}[5m]) > 0
-          or (weir_http_requests_total{endpoint="none", code="503"} unless weir_http_requests_total offset 5m)
-            and on (job, instance) up offset 5m == 1
+        expr: increase(weir_connections_refused_total[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has too many connections, and refuses new ones"

@@ -66,6 +66,7 @@ weir_certificate_expiry_timestamp_seconds 0
 weir_checks_total{outcome="allowed"} 0
 weir_checks_total{outcome="refused"} 0
 weir_circuit_open 0
+weir_connections_refused_total 0
 weir_decision_duration_seconds_bucket{le="2.5e-05"} 0
 weir_decision_duration_seconds_bucket{le="5e-05"} 0
 weir_decision_duration_seconds_bucket{le="0.0001"} 0
@@ -347,4 +348,15 @@ func TestMetricsContainNothingFromCallers(t *testing.T) {
 	if log := n.log.String(); strings.Contains(strings.ToLower(log), strings.ToLower(marker)) {
 		t.Errorf("the log contains input of a caller:\n%s", log)
 	}
+}
+
+func TestMetricCountsRefusedConnections(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		n := w.serving(setup{rules: counted, connections: 1})
+		n.dial(n.api)
+		for range 2 {
+			same(t, "status", n.dial(n.api).Receive().Status, 503)
+		}
+		same(t, "the metric", n.scrape("weir_connections_refused_total"), "weir_connections_refused_total 2\n")
+	})
 }

@@ -122,9 +122,14 @@ func (c collector) collectDecisions(m metrics) {
 	}
 
 	answers := m.counter("weir_http_requests_total", "HTTP requests, by endpoint and status.", "endpoint", "code")
+	var refused uint64
 	c.Answers(func(endpoint string, status int, count uint64) {
 		answers(float64(count), endpoint, strconv.Itoa(status))
+		if endpoint == "none" && status == http.StatusServiceUnavailable { // only a refused connection gets that
+			refused = count
+		}
 	})
+	m.counter("weir_connections_refused_total", "Connections that the API or admin port refused, because it had too many.")(float64(refused))
 	count, sum, buckets := c.Activity.Calls.Histogram()
 	m <- prometheus.MustNewConstHistogram(prometheus.NewDesc("weir_decision_duration_seconds",
 		"Time from reading to answering a call for decisions.", nil, nil), count, sum, buckets)

@@ -239,18 +239,15 @@ tests:
           - {labels: '{alertname="WeirEnvoyRulesMatchNothing"}', value: 1}
       - {expr: *firing, eval_time: 22m, exp_samples: []}
 
-  - name: A node refuses 30 connections at once, and later 30 more. Another one only answers 503 while it is not ready.
+  - name: A node refuses 30 connections at once.
     interval: 1m
     input_series:
-      - {series: 'up{job="weir", instance="a"}', values: "1x30"}
-      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="none", code="503"}', values: "_x7 30x9 60x12"}
-      - {series: 'weir_http_requests_total{job="weir", instance="b", endpoint="/readyz", code="503"}', values: "0+1x30"}
+      - {series: 'up{job="weir", instance="a"}', values: "1x10"}
+      - {series: 'weir_connections_refused_total{job="weir", instance="a"}', values: "0x2 30x10"}
     promql_expr_test:
-      - {expr: *firing, eval_time: 6m, exp_samples: []}
-      - {expr: *firing, eval_time: 8m, exp_samples: &refuses [{labels: '{alertname="WeirRefusesConnections", instance="a"}', value: 1}]}
-      - {expr: *firing, eval_time: 14m, exp_samples: []}
-      - {expr: *firing, eval_time: 18m, exp_samples: *refuses}
-      - {expr: *firing, eval_time: 24m, exp_samples: []}
+      - {expr: *firing, eval_time: 2m, exp_samples: []}
+      - {expr: *firing, eval_time: 4m, exp_samples: [{labels: '{alertname="WeirRefusesConnections", instance="a"}', value: 1}]}
+      - {expr: *firing, eval_time: 9m, exp_samples: []}
 
   - name: A node pauses and drops 20 takes. Another one restarts, long after it has dropped some.
     interval: 1m
