@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -200,6 +201,14 @@ func (c *cluster) names() int {
 	return int(n)
 }
 
+func (c *cluster) purge() {
+	c.t.Helper()
+	said, _ := exec.Command(nodetest.Program(c.t), "purge", "--up-to", "1", "--timeout", "2m", "--admin", c.net.At(1, 8081)).CombinedOutput()
+	if !strings.Contains(string(said), "Unused names removed") {
+		c.t.Fatalf("weir purge: %s", said)
+	}
+}
+
 // expectBound checks that the status and the list tell of the bound on names.
 func (c *cluster) expectBound(advice string) {
 	c.t.Helper()
@@ -265,9 +274,8 @@ func TestNodesSurviveAPurge(t *testing.T) {
 			c.spend("acme", 2)
 			send(t, c.addresses(), long, row.organisations, take)
 			began := time.Now()
-			purge := nodetest.Run(t, nil, "purge", "--up-to", "1", "--admin", c.net.At(1, 8081))
-			same(t, "the exit status", purge.Wait(), 0)
-			t.Logf("after %s: %s", time.Since(began).Round(time.Second), purge.Stdout)
+			c.purge()
+			t.Logf("the purge took %s", time.Since(began).Round(time.Second))
 			time.Sleep(10 * time.Second) // the nodes look at the removed names
 			total, _ := c.usage("")
 			same(t, "customers", total, 1)
@@ -281,9 +289,7 @@ func TestNodesSurviveAPurgeWhileOneIsDown(t *testing.T) {
 	c := newCluster(t, 3, 512).start()
 	send(t, c.addresses(), long, 400_000, take)
 	c.crash(2)
-	purge := nodetest.Run(t, nil, "purge", "--up-to", "1", "--admin", c.net.At(1, 8081))
-	purge.Wait()
-	same(t, "it removes names", strings.Contains(purge.Stdout.String(), "Unused names removed"), true)
+	c.purge()
 	send(t, c.addresses()[:2], "%0249d", 400_000, take)
 	c.start(2)
 	c.expectBound("more memory")
