@@ -54,7 +54,30 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "one in a hundred calls to {{ $labels.instance }} takes {{ $value | humanizeDuration }} or longer"
-          description: "First check the processor load of the node. Then look for a slow peer in weir_circuit_open and weir_rpc_errors_total. More nodes help against a high load, but not with a primary, or if most requests use the same key. Calls with hundreds of requests always take longer."
+          description: "First check the processor load of the node. Then look for a slow node in weir status. More nodes help against a high load, but not with a primary, or if most requests use the same key. Calls with hundreds of requests always take longer."
+      # A healthy API has invalid requests, too. So a bucket must reject over 90 % of its requests, and more than 6 a minute.
+      - alert: WeirRejectsRequests
+        expr: |-
+          sum by (job, bucket, needs) (rate(weir_rejected_total[5m])) > 0.1
+          and sum by (job, bucket, needs) (rate(weir_rejected_total[2m]))
+            > on (job, bucket) group_left () 9 * sum by (job, bucket) (rate(weir_decisions_total[2m]))
+        for: 4m
+        labels: {severity: critical}
+        annotations:
+          summary: "your API fails nearly all requests of the bucket {{ $labels.bucket }}, because they lack {{ $labels.needs }}"
+          description: "weir rejects them as invalid, so the middleware answers 500, even if it fails open. weir status says when the policy changed. Put the old file back, or give the bucket optional: true. If the policy is right, make your API send the field."
+      # Forward auth also refuses visitors with 403, so only its 401 counts.
+      - alert: WeirRejectsTokens
+        expr: |-
+          sum by (job) (
+            rate(weir_http_requests_total{endpoint=~"/v1/(decide|check|refund|allowances/.*)", code=~"401|403"}[2m])
+            or rate(weir_http_requests_total{endpoint=~"/v1/forward-auth.*", code="401"}[2m])
+          ) > 0.02
+        for: 4m
+        labels: {severity: critical}
+        annotations:
+          summary: "API servers or proxies ask weir with a missing, outdated or wrong token"
+          description: "The middleware answers these requests with 500, and proxies act as if weir were down. The nodes log the hosts: refused a call without a valid token. Give them a token of the role decide, or put their token back into the --tokens-file."
       - alert: WeirNodesCannotAskEachOther
         expr: rate(weir_rpc_errors_total{kind!="canceled"}[2m]) > 0.1
         for: 5m
@@ -79,17 +102,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions of {{ $labels.instance }} have no copy on another node"
-          description: "If the node died now, the counts of these partitions would begin at 0. Building a copy takes one second for each 450,000 counts. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
+          description: "If the node died now, the counts of these partitions would begin at 0. Building a copy takes some seconds. If it takes longer, the log names the node that cannot be reached. Until then do not kill this node. If you must stop it, use SIGTERM: it then hands its partitions over."
+      # These two fire at once, because a flood can take the rest within a minute.
       - alert: WeirRoomForBucketsRunsOut
         expr: weir_buckets_held > 0.8 * weir_bucket_capacity and weir_bucket_capacity > 0
-        for: 1m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its room for counts"
           description: "When the room is full, the policy's on_full decides about requests that need a new count. Look for a flood of new keys, raise --max-buckets, or add a node unless there is a primary."
       - alert: WeirRoomForAnonymousBucketsRunsOut
         expr: weir_anonymous_buckets_held > 0.4 * weir_bucket_capacity and weir_bucket_capacity > 0
-        for: 1m
         labels: {severity: warning}
         annotations:
           summary: "callers without an account use more than 80 % of their room on {{ $labels.instance }}"
@@ -99,7 +121,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
-          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets, or add a node unless there is a primary. Then find the source of the many keys: the dashboard shows the buckets with the most refusals."
+          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets, or add a node unless there is a primary. Then find the source of the many keys: weir top --busiest lists the networks and callers with the most requests."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m

@@ -96,18 +96,21 @@ func (s *prometheus) has(expression string) {
 	eventually(s.t, "there is data for "+expression, func() bool { return len(s.query(expression)) > 0 })
 }
 
-// sendInvalidRequests sends a request that lacks a param, and one with a wrong token.
+// sendInvalidRequests sends a request that lacks a param, and two with a wrong token.
 func sendInvalidRequests(t *testing.T, f *fleet) {
 	t.Helper()
-	token := f.Token
-	defer func() { f.Token = token }()
-	for token, want := range map[string]int{token: http.StatusBadRequest, "outdated": http.StatusUnauthorized} {
-		f.Token = token
+	send := func(path string, want int) {
 		body := strings.NewReader(`{"route":"GET /items/:id","caller":{"account":"1"}}`)
-		if status, text := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(1, 8080)+"/v1/decide", body)); status != want {
-			t.Fatalf("got %d %s, want %d", status, text, want)
+		if status, text := nodetest.ReadAnswer(f.Send(http.MethodPost, f.Net.At(1, 8080)+path, body)); status != want {
+			t.Fatalf("%s: got %d %s, want %d", path, status, text, want)
 		}
 	}
+	send("/v1/decide", http.StatusBadRequest)
+	token := f.Token
+	f.Token = "outdated"
+	send("/v1/decide", http.StatusUnauthorized)
+	send("/v1/forward-auth", http.StatusUnauthorized)
+	f.Token = token
 }
 
 // All queries of the dashboard and the rules must return data.
@@ -116,7 +119,7 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 	t.Parallel()
 	p := nodetest.NewCredentials(t)
 	p.Write("shop.yaml", []byte("domain: shop\ndescriptors: [{key: user, rate_limit: {unlimited: true}}]"))
-	f := protectedFleet(p, 3, true, "--envoy", "127.0.0.1:0", "--envoy-config", p.Path("shop.yaml"))
+	f := protectedFleet(p, 3, true, "--forward-auth", "--envoy", "127.0.0.1:0", "--envoy-config", p.Path("shop.yaml"))
 	f.AwaitAgreement(3, 1, 2, 3)
 	f.Spend(0, 10, 1)
 	sendInvalidRequests(t, f)

@@ -100,11 +100,59 @@ tests:
       - {series: 'weir_anonymous_buckets_held{job="weir", instance="unbound"}', values: "5000x20"}
     promql_expr_test:
       - expr: *firing
-        eval_time: 2m
+        eval_time: 0s # so they come no later than WeirIsFull
         exp_samples:
           - {labels: '{alertname="WeirRoomForBucketsRunsOut", instance="a"}', value: 1}
           - {labels: '{alertname="WeirRoomForAnonymousBucketsRunsOut", instance="b"}', value: 1}
       - {expr: *firing, eval_time: 4m, exp_samples: []}
+
+  - name: From 10m to 25m an edit breaks the login, which has 1 % of the traffic, at two nodes.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x130"}
+      - {series: 'weir_decisions_total{job="weir", instance="a", bucket="user", outcome="allowed"}', values: "0+600x130"}
+      - {series: 'weir_decisions_total{job="weir", instance="a", bucket="login", outcome="allowed"}', values: "0+3x40 120x59 123+3x29"}
+      - {series: 'weir_decisions_total{job="weir", instance="b", bucket="login", outcome="allowed"}', values: "0+3x40 120x59 123+3x29"}
+      - {series: 'weir_rejected_total{job="weir", instance="a", bucket="login", needs="email"}', values: "_x41 3+3x59 180x29"}
+      - {series: 'weir_rejected_total{job="weir", instance="b", bucket="login", needs="email"}', values: "_x41 3+3x59 180x29"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 14m, exp_samples: []}
+      - expr: 'count by (alertname, bucket, needs) (ALERTS{alertstate="firing"})'
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="WeirRejectsRequests", bucket="login", needs="email"}', value: 1}]
+      - {expr: *firing, eval_time: 26m, exp_samples: []}
+
+  - name: From 2m to 12m, one API server in ten has an outdated token. A proxy has one from 20m to 30m.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x140"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/decide", code="200"}', values: "0+9x140"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/decide", code="401"}', values: "_x8 1+1x40 41x91"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/forward-auth", code="401"}', values: "_x80 1+1x40 41x19"}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 5m, exp_samples: []}
+      - {expr: *firing, eval_time: 7m, exp_samples: &tokens [{labels: '{alertname="WeirRejectsTokens"}', value: 1}]}
+      - {expr: *firing, eval_time: 15m, exp_samples: []}
+      - {expr: *firing, eval_time: 25m, exp_samples: *tokens}
+      - {expr: *firing, eval_time: 33m, exp_samples: []}
+
+  - name: An ordinary hour has unknown routes, visitors without a key, a scanner, refusals in forward auth, and a mistyped token.
+    interval: 15s
+    input_series:
+      - {series: 'up{job="weir", instance="a"}', values: "1x240"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/decide", code="200"}', values: "0+200x240"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/decide", code="400"}', values: "0+400x240"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/decide", code="401"}', values: "_x100 1+1x4 5x135"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/v1/forward-auth", code="403"}', values: "0+50x240"}
+      - {series: 'weir_http_requests_total{job="weir", instance="a", endpoint="/metrics", code="401"}', values: "0+1x240"}
+      - {series: 'weir_decisions_total{job="weir", instance="a", bucket="api", outcome="allowed"}', values: "0+100x240"}
+      - {series: 'weir_rejected_total{job="weir", instance="a", bucket="api", needs="params.key"}', values: "0+200x240"}
+      - {series: 'weir_decisions_total{job="weir", instance="a", bucket="rare", outcome="allowed"}', values: "0x240"}
+      - {series: 'weir_rejected_total{job="weir", instance="a", bucket="rare", needs="email"}', values: "0+1x240"}
+      - {series: 'weir_decisions_total{job="weir", instance="a", bucket="scanned", outcome="allowed"}', values: "0x240"}
+      - {series: 'weir_rejected_total{job="weir", instance="a", bucket="scanned", needs="email"}', values: "0x80 500+500x6 3500x152"}
+    promql_expr_test:
+      - {expr: 'count_over_time(ALERTS{alertstate="firing"}[1h])', eval_time: 1h, exp_samples: []}
 
   - name: Calls are slow at one node until 7m; the other has none.
     interval: 15s
