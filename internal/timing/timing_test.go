@@ -58,10 +58,10 @@ func TestTimesFitTogether(t *testing.T) {
 // docs/overload.md has these figures.
 func TestLimitsGrowWithTheForwardTimeout(t *testing.T) {
 	for want, limits := range map[string]Limits{
-		"{100ms 150ms 70ms 40ms 300ms 20ms 300ms 700ms}":  Calm(20 * ms),
+		"{100ms 150ms 70ms 40ms 300ms 20ms 300ms 700ms}":   Calm(20 * ms),
 		"{100ms 150ms 150ms 40ms 300ms 100ms 300ms 700ms}": Calm(defaultForward),
 		"{200ms 300ms 300ms 80ms 600ms 200ms 300ms 700ms}": Overloaded(defaultForward),
-		"{1s 1.05s 1.05s 400ms 3s 1s 3s 7s}":            Calm(time.Second),
+		"{1s 1.05s 1.05s 400ms 3s 1s 3s 7s}":               Calm(time.Second),
 	} {
 		if got := fmt.Sprint(limits); got != want {
 			t.Errorf("got %s, want %s", got, want)

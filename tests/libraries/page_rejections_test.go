@@ -52,7 +52,9 @@ func TestStatusPageBeginsWithAFullNode(t *testing.T) {
 	s.nodes.Clock.Advance(5 * time.Second)
 	s.open("")
 	matches := func(pattern string) func(string) string {
-		return func(selector string) string { return fmt.Sprint(regexp.MustCompile(pattern).MatchString(s.text(selector))) }
+		return func(selector string) string {
+			return fmt.Sprint(regexp.MustCompile(pattern).MatchString(s.text(selector)))
+		}
 	}
 	soon(s.browser, "the headline", matches(`^\S+ is full, `), "#verdict", "true")
 	soon(s.browser, "the cause", matches(`may be wrong: .* capacity for new counts`), "#verdict", "true")
