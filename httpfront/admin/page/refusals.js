@@ -74,7 +74,8 @@ function notRefused({ verdict, refusals: [r], missing, incomplete, unexamined },
   const isUnsure = missing.length || incomplete.length;
   if (isUnsure) return `Not limited now, as far as weir knows. ${last ?? ""}`.trim();
   if (r) return `Not limited now. ${last}`;
-  if (unexamined.length && hasOnlyParams(subject)) return `No limit of ${labelOf(subject)} refuses now, or has refused in the last ten minutes.`;
+  const lacksAccount = unexamined.length && hasOnlyParams(subject);
+  if (lacksAccount) return `No limit of ${labelOf(subject)} refuses now, or has refused in the last ten minutes.`;
   const isNetwork = subject.ip?.includes("/");
   if (isNetwork) return "No caller without an account was refused in the last ten minutes. Accounts in this network were not examined.";
   return "Not limited now, and not refused in the last ten minutes.";

@@ -138,11 +138,13 @@ function showOthers() {
   /** @type {(key: Answer) => (Cell | string)[]} */
   const keyRow = (key) => [keyOf(key), number(key.refused)];
   const shadowed = ten(top.shadow_callers).map((c) => [callerOf(c), number(c.refused)]);
-  const skipped = ten(top.shadow_skipped).map((s) => [`${s.bucket} needs ${s.needs}`, number(s.requests)]);
+  /** @type {(lack: Answer) => string[]} */
+  const lackRow = (lack) => [`${lack.bucket} needs ${lack.needs}`, number(lack.requests)];
+  const skipped = ten(top.shadow_skipped).map(lackRow);
   const unlisted = ten(top.unlisted).map((u) => [u.route, number(u.requests)]);
   showList("keys", ten(top.keys).map(keyRow));
   showList("shadowed", [...shadowed, ...ten(top.shadow_keys).map(keyRow)]);
-  showList("rejected", ten(top.rejected).map((r) => [`${r.bucket} needs ${r.needs}`, number(r.requests)]));
+  showList("rejected", ten(top.rejected).map(lackRow));
   showList("skipped", skipped);
   showList("unlisted", unlisted);
 }
