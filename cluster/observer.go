@@ -226,7 +226,8 @@ func (w *observer) condition(now int64, o *observed, c contact) {
 			w.log.Warn("a node does not answer, so its replicas decide; restart it or replace it", "node", o.Name, "silent_for", seconds(int64(c.Unheard)))
 		}
 	case slow:
-		w.log.Warn("a node answers too slowly, so calls wait or its replicas decide; look at its load, its CPU limit and its network", "node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
+		w.log.Warn("a node answers too slowly, so calls wait or its replicas decide; look at its load, its CPU limit and its network",
+			"node", o.Name, "delay", c.Delay.Round(time.Millisecond).String())
 	case callsFail:
 		w.log.Warn("calls to a node fail, though gossip reaches it; look at the error, its load and its --rpc port, and at the MTU", "node", o.Name, "error", c.err)
 	case callsOut:

@@ -53,7 +53,8 @@ func TestAdvertisedNumberOfCustomersCausesNoFault(t *testing.T) {
 }
 
 func TestCustomersOfEachSizeOfMemoryCauseNoFault(t *testing.T) {
-	row := regexp.MustCompile(`\| reported customers \| (\S+) \| (\S+) \| (\S+) \|`).FindStringSubmatch(nodetest.ReadFile(t, docs+"scaling.md"))
+	customers := regexp.MustCompile(`\| reported customers \| (\S+) \| (\S+) \| (\S+) \|`)
+	row := customers.FindStringSubmatch(nodetest.ReadFile(t, docs+"scaling.md"))
 	if row == nil {
 		t.Fatal("scaling.md has no row of reported customers")
 	}

@@ -74,7 +74,8 @@ buckets:
   second: {limit: 5, window: 1s}
 routes: {GET /a: [minute, second], GET /b: [minute, second]}
 `
-	const note = `p.yaml: note: requests that "second" refuses still spend "minute", as on "GET /a"; list "second" first, or write mode: all` + "\n"
+	const note = `p.yaml: note: requests that "second" refuses still spend "minute", as on "GET /a"; ` +
+		`list "second" first, or write mode: all` + "\n"
 	for _, tt := range []struct{ old, new, want string }{
 		{"", "", note},
 		{"window: 1m", "period: day", note},

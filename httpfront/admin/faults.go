@@ -57,7 +57,8 @@ func (a *Admin) faults(reported map[string]cluster.MemberStatus) []overview.Faul
 		case caller != "":
 			add(faults.Slow, "cannot be called by "+caller+": "+err+". See that it runs and its --rpc port is open, and use TLS on all nodes or on none"+mtuAdvice)
 		case m.State == ring.Active && isSlow(m.Name, a.Cluster.Self(), reported):
-			add(faults.Slow, "answers too slowly, so calls wait or its replicas decide. Look at its load, its CPU limit and its network"+mtuAdvice)
+			add(faults.Slow, "answers too slowly, so calls wait or its replicas decide. "+
+				"Look at its load, its CPU limit and its network"+mtuAdvice)
 		case m.State == ring.Active && !answered:
 			add(faults.Slow, "did not say in time what is wrong with it. Ask again; if that does not help, look at its load and its network"+mtuAdvice)
 		}

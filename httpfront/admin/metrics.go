@@ -105,7 +105,8 @@ func (c collector) collectDecisions(m metrics) {
 	if rules > labels.MaxRules {
 		send(labels.Other, false, other[0], other[1], other[2])
 	}
-	rejected := m.counter("weir_rejected_total", "Takes that were invalid because they lacked a field for a bucket or rule.", "bucket", "needs")
+	rejected := m.counter("weir_rejected_total",
+		"Takes that were invalid because they lacked a field for a bucket or rule.", "bucket", "needs")
 	for _, r := range c.rejections() {
 		rejected(float64(r.Requests), r.Bucket, r.Needs)
 	}

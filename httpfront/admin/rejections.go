@@ -27,7 +27,8 @@ func (a *Admin) decisions() map[string]uint64 {
 // warnOfBrokenBuckets logs the buckets that reject nearly all of their requests. The logger limits how often a line appears.
 func (a *Admin) warnOfBrokenBuckets() {
 	for _, r := range a.Activity.Broken() {
-		a.Log.Warn("nearly all requests of a bucket are invalid, so the API fails them; send the field, or correct the bucket's key in the policy",
+		a.Log.Warn("nearly all requests of a bucket are invalid, so the API fails them; "+
+			"send the field, or correct the bucket's key in the policy",
 			"bucket", r.Bucket, "needs", r.Needs, "last_minute", r.Requests)
 	}
 }

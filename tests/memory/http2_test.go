@@ -138,7 +138,8 @@ func TestEnvoyPortSurvivesHTTP2(t *testing.T) {
 			t.Run(fmt.Sprint(row.name, ",", mib), func(t *testing.T) {
 				hosts := nodetest.NewLoopback(t)
 				address := hosts.At(1, 8082)
-				rules := systemtest.TempFile(t, "rules.yaml", "domain: shop\ndescriptors: [{key: a, rate_limit: {unit: minute, requests_per_unit: 9}}]")
+				rules := systemtest.TempFile(t, "rules.yaml",
+					"domain: shop\ndescriptors: [{key: a, rate_limit: {unit: minute, requests_per_unit: 9}}]")
 				newGroup(t, mib).start(hosts.Flags(1, "--envoy", address, "--envoy-config", rules)...)
 				gather(t, address, row.connections, row.script.play)
 				time.Sleep(5 * time.Second) // the node starts the calls

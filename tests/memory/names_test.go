@@ -67,7 +67,8 @@ func (c *cluster) start(nodes ...int) *cluster {
 		if nodes != nil && !slices.Contains(nodes, i) {
 			continue
 		}
-		flags := []string{"--name", fmt.Sprint("node-", i), "--policy", systemtest.TempFile(c.t, "limits.yaml", quota), "--snapshot", c.snapshot(i)}
+		policy := systemtest.TempFile(c.t, "limits.yaml", quota)
+		flags := []string{"--name", fmt.Sprint("node-", i), "--policy", policy, "--snapshot", c.snapshot(i)}
 		if len(seeds) > 1 {
 			flags = slices.Concat(flags, c.flags, []string{"--join", strings.Join(seeds, ","), "--expect", "2"})
 		}

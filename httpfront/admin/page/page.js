@@ -30,7 +30,8 @@ function verdict({ cluster, activity }) {
   for (const { bucket, needs, requests } of activity.broken ?? []) {
     const count = { text: whole.format(requests), changes: true };
     const remedy = "Send that field, or correct the bucket's key in the policy.";
-    broken(`Your API fails: nearly all requests of the bucket ${bucket} are invalid, and `, count, ` in the last minute lacked ${needs}. ${remedy}`);
+    const harm = `Your API fails: nearly all requests of the bucket ${bucket} are invalid, and `;
+    broken(harm, count, ` in the last minute lacked ${needs}. ${remedy}`);
   }
   const now = cluster.faults.filter((f) => f.kind in harmful);
   const full = cluster.faults.filter((f) => f.kind === "full" && !f.text.startsWith("is nearly"));
