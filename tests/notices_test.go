@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
@@ -48,11 +49,19 @@ type webhookReceiver struct {
 
 	mu       sync.Mutex
 	accepted map[string]webhookRequest // by ID
+	revoked  []byte                    // a key whose requests it does not answer
 }
 
 type webhookRequest struct {
 	header http.Header
 	body   string
+}
+
+// signature returns the header Webhook-Signature that the request has if it is signed with key.
+func (w webhookRequest) signature(key []byte) string {
+	mac := hmac.New(sha256.New, key)
+	io.WriteString(mac, w.header.Get("Webhook-Id")+"."+w.header.Get("Webhook-Timestamp")+"."+w.body)
+	return "v1," + base64.StdEncoding.EncodeToString(mac.Sum(nil))
 }
 
 func startWebhookReceiver(t *testing.T) *webhookReceiver {
@@ -66,11 +75,21 @@ func startWebhookReceiver(t *testing.T) *webhookReceiver {
 		}
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.accepted[req.Header.Get("Webhook-Id")] = webhookRequest{req.Header, string(body)}
+		got := webhookRequest{req.Header, string(body)}
+		if req.Header.Get("Webhook-Signature") == got.signature(r.revoked) {
+			panic(http.ErrAbortHandler)
+		}
+		r.accepted[req.Header.Get("Webhook-Id")] = got
 	}))
 	t.Cleanup(server.Close)
 	r.url = server.URL + "/hooks/T0KEN"
 	return r
+}
+
+func (r *webhookReceiver) revoke(key []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.revoked = key
 }
 
 func (r *webhookReceiver) requests() map[string]webhookRequest {
@@ -150,8 +169,8 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	r, log, secrets := startWebhookReceiver(t), new(nodetest.Output), filepath.Join(t.TempDir(), "secret")
-	key := strings.Repeat("k", 24)
-	putFile(t, secrets, "whsec_"+strings.Repeat("A", 32))
+	oldKey, key := bytes.Repeat([]byte("o"), 24), bytes.Repeat([]byte("k"), 24)
+	putFile(t, secrets, "whsec_"+base64.StdEncoding.EncodeToString(oldKey))
 	events := make(chan limiter.Event, 3)
 	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) {
 		c.Webhook, c.Credentials.WebhookSecret, c.Log = r.url, secrets, slog.New(slog.NewTextHandler(log, nil))
@@ -173,8 +192,9 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 		}
 	}
 
-	putFile(t, secrets, "\ufeffwhsec_"+base64.StdEncoding.EncodeToString([]byte(key))+"\r\n")
+	putFile(t, secrets, "\ufeffwhsec_"+base64.StdEncoding.EncodeToString(key)+"\r\n")
 	n.Reload()
+	r.revoke(oldKey) // a retry from before the reload may still be on its way
 	r.down.Store(false)
 	if err := n.Close(context.Background()); err != nil { // tries again at once
 		t.Fatal(err)
@@ -184,9 +204,7 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 	same(t, "the body", got.body, `{"type":"usage.threshold_reached","timestamp":"2026-01-01T00:00:00Z","bucket":"monthly",`+
 		`"key":{"org":"=1+1 \"é\""},"threshold":50,"used":100,"limit":200,"ends":"2026-02-01T00:00:00Z",`+
 		`"text":"The quota `+"`monthly` of `org==1+1 \\\"é\\\"`"+` has reached 50%: 100 of 200 are used, until 2026-02-01 00:00 UTC."}`)
-	mac := hmac.New(sha256.New, []byte(key))
-	io.WriteString(mac, id+"."+got.header.Get("Webhook-Timestamp")+"."+got.body)
-	same(t, "the signature", got.header.Get("Webhook-Signature"), "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)))
+	same(t, "the signature", got.header.Get("Webhook-Signature"), got.signature(key))
 	if strings.Contains(log.String(), "T0KEN") || !strings.Contains(log.String(), `will be sent again" event=`+id) {
 		t.Errorf("the log has the URL, or lacks the failure:\n%s", log)
 	}
