@@ -135,7 +135,8 @@ func (p *Policy) builtInHint() string {
 	if !p.BuiltIn {
 		return ""
 	}
-	return "; the built-in policy is in force: write your own with `weir policy init`, and start weir with --policy"
+	return "; the built-in policy is in force: write your own with `weir policy init`, or copy it with `weir policy show`, " +
+		"and start weir with --policy"
 }
 
 // withParams returns the parameters of the path together with the other ones of the request. A value that
