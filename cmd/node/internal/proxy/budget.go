@@ -2,9 +2,9 @@ package proxy
 
 // The bound on connections allows for an ordinary request on each. But a visitor can make a connection hold much more:
 // a long head, or with HTTP/2 hundreds of requests and their unread bodies. All of that shares a quarter of the memory.
-// Beyond it, the connection that holds most is closed.
+// Beyond it, the connection that holds most is closed, but long heads that are unfinished go first.
 //
-// A quarter is at least 16 KiB for each connection. So one whose head has no more than that and freeMemory is never
+// A quarter is at least fairMemory for each connection. So one whose head has no more than that and freeMemory is never
 // closed for it.
 
 import (
@@ -20,13 +20,16 @@ import (
 
 const (
 	freeMemory   = 8 << 10  // of each connection, which is not charged
+	fairMemory   = 16 << 10 // of each connection, which the budget always has room for
 	lineMemory   = 200      // that net/http needs for a header besides its bytes
 	streamMemory = 48 << 10 // of a request over HTTP/2, without its head and body
 )
 
 // holdings is what a connection holds of the budget.
 type holdings struct {
-	charged atomic.Int64 // its part of listener.held; it changes with mu held
+	// These change with mu held.
+	charged  atomic.Int64 // its part of listener.held
+	longHead atomic.Int64 // by how much an unfinished head exceeds its fair share
 
 	mu       sync.Mutex
 	isClosed bool
@@ -37,6 +40,8 @@ type holdings struct {
 	in, out    frames.Scanner
 	streams    map[uint32]struct{} // those that are open; a refusal's stays open until the visitor takes the answer
 	lastStream uint32
+	running    int  // the heads of the requests that the server runs
+	ended      int  // at least the heads of the streams that outlast their requests
 	unread     int  // bytes of bodies that the server has not yet given back to the connection's window
 	hasWindow  bool // the server has opened that window, which gives nothing back
 }
@@ -80,26 +85,38 @@ func (h *holdings) sent(p []byte) {
 				return
 			}
 			if h.hasWindow {
-				h.unread -= f.Increment
+				h.unread = max(h.unread-f.Increment, 0) // net/http can give the bytes of a cancelled body back twice
 			}
 			h.hasWindow = true
 		}
 	})
 }
 
-// begin accounts for a request whose head has arrived.
-func (h *holdings) begin(r *http.Request) {
+// headSize returns the memory that the head of a request takes.
+func headSize(r *http.Request) int {
 	size := len(r.Method) + len(r.Host) + len(r.RequestURI) + lineMemory*len(r.Trailer)
 	for name, values := range r.Header {
 		for _, value := range values {
 			size += len(name) + len(value) + lineMemory
 		}
 	}
+	return size
+}
+
+// begin accounts for a request whose head has arrived.
+func (h *holdings) begin(size int) {
 	if !h.hasBegun { // the estimate may include the start of the body
 		h.head = 0
 	}
 	h.head = max(h.head, size)
+	h.running += size
 	h.hasBegun = true
+}
+
+// end accounts for a request that the server no longer runs.
+func (h *holdings) end(size int) {
+	h.running -= size
+	h.ended += size
 }
 
 // rest accounts for the end of the connection's last response.
@@ -119,7 +136,20 @@ func (h *holdings) size(requests int) int {
 	// Unfinished headers are compressed, and bodies arrive faster than those of closed connections are collected.
 	buffered := 2 * (h.in.Head() + h.unread)
 	streams := max(len(h.streams), requests)
-	return max(streams*(streamMemory+h.head)+buffered-freeMemory, 0)
+	return max(streams*streamMemory+h.running+h.ended+buffered-freeMemory, 0)
+}
+
+// unfinished returns the size of a head that has begun to arrive.
+func (h *holdings) unfinished() int {
+	switch {
+	case h.isClosed:
+		return 0
+	case !h.in.IsOther():
+		return h.in.Head()
+	case h.hasBegun:
+		return 0
+	}
+	return h.head
 }
 
 // hold changes what the connection holds, and charges the budget.
@@ -127,7 +157,10 @@ func (c *conn) hold(change func(*holdings)) {
 	h := &c.holdings
 	h.mu.Lock()
 	change(h)
-	size := int64(h.size(int(c.requests.Load())))
+	requests := int(c.requests.Load())
+	h.ended = min(h.ended, max(len(h.streams)-requests, 0)*h.head)
+	h.longHead.Store(int64(max(h.unfinished()-freeMemory-fairMemory, 0)))
+	size := int64(h.size(requests))
 	growth := size - h.charged.Swap(size)
 	if growth != 0 {
 		c.listener.held.Add(growth)
@@ -146,7 +179,10 @@ func (l *listener) enforceBudget() {
 	l.enforcing.Lock()
 	defer l.enforcing.Unlock()
 	for l.held.Load() > l.budget {
-		c := l.findLargest()
+		c := l.findLargest(func(h *holdings) int64 { return h.longHead.Load() })
+		if c == nil {
+			c = l.findLargest(func(h *holdings) int64 { return h.charged.Load() })
+		}
 		if c == nil {
 			return
 		}
@@ -155,13 +191,13 @@ func (l *listener) enforceBudget() {
 	}
 }
 
-func (l *listener) findLargest() (found *conn) {
+func (l *listener) findLargest(sizeOf func(*holdings) int64) (found *conn) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var most int64
 	for c := range l.conns {
-		if charged := c.holdings.charged.Load(); charged > most {
-			found, most = c, charged
+		if size := sizeOf(&c.holdings); size > most {
+			found, most = c, size
 		}
 	}
 	return found

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -99,7 +100,7 @@ func TestUploadThatGetsNoTurnGets503(t *testing.T) {
 	app := startWorkshop(t)
 	s := startSite(t, refunding("5xx"), app.url, withOneUpload(time.Millisecond))
 	s.uploads <- struct{}{} // as a stalled one does
-	same(t, "status", s.open("POST /", "Content-Length: 2").send("a").status(), 503)
+	same(t, "status", s.open("POST /", "Content-Length: 4097").send("a").status(), 503)
 	same(t, "outcomes", s.outcomes(), "failed 1")
 	same(t, "the log", s.remedies(), "look for a flood, or add memory")
 	nodetest.Eventually(t, "the refund", func() bool { return s.remaining() == 10 })
@@ -113,7 +114,7 @@ func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
 	first := s.open("POST /", "Content-Length: 2").send("a")
 	<-app.began
 	same(t, "turns of the first", len(s.uploads), 1)
-	second := s.open("POST /", "Content-Length: 1").send("a")
+	second := s.open("POST /", "Content-Length: 4097").send(strings.Repeat("a", 4097))
 	s.awaitRequests(2)
 	third := s.open("GET /")
 	<-app.began
@@ -127,6 +128,102 @@ func TestUploadsBeyondTheirBoundWaitUntilABodyEnds(t *testing.T) {
 	s.awaitRequests(0)
 	same(t, "turns", len(s.uploads), 0)
 }
+
+func TestSmallBodyNeedsNoTurnOnceItIsComplete(t *testing.T) {
+	t.Parallel()
+	bodies := make(chan string, 2)
+	app := serve(t, func(_ http.ResponseWriter, r *http.Request) {
+		if body, err := io.ReadAll(r.Body); err == nil {
+			bodies <- string(body)
+		}
+	})
+	s := startSite(t, generous, app, withOneUpload(time.Millisecond))
+	s.uploads <- struct{}{} // as a stalled one does
+	slow := s.open("POST /", "Content-Length: 2").send("a")
+	gone := s.open("POST /", "Content-Length: 2").send("x")
+	s.awaitRequests(2)
+	form := strings.Repeat("f", 4096)
+	same(t, "a form", s.open("POST /", "Content-Length: 4096").send(form).status(), 200)
+	same(t, "its body", <-bodies, form)
+	gone.Close()
+	same(t, "a slow form", slow.send("b").status(), 200)
+	same(t, "its body", <-bodies, "ab")
+	s.awaitRequests(0)
+	same(t, "further bodies", len(bodies), 0)
+	same(t, "turns", len(s.uploads), 1)
+}
+
+// startCalls begins so many calls that stall, on one connection.
+func (s *site) startCalls(n uint32) *framer {
+	s.stallUploads(nil)
+	f := dialHTTP2(s.t, s.address)
+	for i := range n {
+		f.post(2*i+1, "/stalled", "", 0, false)
+	}
+	s.awaitRequests(int64(n))
+	return f
+}
+
+func TestUnfinishedHeadIsClosedBeforeALargerChannel(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(10*streamMemory+30_000))
+	channel := s.startCalls(10)
+	awaitClosed(t, s.beginHead(60_000))
+	channel.sync()
+}
+
+// A proxy in front puts the requests of all visitors on one connection.
+func TestLongHeadCountsOnlyForItsOwnCall(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(11*streamMemory+100_000))
+	channel := s.startCalls(10)
+	channel.post(21, "/", strings.Repeat("~", 16_000), 0, true)
+	same(t, "status", awaitFrame[*http2.MetaHeadersFrame](channel).PseudoValue("status"), "200")
+	channel.sync()
+}
+
+func TestHeadsOfUnreadRefusalsCount(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, refusesPOST, serveH2C(t, ok), withBudget(11*streamMemory+150_000))
+	same(t, "the only POST", s.status("POST /"), 200)
+	f := dialHTTP2(t, s.address)
+	must(t, f.WriteSettings(http2.Setting{ID: http2.SettingInitialWindowSize, Val: 0}))
+	for i := range uint32(10) {
+		f.post(2*i+1, "/", strings.Repeat("~", 15_000), 0, true)
+		same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "429")
+	}
+	f.post(21, "/", strings.Repeat("~", 15_000), 0, true)
+	awaitClosed(t, f.wire)
+}
+
+func TestWindowThatIsGivenBackTwiceIsNoCredit(t *testing.T) {
+	var h holdings
+	var sent bytes.Buffer
+	for range 2 {
+		must(t, http2.NewFramer(&sent, nil).WriteWindowUpdate(0, 1<<20))
+	}
+	h.sent(sent.Bytes())
+	same(t, "unread bytes", h.unread, 0)
+}
+
+func TestBodiesGetSmallBuffersWhateverFramesTheApplicationAllows(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) }))
+	same(t, "a request that gets the application's settings", s.status("GET /"), 200)
+	var longest atomic.Int64
+	body := readerFunc(func(p []byte) (int, error) {
+		longest.Store(int64(len(p)))
+		return 0, io.EOF
+	})
+	r, _ := http.NewRequest("POST", "http://"+s.config.To.Host, body)
+	status, _ := nodetest.ReadAnswer(s.upstream.RoundTrip(r))
+	same(t, "status", status, 200)
+	same(t, "the buffer", longest.Load(), 16<<10)
+}
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestStalledUploadsOfHTTP2CloseOnlyTheirConnection(t *testing.T) {
 	t.Parallel()
