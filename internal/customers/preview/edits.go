@@ -35,13 +35,18 @@ func (c *comparison) listEdits() {
 	before, after := c.world.policy, c.next.policy
 	c.compareFields("the policy", before, after, harmless{
 		"Global": true, "Buckets": true, "Routes": true, "Fallback": true, "Operations": true, "OperationRules": true, // see below
-		"Fields": true, "Response": true, "BuiltIn": true, // they only word an answer
+		"Credentials": true,                                    // see below
+		"Fields":      true, "Response": true, "BuiltIn": true, // they only word an answer
 
 		"TestMode":       after.TestMode,
 		"Switches":       turnsNothingOn(before.Switches, after.Switches),
-		"Credentials":    containsAll(after.Credentials, before.Credentials),
 		"ExemptNetworks": containsAll(after.ExemptNetworks, before.ExemptNetworks),
 	})
+	for _, name := range before.Credentials {
+		if !slices.Contains(after.Credentials, name) {
+			c.invalidates("the policy", "the credential "+name+" is removed, so requests with it get 400")
+		}
+	}
 	c.listBucketEdits()
 	c.listRouteEdits()
 	c.listRuleEdits()
@@ -124,7 +129,9 @@ func (c *comparison) listRuleEdits() {
 		delete(former, r.Label)
 	}
 	for _, r := range c.world.policy.OperationRules {
-		if former[r.Label] != nil {
+		if _, stays := c.next.policy.Operation(r.Operation); !stays {
+			c.invalidates(r.Operation, "the operation is removed, so its requests get 404")
+		} else if former[r.Label] != nil {
 			c.leaveUnchecked(r.Label, "the rule is removed")
 		}
 	}

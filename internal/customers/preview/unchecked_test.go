@@ -67,11 +67,12 @@ func TestPreviewListsEachEditThatIsNotKnownToBeHarmless(t *testing.T) {
 		{[]string{"block_for: 1m", "block_for: 1h"}, "hooks: block_for changes"},
 		{[]string{"counts: cost", "counts: costs.tokens"}, "monthly: counts changes"},
 		{[]string{", report: true", ""}, "monthly: report changes"},
-		{[]string{"credentials: [api_key]\n", ""}, "the policy: credentials changes"},
+		{[]string{"credentials: [api_key]\n", ""}, "the policy: the credential api_key is removed, so requests with it get 400"},
 		{[]string{"{exempt: [10.0.0.0/8]}", "{required: true}"}, "the policy: client_ip changes; the policy: client_ip.exempt changes"},
 		{[]string{"version: 1", "version: 1\nstrip_prefixes: [/x]\nmode: all"}, "the policy: strip_prefixes changes; the policy: mode changes"},
 		{[]string{"    address:", "    user: {kind: bucket, key: account, limit: 5, window: 15m}\n    address:"}, "log_in/user: the rule is new; log_in/user: its requests now need subject.account"},
-		{[]string{"log_in:", "sign_in:"}, "log_in/address: the rule is removed"},
+		{[]string{"log_in:", "sign_in:"}, "log_in: the operation is removed, so its requests get 404"},
+		{[]string{"    address:", "    mail:"}, "log_in/mail: the rule is new; log_in/address: the rule is removed"},
 	}
 	synctest.Test(t, func(t *testing.T) {
 		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, shop), Names: []string{"a"}})
@@ -131,6 +132,8 @@ func TestPreviewNamesTheEditsThatMayMakeRequestsInvalid(t *testing.T) {
 			{"[params.org], exempt", "[params.org, email], optional: true, exempt", ""},
 			{"limit: 1, window: 1m", "limit: 1, window: 1m, key: [account]", "named: requests that name it now need caller.account"},
 			{named, "buckets:", "named: the bucket is removed, so requests that name it get 400"},
+			{"log_in:", "sign_in:", "log_in: the operation is removed, so its requests get 404"},
+			{"credentials: [api_key]\n", "", "the policy: the credential api_key is removed, so requests with it get 400"},
 			{"key: email", "key: phone", "log_in/address: its requests now need subject.phone"},
 			{"  \"*\": [spare]\n", "", "*: the route is removed"},
 			{"  GET /users: [spare]\n", "", ""},
