@@ -79,6 +79,15 @@ func TestWhyKnowsTheEndOfAnOverride(t *testing.T) {
 	c.expectVerdict(whyOrg, "1 org=a is limited now: refused by bucket m, under an override, free again in 5s", requestOrg, false)
 }
 
+func TestWhyClaimsNothingOfABucketThatNeedsTheAccount(t *testing.T) {
+	t.Parallel()
+	c := startThree(t, withBucketM("limit: 15, period: month, key: [params.org]}, user: {limit: 1, window: 1h", "m, user"))
+	c.Decide(requestOrg)
+	c.Decide(requestOrg)
+	first, _, _ := strings.Cut(c.run(whyOrg+" --bucket user"), "\n")
+	same(t, "why", first, "0 Bucket user for org=a was not examined")
+}
+
 func TestWhyIsBriefForAHealthyCustomer(t *testing.T) {
 	t.Parallel()
 	c := startThree(t, withBucketM("limit: 15, period: month, key: [params.org]}, user: {limit: 5, window: 1h", "m, user"))

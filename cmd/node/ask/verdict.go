@@ -40,6 +40,8 @@ func (r *reasons) describeVerdict(caller string) string {
 
 func (r *reasons) describeFree(caller string) string {
 	switch {
+	case r.lacksCaller() && len(r.Refusals) == 0 && r.bucket != "":
+		return caller + " was not examined\n"
 	case r.lacksCaller() && len(r.Refusals) == 0:
 		return "No limit of " + caller + " refuses now, or has refused in the last ten minutes\n"
 	case len(r.Refusals) > 0:
