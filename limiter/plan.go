@@ -31,7 +31,7 @@ func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
 	if err := p.BeginSteps(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
-		if !item.isPreflight() {
+		if !item.isPreflight() && !isUnlistedMount(p.Policy, item.Request.Route) {
 			l.rejections.add(plan.Lack, item.Request.Action)
 		}
 		return err

@@ -44,3 +44,15 @@ func (i *Item) isPreflight() bool {
 	}
 	return i.Request.Method == http.MethodOptions || strings.HasPrefix(i.Request.Route, http.MethodOptions+" ")
 }
+
+// isUnlistedMount reports whether a route such as "GET /api/*" falls to "*". The Go middleware asks for it if a nested mux
+// has no pattern for a request, which gets 404 in any case.
+func isUnlistedMount(p *policy.Policy, route string) bool {
+	if !strings.HasSuffix(route, "/*") {
+		return false
+	}
+	_, pattern, _ := strings.Cut(route, " ")
+	_, isListed := p.Route(route)
+	_, isListedForAny := p.Route("ANY " + pattern)
+	return !isListed && !isListedForAny
+}

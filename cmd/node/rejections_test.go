@@ -65,6 +65,7 @@ weir_rejected_total{bucket="shop::id",needs="params.id"} 1
 	same(t, "status", linesWith(status, "Your API"),
 		"Your API fails: nearly all requests of the bucket login are invalid, and 9 in the last minute lacked email"+remedy+
 			"Your API fails: nearly all requests of the bucket reset/mail are invalid, and 6 in the last minute lacked subject.email"+remedy)
+	same(t, "faults", linesWith(status, "No faults"), "No faults of the nodes themselves\n")
 	same(t, "top", squeezed(linesWith(c.run("top"), " needs ")),
 		"login needs email 9\nreset/mail needs subject.email 6\nshop::id needs params.id 3\n")
 	nodetest.Eventually(t, "the log names both", func() bool {
@@ -99,6 +100,34 @@ func TestInvalidRequestsOfAHealthyAPIRaiseNoWarning(t *testing.T) {
 	c.Clock.Advance(5 * time.Second)
 	same(t, "status", linesWith(c.run("status"), "Your API"), "")
 	same(t, "top", squeezed(linesWith(c.run("top"), " needs ")), "api needs params.key 121\n")
+}
+
+func TestFirstBurstOfInvalidRequestsIsSetAgainstTheWholeMinute(t *testing.T) {
+	t.Parallel()
+	c := startRejecting(t)
+	c.sendToEach(20, "/v1/decide", `{"method":"GET","path":"/api","params":{"key":"k"},"caller":{"ip":"192.0.2.1"}}`)
+	c.Clock.Advance(5 * time.Second)
+	c.run("status") // the nodes record that step
+	c.sendToEach(20, "/v1/decide", `{"method":"GET","path":"/api","caller":{"ip":"192.0.2.1"}}`)
+	c.Clock.Advance(5 * time.Second)
+	same(t, "status", linesWith(c.run("status"), "Your API"), "")
+}
+
+func TestUnknownPathsBelowANestedMuxAreNoRejections(t *testing.T) {
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  files: {limit: 9, window: 1m, key: [account]}
+  other: {limit: 9, window: 1m, key: [account]}
+routes: {GET /files/*: [files], ANY /blobs/*: [files], "*": [other]}`
+	c := withCustomers{T: t, Cluster: nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())}
+	for _, route := range []string{"GET /*", "GET /api/*", "GET /files/*", "GET /blobs/*", "GET /items"} {
+		status, _ := c.Post("/v1/decide", "application/json", `{"route":"`+route+`","caller":{"ip":"192.0.2.1"}}`)
+		same(t, route, http.StatusText(status), "Bad Request")
+	}
+	same(t, "metrics", c.rejectedMetrics(), `weir_rejected_total{bucket="files",needs="caller.account"} 2
+weir_rejected_total{bucket="other",needs="caller.account"} 1
+`)
 }
 
 func TestPreviewBeginsWithRequestsThatMayBecomeInvalid(t *testing.T) {

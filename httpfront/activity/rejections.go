@@ -16,8 +16,8 @@ type Rejection struct {
 	Requests uint64 `json:"requests"`
 }
 
-// updateRejections adds the growth of the node's totals to a step. It keeps the decisions only of buckets that some node has
-// rejected requests for, because there may be thousands of others. The caller holds r.mu.
+// updateRejections adds the growth of the node's totals to a step. There may be thousands of buckets, so it keeps the
+// decisions only of the busiest, and of those that some node has rejected requests for. The caller holds r.mu.
 func (r *Recorder) updateRejections(s *step) {
 	if r.config.Rejected == nil {
 		return
@@ -30,8 +30,11 @@ func (r *Recorder) updateRejections(s *step) {
 	r.watch(s.Rejected)
 	var grown counts
 	r.served = grown.addGrowth(r.served, r.config.Decided())
-	for bucket := range r.watched {
-		s.Served.add(bucket, grown[bucket])
+	busiest := grown.top(perStep)
+	for bucket, n := range grown {
+		if r.watched[bucket] || busiest[bucket] > 0 {
+			s.Served.add(bucket, n)
+		}
 	}
 }
 

@@ -65,7 +65,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "your API fails nearly all requests of the bucket {{ $labels.bucket }}, because they lack {{ $labels.needs }}"
-          description: "weir rejects them as invalid, so the middleware answers 500, even if it fails open. weir status says when the policy changed. Put the old file back, or give the bucket optional: true. If the policy is right, make your API send the field."
+          description: "weir rejects them as invalid, so the middleware answers 500, even if it fails open. weir status says when the policy changed. Put the old file back, or give the bucket optional: true, which leaves such requests without that limit. If the policy is right, make your API send the field."
       # Forward auth also refuses visitors with 403, so only its 401 counts.
       - alert: WeirRejectsTokens
         expr: |-
@@ -121,7 +121,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has no room for new counts; on_full: {{ $labels.policy }}"
-          description: "With admit, new callers pass uncounted. With refuse, they are refused. Raise --max-buckets, or add a node unless there is a primary. Then find the source of the many keys: weir top --busiest lists the networks and callers with the most requests."
+          description: "With admit, new callers pass uncounted. With refuse, they are refused. Look for a flood first: weir top --busiest lists the networks and callers with the most requests, and your API's access log has the route. Otherwise raise --max-buckets, which needs a restart, or add a node unless there is a primary."
       - alert: WeirPoliciesDiffer
         expr: weir_policy_drift > 0
         for: 10m
