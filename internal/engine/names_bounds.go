@@ -57,6 +57,12 @@ func (e *Engine) roomForCustomers() int {
 	return min(allowed, room-e.Names.Lapsed(e.Now().Unix()))
 }
 
+// CustomersNow returns the number of customers at which new ones get no names today. It is less than
+// [Engine.MostCustomers] while the known ones need the room for a further name.
+func (e *Engine) CustomersNow() int {
+	return max(min(e.MostCustomers(), e.Names.Len()+max(e.roomForCustomers(), 0)), 1)
+}
+
 // NamesAreFull reports whether new customers get no names.
 func (e *Engine) NamesAreFull() bool { return e.roomForCustomers() <= 0 }
 
