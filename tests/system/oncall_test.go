@@ -65,8 +65,8 @@ func TestEachTaskOnCallTakesOneCommand(t *testing.T) {
 	same(t, "refused by nginx", fmt.Sprint(p.count(3, http.StatusTooManyRequests, 20, "/orgs/acme")), "3")
 	same(t, "why is acme refused?", firstLine(o.weir(2, "why --param org=acme")), refused)
 
-	// Next Monday may be a moment away.
-	monday := time.Now().UTC().AddDate(0, 0, 15-int(time.Now().UTC().Weekday())).Format(time.DateOnly)
+	// A Monday in two to eight days: neither a moment away, nor after the end of that month.
+	monday := time.Now().UTC().AddDate(0, 0, 8-int(time.Now().UTC().Weekday())).Format(time.DateOnly)
 	same(t, "10,000 more until Monday", firstLine(o.weir(3, "override set --param org=acme --name launch --extra monthly=10,000 --until "+monday)),
 		`0 The override "launch" of org=acme is set`)
 	for node := 1; node <= 3; node++ {
