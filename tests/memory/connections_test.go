@@ -218,6 +218,7 @@ func TestProxySurvivesLongLivedRequests(t *testing.T) {
 		{"cookies", 256, openWebSocket(64<<10, cookies)},
 		{"events", 256, openEventStream},
 		{"uploads", 256, sendOnly(head("/sink", "Content-Length: 1000000") + string(filler))},
+		{"forms", 256, sendOnly(head("/sink", "Content-Length: 4096") + string(filler[:4000]))},
 		{"long", 256, openWebSocket(1, "A: "+string(filler[:60_000]))},
 	} {
 		t.Run(fmt.Sprint(row.name, ",", row.mib), func(t *testing.T) {
