@@ -96,6 +96,30 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
+// BenchmarkHotKey takes from one bucket of this node on all threads, so that calls overtake each other.
+func BenchmarkHotKey(b *testing.B) {
+	c, ctx := benchNodes(b)[0], b.Context()
+	r, err := leaky.NewRule(leaky.Bucket, leaky.MaxLimit, time.Hour)
+	if err != nil {
+		b.Fatal(err)
+	}
+	var own uint32
+	for !c.peers.Placement().Owns(own, c.self) {
+		own++
+	}
+	b.ResetTimer()
+	b.RunParallel(func(pb *testing.PB) {
+		var memory Memory
+		groups := [][]leaky.Check{{{Partition: own, Fingerprint: 2, Rule: r, Cost: 1}}}
+		for pb.Next() {
+			if out := c.DecideInto(ctx, &memory, groups, Options{Action: leaky.Take})[0]; !out.Results[0].Allowed {
+				b.Errorf("%+v", out)
+				return
+			}
+		}
+	})
+}
+
 // BenchmarkKinds compares a take from a bucket, one from a period, and the take and release of a slot.
 // 64 callers use a thousand keys on two nodes.
 func BenchmarkKinds(b *testing.B) {
