@@ -36,11 +36,11 @@ func averageName(table records.Size) int {
 	return max((table.Bytes-table.Markers*marker)/max(table.Records, 1), 1)
 }
 
-// roomForNames returns how many further names of the average size fit. It can be negative.
-func (e *Engine) roomForNames() int {
+// roomForNames returns how many further names of the average size fit beside so many other bytes. It can be negative.
+func (e *Engine) roomForNames(besides int) int {
 	set := e.Cluster.Records()
 	size := set.Size(records.Names)
-	byBytes := (e.MostNameBytes() - records.MaxEntry - size.Bytes) / averageName(size)
+	byBytes := (e.MostNameBytes() - records.MaxEntry - size.Bytes - besides) / averageName(size)
 	return min(set.Bound(records.Names).Records-size.Records, byBytes)
 }
 
@@ -48,9 +48,12 @@ func (e *Engine) roomForNames() int {
 //
 // In a month's first days, customers still have the names of two earlier months, and a third may not fit for all. So
 // new customers get only the room that is left when each known one has a name for its running period.
+//
+// While a node is down, purged names wait until it can confirm that they are unused. They keep their memory until then.
 func (e *Engine) roomForCustomers() int {
 	known := e.Names.Len()
-	allowed, room := e.MostCustomers()-known, e.roomForNames()
+	allowed := e.MostCustomers() - known
+	room := e.roomForNames(int(e.waiting.removedBytes.Load()))
 	if allowed <= room-known { // even if all have lapsed, so they need not be counted
 		return allowed
 	}
@@ -67,4 +70,4 @@ func (e *Engine) CustomersNow() int {
 func (e *Engine) NamesAreFull() bool { return e.roomForCustomers() <= 0 }
 
 // tableIsFull reports whether known customers get no further names either.
-func (e *Engine) tableIsFull() bool { return e.roomForNames() <= 0 }
+func (e *Engine) tableIsFull() bool { return e.roomForNames(0) <= 0 }

@@ -287,13 +287,17 @@ func TestNodesSurviveAPurge(t *testing.T) {
 
 // The removed names then wait at each node.
 func TestNodesSurviveAPurgeWhileOneIsDown(t *testing.T) {
-	c := newCluster(t, 3, 512).start()
-	send(t, c.addresses(), long, 400_000, take)
-	c.crash(2)
-	c.purge()
-	send(t, c.addresses()[:2], "%0249d", 400_000, take)
-	c.start(2)
-	c.expectBound("more memory")
+	for mib, organisations := range map[int]int{512: 400_000, 1024: 800_000} {
+		t.Run(fmt.Sprint(mib), func(t *testing.T) {
+			c := newCluster(t, 3, mib).start()
+			send(t, c.addresses(), long, organisations, take)
+			c.crash(2)
+			c.purge()
+			send(t, c.addresses()[:2], "%0249d", organisations, take)
+			c.start(2)
+			c.expectBound("weir purge")
+		})
+	}
 }
 
 func TestClusterSurvivesCountsAndNamesTogether(t *testing.T) {
