@@ -49,11 +49,12 @@ func (e *Engine) roomForNames(besides int) int {
 // In a month's first days, customers still have the names of two earlier months, and a third may not fit for all. So
 // new customers get only the room that is left when each known one has a name for its running period.
 //
-// While a node is down, purged names wait until it can confirm that they are unused. They keep their memory until then.
+// While a node is down, purged names wait until it can confirm that they are unused. They count twice, because that
+// node can bring them back while a look at the waiting ones still holds their memory.
 func (e *Engine) roomForCustomers() int {
 	known := e.Names.Len()
 	allowed := e.MostCustomers() - known
-	room := e.roomForNames(int(e.waiting.removedBytes.Load()))
+	room := e.roomForNames(2 * int(e.waiting.removedBytes.Load()))
 	if allowed <= room-known { // even if all have lapsed, so they need not be counted
 		return allowed
 	}

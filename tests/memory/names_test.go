@@ -293,8 +293,11 @@ func TestNodesSurviveAPurgeWhileOneIsDown(t *testing.T) {
 			send(t, c.addresses(), long, organisations, take)
 			c.crash(2)
 			c.purge()
+			markersEnd := time.Now().Add(time.Minute) // after that, the node brings the purged names back
 			send(t, c.addresses()[:2], "%0249d", organisations, take)
+			time.Sleep(time.Until(markersEnd))
 			c.start(2)
+			time.Sleep(30 * time.Second) // the nodes look at those names
 			c.expectBound("weir purge")
 		})
 	}
