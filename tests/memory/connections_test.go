@@ -205,6 +205,15 @@ func openEventStream(c net.Conn) bool {
 	return err == nil
 }
 
+// openForm sends most of a small body, once the application has asked for it. So a crowd ends at the proxy's bound.
+func openForm(c net.Conn) bool {
+	if status(c, head("/sink", "Content-Length: 4096", "Expect: 100-continue")) != http.StatusContinue {
+		return false
+	}
+	_, err := c.Write(filler[:4000])
+	return err == nil
+}
+
 func TestProxySurvivesLongLivedRequests(t *testing.T) {
 	for _, row := range []struct {
 		name string
@@ -218,7 +227,7 @@ func TestProxySurvivesLongLivedRequests(t *testing.T) {
 		{"cookies", 256, openWebSocket(64<<10, cookies)},
 		{"events", 256, openEventStream},
 		{"uploads", 256, sendOnly(head("/sink", "Content-Length: 1000000") + string(filler))},
-		{"forms", 256, sendOnly(head("/sink", "Content-Length: 4096") + string(filler[:4000]))},
+		{"forms", 256, openForm},
 		{"long", 256, openWebSocket(1, "A: "+string(filler[:60_000]))},
 	} {
 		t.Run(fmt.Sprint(row.name, ",", row.mib), func(t *testing.T) {
