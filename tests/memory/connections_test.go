@@ -21,7 +21,9 @@ const pages = `version: 1
 buckets:
   pages:  {limit: 1000000, window: 1m}
   closed: {limit: 1, window: 1h}
+  orders: {limit: 1000000, window: 1m, refund_on: [4xx]} # so a request outlasts its visitor
 routes:
+  POST /orders: [orders]
   GET /closed: [closed]
   "*": [pages]
 `
@@ -39,7 +41,7 @@ func application(w http.ResponseWriter, r *http.Request) {
 		io.Copy(struct{ io.Writer }{c}, struct{ io.Reader }{c}) // splice would take further files
 	case r.URL.Path == "/sink":
 		io.Copy(io.Discard, r.Body)
-	case r.URL.Path == "/hold":
+	case r.URL.Path == "/hold", r.URL.Path == "/orders":
 		<-r.Context().Done()
 	case r.URL.Path == "/stream":
 		w.Write(filler[:40<<10])

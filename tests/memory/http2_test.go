@@ -79,6 +79,15 @@ func (s *script) repeat(n int, method, path string, headers, body int) *script {
 	return s
 }
 
+// cancelled adds so many uploads, and cancels each after its body.
+func (s *script) cancelled(n int, path string, body int) *script {
+	for range n {
+		s.request("POST", path, 0, body)
+		s.WriteRSTStream(s.stream-2, http2.ErrCodeCancel)
+	}
+	return s
+}
+
 // fill adds so many bytes that the server reads into its buffer, and ignores.
 func (s *script) fill(size int) *script {
 	for range size / 1000 {
@@ -109,6 +118,9 @@ func TestProxySurvivesHTTP2(t *testing.T) {
 		{"long-calls", 200, newScript(0).repeat(250, "POST", "/stream", 60_000, 0)},
 		{"refusals", 400, newScript(0).repeat(250, "GET", "/closed", 16_000, 0)},
 		{"uploads", 400, newScript(0).repeat(15, "POST", "/hold", 0, 256<<10)},
+		{"cancels", 100, newScript(0).cancelled(250, "/hold", 240<<10)},
+		{"cancelled-orders", 100, newScript(0).cancelled(250, "/orders", 240<<10)},
+		{"orders", 400, newScript(0).repeat(15, "POST", "/orders", 0, 256<<10)},
 		{"downloads", 40, newScript(0).repeat(250, "GET", "/download", 0, 0)},
 	} {
 		for _, mib := range []int{1024, 256} {

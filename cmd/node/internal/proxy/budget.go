@@ -6,12 +6,16 @@ package proxy
 //
 // A quarter is at least fairMemory for each connection. So one whose head has no more than that and freeMemory is never
 // closed for it.
+//
+// The requests of a closed connection keep their memory for a moment, as while they wait for weir's decision. A flood
+// could replace them faster than they end, so connections of HTTP/2 pause while those hold a quarter of the budget.
 
 import (
 	"bytes"
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/net/http2"
 
@@ -44,6 +48,8 @@ type holdings struct {
 	ended      int  // at least the heads of the streams that outlast their requests
 	unread     int  // bytes of bodies that the server has not yet given back to the connection's window
 	hasWindow  bool // the server has opened that window, which gives nothing back
+	abandoned  int  // its part of listener.abandoned
+	isExcused  bool // it has been closed for so long that its requests pause nobody
 }
 
 // received accounts for bytes from the visitor.
@@ -139,6 +145,17 @@ func (h *holdings) size(requests int) int {
 	return max(streams*streamMemory+h.running+h.ended+buffered-freeMemory, 0)
 }
 
+// sizeAfterClose returns the bytes of so many requests of HTTP/2 whose connection is closed.
+func (h *holdings) sizeAfterClose(requests int) int {
+	if !h.isClosed || h.isExcused {
+		return 0
+	}
+	if h.in.IsOther() || requests == 0 {
+		return 0
+	}
+	return requests*streamMemory + h.running + h.unread
+}
+
 // unfinished returns the size of a head that has begun to arrive.
 func (h *holdings) unfinished() int {
 	switch {
@@ -165,10 +182,30 @@ func (c *conn) hold(change func(*holdings)) {
 	if growth != 0 {
 		c.listener.held.Add(growth)
 	}
+	if abandoned := h.sizeAfterClose(requests); abandoned != h.abandoned {
+		c.listener.abandoned.Add(int64(abandoned - h.abandoned))
+		h.abandoned = abandoned
+	}
 	h.mu.Unlock()
 	if growth > 0 {
 		c.listener.enforceBudget()
 	}
+}
+
+// release frees the budget of a closed connection. Requests that the application keeps for long were allowed, and must
+// not pause the other visitors.
+func (c *conn) release() {
+	c.hold(func(h *holdings) { h.isClosed = true })
+	if c.isHTTP2.Load() {
+		time.AfterFunc(c.listener.lingerTime, func() {
+			c.hold(func(h *holdings) { h.isExcused = true })
+		})
+	}
+}
+
+// mustPause reports whether the connection may begin no more for now. One that is closed holds nothing, and so reads on.
+func (c *conn) mustPause() bool {
+	return c.listener.abandoned.Load() > c.listener.budget/4 && c.isHTTP2.Load() && c.holdings.charged.Load() > 0
 }
 
 // enforceBudget closes the connections that hold most, until the others fit.

@@ -245,6 +245,79 @@ func TestStalledUploadsOfHTTP2CloseOnlyTheirConnection(t *testing.T) {
 	s.awaitHeld(0)
 }
 
+// abandonCalls leaves three calls of a closed connection at the application, until the channel is closed.
+func abandonCalls(t *testing.T, lingerTime time.Duration) (*site, chan struct{}) {
+	s := startSite(t, refunding("4xx"), serveH2C(t, ok), withBudget(8*streamMemory), func(c *Config) {
+		c.lingerTime = lingerTime
+		c.stallTime = forever
+	})
+	finish := make(chan struct{})
+	began := make(chan struct{}, 3)
+	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		if r.URL.Path == "/stalled" {
+			began <- struct{}{}
+			<-finish
+		}
+		return s.upstream.RoundTrip(r)
+	})
+	f := dialHTTP2(t, s.address)
+	for i := range uint32(3) {
+		f.post(2*i+1, "/stalled", "", 0, true)
+		<-began
+	}
+	f.wire.Close()
+	s.awaitConnections(0)
+	return s, finish
+}
+
+func TestHTTP2PausesWhileClosedConnectionsHoldMuch(t *testing.T) {
+	t.Parallel()
+	s, finish := abandonCalls(t, forever)
+	same(t, "abandoned calls", s.listener.abandoned.Load()/streamMemory, 3)
+	f := dialHTTP2(t, s.address)
+	f.post(1, "/stalled", "", 0, true)
+	nodetest.Eventually(t, "the connection pauses", s.listener.all()[0].mustPause)
+	same(t, "a visitor of HTTP/1.1", s.status("GET /", cookies), 200)
+	close(finish)
+	f.sync()
+	s.awaitRequests(0)
+	nodetest.Eventually(t, "nothing is abandoned", func() bool { return s.listener.abandoned.Load() == 0 })
+}
+
+func TestCallsThatTheApplicationKeepsPauseNobodyForLong(t *testing.T) {
+	t.Parallel()
+	s, finish := abandonCalls(t, time.Millisecond)
+	defer close(finish)
+	f := dialHTTP2(t, s.address)
+	f.post(1, "/stalled", "", 0, true)
+	s.awaitRequests(4)
+	f.sync()
+	f.post(3, "/", "", 0, true)
+	same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "200")
+}
+
+func TestRefusalOfHTTP2DropsItsUnreadBody(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, refusesPOST, serveH2C(t, ok))
+	same(t, "the only POST", s.status("POST /"), 200)
+	bodies := make(chan io.Reader, 1)
+	limited := s.limited
+	arrived := make(chan struct{})
+	s.limited = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		<-arrived
+		bodies <- r.Body
+		limited.ServeHTTP(w, r)
+	})
+	f := dialHTTP2(t, s.address)
+	f.post(1, "/", "", 1000, true)
+	f.sync()
+	close(arrived)
+	same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "429")
+	s.awaitRequests(0)
+	kept, _ := io.Copy(io.Discard, <-bodies)
+	same(t, "bytes that the request keeps", kept, 0)
+}
+
 func TestFinishedCallsOfHTTP2HoldNothing(t *testing.T) {
 	t.Parallel()
 	app := serveH2C(t, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
