@@ -46,7 +46,7 @@ func furtherFigures(results, failovers string) string {
 	text += fmt.Sprintf("- **With round trips of 5 ms,** the median is %s, against Redis' %s.\n", far.ofWeir(), far.peer)
 	increx := "INCREX, " + throughput64.name
 	return text + fmt.Sprintf("- In batches, weir has %s (%s) times the rate of Redis' **`INCREX`**, which does less than the script,\n"+
-		"  and %s times that of **Gubernator**.\n",
+		"  and %s times that of the limiter **Gubernator**.\n",
 		factorOf(results, increx), factorOf(results, withPrimary+increx), factorOf(results, "Gubernator, "+throughput64.name))
 }
 
@@ -59,7 +59,7 @@ func killedServer(failovers string) string {
 	unanswered := column("unanswered", "")
 	lost := column("lost", "")
 	return fmt.Sprintf("- **If a server is killed** at 400 requests a second, API workers wait %s, "+
-		"against %s with Redis Sentinel set to 1 s.\n"+
+		"against %s with Redis Sentinel and its timeout set to 1 s.\n"+
 		"  weir leaves %s requests unanswered, and Redis %s. weir forgets %s allowed requests, and Redis %s.\n",
 		waited.ofWeir(), waited.peer, unanswered.ofWeir(), unanswered.peer, lost.ofWeir(), lost.peer)
 }

@@ -66,12 +66,12 @@ func TestUpdateWritesTheFiguresOfTheReadme(t *testing.T) {
 
 More on the search, with "--primary" in parentheses:
 
-- **If a server is killed** at 400 requests a second, API workers wait 0.00 s (0.10 s), against 2.18 s with Redis Sentinel set to 1 s.
+- **If a server is killed** at 400 requests a second, API workers wait 0.00 s (0.10 s), against 2.18 s with Redis Sentinel and its timeout set to 1 s.
   weir leaves 0 (1) requests unanswered, and Redis 16. weir forgets 2 (12) allowed requests, and Redis 0.
 - **The 99th percentile** is 1.5 ms (not measured), against Redis' 0.78 ms. [Short turns](bench/METHOD.md#turns) can understate it.
 - **With round trips of 5 ms,** the median is 11 ms (5.5 ms), against Redis' 5.5 ms.
 - In batches, weir has 0.50 (1.5) times the rate of Redis' **"INCREX"**, which does less than the script,
-  and 4.3 times that of **Gubernator**.
+  and 4.3 times that of the limiter **Gubernator**.
 
 <!-- end of figures -->
 `, `"`, "`")

@@ -32,12 +32,16 @@ var verdict = []struct {
 	{"If they are on two, it is about level in batches,", map[string]outcome{batchedRow: level}},
 	{"and **slower in single calls and in latency.**", map[string]outcome{singleRow: below, latencyRow: above}},
 	{
-		"In that case, use `--primary` if one node can carry your load: it beats Redis in batches,",
+		"For such requests, use `--primary` if one node can carry your load: it beats Redis in batches,",
 		map[string]outcome{withPrimary + batchedRow: farAbove},
 	},
 	{
-		"and is about level in single calls and median latency.",
+		"and is about level in single calls and median latency,",
 		map[string]outcome{withPrimary + singleRow: level, withPrimary + latencyRow: level},
+	},
+	{
+		"but slower at the 99th percentile.",
+		map[string]outcome{withPrimary + "Go, " + returningTail.name: above},
 	},
 }
 
