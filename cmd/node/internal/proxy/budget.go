@@ -49,7 +49,7 @@ type holdings struct {
 	unread     int  // bytes of bodies that the server has not yet given back to the connection's window
 	hasWindow  bool // the server has opened that window, which gives nothing back
 	abandoned  int  // its part of listener.abandoned
-	isExcused  bool // it has been closed for so long that its requests pause nobody
+	isExcused  bool // it has been closed for so long that its requests no longer count
 }
 
 // received accounts for bytes from the visitor.
@@ -203,7 +203,7 @@ func (c *conn) release() {
 	}
 }
 
-// mustPause reports whether the connection may begin no more for now. One that is closed holds nothing, and so reads on.
+// mustPause reports whether Read must wait for abandoned requests to end. A closed connection has no charge, so it never waits.
 func (c *conn) mustPause() bool {
 	return c.listener.abandoned.Load() > c.listener.budget/4 && c.isHTTP2.Load() && c.holdings.charged.Load() > 0
 }
