@@ -7,8 +7,9 @@ package proxy
 // A quarter is at least fairMemory for each connection. So one whose head has no more than that and freeMemory is never
 // closed for it.
 //
-// The requests of a closed connection keep their memory for a moment, as while they wait for weir's decision. A flood
-// could replace them faster than they end, so connections of HTTP/2 pause while those hold a quarter of the budget.
+// A closed connection keeps some memory for a moment: its requests that wait for weir's decision, and its unread bodies.
+// A flood could add to that faster than it ends, so connections of HTTP/2 pause while it exceeds a quarter of the budget.
+// Requests at the application do not count, because they can last long, and the limits bound them.
 
 import (
 	"bytes"
@@ -48,8 +49,8 @@ type holdings struct {
 	ended      int  // at least the heads of the streams that outlast their requests
 	unread     int  // bytes of bodies that the server has not yet given back to the connection's window
 	hasWindow  bool // the server has opened that window, which gives nothing back
+	undecided  int  // bytes of the requests that wait for weir's decision
 	abandoned  int  // its part of listener.abandoned
-	isExcused  bool // it has been closed for so long that its requests no longer count
 }
 
 // received accounts for bytes from the visitor.
@@ -145,15 +146,12 @@ func (h *holdings) size(requests int) int {
 	return max(streams*streamMemory+h.running+h.ended+buffered-freeMemory, 0)
 }
 
-// sizeAfterClose returns the bytes of so many requests of HTTP/2 whose connection is closed.
+// sizeAfterClose returns the bytes that a closed connection still holds while the server runs so many requests.
 func (h *holdings) sizeAfterClose(requests int) int {
-	if !h.isClosed || h.isExcused {
+	if !h.isClosed || requests == 0 {
 		return 0
 	}
-	if h.in.IsOther() || requests == 0 {
-		return 0
-	}
-	return requests*streamMemory + h.running + h.unread
+	return h.undecided + h.unread
 }
 
 // unfinished returns the size of a head that has begun to arrive.
@@ -192,18 +190,25 @@ func (c *conn) hold(change func(*holdings)) {
 	}
 }
 
-// release frees the budget of a closed connection. Requests that the application keeps for long were allowed, and must
-// not pause the other visitors.
+// setUndecided changes the bytes that a request holds while it waits for weir's decision.
+func (v *visit) setUndecided(size int) {
+	if growth := size - v.undecided; growth != 0 {
+		v.undecided = size
+		connOf(v.request).hold(func(h *holdings) { h.undecided += growth })
+	}
+}
+
+// release frees the budget of a closed connection. Its frames no longer show when a body is read, but none stalls for long.
 func (c *conn) release() {
 	c.hold(func(h *holdings) { h.isClosed = true })
 	if c.isHTTP2.Load() {
-		time.AfterFunc(c.listener.lingerTime, func() {
-			c.hold(func(h *holdings) { h.isExcused = true })
+		time.AfterFunc(c.listener.stallTime, func() {
+			c.hold(func(h *holdings) { h.unread = 0 })
 		})
 	}
 }
 
-// mustPause reports whether Read must wait for abandoned requests to end. A closed connection has no charge, so it never waits.
+// mustPause reports whether Read must wait for the memory of closed connections. Those have no charge, so they never wait.
 func (c *conn) mustPause() bool {
 	return c.listener.abandoned.Load() > c.listener.budget/4 && c.isHTTP2.Load() && c.holdings.charged.Load() > 0
 }

@@ -245,55 +245,76 @@ func TestStalledUploadsOfHTTP2CloseOnlyTheirConnection(t *testing.T) {
 	s.awaitHeld(0)
 }
 
-// abandonCalls leaves three calls of a closed connection at the application, until the channel is closed.
-func abandonCalls(t *testing.T, lingerTime time.Duration) (*site, chan struct{}) {
-	s := startSite(t, refunding("4xx"), serveH2C(t, ok), withBudget(8*streamMemory), func(c *Config) {
-		c.lingerTime = lingerTime
-		c.stallTime = forever
-	})
-	finish := make(chan struct{})
-	began := make(chan struct{}, 3)
-	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
-		if r.URL.Path == "/stalled" {
+// holdCalls returns a site whose calls for /held wait until the test closes the channel. They wait at the application,
+// or else for their decision.
+func holdCalls(t *testing.T, atApplication bool, stallTime time.Duration) (s *site, began, finish chan struct{}) {
+	s = startSite(t, refunding("4xx"), serveH2C(t, ok), withBudget(8*streamMemory), func(c *Config) { c.stallTime = stallTime })
+	began, finish = make(chan struct{}, 4), make(chan struct{})
+	wait := func(r *http.Request, isHere bool) {
+		if isHere && r.URL.Path == "/held" {
 			began <- struct{}{}
 			<-finish
 		}
+	}
+	limited := s.limited
+	s.limited = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		wait(r, !atApplication)
+		limited.ServeHTTP(w, r)
+	})
+	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
+		wait(r, atApplication)
 		return s.upstream.RoundTrip(r)
 	})
-	f := dialHTTP2(t, s.address)
+	return s, began, finish
+}
+
+// abandonCalls begins three calls with bodies of that size, and closes their connection.
+func (s *site) abandonCalls(began <-chan struct{}, size int) {
+	f := dialHTTP2(s.t, s.address)
 	for i := range uint32(3) {
-		f.post(2*i+1, "/stalled", "", 0, true)
+		f.post(2*i+1, "/held", "", size, false)
 		<-began
 	}
 	f.wire.Close()
 	s.awaitConnections(0)
-	return s, finish
 }
 
-func TestHTTP2PausesWhileClosedConnectionsHoldMuch(t *testing.T) {
+func (s *site) awaitNothingAbandoned() {
+	s.t.Helper()
+	nodetest.Eventually(s.t, "closed connections hold nothing", func() bool { return s.listener.abandoned.Load() == 0 })
+}
+
+func TestHTTP2PausesWhileAbandonedCallsAreUndecided(t *testing.T) {
 	t.Parallel()
-	s, finish := abandonCalls(t, forever)
+	s, began, finish := holdCalls(t, false, forever)
+	s.abandonCalls(began, 0)
 	same(t, "abandoned calls", s.listener.abandoned.Load()/streamMemory, 3)
 	f := dialHTTP2(t, s.address)
-	f.post(1, "/stalled", "", 0, true)
-	nodetest.Eventually(t, "the connection pauses", s.listener.all()[0].mustPause)
+	f.post(1, "/held", "", 0, false)
+	<-began
+	same(t, "the connection pauses", s.listener.all()[0].mustPause(), true)
 	same(t, "a visitor of HTTP/1.1", s.status("GET /", cookies), 200)
 	close(finish)
 	f.sync()
-	s.awaitRequests(0)
-	nodetest.Eventually(t, "nothing is abandoned", func() bool { return s.listener.abandoned.Load() == 0 })
+	s.awaitNothingAbandoned()
 }
 
-func TestCallsThatTheApplicationKeepsPauseNobodyForLong(t *testing.T) {
+func TestAbandonedCallsAtTheApplicationCountOnlyWithTheirUnreadBodies(t *testing.T) {
 	t.Parallel()
-	s, finish := abandonCalls(t, time.Millisecond)
+	s, began, finish := holdCalls(t, true, forever)
+	s.abandonCalls(began, 1000)
+	same(t, "abandoned bytes", s.listener.abandoned.Load(), 3000)
+	close(finish)
+	s.awaitNothingAbandoned()
+}
+
+func TestUnreadBodiesCountOnlyWhileTheyMayStall(t *testing.T) {
+	t.Parallel()
+	s, began, finish := holdCalls(t, true, time.Millisecond)
 	defer close(finish)
-	f := dialHTTP2(t, s.address)
-	f.post(1, "/stalled", "", 0, true)
-	s.awaitRequests(4)
-	f.sync()
-	f.post(3, "/", "", 0, true)
-	same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "200")
+	s.abandonCalls(began, 1000)
+	s.awaitNothingAbandoned()
+	same(t, "requests", s.requests.Load(), 3)
 }
 
 func TestRefusalOfHTTP2DropsItsUnreadBody(t *testing.T) {
