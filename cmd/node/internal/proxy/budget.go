@@ -198,7 +198,8 @@ func (v *visit) setUndecided(size int) {
 	}
 }
 
-// release frees the budget of a closed connection. Its frames no longer show when a body is read, but none stalls for long.
+// release frees the budget of a closed connection. Its unread bodies count for stallTime longer: by then each is either
+// read or given up.
 func (c *conn) release() {
 	c.hold(func(h *holdings) { h.isClosed = true })
 	if c.isHTTP2.Load() {
@@ -208,7 +209,8 @@ func (c *conn) release() {
 	}
 }
 
-// mustPause reports whether Read must wait for the memory of closed connections. Those have no charge, so they never wait.
+// mustPause reports whether Read must wait until closed connections have freed their memory. A closed connection has no
+// charge, so it never waits for itself.
 func (c *conn) mustPause() bool {
 	return c.listener.abandoned.Load() > c.listener.budget/4 && c.isHTTP2.Load() && c.holdings.charged.Load() > 0
 }

@@ -275,6 +275,7 @@ func (s *site) abandonCalls(began <-chan struct{}, size int) {
 		f.post(2*i+1, "/held", "", size, false)
 		<-began
 	}
+	f.sync() // so the proxy has read the last body
 	f.wire.Close()
 	s.awaitConnections(0)
 }
