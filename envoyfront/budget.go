@@ -111,7 +111,7 @@ func (c *connection) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.update(func() {
 		c.read += int64(n)
-		c.frames.Scan(b[:n], func(frames.Frame) {})
+		c.frames.Scan(b[:n])
 	})
 	return n, err
 }

@@ -1,30 +1,17 @@
-// Package frames follows the frames of an HTTP/2 connection without keeping them. Neither net/http nor gRPC reveals how
-// much a connection has made it buffer, but the frames do.
+// Package frames follows the frames of an HTTP/2 connection without keeping them. gRPC does not reveal how much of an
+// unfinished head it has buffered, but the frames do.
 package frames
 
-import (
-	"encoding/binary"
+import "golang.org/x/net/http2"
 
-	"golang.org/x/net/http2"
-)
+const headerSize = 9
 
-const (
-	headerSize    = 9
-	incrementSize = 4
-)
-
-// Frame is the start of a frame.
-type Frame struct {
-	http2.FrameHeader
-	Increment int // of a WINDOW_UPDATE
-}
-
-// Scanner follows one direction of a connection. The zero Scanner follows a server.
+// Scanner follows what a client sends.
 type Scanner struct {
 	preface string // what is left of it
 	isOther bool   // the connection began with something else
-	start   [headerSize + incrementSize]byte
-	filled  int // bytes in start
+	header  [headerSize]byte
+	filled  int // bytes in header
 	skip    int // bytes before the next frame
 
 	head     int  // see Head
@@ -34,14 +21,11 @@ type Scanner struct {
 // OfClient returns a scanner that expects a client's preface first.
 func OfClient() Scanner { return Scanner{preface: http2.ClientPreface} }
 
-// IsOther reports whether the client speaks another protocol.
-func (s *Scanner) IsOther() bool { return s.isOther }
-
 // Head returns the bytes of a block of headers that has begun, but not ended.
 func (s *Scanner) Head() int { return s.head }
 
-// Scan takes the next bytes, and calls found with each frame that starts in them.
-func (s *Scanner) Scan(p []byte, found func(Frame)) {
+// Scan takes the next bytes.
+func (s *Scanner) Scan(p []byte) {
 	n := min(len(p), len(s.preface))
 	if s.isOther || string(p[:n]) != s.preface[:n] {
 		s.isOther = true
@@ -53,11 +37,11 @@ func (s *Scanner) Scan(p []byte, found func(Frame)) {
 			n = min(len(p), s.skip)
 			s.skip -= n
 		} else {
-			n = copy(s.start[s.filled:s.startSize()], p)
+			n = copy(s.header[s.filled:], p)
 			s.filled += n
 		}
-		if s.filled == s.startSize() {
-			found(s.takeFrame())
+		if s.filled == headerSize {
+			s.beginFrame()
 		}
 		if s.endsHead && s.skip == 0 {
 			s.head = 0
@@ -66,38 +50,12 @@ func (s *Scanner) Scan(p []byte, found func(Frame)) {
 	}
 }
 
-// startSize returns how many bytes of the present frame the scanner needs.
-func (s *Scanner) startSize() int {
-	if s.filled < headerSize {
-		return headerSize
-	}
-	if h := s.header(); h.Type == http2.FrameWindowUpdate && h.Length == incrementSize {
-		return headerSize + incrementSize
-	}
-	return headerSize
-}
-
-func (s *Scanner) header() http2.FrameHeader {
-	return http2.FrameHeader{
-		Length:   binary.BigEndian.Uint32(s.start[:]) >> 8,
-		Type:     http2.FrameType(s.start[3]),
-		Flags:    http2.Flags(s.start[4]),
-		StreamID: uint31(s.start[5:]),
-	}
-}
-
-func (s *Scanner) takeFrame() Frame {
-	f := Frame{FrameHeader: s.header()}
-	if s.filled > headerSize {
-		f.Increment = int(uint31(s.start[headerSize:]))
-	}
-	s.skip = headerSize + int(f.Length) - s.filled
+func (s *Scanner) beginFrame() {
+	length := int(s.header[0])<<16 | int(s.header[1])<<8 | int(s.header[2])
+	s.skip = length
 	s.filled = 0
-	if f.Type == http2.FrameHeaders || f.Type == http2.FrameContinuation {
-		s.head += int(f.Length)
-		s.endsHead = f.Flags.Has(http2.FlagHeadersEndHeaders)
+	if kind := http2.FrameType(s.header[3]); kind == http2.FrameHeaders || kind == http2.FrameContinuation {
+		s.head += length
+		s.endsHead = http2.Flags(s.header[4]).Has(http2.FlagHeadersEndHeaders)
 	}
-	return f
 }
-
-func uint31(b []byte) uint32 { return binary.BigEndian.Uint32(b) &^ (1 << 31) }

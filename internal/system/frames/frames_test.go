@@ -9,7 +9,7 @@ import (
 	"golang.org/x/net/http2"
 )
 
-func TestScannerFindsFramesInPiecesOfAnySize(t *testing.T) {
+func TestScannerFindsHeadsInPiecesOfAnySize(t *testing.T) {
 	sent := bytes.NewBufferString(http2.ClientPreface)
 	f := http2.NewFramer(sent, nil)
 	f.WriteSettings()
@@ -19,31 +19,26 @@ func TestScannerFindsFramesInPiecesOfAnySize(t *testing.T) {
 	f.WriteData(1, true, make([]byte, 300))
 	f.WriteHeaders(http2.HeadersFrameParam{StreamID: 3, BlockFragment: make([]byte, 20)})
 	f.WriteContinuation(3, true, make([]byte, 7))
-	const want = "SETTINGS 0 0 0, HEADERS 1 30 0, CONTINUATION 1 5 0, WINDOW_UPDATE 0 4 70000, DATA 1 300 0, " +
-		"HEADERS 3 20 0, CONTINUATION 3 7 0, heads 27 0"
 	allButOne := sent.Next(sent.Len() - 1)
 	for size := 1; size <= len(allButOne); size++ {
 		s := OfClient()
-		var got string
-		found := func(f Frame) { got += fmt.Sprint(f.Type, " ", f.StreamID, f.Length, f.Increment, ", ") }
 		for piece := range slices.Chunk(allButOne, size) {
-			s.Scan(piece, found)
+			s.Scan(piece)
 		}
 		unfinished := s.Head()
-		s.Scan(sent.Bytes(), found)
-		got += fmt.Sprint("heads ", unfinished, s.Head())
-		if got != want || s.IsOther() {
-			t.Fatalf("in pieces of %d:\n got %s\nwant %s", size, got, want)
+		s.Scan(sent.Bytes())
+		if unfinished != 27 || s.Head() != 0 {
+			t.Fatalf("in pieces of %d: the head has %d bytes and then %d, want 27 and 0", size, unfinished, s.Head())
 		}
 	}
 }
 
 func TestScannerIgnoresOtherProtocols(t *testing.T) {
 	s := OfClient()
-	for _, piece := range []string{"P", "OST / HTTP/1.1\r\n", http2.ClientPreface[1:], "\x00\x00\x00\x04\x00\x00\x00\x00\x00"} {
-		s.Scan([]byte(piece), func(f Frame) { t.Errorf("found %v", f) })
+	for _, piece := range []string{"P", "OST / HTTP/1.1\r\n", http2.ClientPreface[1:], "\x00\x00\x05\x01\x00\x00\x00\x00\x01"} {
+		s.Scan([]byte(piece))
 	}
-	if !s.IsOther() {
+	if s.Head() != 0 {
 		t.Error("it takes HTTP/1.1 for HTTP/2")
 	}
 }
@@ -53,11 +48,10 @@ func FuzzScannerIsIndependentOfPieces(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		scan := func(size int) string {
 			var s Scanner
-			var all []Frame
 			for piece := range slices.Chunk(data, size) {
-				s.Scan(piece, func(f Frame) { all = append(all, f) })
+				s.Scan(piece)
 			}
-			return fmt.Sprintf("%#v %d", all, s.Head())
+			return fmt.Sprintf("%#v", s)
 		}
 		if whole, single := scan(len(data)+1), scan(1); whole != single {
 			t.Errorf("whole: %s\nbyte by byte: %s", whole, single)

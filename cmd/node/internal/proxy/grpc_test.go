@@ -365,3 +365,25 @@ func TestOnlyCallsThatTheApplicationTurnsAwayAreSentAgain(t *testing.T) {
 		same(t, c.name, got, c.want)
 	}
 }
+
+func TestRefusalOfHTTP2DropsItsUnreadBody(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, refusesPOST, serveH2C(t, ok))
+	same(t, "the only POST", s.status("POST /"), 200)
+	bodies := make(chan io.Reader, 1)
+	limited := s.limited
+	arrived := make(chan struct{})
+	s.limited = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		<-arrived
+		bodies <- r.Body
+		limited.ServeHTTP(w, r)
+	})
+	f := dialHTTP2(t, s.address)
+	f.post(1, "/", "", 1000, true)
+	f.sync()
+	close(arrived)
+	same(t, "status", awaitFrame[*http2.MetaHeadersFrame](f).PseudoValue("status"), "429")
+	s.awaitRequests(0)
+	kept, _ := io.Copy(io.Discard, <-bodies)
+	same(t, "bytes that the request keeps", kept, 0)
+}

@@ -79,7 +79,7 @@ func (p *Proxy) closeSilent(firstGrace time.Duration) (left int) {
 		}
 		switch {
 		case state == http.StateHijacked: // a WebSocket
-		case state == http.StateIdle && c.isHTTP2.Load(): // net/http closes it after the GOAWAY
+		case c.isIdleHTTP2(): // net/http closes it after the GOAWAY
 			left++
 		case state != http.StateActive && c.isSilentFor(allowed):
 			c.abort()

@@ -1,0 +1,82 @@
+package proxy
+
+import (
+	"bytes"
+	"net/http"
+	"sync"
+)
+
+const (
+	freeHead   = 24 << 10 // of each head, which the bound on connections allows for
+	lineMemory = 200      // that net/http needs for a header besides its bytes
+)
+
+// longHeads bounds the memory of the heads of HTTP/1. One of 10,000 short lines takes a megabyte until its request ends.
+//
+// What heads have beyond freeHead shares a budget. If that is exceeded, the longest head whose request has not begun is
+// turned away. A request that has begun keeps its charge, and is never turned away.
+type longHeads struct {
+	warnings *warnings
+
+	mu       sync.Mutex
+	left     int64              // of the budget, in bytes
+	arriving map[*conn]struct{} // those with a charge whose request has not begun
+}
+
+// charge accounts for a head that has reached that size. It reports whether the head may go on.
+func (h *longHeads) charge(c *conn, size int, isWhole bool) bool {
+	charge := int64(max(size-freeHead, 0))
+	if charge == 0 && c.charge.Load() == 0 { // the usual head needs no lock
+		return !c.isTurnedAway.Load()
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if c.isTurnedAway.Load() {
+		return false
+	}
+	h.left += c.charge.Swap(charge) - charge
+	h.arriving[c] = struct{}{}
+	for h.left < 0 {
+		h.turnAway(h.longest())
+	}
+	if isWhole {
+		delete(h.arriving, c)
+	}
+	return !c.isTurnedAway.Load()
+}
+
+// longest returns the arriving head with the largest charge. The caller holds h.mu.
+func (h *longHeads) longest() (found *conn) {
+	for c := range h.arriving {
+		if found == nil || c.charge.Load() > found.charge.Load() {
+			found = c
+		}
+	}
+	return found
+}
+
+// turnAway closes the connection of an arriving head. The caller holds h.mu.
+func (h *longHeads) turnAway(c *conn) {
+	h.warnings.log("long headers or HTTP/2 requests take too much memory, so a connection is closed; look for a flood, or add memory")
+	c.isTurnedAway.Store(true)
+	h.left += c.charge.Swap(0)
+	delete(h.arriving, c)
+	c.abort()
+}
+
+// release ends the charge of a connection that has sent its response, or is closed.
+func (h *longHeads) release(c *conn) { h.charge(c, 0, true) }
+
+// sizeOfBytes estimates the memory that net/http needs for a part of a head.
+func sizeOfBytes(p []byte) int { return len(p) + lineMemory*bytes.Count(p, []byte("\n")) }
+
+// sizeOfHead estimates the memory that the head of a request takes.
+func sizeOfHead(r *http.Request) int {
+	size := len(r.Method) + len(r.Host) + len(r.RequestURI) + lineMemory*len(r.Trailer)
+	for name, values := range r.Header {
+		for _, value := range values {
+			size += len(name) + len(value) + lineMemory
+		}
+	}
+	return size
+}

@@ -1,0 +1,122 @@
+package proxy
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"weir/internal/testkit/nodetest"
+)
+
+func withBudget(bytes int64) func(*Config) { return func(c *Config) { c.Memory = 8 * bytes } }
+
+func (s *site) held() int64 {
+	h := &s.listener.heads
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return s.config.Memory/8 - h.left
+}
+
+func (s *site) awaitHeld(bytes int64) {
+	s.t.Helper()
+	nodetest.Eventually(s.t, fmt.Sprint("the heads hold ", bytes, " bytes"), func() bool { return s.held() == bytes })
+}
+
+var (
+	cookies   = "Cookie: " + strings.Repeat("c", 16_000)
+	webSocket = "Connection: Upgrade\r\nUpgrade: websocket"
+)
+
+// beginHead sends a head of that size in two lines, but not its end.
+func (s *site) beginHead(size int) *wire {
+	const start = "GET / HTTP/1.1\r\nHost: "
+	return dial(s.t, s.address).send(start + strings.Repeat("x", size-len(start)))
+}
+
+func TestLongestUnfinishedHeadMakesRoom(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(65_000))
+	shorter := s.beginHead(50_000)
+	longest := s.beginHead(60_000)
+	s.awaitHeld(110_000 + 2*lineMemory - 2*freeHead)
+	same(t, "a visitor with many cookies", s.status("GET /", cookies, cookies), 200)
+	awaitClosed(t, longest)
+	same(t, "the shorter head", shorter.send("\r\n\r\n").status(), 200)
+	s.awaitHeld(0)
+	same(t, "warnings", strings.Count(s.logged.String(), "take too much memory"), 1)
+}
+
+func TestHeadThatIsGivenUpHoldsNothing(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(65_000))
+	c := s.beginHead(50_000)
+	s.awaitHeld(50_000 + lineMemory - freeHead)
+	c.Close()
+	s.awaitHeld(0)
+}
+
+func TestEachLineOfAHeadCounts(t *testing.T) {
+	t.Parallel()
+	lines := "GET / HTTP/1.1\r\nHost: a\r\n" + strings.Repeat("a:\r\n", 700)
+	for name, text := range map[string]string{"unfinished": lines, "whole": lines + "\r\n"} {
+		t.Run(name, func(t *testing.T) {
+			s := startSite(t, strict, serve(t, ok), withBudget(100_000))
+			c := s.open("GET /")
+			same(t, "the connection's first request", c.status(), 200)
+			awaitClosed(t, c.send(text))
+			s.awaitConnections(0)
+			s.awaitRequests(0)
+			same(t, "held", s.held(), 0)
+			same(t, "remaining", s.remaining(), 1)
+		})
+	}
+}
+
+func TestCookiesAndBodiesAreNotCharged(t *testing.T) {
+	t.Parallel()
+	app := serve(t, func(_ http.ResponseWriter, r *http.Request) { io.Copy(io.Discard, r.Body) })
+	s := startSite(t, generous, app, withBudget(1))
+	c := dial(t, s.address)
+	for _, header := range []string{"Accept: */*", cookies, cookies, "Accept: */*"} {
+		same(t, "status", c.send(head("POST /", header, "Content-Length: 50000")+strings.Repeat("\n", 50_000)).status(), 200)
+	}
+	same(t, "the log", s.logged.String(), "")
+}
+
+func TestRefusedBodyIsNotCharged(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, refusesPOST, serve(t, ok), withBudget(1))
+	same(t, "the only POST", s.status("POST /"), 200)
+	c := s.open("POST /", "Content-Length: 50000")
+	same(t, "a further one", c.status(), 429)
+	c.send(strings.Repeat("\n", 50_000)).CloseWrite()
+	s.awaitConnections(0)
+	same(t, "the log", s.logged.String(), "")
+}
+
+func TestHTTP2IsNotCharged(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, ok), withBudget(1))
+	f := dialHTTP2(t, s.address)
+	for range 5 {
+		must(t, f.WriteRawFrame(0xf0, 0, 0, []byte(strings.Repeat("\n", 10_000)))) // an unknown type
+		f.sync()
+	}
+	f.post(1, "/", strings.Repeat("c", 40_000), 1, true)
+	same(t, "statuses", f.statuses(1), "map[200:1]")
+}
+
+func TestLongHeadStaysChargedUntilItsRequestEnds(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveRaw(t, echoSocket), withBudget(40_000))
+	long := s.open("GET /", webSocket, cookies, cookies, cookies)
+	same(t, "a WebSocket with a long head", long.response().StatusCode, 101)
+	same(t, "held", s.held(), 24_490)
+	awaitClosed(t, s.beginHead(45_000)) // although it is shorter
+	same(t, "one with cookies", s.open("GET /", webSocket, cookies).response().StatusCode, 101)
+	long.send("ping").expect(long.in, "ping")
+	long.Close()
+	s.awaitHeld(0)
+}
