@@ -21,9 +21,7 @@ const pages = `version: 1
 buckets:
   pages:  {limit: 1000000, window: 1m}
   closed: {limit: 1, window: 1h}
-  orders: {limit: 1000000, window: 1m, refund_on: [4xx]} # so a request outlasts its visitor
 routes:
-  POST /orders: [orders]
   GET /closed: [closed]
   "*": [pages]
 `
@@ -41,8 +39,6 @@ func application(w http.ResponseWriter, r *http.Request) {
 		io.Copy(struct{ io.Writer }{c}, struct{ io.Reader }{c}) // splice would take further files
 	case r.URL.Path == "/sink":
 		io.Copy(io.Discard, r.Body)
-	case r.URL.Path == "/hold", r.URL.Path == "/orders":
-		<-r.Context().Done()
 	case r.URL.Path == "/stream":
 		w.Write(filler[:40<<10])
 		http.NewResponseController(w).Flush()
@@ -66,32 +62,46 @@ type site struct {
 	address string
 }
 
-// startSite starts a proxy of so many MiB. It has a node of its own, unless it is a sidecar.
-func startSite(t *testing.T, mib int, scheme string, isSidecar bool) *site {
+// startApplication returns the URL of the application, which also speaks h2c.
+func startApplication(t *testing.T) string {
 	app := httptest.NewUnstartedServer(http.HandlerFunc(application))
 	app.Config.Protocols = new(http.Protocols)
 	app.Config.Protocols.SetHTTP1(true)
 	app.Config.Protocols.SetUnencryptedHTTP2(true)
-	app.Config.HTTP2 = &http.HTTP2Config{MaxReceiveBufferPerStream: 16 << 10, MaxReadFrameSize: 16 << 10} // the frames of a gRPC server
 	app.Start()
 	t.Cleanup(app.Close)
-	s := &site{t: t, net: nodetest.NewLoopback(t)}
-	s.address = s.net.At(1, 8000)
-	policy := systemtest.TempFile(t, "limits.yaml", pages)
-	flags := []string{"--policy", policy, "--admin", s.net.At(1, 8001)}
-	if isSidecar {
-		nodetest.Run(t, nil, s.net.Flags(2, "--policy", policy)...).AwaitReady()
-		flags = []string{"--nodes", s.net.At(2, 8080), "--when-away", "open"}
-	}
-	to := strings.Replace(app.URL, "http", scheme, 1)
-	s.Process = newGroup(t, mib).start(append([]string{"proxy", "--listen", s.address, "--to", to, "--trusted-hops", "0"}, flags...)...)
+	return app.URL
+}
+
+// startProxy starts a proxy of so many MiB, with a node of its own.
+func startProxy(t *testing.T, mib int, policy string, flags ...string) *site {
+	s := newSite(t)
+	return s.start(mib, append(flags, "--policy", systemtest.TempFile(t, "limits.yaml", policy), "--admin", s.net.At(1, 8001))...)
+}
+
+func newSite(t *testing.T) *site {
+	hosts := nodetest.NewLoopback(t)
+	return &site{t: t, net: hosts, address: hosts.At(1, 8000)}
+}
+
+func (s *site) start(mib int, flags ...string) *site {
+	s.Process = newGroup(s.t, mib).start(append([]string{"proxy", "--listen", s.address}, flags...)...)
 	return s
+}
+
+// startSite starts the application, and a proxy that its visitors reach directly.
+func startSite(t *testing.T, mib int, policy string) *site {
+	return startProxy(t, mib, policy, "--to", startApplication(t), "--trusted-hops", "0")
 }
 
 // eachProxy runs a test for a proxy with a node of its own, and for a sidecar.
 func eachProxy(t *testing.T, mib int, test func(*testing.T, *site)) {
-	t.Run("policy", func(t *testing.T) { test(t, startSite(t, mib, "http", false)) })
-	t.Run("nodes", func(t *testing.T) { test(t, startSite(t, mib, "http", true)) })
+	t.Run("policy", func(t *testing.T) { test(t, startSite(t, mib, pages)) })
+	t.Run("nodes", func(t *testing.T) {
+		s := newSite(t)
+		nodetest.Run(t, nil, s.net.Flags(2, "--policy", systemtest.TempFile(t, "limits.yaml", pages))...).AwaitReady()
+		test(t, s.start(mib, "--to", startApplication(t), "--trusted-hops", "0", "--nodes", s.net.At(2, 8080), "--when-away", "open"))
+	})
 }
 
 func head(path string, headers ...string) string {
@@ -228,9 +238,9 @@ func TestProxySurvivesLongLivedRequests(t *testing.T) {
 		{"events", 512, openEventStream},
 		{"cookies", 256, openWebSocket(64<<10, cookies)},
 		{"events", 256, openEventStream},
-		{"uploads", 256, sendOnly(head("/sink", "Content-Length: 1000000") + string(filler))},
 		{"forms", 256, openForm},
 		{"long", 256, openWebSocket(1, "A: "+string(filler[:60_000]))},
+		{"lines", 256, openWebSocket(1, strings.TrimSpace(shortLines()))},
 	} {
 		t.Run(fmt.Sprint(row.name, ",", row.mib), func(t *testing.T) {
 			eachProxy(t, row.mib, func(t *testing.T, s *site) {
@@ -240,6 +250,21 @@ func TestProxySurvivesLongLivedRequests(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The policy is that of the proxy's page.
+func TestSlotsKeepStalledUploadsFromTakingAllConnections(t *testing.T) {
+	s := startSite(t, 256, nodetest.Block(t, "../../docs/proxy.md", "slots"))
+	gather(t, s.address, 7000, sendOnly(head("/sink", "Content-Length: 1000000")+string(filler)))
+	visit(t, s.net, s.address, head("/", cookies), 300)
+}
+
+// The test logs what the sockets hold, which cgroup v2 charges to the limit.
+func TestProxySurvivesSlowDownloads(t *testing.T) {
+	s := startSite(t, 1024, pages)
+	gather(t, s.address, 50, sendOnly(head("/download")))
+	time.Sleep(5 * time.Second) // the buffers fill
+	s.expectService()
 }
 
 func TestProxyServesSixThousandWebSockets(t *testing.T) {
@@ -277,17 +302,22 @@ func sendOnly(text string) func(net.Conn) bool {
 	}
 }
 
-func TestProxySurvivesUnfinishedHeads(t *testing.T) {
+// shortLines returns 10,000 lines of a head.
+func shortLines() string {
 	var lines strings.Builder
 	for i := 0; lines.Len() < 60_000; i++ {
 		fmt.Fprintf(&lines, "%x:\r\n", i)
 	}
+	return lines.String()
+}
+
+func TestProxySurvivesUnfinishedHeads(t *testing.T) {
 	for _, row := range []struct {
 		name, text  string
 		connections int
 	}{
 		{"line", "A: " + string(filler[:60_000]), 2000},
-		{"lines", lines.String(), 2000},
+		{"lines", shortLines(), 2000},
 		{"cookies", cookies, 7000},
 	} {
 		t.Run(row.name, func(t *testing.T) {

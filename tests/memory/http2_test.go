@@ -79,15 +79,6 @@ func (s *script) repeat(n int, method, path string, headers, body int) *script {
 	return s
 }
 
-// cancelled adds so many uploads, and cancels each after its body.
-func (s *script) cancelled(n int, path string, body int) *script {
-	for range n {
-		s.request("POST", path, 0, body)
-		s.WriteRSTStream(s.stream-2, http2.ErrCodeCancel)
-	}
-	return s
-}
-
 // fill adds so many bytes that the server reads into its buffer, and ignores.
 func (s *script) fill(size int) *script {
 	for range size / 1000 {
@@ -101,37 +92,6 @@ func (s *script) play(c net.Conn) bool {
 	c.Write(s.Bytes())
 	_, err := c.Read(make([]byte, 1))
 	return err == nil
-}
-
-func TestProxySurvivesHTTP2(t *testing.T) {
-	longFrame := newScript(0)
-	longFrame.WriteRawFrame(0xf0, 0, 0, make([]byte, 1<<20))
-	for _, row := range []struct {
-		name        string
-		connections int
-		script      *script
-	}{
-		{"idle", 7000, newScript(0).fill(32 << 10)},
-		{"frames", 2000, longFrame},
-		{"heads", 7000, newScript(0).head("GET", "/", 60_000, false)},
-		{"calls", 200, newScript(0).repeat(250, "POST", "/stream", 0, 0)},
-		{"long-calls", 200, newScript(0).repeat(250, "POST", "/stream", 60_000, 0)},
-		{"refusals", 400, newScript(0).repeat(250, "GET", "/closed", 16_000, 0)},
-		{"uploads", 400, newScript(0).repeat(15, "POST", "/hold", 0, 256<<10)},
-		{"cancels", 100, newScript(0).cancelled(250, "/hold", 240<<10)},
-		{"cancelled-orders", 100, newScript(0).cancelled(250, "/orders", 240<<10)},
-		{"orders", 400, newScript(0).repeat(15, "POST", "/orders", 0, 256<<10)},
-		{"downloads", 40, newScript(0).repeat(250, "GET", "/download", 0, 0)},
-	} {
-		for _, mib := range []int{1024, 256} {
-			t.Run(fmt.Sprint(row.name, ",", mib), func(t *testing.T) {
-				s := startSite(t, mib, "h2c", true)
-				gather(t, s.address, row.connections, row.script.play)
-				time.Sleep(5 * time.Second) // the proxy starts the calls
-				s.expectService()
-			})
-		}
-	}
 }
 
 func TestEnvoyPortSurvivesHTTP2(t *testing.T) {

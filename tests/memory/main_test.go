@@ -42,17 +42,21 @@ func newGroup(t *testing.T, mib int) *group {
 	g := &group{t: t, dir: dir, v2: err == nil}
 	must(t, os.WriteFile(g.file("memory.limit_in_bytes", "memory.max"), []byte(strconv.Itoa(mib<<20)), 0))
 	_ = os.WriteFile(g.file("memory.swappiness", "memory.swap.max"), []byte("0"), 0) // the kernel may have no swap
+	if !g.v2 {                                                                       // version 1 counts sockets apart, and only if they have a limit
+		_ = os.WriteFile(filepath.Join(dir, "memory.kmem.tcp.limit_in_bytes"), []byte("1024G"), 0)
+	}
 
-	var peak int
+	var peak, peakOfSockets int
 	var sampling sync.WaitGroup
 	sampling.Go(func() {
 		for ; t.Context().Err() == nil; time.Sleep(10 * time.Millisecond) {
 			peak = max(peak, g.used())
+			peakOfSockets = max(peakOfSockets, g.usedBySockets())
 		}
 	})
 	t.Cleanup(func() {
 		sampling.Wait()
-		t.Logf("peak: %d of %d MiB", peak>>20, mib)
+		t.Logf("peak: %d of %d MiB, and %d in the buffers of sockets", peak>>20, mib, peakOfSockets>>20)
 		if number(g.file("memory.oom_control", "memory.events"), killsLine) > 0 {
 			t.Error("the process was killed for memory")
 		}
@@ -71,6 +75,7 @@ var (
 	wholeLine = regexp.MustCompile(`(\d+)`)
 	killsLine = regexp.MustCompile(`(?m)^oom_kill (\d+)`)
 	anonLine  = regexp.MustCompile(`(?m)^(?:rss|anon) (\d+)`)
+	sockLine  = regexp.MustCompile(`(?m)^sock (\d+)`)
 	kernel2   = regexp.MustCompile(`(?m)^kernel (\d+)`)
 )
 
@@ -82,6 +87,13 @@ func (g *group) used() int {
 		return number(stat, anonLine) + number(stat, kernel2)
 	}
 	return number(stat, anonLine) + number(filepath.Join(g.dir, "memory.kmem.usage_in_bytes"), wholeLine)
+}
+
+func (g *group) usedBySockets() int {
+	if g.v2 {
+		return number(filepath.Join(g.dir, "memory.stat"), sockLine)
+	}
+	return number(filepath.Join(g.dir, "memory.kmem.tcp.usage_in_bytes"), wholeLine)
 }
 
 // number returns what a pattern finds in a file, or 0.
