@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/http2"
@@ -98,31 +97,36 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestOnlyResponsesWithoutALengthInABusyProxyGetSmallBuffers(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serveRaw(t, echoSocket), withLittleMemory, withConnections(80))
-	var size atomic.Int64
+	s := startSite(t, generous, serveRaw(t, echoSocket), withLittleMemory, withConnections(32))
+	sizes := make(chan int, 1)
 	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
-		length, isPage := map[string]int64{"/download": 0, "/events": -1}[r.URL.Path]
+		length, isPage := map[string]int64{"/download": 1, "/events": -1}[r.URL.Path]
 		if !isPage {
 			return s.upstream.RoundTrip(r)
 		}
 		body := readerFunc(func(p []byte) (int, error) {
-			size.Store(int64(len(p)))
+			sizes <- len(p)
+			<-r.Context().Done()
 			return 0, io.EOF
 		})
-		return &http.Response{StatusCode: 200, ProtoMajor: 1, ContentLength: length, Header: http.Header{}, Body: io.NopCloser(body), Request: r}, nil
+		return &http.Response{StatusCode: 200, ProtoMajor: 1, ContentLength: length, Body: io.NopCloser(body), Request: r}, nil
 	})
-	kibOf := func(line string) int64 {
-		open := s.requests.Load()
-		same(t, line, s.status(line), 200)
-		s.awaitRequests(open)
-		return size.Load() >> 10
+	var open []*wire
+	kibOf := func(line string) int {
+		open = append(open, s.open(line))
+		return <-sizes >> 10
 	}
-	for range 19 {
+	for range 20 {
 		s.openSocket()
 	}
-	same(t, "beside 19 WebSockets", fmt.Sprint(kibOf("GET /download"), kibOf("GET /events")), "32 32")
-	s.openSocket()
-	same(t, "beside 20", fmt.Sprint(kibOf("GET /download"), kibOf("GET /events")), "32 4")
+	same(t, "a download beside WebSockets", kibOf("GET /download"), 32)
+	same(t, "event streams", fmt.Sprint(kibOf("GET /events"), kibOf("GET /events"), kibOf("GET /events")), "32 32 4")
+	same(t, "a further download", kibOf("GET /download"), 32)
+	for _, c := range open {
+		c.Close()
+	}
+	s.awaitRequests(20)
+	same(t, "an event stream after their end", kibOf("GET /events"), 32)
 }
 
 // A narrow one would slow the responses of a distant application.
