@@ -67,8 +67,33 @@ func (h *longHeads) turnAway(c *conn) {
 // release ends the charge of a connection that has sent its response, or is closed.
 func (h *longHeads) release(c *conn) { h.charge(c, 0, true) }
 
-// sizeOfBytes estimates the memory that net/http needs for a part of a head.
-func sizeOfBytes(p []byte) int { return len(p) + lineMemory*bytes.Count(p, []byte("\n")) }
+// A headMeter estimates the memory of a head while it arrives. It leaves out the body, which may begin in the same read.
+type headMeter struct {
+	size     int
+	hasText  bool // the present line is not blank
+	hasEnded bool
+}
+
+func (m *headMeter) add(p []byte) {
+	for line := range bytes.Lines(p) {
+		if m.hasEnded {
+			return
+		}
+		if len(bytes.TrimRight(line, "\r\n")) > 0 {
+			m.hasText = true
+		}
+		isWhole := line[len(line)-1] == '\n'
+		switch {
+		case m.hasText && isWhole:
+			m.size += len(line) + lineMemory
+			m.hasText = false
+		case m.hasText:
+			m.size += len(line)
+		case isWhole:
+			m.hasEnded = m.size > 0 // the server skips blank lines before a request
+		}
+	}
+}
 
 // sizeOfHead estimates the memory that the head of a request takes.
 func sizeOfHead(r *http.Request) int {

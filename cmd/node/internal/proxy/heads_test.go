@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -33,6 +34,23 @@ var (
 func (s *site) beginHead(size int) *wire {
 	const start = "GET / HTTP/1.1\r\nHost: "
 	return dial(s.t, s.address).send(start + strings.Repeat("x", size-len(start)))
+}
+
+func TestHeadIsMeasuredInPiecesOfAnySize(t *testing.T) {
+	for text, want := range map[string]int{
+		"GET / HTTP/1.1\r\nA: b\r\n\r\n1,2\n3,4\n": 22 + 2*lineMemory,
+		"GET / HTTP/1.1\nA: b\n\n1,2\n3,4\n":       20 + 2*lineMemory,
+		"\r\n\r\nGET / HTTP/1.1\r\nA: b":           20 + lineMemory,
+		"GET / HTTP/1.1\r\nA: b\r\n \r\nC: d":      29 + 3*lineMemory,
+	} {
+		for size := 1; size <= len(text); size++ {
+			var m headMeter
+			for piece := range slices.Chunk([]byte(text), size) {
+				m.add(piece)
+			}
+			same(t, fmt.Sprintf("%q in pieces of %d", text, size), m.size, want)
+		}
+	}
 }
 
 func TestLongestUnfinishedHeadMakesRoom(t *testing.T) {
