@@ -11,8 +11,10 @@ import (
 // Acknowledgements set the pace of replication, as in TCP. The updates, copies and merges of all partitions share one
 // [sendWindow] for each peer. A partition that finds it full waits in line, and makes its batch only when its turn has come.
 //
-// Some batches are never answered, as during a merge. But messages to a peer keep their order, so an answer also frees
+// Some batches are never answered, as during a merge. But batches to a peer keep their order, so an answer also frees
 // the share of all earlier batches. If none comes, a timeout does. A batch is not repeated before its share is free.
+//
+// Grants travel with the calls, and can overtake batches. So they take no share, and their answers free none.
 
 // priority says how a batch waits for the window.
 type priority uint8
