@@ -31,7 +31,7 @@ const (
 // whether this node itself was paused. It is safe for concurrent use. All times are readings of
 // one steady clock.
 //
-// A peer whose answers stay late and miss the timeout counts as slow, see late.go. It is treated like a silent one
+// A peer whose answers stay late and miss the timeout, or stay late for long, counts as slow, see late.go. It is treated like a silent one
 // until it has done better for a second. If most peers seem slow, the node suspects itself: it
 // takes nothing over, and waits longer for answers.
 type Detector struct {
@@ -336,13 +336,13 @@ func (d *Detector) silent(now int64, c *contact) bool {
 	return d.silence(now, c.activeAt) >= limit
 }
 
-// unresponsive reports whether the peer is silent or slow.
+// unresponsive reports whether the peer is silent, or slow by its own fault.
 func (d *Detector) unresponsive(now int64, n rpc.Node) bool {
 	d.CountPauses(now)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := d.contact(n, now)
-	return d.silent(now, c) || d.slow(now, c)
+	return d.silent(now, c) || d.atFault(now, c)
 }
 
 // failed reports whether a holder has failed, given that a call to it has. The call was this

@@ -110,9 +110,24 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 			{trips{"B": 30, "C": 10, "D": 10}, 2000, ""},
 			{trips{"B": 100, "C": 10, "D": 10}, 2440, ""}, // the first late answer came at 2150
 			{trips{"B": 100, "C": 10, "D": 10}, 2450, "B"},
-			{trips{"B": 90, "C": 10, "D": 10}, 3540, "B"}, // the last timeout came at 2550
-			{trips{"B": 90, "C": 10, "D": 10}, 3550, ""},
+			{trips{"B": 90, "C": 10, "D": 10}, 5000, "B"}, // it stays slow while it is late
+			{trips{"B": 30, "C": 10, "D": 10}, 6030, "B"}, // the last late answer before a quick one came at 5040
+			{trips{"B": 30, "C": 10, "D": 10}, 6040, ""},
 		}},
+		{"ten seconds of late answers make a node slow", "BCD", []phase{
+			{trips{"B": 10, "C": 10, "D": 10}, 990, ""},
+			{trips{"B": 80, "C": 10, "D": 10}, 11_220, ""}, // the first came at 1080, and four count as timeouts
+			{trips{"B": 80, "C": 10, "D": 10}, 11_230, "B"},
+			{trips{"B": 80, "C": 10, "D": 10}, 60_000, "B"},
+			{trips{"B": 10, "C": 10, "D": 10}, 61_080, ""},
+		}},
+		{"one quick answer begins the ten seconds anew", "BCD", []phase{
+			{trips{"B": 50, "C": 10, "D": 10}, 9000, ""},
+			{trips{"B": 30, "C": 10, "D": 10}, 9050, ""},
+			{trips{"B": 50, "C": 10, "D": 10}, 19_290, ""},
+			{trips{"B": 50, "C": 10, "D": 10}, 19_300, "B"},
+		}},
+		{"most are late for ten seconds: none is slow", "BCD", []phase{{trips{"B": 80, "C": 80, "D": 10}, 20_000, "?"}}},
 		{"late answers within the timeout make no node slow", "BCD", []phase{
 			{trips{"B": 140, "C": 10, "D": 10}, 40, ""}, // the first heartbeat has waited for its connection
 			{trips{"B": 90, "C": 10, "D": 10}, 2000, ""},

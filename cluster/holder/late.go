@@ -13,7 +13,8 @@ import (
 //
 //   - silent: no frame has arrived on any connection, and its heartbeat is overdue by the forward timeout;
 //   - slow: all its answers have been late for three forward timeouts, while this node and most others did well, and
-//     several have missed that timeout. A takeover from a living node loses units, which mere delay does not justify;
+//     several have missed that timeout. A takeover from a living node loses units, so a delay within the timeout must
+//     last for [timing.Chronic]. A slow peer stays slow while it is late;
 //   - or deaf: it sends, but has answered no heartbeat for seven forward timeouts.
 //
 // Time in which this node did not run is held against no peer. While either node is overloaded, a peer may be silent
@@ -41,7 +42,7 @@ type lateness struct {
 	lateUntil int64
 	improved  bool // an answer has been quick since the peer was last found to stay late
 
-	timeouts    int   // events that have missed the forward timeout, each within slowFor of the one before
+	timeouts    int   // events that have missed the forward timeout, or count as such; each within slowFor of the one before
 	timeoutsEnd int64 // when they stop counting
 }
 
@@ -66,6 +67,9 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 			l.since = 0
 			l.improved = true
 		}
+		if l.since != 0 { // the series goes on, but is not chronic: a CPU limit lets some answers be quick
+			l.since = max(l.since, now-int64(d.busy.Slow))
+		}
 		return
 	}
 	d.rest.stirred = true
@@ -82,9 +86,20 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 		l.lateUntil = now + int64(slowFor)
 		l.improved = false
 	}
-	if !together && trip >= int64(d.limits(c).Timeout) {
+	timedOut := !together && trip >= int64(d.limits(c).Timeout)
+	staysSlow := c.staysLate(now) && l.keepsTimingOut(now) // else its partitions go back and forth, and lose units each time
+	if timedOut || staysSlow || c.isChronic(now) {
 		l.noteTimeout(now)
 	}
+}
+
+// isChronic reports whether all answers of the peer have been late for [timing.Chronic]. Overload does not count: it
+// would follow the partitions to the replica, and return with them.
+func (c *contact) isChronic(now int64) bool {
+	if c.lateness.since == 0 || c.activity == overloaded {
+		return false
+	}
+	return now-c.lateness.since >= int64(timing.Chronic)
 }
 
 func (l *lateness) noteTimeout(now int64) {
@@ -108,6 +123,12 @@ func (d *Detector) slow(now int64, c *contact) bool {
 	return !d.checkItself(now) && c.staysLate(now) && c.lateness.keepsTimingOut(now)
 }
 
+// atFault reports whether the peer is slow, and does not find this node slow in turn. If it does, only their link is late,
+// and each would keep taking partitions from the other. The caller must hold mu.
+func (d *Detector) atFault(now int64, c *contact) bool {
+	return d.slow(now, c) && c.pongFlags&flagTooSlow == 0
+}
+
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
 func (d *Detector) pongFlags(now int64, c *contact) uint8 {
 	flags := uint8(flagPatient)
@@ -120,11 +141,12 @@ func (d *Detector) pongFlags(now int64, c *contact) uint8 {
 	return flags
 }
 
-// reviewCritics notes which members find this node slow. The caller must hold mu.
+// reviewCritics notes which members find this node at fault. The caller must hold mu.
 func (d *Detector) reviewCritics(now int64) {
 	var critics []rpc.Node
 	for _, m := range d.members {
-		if c := d.contact(m.Node, now); c.pongFlags&flagTooSlow != 0 && !d.silent(now, c) {
+		c := d.contact(m.Node, now)
+		if c.pongFlags&flagTooSlow != 0 && !d.silent(now, c) && !d.slow(now, c) {
 			critics = append(critics, m.Node)
 		}
 	}
@@ -146,7 +168,7 @@ func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Du
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := d.contact(n, now)
-	if d.slow(now, c) || d.deaf(now, c) {
+	if d.atFault(now, c) || d.deaf(now, c) {
 		return 0
 	}
 	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call

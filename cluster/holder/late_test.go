@@ -173,3 +173,30 @@ func TestSlowPeerStaysSlowWhileThisNodeStalls(t *testing.T) {
 		expect(t, "unresponsive", b.unresponsive("B", "C"), "B")
 	}
 }
+
+// B runs for a moment in every 100 ms, and then answers two heartbeats: one late, and one in time.
+func TestCPULimitMakesNoPeerSlow(t *testing.T) {
+	b := calmHeartbeats()
+	for b.now < 60_000 {
+		b.trip["B"] = 80
+		b.until(b.now + 50)
+		b.trip["B"] = 30
+		b.until(b.now + 50)
+		if got := b.unresponsive("B", "C"); got != "" {
+			t.Fatalf("%q is unresponsive after %d ms", got, b.now)
+		}
+	}
+}
+
+func TestOverloadedPeerIsNotSlowWhileItAnswersInTime(t *testing.T) {
+	for who, want := range map[string]string{"self": "B", "B": ""} {
+		b := calmHeartbeats()
+		b.p.SetOverloaded(who == "self")
+		if who == "B" {
+			b.p.Receive(b.at(), id("B"), &rpc.Message{Kind: ping, Epoch: uint64(overloaded)}, &Out{})
+		}
+		b.trip["B"] = 120
+		b.until(60_000)
+		expect(t, who+" is overloaded", b.unresponsive("B", "C"), want)
+	}
+}

@@ -23,6 +23,10 @@ const (
 	// OverloadedFor is the same for its heartbeats and its fault, which must not flap.
 	OverloadedFor = 5 * time.Second
 
+	// Chronic is how long all answers of a peer may be late before its replicas take over. A takeover can lose units, but
+	// a longer wait costs an API with few workers most of its capacity.
+	Chronic = 10 * time.Second
+
 	// Evidence is how long a list or a backup waits for one answer of a living member, before it calls itself incomplete.
 	Evidence = 5 * time.Second
 	// Gathering is how long a backup waits for all such answers. Its client gives up after a minute of silence.

@@ -35,6 +35,7 @@ func TestTimesFitTogether(t *testing.T) {
 	below(LongWait, Stale, "a node must report overload before its queue drops takes")
 	atMost(clientTimeout, BusyFor, "pings must report overload while a call of that time may still wait")
 	atMost(BusyFor, OverloadedFor, "peers must be patient with a node as long as its clients are")
+	below(Overloaded(defaultForward).Slow, Chronic, "a peer that misses the timeout must be replaced sooner than one that is only late")
 
 	// With a longer forward timeout, a client's timeout below 900 ms, or a cluster at rest, a call may instead wait
 	// for a hung node as it would for a healthy one.
