@@ -208,6 +208,7 @@ func (w *world) call(n *node, k key) {
 		} else if !out.decided {
 			w.failed++
 			w.note("call to %s for partition %d failed", n.id.Name, k.partition)
+			w.checkFailedCall(n, k)
 		}
 		if out.degraded || !out.decided {
 			w.degraded++

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weir/leaky"
+	"weir/rpc"
 )
 
 // check checks the invariants that must hold after each step.
@@ -103,11 +104,45 @@ func (w *world) settle() {
 			w.fault("partition %d, key %d: %d admitted but %d known, and failures explain %d", k.partition, k.fingerprint, admitted, known, allowed)
 		}
 	}
-	// If several nodes join and restart at the same time and gossip is late, about one call in a million
-	// finds no node that knows the holder.
-	if w.graceful && w.failed > 1 {
+}
+
+// fewCalls is how many calls of a schedule may find no holder although no node fails.
+const fewCalls = 3
+
+// checkFailedCall checks a call that has found no holder. Package cluster marks such a call as degraded, and leaves it to
+// on_unreachable. Exactness is promised for one move at a time, so that may happen only while several overlap.
+func (w *world) checkFailedCall(n *node, k key) {
+	switch {
+	case !w.graceful:
+	case w.moves < 2 || !w.isMoving():
+		w.fault("a call to %s for partition %d failed, although no moves overlap", n.id.Name, k.partition)
+	case w.failed > fewCalls:
 		w.fault("%d of %d calls failed", w.failed, w.calls)
 	}
+}
+
+// beginMove notes that a node begins to join, leave or restart.
+func (w *world) beginMove() {
+	if !w.isMoving() {
+		w.moves = 0
+	}
+	w.moves++
+}
+
+// isMoving reports whether a node or a partition is not yet where it belongs.
+func (w *world) isMoving() bool {
+	var owners []rpc.Node
+	for _, n := range w.nodes {
+		if !n.up {
+			continue
+		}
+		own := n.peers.Placement().Owners
+		if owners != nil && !slices.Equal(owners, own) {
+			return true
+		}
+		owners = own
+	}
+	return w.unrest() != ""
 }
 
 // unrest describes a partition that is not where the view wants it. It returns "" if there is none.

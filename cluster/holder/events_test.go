@@ -21,6 +21,7 @@ func (w *world) apply(c change) {
 	able := w.stable()
 	w.note("%s", c)
 	if c.what == "join" && len(w.stable()) < 8 {
+		w.beginMove()
 		w.start(fmt.Sprintf("n%d", len(w.nodes)))
 		return
 	}
@@ -73,6 +74,7 @@ func (w *world) current(name string) *node {
 // others know, and stops. If again is set, it starts again.
 func (n *node) leave(again bool) {
 	w := n.w
+	w.beginMove()
 	n.leaving = true
 	w.announce(n, Leaving)
 	if again {

@@ -93,6 +93,16 @@ func random(seed uint64) schedule {
 	return s
 }
 
+// randomWithLayout is random, but some clusters rest, and some have a primary.
+func randomWithLayout(seed uint64) schedule {
+	s := random(seed)
+	s.rests = seed%4 == 0
+	if seed%3 == 0 {
+		s.primary = "n0"
+	}
+	return s
+}
+
 // play runs the schedule and returns the final state.
 func play(s schedule, logging bool) *world {
 	w := newWorld(s.seed)
@@ -239,6 +249,15 @@ func TestRareSchedules(t *testing.T) {
 	}
 }
 
+func TestFewCallsFindNoHolderWhileMovesOverlap(t *testing.T) {
+	for _, seed := range []uint64{5342141574012, 5342141598463} {
+		w := play(randomWithLayout(seed), false)
+		expect(t, fmt.Sprint("faults of seed ", seed), strings.Join(w.faults, "\n"), "")
+		expect(t, "calls without a holder", w.failed, 2)
+		expect(t, "degraded calls", w.degraded, 2)
+	}
+}
+
 func TestRandomSchedules(t *testing.T) {
 	effort.Long(t)
 	first := *seed
@@ -262,11 +281,7 @@ func TestRandomSchedules(t *testing.T) {
 				if done {
 					return
 				}
-				s := random(first + uint64(i))
-				s.rests = s.seed%4 == 0
-				if s.seed%3 == 0 {
-					s.primary = "n0"
-				}
+				s := randomWithLayout(first + uint64(i))
 				w := play(s, false)
 				mu.Lock()
 				if len(w.faults) > 0 {

@@ -105,6 +105,7 @@ type world struct {
 	degraded  int
 	slowest   int64
 	calm      bool // no more changes happen
+	moves     int  // joins, leaves and restarts since nothing last moved
 	returning int  // members that are restarting
 	stop      bool // no more calls
 	sides     int  // number of network splits
