@@ -83,6 +83,8 @@ type ledger struct {
 	stale        map[string]bool // the node gets that state when it starts again
 	quiet        bool
 
+	hasOldCopy [partitions]bool // a node's disk had a copy, although the node had ended as neither holder nor replica
+
 	wasApart           bool     // nodes have missed messages of others
 	gone               []string // members that were replaced or renamed
 	stoppedWithoutGone bool     // since then, all nodes that knew of one may have stopped
@@ -306,6 +308,12 @@ func (l *ledger) boot(n *node) {
 	n.peers.SetCountsLast(func() time.Duration { return window })
 	l.startRoll(n, l.disks[name])
 	l.disks[name].load(n)
+	last := l.w.current(name)
+	for i, p := range n.parts {
+		if last != nil && last.parts[i].role < roleBackup && p.history.Known() {
+			l.hasOldCopy[i] = true
+		}
+	}
 }
 
 // keptAnything reports whether the last run of a node has stopped before it could hand everything over.
@@ -342,6 +350,18 @@ func (l *ledger) excused(e entry) bool {
 	return false
 }
 
+// reliesOnOldCopy reports whether an old snapshot may stand in for the partition's holder and replica, which have both
+// crashed. That ends the marking, although one of them has yet to return with later counts.
+func (l *ledger) reliesOnOldCopy(partition uint32) bool {
+	var crashed []*node
+	for _, c := range l.crashes {
+		if c.node.parts[partition].role >= roleBackup {
+			crashed = append(crashed, c.node)
+		}
+	}
+	return l.hasOldCopy[partition] && len(crashed) >= 2 && slices.ContainsFunc(crashed, l.isMissing)
+}
+
 // compare compares each bucket with the ledger. It returns how many it could compare without any tolerance.
 func (l *ledger) compare() (exact, all int) {
 	least, most := map[key]int64{}, map[key]int64{}
@@ -368,6 +388,9 @@ func (l *ledger) compare() (exact, all int) {
 			}
 			if p.history.Lost() {
 				l.w.fault("%s reports that partition %d lacks counts", n.id.Name, p.id)
+			}
+			if l.reliesOnOldCopy(p.id) {
+				continue
 			}
 			for fingerprint := uint64(1); fingerprint <= allBuckets; fingerprint++ {
 				k := key{p.id, fingerprint}
@@ -455,6 +478,13 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 		l.checkHealed()
 	}
 	return w, exact, all
+}
+
+// Holder and replica crash, and a third node opens their partition with an old snapshot. The counts are whole once they return.
+func TestOldSnapshotStandsInAfterADoubleCrash(t *testing.T) {
+	effort.Long(t)
+	w, _, _ := playLedger(randomDisturbances(17523624283148), false)
+	expect(t, "faults", strings.Join(w.faults, "\n"), "")
 }
 
 func TestCountsEqualTheLedger(t *testing.T) {
