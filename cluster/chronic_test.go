@@ -69,7 +69,7 @@ func (c *lateCluster) takeovers() (sum int64) {
 	return sum
 }
 
-// The round trips are 80 ms, and 104 ms for one second in four.
+// The round trips are 80 ms, and 104 ms for one second in four. Now and then the other nodes are late for a moment, too.
 func TestNodeNearTheTimeoutIsReplacedOnce(t *testing.T) {
 	effort.Long(t)
 	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
@@ -79,7 +79,11 @@ func TestNodeNearTheTimeoutIsReplacedOnce(t *testing.T) {
 			if round%40 < 10 {
 				trip = 104 * time.Millisecond
 			}
-			f.lag.Store(&lag{trip, "n3"})
+			late := "n3"
+			if round%100 == 75 {
+				late = ""
+			}
+			f.lag.Store(&lag{trip, late})
 		})
 		same(t, "takeovers", c.takeovers(), c.ofN3)
 		f.lag.Store(&lag{trip: 2 * hop})

@@ -361,7 +361,7 @@ func (d *Detector) SuspectsItself() bool { return d.suspected.Load() }
 
 // checkItself reports whether this node itself seems slow or cut off, because more than half of
 // the others seem to be. Late answers during that time prove nothing about the others, so they are
-// forgotten when it ends. The caller must hold mu.
+// forgotten when it ends, unless a peer was slow before. The caller must hold mu.
 func (d *Detector) checkItself(now int64) bool {
 	slow, late, alive := 0, 0, 0
 	for _, c := range d.contacts {
@@ -382,7 +382,9 @@ func (d *Detector) checkItself(now int64) bool {
 	suspects := 2*slow > alive || alive >= 2 && 2*late > alive
 	if d.suspects && !suspects {
 		for _, c := range d.contacts {
-			c.lateness = lateness{}
+			if !c.staysSlow(now) {
+				c.lateness = lateness{}
+			}
 		}
 	}
 	d.suspects = suspects

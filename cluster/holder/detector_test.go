@@ -127,6 +127,11 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 			{trips{"B": 50, "C": 10, "D": 10}, 19_290, ""},
 			{trips{"B": 50, "C": 10, "D": 10}, 19_300, "B"},
 		}},
+		{"a slow node stays slow after this node has suspected itself", "BC", []phase{
+			{trips{"B": 80, "C": 10}, 12_000, "B"},
+			{trips{"B": 80, "C": 40}, 12_090, "?"},
+			{trips{"B": 80, "C": 10}, 12_300, "B"},
+		}},
 		{"most are late for ten seconds: none is slow", "BCD", []phase{{trips{"B": 80, "C": 80, "D": 10}, 20_000, "?"}}},
 		{"late answers within the timeout make no node slow", "BCD", []phase{
 			{trips{"B": 140, "C": 10, "D": 10}, 40, ""}, // the first heartbeat has waited for its connection

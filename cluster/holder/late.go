@@ -87,8 +87,11 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 		l.improved = false
 	}
 	timedOut := !together && trip >= int64(d.limits(c).Timeout)
-	staysSlow := c.staysLate(now) && l.keepsTimingOut(now) // else its partitions go back and forth, and lose units each time
-	if timedOut || staysSlow || c.isChronic(now) {
+	switch {
+	case c.staysSlow(now): // else its partitions go back and forth, and lose units each time
+		l.noteTimeout(now)
+	case d.suspects: // the delay may be this node's
+	case timedOut, c.isChronic(now):
 		l.noteTimeout(now)
 	}
 }
@@ -118,15 +121,31 @@ func (l *lateness) keepsTimingOut(now int64) bool {
 // staysLate reports whether the peer has given a long series of late answers within the last second.
 func (c *contact) staysLate(now int64) bool { return now < c.lateness.lateUntil }
 
+// staysSlow reports whether this node found the peer slow while it did well itself, and the peer has been late since.
+func (c *contact) staysSlow(now int64) bool {
+	return c.staysLate(now) && c.lateness.keepsTimingOut(now)
+}
+
+// complains reports whether the peer finds this node slow.
+func (c *contact) complains() bool { return c.pongFlags&flagTooSlow != 0 }
+
 // slow reports whether the peer is slow, and not this node. The caller must hold mu.
 func (d *Detector) slow(now int64, c *contact) bool {
-	return !d.checkItself(now) && c.staysLate(now) && c.lateness.keepsTimingOut(now)
+	return !d.checkItself(now) && c.staysSlow(now)
 }
 
 // atFault reports whether the peer is slow, and does not find this node slow in turn. If it does, only their link is late,
 // and each would keep taking partitions from the other. The caller must hold mu.
 func (d *Detector) atFault(now int64, c *contact) bool {
-	return d.slow(now, c) && c.pongFlags&flagTooSlow == 0
+	return d.slow(now, c) && !c.complains()
+}
+
+// staysAtFault is atFault, but also holds while this node suspects itself, as it does for a moment after each of its stalls.
+func (d *Detector) staysAtFault(now int64, n rpc.Node) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.contact(n, now)
+	return c.staysSlow(now) && !c.complains()
 }
 
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
@@ -146,7 +165,7 @@ func (d *Detector) reviewCritics(now int64) {
 	var critics []rpc.Node
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
-		if c.pongFlags&flagTooSlow != 0 && !d.silent(now, c) && !d.slow(now, c) {
+		if c.complains() && !d.silent(now, c) && !d.slow(now, c) {
 			critics = append(critics, m.Node)
 		}
 	}
