@@ -112,6 +112,9 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	request.cleanCaller()
+	if _, hasOwnWarning := w.(proxyWriter); !hasOwnWarning {
+		m.client.warnOfProxy(&request.Caller, r.Header)
+	}
 	q.method = r.Method
 	prepareHasChosen := request.Route != t.route || request.Path != "" || request.Buckets != nil
 	if prepareHasChosen {

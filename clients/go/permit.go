@@ -48,6 +48,9 @@ func (c *Client) Acquire(ctx context.Context, request Request) (*Permit, error) 
 	request.CanWait = true
 	request.cleanCaller()
 	request.cleanParams()
+	if h, ok := ctx.Value(forwardedKey).(http.Header); ok {
+		c.warnOfProxy(&request.Caller, h)
+	}
 	q := &question{request: request, method: request.Method, path: request.Path}
 	p, err := c.take(ctx, q, &target{})
 	if err == nil {

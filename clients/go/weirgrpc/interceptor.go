@@ -81,7 +81,7 @@ func (o *Options) limit(ctx context.Context, client *weir.Client, method string,
 		request.Caller.IP = "127.0.0.1"
 		warnOfBufconn(client)
 	}
-	permit, err := client.Acquire(ctx, *request)
+	permit, err := client.Acquire(withForwarded(ctx), *request)
 	if refused, ok := errors.AsType[*weir.Refused](err); ok {
 		o.applyEffects(ctx, &refused.Decision)
 		return refuse(ctx, refused)

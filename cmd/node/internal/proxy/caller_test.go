@@ -6,8 +6,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	weir "weir/clients/go"
+	"weir/clients/go/weirtest"
 )
 
 func keyedBy(param string) string {
@@ -102,6 +108,21 @@ func TestWarnsOfHopsThatGiveAllVisitorsOneCount(t *testing.T) {
 	for address, want := range map[string]bool{"10.0.0.1": true, "fd00::1": true, "::1": true, "192.0.2.1": false, "": false} {
 		same(t, address, isNearby(address), want)
 	}
+}
+
+func TestClientAddsNoWarningOfAProxy(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "limits.yaml")
+	must(t, os.WriteFile(file, []byte(generous), 0o600))
+	node := weirtest.Start(t, file)
+	s := startSite(t, generous, serve(t, ok), func(c *Config) {
+		limits, err := weir.New(weir.Config{Nodes: []string{node.URL}, WhenAway: weir.Failing, Timeout: time.Minute, Log: c.Log})
+		must(t, err)
+		t.Cleanup(func() { limits.Close() })
+		c.Limits = limits
+	})
+	same(t, "status", s.status("GET /", "X-Forwarded-For: 192.0.2.1"), 200)
+	same(t, "remedies", s.remedies(), "give --trusted-hops 1")
 }
 
 func TestPeersOfAUnixSocketCountAsLoopback(t *testing.T) {
