@@ -145,7 +145,8 @@ export function limiter<Request extends NodeRequest = ExpressRequest>(client: Cl
     const header = (name: string) => Reflect.get(req.headers, name);
     const hasLeft = () => hasDisconnected(req as NodeRequest as IncomingMessage);
     const { optional, preflight } = excuses(req.method ?? "GET", header);
-    const info = { target: match, ip: () => address(req), acceptLanguage, header, hasLeft, optional, preflight, arrival, permits };
+    const proxyRemedy = () => (isExpress(req) ? remedyInExpress : remedyInNode);
+    const info = { target: match, ip: () => address(req), proxyRemedy, acceptLanguage, header, hasLeft, optional, preflight, arrival, permits };
     const permit = await decide(client, options, req, info);
     if (!permit) return true;
     permits.push(permit);
@@ -218,6 +219,9 @@ function holdSlots(req: NodeRequest, res: ExpressResponse, slots: Held): boolean
 const forgeable =
   'weir: with "trust proxy" set to true, clients can forge req.ip, so limits count the address of the connection; ' +
   "set it to the number or the addresses of your proxies";
+
+const remedyInExpress = 'set "trust proxy" to the number of your proxies';
+const remedyInNode = "return the visitor's ip from the option caller, with trustProxy in Fastify or proxy in Koa";
 
 type Location = Pick<ExpressRequest, "method" | "path" | "baseUrl" | "params">;
 

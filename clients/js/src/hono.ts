@@ -32,6 +32,8 @@ const single = new WeakSet<object>();
 /** The contexts that `refuse` has answered. They get no headers about the route's limit. */
 const refusals = new WeakSet<object>();
 
+const proxyRemedy = () => "return the visitor's ip from the option caller";
+
 /**
  * Returns a function that creates middleware. Its argument selects the routes to limit:
  *
@@ -69,7 +71,7 @@ export function limiter<Context extends HonoContext = HonoContext>(client: Clien
       const acceptLanguage = header("Accept-Language");
       const arrival = { context: c, place: isRouted(c.req, middleware) ? { id: c.req.routeIndex } : undefined };
       const ip = () => socketAddress(c);
-      const info = { target: match, ip, acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight, arrival, permits };
+      const info = { target: match, ip, proxyRemedy, acceptLanguage, header, hasLeft: () => hasHungUp(c), optional, preflight, arrival, permits };
       const permit = await decide(client, options, c, info);
       if (!permit) return next();
       permits.push(permit);

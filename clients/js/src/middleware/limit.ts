@@ -18,6 +18,7 @@ import { takeTurn } from "../permit/turn.js";
 import type { ApiCaller, ApiRequest, Costs, Decision, Details, Refused } from "../types.js";
 import { warner, warnOnce } from "../warn.js";
 import { type Candidates, choose, type Location } from "./choice.js";
+import { warnOfProxy } from "./forwarded.js";
 import { visitorOf } from "./grpc.js";
 import { type Match, wellFormed } from "./routes.js";
 import { type Arrival, earlierOf, SharedPermit } from "./stacked.js";
@@ -78,6 +79,8 @@ export type RequestInfo = {
   preflight: boolean;
   /** Returns the client's address. */
   ip: () => string | undefined;
+  /** Says how the framework learns the address of a visitor behind a proxy. */
+  proxyRemedy: () => string;
   acceptLanguage: string | undefined;
   /** Returns a header by its name in lower case. */
   header: (name: string) => unknown;
@@ -116,6 +119,7 @@ export async function decide<Context>(
   const requestFor = await describe(options, context, info);
   const target = Array.isArray(info.target) ? await choose(client, info.target, requestFor) : info.target;
   const request = await requestFor("allowed" in target ? { route: "*", params: {} } : target);
+  warnOfProxy(client, request.caller, info.header, info.proxyRemedy);
   for (const permit of earlier) {
     if (!permit.share(client, request, info.arrival)) continue;
     if (hasNewNotice(permit)) await notify(options, context, permit);
