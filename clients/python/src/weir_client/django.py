@@ -37,6 +37,7 @@ __all__ = ["WeirMiddleware", "refuse"]
 
 _PARTS = ("caller", "params", "costs", "details")
 _OPTIONS = ("client", *_PARTS, "revoke_session", "on_notice")
+_PROXY_REMEDY = 'set request.META["REMOTE_ADDR"] in your first middleware'
 _REMEDY = (
     'let "caller" return the account, also beside an ip; with Django REST framework, '
     "list WeirThrottle in DEFAULT_THROTTLE_CLASSES and in each view's own throttle_classes; "
@@ -62,7 +63,9 @@ class WeirMiddleware:
     def __init__(self, get_response: Callable[[Any], Any]) -> None:
         options = _options()
         parts = {name: options[name] for name in _PARTS}
-        self._gate = Gate(options["client"], parts, options["revoke_session"], options["on_notice"], _REMEDY)
+        self._gate = Gate(
+            options["client"], parts, options["revoke_session"], options["on_notice"], _REMEDY, _PROXY_REMEDY
+        )
         self._get_response = get_response
 
     def __call__(self, http: Any) -> Any:

@@ -22,6 +22,7 @@ from ._types import Caller, Decision, Details, Request
 
 __all__ = ["WeirMiddleware", "django_cors", "flask_cors"]
 
+_PROXY_REMEDY = "set REMOTE_ADDR before this middleware, as werkzeug's ProxyFix does"
 _REMEDY = "let caller authenticate, or use weir_client.flask or weir_client.django in place of this middleware"
 
 
@@ -71,7 +72,7 @@ class WeirMiddleware:
             raise TypeError("client: WSGI needs a weir_client.Client")
         self.app = app
         parts = {"caller": caller, "params": params, "costs": costs, "details": details}
-        self._gate = Gate(client, parts, revoke_session, on_notice, _REMEDY)
+        self._gate = Gate(client, parts, revoke_session, on_notice, _REMEDY, _PROXY_REMEDY)
         self._cors = cors
         check_functions({"cors": cors}, may_be_async=False)
 

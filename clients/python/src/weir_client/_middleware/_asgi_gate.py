@@ -13,6 +13,7 @@ from .._types import Decision, Request
 from . import check_functions, describe, is_preflight
 from ._asgi_outcome import AsyncOutcome
 from ._asgi_slots import Scope
+from ._forwarded import check_asgi
 from ._gate import Hook
 from ._outcome import LoginWatch
 from ._rejection import without_account
@@ -45,7 +46,9 @@ class AsyncGate:
         if ip == "testclient":  # Starlette's; those of Flask and Django use this address
             ip = "127.0.0.1"
         language = headers.get(b"accept-language", b"").decode("latin-1")
-        choice = Choice(describe(method, target.plain, ip, language, **parts), target, may_defer)
+        request = describe(method, target.plain, ip, language, **parts)
+        check_asgi(request, scope["headers"])
+        choice = Choice(request, target, may_defer)
         return choice.conclude(await self.client._answers(choice.peeks))
 
     async def request(self, parts: dict[str, Any], scope: Scope, target: Target) -> Request:

@@ -1,0 +1,72 @@
+"""Notices a request that counts by the address of a proxy, which all its visitors share."""
+
+import functools
+import re
+from collections.abc import Iterable, Mapping
+from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
+from typing import Any
+
+from .._log import warn_once
+from .._types import Request
+
+# ipaddress' is_private lacks 100.64.0.0/10, which some clouds give to pods, and has the ranges for documentation.
+_NEARBY_IPV4 = ("10.0.0.0/8", "100.64.0.0/10", "127.0.0.0/8", "169.254.0.0/16", "172.16.0.0/12", "192.168.0.0/16")
+_NEARBY = [ip_network(network) for network in (*_NEARBY_IPV4, "::1/128", "fc00::/7", "fe80::/10")]
+_PROBE = ip_network("198.18.0.0/15")  # weir probe forges these
+_ENTRY = re.compile(r"[^,;\s]+")
+_ASGI_NAMES = (b"x-forwarded-for", b"x-real-ip", b"forwarded")
+_MAX_ADDRESS = 100  # characters; it bounds the cache
+
+
+def check_wsgi(request: Request, meta: Mapping[str, Any], remedy: str) -> None:
+    """Warn of a proxy. meta has the CGI variables, and remedy says how the framework learns a visitor's address."""
+    if "HTTP_X_FORWARDED_FOR" in meta or "HTTP_X_REAL_IP" in meta or "HTTP_FORWARDED" in meta:
+        lists = f"{meta.get('HTTP_X_FORWARDED_FOR', '')},{meta.get('HTTP_X_REAL_IP', '')}"
+        _check(request, lists, str(meta.get("HTTP_FORWARDED", "")), remedy)
+
+
+def check_asgi(request: Request, headers: Iterable[tuple[bytes, bytes]]) -> None:
+    """Warn of a proxy. headers are those of the scope, in which a name may repeat."""
+    if lines := [(name, value.decode("latin-1")) for name, value in headers if name in _ASGI_NAMES]:
+        lists = ",".join(value for name, value in lines if name != b"forwarded")
+        forwarded = ",".join(value for name, value in lines if name == b"forwarded")
+        _check(request, lists, forwarded, "give its address to uvicorn's --forwarded-allow-ips")
+
+
+def _check(request: Request, lists: str, forwarded: str, remedy: str) -> None:
+    caller = request["caller"]
+    if caller.get("account") not in (None, ""):
+        return
+    ip = _nearby(str(caller.get("ip"))[:_MAX_ADDRESS])
+    if not ip:
+        return
+    senders = _ENTRY.findall(lists)
+    senders += [pair.removeprefix("for=") for pair in _ENTRY.findall(forwarded.lower()) if pair.startswith("for=")]
+    addresses = (_parse(sender[:_MAX_ADDRESS]) for sender in senders)
+    if not senders or any(address == ip or address in _PROBE for address in addresses if address):
+        return
+    warn_once(
+        "a forwarded request counts by a private address, so all visitors may share one count; "
+        f"if a proxy is in front, let it append to X-Forwarded-For, and {remedy}; see docs/addresses.md"
+    )
+
+
+@functools.lru_cache(maxsize=1024)
+def _nearby(text: str) -> IPv4Address | IPv6Address | None:
+    """Return the address if it is a private one."""
+    ip = _parse(text)
+    return ip if ip and any(ip in network for network in _NEARBY) else None
+
+
+def _parse(text: str) -> IPv4Address | IPv6Address | None:
+    """Return an address without quotes, brackets, a port, a zone and ::ffff:, or None for any other text."""
+    text = text.strip('"')
+    if text.startswith("["):
+        text = text[1:].partition("]")[0]
+    elif text.count(":") == 1:
+        text = text.partition(":")[0]
+    try:
+        ip = ip_address(text.partition("%")[0])
+    except ValueError:
+        return None
+    return (ip.ipv4_mapped or ip) if isinstance(ip, IPv6Address) else ip
