@@ -21,6 +21,7 @@ public final class WeirFilter extends HttpFilter {
 
   private final Weir weir;
   private final Accounts accounts = new Accounts();
+  private final Proxies proxies = new Proxies();
   private final boolean failOpen;
   private final String askedAttribute; // set once these nodes have been asked about a request: to its Visit, if it has one
   private final ScheduledThreadPoolExecutor renewals = new ScheduledThreadPoolExecutor(4);
@@ -55,6 +56,7 @@ public final class WeirFilter extends HttpFilter {
     request.setAttribute(askedAttribute, true);
 
     JsonObject take = describe(request);
+    proxies.check(request, take.getAsJsonObject("caller"));
     JsonObject decision;
     try {
       decision = weir.take(take).orElse(null);
