@@ -1,4 +1,5 @@
 import { Counters, checkWindow } from "./stores/counters.js";
+import { describeLimit, SharingWatch } from "./stores/sharing.js";
 import { StoreClient, type StoreOptions } from "./stores/store-client.js";
 import { WindowList } from "./stores/window-list.js";
 import type { Action } from "./types.js";
@@ -22,23 +23,28 @@ export class WeirStore {
   readonly prefix: string;
   readonly #counters: Counters;
   readonly #list: WindowList;
+  readonly #sharing: SharingWatch;
   #window: number | undefined;
+  #limit = "";
 
   constructor({ prefix = "rl:", ...options }: StoreOptions) {
     const client = new StoreClient(options);
     this.prefix = prefix;
     this.#counters = new Counters(client, prefix);
     this.#list = new WindowList(client, prefix);
+    this.#sharing = new SharingWatch(options.nodes, prefix, "give each WeirStore its own prefix");
   }
 
   /** Throws a TypeError if weir cannot count in the window. */
-  init({ windowMs }: { windowMs: number }): void {
+  init({ windowMs, limit, max }: { windowMs: number; limit?: unknown; max?: unknown }): void {
     this.#window = windowMs;
+    this.#limit = describeLimit(limit ?? max, windowMs); // version 6 has only max
     checkWindow(windowMs);
   }
 
   async increment(key: string): Promise<Hits> {
     if (this.#window === undefined) throw new TypeError("weir: the store has no window; pass it to a limiter, or call init");
+    this.#sharing.noteHit({ name: this.prefix + key, window: this.#window }, this, this.#limit);
     const hits = await this.#apply("take", key, this.#window);
     await this.#list.add(this.#window);
     return hits;

@@ -1,4 +1,5 @@
 import { type Counter, Counters, checkWindow } from "./stores/counters.js";
+import { describeLimit, SharingWatch } from "./stores/sharing.js";
 import { StoreClient, type StoreOptions } from "./stores/store-client.js";
 
 export type { StoreOptions } from "./stores/store-client.js";
@@ -40,6 +41,7 @@ function readArguments(settings: Settings, third: number, fourth = -1): { window
  */
 export function weirStore({ prefix = "fastify-rate-limit-", ...options }: StoreOptions): new (settings: object) => FastifyStore {
   const counters = new Counters(new StoreClient(options), prefix);
+  const sharing = new SharingWatch(options.nodes, prefix, "let each limiter's keyGenerator add its own prefix");
   return class Store {
     readonly #settings: Settings;
     readonly #prefix: string;
@@ -62,6 +64,7 @@ export function weirStore({ prefix = "fastify-rate-limit-", ...options }: StoreO
     /** Counts a hit. One beyond `max` moves the window's end, if the settings ask for that. */
     async #increment(counter: Counter, max: number): Promise<Result> {
       const { continueExceeding, exponentialBackoff } = this.#settings;
+      sharing.noteHit(counter, this, describeLimit(this.#settings.max, this.#settings.timeWindow));
       const count = await counters.apply("take", counter);
       if (count.current <= max || !(continueExceeding || exponentialBackoff)) return count;
       const endsIn = continueExceeding ? counter.window : Math.max(counter.window, 1) * 2 ** (count.current - max - 1);

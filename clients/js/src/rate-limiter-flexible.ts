@@ -10,6 +10,7 @@ import StoreAbstract from "rate-limiter-flexible/lib/RateLimiterStoreAbstract.js
 import { checkUnits } from "./actions.js";
 import { type Counter, Counters } from "./stores/counters.js";
 import type { Count } from "./stores/periods.js";
+import { describeLimit, SharingWatch } from "./stores/sharing.js";
 import { maxLimit, maxSpan, StoreClient, type StoreOptions, spanOf } from "./stores/store-client.js";
 
 /** The library's options, and those of the client under `weir`. */
@@ -39,12 +40,14 @@ function checkPoints(points: number): void {
  */
 export class RateLimiterWeir extends Base {
   readonly #counters: Counters;
+  readonly #sharing: SharingWatch;
 
   /** Throws a TypeError if `points` is 50 billion or more. */
   constructor({ weir, ...options }: RateLimiterWeirOptions) {
     super(options);
     checkPoints(this.points);
     this.#counters = new Counters(new StoreClient(weir), this.keyPrefix);
+    this.#sharing = new SharingWatch(weir.nodes, this.keyPrefix, "give each limiter its own keyPrefix");
   }
 
   override set(key: string | number, points: number, secDuration: number, options: object = {}): Promise<RateLimiterRes> {
@@ -55,6 +58,7 @@ export class RateLimiterWeir extends Base {
     const [counter, units, span] = [this.#counter(name), Number(points), spanOrLongest(ms)];
     checkPoints(this.points); // it has a setter
     checkUnits("points", Math.abs(units));
+    this.#sharing.noteHit(counter, this, describeLimit(this.points, this.duration * 1000));
     if (!replaces) return this.#counters.apply(units < 0 ? "refund" : "take", counter, { cost: Math.abs(units), span });
     // A block only raises the count. A reset would admit the requests of other processes for a moment.
     return lowers ? this.#counters.set(counter, units, span) : this.#counters.raise(counter, units, span);

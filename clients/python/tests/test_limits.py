@@ -220,3 +220,9 @@ def test_slowapi_with_older_limits(uri: str, version: str, strategies: int) -> N
     path = os.pathsep.join([str(HERE / f"../.venv/limits-{version}"), *sys.path])  # from scripts/python-env
     output = subprocess.check_output([sys.executable, "-c", OLD_LIMITS, uri], env={"PYTHONPATH": path}, text=True)
     assert output.split() == [version] + ["200", "200", "429"] * strategies
+
+
+def test_different_limits_for_one_key_count_apart(node: Node, key: str) -> None:
+    limiter = limits.strategies.FixedWindowRateLimiter(storage_from_string(f"weir://{node.host}?timeout={PATIENCE}"))
+    assert all(limiter.hit(limits.parse("100/day"), key) for _ in range(5))
+    assert [limiter.hit(limits.parse("5/day"), key) for _ in range(6)] == [True] * 5 + [False]

@@ -8,7 +8,7 @@ import { warner } from "../warn.js";
 
 /** The options of a store. It throws if weir fails; the library's own options say whether requests then go ahead. */
 export interface StoreOptions extends Omit<ClientOptions, "whenAway"> {
-  /** Begins every key. Limiters with the same prefix and window share their counts. */
+  /** Begins every key. Limiters with the same prefix and window share their counts, so give each its own. */
   prefix?: string;
 }
 
