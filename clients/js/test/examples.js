@@ -7,6 +7,7 @@ const paths = [
   "../../../docs/addresses.md",
   "../../../docs/recipes/workers.md",
   "../../../docs/stores.md",
+  "../../../docs/testing.md",
 ];
 const pages = paths.map((page) => readFileSync(new URL(page, import.meta.url), "utf8"));
 const readme = pages.join("").replaceAll("whenAway:", "timeout: 60_000, whenAway:"); // for a busy machine

@@ -6,6 +6,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { Hono } from "hono";
+import { Client } from "weir-client";
+import { limiter } from "weir-client/hono";
+import { get } from "./examples/hono-test.js";
 import { app as behindProxy } from "./examples/proxy.js";
 import { freshAddress, nodes } from "./live.js";
 
@@ -71,4 +75,11 @@ test("behind a proxy the last address counts, whatever the client wrote before i
   for (let i = 0; i < 2; i++) statuses.push(await ask({ "X-Forwarded-For": `${freshAddress()}, ${client}` }));
   assert.deepEqual(statuses, [200, 429]);
   assert.equal(await ask({}), 403);
+});
+
+test("an application's test passes Hono an address as the manual says, and gets 403 without one", async () => {
+  const app = new Hono();
+  app.use(limiter(new Client({ nodes, whenAway: "throw", timeout: 60_000 }))());
+  app.get("/", (c) => c.text(""));
+  assert.deepEqual([(await get(app, "/")).status, (await app.request("/")).status], [200, 403]);
 });
