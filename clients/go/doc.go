@@ -33,8 +33,16 @@
 //
 // The remaining sections also hold for the clients for JavaScript and Python.
 //
+// # Choosing a node
+//
+// The client learns from the answers which node has a caller's counts, and asks that node directly
+// when it can. If a node refuses the connection, answers with a 5xx or takes too long, the client
+// tries the next one, and avoids the failed node for a second. It replaces its connections about
+// once a minute, to find new nodes behind a DNS name.
+//
 // # Batches and retries
 //
+//   - Sharing a call saves most of the CPU time. A request usually waits less than 5 ms for one.
 //   - If the nodes are 1 ms or more away, waiting for the calls under way would take too long. Up
 //     to 64 requests then get calls of their own.
 //   - If the client has only one address, a load balancer may be behind it. So the client tries a
@@ -47,6 +55,8 @@
 //   - The client ignores HTTP_PROXY.
 //
 // # Hung nodes
+//
+// The client sends a hung node a test call about once a second.
 //
 // A test call goes to /v1/check and counts nothing. It may last as long as the client's timeout, so
 // a timeout above one second slows the recovery. While another node is healthy, only a test call
@@ -72,6 +82,10 @@
 //     to notice a node's return.
 //
 // # Slow nodes
+//
+// After three late answers in a row, the client prefers the other nodes for five seconds. If the
+// node is then still late, the client avoids it again, and logs one warning. If most nodes answer
+// late, the client avoids none of them.
 //
 // An answer is late if it takes 50 ms more than four of the client's quickest round trips to any
 // node, so distance alone makes no node slow. Calls that were under way together count as one, and
