@@ -13,7 +13,16 @@ import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * Finds the account of a request. Spring Security names a principal of an unknown class by its toString, which may change with
- * each request, or show a password. Reflection keeps this class independent of Spring.
+ * each request, or show a password. Such a user counts as follows, with a warning in the first two cases:
+ *
+ * <ul>
+ *   <li>If the text has the object's identity hash, as User@1b2c3d does, by address. A route with key: [account] answers 500.
+ *   <li>If it has a "=", as User[id=7, password=...] does, by its SHA-256. So a changed field starts a new count, and a field that
+ *       prints an identity hash, such as an array, does so in each request.
+ *   <li>Otherwise by the text itself.
+ * </ul>
+ *
+ * <p>Reflection keeps this class independent of Spring.
  */
 final class Accounts {
   private static final int MAX_ID_BYTES = 256;

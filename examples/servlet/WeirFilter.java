@@ -15,7 +15,20 @@ import java.net.URI;
 import java.util.List;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 
-/** Limits every request by the policy's route for its method and path. Register it with async support, for REQUEST and ASYNC. */
+/**
+ * Limits every request by the policy's route for its method and path. Register it with async support, for REQUEST and ASYNC.
+ * It follows the rules for filters in docs/asking.md. It does not batch calls, delay requests, or act on effects.
+ *
+ * <p>Outages: After three requests in a row have timed out, the filter asks weir about only one request every five seconds, until a
+ * node answers. Refunds and releases still wait for an answer.
+ *
+ * <p>Refunds: An exception that reaches the filter counts as a 500, also if your database or another server is down. Spring Security's
+ * AuthenticationException counts as a 401, and its AccessDeniedException as a 403. A 5xx refunds nothing if the visitor has cut its
+ * upload off. The filter does not measure a Grpc-Timeout or Connect-Timeout-Ms, but treats that deadline as expired.
+ *
+ * <p>Slots: If a request holds a slot or may be refunded, the filter removes the handler's Content-Length, so that the response cannot
+ * end before weir has answered. An asynchronous request gives up its slot when it times out, so stop its work then.
+ */
 public final class WeirFilter extends HttpFilter {
   private static final int MAX_LANGUAGE_CHARS = 256;
 
