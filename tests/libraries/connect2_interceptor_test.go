@@ -1,6 +1,11 @@
 package libraries
 
-// The interceptor of docs/grpc.md.
+// The interceptor for connect-go 2, to which docs/grpc.md links. Copy it, and pass limitCalls(limits, accountOf) to
+// connect.NewServer, after recovery and authentication. Give health checks a server without the interceptor.
+// accountOf returns the verified account, or "". The client must have WhenAway set to Open or Closed.
+//
+// A failed stream always stays counted, unless its handler refunds. Calls over connectinprocess have no address, so they
+// need an account.
 
 import (
 	"cmp"

@@ -2,13 +2,10 @@ package libraries
 
 import (
 	"context"
-	"crypto/rand"
-	"crypto/subtle"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"math"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,7 +14,6 @@ import (
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	traces "go.opentelemetry.io/proto/otlp/collector/trace/v1" // a service with the code that grpc-gateway generates
-	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
@@ -32,50 +28,7 @@ import (
 	"weir/internal/testkit/testclock"
 )
 
-// The lines of docs/grpc.md.
-
-var gatewaySecret = rand.Text() // if the gateway is another process, give both the same secret
-
-func visitorOf(ctx context.Context) string {
-	for _, value := range metadata.ValueFromIncomingContext(ctx, "gateway-visitor") {
-		ip, secret, _ := strings.Cut(value, " ")
-		if secret != "" && subtle.ConstantTimeCompare([]byte(secret), []byte(gatewaySecret)) == 1 {
-			return ip
-		}
-	}
-	return "" // a direct caller counts by its own address
-}
-
-func newGatewayMux() *runtime.ServeMux {
-	type headerKey struct{}
-	addWait := func(ctx context.Context, err error) *status.Status {
-		header, _ := ctx.Value(headerKey{}).(http.Header)
-		for _, detail := range status.Convert(err).Details() {
-			if wait, ok := detail.(*errdetails.RetryInfo); ok && header != nil {
-				header.Set("Cache-Control", "no-store")
-				header.Set("Retry-After", fmt.Sprintf("%.0f", math.Ceil(wait.RetryDelay.AsDuration().Seconds())))
-			}
-		}
-		return status.Convert(err)
-	}
-	return runtime.NewServeMux(
-		runtime.WithMetadata(func(_ context.Context, r *http.Request) metadata.MD {
-			ip, _, _ := net.SplitHostPort(r.RemoteAddr) // behind a proxy, the address that it has seen
-			return metadata.Pairs("gateway-visitor", ip+" "+gatewaySecret)
-		}),
-		runtime.WithMiddlewares(func(next runtime.HandlerFunc) runtime.HandlerFunc {
-			return func(w http.ResponseWriter, r *http.Request, params map[string]string) {
-				next(w, r.WithContext(context.WithValue(r.Context(), headerKey{}, w.Header())), params)
-			}
-		}),
-		runtime.WithStreamErrorHandler(addWait),
-		runtime.WithErrorHandler(func(ctx context.Context, mux *runtime.ServeMux, m runtime.Marshaler, w http.ResponseWriter, r *http.Request, err error) {
-			addWait(ctx, err)
-			runtime.DefaultHTTPErrorHandler(ctx, mux, m, w, r, err)
-		}),
-	)
-}
-
+// newLocalGateway has the lines of docs/grpc.md.
 func newLocalGateway(limits *weir.Client) (*runtime.ServeMux, http.Handler) {
 	gateway := runtime.NewServeMux(runtime.WithDisablePathLengthFallback()) // or a POST could reach another method's handler
 	handler := limits.Limit(gateway, weir.Options{})

@@ -232,7 +232,7 @@ func captureDefaultLog(w io.Writer) (restore func()) {
 }
 
 func TestGRPCPageShowsTheTestedLines(t *testing.T) {
-	code := nodetest.ReadFile(t, "grpc_services_test.go") + nodetest.ReadFile(t, "connect2_interceptor_test.go") + nodetest.ReadFile(t, "grpc_gateway_test.go")
+	code := nodetest.ReadFile(t, "grpc_services_test.go") + nodetest.ReadFile(t, "grpc_gateway_test.go")
 	_, blocks := nodetest.ReadPage(t, docs+"grpc.md")
 	unindent := strings.NewReplacer("\t", "").Replace
 	for _, b := range blocks {
