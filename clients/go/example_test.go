@@ -322,7 +322,7 @@ func ExampleClient_Wait() {
 // first program, which has a name, and which a test in tests/system runs.
 func TestReadmeMatchesExamples(t *testing.T) {
 	page := nodetest.ReadFile(t, "README.md")
-	for _, name := range []string{"frameworks/go.md", "addresses.md", "refunds.md", "recipes/workers.md"} {
+	for _, name := range []string{"frameworks/go.md", "addresses.md", "handlers.md", "refunds.md", "recipes/workers.md"} {
 		page += nodetest.ReadFile(t, "../../docs/"+name)
 	}
 	var code []byte

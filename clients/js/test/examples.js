@@ -5,6 +5,7 @@ const paths = [
   "../README.md",
   "../../../docs/frameworks/javascript.md",
   "../../../docs/addresses.md",
+  "../../../docs/handlers.md",
   "../../../docs/recipes/workers.md",
   "../../../docs/stores.md",
   "../../../docs/testing.md",

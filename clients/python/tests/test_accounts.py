@@ -1,5 +1,6 @@
 """Each user gets a count wherever Flask or FastAPI authenticates, or else one warning names the remedy."""
 
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from types import SimpleNamespace
@@ -12,7 +13,7 @@ from flask.views import MethodView
 from flask_httpauth import HTTPBasicAuth
 from harness import PATIENCE, Node
 from logins import run_example
-from manual import example
+from manual import ROOT, example
 from starlette.testclient import TestClient
 from werkzeug.local import LocalProxy
 
@@ -33,7 +34,8 @@ routes: {GET /own: [own], "GET /orgs/:org": [org], "*": [user]}
 @pytest.fixture
 def node(binary: str, tmp_path: Path) -> Iterator[Node]:
     _log.warn_once.cache_clear()
-    (tmp_path / "limits.yaml").write_text(example("lockout", "yaml") + POLICY)
+    [lockout] = re.findall(r"`(password: .*?)`", (ROOT / "docs/recipes/login.md").read_text())
+    (tmp_path / "limits.yaml").write_text(f"version: 1\nallowances:\n  {lockout}{POLICY}")
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
         yield node
 

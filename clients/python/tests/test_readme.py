@@ -1,4 +1,5 @@
 import re
+import textwrap
 import threading
 from pathlib import Path
 from types import SimpleNamespace
@@ -15,7 +16,7 @@ from manual import example
 from starlette.middleware.cors import CORSMiddleware
 from starlette.testclient import TestClient
 
-from weir_client import AsyncClient, Check, Client, asgi, wsgi
+from weir_client import AsyncClient, Check, Client, Reservation, asgi, wsgi
 from weir_client.flask import Weir
 
 
@@ -93,8 +94,10 @@ def test_examples_survive_an_outage(dead: str) -> None:
     assert (names["run"]("job").status_code, sleeps) == (200, [7])
 
 
-def test_no_request_waits_for_a_correction_in_the_background(node: Node, fake: Fake) -> None:
-    in_background = run_example("in-background", node)["in_background"]
+def test_no_request_waits_for_a_correction_in_the_background(fake: Fake) -> None:
+    names: dict[str, Any] = {}
+    exec(textwrap.dedent(str(Reservation.__doc__).partition(":\n\n")[2]), names)
+    in_background = names["in_background"]
     ended, errors = threading.Event(), list[Exception]()
 
     def hang(_: Any) -> bytes:

@@ -208,7 +208,29 @@ class Client(BaseClient[Sender]):
 
 
 class Reservation:
-    """An estimate that waits for the real cost, true if it was allowed. Unless it is settled, it stays spent."""
+    """An estimate that waits for the real cost, true if it was allowed. Unless it is settled, it stays spent.
+
+    While all nodes hang, settle waits for up to the client's timeout. To keep a worker free, end the handler with
+    in_background(reservation.settle, used), or with in_background(weir.check, checks, action="reset"):
+
+        import threading
+        from contextlib import suppress
+
+        from weir_client import AwayError
+
+        vacancies = threading.BoundedSemaphore(100)  # beyond 100 calls under way, requests wait again
+
+        def in_background(correct, *args, **options):
+            def run():
+                try:
+                    with suppress(AwayError):  # the client has reported it
+                        correct(*args, **options)
+                finally:
+                    vacancies.release()
+
+            vacancies.acquire()
+            threading.Thread(target=run, daemon=False).start()  # the process waits for it before it exits
+    """
 
     def __init__(self, client: Client, estimate: Estimate, decision: Decision) -> None:
         self.decision = decision
