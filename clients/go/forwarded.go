@@ -24,7 +24,8 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 	}
 	if !c.warnedOfProxy.Swap(true) {
 		c.log.Warn("a forwarded request counts by a private address, so all visitors may share one count; "+
-			"if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller; see docs/addresses.md", "ip", caller.IP)
+			"if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller; see docs/addresses.md",
+			"ip", caller.IP)
 	}
 }
 
