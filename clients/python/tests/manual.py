@@ -17,7 +17,7 @@ PAGES = [
 ]
 
 
-def example(name: str, language: str = "python") -> str:
-    manual = "".join((ROOT / page).read_text() for page in PAGES)
+def example(name: str, language: str = "python", pages: list[str] = PAGES) -> str:
+    manual = "".join((ROOT / page).read_text() for page in pages)
     [code] = re.findall(rf"```{language} {re.escape(name)}\n(.*?)```", manual, re.DOTALL)
     return str(code)

@@ -47,7 +47,6 @@ def test_renderings_for_anonymous_visitors(fake: Fake, key: str, examples: list[
     with test.override_settings(
         ROOT_URLCONF=__name__,
         ALLOWED_HOSTS=["*"],
-        SECRET_KEY=key,
         SESSION_ENGINE="django.contrib.sessions.backends.cache",
         MIDDLEWARE=[*names["MIDDLEWARE"], "django.middleware.cache.FetchFromCacheMiddleware"],
         WEIR=names["WEIR"],

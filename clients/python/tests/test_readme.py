@@ -35,7 +35,7 @@ def test_storage(node: Node, key: str) -> None:
 
 
 def test_both_middlewares_share_a_limit_of_the_main_readme(binary: str, tmp_path: Path) -> None:
-    policy = example("limits.yaml", "yaml")
+    policy = example("limits.yaml", "yaml", ["README.md"])
     (tmp_path / "limits.yaml").write_text(policy.replace("window: 30s", "window: 30d"))  # for a slow machine
     with Node(binary, policy=tmp_path / "limits.yaml") as node:
         first = TestClient(run_example("asgi", node, app=fastapi.FastAPI())["app"], client=("127.0.0.1", 1))
