@@ -51,7 +51,7 @@ type Config struct {
 // Errors of Join. The returned error wraps one of them and names the peer.
 var (
 	// ErrProtocol: the cluster runs another protocol.
-	ErrProtocol = errors.New("all nodes need the same protocol, see docs/operations.md about upgrades")
+	ErrProtocol = errors.New("all nodes need the same protocol, see docs/releases.md about upgrades")
 	// ErrNameTaken: a living member at another address has this node's name.
 	ErrNameTaken = errors.New("the name is taken")
 )

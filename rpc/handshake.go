@@ -90,7 +90,7 @@ func (h *handshake) greetClient() (client Node, err error) {
 	rand.Read(n.server[:])
 	if err = h.receive(func(d *decoder) {
 		if protocol := d.uint("protocol", maxUint64); protocol != Protocol && d.err == nil {
-			d.err = &Error{Code: CodeRefused, Text: fmt.Sprintf("the client has protocol %d, the server has %d: upgrade all nodes, see docs/operations.md", protocol, Protocol)}
+			d.err = &Error{Code: CodeRefused, Text: fmt.Sprintf("the client has protocol %d, the server has %d: upgrade all nodes, see docs/releases.md", protocol, Protocol)}
 		}
 		copy(n.client[:], d.text("number", nonceSize))
 	}); err != nil {
