@@ -10,3 +10,16 @@ func TestOutcomeNeedsTheWholeInterval(t *testing.T) {
 		}
 	}
 }
+
+func TestSummaryRepeatsTheFindingsOfFloods(t *testing.T) {
+	const (
+		page   = "<!-- floods --><!-- end of floods -->\n<!-- proxies --><!-- end of proxies -->\n"
+		floods = "<!-- measured: flood -->\n\nA legend.\n\n- 5 lost\n- 7 failed\n\n| a table |\n<!-- end -->\n\n- a note\n" +
+			"<!-- measured: proxies -->\n<!-- end -->\n\n- another note\n"
+		want = "<!-- floods -->\n\n- 5 lost\n- 7 failed\n\n<!-- end of floods -->\n" +
+			"<!-- proxies -->\n\nnot measured\n\n<!-- end of proxies -->\n"
+	)
+	if got := withSummary(page, "", "", floods); got != want {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
