@@ -22,7 +22,7 @@ import (
 	"weir/policy/file"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the nodes' answers into the transcripts; review the diff")
+var rewrite = flag.Bool("rewrite", false, "write the nodes' answers into the transcripts, and their metrics into the manual; review the diff")
 
 // A transcript is a conversation with three nodes, whose clock stands at 2026-01-01T00:00:00Z, a Thursday.
 // Each call goes to the next node. Requests are YAML mappings without their braces.

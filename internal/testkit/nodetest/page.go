@@ -46,3 +46,29 @@ func Block(t testing.TB, path, name string) string {
 
 // HasMoved reports whether the text of a page only points to its new home. Released programs still name such a page.
 func HasMoved(page string) bool { return strings.Count(page, "\n") == 3 }
+
+// Generated checks that a page has the text between the comments <!-- name --> and <!-- end of name -->.
+// With rewrite, it puts the text there instead.
+func Generated(t *testing.T, file, name, text string, rewrite bool) {
+	t.Helper()
+	begin := "<!-- " + name + " -->\n\n"
+	end := "\n<!-- end of " + name + " -->\n"
+	before, rest, _ := strings.Cut(ReadFile(t, file), begin)
+	got, after, found := strings.Cut(rest, end)
+	switch {
+	case !found:
+		t.Errorf("%s has no block %q", file, name)
+	case rewrite:
+		if err := os.WriteFile(file, []byte(before+begin+text+end+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case got != text:
+		t.Errorf("%s: the block %q is out of date; run this test with -rewrite", file, name)
+	}
+}
+
+// Cell returns a text of the program, such as the help of a flag, for a table in Markdown.
+func Cell(text string) string {
+	text = strings.NewReplacer("|", `\|`, "<", "&lt;", "*", `\*`).Replace(text)
+	return regexp.MustCompile(`--[a-z][a-z-]*|\bweir_\w+`).ReplaceAllString(text, "`$0`")
+}
