@@ -86,6 +86,12 @@ func (*loadFlags) Help() string {
 
 	bench/run load --target http://127.0.0.1:8080 --policy built-in --rate 500
 
+To test from another host, copy bin/weir-bench there, and start weir-bench load. For another system, build it like this:
+
+	GOOS=linux GOARCH=amd64 CGO_ENABLED=0 go -C bench build -o ../bin/weir-bench .
+
+Run one test at a time. Each uses the same accounts and params, and addresses in 2001:db8::/32, so two would share their counts.
+
 With --policy, the test releases each slot with a further call, which is in neither the rate nor the latency. It sends no allowances, charges or calls of Envoy. Most organisations bring high limits, because refusals are cheaper.
 
 The exit status is 1 if an answer was wrong, if no step kept the goal, or if the token, CA, address or policy is wrong. With --rate, failed and degraded calls cause that status, but a high p99 does not.`

@@ -4,6 +4,28 @@
 // A set has one record for each table and key: that of the latest change, by the rules of package lww. So all
 // nodes end with the same set, in whatever order and how often they merge each other's records.
 //
+// # In a cluster
+//
+// Records are overrides, the names of reported customers, and the history. Any node takes a write, and sends it to all
+// others. The write is durable when two disks have it, or the disk of the only node. It applies even if it is not, and
+// both sides of a network split can write. A batch is checked whole but stored record by record, so a part of one that
+// got no answer may have applied.
+//
+// Nodes compare their records once a second, and fetch what they lack. A starting node stays unready until it has the
+// overrides, unless the nodes that have them are silent for 3 seconds.
+//
+// # Bounds
+//
+// A cluster keeps 1,048,576 overrides and three times as many names, and 512 MiB of each and of the history. A size counts
+// keys, values, and 48 bytes for each record or marker. A key has at most 4 KiB, and a value 16 KiB. Reported customers
+// are also bounded by --max-buckets, and to as many as can have two names of the average size. In a month's first days a
+// customer still has the names of two earlier months; if a third would not fit for every known customer, new ones get none.
+// The smallest node's memory lowers the size of the names, but only for those that a node records itself.
+//
+// A write that would exceed a bound is refused whole, but a removal always works, and a block works up to twice the
+// bounds. Writes on different nodes can together exceed a bound. The nodes then keep everything, and refuse to grow
+// further. Records do not count towards --max-buckets.
+//
 // # Format
 //
 // On disk and between nodes, a chunk is a series of entries, each after its size in 2 bytes, big-endian. [Entry] has

@@ -1,5 +1,7 @@
 // Package recordfile keeps a set of records in a file. It appends each change, and rewrites the file when
-// more than half of it is outdated.
+// more than half of it is outdated. A node also has it rewritten once a day, and an hour or two after a start, which
+// erases replaced and removed values. Only its owner can read the file. It depends on neither the node's name nor the
+// secret, so any node can load a copy.
 //
 // The file begins with the line "weir records 1", where 1 is the version. Frames of package changelog follow.
 // The content of each begins with the file's random ID, in 8 bytes, so that no value can pass for a frame.
