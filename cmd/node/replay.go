@@ -68,11 +68,30 @@ Examples:
 
 Notes:
 
-Exit status: 0, or 1 above --max-refused, or 2 after an error.
+Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, or if most lines could not be decided. Buckets that were not examined do not change it.
+
+These fields give the address and the account:
+
+	common or combined format  the first field, and the user
+	Traefik                    ClientHost, ClientUsername
+	Caddy                      request.client_ip, user_id
+	HAProxy (option httplog)   the client
+	AWS load balancers         the client
+	Envoy and Istio            X-Forwarded-For, or Istio's peer address
+	CloudFront, IIS            c-ip, cs-username
+	Cloudflare's Logpush       ClientIP
+	Google Cloud               httpRequest.remoteIp
+
+Convert a log that is neither JSON nor has #Fields to lines like this one:
+
+	{"ts":"2026-03-02T09:00:01Z","request":{"client_ip":"192.0.2.1",
+	 "method":"GET","uri":"/orders/7"}}
+
+nginx, Caddy and CloudFront log the end of a request, so weir subtracts its duration. Set --reorder above that of the slowest request. A request without a caller or a valid path counts as undecided. Refusals in shadow mode are listed only for their bucket.
 
 Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without an offset, as in HAProxy's log, they count as UTC. Up to 64 MiB of lines may be out of order; lines that come too late for their place are left out and counted. So sort a larger log that has the newest line first, as with gcloud logging read --order=asc.
 
---overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
+An override applies from the start of the log to its end, also with the policy of --compare. --overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
 }
 
 // run prints the report, and returns the exit status.

@@ -38,7 +38,7 @@ func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 	go api.Serve(listener)
 	defer api.Stop()
 
-	lines := nodetest.Block(t, docs+"proxies/nginx.md", "grpc")
+	lines := nodetest.ReadFile(t, docs+"proxies/nginx-grpc.txt")
 	proxy := startNginxWith(t, self.HTTP, lines, [2]string{passToAPI, "grpc_pass " + listener.Addr().String() + ";"},
 		[2]string{":8000;\n", ":8000 http2;\n"}, [2]string{"default_server", "default_server http2"})
 	conn, err := grpc.NewClient(proxy, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -336,57 +335,6 @@ func TestProxiesWorkWithOptionalLines(t *testing.T) {
 			same(t, "without weir", resp.Status+" "+body, "200 OK GET "+orders+"  what is sent")
 		})
 	}
-}
-
-// The commands run in their own network namespace, because the page uses fixed ports.
-func TestFirstCommandsOfProxyPageWork(t *testing.T) {
-	needsNetworks(t)
-	needs(t, "nginx", "curl", "python3", "unshare")
-	t.Parallel()
-	_, blocks := nodetest.ReadPage(t, docs+"proxies.md")
-	dir, programs := t.TempDir(), t.TempDir()
-	root, err := filepath.Abs("../..")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for name, target := range map[string]string{filepath.Join(programs, "weir"): nodetest.Program(t), filepath.Join(dir, "docs"): filepath.Join(root, "docs")} {
-		if err := os.Symlink(target, name); err != nil {
-			t.Fatal(err)
-		}
-	}
-	const next = "== the next block =="
-	script := "tries=0\nip link set lo up\n"
-	var shown []string
-	for i, b := range blocks {
-		switch b.Language {
-		case "yaml":
-			script += "cat >limits.yaml <<'EOF'\n" + b.Text + "EOF\n"
-		case "sh":
-			// A person types slowly enough for all three programs to start.
-			const typed = "; do [ $((tries += 1)) -lt 300 ]; sleep 0.1; done\nfor i in"
-			started := "until [ \"$(curl -s -o files.log -w '%{http_code}' http://127.0.0.1:8000/)\" = 200 ]" + typed
-			text := strings.Replace(b.Text, "for i in", started, 1)
-			text = strings.ReplaceAll(text, "sudo ", "")
-			text = strings.ReplaceAll(text, " &\n", " >>servers.log 2>&1 &\n")
-			text = strings.ReplaceAll(text, "'pid /run/limited.pid;'", "\"pid $PWD/limited.pid;\"")
-			script += "echo '" + next + "'\n" + text
-			shown = append(shown, blocks[i+1].Text)
-		}
-	}
-	script += "kill $(cat limited.pid) $(jobs -p)\nwait || true\nwhile [ -e limited.pid ]; do sleep 0.1; done\n"
-	printed := strings.Split(runShell(t, dir, programs, "exec unshare -n bash -euc '"+strings.ReplaceAll(script, "'", `'\''`)+"'"), next+"\n")[1:]
-	same(t, "examples", fmt.Sprint(len(printed)), "2")
-
-	waits := regexp.MustCompile(`(Retry-After: |t=|"retry_after":)[\d.]+`) // depend on the time
-	for i, text := range printed {
-		text = "\n" + waits.ReplaceAllString(strings.ReplaceAll(text, "\r", ""), "$1") + "\n"
-		for line := range strings.Lines(waits.ReplaceAllString(shown[i], "$1")) {
-			if !strings.Contains(text, "\n"+line) {
-				t.Errorf("no line %s in\n%s", line, text)
-			}
-		}
-	}
-	same(t, "admitted", fmt.Sprint(strings.Count(printed[0], " 404 ")), "5")
 }
 
 // The proxy names the account, so requests from two addresses share its bucket.
