@@ -9,13 +9,14 @@ import (
 )
 
 func TestDeathRightAfterTheFirstStartLogsOnlyRealLosses(t *testing.T) {
+	const hint = ` hint="restart the missing nodes with their snapshots, or restore a backup"`
 	lost := backedUp("n2", "n3") + backedUp("n3", "n2")
 	for _, c := range []struct {
 		dead       []string
 		sees, want string
 	}{
 		{[]string{"n2"}, "n1:active n2:failed n3:active", ""},
-		{[]string{"n2", "n3"}, "n1:active n2:failed n3:failed", fmt.Sprint(`begin anew" node=n2,n3 partitions=`, lost)},
+		{[]string{"n2", "n3"}, "n1:active n2:failed n3:failed", fmt.Sprint(`begin anew" node=n2,n3 partitions=`, lost, hint)},
 	} {
 		virtually(t, func(t *testing.T, w *world) {
 			log := &journal{t: t}
