@@ -70,3 +70,27 @@ func TestResultsSupportTheVerdictOfTheReadme(t *testing.T) {
 		t.Errorf("the README's verdict is\n%s\nbut this test checks\n%s", got, want)
 	}
 }
+
+func TestResultsSupportTheLossesInTheReadme(t *testing.T) {
+	t.Chdir("../..")
+	results, resultsErr := readResults(resultsPage)
+	failovers, failoversErr := readResults(failoverPage)
+	readme, err := os.ReadFile(readmePage)
+	if err := errors.Join(resultsErr, failoversErr, err); err != nil {
+		t.Fatal(err)
+	}
+	increx, hasIncrex := ratioOf(results, "INCREX, "+throughput64.name)
+	far, _ := ratioOf(results, "README's request, "+farMedian.name)
+	for claim, holds := range map[string]bool{
+		"slower than with Redis' `INCREX`":               hasIncrex && increx < 1,
+		"takes twice as long as Redis on a slow network": level(far/2, 0, 0),
+		"where Redis forgot none":                        cellOf(failovers, "lost", killing, quickSentinel) == "0",
+	} {
+		if !strings.Contains(string(readme), claim) {
+			t.Errorf("the README no longer says %q", claim)
+		}
+		if !holds {
+			t.Errorf("the results no longer support %q, so reword it", claim)
+		}
+	}
+}
