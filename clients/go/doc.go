@@ -31,6 +31,17 @@
 // vendor. Or push weir to your git server, list the server in GOPRIVATE, and use
 // -replace=weir=git.example.com/tools/weir.git@main.
 //
+// # Files
+//
+//	the middleware            limit, route, stacked, passon, response, statuswriter, slotwriter, forwarded
+//	public methods and types  client, request, decision, check, action, reserve, wait, requeue, verify
+//	batches                   queue, batch, distance
+//	the choice of a node      nodes, hints, primary, standby, slow
+//	a call, and its failures  call, repeat, timeout, patience, health, background, failure, strangers, remedy
+//	outages                   away, fallback, outage
+//	connections and JSON      address, dial, names, direct, age, idle_*, json, reader
+//	the permit                permit, slots, refund, visitor
+//
 // The remaining sections also hold for the clients for JavaScript and Python.
 //
 // # Choosing a node

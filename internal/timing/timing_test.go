@@ -56,7 +56,7 @@ func TestTimesFitTogether(t *testing.T) {
 	}
 }
 
-// docs/overload.md has these figures.
+// The comment of package holder has these figures.
 func TestLimitsGrowWithTheForwardTimeout(t *testing.T) {
 	for want, limits := range map[string]Limits{
 		"{100ms 150ms 70ms 40ms 300ms 20ms 300ms 700ms}":   Calm(20 * ms),
