@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/storage/backup"
 	"weir/internal/testkit/effort"
+	"weir/internal/timing"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -106,7 +107,7 @@ func (c cell) run(t *testing.T, f *slowFleet) {
 		t.Fatalf("not finished after %s: %s", time.Since(began), why)
 	case c.trip < forwardTimeout:
 		t.Logf("finished after %s", time.Since(began))
-		c.expectExact(f)
+		c.expectExact(f, time.Since(began))
 	case why != "":
 		c.expectFault(f, unfinished)
 	}
@@ -230,10 +231,12 @@ func (f *slowFleet) restoreUntilDone(file []byte) (unfinished func() string) {
 	}
 }
 
-// expectExact checks the takes of new customers. A start may end before a node knows that it is slow. While its
-// replicas take over, only degraded answers may exceed a quota. Afterwards none may.
-func (c cell) expectExact(f *slowFleet) {
-	if c.event == firstStart || c.event == restart {
+// expectExact checks the takes of new customers. A start may end before a node knows that it is slow, and a long event
+// when the delay becomes chronic. While its replicas take over, only degraded answers may exceed a quota. Afterwards none may.
+func (c cell) expectExact(f *slowFleet, took time.Duration) {
+	isStart := c.event == firstStart || c.event == restart
+	isChronic := c.event == restoring && took > timing.Chronic-2*time.Second // the delay began a second earlier, and asking takes time
+	if isStart || isChronic {
 		_, overdrawn := f.askSixTimes(3)
 		same(f.t, "customers who got too much by answers that are not degraded", overdrawn, 0)
 		time.Sleep(time.Second)
