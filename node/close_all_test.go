@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -37,3 +38,33 @@ func TestFrontClosesBeforeGossipHasSpreadOnlyIfAllNodesStop(t *testing.T) {
 		})
 	}
 }
+
+func TestDrainDelayEndsWhenAllOtherNodesHaveLeft(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	front := &drainedFront{drained: make(chan struct{})}
+	n, err := openAlone(t, Config{DrainDelay: time.Hour, Front: func(*Node) Front { return front }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	other, err := openAlone(t, Config{Join: []string{n.Self().Gossip}, JoinTimeout: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+	eventually(t, "the node sees the other", n.othersStay)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	closed := make(chan error)
+	go func() { closed <- n.Close(ctx) }()
+	<-front.drained
+	same(t, "the other's error", fmt.Sprint(other.Close(ctx)), "<nil>")
+	same(t, "the errors of the node and its context", fmt.Sprint(<-closed, ctx.Err()), "<nil> <nil>")
+}
+
+type drainedFront struct {
+	noFront
+	drained chan struct{}
+}
+
+func (*drainedFront) Serve(l Listeners) { new(lateFront).Serve(l) }
+func (f *drainedFront) Drain()          { close(f.drained) }
