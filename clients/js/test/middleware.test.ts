@@ -46,9 +46,9 @@ for (const [name, express] of expresses) {
   });
 
   for (const [trust, ip, warnings] of [
-    [false, "127.0.0.1", 0],
+    [false, "127.0.0.1", 1], // all visitors share one count
     [1, "192.0.2.2", 0],
-    [true, "127.0.0.1", 1],
+    [true, "127.0.0.1", 2], // also that the setting is ignored
   ] as const) {
     test(`${name}: with "trust proxy" ${trust}, the address is ${ip}`, async (t) => {
       const warn = t.mock.method(console, "warn", () => {});
