@@ -47,6 +47,8 @@ func TestDrainDelayEndsWhenAllOtherNodesHaveLeft(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var state ring.State
+	front.decide = sync.OnceFunc(func() { state = n.ring.View().Members()[0].State })
 	other, err := openAlone(t, Config{Join: []string{n.Self().Gossip}, JoinTimeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
@@ -59,12 +61,12 @@ func TestDrainDelayEndsWhenAllOtherNodesHaveLeft(t *testing.T) {
 	<-front.drained
 	same(t, "the other's error", fmt.Sprint(other.Close(ctx)), "<nil>")
 	same(t, "the errors of the node and its context", fmt.Sprint(<-closed, ctx.Err()), "<nil> <nil>")
+	same(t, "its state when the front closes", fmt.Sprint(state), fmt.Sprint(ring.Active))
 }
 
 type drainedFront struct {
-	noFront
+	lateFront
 	drained chan struct{}
 }
 
-func (*drainedFront) Serve(l Listeners) { new(lateFront).Serve(l) }
-func (f *drainedFront) Drain()          { close(f.drained) }
+func (f *drainedFront) Drain() { close(f.drained) }
