@@ -27,7 +27,7 @@ final class Proxies {
     if (!hasWarned.getAndSet(true)) {
       Weir.LOG.log(System.Logger.Level.WARNING, "a forwarded request counts by a private address, so all visitors may share one count; "
           + "if a proxy is in front, let it append to X-Forwarded-For, and set server.forward-headers-strategy=native in Spring Boot, "
-          + "or add Tomcat's RemoteIpValve; see docs/addresses.md");
+          + "or add Tomcat's RemoteIpValve; see docs/addresses.md, and for Jetty, where appending is unsafe, docs/frameworks/java.md");
     }
   }
 

@@ -221,7 +221,7 @@ const forgeable =
   "set it to the number or the addresses of your proxies";
 
 const remedyInExpress = 'set "trust proxy" to the number of your proxies';
-const remedyInNode = "return the visitor's ip from the option caller, with trustProxy in Fastify or proxy in Koa";
+const remedyInNode = "return the address that it has appended as ip from the option caller";
 
 type Location = Pick<ExpressRequest, "method" | "path" | "baseUrl" | "params">;
 

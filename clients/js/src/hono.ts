@@ -32,7 +32,7 @@ const single = new WeakSet<object>();
 /** The contexts that `refuse` has answered. They get no headers about the route's limit. */
 const refusals = new WeakSet<object>();
 
-const proxyRemedy = () => "return the visitor's ip from the option caller";
+const proxyRemedy = () => "return the address that it has appended as ip from the option caller";
 
 /**
  * Returns a function that creates middleware. Its argument selects the routes to limit:

@@ -50,8 +50,8 @@ function inNode(weir: Client): RequestListener {
 const setUps: [string, (weir: Client) => RequestListener, string[]][] = [
   ["Express", (weir) => inExpress(weir, 0), ['set "trust proxy" to the number of your proxies']],
   ["Express that trusts its proxy", (weir) => inExpress(weir, 1), []],
-  ["Hono", inHono, ["return the visitor's ip from the option caller"]],
-  ["plain Node", inNode, ["return the visitor's ip from the option caller, with trustProxy in Fastify or proxy in Koa"]],
+  ["Hono", inHono, ["return the address that it has appended as ip from the option caller"]],
+  ["plain Node", inNode, ["return the address that it has appended as ip from the option caller"]],
 ];
 
 for (const [name, create, remedies] of setUps) {

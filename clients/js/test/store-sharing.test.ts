@@ -1,6 +1,8 @@
 // Limiters that share a count in weir, although their library's memory store keeps them apart.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import fastifyRateLimit from "@fastify/rate-limit";
 import express from "express";
 import { rateLimit } from "express-rate-limit";
@@ -89,4 +91,27 @@ test("limiters for different callers, and a limiter whose limit changes, get no 
   free.points = 6;
   await free.consume("alice");
   assert.equal(warn.mock.callCount(), 0);
+});
+
+test("two functions count as different limits", async (t) => {
+  const warn = t.mock.method(console, "warn", () => {});
+  const prefix = fresh();
+  for (const limit of [() => 100, () => 5]) {
+    const store = new WeirStore({ ...weir, prefix });
+    store.init({ windowMs, limit });
+    await store.increment("alice");
+  }
+  assert.equal(warn.mock.callCount(), 1);
+});
+
+test("a trimmed key does not retain its padding", async () => {
+  setFlagsFromString("--expose-gc");
+  const collect = runInNewContext("gc");
+  const store = new WeirStore({ ...weir, prefix: fresh() });
+  store.init({ windowMs, limit: 5 });
+  collect();
+  const before = process.memoryUsage().heapUsed;
+  for (let i = 0; i < 100; i++) await store.increment(`visitor-${i}@example.com`.padEnd(1e6).trim());
+  collect();
+  assert(process.memoryUsage().heapUsed - before < 50e6, "the keys hold 100 MB");
 });

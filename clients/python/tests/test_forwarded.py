@@ -92,7 +92,7 @@ def test_cases_of_all_clients(fake: Fake, caplog: pytest.LogCaptureFixture, site
     [
         (with_flask, "wrap app.wsgi_app in werkzeug's ProxyFix"),
         (with_wsgi, "set REMOTE_ADDR before this middleware, as werkzeug's ProxyFix does"),
-        (with_fastapi, "give its address to uvicorn's --forwarded-allow-ips"),
+        (with_fastapi, "give its address to uvicorn's --forwarded-allow-ips, without --no-proxy-headers"),
         (with_django, 'set request.META["REMOTE_ADDR"] in your first middleware'),
     ],
 )

@@ -14,8 +14,11 @@ const recent = new Map<string, Hit>();
 
 /** Describes a library's limit and window, each of which may be a function. */
 export function describeLimit(limit: unknown, window: unknown): string {
-  const span = typeof window === "number" ? `${window} ms` : "a computed window";
-  return `${typeof limit === "number" ? limit : "a computed number"} in ${span}`;
+  return `${describe(limit)} in ${describe(window)} ms`;
+}
+
+function describe(setting: unknown): string {
+  return typeof setting === "function" ? `the result of ${setting}` : String(setting);
 }
 
 /** Watches the hits of a store. */
@@ -34,7 +37,7 @@ export class SharingWatch {
   /** Warns, once for each prefix, if another limiter of this process has recently hit the counter with another limit. */
   noteHit({ name, window, joins }: Counter, limiter: object, limit: string): void {
     if (name.length > maxNameLength) return;
-    const count = `${this.#cluster} ${joins ? "" : window} ${name}`;
+    const count = JSON.stringify([this.#cluster, joins ? 0 : window, name]); // a copy, because a trimmed key retains its whole source
     const last = recent.get(count);
     if (last && last.limiter !== limiter && last.limit !== limit) {
       const fault = `two limiters with the prefix ${JSON.stringify(this.#prefix)} share a count, but allow ${last.limit} and ${limit}`;

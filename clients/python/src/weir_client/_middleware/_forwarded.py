@@ -15,6 +15,7 @@ _NEARBY = [ip_network(network) for network in (*_NEARBY_IPV4, "::1/128", "fc00::
 _PROBE = ip_network("198.18.0.0/15")  # weir probe forges these
 _ENTRY = re.compile(r"[^,;\s]+")
 _ASGI_NAMES = (b"x-forwarded-for", b"x-real-ip", b"forwarded")
+_ASGI_REMEDY = "give its address to uvicorn's --forwarded-allow-ips, without --no-proxy-headers"
 _MAX_ADDRESS = 100  # characters; it bounds the cache
 
 
@@ -30,7 +31,7 @@ def check_asgi(request: Request, headers: Iterable[tuple[bytes, bytes]]) -> None
     if lines := [(name, value.decode("latin-1")) for name, value in headers if name in _ASGI_NAMES]:
         lists = ",".join(value for name, value in lines if name != b"forwarded")
         forwarded = ",".join(value for name, value in lines if name == b"forwarded")
-        _check(request, lists, forwarded, "give its address to uvicorn's --forwarded-allow-ips")
+        _check(request, lists, forwarded, _ASGI_REMEDY)
 
 
 def _check(request: Request, lists: str, forwarded: str, remedy: str) -> None:
