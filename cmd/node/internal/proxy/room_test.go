@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
 	"slices"
-	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/net/http2"
 
@@ -16,6 +15,8 @@ import (
 
 // withLongSilence lets only [site.letTimePassUntil] make a connection silent.
 func withLongSilence(c *Config) { c.silence = forever }
+
+func withPatience(c *Config) { c.patience = forever }
 
 // backdate moves the last request of each connection far into the past.
 func (s *site) backdate() {
@@ -42,25 +43,68 @@ func (s *site) letTimePassUntil(done func(*conn) bool) {
 
 func (s *site) hasClosed(c *conn) bool { return !slices.Contains(s.listener.all(), c) }
 
-func (s *site) awaitFull() {
-	nodetest.Eventually(s.t, "the proxy is full", func() bool { return strings.Contains(s.logged.String(), "too many connections") })
-}
-
-func TestBalancersConnectionMakesRoomOnlyWhenSilent(t *testing.T) {
+func TestBalancersConnectionInUseMakesRoomWithItsNextResponse(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serve(t, discard), withConnections(1), behindProxy, withLongSilence)
+	s := startSite(t, generous, serve(t, discard), withConnections(1), behindProxy, withLongSilence, withPatience)
 	post := head("POST /", "Content-Length: 1") + "x"
 	first := dial(t, s.address).send(post)
 	same(t, "the first POST", first.status(), 200)
+	s.letTimePassUntil(func(c *conn) bool { return c.isSilentFor(forever) })
 	second := dial(t, s.address).send(post)
-	s.awaitFull()
-	s.backdate()
-	first.send(post[:8])
-	time.Sleep(2 * grace) // after which a visitor's would be closed
-	same(t, "a POST that arrives slowly", first.send(post[8:]).status(), 200)
-	s.letTimePassUntil(s.hasClosed)
+	nodetest.Eventually(t, "the proxy wants room", s.listener.wantsRoom.Load)
+	resp, _ := first.send(post).answer()
+	same(t, "its next POST, and Connection: close", fmt.Sprint(resp.StatusCode, resp.Close), "200 true")
+	first.Close()
 	same(t, "the POST that has waited", second.status(), 200)
+}
+
+func TestBalancersConnectionIsClosedOnlyWhenSilent(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withConnections(1), behindProxy, withLongSilence)
+	first := s.open("GET /")
+	same(t, "the first", first.status(), 200)
+	s.awaitRequests(0)
+	s.backdate()
+	same(t, "would close", s.listener.findSilent(), nil)
+	second := s.open("GET /")
+	s.letTimePassUntil(s.hasClosed)
+	same(t, "the second", second.status(), 200)
 	awaitClosed(t, first)
+}
+
+func TestBalancersConnectionOutOfUseIsClosedAtOnce(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withConnections(1), behindProxy, withPatience, func(c *Config) { c.silence = forever / outOfUse })
+	first := s.open("GET /")
+	same(t, "the first", first.status(), 200)
+	second := s.open("GET /")
+	s.letTimePassUntil(s.hasClosed)
+	same(t, "the second", second.status(), 200)
+	awaitClosed(t, first)
+}
+
+func TestResponseOfHTTP2InTheSystemsBufferMakesNoRoom(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux tells what it has not sent")
+	}
+	t.Parallel()
+	l := listen(t)
+	visitor := dial(t, l.Addr().String())
+	accepted, err := l.Accept()
+	must(t, err)
+	defer accepted.Close()
+	c := &conn{Conn: accepted}
+	c.state.Store(int32(http.StateIdle))
+	c.quietSince.Store(-int64(forever))
+	c.waitingSince.Store(-int64(forever))
+	full := &listener{conns: map[*conn]struct{}{c: {}}, byHost: map[string]int{"": 1}}
+	wouldClose := func() string { return fmt.Sprint(full.findQuiet() == c, full.findSilent() == c) }
+	same(t, "before", wouldClose(), "true true")
+	go io.CopyN(accepted, zeros{}, 64<<20)
+	nodetest.Eventually(t, "the response is kept", func() bool { return wouldClose() == "false false" })
+	_, err = io.CopyN(io.Discard, visitor, 64<<20)
+	must(t, err)
+	nodetest.Eventually(t, "the response has arrived", func() bool { return wouldClose() == "true true" })
 }
 
 func TestBalancersRequestsMakeNoRoom(t *testing.T) {
@@ -86,12 +130,11 @@ func TestBalancerOfHTTP2GetsGoAwayAndLosesNoCall(t *testing.T) {
 		same(t, "GOAWAY", fmt.Sprint(goAway.LastStreamID, goAway.ErrCode), "2147483647 NO_ERROR")
 		f.post(1, "/", "application/grpc", 1, true)
 		same(t, "a call that crosses it", f.statuses(1), "map[200:1]")
-		if obeys {
-			f.wire.Close()
-		} else {
-			s.letTimePassUntil(s.hasClosed)
+		if !obeys {
+			s.letTimePassUntil(func(c *conn) bool { return c.isClosing.Load() })
 			awaitClosed(t, f.wire)
 		}
+		f.wire.Close()
 		same(t, "the further connection", further.status(), 200)
 	}
 }
