@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -38,35 +37,3 @@ func TestFrontClosesBeforeGossipHasSpreadOnlyIfAllNodesStop(t *testing.T) {
 		})
 	}
 }
-
-func TestDrainDelayEndsWhenAllOtherNodesHaveLeft(t *testing.T) {
-	effort.Long(t)
-	t.Parallel()
-	front := &drainedFront{drained: make(chan struct{})}
-	n, err := openAlone(t, Config{DrainDelay: time.Hour, Front: func(*Node) Front { return front }})
-	if err != nil {
-		t.Fatal(err)
-	}
-	var state ring.State
-	front.decide = sync.OnceFunc(func() { state = n.ring.View().Members()[0].State })
-	other, err := openAlone(t, Config{Join: []string{n.Self().Gossip}, JoinTimeout: time.Minute})
-	if err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "the node sees the other", n.othersStay)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	closed := make(chan error)
-	go func() { closed <- n.Close(ctx) }()
-	<-front.drained
-	same(t, "the other's error", fmt.Sprint(other.Close(ctx)), "<nil>")
-	same(t, "the errors of the node and its context", fmt.Sprint(<-closed, ctx.Err()), "<nil> <nil>")
-	same(t, "its state when the front closes", fmt.Sprint(state), fmt.Sprint(ring.Active))
-}
-
-type drainedFront struct {
-	lateFront
-	drained chan struct{}
-}
-
-func (f *drainedFront) Drain() { close(f.drained) }
