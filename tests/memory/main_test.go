@@ -42,7 +42,9 @@ func newGroup(t *testing.T, mib int) *group {
 	g := &group{t: t, dir: dir, v2: err == nil}
 	must(t, os.WriteFile(g.file("memory.limit_in_bytes", "memory.max"), []byte(strconv.Itoa(mib<<20)), 0))
 	_ = os.WriteFile(g.file("memory.swappiness", "memory.swap.max"), []byte("0"), 0) // the kernel may have no swap
-	if !g.v2 {                                                                       // version 1 counts sockets apart, and only if they have a limit
+
+	// Version 1 counts sockets apart, and only if they have a limit.
+	if !g.v2 {
 		_ = os.WriteFile(filepath.Join(dir, "memory.kmem.tcp.limit_in_bytes"), []byte("1024G"), 0)
 	}
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/http2"
+
+	"weir/internal/testkit/nodetest"
 )
 
 func withLittleMemory(c *Config) { c.Memory = 16 << 20 }
@@ -151,6 +153,8 @@ func TestLongestIdleConnectionOfABalancerMakesRoom(t *testing.T) {
 	s := startSite(t, generous, serve(t, ok), withConnections(2), behindProxy)
 	first := s.open("GET /")
 	same(t, "the first", first.status(), 200)
+	c := s.listener.all()[0]
+	nodetest.Eventually(t, "the first is idle", func() bool { return !c.isActive() && c.isSilentFor(0) })
 	second := s.open("GET /")
 	same(t, "the second", second.status(), 200)
 	same(t, "a further one", s.status("GET /"), 200)

@@ -74,7 +74,8 @@ func TestBalancersConnectionIsClosedOnlyWhenSilent(t *testing.T) {
 
 func TestBalancersConnectionOutOfUseIsClosedAtOnce(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serve(t, ok), withConnections(1), behindProxy, withPatience, func(c *Config) { c.silence = forever / outOfUse })
+	withShorterSilence := func(c *Config) { c.silence = forever / outOfUse }
+	s := startSite(t, generous, serve(t, ok), withConnections(1), behindProxy, withPatience, withShorterSilence)
 	first := s.open("GET /")
 	same(t, "the first", first.status(), 200)
 	second := s.open("GET /")
