@@ -86,14 +86,18 @@ func (l *limitedListener) watch(ctx context.Context) {
 	}
 }
 
-// endOverdue makes the pending reads and writes of overdue connections fail.
+// endOverdue makes the pending reads and writes of overdue connections fail. It also counts the idle ones.
 func (l *limitedListener) endOverdue() {
 	sweep := l.sweep.Add(1)
 	past := time.Unix(1, 0)
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	var resting int64
 	for c := range l.open {
 		p, began := c.activity.get()
+		if p == idle {
+			resting++
+		}
 		if l.timeouts[p] == 0 || sweep-began < sweeps(l.timeouts[p]) {
 			continue
 		}
@@ -104,4 +108,5 @@ func (l *limitedListener) endOverdue() {
 			_ = c.Conn.SetReadDeadline(past)
 		}
 	}
+	l.idle.Store(resting)
 }
