@@ -138,3 +138,13 @@ func TestLongHeadStaysChargedUntilItsRequestEnds(t *testing.T) {
 	long.Close()
 	s.awaitHeld(0)
 }
+
+// net/http reads this request as one of HTTP/1, but gives it the version 2.
+func TestFalsePrefaceOfHTTP2FreesNoHeadFromItsCharge(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(100_000))
+	c := dial(t, s.address).send("PRI * HTTP/2.0\r\nHost: a\r\n\r\n")
+	c.answer()
+	c.send("GET / HTTP/1.1\r\nHost: " + strings.Repeat("x", 49_978))
+	s.awaitHeld(50_000 + lineMemory - freeHead)
+}
