@@ -120,15 +120,18 @@ func TestLateNodeHoldsAWorkerBackForTenSeconds(t *testing.T) {
 	})
 }
 
-// n1 and n3 find each other late, and n2 finds neither so.
+// n1 and n3 find each other late, and n2 finds neither so. From 15 seconds on, n1 now and then finds n2 late for a moment.
 func TestLateLinkRepeatsNoTakeover(t *testing.T) {
 	effort.Long(t)
-	for _, trip := range []time.Duration{80 * time.Millisecond, 120 * time.Millisecond} {
+	for _, trip := range []time.Duration{50 * time.Millisecond, 80 * time.Millisecond, 120 * time.Millisecond} {
 		withSlowFleet(t, func(t *testing.T, f *slowFleet) {
-			var isLate atomic.Bool
+			var isLate, stalls atomic.Bool
 			f.net.Delay = func(from, to string) time.Duration {
 				if isLate.Load() && from != hostOf("n2") && to != hostOf("n2") {
 					return trip / 2
+				}
+				if stalls.Load() && to == hostOf("n1") {
+					return 45 * time.Millisecond
 				}
 				return hop
 			}
@@ -136,6 +139,7 @@ func TestLateLinkRepeatsNoTakeover(t *testing.T) {
 			isLate.Store(true)
 			var early int64
 			c.ask(func(round int) {
+				stalls.Store(round >= 150 && round%40 == 0)
 				if round == 50 {
 					early = c.takeovers()
 				}

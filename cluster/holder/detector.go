@@ -268,7 +268,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 	for _, c := range d.contacts {
 		c.activeAt, c.unanswered = max(c.activeAt, now), 0
 		c.heardAt = c.activeAt
-		c.lateness.since = 0
+		c.lateness.events = 0
 	}
 	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
 	d.doubtMembers(now)
@@ -383,7 +383,7 @@ func (d *Detector) checkItself(now int64) bool {
 	if d.suspects && !suspects {
 		for _, c := range d.contacts {
 			if !c.staysSlow(now) {
-				c.lateness = lateness{}
+				c.lateness = lateness{since: c.lateness.since} // else no delay would become chronic on a busy machine
 			}
 		}
 	}

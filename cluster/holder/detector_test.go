@@ -133,6 +133,11 @@ func TestDetectorMarksSilentAndSlowPeers(t *testing.T) {
 			{trips{"B": 80, "C": 10}, 12_300, "B"},
 		}},
 		{"most are late for ten seconds: none is slow", "BCD", []phase{{trips{"B": 80, "C": 80, "D": 10}, 20_000, "?"}}},
+		{"the time in which most are late makes no delay chronic", "BC", []phase{
+			{trips{"B": 80, "C": 80}, 20_000, "?"},
+			{trips{"B": 80, "C": 10}, 31_170, ""}, // C stayed late until 21,030
+			{trips{"B": 80, "C": 10}, 31_180, "B"},
+		}},
 		{"late answers within the timeout make no node slow", "BCD", []phase{
 			{trips{"B": 140, "C": 10, "D": 10}, 40, ""}, // the first heartbeat has waited for its connection
 			{trips{"B": 90, "C": 10, "D": 10}, 2000, ""},

@@ -17,8 +17,8 @@ import (
 //     last for [timing.Chronic]. A slow peer stays slow while it is late;
 //   - or deaf: it sends, but has answered no heartbeat for seven forward timeouts.
 //
-// Time in which this node did not run is held against no peer. While either node is overloaded, a peer may be silent
-// or slow for twice as long. Package timing derives these limits.
+// Time in which this node did not run is no silence of a peer, and several late answers must follow it before a peer is
+// slow. While either node is overloaded, a peer may be silent or slow for twice as long. Package timing derives these limits.
 
 const (
 	// flagPatient marks the pongs of a node that follows these rules. Older releases take over one beat sooner.
@@ -35,8 +35,8 @@ const (
 
 // lateness describes the late answers of a peer to heartbeats.
 type lateness struct {
-	since     int64 // when the first of an unbroken series arrived; 0 after a quick answer, or a stall of this node
-	events    int   // in that series; answers that arrive together are one
+	since     int64 // when the first of an unbroken series arrived; 0 after a quick answer, and while most peers stay late
+	events    int   // in that series, since this node last stalled; answers that arrive together are one
 	last      int64 // when the latest arrived
 	trip      int64 // how long that one took
 	lateUntil int64
@@ -85,6 +85,9 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	if isProven || isStill {
 		l.lateUntil = now + int64(slowFor)
 		l.improved = false
+		if d.mostStayLate(now) { // the delay is probably this node's, so it must not become chronic
+			l.since = 0
+		}
 	}
 	timedOut := !together && trip >= int64(d.limits(c).Timeout)
 	switch {
@@ -126,6 +129,28 @@ func (c *contact) staysSlow(now int64) bool {
 	return c.staysLate(now) && c.lateness.keepsTimingOut(now)
 }
 
+// mostStayLate reports whether more than half of the peers stay late. Unlike checkItself, it ignores a single stall of
+// this node. The caller must hold mu.
+func (d *Detector) mostStayLate(now int64) bool {
+	late, alive := 0, 0
+	for _, c := range d.contacts {
+		if !c.alive {
+			continue
+		}
+		alive++
+		if c.staysLate(now) {
+			late++
+		}
+	}
+	return 2*late > alive
+}
+
+// blames reports whether this node tells the peer that it is slow. A stall must not interrupt that, or a peer across a
+// late link would take over, see atFault. The caller must hold mu.
+func (d *Detector) blames(now int64, c *contact) bool {
+	return c.staysSlow(now) && !d.mostStayLate(now)
+}
+
 // complains reports whether the peer finds this node slow.
 func (c *contact) complains() bool { return c.pongFlags&flagTooSlow != 0 }
 
@@ -151,7 +176,7 @@ func (d *Detector) staysAtFault(now int64, n rpc.Node) bool {
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
 func (d *Detector) pongFlags(now int64, c *contact) uint8 {
 	flags := uint8(flagPatient)
-	if c.staysLate(now) && d.slow(now, c) { // the first test is cheaper
+	if d.blames(now, c) {
 		flags |= flagTooSlow
 	}
 	if !d.absence.ended {
@@ -165,7 +190,7 @@ func (d *Detector) reviewCritics(now int64) {
 	var critics []rpc.Node
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
-		if c.complains() && !d.silent(now, c) && !d.slow(now, c) {
+		if c.complains() && !d.silent(now, c) && !d.blames(now, c) {
 			critics = append(critics, m.Node)
 		}
 	}
@@ -220,7 +245,7 @@ func (d *Detector) stall(now int64) int64 {
 }
 
 // excuseStall shortens the silence of all peers by the stall before this tick. A node that stalls is not doing better
-// than a late peer, so their series of late answers end. The caller must hold mu.
+// than a late peer, so it counts late answers anew. The caller must hold mu.
 func (d *Detector) excuseStall(now int64) {
 	stall := d.stall(now)
 	if stall == 0 {
@@ -229,7 +254,7 @@ func (d *Detector) excuseStall(now int64) {
 	for _, c := range d.contacts {
 		c.activeAt = min(now, c.activeAt+stall)
 		c.heardAt = min(now, c.heardAt+stall)
-		c.lateness.since = 0
+		c.lateness.events = 0
 	}
 }
 
