@@ -16,6 +16,7 @@ type absence struct {
 	broken   bool  // some member has
 	brokenAt int64 // the last time
 	ended    bool  // a run of a member has ended for certain, or this node has loaded a disk or a backup
+	deserted bool  // a member has left in good order, and no other has been active since
 
 	awaited    []uint32 // members from before this node's start that it has not seen since
 	awaitUntil int64
@@ -137,6 +138,7 @@ func (a *absence) compare(now int64, before, after []Member) {
 		i := slices.IndexFunc(after, func(m Member) bool { return m.Node == old.Node })
 		if i < 0 {
 			a.ended = true
+			a.deserted = old.State != Failed
 		}
 		stays := i >= 0 && after[i].State != Failed
 		if old.mayHold() && !stays {
@@ -144,6 +146,9 @@ func (a *absence) compare(now int64, before, after []Member) {
 		}
 	}
 	for _, m := range after {
+		if m.State == Active {
+			a.deserted = false
+		}
 		inactive := func(old Member) bool { return old.Name == m.Name && old.State != Active }
 		if m.State == Active && (slices.ContainsFunc(before, inactive) || slices.Contains(a.awaited, nameHash(m.Node))) {
 			a.returnedAt = now
@@ -181,10 +186,13 @@ func (d *Detector) lastBreak() (at int64, ok bool) {
 // mergeTime is how long the copies of a member that is back may take to arrive.
 const mergeTime = 10 * time.Second
 
+// awaitsCopies reports whether a member is just back, or all others have left. If this node hung meanwhile, they have
+// taken their counts along.
 func (d *Detector) awaitsCopies(now int64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.absence.returnedAt != 0 && now-d.absence.returnedAt < int64(mergeTime)
+	isJustBack := d.absence.returnedAt != 0 && now-d.absence.returnedAt < int64(mergeTime)
+	return isJustBack || d.absence.deserted
 }
 
 // HasBroken reports whether the cluster has lost a member, as far as this node knows.

@@ -66,9 +66,6 @@ func (p *Partition) reviewLost() {
 	if p.lostAt == 0 || p.peers.Placement().anyFailed() {
 		return
 	}
-	if p.history.Lost() && p.peers.Placement().Leaving { // all nodes may be stopping, and the others have left with the counts
-		return
-	}
 	if !p.history.Lost() || !p.peers.AwaitsMembers(p.now) && !p.peers.awaitsCopies(p.now) && len(p.lease.arrivals) == 0 {
 		p.lostAt = 0
 	}
