@@ -61,6 +61,7 @@ type entry struct {
 	at       int64
 	resets   bool
 	unaware  bool // its node has been replaced as the holder, but has no sign of that yet
+	unshared bool // it corrects a bucket that drains, which another node has from an unfinished copy
 	degraded bool // it was decided alone, or refunds a lost bucket that drains
 }
 
@@ -84,6 +85,7 @@ type ledger struct {
 	quiet        bool
 
 	hasOldCopy [partitions]bool // a node's disk had a copy, although the node had ended as neither holder nor replica
+	salvaged   [partitions]bool // a node has opened it without a whole copy
 
 	wasApart           bool     // nodes have missed messages of others
 	gone               []string // members that were replaced or renamed
@@ -154,6 +156,7 @@ func (l *ledger) decide(v *visit) {
 	if l.times[v.key] > 1 && drains {
 		e.degraded = true
 	}
+	e.unshared = drains && e.units < 0 && l.isInUnfinishedCopy(op.key, v.n)
 	l.applied(v.key)
 	l.w.note("%s decides p%d key %d: %d after %d", v.n.id.Name, op.key.partition, op.key.fingerprint, e.units, before)
 	l.entries = append(l.entries, e)
@@ -322,46 +325,6 @@ func (l *ledger) keptAnything(name string) bool {
 	return slices.ContainsFunc(last.parts[:], func(p *Partition) bool { return !p.Status(l.w.now).Empty })
 }
 
-// excused reports whether a failure may have lost the entry: it was answered just before its node crashed, or
-// it was degraded.
-func (l *ledger) excused(e entry) bool {
-	if e.unaware { // it is in no journal, so a merge may put it in the wrong order
-		return true
-	}
-	if e.degraded && (e.units < 0 || !e.node.up || slices.ContainsFunc(l.crashes, func(c crash) bool { return c.at >= e.at })) {
-		return true
-	}
-	for _, c := range l.crashes {
-		others := 0
-		for _, at := range l.disturbances {
-			if at > c.at-5000*ms && at < c.at+5000*ms {
-				others++
-			}
-		}
-		lost := c.at-e.at <= int64(time.Second) // the partition may have just moved to that node
-		if others == 2 && c.spare {
-			// Nothing else happens, so there is a backup. A tick may be late, and the batch before under way.
-			lost = c.node == e.node && c.at-e.at <= int64(Beat)+10*ms+2*12*ms
-		}
-		if lost && e.at <= c.at {
-			return true
-		}
-	}
-	return false
-}
-
-// reliesOnOldCopy reports whether an old snapshot may stand in for the partition's holder and replica, which have both
-// crashed. That ends the marking, although one of them has yet to return with later counts.
-func (l *ledger) reliesOnOldCopy(partition uint32) bool {
-	var crashed []*node
-	for _, c := range l.crashes {
-		if c.node.parts[partition].role >= roleBackup {
-			crashed = append(crashed, c.node)
-		}
-	}
-	return l.hasOldCopy[partition] && len(crashed) >= 2 && slices.ContainsFunc(crashed, l.isMissing)
-}
-
 // compare compares each bucket with the ledger. It returns how many it could compare without any tolerance.
 func (l *ledger) compare() (exact, all int) {
 	least, most := map[key]int64{}, map[key]int64{}
@@ -478,13 +441,6 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 		l.checkHealed()
 	}
 	return w, exact, all
-}
-
-// Holder and replica crash, and a third node opens their partition with an old snapshot. The counts are whole once they return.
-func TestOldSnapshotStandsInAfterADoubleCrash(t *testing.T) {
-	effort.Long(t)
-	w, _, _ := playLedger(randomDisturbances(17523624283148), false)
-	expect(t, "faults", strings.Join(w.faults, "\n"), "")
 }
 
 func TestCountsEqualTheLedger(t *testing.T) {

@@ -21,6 +21,7 @@ import (
 //
 //   - Both sides have corrected the count.
 //   - All its units would have returned within 30 seconds anyway.
+//   - The other side had only an unfinished copy of the partition, which has words but no history.
 //
 // For a penalty of block_for, after a split:
 //
