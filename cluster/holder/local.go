@@ -19,7 +19,11 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 		p.localHistory.Journal.Open(nil, at+int64(foldAfter))
 	}
 	p.localHistory.Head.Number++
-	switch copied, base := p.table.Get(fingerprint), p.localBase[fingerprint]; {
+	copied, base := p.table.Get(fingerprint), p.localBase[fingerprint]
+	if p.copy.partial && tally.Is(copied) {
+		copied = 0 // its head may be missing; a take would then begin a new span, and the merge erase the old one's units
+	}
+	switch {
 	case copied == base:
 	case tally.Is(copied) || tally.Is(base): // the copy has changed, and the local changes come on top
 		own := p.local.Get(fingerprint)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"weir/leaky"
+	"weir/rpc"
 )
 
 // takeLocally takes units of a key at a node that is not the holder.
@@ -142,4 +143,21 @@ func TestExpiredSnapshotIsDropped(t *testing.T) {
 	h.run(time.Second)
 	expect(t, "role of D", h.nodes["D"].p.role, roleNone)
 	h.expectRoles("unchanged", "A", 1, "B")
+}
+
+// C's first copy breaks off between the two words of a fixed count.
+func TestLocalDecisionsOnAnUnfinishedCopyEraseNoUnits(t *testing.T) {
+	h := newCluster(t, "B", "C")
+	a, c := h.nodes["A"].p, h.nodes["C"].p
+	rule, err := leaky.NewRule(leaky.Fixed, 100, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	check := func(cost int64) *leaky.Check { return &leaky.Check{Fingerprint: 2, Rule: rule, Cost: cost} }
+	a.Apply(leaky.Take, check(60), h.now)
+	c.beginCopy(&rpc.Message{Stamp: a.stamp()})
+	c.table.Set(2, a.table.Get(2), h.now)
+	c.ApplyAlone(leaky.Take, check(1), h.now)
+	h.run(time.Second)
+	expect(t, "units at A", rule.Used(a.Apply(leaky.Peek, check(0), h.now)), 61)
 }
