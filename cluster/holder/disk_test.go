@@ -1,6 +1,8 @@
 package holder
 
 import (
+	"time"
+
 	"weir/cluster/internal/merge"
 	"weir/internal/storage/roster"
 )
@@ -47,7 +49,7 @@ func (d *disk) load(n *node) {
 		p.KeepChangeLog(false)
 	}
 	if d.saved != 0 { // with so few partitions, a member may have had none
-		n.peers.Resume(w.now, d.roster, 0)
+		n.peers.Resume(w.now, d.roster, time.Duration(w.now-d.saved))
 	}
 	var save func()
 	save = func() {

@@ -2,11 +2,7 @@ package holder
 
 import (
 	"slices"
-	"strings"
-	"testing"
 	"time"
-
-	"weir/internal/testkit/effort"
 )
 
 // This file has the cases in which counts may differ from the ledger.
@@ -17,7 +13,7 @@ func (l *ledger) excused(e entry) bool {
 	if e.unaware { // it is in no journal, so a merge may put it in the wrong order
 		return true
 	}
-	if e.unshared && l.salvaged[e.key.partition] { // the merge finds no common state, so the fuller word stays
+	if e.unshared && l.reopened[e.key.partition] { // the merge finds no common state, so the fuller word stays
 		return true
 	}
 	if e.degraded && (e.units < 0 || !e.node.up || slices.ContainsFunc(l.crashes, func(c crash) bool { return c.at >= e.at })) {
@@ -31,27 +27,50 @@ func (l *ledger) excused(e entry) bool {
 			}
 		}
 		lost := c.at-e.at <= int64(time.Second) // the partition may have just moved to that node
-		if others == 2 && c.spare {
+		if others == 2 && c.spare && !c.node.sendsHistory(e.key.partition) {
 			// Nothing else happens, so there is a backup. A tick may be late, and the batch before under way.
 			lost = c.node == e.node && c.at-e.at <= int64(Beat)+10*ms+2*12*ms
 		}
-		if lost && e.at <= c.at {
+		if lost && e.at <= c.at || l.isJustMerged(e, c) {
 			return true
 		}
 	}
 	return false
 }
 
+// isJustMerged reports whether a pause may have kept the entry from the backup until just before that crashed.
+func (l *ledger) isJustMerged(e entry, c crash) bool {
+	return slices.ContainsFunc(l.pauses, func(p pause) bool {
+		wasUnsent := e.at <= p.from && p.from-e.at <= int64(2*Beat)
+		isUnsaved := p.to <= c.at && c.at-p.to <= int64(time.Second)
+		return wasUnsent && isUnsaved
+	})
+}
+
+// sendsHistory reports whether changes of the partition wait behind a history, which may take several round trips. All
+// partitions with the same backup share one window.
+func (n *node) sendsHistory(partition uint32) bool {
+	to := n.parts[partition].lease.backup.to
+	return slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.lease.backup.to == to && p.lease.backup.stale })
+}
+
 // reliesOnOldCopy reports whether an old snapshot may stand in for the partition's holder and replica, which have both
 // crashed. That ends the marking, although one of them has yet to return with later counts.
 func (l *ledger) reliesOnOldCopy(partition uint32) bool {
-	var crashed []*node
+	var crashed []crash
 	for _, c := range l.crashes {
 		if c.node.parts[partition].role >= roleBackup {
-			crashed = append(crashed, c.node)
+			crashed = append(crashed, c)
 		}
 	}
-	return l.hasOldCopy[partition] && len(crashed) >= 2 && slices.ContainsFunc(crashed, l.isMissing)
+	if len(crashed) < 2 {
+		return false
+	}
+	return slices.ContainsFunc(crashed, func(last crash) bool {
+		diedSooner := func(c crash) bool { return c.at < last.at && !l.isMissing(c.node) }
+		isOld := l.hasOldCopy[partition] || l.reopened[partition] && slices.ContainsFunc(crashed, diedSooner)
+		return isOld && l.isMissing(last.node)
+	})
 }
 
 // isInUnfinishedCopy reports whether a node beside the holder has units of a bucket, but not the history that they are from.
@@ -61,18 +80,4 @@ func (l *ledger) isInUnfinishedCopy(k key, holder *node) bool {
 		lacksHistory := p.copy.partial || p.history.Lost()
 		return n != holder && n.up && lacksHistory && l.used(p, k) > 0
 	})
-}
-
-// Holder and replica crash, and a third node opens their partition with an old snapshot. The counts are whole once they return.
-func TestOldSnapshotStandsInAfterADoubleCrash(t *testing.T) {
-	effort.Long(t)
-	w, _, _ := playLedger(randomDisturbances(17523624283148), false)
-	expect(t, "faults", strings.Join(w.faults, "\n"), "")
-}
-
-// A split cuts a joining node off during its first copy. It opens the partition, while the holder resets and refunds.
-func TestUnfinishedCopyUndoesOnlyCorrectionsOfWindows(t *testing.T) {
-	effort.Long(t)
-	w, _, _ := playLedger(randomDisturbances(177200013), false)
-	expect(t, "faults", strings.Join(w.faults, "\n"), "")
 }

@@ -65,6 +65,14 @@ func (l *ledger) replace(c change) {
 		return
 	}
 	old := able[c.who%len(able)]
+	isOnlyCopy := func(p *Partition) bool {
+		b := &p.lease.backup
+		lags := b.changedAt != 0 && w.now-b.changedAt > int64(time.Second)
+		return p.role == roleHolder && (!b.exists() || lags)
+	}
+	if w.loss > 0 && slices.ContainsFunc(old.parts[:], isOnlyCopy) { // counts would be lost for good
+		return
+	}
 	l.gone = append(l.gone, old.id.Name)
 	if c.what == "rename" && c.who%2 == 0 {
 		l.disks[old.id.Name].writeSnapshot(old)

@@ -78,6 +78,7 @@ type ledger struct {
 	entries      []entry
 	times        map[key]int // how often a node has applied each call
 	crashes      []crash
+	pauses       []pause
 	disturbances []int64 // times at which a change began or ended
 	disks        map[string]*disk
 	old          map[string]disk // an earlier state of each
@@ -85,7 +86,7 @@ type ledger struct {
 	quiet        bool
 
 	hasOldCopy [partitions]bool // a node's disk had a copy, although the node had ended as neither holder nor replica
-	salvaged   [partitions]bool // a node has opened it without a whole copy
+	reopened   [partitions]bool // a node has opened it anew, without its holder and replica
 
 	wasApart           bool     // nodes have missed messages of others
 	gone               []string // members that were replaced or renamed
@@ -149,7 +150,7 @@ func (l *ledger) decide(v *visit) {
 	case leaky.Take:
 		e.units = op.cost
 	case leaky.Refund:
-		e.degraded = drains && before < op.cost && v.p.history.Lost()
+		e.degraded = drains && v.p.history.Lost()
 	case leaky.Reset:
 		e.resets = !drains
 	}
@@ -245,7 +246,11 @@ func (l *ledger) clients(span int64) {
 // apply makes a change happen.
 func (l *ledger) apply(c change) {
 	w := l.w
-	l.disturbances = append(l.disturbances, w.now, w.now+c.long*ms)
+	end := w.now + c.long*ms
+	if c.what == "replace" || c.what == "rename" { // as for a crash; only the calm after them is long
+		end = w.now
+	}
+	l.disturbances = append(l.disturbances, w.now, end)
 	able := w.stable()
 	l.wasApart = l.wasApart || slices.Contains([]string{"pause", "split", "pair"}, c.what)
 	switch c.what {
@@ -269,6 +274,9 @@ func (l *ledger) apply(c change) {
 		}
 	case "replace", "rename":
 		l.replace(c)
+	case "pause":
+		l.pauses = append(l.pauses, pause{w.now, end})
+		w.apply(c)
 	case "restart all":
 		l.restartAll()
 	case "rest": // long enough for folding
@@ -293,7 +301,8 @@ func (l *ledger) kill(able []*node, first, count int) {
 		n.crash()
 		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1})
 	}
-	if len(l.gone) > 0 && count >= len(able) {
+	knowsAll := func(n *node) bool { return n.up && !n.roll.Awaits() }
+	if len(l.gone) > 0 && !slices.ContainsFunc(able, knowsAll) {
 		l.stoppedWithoutGone = true
 	}
 }
@@ -346,7 +355,7 @@ func (l *ledger) compare() (exact, all int) {
 	}
 	for _, n := range l.w.nodes {
 		for _, p := range n.parts {
-			if !n.up || p.role == roleNone {
+			if !n.up || !p.hasCopy() {
 				continue
 			}
 			if p.history.Lost() {
@@ -441,6 +450,27 @@ func playLedger(s schedule, logging bool) (w *world, exact, all int) {
 		l.checkHealed()
 	}
 	return w, exact, all
+}
+
+func TestRareSchedulesEqualTheLedger(t *testing.T) {
+	effort.Long(t)
+	for what, seed := range map[string]uint64{
+		"an old snapshot stands in after a double crash":            17523624283148,
+		"a node opens an unfinished copy while the holder corrects": 177200013,
+		"a node is replaced soon after a split":                     181001135,
+		"a node counts alone with a fixed count, but not its head":  181001344,
+		"the first node of a double crash returns first":            181003360,
+		"only a starting node survives a crash":                     181004156,
+		"a holder crashes while it sends a history":                 181005947,
+		"all nodes are down for over two minutes":                   181005030,
+		"a holder without a backup is due to be replaced":           181005108,
+		"a holder whose backup lags is due to be replaced":          181005560,
+		"a holder crashes just after it has merged a paused one":    181005084,
+		"an abandoned copy has yet to be dropped":                   181005890,
+	} {
+		w, _, _ := playLedger(randomDisturbances(seed), false)
+		expect(t, what, strings.Join(w.faults, "\n"), "")
+	}
 }
 
 func TestCountsEqualTheLedger(t *testing.T) {

@@ -254,8 +254,8 @@ func (n *node) step(f func(*Out)) {
 			if out.Opened > 0 { // holder and backup were lost
 				n.took[i] = math.MaxInt64
 				n.w.checkOpening(n, p)
-				if l := n.w.ledger; l != nil && p.history.Lost() {
-					l.salvaged[i] = true
+				if l := n.w.ledger; l != nil && len(l.entries) > 0 {
+					l.reopened[i] = true
 				}
 			}
 			n.w.openings = append(n.w.openings, opening{n.w.now, n, p.id, p.epoch})
