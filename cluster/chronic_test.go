@@ -9,6 +9,7 @@ import (
 	"weir/internal/testkit/effort"
 	"weir/internal/timing"
 	"weir/leaky"
+	"weir/ring"
 )
 
 const (
@@ -118,6 +119,29 @@ func TestLateNodeHoldsAWorkerBackForTenSeconds(t *testing.T) {
 		f.finish("the delay")
 		c.expectCounts(group[0], served, oneTakeover)
 	})
+}
+
+// n2 must hand partitions to n3, although it has replaced that node before.
+func TestLeavingNodeTakesNothingBackFromASlowOne(t *testing.T) {
+	effort.Long(t)
+	for _, trip := range []time.Duration{70 * time.Millisecond, 130 * time.Millisecond} {
+		withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+			c := startLateCluster(f)
+			n2 := f.process("n2")
+			f.lag.Store(&lag{trip, "n3"})
+			var before int64
+			c.ask(func(round int) {
+				switch round {
+				case 150:
+					before = n2.Stats().TakenOver.Load()
+					n2.ring.SetState(ring.Leaving)
+				case 250:
+					same(t, "partitions of n2 after ten seconds", n2.Replication().Held, 0)
+				}
+			})
+			same(t, "takeovers by n2 while it leaves", n2.Stats().TakenOver.Load()-before, 0)
+		})
+	}
 }
 
 // n1 and n3 find each other late, and n2 finds neither so. From 15 seconds on, n1 now and then finds n2 late for a moment.

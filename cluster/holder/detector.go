@@ -37,6 +37,7 @@ const (
 type Detector struct {
 	self       rpc.Node
 	calm, busy timing.Limits                         // see limits
+	placement  atomic.Pointer[Placement]             // see [Peers.SetPlacement]
 	pauseLimit atomic.Int64                          // ns between two ticks: the shortest silence limit of any member
 	resumed    atomic.Pointer[pause]                 // the latest pause, or nil
 	lastTick   atomic.Int64                          // also moved by CountPauses

@@ -162,6 +162,9 @@ func (d *Detector) slow(now int64, c *contact) bool {
 // atFault reports whether the peer is slow, and does not find this node slow in turn. If it does, only their link is late,
 // and each would keep taking partitions from the other. The caller must hold mu.
 func (d *Detector) atFault(now int64, c *contact) bool {
+	if d.placement.Load().Leaving { // it would take back what it has just handed over
+		return false
+	}
 	return d.slow(now, c) && !c.complains()
 }
 

@@ -83,11 +83,10 @@ func (p *Placement) preferOtherZones(nodes []rpc.Node) []rpc.Node {
 // which the node builds copies. It is safe for concurrent use.
 type Peers struct {
 	Detector
-	replicas  int
-	placement atomic.Pointer[Placement]
-	flows     flows
-	copying   pace
-	journals  turns
+	replicas int
+	flows    flows
+	copying  pace
+	journals turns
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1
