@@ -38,12 +38,16 @@ func (l *ledger) excused(e entry) bool {
 	return false
 }
 
-// isJustMerged reports whether a pause may have kept the entry from the backup until just before that crashed.
+// isJustMerged reports whether the entry was counted apart, and its new holder has crashed before a backup or a disk had it.
 func (l *ledger) isJustMerged(e entry, c crash) bool {
-	return slices.ContainsFunc(l.pauses, func(p pause) bool {
-		wasUnsent := e.at <= p.from && p.from-e.at <= int64(2*Beat)
+	held := c.node.parts[e.key.partition]
+	if e.node == c.node || held.role != roleHolder || held.lease.backup.exists() {
+		return false
+	}
+	return slices.ContainsFunc(l.apart, func(p pause) bool {
+		wasApart := p.from-int64(2*Beat) <= e.at && e.at <= c.at
 		isUnsaved := p.to <= c.at && c.at-p.to <= int64(time.Second)
-		return wasUnsent && isUnsaved
+		return wasApart && isUnsaved
 	})
 }
 

@@ -123,7 +123,9 @@ func (l *ledger) checkCompleteList() {
 	}
 	// No list can know what a member has counted apart before it failed. The manual says so, and the member is a fault.
 	hasFailed := slices.ContainsFunc(w.stable(), func(n *node) bool { return n.peers.Placement().anyFailed() })
-	if hasFailed && l.wasApart {
+	// A real node that leaves with counts lists itself as failed.
+	hasKept := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.leaving && l.isMissing(n) && l.keptAnything(n.id.Name) })
+	if (hasFailed || hasKept) && l.wasApart {
 		return
 	}
 	if absent, lost := l.incomplete(); len(absent) == 0 && !lost {

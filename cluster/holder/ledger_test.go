@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/counting/kinds"
 	"weir/internal/counting/penalty"
+	"weir/internal/storage/roster"
 	"weir/internal/testkit/effort"
 	"weir/leaky"
 )
@@ -78,7 +79,7 @@ type ledger struct {
 	entries      []entry
 	times        map[key]int // how often a node has applied each call
 	crashes      []crash
-	pauses       []pause
+	apart        []pause // times in which nodes were paused or cut off
 	disturbances []int64 // times at which a change began or ended
 	disks        map[string]*disk
 	old          map[string]disk // an earlier state of each
@@ -252,7 +253,6 @@ func (l *ledger) apply(c change) {
 	}
 	l.disturbances = append(l.disturbances, w.now, end)
 	able := w.stable()
-	l.wasApart = l.wasApart || slices.Contains([]string{"pause", "split", "pair"}, c.what)
 	switch c.what {
 	case "crash":
 		l.kill(able, c.who, 1)
@@ -274,8 +274,9 @@ func (l *ledger) apply(c change) {
 		}
 	case "replace", "rename":
 		l.replace(c)
-	case "pause":
-		l.pauses = append(l.pauses, pause{w.now, end})
+	case "pause", "split", "pair":
+		l.wasApart = true
+		l.apart = append(l.apart, pause{w.now, end})
 		w.apply(c)
 	case "restart all":
 		l.restartAll()
@@ -301,9 +302,11 @@ func (l *ledger) kill(able []*node, first, count int) {
 		n.crash()
 		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1})
 	}
-	knowsAll := func(n *node) bool { return n.up && !n.roll.Awaits() }
-	if len(l.gone) > 0 && !slices.ContainsFunc(able, knowsAll) {
-		l.stoppedWithoutGone = true
+	for _, name := range l.gone {
+		knows := func(n *node) bool { return n.up && slices.Contains(n.roll.Attendance().Met, roster.ID(name)) }
+		if !slices.ContainsFunc(able, knows) {
+			l.stoppedWithoutGone = true
+		}
 	}
 }
 
@@ -467,6 +470,9 @@ func TestRareSchedulesEqualTheLedger(t *testing.T) {
 		"a holder whose backup lags is due to be replaced":          181005560,
 		"a holder crashes just after it has merged a paused one":    181005084,
 		"an abandoned copy has yet to be dropped":                   181005890,
+		"only a joining node survives a crash":                      181101466,
+		"a holder crashes just after a link has healed":             181101685,
+		"a node leaves before it has handed everything over":        181102492,
 	} {
 		w, _, _ := playLedger(randomDisturbances(seed), false)
 		expect(t, what, strings.Join(w.faults, "\n"), "")
