@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/testkit/effort"
+	"weir/internal/testkit/fabric"
 	"weir/ring"
 )
 
@@ -36,4 +38,28 @@ func TestFrontClosesBeforeGossipHasSpreadOnlyIfAllNodesStop(t *testing.T) {
 			same(t, "the front has closed early", fmt.Sprint(isEarly), want)
 		})
 	}
+}
+
+func TestAnnouncementHoldsNoNodeThatAllOthersHaveLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(10 * time.Second) }) // a probe of gossip may outlast its node
+		network := fabric.New()
+		network.Delay = func(string, string) time.Duration { return time.Millisecond }
+		last := joinInMemory(t, network, "a", "10.0.0.1")
+		other := joinInMemory(t, network, "b", "10.0.0.2", "10.0.0.1:7946")
+		time.Sleep(2 * time.Second)
+		other.ring.SetState(ring.Leaving)
+
+		var running sync.WaitGroup
+		var aloneAt time.Time
+		running.Go(func() { other.leave(t.Context()) })
+		running.Go(func() {
+			_ = last.cluster.Await(t.Context(), func(v *ring.View) bool { return len(v.Members()) == 1 })
+			aloneAt = time.Now()
+		})
+		last.announceLeaving(t.Context(), &running)
+		returnedAt := time.Now()
+		running.Wait()
+		same(t, "time after the other has left", fmt.Sprint(max(0, returnedAt.Sub(aloneAt))), "0s")
+	})
 }
