@@ -31,11 +31,26 @@ func (l *ledger) excused(e entry) bool {
 			// Nothing else happens, so there is a backup. A tick may be late, and the batch before under way.
 			lost = c.node == e.node && c.at-e.at <= int64(Beat)+10*ms+2*12*ms
 		}
+		if !c.spare && c.leftOver[e.key.partition] { // that copy stands in; its node asks the old holder, and then the new one
+			lost = c.at-e.at <= int64(2*(checkCopy+Beat))
+		}
 		if lost && e.at <= c.at || l.isJustMerged(e, c) {
 			return true
 		}
 	}
 	return false
+}
+
+// leftOverCopies returns the partitions of which a running node has a whole copy that is neither holder nor replica.
+func (l *ledger) leftOverCopies() (has [partitions]bool) {
+	for _, n := range l.w.nodes {
+		for i, p := range n.parts {
+			if n.up && p.role == roleCopy && p.hasCopy() {
+				has[i] = true
+			}
+		}
+	}
+	return has
 }
 
 // isJustMerged reports whether the entry was counted apart, and its new holder has crashed before a backup or a disk had it.

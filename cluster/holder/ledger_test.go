@@ -70,6 +70,8 @@ type crash struct {
 	node  *node
 	at    int64
 	spare bool // no other node crashes with it, and one is left
+
+	leftOver [partitions]bool // a former replica still had its copy
 }
 
 // ledger is the books that a client could keep.
@@ -300,7 +302,7 @@ func (l *ledger) kill(able []*node, first, count int) {
 	for i := range min(count, len(able)) {
 		n := able[(first+i)%len(able)]
 		n.crash()
-		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1})
+		l.crashes = append(l.crashes, crash{n, l.w.now, count == 1 && len(able) > 1, l.leftOverCopies()})
 	}
 	for _, name := range l.gone {
 		knows := func(n *node) bool { return n.up && slices.Contains(n.roll.Attendance().Met, roster.ID(name)) }
@@ -473,6 +475,7 @@ func TestRareSchedulesEqualTheLedger(t *testing.T) {
 		"only a joining node survives a crash":                      181101466,
 		"a holder crashes just after a link has healed":             181101685,
 		"a node leaves before it has handed everything over":        181102492,
+		"a former replica stands in after a double crash":           182100338,
 	} {
 		w, _, _ := playLedger(randomDisturbances(seed), false)
 		expect(t, what, strings.Join(w.faults, "\n"), "")
