@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -118,6 +119,50 @@ func TestLateNodeHoldsAWorkerBackForTenSeconds(t *testing.T) {
 		f.lag.Store(&lag{trip: 2 * hop})
 		f.finish("the delay")
 		c.expectCounts(group[0], served, oneTakeover)
+	})
+}
+
+// n3 and n4 are late. Neither can take over from the other, so a detour through the replica would only time out.
+func TestLateHolderAndReplicaCountNothingTwice(t *testing.T) {
+	effort.Long(t)
+	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+		var isLate atomic.Bool
+		f.net.Delay = func(from, to string) time.Duration {
+			late := []string{hostOf("n3"), hostOf("n4")}
+			if isLate.Load() && (slices.Contains(late, from) || slices.Contains(late, to)) {
+				return 30 * time.Millisecond
+			}
+			return hop
+		}
+		f.launch(namesOf(5)...)
+		f.finish("the start")
+		c := &lateCluster{slowFleet: f}
+		partition := owned(t, "n1:active n2:active n3:active n4:active n5:active", "n3 n4")
+		c.checks = []leaky.Check{check(partition, 2, rule(t, 10_000, leaky.MaxWindow))}
+		isLate.Store(true)
+		c.ask(func(int) {})
+		same(t, "takeovers", c.takeovers(), 0)
+		c.expectCounts(c.checks, lateRounds, 0)
+	})
+}
+
+func TestLateNodeWithoutReplicasGetsItsCallsDirectly(t *testing.T) {
+	effort.Long(t)
+	withSlowFleet(t, func(t *testing.T, f *slowFleet) {
+		f.configure = func(c *Config) { c.Replicas = 0 }
+		f.launch("n1", "n2", "n3")
+		time.Sleep(10 * time.Second)
+		group := one(check(owned(t, three, "n3 n1"), 2, rule(t, 10_000, leaky.MaxWindow)))
+		f.lag.Store(&lag{60 * time.Millisecond, "n3"})
+		for began := time.Now(); time.Since(began) < 2*timing.Chronic; {
+			for name, want := range map[string]time.Duration{"n2": 60 * time.Millisecond, "n3": 0} {
+				sent := time.Now()
+				f.process(name).Decide(t.Context(), group, take)
+				if took := time.Since(sent); took != want {
+					t.Fatalf("after %s, a call at %s took %s, want %s", sent.Sub(began), name, took, want)
+				}
+			}
+		}
 	})
 }
 

@@ -36,18 +36,19 @@ const (
 // takes nothing over, and waits longer for answers.
 type Detector struct {
 	self       rpc.Node
-	calm, busy timing.Limits                         // see limits
-	placement  atomic.Pointer[Placement]             // see [Peers.SetPlacement]
-	pauseLimit atomic.Int64                          // ns between two ticks: the shortest silence limit of any member
-	resumed    atomic.Pointer[pause]                 // the latest pause, or nil
-	lastTick   atomic.Int64                          // also moved by CountPauses
-	pauses     atomic.Uint64                         // how often this node did not run for a while
-	suspected  atomic.Bool                           // at the last beat this node suspected itself
-	overloaded atomic.Bool                           // see SetOverloaded
-	circuits   atomic.Pointer[map[rpc.Node]struct{}] // the open ones
-	critics    atomic.Pointer[[]rpc.Node]            // the members that found this node slow at the last beat; nil if none did
-	reach      atomic.Pointer[reachability]          // at the last beat; replaced only when it changes
-	missing    atomic.Pointer[[]uint32]              // see missingMembers; nil unless missesMembers
+	replicas   int
+	calm, busy timing.Limits                     // see limits
+	placement  atomic.Pointer[Placement]         // see [Peers.SetPlacement]
+	pauseLimit atomic.Int64                      // ns between two ticks: the shortest silence limit of any member
+	resumed    atomic.Pointer[pause]             // the latest pause, or nil
+	lastTick   atomic.Int64                      // also moved by CountPauses
+	pauses     atomic.Uint64                     // how often this node did not run for a while
+	suspected  atomic.Bool                       // at the last beat this node suspected itself
+	overloaded atomic.Bool                       // see SetOverloaded
+	circuits   atomic.Pointer[map[rpc.Node]bool] // the open ones; true if the member is only slow
+	critics    atomic.Pointer[[]rpc.Node]        // the members that found this node slow at the last beat; nil if none did
+	reach      atomic.Pointer[reachability]      // at the last beat; replaced only when it changes
+	missing    atomic.Pointer[[]uint32]          // see missingMembers; nil unless missesMembers
 
 	mu       sync.Mutex
 	members  []Member // all others in the view
@@ -89,7 +90,7 @@ func (d *Detector) init(self rpc.Node, forward time.Duration, now int64) {
 	d.contacts = make(map[rpc.Node]*contact)
 	d.lastTick.Store(now)
 	d.pauses.Store(1) // 0 means never in Partition.confirmedAtPause
-	d.circuits.Store(&map[rpc.Node]struct{}{})
+	d.circuits.Store(&map[rpc.Node]bool{})
 	d.reach.Store(&reachability{})
 }
 
@@ -162,14 +163,15 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 	if rests {
 		return true
 	}
-	open := make(map[rpc.Node]struct{})
+	open := make(map[rpc.Node]bool)
 	var reach reachability
 	missing := d.absence.awaitedAt(now)
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
-		unresponsive := d.silent(now, c) || d.slow(now, c)
+		silent := d.silent(now, c)
+		unresponsive := silent || d.slow(now, c)
 		if m.State != Failed && unresponsive {
-			open[m.Node] = struct{}{}
+			open[m.Node] = !silent
 		}
 		doubtful := unresponsive || now-c.activeAt >= int64(d.limits(c).Overdue) // it may take over even if this node is at fault
 		if m.State == Failed || m.State == Active && doubtful {
@@ -239,7 +241,7 @@ func (d *Detector) MarkDisconnected(now int64, n rpc.Node) {
 	c.heardAt = min(c.heardAt, c.activeAt)
 	if c.alive {
 		open := maps.Clone(*d.circuits.Load())
-		open[n] = struct{}{}
+		open[n] = false
 		d.circuits.Store(&open)
 	}
 }
@@ -250,6 +252,9 @@ func (d *Detector) CircuitOpen(n rpc.Node) bool {
 	_, open := (*d.circuits.Load())[n]
 	return open
 }
+
+// onlySlow reports whether the peer's circuit is open although it answers.
+func (d *Detector) onlySlow(n rpc.Node) bool { return (*d.circuits.Load())[n] }
 
 // unreachable reports whether the active member n has answered no heartbeat for three seconds.
 func (d *Detector) unreachable(n rpc.Node) bool { return slices.Contains(d.reach.Load().without, n) }

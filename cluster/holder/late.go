@@ -94,7 +94,10 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 	case c.staysSlow(now): // else its partitions go back and forth, and lose units each time
 		l.noteTimeout(now)
 	case d.suspects: // the delay may be this node's
-	case timedOut, c.isChronic(now):
+	case timedOut:
+		l.noteTimeout(now)
+	case d.replicas == 0: // no node could take over
+	case c.isChronic(now):
 		l.noteTimeout(now)
 	}
 }

@@ -31,6 +31,9 @@ func (p *Peers) Path(partition uint32) Path {
 	}
 	path := Path{To: owner, owner: owner, backup: backup}
 	skip := p.CircuitOpen(owner)
+	if p.onlySlow(owner) && p.onlySlow(backup) { // the backup would pass the call on too late, and it would count twice
+		skip = false
+	}
 	if owner == p.self {
 		skip = p.Bypassed(partition)
 	}

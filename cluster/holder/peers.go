@@ -83,7 +83,6 @@ func (p *Placement) preferOtherZones(nodes []rpc.Node) []rpc.Node {
 // which the node builds copies. It is safe for concurrent use.
 type Peers struct {
 	Detector
-	replicas int
 	flows    flows
 	copying  pace
 	journals turns
@@ -92,7 +91,8 @@ type Peers struct {
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1
 // backups. forward is how long a call to another node may take.
 func NewPeers(self rpc.Node, replicas int, forward time.Duration, now int64) *Peers {
-	p := &Peers{replicas: replicas}
+	p := new(Peers)
+	p.replicas = replicas
 	p.Detector.init(self, forward, now)
 	p.placement.Store(&Placement{})
 	return p
