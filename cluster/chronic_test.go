@@ -154,15 +154,18 @@ func TestLateNodeWithoutReplicasGetsItsCallsDirectly(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		group := one(check(owned(t, three, "n3 n1"), 2, rule(t, 10_000, leaky.MaxWindow)))
 		f.lag.Store(&lag{60 * time.Millisecond, "n3"})
+		var taken int64
 		for began := time.Now(); time.Since(began) < 2*timing.Chronic; {
 			for name, want := range map[string]time.Duration{"n2": 60 * time.Millisecond, "n3": 0} {
 				sent := time.Now()
+				taken++
 				f.process(name).Decide(t.Context(), group, take)
 				if took := time.Since(sent); took != want {
 					t.Fatalf("after %s, a call at %s took %s, want %s", sent.Sub(began), name, took, want)
 				}
 			}
 		}
+		(&lateCluster{slowFleet: f}).expectCounts(group[0], taken, 0)
 	})
 }
 
