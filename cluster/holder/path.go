@@ -23,7 +23,7 @@ type Path struct {
 }
 
 // Path returns the way of a call to the partition. It skips the owner if its circuit is open, or if this node
-// is the owner and [Peers.Bypassed].
+// is the owner and [Peers.Bypassed]. It skips no slow owner for a slow backup.
 func (p *Peers) Path(partition uint32) Path {
 	owner, backup := p.Placement().assigned(partition)
 	if owner.IsZero() {
