@@ -99,7 +99,12 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func TestOnlyResponsesWithoutALengthInABusyProxyGetSmallBuffers(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serveRaw(t, echoSocket), withLittleMemory, withConnections(32))
+	t.Run("the memory allows two large ones", func(t *testing.T) { expectTwoLargeBuffers(t, 4, 30) })
+	t.Run("the connections allow two large ones", func(t *testing.T) { expectTwoLargeBuffers(t, 1, 32) })
+}
+
+func expectTwoLargeBuffers(t *testing.T, mib int64, connections int) {
+	s := startSite(t, generous, serveRaw(t, echoSocket), withMemory(mib), withConnections(connections))
 	sizes := make(chan int, 1)
 	s.reverse.Transport = roundTripper(func(r *http.Request) (*http.Response, error) {
 		length, isPage := map[string]int64{"/download": 1, "/events": -1}[r.URL.Path]
@@ -131,22 +136,26 @@ func TestOnlyResponsesWithoutALengthInABusyProxyGetSmallBuffers(t *testing.T) {
 	same(t, "an event stream after their end", kibOf("GET /events"), 32)
 }
 
-// A narrow one would slow the responses of a distant application.
-func TestApplicationGetsAWideWindow(t *testing.T) {
+// Slow readers fill their windows, and a narrow window slows the responses of a distant application.
+func TestWindowOfAResponseFollowsTheMemory(t *testing.T) {
 	t.Parallel()
-	window := make(chan uint32, 1)
-	app := serveRaw(t, func(c *wire) {
-		c.in.Discard(len(http2.ClientPreface))
-		frame, _ := http2.NewFramer(c, c.in).ReadFrame()
-		size, _ := frame.(*http2.SettingsFrame).Value(http2.SettingInitialWindowSize)
-		select {
-		case window <- size:
-		default:
-		}
-	})
-	startSite(t, generous, strings.Replace(app, "http", "h2c", 1)).open("GET /")
-	same(t, "the window of a response", <-window, 4<<20)
+	for mib, wantKiB := range map[int64]uint32{256: 256, 1024: 1024, 4096: 4096, 65536: 4096, 0: 1024} {
+		window := make(chan uint32, 1)
+		app := serveRaw(t, func(c *wire) {
+			c.in.Discard(len(http2.ClientPreface))
+			frame, _ := http2.NewFramer(c, c.in).ReadFrame()
+			size, _ := frame.(*http2.SettingsFrame).Value(http2.SettingInitialWindowSize)
+			select {
+			case window <- size:
+			default:
+			}
+		})
+		startSite(t, generous, strings.Replace(app, "http", "h2c", 1), withMemory(mib)).open("GET /")
+		same(t, fmt.Sprint("the window with ", mib, " MiB"), <-window, wantKiB<<10)
+	}
 }
+
+func withMemory(mib int64) func(*Config) { return func(c *Config) { c.Memory = mib << 20 } }
 
 func TestLongestIdleConnectionOfABalancerMakesRoom(t *testing.T) {
 	t.Parallel()
