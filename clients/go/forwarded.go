@@ -11,6 +11,9 @@ var (
 	probeAddresses  = netip.MustParsePrefix("198.18.0.0/15") // weir probe forges these
 )
 
+// maxForwardedBytes bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning.
+const maxForwardedBytes = 512
+
 // forwardedKey is the key under which weirgrpc passes a call's forwarding headers to Acquire, as an http.Header.
 var forwardedKey = (*Caller)(nil)
 
@@ -24,6 +27,7 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 	}
 	if !c.warnedOfProxy.Swap(true) {
 		c.log.Warn("a forwarded request counts by a private address, so all visitors may share one count; "+
+			"this matters only if a limit counts by address; "+
 			"if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller; see docs/addresses.md",
 			"ip", caller.IP)
 	}
@@ -31,7 +35,7 @@ func (c *Client) warnOfProxy(caller *Caller, h http.Header) {
 
 // isProxy reports whether an address is private, and has forwarded the request for somebody else.
 func isProxy(address string, h http.Header) bool {
-	if h["X-Forwarded-For"] == nil && h["X-Real-Ip"] == nil && h["Forwarded"] == nil {
+	if size := forwardedBytes(h); size == 0 || size > maxForwardedBytes {
 		return false
 	}
 	ip := parseAddress(address)
@@ -45,6 +49,17 @@ func isProxy(address string, h http.Header) bool {
 		}
 	}
 	return len(senders) > 0
+}
+
+// forwardedBytes returns the length of all values of the forwarding headers.
+func forwardedBytes(h http.Header) int {
+	size := 0
+	for _, name := range [...]string{"X-Forwarded-For", "X-Real-Ip", "Forwarded"} {
+		for _, value := range h[name] {
+			size += len(value)
+		}
+	}
+	return size
 }
 
 func isNearby(ip netip.Addr) bool {

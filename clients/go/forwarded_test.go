@@ -24,7 +24,8 @@ func TestLimitWarnsOnceOfAProxy(t *testing.T) {
 	if err := json.Unmarshal(text, &file); err != nil {
 		t.Fatal(err)
 	}
-	const remedy = "; if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller"
+	const remedy = "; this matters only if a limit counts by address" +
+		"; if a proxy is in front, let it append to X-Forwarded-For, and set the IP in Options.Caller"
 	for _, c := range file.Cases {
 		t.Run(c.Name, func(t *testing.T) {
 			simulate(t, func(t *testing.T, w *world) {

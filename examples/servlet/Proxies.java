@@ -17,6 +17,9 @@ final class Proxies {
   /** Tomcat's RemoteIpValve sets this if it trusts the sender. It removes the visitor's address from the header. */
   private static final String TRUSTED = "org.apache.tomcat.request.forwarded";
 
+  /** Bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning. */
+  private static final int MAX_FORWARDED_BYTES = 512;
+
   private final AtomicBoolean hasWarned = new AtomicBoolean();
 
   /** Logs one warning, at the first such request. The caller is the one that weir is asked about. */
@@ -26,13 +29,15 @@ final class Proxies {
     }
     if (!hasWarned.getAndSet(true)) {
       Weir.LOG.log(System.Logger.Level.WARNING, "a forwarded request counts by a private address, so all visitors may share one count; "
+          + "this matters only if a limit counts by address; "
           + "if a proxy is in front, let it append to X-Forwarded-For, and set server.forward-headers-strategy=native in Spring Boot, "
           + "or add Tomcat's RemoteIpValve; see docs/addresses.md, and for Jetty, where appending is unsafe, docs/frameworks/java.md");
     }
   }
 
   private static boolean isFromProxy(HttpServletRequest request, JsonObject caller) {
-    if (request.getHeader("X-Forwarded-For") == null && request.getHeader("X-Real-IP") == null && request.getHeader("Forwarded") == null) {
+    int size = length(request, "X-Forwarded-For") + length(request, "X-Real-IP") + length(request, "Forwarded");
+    if (size == 0 || size > MAX_FORWARDED_BYTES) {
       return false;
     }
     InetAddress ip = caller.get("ip") instanceof JsonPrimitive address ? parse(address.getAsString()) : null;
@@ -47,6 +52,13 @@ final class Proxies {
     entries(request, "X-Real-IP").forEach(senders::add);
     entries(request, "Forwarded").filter(pair -> pair.startsWith("for=")).forEach(pair -> senders.add(pair.substring("for=".length())));
     return !senders.isEmpty() && senders.stream().map(Proxies::parse).noneMatch(sender -> ip.equals(sender) || isOfProbe(sender));
+  }
+
+  private static int length(HttpServletRequest request, String header) {
+    if (request.getHeader(header) == null) {
+      return 0;
+    }
+    return Collections.list(request.getHeaders(header)).stream().mapToInt(String::length).sum();
   }
 
   private static Stream<String> entries(HttpServletRequest request, String header) {

@@ -20,3 +20,8 @@ export function warnOnce(message: string, topic: string, source: object = global
   warnedOf.set(source, topics.add(topic));
   console.warn(`weir: ${message}`);
 }
+
+/** Reports whether `warnOnce` has written about a topic. */
+export function hasWarned(topic: string, source: object): boolean {
+  return warnedOf.get(source)?.has(topic) ?? false;
+}

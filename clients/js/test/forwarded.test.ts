@@ -31,6 +31,20 @@ for (const { name, ip, account, headers, warns } of cases) {
   });
 }
 
+test("the forwarding headers are not read after the warning", async (t) => {
+  const warnings = watchWarnings(t);
+  const limit = limiter<Parameters<RequestListener>[0]>(recorder().weir)();
+  const read = t.mock.fn(() => "203.0.113.7");
+  const port = await serve(t, (req, res) => {
+    Object.defineProperty(req.headers, "x-forwarded-for", { get: read });
+    limit(req, res, () => res.end());
+  });
+  for (let i = 0; i < 2; i++) {
+    assert.equal(await send(port, "GET /"), 200);
+    assert.deepEqual([warnings().length, read.mock.callCount()], [1, 1]);
+  }
+});
+
 function inExpress(weir: Client, trust: number): RequestListener {
   return express()
     .set("trust proxy", trust)
@@ -54,6 +68,8 @@ const setUps: [string, (weir: Client) => RequestListener, string[]][] = [
   ["plain Node", inNode, ["return the address that it has appended as ip from the option caller"]],
 ];
 
+const condition = /; this matters only if a limit counts by address; if a proxy is in front, let it append to X-Forwarded-For, and (.*);/;
+
 for (const [name, create, remedies] of setUps) {
   test(`${name} gets its own remedy at the first forwarded request`, async (t) => {
     const warnings = watchWarnings(t);
@@ -61,7 +77,7 @@ for (const [name, create, remedies] of setUps) {
     assert.equal(await send(port, "GET /"), 200);
     assert.deepEqual(warnings(), []);
     assert.equal(await send(port, "GET /", { "X-Forwarded-For": "10.0.0.5" }), 200);
-    const named = warnings().map((warning) => /; if a proxy is in front, let it append to X-Forwarded-For, and (.*);/.exec(warning)?.[1]);
+    const named = warnings().map((warning) => condition.exec(warning)?.[1]);
     assert.deepEqual(named, remedies);
   });
 }

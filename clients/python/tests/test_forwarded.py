@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 from typing import Any
+from unittest import mock
 
 import django
 import fastapi
@@ -14,11 +15,14 @@ from harness import HERE, PATIENCE, Fake
 from starlette.testclient import TestClient
 from werkzeug.middleware.proxy_fix import ProxyFix
 
-from weir_client import AsyncClient, Client, _log, asgi, wsgi
+from weir_client import AsyncClient, Client, asgi, wsgi
+from weir_client._middleware import _forwarded
 from weir_client.flask import Weir
 
 CASES = json.loads((HERE / "../../forwarded.json").read_text())["cases"]
-CONDITION = "; if a proxy is in front, let it append to X-Forwarded-For, and "
+CONDITION = (
+    "; this matters only if a limit counts by address; if a proxy is in front, let it append to X-Forwarded-For, and "
+)
 
 Send = Callable[[list[tuple[str, str]]], object]
 
@@ -27,7 +31,7 @@ urlpatterns: list[Any] = []
 
 @pytest.fixture(autouse=True)
 def forget_warnings() -> None:
-    _log.warn_once.cache_clear()
+    _forwarded._warned.clear()
 
 
 def remedies(caplog: pytest.LogCaptureFixture) -> list[str]:
@@ -79,7 +83,7 @@ def test_cases_of_all_clients(fake: Fake, caplog: pytest.LogCaptureFixture, site
     warnings, caller = {}, dict[str, str]()
     send = site(fake, caller=lambda _: caller)
     for case in CASES:
-        _log.warn_once.cache_clear()
+        _forwarded._warned.clear()
         caplog.clear()
         caller.update(ip=case["ip"], account=case["account"])
         send([tuple(header) for header in case["headers"]])
@@ -110,3 +114,14 @@ def test_first_forwarded_request_names_the_remedy_once(
 def test_trusted_proxy_with_private_visitors_causes_no_warning(fake: Fake, caplog: pytest.LogCaptureFixture) -> None:
     with_flask(fake, proxies=1)([("X-Forwarded-For", "10.0.0.5")])
     assert (fake.calls[0][0]["caller"]["ip"], remedies(caplog)) == ("10.0.0.5", [])
+
+
+@pytest.mark.parametrize("site", [with_flask, with_fastapi])
+def test_no_address_is_parsed_after_the_warning(
+    fake: Fake, caplog: pytest.LogCaptureFixture, site: Callable[..., Send]
+) -> None:
+    send = site(fake, caller=lambda _: {"ip": "10.0.0.1"})
+    send([("X-Forwarded-For", "203.0.113.7")])
+    with mock.patch.object(_forwarded, "_parse", wraps=_forwarded._parse) as parse:
+        send([("X-Forwarded-For", "203.0.113.8")])
+    assert (len(remedies(caplog)), parse.call_count) == (1, 0)

@@ -1,6 +1,6 @@
 // Notices a request that counts by the address of a proxy, which all its visitors share.
 import type { ApiCaller } from "../types.js";
-import { warnOnce } from "../warn.js";
+import { hasWarned, warnOnce } from "../warn.js";
 
 type Header = (name: string) => unknown;
 
@@ -11,19 +11,24 @@ const nearbyIPv6 = /^(::1$|f[cd]\w\w:|fe[89ab]\w:)/;
 /** 198.18.0.0/15, which `weir probe` forges. */
 const ofProbe = /^198\.1[89]\./;
 
+/** Bounds the CPU time that a visitor's forwarding headers can cost. Longer ones cause no warning. */
+const maxForwardedBytes = 512;
+
 /** Warns once for each client. `remedy` says how the framework learns a visitor's address. */
 export function warnOfProxy(client: object, caller: ApiCaller | undefined, header: Header, remedy: () => string): void {
-  if (caller?.account || !isProxy(caller?.ip, header)) return;
+  if (caller?.account || hasWarned("proxy", client) || !isProxy(caller?.ip, header)) return;
   const fault = "a forwarded request counts by a private address, so all visitors may share one count";
-  warnOnce(`${fault}; if a proxy is in front, let it append to X-Forwarded-For, and ${remedy()}; see docs/addresses.md`, "proxy", client);
+  const advice = `if a proxy is in front, let it append to X-Forwarded-For, and ${remedy()}`;
+  warnOnce(`${fault}; this matters only if a limit counts by address; ${advice}; see docs/addresses.md`, "proxy", client);
 }
 
 /** Reports whether an address is private, and has forwarded the request for somebody else. */
 function isProxy(address: unknown, header: Header): boolean {
-  const forwardedFor = header("x-forwarded-for");
-  const realIP = header("x-real-ip");
-  const forwarded = header("forwarded");
-  if (!forwardedFor && !realIP && !forwarded) return false;
+  const forwardedFor = String(header("x-forwarded-for") ?? "");
+  const realIP = String(header("x-real-ip") ?? "");
+  const forwarded = String(header("forwarded") ?? "");
+  const size = forwardedFor.length + realIP.length + forwarded.length;
+  if (size === 0 || size > maxForwardedBytes) return false;
   const ip = canonical(String(address));
   if (!nearbyIPv4.test(ip) && !nearbyIPv6.test(ip)) return false;
   const named = entriesOf(forwarded).filter((pair) => /^for=/i.test(pair));
@@ -31,8 +36,8 @@ function isProxy(address: unknown, header: Header): boolean {
   return senders.length > 0 && !senders.some((sender) => sender === ip || ofProbe.test(sender));
 }
 
-function entriesOf(value: unknown): string[] {
-  return String(value ?? "").match(/[^,;\s]+/g) ?? [];
+function entriesOf(value: string): string[] {
+  return value.match(/[^,;\s]+/g) ?? [];
 }
 
 /** Returns one spelling for all those of an address, without quotes, brackets, a port, a zone and `::ffff:`. */

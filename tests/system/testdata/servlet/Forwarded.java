@@ -23,7 +23,7 @@ public final class Forwarded {
     var warnings = new AtomicInteger();
     Logger log = Logger.getLogger("weir");
     log.setFilter(line -> {
-      warnings.addAndGet(line.getMessage().contains("; if a proxy is in front") ? 1 : 0);
+      warnings.addAndGet(line.getMessage().contains("; this matters only if a limit counts by address; if a proxy is in front") ? 1 : 0);
       return false;
     });
     var cases = JsonParser.parseString(Files.readString(Path.of(args[0]))).getAsJsonObject().getAsJsonArray("cases");
