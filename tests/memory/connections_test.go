@@ -60,6 +60,7 @@ type site struct {
 	t       *testing.T
 	net     nodetest.Loopback
 	address string
+	group   *group
 }
 
 // startApplication returns the URL of the application, which also speaks h2c.
@@ -85,7 +86,8 @@ func newSite(t *testing.T) *site {
 }
 
 func (s *site) start(mib int, flags ...string) *site {
-	s.Process = newGroup(s.t, mib).start(append([]string{"proxy", "--listen", s.address}, flags...)...)
+	s.group = newGroup(s.t, mib)
+	s.Process = s.group.start(append([]string{"proxy", "--listen", s.address}, flags...)...)
 	return s
 }
 

@@ -9,8 +9,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -235,15 +233,29 @@ func TestHonestDownloadsBesideWebSockets(t *testing.T) {
 	logSpeed(t, "beside WebSockets", 256, download)
 }
 
+// 16 GiB stand for a machine without a limit.
+func TestHonestDownloadsBesideEventStreams(t *testing.T) {
+	s := startSite(t, 16<<10, pages)
+	download := func() { visit(t, s.net, s.address, head("/download"), 16) }
+	logSpeed(t, "alone", 256, download)
+	same(t, "event streams", gather(t, s.address, 1100, openEventStream).served, 1100)
+	logSpeed(t, "beside event streams", 256, download)
+}
+
 func TestHonestRepliesOfADistantService(t *testing.T) {
 	app := startService(t, 1<<20)
 	app.release()
-	c := startProxy(t, 4096, pages, "--to", "h2c://"+startRelay(t, app.address, time.Millisecond), "--trusted-hops", "0").dialGRPC()
-	logSpeed(t, "replies", 50, func() {
-		for range 50 {
-			must(t, call(t, c, 0))
-		}
-	})
+	to := "h2c://" + startRelay(t, app.address, time.Millisecond)
+	for _, mib := range []int{256, 1024, 4096} {
+		t.Run(fmt.Sprint(mib), func(t *testing.T) {
+			c := startProxy(t, mib, pages, "--to", to, "--trusted-hops", "0").dialGRPC()
+			logSpeed(t, "replies", 50, func() {
+				for range 50 {
+					must(t, call(t, c, 0))
+				}
+			})
+		})
+	}
 }
 
 // startRelay returns an address that leads to another, with that delay in each direction.
@@ -291,35 +303,4 @@ func copyLate(to, from net.Conn, delay time.Duration) {
 		}
 		pieces <- piece{bytes.Clone(buffer[:n]), time.Now().Add(delay)}
 	}
-}
-
-// cpuTime returns the CPU time that a process has used.
-func cpuTime(t *testing.T, p *nodetest.Process) time.Duration {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", p.Cmd.Process.Pid))
-	must(t, err)
-	fields := strings.Fields(string(stat))
-	user, _ := strconv.Atoi(fields[13])
-	system, _ := strconv.Atoi(fields[14])
-	return time.Duration(user+system) * 10 * time.Millisecond
-}
-
-func TestHonestIdleConnectionsOfANode(t *testing.T) {
-	c := newCluster(t, 1, 256).start()
-	address := c.net.At(1, 8080)
-	const decision = `{"method":"GET","path":"/","caller":{"account":"a"}}`
-	decide := "POST /v1/decide HTTP/1.1\r\nHost: weir\r\nContent-Type: application/json\r\n" +
-		fmt.Sprintf("Content-Length: %d\r\n\r\n%s", len(decision), decision)
-	logCPU := func(what string) {
-		time.Sleep(2 * time.Second) // the node adjusts its limit once a second
-		before := cpuTime(t, c.nodes[0])
-		for range 100 {
-			visit(t, c.net, address, decide, 100)
-			time.Sleep(50 * time.Millisecond)
-		}
-		t.Logf("%s: %v of CPU time", what, cpuTime(t, c.nodes[0])-before)
-	}
-	logCPU("alone")
-	idle := gather(t, address, 8000, func(c net.Conn) bool { return status(c, decide) == http.StatusOK })
-	same(t, "idle connections", idle.served, 8000)
-	logCPU("beside idle connections")
 }

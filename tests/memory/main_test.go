@@ -29,6 +29,8 @@ type group struct {
 	t   *testing.T
 	dir string
 	v2  bool
+
+	mayKill bool // the test expects that the memory can run out
 }
 
 // newGroup returns a group of so many MiB, without swap. At its end, the test logs the peak, and fails if the kernel
@@ -60,7 +62,11 @@ func newGroup(t *testing.T, mib int) *group {
 		sampling.Wait()
 		t.Logf("peak: %d of %d MiB, and %d in the buffers of sockets", peak>>20, mib, peakOfSockets>>20)
 		if number(g.file("memory.oom_control", "memory.events"), killsLine) > 0 {
-			t.Error("the process was killed for memory")
+			report := t.Error
+			if g.mayKill {
+				report = t.Log
+			}
+			report("the process was killed for memory")
 		}
 	})
 	return g
