@@ -24,9 +24,9 @@ type certificates struct {
 
 // material is the content of the certificate files.
 type material struct {
-	own    tls.Certificate
-	ca     *x509.CertPool // of the nodes' certificates; nil: the nodes use plain TCP among themselves
-	expiry expiry
+	own      tls.Certificate
+	ca       *x509.CertPool // of the nodes' certificates; nil: the nodes use plain TCP among themselves
+	expiries expiries
 }
 
 // memberURI returns the subject alternative name that identifies the members of a cluster.
@@ -62,7 +62,7 @@ func parseMaterial(cert, key, ca []byte, cluster string, now time.Time) (*materi
 		return nil, &ConfigError{"certificate", err}
 	}
 	if ca == nil {
-		return &material{own: own, expiry: expiryOf(chain, nil)}, nil
+		return &material{own: own, expiries: expiriesOf(chain, nil)}, nil
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(ca) {
@@ -74,7 +74,7 @@ func parseMaterial(cert, key, ca []byte, cluster string, now time.Time) (*materi
 			return nil, &ConfigError{"certificate", fmt.Errorf("other nodes would refuse it: %w", err)}
 		}
 	}
-	return &material{own, pool, expiryOf(chain, authorities)}, nil
+	return &material{own, pool, expiriesOf(chain, authorities)}, nil
 }
 
 // verifyMember checks that a certificate belongs to a member of the cluster. It returns the authorities

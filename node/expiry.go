@@ -9,29 +9,50 @@ import (
 	"weir/cluster/faults"
 )
 
-// expiryNotice is how long before its end a certificate counts as a fault.
-const expiryNotice = 14 * 24 * time.Hour
+// maxNotice is how long before its end a long-lived certificate counts as a fault.
+const maxNotice = 14 * 24 * time.Hour
 
 // utc is the format of instants in texts for operators.
 const utc = "2006-01-02 15:04:05 UTC"
 
-// expiry is when others begin to refuse the certificate of this node.
+// expiry is the end of a certificate that this node depends on.
 type expiry struct {
 	at        time.Time
-	authority bool // the authority expires then, before the certificate
+	notice    time.Duration // how long before that it is a fault
+	authority bool
 }
 
-// expiryOf returns the expiry of a certificate with its chain. The authorities are those that verified
+// expiryOf gives a short-lived certificate a sixth of its lifetime as notice, so that a regular renewal comes before the fault.
+func expiryOf(c *x509.Certificate, authority bool) expiry {
+	lifetime := c.NotAfter.Sub(c.NotBefore)
+	return expiry{at: c.NotAfter, notice: min(maxNotice, lifetime/6), authority: authority}
+}
+
+// expiries is never empty, and is sorted by time. At the first one, others begin to refuse the certificate of this node.
+type expiries []expiry
+
+// expiriesOf returns the expiries of a certificate with its chain. The authorities are those that verified
 // it, and the last of them counts: a file has an old and a new one while they are exchanged.
-func expiryOf(chain, authorities []*x509.Certificate) expiry {
-	byEnd := func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
-	e := expiry{at: slices.MinFunc(chain, byEnd).NotAfter}
+func expiriesOf(chain, authorities []*x509.Certificate) (all expiries) {
+	for _, c := range chain {
+		all = append(all, expiryOf(c, false))
+	}
 	if len(authorities) > 0 {
-		if last := slices.MaxFunc(authorities, byEnd).NotAfter; last.Before(e.at) {
-			return expiry{last, true}
+		last := slices.MaxFunc(authorities, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		all = append(all, expiryOf(last, true))
+	}
+	slices.SortStableFunc(all, func(a, b expiry) int { return a.at.Compare(b.at) })
+	return all
+}
+
+// describe returns the text of the first fault, or "" if all expiries are far off.
+func (all expiries) describe(files CredentialFiles, now time.Time) string {
+	for _, e := range all {
+		if text := e.describe(files, now); text != "" {
+			return text
 		}
 	}
-	return e
+	return ""
 }
 
 // describe returns the text of the fault, or "" if the expiry is far off.
@@ -39,7 +60,7 @@ func (e expiry) describe(files CredentialFiles, now time.Time) string {
 	at := e.at.UTC().Format(utc)
 	left := e.at.Sub(now)
 	switch {
-	case left > expiryNotice:
+	case left > e.notice:
 		return ""
 	case e.authority && left > 0:
 		return fmt.Sprintf("trusts an authority that expires at %s. Then the nodes refuse each other. Add a new authority to %s on all nodes, and then replace their certificates", at, files.CA)
@@ -57,12 +78,12 @@ func (n *Node) CertificateExpiry() time.Time {
 	if n.certificates == nil {
 		return time.Time{}
 	}
-	return n.certificates.current.Load().expiry.at
+	return n.certificates.current.Load().expiries[0].at
 }
 
 // checkCertificate reports a fault if the certificate expires soon.
 func (n *Node) checkCertificate() {
 	if n.certificates != nil {
-		n.setFault(faults.Certificate, n.certificates.current.Load().expiry.describe(n.config.Credentials, n.config.Now()))
+		n.setFault(faults.Certificate, n.certificates.current.Load().expiries.describe(n.config.Credentials, n.config.Now()))
 	}
 }

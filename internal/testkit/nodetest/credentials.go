@@ -56,8 +56,8 @@ func pemOf(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// Issue returns a certificate for loopback with this URI, and its key. The certificate expires after
-// lives.
+// Issue returns a certificate for loopback with this URI, and its key. The certificate is 90 days old, and
+// expires after lives.
 func (a *Authority) Issue(uri string, lives time.Duration) (cert, key []byte) {
 	a.t.Helper()
 	own, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -66,7 +66,7 @@ func (a *Authority) Issue(uri string, lives time.Duration) (cert, key []byte) {
 	}
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: "a node"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(lives), KeyUsage: x509.KeyUsageDigitalSignature,
+		NotBefore: time.Now().AddDate(0, 0, -90), NotAfter: time.Now().Add(lives), KeyUsage: x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}, DNSNames: []string{"weir.test"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
 	}
 	if uri != "" {
