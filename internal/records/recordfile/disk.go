@@ -25,9 +25,8 @@ const DamagedSuffix = changelog.DamagedSuffix
 // slack is how many outdated bytes a file may have whatever its size.
 const slack = 1 << 20
 
-// rewriteEvery bounds how long the file keeps customers' names that the set has dropped. An idle file is saved only
-// once in touchEvery.
-const rewriteEvery = 24*time.Hour - touchEvery
+// rewriteEvery bounds how long the file keeps customers' names that the set has dropped.
+const rewriteEvery = 23 * time.Hour
 
 // disk does the I/O of a File. It opens the file for each write, so it notices if the file was removed.
 type disk struct {
@@ -64,7 +63,7 @@ func (d *disk) load() (skipped int64, err error) {
 	// After a kill, the last frames may be only in the kernel's cache.
 	if d.damaged = c.damaged; !c.damaged && c.skipped == 0 && d.fsync(f) == nil {
 		d.id, d.size = c.id, c.size
-		d.rewriteAt = time.Now().Add(touchEvery) // its age is unknown, but a starting node is busy
+		d.rewriteAt = time.Now().Add(time.Hour) // its age is unknown, but a starting node is busy
 	}
 	return c.skipped, nil
 }

@@ -15,7 +15,7 @@ import (
 const (
 	saveAfter  = time.Second      // for changes that nobody waits for
 	retryAfter = 10 * time.Second // after an error
-	touchEvery = time.Hour        // shows that the file is in use, see MaxAge
+	checkEvery = 30 * time.Second // an idle node replaces a missing file, or shows that it is in use; see MaxAge
 	hungAfter  = 30 * time.Second // a write that takes longer is a problem
 
 	saveAt     = 4 << 20  // queued bytes at which a write begins at once
@@ -152,7 +152,7 @@ func (f *File) Close(ctx context.Context) error {
 
 func (f *File) run() {
 	defer close(f.exited)
-	timer := time.NewTimer(touchEvery)
+	timer := time.NewTimer(checkEvery)
 	defer timer.Stop()
 	for soon := f.soon; ; {
 		select {
@@ -168,7 +168,7 @@ func (f *File) run() {
 		}
 		if f.save() == nil {
 			soon = f.soon
-			timer.Reset(touchEvery)
+			timer.Reset(checkEvery)
 		} else {
 			soon = nil
 			timer.Reset(retryAfter)

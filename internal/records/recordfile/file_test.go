@@ -293,7 +293,7 @@ func TestChangesAreSavedWithoutSync(t *testing.T) {
 		time.Sleep(saveAfter)
 		synctest.Wait()
 		same(t, "after a second", parse(*s.synced.Load()), "a=1")
-		time.Sleep(touchEvery)
+		time.Sleep(checkEvery)
 		synctest.Wait()
 		stat, err := os.Stat(s.path)
 		must(t, err)
@@ -311,6 +311,26 @@ func TestDeletedFileIsWrittenAgain(t *testing.T) {
 	must(t, os.Remove(s.path))
 	must(t, s.save("b=2"))
 	same(t, "the file", parse(s.content()), "a=1 b=2")
+}
+
+func TestIdleNodeWritesOnlyAFileThatIsMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := start(t, nil)
+		must(t, s.save("a=1"))
+		var syncs atomic.Int64
+		s.fsync.Store(new(func() error { syncs.Add(1); return nil }))
+		before := string(s.content())
+		time.Sleep(10 * time.Hour)
+		synctest.Wait()
+		same(t, "syncs of a sound file", syncs.Load(), 0)
+		same(t, "its content", string(s.content()), before)
+
+		must(t, os.Remove(s.path))
+		time.Sleep(31 * time.Second)
+		synctest.Wait()
+		same(t, "syncs of a missing file", syncs.Load(), 1)
+		same(t, "its records", parse(s.content()), "a=1")
+	})
 }
 
 func TestCompactionKeepsMarkers(t *testing.T) {

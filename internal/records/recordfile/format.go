@@ -1,5 +1,5 @@
 // Package recordfile keeps a set of records in a file. It appends each change, and rewrites the file when
-// more than half of it is outdated. A node also has it rewritten once a day, and an hour or two after a start, which
+// more than half of it is outdated. A node also has it rewritten once a day, and an hour after a start, which
 // erases replaced and removed values. Only its owner can read the file. It depends on neither the node's name nor the
 // secret, so any node can load a copy.
 //
