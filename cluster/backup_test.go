@@ -141,7 +141,8 @@ func TestRefusedRestoreChangesNothing(t *testing.T) {
 
 		other := lone("n2", func(c *Config) { c.HashKey = 7 })
 		same(t, "another hash key", restore(t, other, file),
-			"the backup's keys are hashed with another hash key; start the nodes with the hash-key of the old --secret-file")
+			"the backup's keys are hashed with another hash key. Restore it into a new cluster that has the old --secret-file. "+
+				"Do not change the hash-key of a cluster whose counts matter, because it would lose them")
 		same(t, "its buckets", other.LiveBuckets(), 0)
 		same(t, "closing", other.Close(), nil)
 

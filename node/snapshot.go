@@ -125,7 +125,7 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		_, _ = n.cluster.Save(s.path)
 	case err != nil:
 		s.unusable.Store(true)
-		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again", s.path, s.cause(err)))
+		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. %s", s.path, s.cause(err), snapshotRemedy(s.path, err)))
 	default:
 		n.config.Policy = n.config.Policy.AfterWindows(loaded.Note)
 		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed.Round(time.Millisecond).String())
@@ -305,8 +305,8 @@ func (s *snapshots) describe(err error) string {
 		return fmt.Sprintf("cannot save its counts to %s: %s. If all nodes stop, the latest counts are lost. Fix the disk or the mount",
 			s.path, err)
 	}
-	return fmt.Sprintf("cannot save its counts to %s: %s; %s. If all nodes stop, later counts are lost. Fix the disk or free some space; the node tries again every %s",
-		s.path, s.cause(err), s.content(), snapshotEvery)
+	return fmt.Sprintf("cannot save its counts to %s: %s; %s. If all nodes stop, later counts are lost. %s; the node tries again every %s",
+		s.path, s.cause(err), s.content(), saveRemedy(s.path, err), snapshotEvery)
 }
 
 // content says what the file has.

@@ -33,6 +33,8 @@ func (n *Node) followSnapshotLink() (link string, err error) {
 func lockSnapshot(path string) (*flock.Flock, error) {
 	lock := flock.New(path+".lock", flock.SetPermissions(0o600))
 	switch locked, err := lock.TryLock(); {
+	case errors.Is(err, fs.ErrPermission):
+		return nil, fmt.Errorf("%w. %s", err, ownerRemedy(path))
 	case err != nil:
 		return nil, err
 	case !locked:

@@ -63,7 +63,9 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := run("damaged snapshot", true)
-	want := "cannot use its snapshot " + file + " (damaged snapshot: the last word is cut: unexpected EOF), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again"
+	want := "cannot use its snapshot " + file + " (damaged snapshot: the last word is cut: unexpected EOF), and saves nothing over it. If you have an intact copy, put it there and restart the node " +
+		"(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start). " +
+		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	if strings.Count(log, want) != 1 {
 		t.Errorf("the log has not once %s:\n%s", want, log)
 	}

@@ -151,7 +151,9 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 	own.Write("snapshot", []byte("damaged"))
 	c.Add(protected(p), func(c *program.Config) { c.Name, c.Snapshot = "four", snapshot })
 	want := "snapshot: four cannot use its snapshot " + snapshot +
-		" (damaged snapshot: 7 bytes), and saves nothing over it. If all nodes stop, all counts are lost. Move the file away; the node then saves again"
+		" (damaged snapshot: 7 bytes), and saves nothing over it. If you have an intact copy, put it there and restart the node " +
+		"(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start). " +
+		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	for _, n := range c.Nodes { // they may still be connecting to the new node
 		nodetest.Eventually(t, n.Self().Name+" shows: "+want, func() bool { return shownFaults(p, client, n) == want })
 	}

@@ -52,7 +52,8 @@ func TestRecordsAreKeptBesideTheSnapshot(t *testing.T) {
 	same(t, "damaging", os.WriteFile(file, []byte(damaged), 0o600), nil)
 	c := start()
 	same(t, "the fault", faultsAt(t, c.Nodes[0].Self().Admin), "records: "+c.Nodes[0].Self().Name+" found damage in its records, and loaded the intact part. "+
-		"Other nodes supply the rest, if there are any. Check the overrides, then delete the damaged copy "+file+".damaged")
+		"Other nodes supply the rest, if there are any. Check the overrides, and restore a backup if some are missing. "+
+		"Then delete the damaged copy "+file+".damaged")
 	_, found := c.Add(func(c *program.Config) { c.Snapshot = "" }).Cluster().Records().Get(records.Overrides, "acme")
 	same(t, "a new node has the intact record", found, true)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/internal/counting/tally"
+	"weir/internal/storage/mismatch"
 	"weir/leaky"
 )
 
@@ -78,12 +79,12 @@ func read(r io.Reader, origin Origin, now Clock, add func(Entry), annex *Annex) 
 	case h.Magic != magic:
 		return Info{}, fmt.Errorf("%w: the file has another format", ErrDamaged)
 	case h.Version != version && h.Version != tallyVersion:
-		return Info{}, fmt.Errorf("the file has version %d, this node reads version %d or %d", h.Version, version, tallyVersion)
+		return Info{}, mismatch.Format(fmt.Sprintf("the file has version %d, this node reads version %d or %d", h.Version, version, tallyVersion))
 	case h.Origin.HashKey != origin.HashKey:
-		return Info{}, errors.New("its keys are hashed with another hash key; check --secret-file first")
+		return Info{}, mismatch.HashKey(h.Origin.HashKey)
 	case h.Origin != origin:
-		return Info{}, fmt.Errorf("it has %d partitions of ring format %d, this node has %d of format %d",
-			h.Origin.Partitions, h.Origin.Format, origin.Partitions, origin.Format)
+		return Info{}, mismatch.Format(fmt.Sprintf("it has %d partitions of ring format %d, this node has %d of format %d",
+			h.Origin.Partitions, h.Origin.Format, origin.Partitions, origin.Format))
 	case h.TextSize > MaxText:
 		return Info{}, fmt.Errorf("%w: a text of %d bytes", ErrDamaged, h.TextSize)
 	}

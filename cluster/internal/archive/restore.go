@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"weir/internal/features"
 	"weir/internal/records"
 	"weir/internal/storage/backup"
+	"weir/internal/storage/mismatch"
 	"weir/internal/system/fair"
 	"weir/internal/text/english"
 	"weir/ring"
@@ -76,7 +78,7 @@ func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error 
 	head, origin := r.file.Head, r.local.Origin
 	switch {
 	case head.HashKey != origin.HashKey:
-		return backup.Conflict("the backup's keys are hashed with another hash key; start the nodes with the hash-key of the old --secret-file")
+		return refuseHashKey(head.HashKey)
 	case head.RingFormat != origin.Format || head.Partitions != origin.Partitions:
 		return backup.Conflict(fmt.Sprintf("the backup has %d partitions of ring format %d, and this cluster has %d of format %d",
 			head.Partitions, head.RingFormat, origin.Partitions, origin.Format))
@@ -90,6 +92,17 @@ func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error 
 		r.report.AddWarning("the backup was written under another policy. A count applies only to a bucket with the same name, kind and key")
 	}
 	return nil
+}
+
+// refuseHashKey returns the error for a backup whose hash key has this mark, and is not the cluster's.
+func refuseHashKey(mark uint64) error {
+	const warning = "Do not change the hash-key of a cluster whose counts matter, because it would lose them"
+	if errors.Is(mismatch.HashKey(mark), mismatch.ErrNoSecret) {
+		return backup.Conflict("the backup was written without a secret. " +
+			"Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. " + warning)
+	}
+	return backup.Conflict("the backup's keys are hashed with another hash key. " +
+		"Restore it into a new cluster that has the old --secret-file. " + warning)
 }
 
 func (r *restoreRun) restoreFrames(ctx context.Context, progress backup.Progress) error {

@@ -88,7 +88,7 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	}
 	switch {
 	case err != nil:
-		return snapshot.Info{}, fmt.Errorf("cluster: %s: cannot read %s: %v; fix or remove that file first, and restart", path, changeLogOf(path), err)
+		return snapshot.Info{}, fmt.Errorf("cluster: %s: %w", path, &changelog.LoadError{Path: changeLogOf(path), Cause: err})
 	case missing != nil && s.saved == snapshot.Clock{}:
 		return snapshot.Info{}, fmt.Errorf("cluster: %w", missing)
 	}

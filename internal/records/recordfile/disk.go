@@ -19,6 +19,9 @@ import (
 // that the file still has.
 const MaxAge = 365 * 24 * time.Hour
 
+// ErrStale means that a file was unused for longer than [MaxAge].
+var ErrStale = errors.New("it may bring back removed overrides")
+
 // DamagedSuffix ends the name under which a damaged file is kept.
 const DamagedSuffix = changelog.DamagedSuffix
 
@@ -54,7 +57,7 @@ func (d *disk) load() (skipped int64, err error) {
 		return 0, err
 	}
 	if used := stat.ModTime(); time.Since(used) > MaxAge {
-		return 0, fmt.Errorf("it was last used on %s, so it may bring back removed overrides", used.UTC().Format(time.DateOnly))
+		return 0, fmt.Errorf("it was last used on %s, so %w", used.UTC().Format(time.DateOnly), ErrStale)
 	}
 	c, err := read(f, func(entries []records.Entry) { d.set.Merge(entries) })
 	if err != nil {

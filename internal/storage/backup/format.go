@@ -124,6 +124,9 @@ type FileError string
 
 func (e FileError) Error() string { return string(e) }
 
+// ErrVersion is the error for a backup of a later release.
+const ErrVersion = FileError("the backup has a version that this release cannot read")
+
 // Reader reads a backup.
 type Reader struct {
 	Head Head
@@ -143,7 +146,7 @@ func NewReader(from io.Reader) (*Reader, error) {
 	case err != nil && err != errCut:
 		return nil, err
 	case err == nil && strings.HasPrefix(r.frame.String(), magic):
-		return nil, FileError("the backup has a version that this release cannot read")
+		return nil, ErrVersion
 	default:
 		return nil, FileError("this is not a file of weir backup")
 	}

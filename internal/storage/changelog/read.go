@@ -14,6 +14,20 @@ import (
 // Gap is the kind by which [Read] reports damage. It has no content.
 const Gap = mark
 
+// LoadError says why a change log was not loaded. It does not wrap its cause, which callers would take for that of the snapshot.
+type LoadError struct {
+	Path  string
+	Cause error
+}
+
+func (e *LoadError) Error() string {
+	cause := e.Cause
+	if access, ok := errors.AsType[*fs.PathError](cause); ok {
+		cause = access.Err
+	}
+	return "cannot read " + e.Path + ": " + cause.Error()
+}
+
 // Read calls apply for each intact frame after the mark of the snapshot, and with [Gap] where frames are missing.
 // It returns the end of the last intact frame, or 0 if there is no file or it continues another snapshot.
 //

@@ -1,0 +1,85 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/user"
+	"path/filepath"
+	"strconv"
+	"sync"
+
+	"weir/cluster/snapshot"
+	"weir/internal/records/recordfile"
+	"weir/internal/storage/changelog"
+	"weir/internal/storage/mismatch"
+)
+
+// The advice about a file names first the remedy that keeps the data. Moving the file aside comes last, with what that loses.
+const (
+	moveSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
+	moveRecords  = "move the file aside, which loses the overrides that no other node or backup has; the node then saves again"
+)
+
+// keepRecent follows the advice to restart a node that has saved nothing since its start.
+const keepRecent = "(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start)"
+
+// snapshotRemedy says what to do about a snapshot that could not be loaded.
+func snapshotRemedy(path string, err error) string {
+	if changes, ok := errors.AsType[*changelog.LoadError](err); ok {
+		move := "move only " + changes.Path + " aside and restart the node, which loses the latest counts unless another node has them"
+		return loadRemedy(path, changes.Cause, move)
+	}
+	switch {
+	case errors.Is(err, mismatch.ErrNoSecret):
+		return "If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, " +
+			"and start them again. If the cluster already has those counts, keep its secret and " + moveSnapshot
+	case errors.Is(err, mismatch.ErrHashKey):
+		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
+			"If the cluster is meant to have the present hash key, " + moveSnapshot
+	}
+	return loadRemedy(path, err, moveSnapshot)
+}
+
+// loadRemedy says what to do about any file of the snapshot at path that could not be loaded, unless the secret is the cause.
+func loadRemedy(path string, err error, lastResort string) string {
+	_, otherFormat := errors.AsType[mismatch.Format](err)
+	remedy := "Fix the file or the disk, and restart the node"
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return ownerRemedy(path) + ". Then restart the node " + keepRecent
+	case otherFormat:
+		remedy = "Restart the node with the release that wrote the file"
+	case errors.Is(err, snapshot.ErrDamaged):
+		remedy = "If you have an intact copy, put it there and restart the node"
+	case errors.Is(err, recordfile.ErrStale):
+		remedy = "If the whole cluster was down since then, touch the file and restart the node"
+	}
+	return remedy + " " + keepRecent + ". Otherwise " + lastResort
+}
+
+// saveRemedy says what to do if a file of a snapshot cannot be written. It never advises a restart, which would lose what is unsaved.
+func saveRemedy(path string, err error) string {
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return ownerRemedy(path)
+	case errors.Is(err, fs.ErrNotExist):
+		return "Create the folder " + filepath.Dir(path) + " again"
+	}
+	return "Fix the disk or free some space"
+}
+
+// ownerRemedy names all files of a snapshot, because one run as root can leave several of them to root.
+func ownerRemedy(path string) string {
+	return fmt.Sprintf("Make the user %s the owner of all files %s*, and let it write in their folder", userName(), path)
+}
+
+// userName returns the name of the user that runs this process, or else its number.
+var userName = sync.OnceValue(func() string {
+	id := strconv.Itoa(os.Geteuid())
+	if u, err := user.LookupId(id); err == nil {
+		return u.Username
+	}
+	return id
+})

@@ -1,0 +1,236 @@
+package system
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"weir/internal/testkit/effort"
+	"weir/internal/testkit/nodetest"
+)
+
+// machines is a fleet whose nodes keep their names and snapshots over restarts. Its tests follow the advice of faults.
+type machines struct {
+	*fleet
+	dir string
+}
+
+const (
+	customers            = 60
+	customerWithOverride = 1000
+	blockedCustomer      = 1001
+	usedUnits            = 5
+)
+
+func newMachines(t *testing.T) machines {
+	effort.Long(t)
+	t.Parallel()
+	m := machines{newFleet(t, 0), t.TempDir()}
+	m.writeSecret(outputIn(t, ".", nodetest.Program(t), "secret", "new"))
+	return m
+}
+
+func (m machines) must(err error) {
+	m.T.Helper()
+	if err != nil {
+		m.T.Fatal(err)
+	}
+}
+
+func (m machines) secret() string        { return filepath.Join(m.dir, "secret") }
+func (m machines) snapshot(i int) string { return filepath.Join(m.dir, fmt.Sprint("snapshot", i)) }
+func (m machines) moveAside(i int)       { m.must(os.Rename(m.snapshot(i), m.snapshot(i)+".old")) }
+
+func (m machines) writeSecret(text string) { m.must(os.WriteFile(m.secret(), []byte(text), 0o600)) }
+
+// startAlone starts a node as the package does: without a name, seeds or a secret.
+func (m machines) startAlone(i int) {
+	d := nodetest.Run(m.T, nil, slices.Concat(m.Net.Flags(i, "--snapshot", m.snapshot(i)), m.Args)...)
+	d.AwaitReady()
+	m.Show(i, d)
+}
+
+// startMembers starts nodes as Operations says.
+func (m machines) startMembers(nodes ...int) {
+	launched := map[int]*nodetest.Process{}
+	for _, i := range nodes {
+		launched[i] = m.Launch(i, "--name", fmt.Sprint("weir-", i), "--expect", "2", "--secret-file", m.secret(), "--snapshot", m.snapshot(i))
+	}
+	for i, d := range launched {
+		d.AwaitReady()
+		m.Show(i, d)
+	}
+}
+
+// stop ignores the exit status, which is 1 if the node cannot save.
+func (m machines) stop(nodes ...int) {
+	for _, i := range nodes {
+		d := m.Hide(i)
+		m.Signal(d, syscall.SIGTERM)
+		d.Wait()
+	}
+}
+
+// command runs a command against a node, and returns its output whatever its exit status.
+func (m machines) command(i int, args ...string) string {
+	d := nodetest.Run(m.T, nil, append(args, "--timeout", "1m", "--admin", m.Net.At(i, 8081))...)
+	d.Wait()
+	return strings.ReplaceAll(d.Stdout.String()+d.Stderr.String(), m.dir, "DIR")
+}
+
+// faults returns the faults of the cluster by kind.
+func (m machines) faults(i int) map[string]string {
+	_, body := m.Get(m.Net.At(i, 8081) + "/v1/cluster")
+	var status struct{ Faults []struct{ Kind, Text string } }
+	m.must(json.Unmarshal([]byte(body), &status))
+	texts := map[string]string{}
+	for _, f := range status.Faults {
+		texts[f.Kind] += strings.ReplaceAll(f.Text, m.dir, "DIR")
+	}
+	return texts
+}
+
+func (m machines) awaitNoFaults(i int) {
+	m.T.Helper()
+	eventually(m.T, "no node has a fault", func() bool { return len(m.faults(i)) == 0 })
+}
+
+// fill gives the cluster counts, an override and a block.
+func (m machines) fill(i int) {
+	m.Spend(0, customers, usedUnits)
+	m.command(i, "override", "set", "--account", fmt.Sprint(customerWithOverride), "--limit", "item::id=7")
+	m.command(i, "block", "--account", fmt.Sprint(blockedCustomer), "--for", "1h")
+	m.expectAll("at first", i)
+}
+
+func (m machines) expectAll(what string, nodes ...int) {
+	m.T.Helper()
+	m.Expect(what, 0, customers, fleetLimit-usedUnits)
+	m.Expect(what+", the override", customerWithOverride, customerWithOverride+1, 7)
+	for _, i := range nodes {
+		request := fmt.Sprintf(`{"route":"GET /items/:id","params":{"id":"1"},"caller":{"account":"%d"}}`, blockedCustomer)
+		_, answer := nodetest.ReadAnswer(m.Send(http.MethodPost, m.Net.At(i, 8080)+"/v1/decide", strings.NewReader(request)))
+		same(m.T, what+", the block", nodetest.Parse[nodetest.Decision](m.T, answer).Reason, "blocked")
+	}
+}
+
+const (
+	loseSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
+	beforeSecret = " (it was written without a secret), and saves nothing over it. " +
+		"If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, and start them again. " +
+		"If the cluster already has those counts, keep its secret and " + loseSnapshot
+)
+
+func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
+	m := newMachines(t)
+	m.startAlone(1)
+	m.fill(1)
+	backup := filepath.Join(m.dir, "backup")
+	m.command(1, "backup", backup)
+	m.Leave(1)
+
+	m.startMembers(1, 2, 3)
+	same(t, "the fault", m.faults(1)["snapshot"], "cannot use its snapshot DIR/snapshot1"+beforeSecret)
+	_, refusal, _ := strings.Cut(m.command(1, "restore", backup), "the backup ")
+	same(t, "a restore", refusal, "was written without a secret. Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. "+
+		"Do not change the hash-key of a cluster whose counts matter, because it would lose them; nothing has changed\n")
+	m.stop(1, 2, 3)
+
+	m.writeSecret(regexp.MustCompile(`hash-key: .*`).ReplaceAllString(nodetest.ReadFile(t, m.secret()), "hash-key: "+strings.Repeat("0", 32)))
+	m.moveAside(2)
+	m.moveAside(3)
+	m.startMembers(1, 2, 3)
+	m.AwaitAgreement(3, 1, 2, 3)
+	m.awaitNoFaults(1)
+	m.expectAll("in the cluster", 1, 2, 3)
+	m.Leave(1)
+	m.expectAll("without the first node", 2, 3)
+}
+
+func TestMachineThatRanWithoutASecretJoinsACluster(t *testing.T) {
+	m := newMachines(t)
+	m.startAlone(3)
+	m.Leave(3)
+	m.startMembers(1, 2)
+	m.AwaitAgreement(2, 1, 2)
+	m.fill(1)
+
+	m.startMembers(3)
+	same(t, "the fault", m.faults(3)["snapshot"], "cannot use its snapshot DIR/snapshot3"+beforeSecret)
+	m.AwaitAgreement(3, 1, 2, 3)
+	m.moveAside(3)
+	m.Leave(3) // its status says that it has saved
+	m.startMembers(3)
+	m.AwaitAgreement(3, 1, 2, 3)
+	m.awaitNoFaults(3)
+	m.expectAll("in the cluster", 1, 2, 3)
+}
+
+func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
+	needsRoot(t)
+	m := newMachines(t)
+	const user = 54321 // it has no name
+	// That user must reach the binary, the policy and the snapshot.
+	binary := filepath.Join(m.dir, "weir")
+	m.must(exec.Command("cp", nodetest.Program(t), binary).Run())
+	m.must(exec.Command("chmod", "-R", "a+rX", filepath.Dir(m.dir)).Run())
+	m.must(os.Chown(m.dir, user, user))
+	launch := func() *nodetest.Process {
+		cmd := exec.Command(binary, slices.Concat(m.Net.Flags(1, "--snapshot", m.snapshot(1)), m.Args)...)
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: user, Gid: user}}
+		return nodetest.RunCmd(t, cmd)
+	}
+	start := func() {
+		d := launch()
+		d.AwaitReady()
+		m.Show(1, d)
+	}
+	chown := func(suffixes ...string) {
+		for _, suffix := range suffixes {
+			m.must(os.Chown(m.snapshot(1)+suffix, user, user))
+		}
+	}
+	const remedy = "Make the user 54321 the owner of all files DIR/snapshot1*, and let it write in their folder"
+	const restart = remedy + ". Then restart the node " +
+		"(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start)"
+	m.startAlone(1)
+	m.fill(1)
+	m.Leave(1)
+
+	d := launch()
+	d.Wait()
+	_, refusal, _ := strings.Cut(strings.ReplaceAll(d.Stderr.String(), m.dir, "DIR"), "open ")
+	same(t, "the lock", refusal, "DIR/snapshot1.lock: permission denied. "+remedy+"\n")
+
+	chown(".lock")
+	start()
+	same(t, "the snapshot", m.faults(1)["snapshot"],
+		"cannot use its snapshot DIR/snapshot1 (permission denied), and saves nothing over it. "+restart)
+	same(t, "the records", m.faults(1)["records"], "cannot use its records in DIR/snapshot1.records (permission denied), and saves nothing over them. "+
+		"It has only the overrides that other nodes send. "+restart)
+	m.stop(1)
+
+	chown("", ".records")
+	start()
+	same(t, "the changes", m.faults(1)["snapshot"], "cannot use its snapshot DIR/snapshot1 (cannot read DIR/snapshot1.changes: permission denied), "+
+		"and saves nothing over it. "+restart)
+	m.Spend(customers, customers+1, 1)
+	backup := filepath.Join(m.dir, "backup")
+	m.command(1, "backup", backup)
+	m.stop(1)
+
+	chown(".changes")
+	start()
+	m.command(1, "restore", backup)
+	m.Expect("counted meanwhile", customers, customers+1, fleetLimit-1)
+	m.awaitNoFaults(1)
+	m.expectAll("after chown", 1)
+}
