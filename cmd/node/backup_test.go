@@ -159,8 +159,15 @@ func TestRestoreSendsNoDamagedFile(t *testing.T) {
 		same(t, "request", request, emptyBackup(t))
 		return http.StatusNotFound, ""
 	})
-	file := writeTemp(t, strings.Replace(emptyBackup(t), "ID", "IE", 1))
-	expect(t, exitUsage, "", "weir: "+file+": the backup is damaged near byte 14; nothing has changed\n", "restore", file, "--admin", node)
+	damaged := strings.Replace(emptyBackup(t), "ID", "IE", 1)
+	for content, want := range map[string]string{
+		damaged: "the backup is damaged near byte 14; nothing has changed. Restore an intact copy, or else an earlier backup\n",
+		"weir backup 2\n": "the backup has a version that this release cannot read; nothing has changed. " +
+			"Use the release that wrote it, for this command and for the nodes\n",
+	} {
+		file := writeTemp(t, content)
+		expect(t, exitUsage, "", "weir: "+file+": "+want, "restore", file, "--admin", node)
+	}
 }
 
 func TestBackupAndRestoreTakeSeveralAddresses(t *testing.T) {

@@ -66,6 +66,7 @@ func TestRestoreKeepsNoForeignFileInMemory(t *testing.T) {
 	gone := refusingAddress(t)
 	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	tookAll := pipeToStdin(t, strings.Repeat("x", 4<<20))
-	expect(t, exitUsage, "", "weir: -: this is not a file of weir backup; nothing has changed\n", "restore", "-", "--admin", gone)
+	const want = "weir: -: this is not a file of weir backup; nothing has changed. Restore an intact copy, or else an earlier backup\n"
+	expect(t, exitUsage, "", want, "restore", "-", "--admin", gone)
 	same(t, "took all", fmt.Sprint(tookAll()), "false")
 }

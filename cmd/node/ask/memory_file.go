@@ -1,17 +1,12 @@
 package ask
 
-import (
-	"fmt"
-	"io"
-
-	"weir/internal/storage/backup"
-)
+import "io"
 
 // holdInMemory reads a backup into memory. It stops at the first damage, so a wrong file cannot fill the memory.
 func holdInMemory(from io.Reader) (*io.SectionReader, error) {
 	var file memoryFile
-	if _, _, err := backup.Verify(io.TeeReader(from, &file), nil); err != nil {
-		return nil, fmt.Errorf("%w; nothing has changed", err)
+	if err := verifyBackup(io.TeeReader(from, &file)); err != nil {
+		return nil, err
 	}
 	return io.NewSectionReader(&file, 0, file.size), nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/url"
 	"os"
 	"strings"
@@ -54,8 +55,8 @@ func (r *Restore) Run(stdout, stderr io.Writer) (complete bool, err error) {
 		return false, fileError(r.File, err)
 	}
 	defer release()
-	if _, _, err := backup.Verify(fromStart(file), nil); err != nil {
-		return false, fmt.Errorf("%w; nothing has changed", fileError(r.File, err))
+	if err := verifyBackup(fromStart(file)); err != nil {
+		return false, fmt.Errorf("%s: %w", r.File, err)
 	}
 	report, err := r.upload(file, "Checking", nil, stderr)
 	if err != nil {
@@ -70,6 +71,21 @@ func (r *Restore) Run(stdout, stderr io.Writer) (complete bool, err error) {
 	err = r.print(stdout, describeRestore(&report), printable(string(line))+"\n")
 	printCauses(stderr, "restore", report.Warnings, report.Incomplete)
 	return len(report.Incomplete) == 0, err
+}
+
+// verifyBackup reads a whole backup. Its error says what to do.
+func verifyBackup(from io.Reader) error {
+	_, _, err := backup.Verify(from, nil)
+	if access, ok := errors.AsType[*fs.PathError](err); ok {
+		return fmt.Errorf("%w; nothing has changed", access.Err)
+	}
+	switch {
+	case errors.Is(err, backup.ErrVersion):
+		return fmt.Errorf("%w; nothing has changed. Use the release that wrote it, for this command and for the nodes", err)
+	case err != nil:
+		return fmt.Errorf("%w; nothing has changed. Restore an intact copy, or else an earlier backup", err)
+	}
+	return nil
 }
 
 // upload sends the whole file.
