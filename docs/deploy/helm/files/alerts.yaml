@@ -12,7 +12,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Prometheus cannot scrape any weir node"
-          description: "Request /healthz on the API port of a node. If it answers, the nodes work: correct the addresses, token or certificate of the scrape configuration. If not, read the last log lines of the nodes to see why they stopped, and start them again. A single node is enough to serve."
+          description: "Request /healthz on the API port of a node. If it answers, the nodes work: correct the addresses, token or certificate of the scrape configuration. If not, read the last log lines of the nodes to see why they stopped, and start them again. They answer 503 until as many run as --expect names. If too few can run, start those with a lower --expect."
       - alert: WeirNodeIsDown
         expr: up{job="weir"} == 0
         for: 1m
@@ -252,24 +252,23 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refused or cannot read a new secret, tokens or certificate and keeps the old ones"
           description: "After a restart it could not return. weir status names the file and the error. Correct it; the node loads all of these files within seconds."
-      # If your certificates live for less than 14 days, alert on weir_certificate_expiry_timestamp_seconds instead.
       - alert: WeirCertificateExpires
         expr: weir_fault{kind="certificate"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "the certificate of {{ $labels.instance }} expires in less than 14 days, or has expired"
-          description: "Then new TLS connections to the node fail, and it does not start again. weir status names the file and the time. Replace the file; the node loads it within seconds. weir_certificate_expiry_timestamp_seconds has the time, too."
+          summary: "the certificate of {{ $labels.instance }} expires soon, or has expired"
+          description: "It, or one that it depends on, is in its last 14 days and in the last sixth of its lifetime. After the end, new TLS connections to the node fail, and it does not start again. weir status names the file and the time. Replace the file; the node loads it within seconds."
       - alert: WeirSnapshotIsNotSaved
         expr: weir_fault{kind="snapshot"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot save its counts, or found their file damaged"
-          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file and the error. If the disk is full, slow or read-only, mend it. If the node cannot use the file, move the file away. The node tries again every 30 seconds. After damage, check the counts and delete the damaged copy."
+          summary: "{{ $labels.instance }} cannot load or save its counts, or found their file damaged"
+          description: "If all nodes stop, they lose what they counted since the last save. weir status names the file, the error and the remedy. Read that before you move a file aside: with the right owner, secret or release, the node can still load its counts."
       - alert: WeirRecordsAreNotSaved
         expr: weir_fault{kind="records"} == 1
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} cannot save its overrides and names, or found their file damaged"
+          summary: "{{ $labels.instance }} cannot load or save its overrides and names, or found their file damaged"
           description: "They are on one disk fewer. weir status names the file, the error and the remedy."
       - alert: WeirIsOverloaded
         expr: weir_fault{kind="overloaded"} == 1
