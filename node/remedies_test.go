@@ -21,9 +21,11 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 	const (
 		snapshot  = "cannot use its snapshot FILE (CAUSE), and saves nothing over it. "
 		lose      = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
-		overrides = "cannot use its records in FILE.records (CAUSE), and saves nothing over them. It has only the overrides that other nodes send. "
+		overrides = "cannot use its records in FILE.records (CAUSE), and saves nothing over them. " +
+			"It has only the overrides that other nodes send. "
 		loseThose = "move the file aside, which loses the overrides that no other node or backup has; the node then saves again"
-		otherwise = " (on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start). Otherwise "
+		otherwise = " (on a single node, run weir backup before and weir restore afterwards, " +
+			"to keep the changes since its start). Otherwise "
 		release   = "Restart the node with the release that wrote the file" + otherwise
 		disk      = "Fix the file or the disk, and restart the node" + otherwise
 		oldSecret = "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
@@ -71,7 +73,8 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		"unreadable changes": {
 			replaceByFolder(".changes"),
 			faults.Snapshot, "cannot read FILE.changes: is a directory",
-			snapshot + disk + "move only FILE.changes aside and restart the node, which loses the latest counts unless another node has them",
+			snapshot + disk + "move only FILE.changes aside and restart the node, " +
+				"which loses the latest counts unless another node has them",
 		},
 		"newer records": {
 			edit(".records", func([]byte) []byte { return []byte("weir records 2\n") }),

@@ -125,7 +125,8 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		_, _ = n.cluster.Save(s.path)
 	case err != nil:
 		s.unusable.Store(true)
-		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. %s", s.path, s.cause(err), snapshotRemedy(s.path, err)))
+		s.fault(fmt.Sprintf("cannot use its snapshot %s (%s), and saves nothing over it. %s",
+			s.path, s.cause(err), snapshotRemedy(s.path, err)))
 	default:
 		n.config.Policy = n.config.Policy.AfterWindows(loaded.Note)
 		s.log.Info("snapshot loaded", "file", s.path, "buckets", loaded.Words, "saved", loaded.Saved, "passed", loaded.Passed.Round(time.Millisecond).String())

@@ -63,7 +63,8 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 		t.Fatal(err)
 	}
 	log := run("damaged snapshot", true)
-	want := "cannot use its snapshot " + file + " (damaged snapshot: the last word is cut: unexpected EOF), and saves nothing over it. If you have an intact copy, put it there and restart the node " +
+	want := "cannot use its snapshot " + file + " (damaged snapshot: the last word is cut: unexpected EOF), " +
+		"and saves nothing over it. If you have an intact copy, put it there and restart the node " +
 		"(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start). " +
 		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	if strings.Count(log, want) != 1 {

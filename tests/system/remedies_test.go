@@ -62,7 +62,8 @@ func (m machines) startAlone(i int) {
 func (m machines) startMembers(nodes ...int) {
 	launched := map[int]*nodetest.Process{}
 	for _, i := range nodes {
-		launched[i] = m.Launch(i, "--name", fmt.Sprint("weir-", i), "--expect", "2", "--secret-file", m.secret(), "--snapshot", m.snapshot(i))
+		name := fmt.Sprint("weir-", i)
+		launched[i] = m.Launch(i, "--name", name, "--expect", "2", "--secret-file", m.secret(), "--snapshot", m.snapshot(i))
 	}
 	for i, d := range launched {
 		d.AwaitReady()
@@ -125,7 +126,8 @@ func (m machines) expectAll(what string, nodes ...int) {
 const (
 	loseSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	beforeSecret = " (it was written without a secret), and saves nothing over it. " +
-		"If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, and start them again. " +
+		"If this file has the counts that matter, stop all nodes, " +
+		"set the hash-key in their --secret-file to 32 zeroes, and start them again. " +
 		"If the cluster already has those counts, keep its secret and " + loseSnapshot
 )
 
@@ -140,11 +142,13 @@ func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
 	m.startMembers(1, 2, 3)
 	same(t, "the fault", m.faults(1)["snapshot"], "cannot use its snapshot DIR/snapshot1"+beforeSecret)
 	_, refusal, _ := strings.Cut(m.command(1, "restore", backup), "the backup ")
-	same(t, "a restore", refusal, "was written without a secret. Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. "+
+	same(t, "a restore", refusal, "was written without a secret. "+
+		"Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. "+
 		"Do not change the hash-key of a cluster whose counts matter, because it would lose them; nothing has changed\n")
 	m.stop(1, 2, 3)
 
-	m.writeSecret(regexp.MustCompile(`hash-key: .*`).ReplaceAllString(nodetest.ReadFile(t, m.secret()), "hash-key: "+strings.Repeat("0", 32)))
+	hashKey := regexp.MustCompile(`hash-key: .*`)
+	m.writeSecret(hashKey.ReplaceAllString(nodetest.ReadFile(t, m.secret()), "hash-key: "+strings.Repeat("0", 32)))
 	m.moveAside(2)
 	m.moveAside(3)
 	m.startMembers(1, 2, 3)
@@ -214,14 +218,16 @@ func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
 	start()
 	same(t, "the snapshot", m.faults(1)["snapshot"],
 		"cannot use its snapshot DIR/snapshot1 (permission denied), and saves nothing over it. "+restart)
-	same(t, "the records", m.faults(1)["records"], "cannot use its records in DIR/snapshot1.records (permission denied), and saves nothing over them. "+
-		"It has only the overrides that other nodes send. "+restart)
+	same(t, "the records", m.faults(1)["records"],
+		"cannot use its records in DIR/snapshot1.records (permission denied), and saves nothing over them. "+
+			"It has only the overrides that other nodes send. "+restart)
 	m.stop(1)
 
 	chown("", ".records")
 	start()
-	same(t, "the changes", m.faults(1)["snapshot"], "cannot use its snapshot DIR/snapshot1 (cannot read DIR/snapshot1.changes: permission denied), "+
-		"and saves nothing over it. "+restart)
+	same(t, "the changes", m.faults(1)["snapshot"],
+		"cannot use its snapshot DIR/snapshot1 (cannot read DIR/snapshot1.changes: permission denied), "+
+			"and saves nothing over it. "+restart)
 	m.Spend(customers, customers+1, 1)
 	backup := filepath.Join(m.dir, "backup")
 	m.command(1, "backup", backup)
