@@ -47,8 +47,8 @@ func startService(t *testing.T, reply int) *service {
 	return s
 }
 
-func (s *site) dialGRPC() *grpc.ClientConn {
-	c, err := grpc.NewClient(s.address, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
+func (s *site) dialGRPC(options ...grpc.DialOption) *grpc.ClientConn {
+	c, err := grpc.NewClient(s.address, append(options, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())...)
 	must(s.t, err)
 	s.t.Cleanup(func() { c.Close() })
 	return c

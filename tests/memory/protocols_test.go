@@ -163,8 +163,11 @@ func connectWebSocket(s *site) opener {
 	}
 }
 
+// visitorsWindow is small, so that a slow reader's data waits in the proxy, and not in the test.
+const visitorsWindow = 64 << 10
+
 func connectGRPC(s *site) opener {
-	c := s.dialGRPC()
+	c := s.dialGRPC(grpc.WithStaticStreamWindowSize(visitorsWindow))
 	return func(ctx context.Context, path string) (end, error) {
 		stream, err := c.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, path)
 		return grpcEnd{stream}, err
@@ -173,7 +176,7 @@ func connectGRPC(s *site) opener {
 
 // connectH2C keeps the body of each request open, as a bidirectional call does.
 func connectH2C(s *site) opener {
-	transport := &http.Transport{Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: 64 << 10}}
+	transport := &http.Transport{Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: visitorsWindow}}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	transport.MaxConnsPerHost = 1
 	s.t.Cleanup(transport.CloseIdleConnections)
