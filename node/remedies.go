@@ -34,7 +34,8 @@ func snapshotRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, mismatch.ErrNoSecret):
 		return "If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, " +
-			"and start them again. If the cluster already has those counts, keep its secret and " + moveSnapshot
+			"and start them again. But if the cluster already counts under its secret, that would lose those counts. " +
+			"Then keep the secret, and " + moveSnapshot
 	case errors.Is(err, mismatch.ErrHashKey):
 		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
 			"If the cluster is meant to have the present hash key, " + moveSnapshot

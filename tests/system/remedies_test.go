@@ -128,7 +128,7 @@ const (
 	beforeSecret = " (it was written without a secret), and saves nothing over it. " +
 		"If this file has the counts that matter, stop all nodes, " +
 		"set the hash-key in their --secret-file to 32 zeroes, and start them again. " +
-		"If the cluster already has those counts, keep its secret and " + loseSnapshot
+		"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + loseSnapshot
 )
 
 func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
