@@ -40,7 +40,7 @@ func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	case b.Cost != "":
 	case b.CountsCost():
 		p.plan.Warning = Warning{b, "has ignored the request's costs; send the number in the field cost"}
-	case settles && req.Buckets != nil && p.plan.Warning.Bucket == nil:
+	case settles && slices.Contains(req.Buckets, b.Name) && p.plan.Warning.Bucket == nil:
 		p.plan.Warning = Warning{b, "counts requests, and has ignored the cost; leave it out to settle one request"}
 	}
 }
