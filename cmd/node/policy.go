@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/customers/preview"
+	"weir/internal/engine"
 	"weir/internal/text/english"
 	"weir/policy"
 	"weir/policy/file"
@@ -61,22 +62,34 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 // warnOfSentParams prints a line for each param that a key needs and a route's path lacks. Many correct policies
 // have one, so [file.Parse] does not warn of it: nodes would log that at every start.
 func warnOfSentParams(w io.Writer, path string, p *policy.Policy) {
-	buckets, routes := map[string][]string{}, map[string][]string{} // by param
-	for _, route := range preview.RoutesOf(p) {
-		for _, listed := range route.Buckets {
-			for _, param := range listed.Bucket.KeyParams {
-				isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
-				if !isSupplied && !listed.Bucket.Optional {
-					buckets[param] = append(buckets[param], listed.Bucket.Name)
-					routes[param] = append(routes[param], route.Name)
+	warn := func(isRequired bool, effect string) {
+		buckets, routes := map[string][]string{}, map[string][]string{} // by param
+		for _, route := range preview.RoutesOf(p) {
+			for _, listed := range route.Buckets {
+				for _, param := range listed.Bucket.KeyParams {
+					isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
+					if !isSupplied && !listed.Bucket.Optional && requiresParam(p, route, param) == isRequired {
+						buckets[param] = append(buckets[param], listed.Bucket.Name)
+						routes[param] = append(routes[param], route.Name)
+					}
 				}
 			}
 		}
+		for _, param := range slices.Sorted(maps.Keys(routes)) {
+			fmt.Fprintf(w, "%s: warning: no path supplies params.%s to %s on %s; %s\n",
+				path, param, quoteFew(buckets[param]), quoteFew(routes[param]), effect)
+		}
 	}
-	for _, param := range slices.Sorted(maps.Keys(routes)) {
-		fmt.Fprintf(w, "%s: warning: no path supplies params.%s to %s on %s; requests get 400 unless they send it\n",
-			path, param, quoteFew(buckets[param]), quoteFew(routes[param]))
-	}
+	warn(true, "requests get 400 unless they send it")
+	warn(false, "requests without it pass, but would get 400 once the limit is enforced")
+}
+
+// requiresParam reports whether an enforced bucket of the route makes a request without the param fail.
+func requiresParam(p *policy.Policy, route *policy.Route, param string) bool {
+	return slices.ContainsFunc(route.Buckets, func(listed policy.RouteBucket) bool {
+		b := listed.Bucket
+		return engine.Enforces(p, b) && !b.Optional && slices.Contains(b.KeyParams, param)
+	})
 }
 
 // noteOpenQuotas prints a line for the quotas that anybody can spend by naming a customer in a path. They are safe if

@@ -77,6 +77,34 @@ buckets:
 	}
 }
 
+func TestCheckSaysThatRequestsPassWhileABucketIsNotEnforced(t *testing.T) {
+	t.Parallel()
+	const buckets = `version: 1
+buckets:
+  monthly: {limit: 9, window: 30d, key: [params.org]}
+  trial: {limit: 9, window: 1m, key: [params.org], enforce: false}
+`
+	fails := func(buckets string) string {
+		return "FILE: warning: no path supplies params.org to " + buckets + " on \"GET /a\"; requests get 400 unless they send it\n"
+	}
+	passes := func(bucket, route string) string {
+		return fmt.Sprintf("FILE: warning: no path supplies params.org to %q on %q; "+
+			"requests without it pass, but would get 400 once the limit is enforced\n", bucket, route)
+	}
+	for rest, want := range map[string]string{
+		"routes: {GET /b: [trial]}":                                          passes("trial", "GET /b"),
+		"routes: {GET /b/:org: [trial]}":                                     "",
+		"routes: {GET /b: [trial], GET /a: [monthly]}":                       fails(`"monthly"`) + passes("trial", "GET /b"),
+		"routes: {GET /a: [trial, monthly]}":                                 fails(`"trial" and "monthly"`),
+		"routes: {GET /a: [monthly]}\nswitches: {disable_rate_limits: true}": passes("monthly", "GET /a"),
+	} {
+		path := writeTemp(t, buckets+rest)
+		status, _, stderr := command("policy", "check", path)
+		same(t, rest, fmt.Sprint(status), "0")
+		same(t, rest, strings.ReplaceAll(stderr, path, "FILE"), want)
+	}
+}
+
 func TestStarterPolicyAdmitsAPageWith100Images(t *testing.T) {
 	t.Parallel()
 	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, string(starterPolicy)), testclock.New())
