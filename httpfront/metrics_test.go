@@ -151,6 +151,8 @@ weir_replication_lag_seconds 0
 weir_replication_messages_total{outcome="dropped"} 0
 weir_replication_messages_total{outcome="received"} 0
 weir_replication_messages_total{outcome="sent"} 0
+weir_requests_total{outcome="allowed"} 0
+weir_requests_total{outcome="refused"} 0
 weir_rpc_errors_total{kind="canceled"} 0
 weir_rpc_errors_total{kind="internal"} 0
 weir_rpc_errors_total{kind="invalid"} 0

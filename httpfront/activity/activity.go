@@ -44,8 +44,8 @@ type Recorder struct {
 	Calls Durations // of calls for decisions
 
 	config   Config
-	allowed  atomic.Uint64
-	refused  atomic.Uint64
+	allowed  atomic.Uint64 // since the start
+	refused  atomic.Uint64 // since the start
 	degraded atomic.Uint64
 	draw     atomic.Uint64 // chooses the requests of the sample
 	sampled  atomic.Uint64
@@ -65,6 +65,8 @@ type Recorder struct {
 	current int64                   // step of the last update
 	own     history
 	peers   map[string]*peer
+
+	lastAllowed, lastRefused uint64 // requests at the last update; mu protects them
 
 	// See rejections.go. mu protects them too.
 	rejected, served map[string]uint64 // at the last update
@@ -94,6 +96,9 @@ func (r *Recorder) Record(caller uint64, allowed, degraded bool) {
 	}
 }
 
+// Requests returns how many decisions [Recorder.Record] has counted since the start.
+func (r *Recorder) Requests() (allowed, refused uint64) { return r.allowed.Load(), r.refused.Load() }
+
 // RecordCall counts the duration of a call.
 func (r *Recorder) RecordCall(took time.Duration) { r.Calls.Add(took) }
 
@@ -112,8 +117,11 @@ func (r *Recorder) Update() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := r.own.at(r.current)
-	s.Allowed += r.allowed.Swap(0)
-	s.Refused += r.refused.Swap(0)
+	allowed, refused := r.Requests()
+	s.Allowed += allowed - r.lastAllowed
+	s.Refused += refused - r.lastRefused
+	r.lastAllowed = allowed
+	r.lastRefused = refused
 	s.Degraded += r.degraded.Swap(0)
 	for i := range r.calls {
 		n := r.Calls.counts[i].Load()
