@@ -3,11 +3,11 @@ package system
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"os/exec"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -96,6 +96,61 @@ func (s *prometheus) has(expression string) {
 	eventually(s.t, "there is data for "+expression, func() bool { return len(s.query(expression)) > 0 })
 }
 
+// panel is the part of a dashboard's panel that tests need.
+type panel struct {
+	Title   string
+	Targets []struct{ Expr, LegendFormat string }
+}
+
+func readPanels(t *testing.T) []panel {
+	t.Helper()
+	var dashboard struct{ Panels []panel }
+	if err := json.Unmarshal([]byte(nodetest.ReadFile(t, docs+"grafana.json")), &dashboard); err != nil {
+		t.Fatal(err)
+	}
+	return dashboard.Panels
+}
+
+// dashboardVariables fills in a query as Grafana does.
+var dashboardVariables = strings.NewReplacer("$job", chartJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
+
+// lines returns the current value of each line of a panel, by its legend.
+func (s *prometheus) lines(p panel) map[string]string {
+	s.t.Helper()
+	type result struct {
+		Result []struct {
+			Metric map[string]string
+			Value  [2]any // time and value
+		}
+	}
+	lines := map[string]string{}
+	for _, target := range p.Targets {
+		for _, r := range dataOf[result](s, "query?query="+url.QueryEscape(dashboardVariables.Replace(target.Expr))).Result {
+			legend := target.LegendFormat
+			for label, value := range r.Metric {
+				legend = strings.ReplaceAll(legend, "{{"+label+"}}", value)
+			}
+			lines[legend] = fmt.Sprint(r.Value[1])
+		}
+	}
+	return lines
+}
+
+// shows waits until a panel has exactly these lines.
+func (s *prometheus) shows(p panel, want map[string]string) {
+	s.t.Helper()
+	var got map[string]string
+	defer func() {
+		if s.t.Failed() {
+			s.t.Logf("%s shows %v", p.Title, got)
+		}
+	}()
+	eventually(s.t, fmt.Sprint(p.Title, " shows ", want), func() bool {
+		got = s.lines(p)
+		return maps.Equal(got, want)
+	})
+}
+
 // sendInvalidRequests sends a request that lacks a param, and two with a wrong token.
 func sendInvalidRequests(t *testing.T, f *fleet) {
 	t.Helper()
@@ -131,24 +186,18 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 
 	s := startPrometheus(t, p, f)
 	expressions := 0
-	variables := strings.NewReplacer("$job", chartJob, "$instance", ".*", "$__rate_interval", "1m", "$__range", "1h")
-	var dashboard struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
+	var faults panel
+	for _, p := range readPanels(t) {
+		if p.Title == "Faults" {
+			faults = p
+			continue
 		}
-	}
-	var faults string
-	if err := json.Unmarshal([]byte(nodetest.ReadFile(t, docs+"grafana.json")), &dashboard); err != nil {
-		t.Fatal(err)
-	}
-	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			if panel.Title == "Faults" {
-				faults = variables.Replace(target.Expr)
-				continue
-			}
-			s.has(variables.Replace(target.Expr))
+		for _, target := range p.Targets {
+			expression := dashboardVariables.Replace(target.Expr)
+			eventually(t, "there is data for "+expression, func() bool {
+				f.Each(0, 1, false, func(int, nodetest.Decision) {}) // some panels are empty without traffic
+				return len(s.query(expression)) > 0
+			})
 			expressions++
 		}
 	}
@@ -182,18 +231,19 @@ func TestPrometheusAlertsWhenANodeDies(t *testing.T) {
 		return alerts
 	}
 	eventually(t, "no node is missing", func() bool { return len(firing()) == 0 })
+	s.shows(faults, nil)
 	f.Kill(3)
 	eventually(t, "Prometheus alerts", func() bool {
 		return strings.Join(firing(), ", ") == "WeirMemberFailed , WeirNodeIsDown "+f.Net.At(3, 8081)
 	})
+	s.shows(faults, map[string]string{"down": "1", "failed": "1"})
 	f.Kill(2)
 	eventually(t, "the dashboard shows only the faults that exist", func() bool {
-		kinds := s.query(faults)
-		has := func(kind string) bool {
-			return slices.ContainsFunc(kinds, func(series map[string]string) bool { return series["kind"] == kind })
-		}
-		return has("alone") && !has("webhook")
+		lines := s.lines(faults)
+		return lines["alone"] == "1" && lines["webhook"] == ""
 	})
+	f.Kill(1)
+	s.shows(faults, map[string]string{"down": "3"})
 }
 
 func TestAlertOfAPIServersFiresAndEnds(t *testing.T) {
