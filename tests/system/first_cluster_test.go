@@ -67,9 +67,9 @@ func TestCommandsOfFirstClusterWork(t *testing.T) {
 	}
 }
 
-// prints reports whether the output matches the page, where … stands for any part of a line.
+// prints reports whether the output matches the page, where … stands for any part of a line, or alone for whole lines.
 func prints(shown, printed string) bool {
-	pattern := strings.ReplaceAll(regexp.QuoteMeta(strings.TrimSuffix(shown, "\n")), "…", ".*")
+	pattern := strings.NewReplacer("\n…\n", `\n(.+\n)+`, "…", ".*").Replace(regexp.QuoteMeta(strings.TrimSuffix(shown, "\n")))
 	return regexp.MustCompile("^" + pattern + "\n?$").MatchString(printed)
 }
 
