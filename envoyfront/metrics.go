@@ -43,8 +43,8 @@ func newMetrics(l *limiter.Limiter) *metrics {
 	return &metrics{
 		limiter: l,
 		calls:   counter("weir_envoy_calls_total", "Calls of Envoy's rate limit protocol, by answer: OK, OVER_LIMIT or a gRPC error.", "code"),
-		hits: counter("weir_envoy_hits_total",
-			"Hits of descriptors, each by its own result: within_limit, over_limit, shadow_mode or refunded.", "domain", "descriptor", "outcome"),
+		hits: counter("weir_envoy_hits_total", "Hits of descriptors, each by its own result: "+
+			"within_limit, over_limit, shadow_mode or refunded.", "domain", "descriptor", "outcome"),
 		near:      counter("weir_envoy_near_limit_hits_total", "Allowed hits in the last fifth of their limit.", "domain", "descriptor"),
 		unmatched: counter("weir_envoy_unmatched_total", "Descriptors to which no rule applied. The domain is empty if it is unknown.", "domain"),
 	}
