@@ -25,23 +25,18 @@ var verdict = []struct {
 	words string
 	rows  map[string]outcome
 }{
+	{"**In batches, weir is about level with a Redis script,", map[string]outcome{batchedRow: level}},
 	{
-		"**In batches, weir is faster than a Redis script** if all counts of a request are on one node.",
-		map[string]outcome{chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove},
-	},
-	{"If they are on two, it is about level in batches,", map[string]outcome{batchedRow: level}},
-	{"and **slower in single calls and in latency.**", map[string]outcome{singleRow: below, latencyRow: above}},
-	{
-		"For such requests, use `--primary` if one node can carry your load: it beats Redis in batches,",
-		map[string]outcome{withPrimary + batchedRow: farAbove},
+		"or faster.**",
+		map[string]outcome{chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove, withPrimary + batchedRow: farAbove},
 	},
 	{
-		"and is about level in single calls and median latency,",
+		"If a request's counts are on two nodes, it is **slower in single calls and in latency.**",
+		map[string]outcome{singleRow: below, latencyRow: above},
+	},
+	{
+		"[`--primary`](docs/scaling.md#a-primary-or-the-ring) keeps all counts on one node, which closes most of that gap.",
 		map[string]outcome{withPrimary + singleRow: level, withPrimary + latencyRow: level},
-	},
-	{
-		"but slower at the 99th percentile.",
-		map[string]outcome{withPrimary + "Go, " + returningTail.name: above},
 	},
 }
 
@@ -81,7 +76,10 @@ func TestResultsSupportTheLossesInTheReadme(t *testing.T) {
 	}
 	increx, hasIncrex := ratioOf(results, "INCREX, "+throughput64.name)
 	far, _ := ratioOf(results, "README's request, "+farMedian.name)
+	var tailLowest, tailHighest float64
+	_, tailErr := fmt.Sscanf(cellOf(results, "95 % interval", withPrimary+"Go, "+returningTail.name), "%f–%f", &tailLowest, &tailHighest)
 	for claim, holds := range map[string]bool{
+		"slower at the 99th percentile":                  tailErr == nil && above(0, tailLowest, tailHighest),
 		"slower than with Redis' `INCREX`":               hasIncrex && increx < 1,
 		"takes twice as long as Redis on a slow network": level(far/2, 0, 0),
 		"where Redis forgot none":                        cellOf(failovers, "lost", killing, quickSentinel) == "0",
