@@ -23,7 +23,7 @@ type end interface {
 	receive() error
 }
 
-const pieceSize = 32 << 10
+const pieceSize = 32_000 // for a message above 32 KiB, grpc-go takes a buffer of 1 MiB
 
 type byteEnd struct {
 	from io.Reader
