@@ -41,6 +41,7 @@ func (l Loss) Add(other Loss) Loss {
 // Describe returns the text of the fault.
 func (l Loss) Describe() string {
 	return fmt.Sprintf("reports that the counts of %d of %d partitions (%.1f %%) were lost at %s UTC, so their limits began anew. "+
+		"If a node cannot use its snapshot, follow the advice of that fault first. "+
 		"Restart the missing nodes with their snapshots, and the counts add up. Otherwise this ends at %s UTC, or with weir dismiss",
 		l.Partitions, ring.Partitions, 100*float64(l.Partitions)/ring.Partitions, l.At.Format(time.DateTime), l.Until.Format(time.DateTime))
 }

@@ -23,7 +23,8 @@ const (
 )
 
 // keepRecent follows the advice to restart a node that has saved nothing since its start.
-const keepRecent = "(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start)"
+const keepRecent = "(to keep the changes since its start, restart one node at a time, " +
+	"or on a single node run weir backup before and weir restore afterwards)"
 
 // snapshotRemedy says what to do about a snapshot that could not be loaded.
 func snapshotRemedy(path string, err error) string {
@@ -34,8 +35,8 @@ func snapshotRemedy(path string, err error) string {
 	switch {
 	case errors.Is(err, mismatch.ErrNoSecret):
 		return "If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, " +
-			"and start them again. But if the cluster already counts under its secret, that would lose those counts. " +
-			"Then keep the secret, and " + moveSnapshot
+			"move the new nodes' empty snapshots aside, and start all again. " +
+			"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + moveSnapshot
 	case errors.Is(err, mismatch.ErrHashKey):
 		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
 			"If the cluster is meant to have the present hash key, " + moveSnapshot
@@ -52,8 +53,8 @@ func loadRemedy(path string, err error, lastResort string) string {
 		return ownerRemedy(path) + ". Then restart the node " + keepRecent
 	case otherFormat:
 		remedy = "Restart the node with the release that wrote the file"
-	case errors.Is(err, snapshot.ErrDamaged):
-		remedy = "If you have an intact copy, put it there and restart the node"
+	case errors.Is(err, snapshot.ErrDamaged): // a running node may save over the copy
+		remedy = "If you have an intact copy, stop the node, put the copy there and start it"
 	case errors.Is(err, recordfile.ErrStale):
 		remedy = "If the whole cluster was down since then, touch the file and restart the node"
 	}
@@ -73,7 +74,7 @@ func saveRemedy(path string, err error) string {
 
 // ownerRemedy names all files of a snapshot, because one run as root can leave several of them to root.
 func ownerRemedy(path string) string {
-	return fmt.Sprintf("Make the user %s the owner of all files %s*, and let it write in their folder", userName(), path)
+	return fmt.Sprintf("Make the user %s the owner of all files %s*, and let it read and write them and their folder", userName(), path)
 }
 
 // userName returns the name of the user that runs this process, or else its number.

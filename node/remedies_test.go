@@ -24,8 +24,8 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		overrides = "cannot use its records in FILE.records (CAUSE), and saves nothing over them. " +
 			"It has only the overrides that other nodes send. "
 		loseThose = "move the file aside, which loses the overrides that no other node or backup has; the node then saves again"
-		otherwise = " (on a single node, run weir backup before and weir restore afterwards, " +
-			"to keep the changes since its start). Otherwise "
+		otherwise = " (to keep the changes since its start, restart one node at a time, " +
+			"or on a single node run weir backup before and weir restore afterwards). Otherwise "
 		release   = "Restart the node with the release that wrote the file" + otherwise
 		disk      = "Fix the file or the disk, and restart the node" + otherwise
 		oldSecret = "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
@@ -68,7 +68,7 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		"damaged snapshot": {
 			edit("", func(b []byte) []byte { return b[:7] }),
 			faults.Snapshot, "damaged snapshot: 7 bytes",
-			snapshot + "If you have an intact copy, put it there and restart the node" + otherwise + lose,
+			snapshot + "If you have an intact copy, stop the node, put the copy there and start it" + otherwise + lose,
 		},
 		"unreadable changes": {
 			replaceByFolder(".changes"),
@@ -120,7 +120,8 @@ func TestFaultOfASaveNamesItsCause(t *testing.T) {
 	for cause, want := range map[syscall.Errno]string{
 		syscall.ENOSPC: "Fix the disk or free some space",
 		syscall.ENOENT: "Create the folder /var/lib/weir again",
-		syscall.EACCES: "Make the user " + userName() + " the owner of all files /var/lib/weir/snapshot*, and let it write in their folder",
+		syscall.EACCES: "Make the user " + userName() + " the owner of all files /var/lib/weir/snapshot*, " +
+			"and let it read and write them and their folder",
 	} {
 		_, remedy, _ := strings.Cut(s.describe(&fs.PathError{Op: "open", Path: s.path + ".tmp", Err: cause}), "are lost. ")
 		same(t, cause.Error(), remedy, want+"; the node tries again every 30s")

@@ -127,7 +127,7 @@ const (
 	loseSnapshot = "move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
 	beforeSecret = " (it was written without a secret), and saves nothing over it. " +
 		"If this file has the counts that matter, stop all nodes, " +
-		"set the hash-key in their --secret-file to 32 zeroes, and start them again. " +
+		"set the hash-key in their --secret-file to 32 zeroes, move the new nodes' empty snapshots aside, and start all again. " +
 		"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + loseSnapshot
 )
 
@@ -202,9 +202,10 @@ func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
 			m.must(os.Chown(m.snapshot(1)+suffix, user, user))
 		}
 	}
-	const remedy = "Make the user 54321 the owner of all files DIR/snapshot1*, and let it write in their folder"
+	const remedy = "Make the user 54321 the owner of all files DIR/snapshot1*, and let it read and write them and their folder"
 	const restart = remedy + ". Then restart the node " +
-		"(on a single node, run weir backup before and weir restore afterwards, to keep the changes since its start)"
+		"(to keep the changes since its start, restart one node at a time, " +
+		"or on a single node run weir backup before and weir restore afterwards)"
 	m.startAlone(1)
 	m.fill(1)
 	m.Leave(1)
@@ -218,6 +219,10 @@ func TestChownBringsEverythingBackAfterARunAsRoot(t *testing.T) {
 	start()
 	same(t, "the snapshot", m.faults(1)["snapshot"],
 		"cannot use its snapshot DIR/snapshot1 (permission denied), and saves nothing over it. "+restart)
+	m.Spend(customers+1, customers+2, 1)
+	eventually(t, "the loss points to that advice", func() bool {
+		return strings.Contains(m.faults(1)["lost"], "began anew. If a node cannot use its snapshot, follow the advice of that fault first.")
+	})
 	same(t, "the records", m.faults(1)["records"],
 		"cannot use its records in DIR/snapshot1.records (permission denied), and saves nothing over them. "+
 			"It has only the overrides that other nodes send. "+restart)
