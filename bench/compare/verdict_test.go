@@ -35,7 +35,7 @@ var verdict = []struct {
 		map[string]outcome{singleRow: below, latencyRow: above},
 	},
 	{
-		"[`--primary`](docs/scaling.md#a-primary-or-the-ring) keeps all counts on one node, which closes most of that gap.",
+		"[`--primary`](docs/scaling.md#a-primary-or-the-ring) keeps all counts on one node, which closes that gap.",
 		map[string]outcome{withPrimary + singleRow: level, withPrimary + latencyRow: level},
 	},
 }
