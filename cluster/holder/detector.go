@@ -27,6 +27,15 @@ const (
 	forgetAfter      = time.Hour
 )
 
+const (
+	// flagPatient marks the pongs of a node that follows these rules. Older releases take over one beat sooner.
+	flagPatient = 1
+	// flagTooSlow marks the pongs to a peer that is slow.
+	flagTooSlow = 2
+	// flagIntact marks the pongs of a node that knows of no way in which counts could have vanished, see absence.go.
+	flagIntact = 4
+)
+
 // Detector finds out by heartbeats which members have failed, are slow or cannot be reached, and
 // whether this node itself was paused. It is safe for concurrent use. All times are readings of
 // one steady clock.
@@ -222,6 +231,18 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 	}
 }
 
+// pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
+func (d *Detector) pongFlags(now int64, c *contact) uint8 {
+	flags := uint8(flagPatient)
+	if d.blames(now, c) {
+		flags |= flagTooSlow
+	}
+	if !d.absence.ended {
+		flags |= flagIntact
+	}
+	return flags
+}
+
 // MarkAlive notes that a frame has arrived from the peer.
 func (d *Detector) MarkAlive(now int64, from rpc.Node) {
 	d.CountPauses(now)
@@ -258,35 +279,6 @@ func (d *Detector) onlySlow(n rpc.Node) bool { return (*d.circuits.Load())[n] }
 
 // unreachable reports whether the active member n has answered no heartbeat for three seconds.
 func (d *Detector) unreachable(n rpc.Node) bool { return slices.Contains(d.reach.Load().without, n) }
-
-// CountPauses notices if this node has just been paused for so long that others may have taken over
-// its partitions. It returns how often that has happened.
-func (d *Detector) CountPauses(now int64) uint64 {
-	if now-d.lastTick.Load() <= d.pauseLimit.Load() {
-		return d.pauses.Load()
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if now-d.lastTick.Load() <= d.pauseLimit.Load() {
-		return d.pauses.Load()
-	}
-	// This node could receive nothing meanwhile, so the silence of the others proves nothing.
-	for _, c := range d.contacts {
-		c.activeAt, c.unanswered = max(c.activeAt, now), 0
-		c.heardAt = c.activeAt
-		c.lateness.events = 0
-	}
-	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
-	d.doubtMembers(now)
-	d.rest.stirred = true
-	pauses := d.pauses.Add(1)
-	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
-	return pauses
-}
-
-// RecordPause counts a pause that this node's own clock does not show, as when its machine was
-// suspended.
-func (d *Detector) RecordPause() { d.pauses.Add(1) }
 
 // gone reports whether that run of a member is certainly dead. It is if it was in the view, is
 // not any more, and is silent or replaced by a later run. It is also if it never was in the

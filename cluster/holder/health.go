@@ -30,6 +30,36 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	return h
 }
 
+// HearsAll reports whether no other member is silent, and whether none of them seems slow. Failed
+// members count, too: they may only hang. Overload does not extend this limit, because clients ping no later then.
+func (d *Detector) HearsAll(now int64) (heard, quick bool) {
+	d.CountPauses(now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	heard, quick = true, true
+	for _, m := range d.members {
+		c := d.contact(m.Node, now)
+		heard = heard && d.silence(now, c.activeAt) < d.calm.Silence
+		quick = quick && !c.staysLate(now)
+	}
+	return heard, quick
+}
+
+// Lag returns the longest round trip of a node that suspects itself, if that lets its calls fail, and otherwise 0.
+func (d *Detector) Lag(now int64) (longest time.Duration) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, c := range d.contacts {
+		if c.alive && c.staysLate(now) {
+			longest = max(longest, time.Duration(c.lateness.trip))
+		}
+	}
+	if !d.SuspectsItself() || longest < d.MaxTimeout() {
+		return 0
+	}
+	return longest
+}
+
 // hasRead reports whether the peer has read all calls that were sent before an instant. Heartbeats
 // share the connection of calls, so the answer to a later one proves it.
 func (d *Detector) hasRead(n rpc.Node, before int64) bool {

@@ -21,16 +21,7 @@ import (
 // slow. While either node is overloaded, a peer may be silent or slow for twice as long. Package timing derives these limits.
 
 const (
-	// flagPatient marks the pongs of a node that follows these rules. Older releases take over one beat sooner.
-	flagPatient = 1
-	// flagTooSlow marks the pongs to a peer that is slow.
-	flagTooSlow = 2
-	// flagIntact marks the pongs of a node that knows of no way in which counts could have vanished, see absence.go.
-	flagIntact = 4
-
-	slowEvents = 4                     // fewer may be lost packets
-	timerSlack = 15 * time.Millisecond // a tick that is later shows a stall of this node
-	catchUp    = time.Second / 2       // in which a node reads what has arrived during a pause
+	slowEvents = 4 // fewer may be lost packets
 )
 
 // lateness describes the late answers of a peer to heartbeats.
@@ -179,18 +170,6 @@ func (d *Detector) staysAtFault(now int64, n rpc.Node) bool {
 	return c.staysSlow(now) && !c.complains()
 }
 
-// pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
-func (d *Detector) pongFlags(now int64, c *contact) uint8 {
-	flags := uint8(flagPatient)
-	if d.blames(now, c) {
-		flags |= flagTooSlow
-	}
-	if !d.absence.ended {
-		flags |= flagIntact
-	}
-	return flags
-}
-
 // reviewCritics notes which members find this node at fault. The caller must hold mu.
 func (d *Detector) reviewCritics(now int64) {
 	var critics []rpc.Node
@@ -223,89 +202,4 @@ func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Du
 	}
 	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call
 	return min(d.limits(c).Call-silence, d.calm.Deaf-waited)
-}
-
-// HearsAll reports whether no other member is silent, and whether none of them seems slow. Failed
-// members count, too: they may only hang. Overload does not extend this limit, because clients ping no later then.
-func (d *Detector) HearsAll(now int64) (heard, quick bool) {
-	d.CountPauses(now)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	heard, quick = true, true
-	for _, m := range d.members {
-		c := d.contact(m.Node, now)
-		heard = heard && d.silence(now, c.activeAt) < d.calm.Silence
-		quick = quick && !c.staysLate(now)
-	}
-	return heard, quick
-}
-
-// silence returns how long this node has run since a peer's sign of life.
-func (d *Detector) silence(now, since int64) time.Duration {
-	return time.Duration(now - d.stall(now) - since)
-}
-
-// stall returns for how long this node has certainly not run since its last tick.
-func (d *Detector) stall(now int64) int64 {
-	return max(0, now-d.lastTick.Load()-int64(Beat+timerSlack))
-}
-
-// excuseStall shortens the silence of all peers by the stall before this tick. A node that stalls is not doing better
-// than a late peer, so it counts late answers anew. The caller must hold mu.
-func (d *Detector) excuseStall(now int64) {
-	stall := d.stall(now)
-	if stall == 0 {
-		return
-	}
-	for _, c := range d.contacts {
-		c.activeAt = min(now, c.activeAt+stall)
-		c.heardAt = min(now, c.heardAt+stall)
-		c.lateness.events = 0
-	}
-}
-
-// reviewPauseLimit makes this node notice each pause after which a member may take over. The caller must hold mu.
-func (d *Detector) reviewPauseLimit() {
-	limit := d.calm.Silence
-	if d.rest.said == overloaded {
-		limit = d.busy.Silence
-	}
-	for _, c := range d.contacts {
-		switch {
-		case !c.alive:
-		case c.hasty:
-			limit = d.calm.Overdue
-		case c.answered < d.rest.saidSince: // it may not know of the overload
-			limit = min(limit, d.calm.Silence)
-		}
-	}
-	d.pauseLimit.Store(int64(limit))
-}
-
-// pause is a time in which this node did not tick.
-type pause struct{ from, to int64 }
-
-// Lag returns the longest round trip of a node that suspects itself, if that lets its calls fail, and otherwise 0.
-func (d *Detector) Lag(now int64) (longest time.Duration) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, c := range d.contacts {
-		if c.alive && c.staysLate(now) {
-			longest = max(longest, time.Duration(c.lateness.trip))
-		}
-	}
-	if !d.SuspectsItself() || longest < d.MaxTimeout() {
-		return 0
-	}
-	return longest
-}
-
-// StoodStill returns the length of a pause of this node that has just ended, or 0.
-func (d *Detector) StoodStill(now int64) time.Duration {
-	d.CountPauses(now)
-	p := d.resumed.Load()
-	if p == nil || now-p.to > int64(catchUp) {
-		return 0
-	}
-	return time.Duration(p.to - p.from)
 }

@@ -1,0 +1,96 @@
+package holder
+
+import "time"
+
+// A node does not always run: a CPU limit, a busy machine or a debugger can stop it. It notices that by the gap between
+// two of its ticks. Any such gap is a stall, in which it could hear no peer. A pause is a stall so long that a peer may have
+// taken over its partitions.
+
+const (
+	timerSlack = 15 * time.Millisecond // a tick that is later shows a stall of this node
+	catchUp    = time.Second / 2       // in which a node reads what has arrived during a pause
+)
+
+// pause is a time in which this node did not tick.
+type pause struct{ from, to int64 }
+
+// CountPauses notices if this node has just been paused for so long that others may have taken over
+// its partitions. It returns how often that has happened.
+func (d *Detector) CountPauses(now int64) uint64 {
+	if now-d.lastTick.Load() <= d.pauseLimit.Load() {
+		return d.pauses.Load()
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if now-d.lastTick.Load() <= d.pauseLimit.Load() {
+		return d.pauses.Load()
+	}
+	// This node could receive nothing meanwhile, so the silence of the others proves nothing.
+	for _, c := range d.contacts {
+		c.activeAt, c.unanswered = max(c.activeAt, now), 0
+		c.heardAt = c.activeAt
+		c.lateness.events = 0
+	}
+	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
+	d.doubtMembers(now)
+	d.rest.stirred = true
+	pauses := d.pauses.Add(1)
+	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
+	return pauses
+}
+
+// RecordPause counts a pause that this node's own clock does not show, as when its machine was
+// suspended.
+func (d *Detector) RecordPause() { d.pauses.Add(1) }
+
+// StoodStill returns the length of a pause of this node that has just ended, or 0.
+func (d *Detector) StoodStill(now int64) time.Duration {
+	d.CountPauses(now)
+	p := d.resumed.Load()
+	if p == nil || now-p.to > int64(catchUp) {
+		return 0
+	}
+	return time.Duration(p.to - p.from)
+}
+
+// reviewPauseLimit makes this node notice each pause after which a member may take over. The caller must hold mu.
+func (d *Detector) reviewPauseLimit() {
+	limit := d.calm.Silence
+	if d.rest.said == overloaded {
+		limit = d.busy.Silence
+	}
+	for _, c := range d.contacts {
+		switch {
+		case !c.alive:
+		case c.hasty:
+			limit = d.calm.Overdue
+		case c.answered < d.rest.saidSince: // it may not know of the overload
+			limit = min(limit, d.calm.Silence)
+		}
+	}
+	d.pauseLimit.Store(int64(limit))
+}
+
+// silence returns how long this node has run since a peer's sign of life.
+func (d *Detector) silence(now, since int64) time.Duration {
+	return time.Duration(now - d.stall(now) - since)
+}
+
+// stall returns for how long this node has certainly not run since its last tick.
+func (d *Detector) stall(now int64) int64 {
+	return max(0, now-d.lastTick.Load()-int64(Beat+timerSlack))
+}
+
+// excuseStall shortens the silence of all peers by the stall before this tick. A node that stalls is not doing better
+// than a late peer, so it counts late answers anew. The caller must hold mu.
+func (d *Detector) excuseStall(now int64) {
+	stall := d.stall(now)
+	if stall == 0 {
+		return
+	}
+	for _, c := range d.contacts {
+		c.activeAt = min(now, c.activeAt+stall)
+		c.heardAt = min(now, c.heardAt+stall)
+		c.lateness.events = 0
+	}
+}
