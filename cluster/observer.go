@@ -12,13 +12,13 @@ import (
 type condition uint8
 
 const (
-	answering   condition = iota
-	failed                // it has died, or is cut off
-	gossipFails           // calls reach it, but gossip does not
-	slow                  // its answers come too late for calls
-	callsFail             // gossip reaches it, but calls fail
-	callsOut              // its calls arrive, but none reaches it
-	suspected             // only of this node: most others seem slow, so it may be the slow one
+	answering      condition = iota
+	failed                   // it has died, or is cut off
+	gossipFails              // calls reach it, but gossip does not
+	slow                     // its answers come too late for calls
+	callsFail                // gossip reaches it, but calls fail
+	callsOut                 // its calls arrive, but none reaches it
+	suspectsItself           // only of this node: most others seem slow, so it may be the slow one
 )
 
 // trouble is a group of conditions. The log names a member once in each.
@@ -38,13 +38,13 @@ var stages = [...]struct {
 	trouble
 	patience time.Duration
 }{
-	answering:   {none, 0},
-	failed:      {absent, 0},
-	gossipFails: {absent, patience},
-	slow:        {present, 3 * time.Second}, // the backlog after a pause takes one
-	callsFail:   {present, patience},
-	callsOut:    {closed, 0},
-	suspected:   {present, patience},
+	answering:      {none, 0},
+	failed:         {absent, 0},
+	gossipFails:    {absent, patience},
+	slow:           {present, 3 * time.Second}, // the backlog after a pause takes one
+	callsFail:      {present, patience},
+	callsOut:       {closed, 0},
+	suspectsItself: {present, patience},
 }
 
 const (
@@ -95,7 +95,10 @@ func (o *observed) become(now int64, to condition) bool {
 // observe logs the changes since the last beat.
 func (c *Cluster) observe(now int64) {
 	members := c.members.Load()
-	suspicious := c.peers.SuspectsItself()
+	self := answering
+	if c.peers.SuspectsItself() {
+		self = suspectsItself
+	}
 	own, _ := members.view.Member(c.self.Name)
 	c.oneWay.review(now, own, members)
 	unreached := c.oneWay.isolation() == uncalled // the node logs that, and cannot judge load or the others meanwhile
@@ -109,7 +112,7 @@ func (c *Cluster) observe(now int64) {
 			o.since = now // no patience runs out
 		}
 		if m.Name == c.self.Name {
-			c.observer.self(now, o, suspicious)
+			c.observer.self(now, o, self)
 			continue
 		}
 		c.observer.state(o, m)
@@ -117,7 +120,7 @@ func (c *Cluster) observe(now int64) {
 		if unreached {
 			continue
 		}
-		if m.State == ring.Failed || m.State == ring.Active && !suspicious {
+		if m.State == ring.Failed || m.State == ring.Active && self != suspectsItself {
 			c.observer.condition(now, o, c.contact(now, m, members.byName[m.Name]))
 		}
 	}
@@ -163,15 +166,11 @@ func (c *contact) condition() condition {
 }
 
 // self logs when this node seems slow itself.
-func (w *observer) self(now int64, o *observed, suspicious bool) {
-	to := answering
-	if suspicious {
-		to = suspected
-	}
+func (w *observer) self(now int64, o *observed, to condition) {
 	if !o.become(now, to) {
 		return
 	}
-	if suspicious {
+	if to == suspectsItself {
 		w.log.Warn("this node is slow, or most others are; look at the load of this machine and its network", "node", o.Name)
 	} else {
 		w.log.Info("this node answers in time again", "node", o.Name)

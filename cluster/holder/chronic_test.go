@@ -23,7 +23,7 @@ func (b *heartbeats) freeze(long int64) {
 func (b *heartbeats) complainsTo(name string) bool {
 	var out Out
 	b.p.Receive(b.at(), id(name), &rpc.Message{Kind: ping}, &out)
-	return out.Messages[0].Flags&flagTooSlow != 0
+	return out.Messages[0].Flags&flagComplaint != 0
 }
 
 func TestOwnStallsDoNotRestartTheTenSeconds(t *testing.T) {

@@ -23,15 +23,14 @@ const (
 	unseenLimit      = 3 * time.Second // silence after which a node that was never in the view is gone
 	unreachableAfter = 3 * time.Second // without an answer to a heartbeat; gossip notices a failed node sooner
 	failedBeat       = time.Second     // between heartbeats to a silent member that gossip reports as failed
-	slowFor          = time.Second     // a slow peer must do better for this long
 	forgetAfter      = time.Hour
 )
 
 const (
-	// flagPatient marks the pongs of a node that follows these rules. Older releases take over one beat sooner.
+	// flagPatient marks the pongs of a node that follows the rules of late.go. Older releases take over one beat sooner.
 	flagPatient = 1
-	// flagTooSlow marks the pongs to a peer that is slow.
-	flagTooSlow = 2
+	// flagComplaint marks the pongs to a peer that is slow.
+	flagComplaint = 2
 	// flagIntact marks the pongs of a node that knows of no way in which counts could have vanished, see absence.go.
 	flagIntact = 4
 )
@@ -40,9 +39,9 @@ const (
 // whether this node itself was paused. It is safe for concurrent use. All times are readings of
 // one steady clock.
 //
-// A peer whose answers stay late and miss the timeout, or stay late for long, counts as slow, see late.go. It is treated like a silent one
-// until it has done better for a second. If most peers seem slow, the node suspects itself: it
-// takes nothing over, and waits longer for answers.
+// A peer whose answers keep missing the timeout, or stay late for long, is slow, and is treated much like a silent one.
+// If most peers are late, the node suspects itself: it gives up on no slow peer, and waits longer for answers.
+// late.go has these states, and verdict.go their consequences.
 type Detector struct {
 	self       rpc.Node
 	replicas   int
@@ -52,18 +51,20 @@ type Detector struct {
 	resumed    atomic.Pointer[pause]             // the latest pause, or nil
 	lastTick   atomic.Int64                      // also moved by CountPauses
 	pauses     atomic.Uint64                     // how often this node did not run for a while
-	suspected  atomic.Bool                       // at the last beat this node suspected itself
 	overloaded atomic.Bool                       // see SetOverloaded
 	circuits   atomic.Pointer[map[rpc.Node]bool] // the open ones; true if the member is only slow
-	critics    atomic.Pointer[[]rpc.Node]        // the members that found this node slow at the last beat; nil if none did
 	reach      atomic.Pointer[reachability]      // at the last beat; replaced only when it changes
 	missing    atomic.Pointer[[]uint32]          // see missingMembers; nil unless missesMembers
+
+	suspectsItself atomic.Bool                // according to ownState at the last beat
+	complainers    atomic.Pointer[[]rpc.Node] // at the last beat, see reviewComplaints; nil if there were none
 
 	mu       sync.Mutex
 	members  []Member // all others in the view
 	contacts map[rpc.Node]*contact
-	suspects bool  // the last result of checkItself
-	flags    uint8 // of the pings of this node
+	living   []*contact // the contacts that are alive; each answer reads them all, and a slice is quicker than the map
+	ownState selfState  // at the last beat or answer; only reviewSelf assigns it
+	flags    uint8      // of the pings of this node
 	absence  absence
 	rest     rest
 }
@@ -123,19 +124,23 @@ func (d *Detector) setMembers(now int64, members []Member) {
 	for _, c := range d.contacts {
 		c.alive = false
 	}
-	living := make(map[string]rpc.Node, len(members))
+	runs := make(map[string]rpc.Node, len(members))
 	for _, m := range members {
 		c := d.contact(m.Node, now)
 		c.seen = true
 		if m.State != Failed {
-			living[m.Name] = m.Node
+			runs[m.Name] = m.Node
 			c.alive, c.replaced = true, false
 		}
 	}
+	d.living = nil
 	for n, c := range d.contacts {
+		if c.alive {
+			d.living = append(d.living, c)
+		}
 		// A run that was never in the view may be later than the run that is: gossip has
 		// not reported it yet.
-		if current, ok := living[n.Name]; ok && current != n && c.seen {
+		if current, ok := runs[n.Name]; ok && current != n && c.seen {
 			c.replaced = true
 		}
 		if !c.alive && now-c.activeAt > int64(forgetAfter) {
@@ -172,21 +177,21 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 	if rests {
 		return true
 	}
+	d.reviewSelf(now)
 	open := make(map[rpc.Node]bool)
 	var reach reachability
 	missing := d.absence.awaitedAt(now)
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
-		silent := d.silent(now, c)
-		unresponsive := silent || d.slow(now, c)
-		if m.State != Failed && unresponsive {
-			open[m.Node] = !silent
+		v := d.judge(now, c, d.ownState)
+		if m.State != Failed && v.opensCircuit() {
+			open[m.Node] = !v.silent
 		}
-		doubtful := unresponsive || now-c.activeAt >= int64(d.limits(c).Overdue) // it may take over even if this node is at fault
+		doubtful := v.opensCircuit() || now-c.activeAt >= int64(d.limits(c).Overdue) // it may take over even if this node is at fault
 		if m.State == Failed || m.State == Active && doubtful {
 			missing = append(missing, nameHash(m.Node))
 		}
-		if m.State != Failed || !unresponsive || now-c.pingedAt >= int64(failedBeat) {
+		if m.State != Failed || !v.opensCircuit() || now-c.pingedAt >= int64(failedBeat) {
 			c.pingedAt = now
 			out.send(m.Node, rpc.Message{Kind: ping, Flags: d.flags, Epoch: uint64(d.rest.said), Number: uint64(now)})
 		}
@@ -202,12 +207,12 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 		}
 	}
 	d.circuits.Store(&open)
-	d.reviewCritics(now)
+	d.reviewComplaints(now)
 	d.setMissing(now, missing)
 	if old := d.reach.Load(); !slices.Equal(old.with, reach.with) || !slices.Equal(old.without, reach.without) {
 		d.reach.Store(&reach)
 	}
-	d.suspected.Store(d.checkItself(now))
+	d.suspectsItself.Store(d.ownState.suspectsItself())
 	return false
 }
 
@@ -221,6 +226,7 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 		c.flags, c.activity = m.Flags, activity(m.Epoch)
 		out.send(from, rpc.Message{Kind: pong, Flags: d.pongFlags(now, c), Number: m.Number})
 	case pong:
+		d.reviewSelf(now) // before the answer hides that it was overdue
 		c.answered = max(c.answered, int64(m.Number))
 		if int64(m.Number) >= c.unanswered {
 			c.unanswered = 0
@@ -228,14 +234,15 @@ func (d *Detector) Receive(now int64, from rpc.Node, m *rpc.Message, out *Out) {
 		c.hasty = m.Flags&flagPatient == 0
 		c.pongFlags = m.Flags
 		d.noteTrip(now, c, now-int64(m.Number))
+		d.reviewSelf(now)
 	}
 }
 
 // pongFlags returns the flags of an answer to the peer's heartbeat. The caller must hold mu.
 func (d *Detector) pongFlags(now int64, c *contact) uint8 {
 	flags := uint8(flagPatient)
-	if d.blames(now, c) {
-		flags |= flagTooSlow
+	if d.judge(now, c, d.assessSelf(now)).complains() {
+		flags |= flagComplaint
 	}
 	if !d.absence.ended {
 		flags |= flagIntact
@@ -268,7 +275,7 @@ func (d *Detector) MarkDisconnected(now int64, n rpc.Node) {
 }
 
 // CircuitOpen reports whether calls should avoid the peer: at the last beat it was
-// unresponsive, or its connection has broken since.
+// silent or slow, or its connection has broken since.
 func (d *Detector) CircuitOpen(n rpc.Node) bool {
 	_, open := (*d.circuits.Load())[n]
 	return open
@@ -315,78 +322,6 @@ func (d *Detector) inView(n rpc.Node) bool {
 	defer d.mu.Unlock()
 	c := d.contacts[n]
 	return c != nil && c.alive
-}
-
-// Silent reports whether no frame has arrived from the peer lately.
-func (d *Detector) Silent(now int64, n rpc.Node) bool {
-	d.CountPauses(now)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.silent(now, d.contact(n, now))
-}
-
-// silent must be called with mu held.
-func (d *Detector) silent(now int64, c *contact) bool {
-	limit := d.limits(c).Silence
-	if d.checkItself(now) {
-		limit = d.calm.MaxSilence
-	}
-	return d.silence(now, c.activeAt) >= limit
-}
-
-// unresponsive reports whether the peer is silent, or slow by its own fault.
-func (d *Detector) unresponsive(now int64, n rpc.Node) bool {
-	d.CountPauses(now)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.contact(n, now)
-	return d.silent(now, c) || d.atFault(now, c)
-}
-
-// failed reports whether a holder has failed, given that a call to it has. The call was this
-// node's own if tried is set.
-func (d *Detector) failed(now int64, n rpc.Node, tried bool) bool {
-	if d.unresponsive(now, n) {
-		return true
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return tried && !d.checkItself(now)
-}
-
-// SuspectsItself reports whether at the last beat this node itself seemed slow or cut off.
-func (d *Detector) SuspectsItself() bool { return d.suspected.Load() }
-
-// checkItself reports whether this node itself seems slow or cut off, because more than half of
-// the others seem to be. Late answers during that time prove nothing about the others, so they are
-// forgotten when it ends, unless a peer was slow before. The caller must hold mu.
-func (d *Detector) checkItself(now int64) bool {
-	slow, late, alive := 0, 0, 0
-	for _, c := range d.contacts {
-		if !c.alive {
-			continue
-		}
-		alive++
-		last := c.lateness.last
-		justLate := last != 0 && now-last < int64(d.calm.Overdue)
-		if c.staysLate(now) || justLate {
-			slow++
-		}
-		if justLate || c.unanswered != 0 && now-c.unanswered >= int64(d.RelayTimeout()) {
-			late++
-		}
-	}
-	// If a single peer does not answer at all, that peer may be cut off.
-	suspects := 2*slow > alive || alive >= 2 && 2*late > alive
-	if d.suspects && !suspects {
-		for _, c := range d.contacts {
-			if !c.staysSlow(now) {
-				c.lateness = lateness{since: c.lateness.since} // else no delay would become chronic on a busy machine
-			}
-		}
-	}
-	d.suspects = suspects
-	return suspects
 }
 
 // RelayTimeout returns how long a node may take for a part of another node's call, such as a

@@ -74,19 +74,16 @@ func (b *heartbeats) until(end int64) {
 // unresponsive names silent nodes in lower case and slow nodes in upper case, after a "?" if the
 // node suspects itself.
 func (b *heartbeats) unresponsive(others ...string) string {
-	b.p.CountPauses(b.at())
-	b.p.mu.Lock()
-	defer b.p.mu.Unlock()
 	s := ""
-	if b.p.checkItself(b.at()) {
+	if b.p.verdictOn(b.at(), id(others[0])).self.suspectsItself() {
 		s = "?"
 	}
 	for _, name := range others {
-		c := b.p.contact(id(name), b.at())
-		if b.p.silent(b.at(), c) {
+		v := b.p.verdictOn(b.at(), id(name))
+		if v.silent {
 			s += strings.ToLower(name)
 		}
-		if b.p.slow(b.at(), c) {
+		if v.peer == peerSlow && v.self == selfWell {
 			s += name
 		}
 	}
@@ -312,7 +309,7 @@ func TestTimeoutsFollowTheForwardTimeout(t *testing.T) {
 		expect(t, what+": relay timeout", p.RelayTimeout(), c.relay*time.Millisecond)
 		expect(t, what+": longest timeout", p.MaxTimeout(), c.longest*time.Millisecond)
 		expect(t, what+": usual timeout", p.Timeout(70*time.Millisecond), 70*time.Millisecond)
-		p.suspected.Store(true)
+		p.suspectsItself.Store(true)
 		expect(t, what+": timeout of a node that suspects itself", p.Timeout(70*time.Millisecond), c.longest*time.Millisecond)
 		expect(t, what+": longer timeout of a node that suspects itself", p.Timeout(time.Second), time.Second)
 	}

@@ -24,7 +24,7 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	if c.unanswered != 0 {
 		h.Unanswered = time.Duration(now - c.unanswered)
 	}
-	if c.staysLate(now) && !d.checkItself(now) {
+	if c.lateness.state(now) != peerQuick && !d.assessSelf(now).suspectsItself() {
 		h.Delay = time.Duration(c.lateness.trip)
 	}
 	return h
@@ -40,7 +40,7 @@ func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
 		heard = heard && d.silence(now, c.activeAt) < d.calm.Silence
-		quick = quick && !c.staysLate(now)
+		quick = quick && c.lateness.state(now) == peerQuick
 	}
 	return heard, quick
 }
@@ -49,8 +49,8 @@ func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 func (d *Detector) Lag(now int64) (longest time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, c := range d.contacts {
-		if c.alive && c.staysLate(now) {
+	for _, c := range d.living {
+		if c.lateness.state(now) != peerQuick {
 			longest = max(longest, time.Duration(c.lateness.trip))
 		}
 	}

@@ -4,38 +4,232 @@ import (
 	"time"
 
 	"weir/internal/timing"
-	"weir/rpc"
 )
 
 // Late is not dead. Linux repeats a lost packet after 200 ms, a CPU limit stops a process for most of 100 ms, and a
-// busy node answers late. A call that is repeated elsewhere then counts twice, and adds load. So a node gives up on
-// a peer only if that is
+// busy node answers late. A call that is repeated elsewhere then counts twice, and adds load. A takeover from a living
+// node loses units. So a node collects evidence before it acts on a delay.
 //
-//   - silent: no frame has arrived on any connection, and its heartbeat is overdue by the forward timeout;
-//   - slow: all its answers have been late for three forward timeouts, while this node and most others did well, and
-//     several have missed that timeout. A takeover from a living node loses units, so a delay within the timeout must
-//     last for [timing.Chronic]. A slow peer stays slow while it is late;
-//   - or deaf: it sends, but has answered no heartbeat for seven forward timeouts.
+// It times the answers to its heartbeats. An answer is late if it took 40 ms, and a timeout if it took 100 ms. But a
+// round trip does not show which end has caused the delay. So the node keeps a state for each peer, and derives its own
+// state from all of them: if most peers are late, the cause is probably here.
 //
-// Time in which this node did not run is no silence of a peer, and several late answers must follow it before a peer is
-// slow. While either node is overloaded, a peer may be silent or slow for twice as long. Package timing derives these limits.
+//	                   4 late answers in a row,
+//	                   over at least 300 ms                      4 timeouts, see countsAsTimeout
+//	a peer     peerQuick ------------------------> peerLate ------------------------------> peerSlow
+//	               ^                                  |                                         |
+//	               +----------------------------------+-----------------------------------------+
+//	                                   a second after the series of late answers
+//
+//	                   most peers have just been
+//	                   late, or owe an answer                    most peers are late or slow
+//	this node  selfWell -------------------------> selfStalled <--------------------------> selfLate
+//	               ^                                  |                                         |
+//	               +----------------------------------+-----------------------------------------+
+//	                         neither holds any more; peers that are only late become quick
+//
+// A step to the right may skip the middle state. Only beats and answers move along the arrows for good, so a question
+// to the detector changes no later verdict. verdict.go says what follows from the two states.
+//
+// The times are those of the default forward timeout, see package timing. The 40, 100 and 300 ms double while either
+// node is overloaded.
+
+// peerState is how a peer answers heartbeats.
+type peerState uint8
 
 const (
-	slowEvents = 4 // fewer may be lost packets
+	peerQuick peerState = iota // lost packets can explain its late answers, if it has any
+	peerLate                   // it keeps its partitions, and calls wait for it
+	peerSlow                   // waiting for it costs more than a takeover
 )
 
-// lateness describes the late answers of a peer to heartbeats.
-type lateness struct {
-	since     int64 // when the first of an unbroken series arrived; 0 after a quick answer, and while most peers stay late
-	events    int   // in that series, since this node last stalled; answers that arrive together are one
-	last      int64 // when the latest arrived
-	trip      int64 // how long that one took
-	lateUntil int64
-	improved  bool // an answer has been quick since the peer was last found to stay late
+// selfState is how this node is doing, to judge by the answers of its peers.
+type selfState uint8
 
-	timeouts    int   // events that have missed the forward timeout, or count as such; each within slowFor of the one before
-	timeoutsEnd int64 // when they stop counting
+const (
+	selfWell    selfState = iota // a delay is the peer's
+	selfStalled                  // it has probably just stood still, or is cut off
+	selfLate                     // it, or its network, keeps delaying most answers
+)
+
+// suspectsItself reports whether a delay may be this node's own, and so proves nothing about a peer.
+func (s selfState) suspectsItself() bool { return s != selfWell }
+
+const (
+	minAnswers  = 4           // late answers that make a peer late; fewer may be lost packets
+	minTimeouts = 4           // timeouts that make a late peer slow, likewise
+	evidenceFor = time.Second // how long a series of late answers, or of timeouts, counts after its last one
+)
+
+// lateness is the evidence for the state of a peer. Answers that arrive together count as one, because one stall has
+// held them all up.
+type lateness struct {
+	since   int64 // when the current series of late answers began; 0 after a quick answer, and while this node is selfLate
+	answers int   // in that series, since this node last stalled
+	last    int64 // when the latest late answer arrived
+	trip    int64 // how long that one took
+
+	lateUntil int64 // when the peer becomes quick again
+	improved  bool  // an answer has been quick since lateUntil was last extended
+
+	timeouts      int   // each within evidenceFor of the one before
+	timeoutsUntil int64 // when they stop counting
 }
+
+// state returns the state that the evidence shows.
+func (l *lateness) state(now int64) peerState {
+	switch {
+	case now >= l.lateUntil:
+		return peerQuick
+	case l.timeouts >= minTimeouts && now < l.timeoutsUntil:
+		return peerSlow
+	}
+	return peerLate
+}
+
+// noteTrip adds the round trip of a heartbeat to the evidence. The caller must hold mu.
+func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
+	l := &c.lateness
+	limits := d.limits(c)
+	together := now-l.last < int64(timerSlack)
+	if trip < int64(limits.Late) {
+		l.noteQuick(now, together, d.busy.Slow)
+		return
+	}
+	d.rest.stirred = true
+	l.noteLate(now, trip, together)
+	if l.showsDelay(now, limits.Slow) {
+		l.lateUntil = now + int64(evidenceFor)
+		l.improved = false
+		if d.assessSelf(now) == selfLate { // the delay is probably this node's, so it must not become chronic
+			l.since = 0
+		}
+	}
+	timedOut := !together && trip >= int64(limits.Timeout)
+	if d.countsAsTimeout(now, c, timedOut) {
+		l.noteTimeout(now)
+	}
+}
+
+// noteQuick ends the series of late answers, unless the quick answer has arrived together with a late one. That happens
+// under a CPU limit, to a heartbeat that was sent just before the peer ran again. The series then goes on, but is cut to
+// maxLength, so that it never becomes chronic.
+func (l *lateness) noteQuick(now int64, together bool, maxLength time.Duration) {
+	switch {
+	case !together:
+		l.since = 0
+		l.improved = true
+	case l.since != 0:
+		l.since = max(l.since, now-int64(maxLength))
+	}
+}
+
+// noteLate begins or extends the series of late answers.
+func (l *lateness) noteLate(now, trip int64, together bool) {
+	switch {
+	case l.since == 0:
+		l.since, l.answers = now, 1
+	case !together:
+		l.answers++
+	}
+	l.last, l.trip = now, trip
+}
+
+// showsDelay reports whether the late answer that has just arrived is part of a lasting delay.
+func (l *lateness) showsDelay(now int64, minLength time.Duration) bool {
+	if l.answers >= minAnswers && now-l.since >= int64(minLength) {
+		return true
+	}
+	// A stall of this node restarts the count, but does not make a late peer quick.
+	return l.state(now) != peerQuick && !l.improved
+}
+
+// countsAsTimeout reports whether a late answer is evidence that the peer is slow. One that has met the timeout can be,
+// if the delay is chronic: all answers have been late for ten seconds. The caller must hold mu.
+func (d *Detector) countsAsTimeout(now int64, c *contact, timedOut bool) bool {
+	l := &c.lateness
+	switch {
+	case l.state(now) == peerSlow: // it stays slow while it is late, or its partitions would go back and forth
+		return true
+	case d.ownState.suspectsItself(): // the delay may be this node's
+		return false
+	case timedOut:
+		return true
+	case d.replicas == 0: // no node could take over
+		return false
+	case c.activity == overloaded: // the load would follow the partitions to the backups, and return with them
+		return false
+	}
+	return l.since != 0 && now-l.since >= int64(timing.Chronic)
+}
+
+// noteTimeout begins or extends the series of timeouts.
+func (l *lateness) noteTimeout(now int64) {
+	if now >= l.timeoutsUntil {
+		l.timeouts = 0
+	}
+	l.timeouts++
+	l.timeoutsUntil = now + int64(evidenceFor)
+}
+
+// noteOwnStall restarts the count of late answers, because this node may have delayed them itself.
+func (l *lateness) noteOwnStall() { l.answers = 0 }
+
+// forget makes a peer quick, unless it is slow. The series keeps its start, or no delay would ever become chronic on a
+// machine that stalls every few seconds.
+func (l *lateness) forget(now int64) {
+	if l.state(now) != peerSlow {
+		*l = lateness{since: l.since}
+	}
+}
+
+// assessSelf returns the state of this node, and changes nothing. The caller must hold mu.
+func (d *Detector) assessSelf(now int64) selfState {
+	var late, lateRecently, overdue int
+	for _, c := range d.living {
+		l := &c.lateness
+		isLate := l.state(now) != peerQuick
+		wasJustLate := l.last != 0 && now-l.last < int64(d.calm.Overdue)
+		owesAnswer := c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Late)
+		if isLate {
+			late++
+		}
+		if isLate || wasJustLate {
+			lateRecently++
+		}
+		if owesAnswer || wasJustLate {
+			overdue++
+		}
+	}
+	half := len(d.living) / 2
+	switch {
+	case late > half:
+		return selfLate
+	case lateRecently > half:
+		return selfStalled
+	case len(d.living) == 1: // if the only peer does not answer at all, it may as well be that peer that is cut off
+		return selfWell
+	case overdue > half:
+		return selfStalled
+	}
+	return selfWell
+}
+
+// reviewSelf updates the state of this node. When the node stops suspecting itself, it forgets the late answers that it
+// may have caused. Only beats and answers may call it: otherwise the evidence would depend on who has asked, and when.
+// The caller must hold mu.
+func (d *Detector) reviewSelf(now int64) {
+	next := d.assessSelf(now)
+	if d.ownState.suspectsItself() && next == selfWell {
+		for _, c := range d.contacts {
+			c.lateness.forget(now)
+		}
+	}
+	d.ownState = next
+}
+
+// SuspectsItself reports whether at the last beat this node itself seemed slow or cut off.
+func (d *Detector) SuspectsItself() bool { return d.suspectsItself.Load() }
 
 // SetOverloaded says whether calls wait long for their turn at this node. Its next heartbeats tell the others.
 func (d *Detector) SetOverloaded(is bool) { d.overloaded.Store(is) }
@@ -46,160 +240,4 @@ func (d *Detector) limits(c *contact) *timing.Limits {
 		return &d.busy
 	}
 	return &d.calm
-}
-
-// noteTrip notes how long the answer to a heartbeat took. The answers that one stall has held up arrive together, so
-// they make no peer slow. The caller must hold mu.
-func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
-	l := &c.lateness
-	together := now-l.last < int64(timerSlack)
-	if trip < int64(d.limits(c).Late) {
-		if !together { // else the heartbeat was only sent at the end of the same stall
-			l.since = 0
-			l.improved = true
-		}
-		if l.since != 0 { // the series goes on, but is not chronic: a CPU limit lets some answers be quick
-			l.since = max(l.since, now-int64(d.busy.Slow))
-		}
-		return
-	}
-	d.rest.stirred = true
-	switch {
-	case l.since == 0:
-		l.since, l.events = now, 1
-	case !together:
-		l.events++
-	}
-	l.last, l.trip = now, trip
-	isProven := l.events >= slowEvents && now-l.since >= int64(d.limits(c).Slow)
-	isStill := c.staysLate(now) && !l.improved // a stall of this node does not make it quick
-	if isProven || isStill {
-		l.lateUntil = now + int64(slowFor)
-		l.improved = false
-		if d.mostStayLate(now) { // the delay is probably this node's, so it must not become chronic
-			l.since = 0
-		}
-	}
-	timedOut := !together && trip >= int64(d.limits(c).Timeout)
-	switch {
-	case c.staysSlow(now): // else its partitions go back and forth, and lose units each time
-		l.noteTimeout(now)
-	case d.suspects: // the delay may be this node's
-	case timedOut:
-		l.noteTimeout(now)
-	case d.replicas == 0: // no node could take over
-	case c.isChronic(now):
-		l.noteTimeout(now)
-	}
-}
-
-// isChronic reports whether all answers of the peer have been late for [timing.Chronic]. Overload does not count: it
-// would follow the partitions to the replica, and return with them.
-func (c *contact) isChronic(now int64) bool {
-	if c.lateness.since == 0 || c.activity == overloaded {
-		return false
-	}
-	return now-c.lateness.since >= int64(timing.Chronic)
-}
-
-func (l *lateness) noteTimeout(now int64) {
-	if now >= l.timeoutsEnd {
-		l.timeouts = 0
-	}
-	l.timeouts++
-	l.timeoutsEnd = now + int64(slowFor)
-}
-
-// keepsTimingOut reports whether the peer has missed the forward timeout more often than lost packets explain.
-func (l *lateness) keepsTimingOut(now int64) bool {
-	return l.timeouts >= slowEvents && now < l.timeoutsEnd
-}
-
-// staysLate reports whether the peer has given a long series of late answers within the last second.
-func (c *contact) staysLate(now int64) bool { return now < c.lateness.lateUntil }
-
-// staysSlow reports whether this node found the peer slow while it did well itself, and the peer has been late since.
-func (c *contact) staysSlow(now int64) bool {
-	return c.staysLate(now) && c.lateness.keepsTimingOut(now)
-}
-
-// mostStayLate reports whether more than half of the peers stay late. Unlike checkItself, it ignores a single stall of
-// this node. The caller must hold mu.
-func (d *Detector) mostStayLate(now int64) bool {
-	late, alive := 0, 0
-	for _, c := range d.contacts {
-		if !c.alive {
-			continue
-		}
-		alive++
-		if c.staysLate(now) {
-			late++
-		}
-	}
-	return 2*late > alive
-}
-
-// blames reports whether this node tells the peer that it is slow. A stall must not interrupt that, or a peer across a
-// late link would take over, see atFault. The caller must hold mu.
-func (d *Detector) blames(now int64, c *contact) bool {
-	return c.staysSlow(now) && !d.mostStayLate(now)
-}
-
-// complains reports whether the peer finds this node slow.
-func (c *contact) complains() bool { return c.pongFlags&flagTooSlow != 0 }
-
-// slow reports whether the peer is slow, and not this node. The caller must hold mu.
-func (d *Detector) slow(now int64, c *contact) bool {
-	return !d.checkItself(now) && c.staysSlow(now)
-}
-
-// atFault reports whether the peer is slow, and does not find this node slow in turn. If it does, only their link is late,
-// and each would keep taking partitions from the other. The caller must hold mu.
-func (d *Detector) atFault(now int64, c *contact) bool {
-	if d.placement.Load().Leaving { // it would take back what it has just handed over
-		return false
-	}
-	return d.slow(now, c) && !c.complains()
-}
-
-// staysAtFault is atFault, but also holds while this node suspects itself, as it does for a moment after each of its stalls.
-func (d *Detector) staysAtFault(now int64, n rpc.Node) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.contact(n, now)
-	return c.staysSlow(now) && !c.complains()
-}
-
-// reviewCritics notes which members find this node at fault. The caller must hold mu.
-func (d *Detector) reviewCritics(now int64) {
-	var critics []rpc.Node
-	for _, m := range d.members {
-		c := d.contact(m.Node, now)
-		if c.complains() && !d.silent(now, c) && !d.blames(now, c) {
-			critics = append(critics, m.Node)
-		}
-	}
-	if critics == nil {
-		d.critics.Store(nil)
-		return
-	}
-	d.critics.Store(new(critics))
-}
-
-// deaf reports whether the peer has long owed the answer to a heartbeat, as on a link that fails one way.
-func (d *Detector) deaf(now int64, c *contact) bool {
-	return c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Deaf)
-}
-
-// Patience returns how much longer a late call should wait for the peer if no further frame arrives.
-func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Duration {
-	d.CountPauses(now)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	c := d.contact(n, now)
-	if d.atFault(now, c) || d.deaf(now, c) {
-		return 0
-	}
-	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call
-	return min(d.limits(c).Call-silence, d.calm.Deaf-waited)
 }

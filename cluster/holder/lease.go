@@ -51,7 +51,7 @@ func (p *Partition) maintainLease() {
 		l.next = newCopy(want)
 		p.markAll(&l.next)
 		p.buildBackup()
-	case owns, p.avoids(want):
+	case owns, p.peers.verdictOn(p.now, want).withholdsLease():
 		p.dropObsolete()
 	default:
 		p.handOver(want)

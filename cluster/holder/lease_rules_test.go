@@ -117,8 +117,8 @@ func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
 
 func TestOnlyALeavingHolderGrantsToASlowOwner(t *testing.T) {
 	a := holderA(t)
-	end := a.h.now + int64(slowFor)
-	a.p.peers.contacts[id("B")].lateness = lateness{lateUntil: end, timeouts: slowEvents, timeoutsEnd: end}
+	end := a.h.now + int64(evidenceFor)
+	a.p.peers.contacts[id("B")].lateness = lateness{lateUntil: end, timeouts: minTimeouts, timeoutsUntil: end}
 	a.sees("B", "A").ticks().sends("")
 	a.h.leave("A")
 	a.ticks().sends("offerLease to B")

@@ -46,12 +46,12 @@ func (p *Peers) Path(partition uint32) Path {
 // Bypassed reports whether the backup of a partition finds this node slow. It then takes over with the first call, and
 // this node learns of that only later. So this node sends its own calls there too, or both would decide meanwhile.
 func (p *Peers) Bypassed(partition uint32) bool {
-	critics := p.critics.Load()
-	if critics == nil {
+	complainers := p.complainers.Load()
+	if complainers == nil {
 		return false
 	}
 	_, backup := p.Placement().assigned(partition)
-	return slices.Contains(*critics, backup)
+	return slices.Contains(*complainers, backup)
 }
 
 // Redirect moves on to the node that the last one has named. It returns false if there is no

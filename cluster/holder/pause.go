@@ -29,7 +29,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 	for _, c := range d.contacts {
 		c.activeAt, c.unanswered = max(c.activeAt, now), 0
 		c.heardAt = c.activeAt
-		c.lateness.events = 0
+		c.lateness.noteOwnStall()
 	}
 	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
 	d.doubtMembers(now)
@@ -81,8 +81,7 @@ func (d *Detector) stall(now int64) int64 {
 	return max(0, now-d.lastTick.Load()-int64(Beat+timerSlack))
 }
 
-// excuseStall shortens the silence of all peers by the stall before this tick. A node that stalls is not doing better
-// than a late peer, so it counts late answers anew. The caller must hold mu.
+// excuseStall shortens the silence of all peers by the stall before this tick. The caller must hold mu.
 func (d *Detector) excuseStall(now int64) {
 	stall := d.stall(now)
 	if stall == 0 {
@@ -91,6 +90,6 @@ func (d *Detector) excuseStall(now int64) {
 	for _, c := range d.contacts {
 		c.activeAt = min(now, c.activeAt+stall)
 		c.heardAt = min(now, c.heardAt+stall)
-		c.lateness.events = 0
+		c.lateness.noteOwnStall()
 	}
 }

@@ -1,0 +1,142 @@
+package holder
+
+import (
+	"time"
+
+	"weir/rpc"
+)
+
+// verdict is what this node knows about a peer at one instant. Its methods are the four things that a node does about a
+// slow peer, see late.go for the states. They differ in what else must hold:
+//
+//	                   this node is              the peer     this node
+//	                   well   stalled   late     complains    leaves
+//	opensCircuit       yes    no        no       yes          yes
+//	givesUp            yes    no        no       no           no
+//	complains          yes    yes       no       yes          yes
+//	withholdsLease     yes    yes       yes      no           no
+//
+// A node complains by a flag in its answers to the peer's heartbeats. If two nodes complain to each other, only their
+// link is late, and neither would do better than the other.
+type verdict struct {
+	peer          peerState
+	self          selfState
+	silent        bool // no frame has arrived from the peer for too long, on any connection
+	peerComplains bool // the peer finds this node slow
+	leaving       bool // this node leaves the cluster
+}
+
+// opensCircuit reports whether calls go to the peer's backups first, as they also do if it is silent.
+func (v verdict) opensCircuit() bool {
+	if v.silent {
+		return true
+	}
+	return v.peer == peerSlow && v.self == selfWell
+}
+
+// givesUp reports whether this node stops waiting for the peer although it answers, and may take over its partitions.
+func (v verdict) givesUp() bool {
+	switch {
+	case v.peerComplains: // each would keep taking partitions from the other
+		return false
+	case v.leaving: // it would take back what it has just handed over
+		return false
+	}
+	return v.peer == peerSlow && v.self == selfWell
+}
+
+// complains reports whether this node tells the peer that it is slow. A stall must not interrupt that: across a late link,
+// the peer takes over as soon as it hears no complaint.
+func (v verdict) complains() bool { return v.peer == peerSlow && v.self != selfLate }
+
+// withholdsLease reports whether this node keeps a lease that the view assigns to the peer. Its own state does not
+// matter, or it would hand the lease back after each of its stalls.
+func (v verdict) withholdsLease() bool {
+	switch {
+	case v.silent:
+		return true
+	case v.peerComplains: // the peer is no slower than this node
+		return false
+	case v.leaving: // the peer would take over a little later anyway
+		return false
+	}
+	return v.peer == peerSlow
+}
+
+// judge returns the verdict on a peer, given the state of this node. It changes nothing. The caller must hold mu.
+func (d *Detector) judge(now int64, c *contact, self selfState) verdict {
+	limit := d.limits(c).Silence
+	if self.suspectsItself() {
+		limit = d.calm.MaxSilence
+	}
+	return verdict{
+		peer:          c.lateness.state(now),
+		self:          self,
+		silent:        d.silence(now, c.activeAt) >= limit,
+		peerComplains: c.pongFlags&flagComplaint != 0,
+		leaving:       d.placement.Load().Leaving,
+	}
+}
+
+// verdictOn returns the present verdict on a peer. It first notices a pause of this node, which the next beat would
+// notice too late: the caller would blame the peer for the silence, or trust a lease that is lost.
+func (d *Detector) verdictOn(now int64, n rpc.Node) verdict {
+	d.CountPauses(now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.judge(now, d.contact(n, now), d.assessSelf(now))
+}
+
+// Silent reports whether no frame has arrived from the peer lately.
+func (d *Detector) Silent(now int64, n rpc.Node) bool { return d.verdictOn(now, n).silent }
+
+// unresponsive reports whether the peer is silent, or so slow that this node gives up on it.
+func (d *Detector) unresponsive(now int64, n rpc.Node) bool {
+	v := d.verdictOn(now, n)
+	return v.silent || v.givesUp()
+}
+
+// failed reports whether a holder has failed, given that a call to it has. The call was this node's own if tried is set.
+// That is proof enough, unless this node suspects itself.
+func (d *Detector) failed(now int64, n rpc.Node, tried bool) bool {
+	v := d.verdictOn(now, n)
+	if v.silent || v.givesUp() {
+		return true
+	}
+	return tried && !v.self.suspectsItself()
+}
+
+// Patience returns how much longer a late call should wait for the peer if no further frame arrives.
+func (d *Detector) Patience(now int64, n rpc.Node, waited time.Duration) time.Duration {
+	d.CountPauses(now)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c := d.contact(n, now)
+	if d.judge(now, c, d.assessSelf(now)).givesUp() || d.deaf(now, c) {
+		return 0
+	}
+	silence := d.silence(now, c.heardAt) // even a resting peer must answer a call
+	return min(d.limits(c).Call-silence, d.calm.Deaf-waited)
+}
+
+// deaf reports whether the peer has long owed the answer to a heartbeat, as on a link that fails one way.
+func (d *Detector) deaf(now int64, c *contact) bool {
+	return c.unanswered != 0 && now-c.unanswered >= int64(d.calm.Deaf)
+}
+
+// reviewComplaints notes the members that may take over from this node, because they complain and it does not.
+// [Peers.Bypassed] reads them. The caller must hold mu.
+func (d *Detector) reviewComplaints(now int64) {
+	var complainers []rpc.Node
+	for _, m := range d.members {
+		v := d.judge(now, d.contact(m.Node, now), d.ownState)
+		if v.peerComplains && !v.silent && !v.complains() {
+			complainers = append(complainers, m.Node)
+		}
+	}
+	if complainers == nil {
+		d.complainers.Store(nil)
+		return
+	}
+	d.complainers.Store(new(complainers))
+}
