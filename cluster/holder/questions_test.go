@@ -54,7 +54,7 @@ func TestQuestionsChangeNoVerdict(t *testing.T) {
 		b.p.Lag(b.at())
 	}
 	withSlowPeer := 0
-	for seed := range uint64(40) {
+	for seed := range uint64(50) {
 		unasked := playDelays(seed, onlyNoticePauses)
 		for i, asked := range playDelays(seed, askAll) {
 			if asked != unasked[i] {
@@ -66,7 +66,7 @@ func TestQuestionsChangeNoVerdict(t *testing.T) {
 			withSlowPeer++
 		}
 	}
-	expect(t, "schedules with a slow peer", withSlowPeer, 24)
+	expect(t, "schedules with a slow peer", withSlowPeer, 29)
 }
 
 // The next beat would come too late for a caller that is about to decide.
