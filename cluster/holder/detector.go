@@ -29,7 +29,7 @@ const (
 const (
 	// flagPatient marks the pongs of a node that follows the rules of late.go. Older releases take over one beat sooner.
 	flagPatient = 1
-	// flagComplaint marks the pongs to a peer that is slow.
+	// flagComplaint marks the pongs to a peer that is slow, see [verdict.complains].
 	flagComplaint = 2
 	// flagIntact marks the pongs of a node that knows of no way in which counts could have vanished, see absence.go.
 	flagIntact = 4
@@ -187,7 +187,7 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 		if m.State != Failed && v.opensCircuit() {
 			open[m.Node] = !v.silent
 		}
-		doubtful := v.opensCircuit() || now-c.activeAt >= int64(d.limits(c).Overdue) // it may take over even if this node is at fault
+		doubtful := v.opensCircuit() || now-c.activeAt >= int64(d.limits(c).Overdue) // it may take over even if the delay is this node's
 		if m.State == Failed || m.State == Active && doubtful {
 			missing = append(missing, nameHash(m.Node))
 		}

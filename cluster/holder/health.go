@@ -12,7 +12,7 @@ type Health struct {
 	Silence    time.Duration // that counts against it: longer after a broken connection, shorter after a pause of this node
 	Unheard    time.Duration // since its last frame arrived
 	Unanswered time.Duration // since the oldest heartbeat without an answer was sent
-	Delay      time.Duration // of its last late answer if its answers stay late, or 0
+	Delay      time.Duration // of its last late answer if it is late or slow, or 0
 }
 
 // Health returns how the peer answers.
@@ -30,7 +30,7 @@ func (d *Detector) Health(now int64, n rpc.Node) Health {
 	return h
 }
 
-// HearsAll reports whether no other member is silent, and whether none of them seems slow. Failed
+// HearsAll reports whether no other member is silent, and whether all of them are quick. Failed
 // members count, too: they may only hang. Overload does not extend this limit, because clients ping no later then.
 func (d *Detector) HearsAll(now int64) (heard, quick bool) {
 	d.CountPauses(now)

@@ -28,8 +28,10 @@ import (
 //	               +----------------------------------+-----------------------------------------+
 //	                         neither holds any more; peers that are only late become quick
 //
-// A step to the right may skip the middle state. Only beats and answers move along the arrows for good, so a question
-// to the detector changes no later verdict. verdict.go says what follows from the two states.
+// A step to the right may skip the middle state. verdict.go says what follows from the two states.
+//
+// Both states follow from the evidence and the time. Only beats, answers and pauses of this node change the evidence, so
+// a verdict does not depend on earlier questions.
 //
 // The times are those of the default forward timeout, see package timing. The 40, 100 and 300 ms double while either
 // node is overloaded.
@@ -144,8 +146,8 @@ func (l *lateness) showsDelay(now int64, minLength time.Duration) bool {
 	return l.state(now) != peerQuick && !l.improved
 }
 
-// countsAsTimeout reports whether a late answer is evidence that the peer is slow. One that has met the timeout can be,
-// if the delay is chronic: all answers have been late for ten seconds. The caller must hold mu.
+// countsAsTimeout reports whether a late answer is evidence that the peer is slow. An answer within the timeout counts
+// only if the delay is chronic: all answers have been late for ten seconds. The caller must hold mu.
 func (d *Detector) countsAsTimeout(now int64, c *contact, timedOut bool) bool {
 	l := &c.lateness
 	switch {
@@ -216,7 +218,7 @@ func (d *Detector) assessSelf(now int64) selfState {
 }
 
 // reviewSelf updates the state of this node. When the node stops suspecting itself, it forgets the late answers that it
-// may have caused. Only beats and answers may call it: otherwise the evidence would depend on who has asked, and when.
+// may have caused. Only beats and answers may call it: otherwise the evidence would depend on the timing of calls.
 // The caller must hold mu.
 func (d *Detector) reviewSelf(now int64) {
 	next := d.assessSelf(now)

@@ -6,18 +6,20 @@ import (
 	"weir/rpc"
 )
 
-// verdict is what this node knows about a peer at one instant. Its methods are the four things that a node does about a
-// slow peer, see late.go for the states. They differ in what else must hold:
+// verdict is what this node knows about a peer at one instant; late.go explains the states. A peer that is only late
+// has no consequences. A slow one has four, which are the methods of verdict:
 //
-//	                   this node is              the peer     this node
-//	                   well   stalled   late     complains    leaves
-//	opensCircuit       yes    no        no       yes          yes
-//	givesUp            yes    no        no       no           no
-//	complains          yes    yes       no       yes          yes
-//	withholdsLease     yes    yes       yes      no           no
+//	                 if this node is           even if the       even if this
+//	                 well   stalled   late     peer complains    node leaves
+//	opensCircuit     yes    no        no       yes               yes
+//	givesUp          yes    no        no       no                no
+//	complains        yes    yes       no       yes               yes
+//	withholdsLease   yes    yes       yes      no                no
 //
 // A node complains by a flag in its answers to the peer's heartbeats. If two nodes complain to each other, only their
 // link is late, and neither would do better than the other.
+//
+// Silence needs less evidence: a peer is silent after 150 ms without a frame, or 300 ms if this node suspects itself.
 type verdict struct {
 	peer          peerState
 	self          selfState
@@ -46,7 +48,7 @@ func (v verdict) givesUp() bool {
 }
 
 // complains reports whether this node tells the peer that it is slow. A stall must not interrupt that: across a late link,
-// the peer takes over as soon as it hears no complaint.
+// the peer takes over as soon as the complaint ends.
 func (v verdict) complains() bool { return v.peer == peerSlow && v.self != selfLate }
 
 // withholdsLease reports whether this node keeps a lease that the view assigns to the peer. Its own state does not
