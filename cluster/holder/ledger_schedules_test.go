@@ -131,5 +131,21 @@ func TestCountsEqualTheLedger(t *testing.T) {
 		t.Fatalf("%s\n  %s", s, strings.Join(w.faults, "\n  "))
 	}
 	t.Logf("%d schedules from seed %d; %d of %d counts had no tolerance", *ledgers, first, exact, all)
-	expect(t, fmt.Sprintf("%d of %d are most", exact, all), 2*exact > all, true)
+	floor := exactFloor(first, *ledgers)
+	expect(t, fmt.Sprintf("%d of %d are over %d %%", exact, all, floor), 100*exact > floor*all, true)
+}
+
+// exactFloor returns the percentage of counts that the ledger must compare without tolerance, so that a new excuse
+// cannot blind it unnoticed. The average is 83 %. But one schedule has from a quarter to all, so a few unknown ones
+// promise less.
+func exactFloor(firstSeed uint64, schedules int) int {
+	switch {
+	case firstSeed == 1 && schedules > 1: // the usual ones: the first 7 have 87 %, and the first 25 have 84 %
+		return 80
+	case schedules >= 1000:
+		return 80
+	case schedules >= 100:
+		return 75
+	}
+	return 50
 }
