@@ -61,7 +61,7 @@ func newGroup(t *testing.T, mib int) *group {
 	t.Cleanup(func() {
 		sampling.Wait()
 		t.Logf("peak: %d of %d MiB, and %d in the buffers of sockets", peak>>20, mib, peakOfSockets>>20)
-		if number(g.file("memory.oom_control", "memory.events"), killsLine) > 0 {
+		if g.hasKilled() {
 			report := t.Error
 			if g.mayKill {
 				report = t.Log
@@ -70,6 +70,11 @@ func newGroup(t *testing.T, mib int) *group {
 		}
 	})
 	return g
+}
+
+// hasKilled reports whether the kernel has killed a process of the group for memory.
+func (g *group) hasKilled() bool {
+	return number(g.file("memory.oom_control", "memory.events"), killsLine) > 0
 }
 
 func (g *group) file(v1, v2 string) string {

@@ -158,6 +158,7 @@ func TestHonestStreams(t *testing.T) {
 				for i := 0; i < 20 && a.site.isAlive(); i++ {
 					time.Sleep(time.Second)
 				}
+				a.wave(1, 1, 0) // the load must not stall a further call
 				same(t, "broken streams", a.broken.Load(), 0)
 			})
 		}
@@ -179,8 +180,8 @@ func TestHonestWavesOfStreams(t *testing.T) {
 					a.wave(1, 50, 0)
 				}
 			}
-			if a.site.group.mayKill && !a.site.isAlive() {
-				t.Skip("the proxy has ended")
+			if a.site.group.mayKill && a.site.group.hasKilled() {
+				t.Skip("the buffers of net/http have filled the memory")
 			}
 			same(t, "broken streams", a.broken.Load(), 0)
 		})
