@@ -40,7 +40,7 @@ const (
 // one steady clock.
 //
 // A peer whose answers keep missing the timeout, or stay late for long, is slow, and is treated much like a silent one.
-// If most peers are late, the node suspects itself: it gives up on no slow peer, and waits longer for answers.
+// If most peers answer late, the node suspects itself: it gives up on no slow peer, and waits longer for answers.
 // late.go has these states, and verdict.go their consequences.
 type Detector struct {
 	self       rpc.Node

@@ -14,8 +14,8 @@ import (
 // round trip does not show which end has caused the delay. So the node keeps a state for each peer, and derives its own
 // state from all of them: if most peers are late, the cause is probably here.
 //
-//	                   4 late answers in a row,
-//	                   over at least 300 ms                      4 timeouts, see countsAsTimeout
+//	                   4 late answers in a row,                  4 timeouts, or late for 10 s;
+//	                   over at least 300 ms                      see countsAsTimeout
 //	a peer     peerQuick ------------------------> peerLate ------------------------------> peerSlow
 //	               ^                                  |                                         |
 //	               +----------------------------------+-----------------------------------------+
@@ -26,15 +26,16 @@ import (
 //	this node  selfWell -------------------------> selfStalled <--------------------------> selfLate
 //	               ^                                  |                                         |
 //	               +----------------------------------+-----------------------------------------+
-//	                         neither holds any more; peers that are only late become quick
+//	                         most peers answer in time again; those that are only late become quick
 //
-// A step to the right may skip the middle state. verdict.go says what follows from the two states.
+// A step to the right may skip the middle state. A peer has just been late for 100 ms after a late answer, and owes an
+// answer 40 ms after the heartbeat. verdict.go says what follows from the two states.
 //
 // Both states follow from the evidence and the time. Only beats, answers and pauses of this node change the evidence, so
-// a verdict does not depend on earlier questions.
+// a verdict does not depend on how often calls have read one.
 //
-// The times are those of the default forward timeout, see package timing. The 40, 100 and 300 ms double while either
-// node is overloaded.
+// The times are those of the default forward timeout, see package timing. The 40, 100 and 300 ms of a peer's state
+// double while either node is overloaded. Those of this node's state do not.
 
 // peerState is how a peer answers heartbeats.
 type peerState uint8
@@ -50,7 +51,7 @@ type selfState uint8
 
 const (
 	selfWell    selfState = iota // a delay is the peer's
-	selfStalled                  // it has probably just stood still, or is cut off
+	selfStalled                  // it has probably just stood still, or is cut off; pause.go has the stalls that it sees itself
 	selfLate                     // it, or its network, keeps delaying most answers
 )
 

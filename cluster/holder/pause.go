@@ -3,8 +3,8 @@ package holder
 import "time"
 
 // A node does not always run: a CPU limit, a busy machine or a debugger can stop it. It notices such a stall because its
-// next tick comes late. It could receive nothing meanwhile, so that time is no silence of theirs. A pause is a stall
-// so long that a peer may have taken over its partitions.
+// next tick comes late. It could receive nothing meanwhile, so that time does not count as silence of its peers. A pause
+// is a stall so long that a peer may have taken over its partitions.
 
 const (
 	timerSlack = 15 * time.Millisecond // a tick that is later shows a stall of this node

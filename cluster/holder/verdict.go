@@ -7,7 +7,8 @@ import (
 )
 
 // verdict is what this node knows about a peer at one instant; late.go explains the states. A peer that is only late
-// has no consequences. A slow one has four, which are the methods of verdict:
+// keeps its partitions, and merely shows in the status, the log and the answers to clients' pings. A slow one has four
+// consequences, which are the methods of verdict:
 //
 //	                 if this node is           even if the       even if this
 //	                 well   stalled   late     peer complains    node leaves
@@ -19,7 +20,8 @@ import (
 // A node complains by a flag in its answers to the peer's heartbeats. If two nodes complain to each other, only their
 // link is late, and neither would do better than the other.
 //
-// Silence needs less evidence: a peer is silent after 150 ms without a frame, or 300 ms if this node suspects itself.
+// Silence needs less evidence: a peer is silent after 150 ms without a frame. That becomes 300 ms if this node suspects
+// itself, or either node is overloaded.
 type verdict struct {
 	peer          peerState
 	self          selfState
