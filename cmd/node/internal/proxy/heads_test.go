@@ -3,6 +3,8 @@ package proxy
 import (
 	"fmt"
 	"io"
+	"log/slog"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -147,4 +149,28 @@ func TestFalsePrefaceOfHTTP2FreesNoHeadFromItsCharge(t *testing.T) {
 	c.answer()
 	c.send("GET / HTTP/1.1\r\nHost: " + strings.Repeat("x", 49_978))
 	s.awaitHeld(50_000 + lineMemory - freeHead)
+}
+
+// In a flood, the heads that were turned away and had not run since would otherwise fill the memory.
+func TestOnlyAFewHeadsAreEndingAtOnce(t *testing.T) {
+	const budget = 1000
+	l := newListener(nil, Config{Memory: 8 * budget}, &warnings{to: slog.New(slog.DiscardHandler)})
+	var all []*conn
+	arrives := func() bool { // each is a little shorter than the one before, and so displaces it
+		near, _ := net.Pipe()
+		c := &conn{Conn: near, listener: l}
+		all = append(all, c)
+		return l.heads.charge(c, freeHead+budget-len(all), false)
+	}
+	for i := range 17 {
+		same(t, fmt.Sprint("head ", i, " goes on"), arrives(), true)
+	}
+	same(t, "a head goes on while 16 are ending", arrives(), false)
+	l.heads.release(all[17])
+	l.heads.release(all[0])
+	same(t, "a head goes on while 15 are ending", arrives(), true)
+	for _, c := range all {
+		l.heads.release(c)
+	}
+	same(t, "the budget and the ending heads", fmt.Sprint(l.heads.left, l.heads.ending), "1000 0")
 }
