@@ -152,7 +152,7 @@ func TestFalsePrefaceOfHTTP2FreesNoHeadFromItsCharge(t *testing.T) {
 }
 
 // In a flood, the heads that were turned away and had not run since would otherwise fill the memory.
-func TestOnlyAFewHeadsAreEndingAtOnce(t *testing.T) {
+func TestHeadsThatAreTurnedAwayHaveAReserve(t *testing.T) {
 	const budget = 1000
 	l := newListener(nil, Config{Memory: 8 * budget}, &warnings{to: slog.New(slog.DiscardHandler)})
 	var all []*conn
@@ -162,15 +162,15 @@ func TestOnlyAFewHeadsAreEndingAtOnce(t *testing.T) {
 		all = append(all, c)
 		return l.heads.charge(c, freeHead+budget-len(all), false)
 	}
-	for i := range 17 {
+	for i := range 3 {
 		same(t, fmt.Sprint("head ", i, " goes on"), arrives(), true)
 	}
-	same(t, "a head goes on while 16 are ending", arrives(), false)
-	l.heads.release(all[17])
+	same(t, "a head goes on without a reserve", arrives(), false)
+	l.heads.release(all[3])
 	l.heads.release(all[0])
-	same(t, "a head goes on while 15 are ending", arrives(), true)
+	same(t, "a head goes on with a reserve", arrives(), true)
 	for _, c := range all {
 		l.heads.release(c)
 	}
-	same(t, "the budget and the ending heads", fmt.Sprint(l.heads.left, l.heads.ending), "1000 0")
+	same(t, "the budget and the reserve", fmt.Sprint(l.heads.left, l.heads.reserve), "1000 1000")
 }
