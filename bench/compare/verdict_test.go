@@ -28,7 +28,9 @@ var verdict = []struct {
 	{"**In batches, weir is about level with a Redis script,", map[string]outcome{batchedRow: level}},
 	{
 		"or faster.**",
-		map[string]outcome{chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove, withPrimary + batchedRow: farAbove},
+		map[string]outcome{
+			chatRows + batchedRow: farAbove, withPrimary + chatRows + batchedRow: farAbove, withPrimary + batchedRow: farAbove,
+		},
 	},
 	{
 		"If a request's counts are on two nodes, it is **slower in single calls and in latency.**",
