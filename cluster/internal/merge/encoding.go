@@ -26,6 +26,7 @@ var ErrInvalid = errors.New("invalid history")
 
 // Append appends the encoding of the history. now is a reading of the clock that its instants refer to.
 func (h *History) Append(b []byte, now int64) []byte {
+	b = reserve(b, h.Words())
 	b = appendNumbers(appendVersion(appendNumbers(b, now), h.Head), int64(h.Revised), h.Begun, h.Saved)
 	b = appendNumbers(b, h.Loss.At, h.Loss.Since, h.Loss.Until)
 	old := h.oldTables()
@@ -37,6 +38,16 @@ func (h *History) Append(b []byte, now int64) []byte {
 		b = appendWords(p.append(b), p.Words)
 	}
 	return b
+}
+
+// reserve makes room for many words at once. Go cannot interrupt the copy by which append grows a slice, and a collection
+// that waits for it takes a further core. With two cores and 50 MB, the node then misses heartbeats.
+func reserve(b []byte, words int) []byte {
+	const wordBytes, many = 16, 1 << 14
+	if words < many || cap(b)-len(b) >= words*wordBytes {
+		return b
+	}
+	return append(make([]byte, 0, len(b)+words*(wordBytes+2)), b...) // with room for the journal
 }
 
 func appendNumbers(b []byte, numbers ...int64) []byte {

@@ -124,12 +124,21 @@ func HasCounts(t *shard.Table, now int64) (found bool) {
 
 // Seal returns a history that needs no table, because the head's share is its last part.
 func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
-	own := Part{Origin: h.Folded.join(Origin{Versions: []Version{h.Head}, Members: members})}
+	return h.sealWithin(nil, t, members, now)
+}
+
+// sealWithin is Seal for the words of a scope.
+func (h *History) sealWithin(s scope, t *shard.Table, members []uint32, now int64) History {
+	h = s.narrow(h)
+	own := Part{Origin: h.headOrigin(members)}
 	inherited := sum(h.Parts)
-	if len(inherited) == 0 {
+	if len(inherited) == 0 && s == nil {
 		own.Words = make([]Word, 0, t.Len())
 	}
 	t.Range(now, func(fingerprint uint64, w leaky.Word) bool {
+		if !s.has(fingerprint) {
+			return true
+		}
 		if tally.Is(w) {
 			w = shareOf(w, inherited[fingerprint])
 			delete(inherited, fingerprint)
@@ -152,6 +161,16 @@ func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
 		a.catchUp(h.Head, a.hasLapsed(t, now), cmp.Or(h.Saved, now), count)
 	}
 	return sealed
+}
+
+// headOrigin returns the origin of the head's share.
+func (h *History) headOrigin(members []uint32) Origin {
+	return h.Folded.join(Origin{Versions: []Version{h.Head}, Members: members})
+}
+
+// outline returns the parts of the sealed history, but without the words of the head's share.
+func (h *History) outline() []Part {
+	return append(slices.Clip(h.Parts), Part{Origin: h.headOrigin(nil)})
 }
 
 // Alone returns the sealed history of a table in which a node has decided alone. head has its version and its journal,

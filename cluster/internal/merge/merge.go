@@ -16,8 +16,13 @@ const Lasting = 30 * time.Second
 // Merge merges a sealed history into this one and its table, and reports each word that it changes. No
 // decision may run at the same time.
 func (h *History) Merge(t *shard.Table, other *History, now int64, changed func(fingerprint uint64)) {
-	sealed := h.Seal(t, nil, now)
-	m := merger{table: t, now: now, changed: changed, ours: sideOf(&sealed, other), theirs: sideOf(other, &sealed)}
+	h.mergeWithin(newScope(t.Len()).fill(h, t, other), t, other, now, changed)
+}
+
+// mergeWithin is Merge for the words of a scope.
+func (h *History) mergeWithin(s scope, t *shard.Table, other *History, now int64, changed func(fingerprint uint64)) {
+	sealed := h.sealWithin(s, t, nil, now)
+	m := merger{table: t, now: now, changed: changed, ours: sideOf(&sealed, other), theirs: sideOf(s.narrow(other), &sealed)}
 	m.version = Version{h.Head.ID, max(h.Head.Number, other.Head.Number) + 1}
 	parts, own := join(m.ours, m.theirs)
 	base, isOurs := ancestor(m.ours, m.theirs, now)
@@ -31,6 +36,9 @@ func (h *History) Merge(t *shard.Table, other *History, now int64, changed func(
 		m.set(head.Fingerprint, head.Word)
 	}
 	journal.trackTable(t, now)
+	if s != nil { // the parts keep their other words
+		parts, _ = join(newSide(h.outline()), newSide(other.Parts))
+	}
 
 	loss := mergeLoss(h, other)
 	if other.Begun != 0 {

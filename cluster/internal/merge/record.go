@@ -21,6 +21,7 @@ const (
 
 // Append appends the encoding of the record.
 func (r *Record) Append(b []byte) []byte {
+	b = reserve(b, r.History.Words()+len(r.Words))
 	var flags int64
 	if r.Replaces {
 		flags |= replaces

@@ -14,6 +14,9 @@ import (
 // reference returns the word that stands for all instants of the part.
 func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }
 
+// maxCompared bounds the parts that DropRepeats compares. It runs under the partition's lock after every merge, however small.
+const maxCompared = 1 << 16
+
 // DropRepeats shortens the parts for a disk. The history is not fit for a merge until [History.RestoreRepeats].
 func (h *History) DropRepeats(now int64) {
 	if len(h.Parts) < 2 {
@@ -23,6 +26,10 @@ func (h *History) DropRepeats(now int64) {
 	previous := h.Parts[0] // as it will be restored, so that shifts do not add up
 	for i := 1; i < len(h.Parts); i++ {
 		p := &h.Parts[i]
+		if max(len(previous.Words), len(p.Words)) > maxCompared {
+			previous = *p
+			continue
+		}
 		if words := p.differences(previous, now); len(words) < len(p.Words) {
 			p.Words = words
 		}

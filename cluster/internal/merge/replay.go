@@ -113,7 +113,8 @@ func (m *merger) settle(total counts) Journal {
 			}
 		}
 	}
-	for _, a := range merged.accounts {
+	for _, fingerprint := range slices.Sorted(maps.Keys(merged.accounts)) { // two accounts can have the same cell
+		a := merged.accounts[fingerprint]
 		m.settleAccount(a, a.replay(total), total)
 	}
 	for fingerprint, c := range total { // the units that these refunds concern may be in a third copy

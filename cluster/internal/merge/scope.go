@@ -1,0 +1,161 @@
+package merge
+
+import (
+	"math/bits"
+	"slices"
+
+	"weir/internal/counting/tally"
+	"weir/shard"
+)
+
+// No decision runs during a merge. If that takes long, other nodes decide alone, and then offer these few words. If
+// each such merge took as long as the first, it would cause the next one. So a merge leaves out the words that it
+// cannot change: those that the other side lacks, and the counts on which both agree.
+//
+// The result is that of a merge of all words, with one exception. A shift to another clock rounds expiries up, so one of
+// our parts can have a later expiry than the table. A count that is left out keeps that of the table.
+
+// scope has a bit for each fingerprint that a merge may change or need. Fingerprints share bits, so it also includes
+// others, which the merge leaves as they are. A nil scope includes all.
+type scope []uint64
+
+// newScope returns an empty scope for a table with that many words. With four bits for each, it includes about as many
+// words by chance as were added.
+func newScope(words int) scope { return make(scope, words/16+1) }
+
+// mix is a bijection that spreads each bit over all others, the finalizer of SplitMix64.
+func mix(x uint64) uint64 {
+	x = (x ^ x>>30) * 0xBF58476D1CE4E5B9
+	x = (x ^ x>>27) * 0x94D049BB133111EB
+	return x ^ x>>31
+}
+
+// element returns the element of a hash table that belongs to a hash.
+func element(table []uint64, hash uint64) *uint64 {
+	i, _ := bits.Mul64(hash, uint64(len(table)))
+	return &table[i]
+}
+
+func (s scope) setBit(fingerprint uint64) {
+	hash := mix(fingerprint)
+	*element(s, hash) |= 1 << (hash % 64)
+}
+
+func (s scope) hasBit(fingerprint uint64) bool {
+	hash := mix(fingerprint)
+	return *element(s, hash)&(1<<(hash%64)) != 0
+}
+
+// add adds a word and its head. A count and its head are merged together, see [merger.mergeSpans].
+func (s scope) add(fingerprint uint64) {
+	s.setBit(fingerprint)
+	s.setBit(headOf(fingerprint))
+}
+
+// has reports whether the scope includes a word or its head.
+func (s scope) has(fingerprint uint64) bool {
+	return s == nil || s.hasBit(fingerprint) || s.hasBit(headOf(fingerprint))
+}
+
+// fill adds what a merge with a sealed history needs, and returns the scope. It returns nil if the other side has changes
+// of the head's own share, because no part has the words to compare them with.
+func (s scope) fill(h *History, t *shard.Table, other *History) scope {
+	for _, g := range groups(newSide(h.outline()), newSide(other.Parts)) {
+		switch {
+		case len(g.theirs) == 0:
+		case g.hasHead:
+			return nil
+		default:
+			s.addDifferences(g)
+			s.addProlonged(g, t)
+		}
+	}
+	s.addCorrections(h, other)
+	s.addCorrections(other, h)
+	return s
+}
+
+// addDifferences adds all instants of a group, and the counts whose units differ between its sides. A map of all words
+// would be too slow. So a few fingerprints share a checksum, in which equal counts cancel out.
+func (s scope) addDifferences(g group) {
+	checksums := make([]uint64, 4*len(s)) // one for four words of the table
+	checksumOf := func(w Word) *uint64 { return element(checksums, mix(w.Fingerprint)) }
+	hash := func(w Word) uint64 { return mix(mix(w.Fingerprint) + uint64(countOf(w.Word).units)) }
+	eachWord(g.ours, func(w Word) { *checksumOf(w) += hash(w) })
+	eachWord(g.theirs, func(w Word) { *checksumOf(w) -= hash(w) })
+	eachWord(slices.Concat(g.ours, g.theirs), func(w Word) {
+		if !isCount(w.Word) || *checksumOf(w) != 0 {
+			s.add(w.Fingerprint)
+		}
+	})
+}
+
+// addProlonged adds the counts that last longer on the other side than in the table. Our parts cannot tell, because
+// rounding may have given them the same expiry.
+func (s scope) addProlonged(g group, t *shard.Table) {
+	eachWord(g.theirs, func(w Word) {
+		if isCount(w.Word) && countOf(w.Word).expiry > tally.Expiry(t.Get(w.Fingerprint)) {
+			s.add(w.Fingerprint)
+		}
+	})
+}
+
+func eachWord(parts []Part, f func(Word)) {
+	for _, p := range parts {
+		for _, w := range p.Words {
+			f(w)
+		}
+	}
+}
+
+// addCorrections adds the words to which the journal and the resets of one side apply.
+func (s scope) addCorrections(h, other *History) {
+	for fingerprint := range h.Loss.Resets {
+		s.add(fingerprint)
+	}
+	for fingerprint := range h.erasures {
+		s.add(fingerprint)
+	}
+	for fingerprint, a := range h.Journal.accounts {
+		c := a.counter
+		if twin := other.Journal.accounts[fingerprint]; twin != nil {
+			c.layout = max(c.layout, twin.layout) // as in account.include
+		}
+		for _, cell := range a.cellNumbers() {
+			for age := range c.reach() {
+				s.add(c.word(older(cell, age)))
+			}
+		}
+	}
+}
+
+// cellNumbers returns the cells that the account tracks or has an entry for, and cell 0, to which a seal may add one.
+func (a *account) cellNumbers() []int {
+	numbers := []int{0}
+	for _, c := range a.cells {
+		numbers = append(numbers, c.number)
+	}
+	for _, e := range a.entries {
+		numbers = append(numbers, e.cell)
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
+}
+
+// narrow returns the history with only those words in its parts that the scope includes.
+func (s scope) narrow(h *History) *History {
+	if s == nil {
+		return h
+	}
+	narrow := *h
+	narrow.Parts = make([]Part, len(h.Parts))
+	for i, p := range h.Parts {
+		narrow.Parts[i].Origin = p.Origin
+		for _, w := range p.Words {
+			if s.has(w.Fingerprint) {
+				narrow.Parts[i].Words = append(narrow.Parts[i].Words, w)
+			}
+		}
+	}
+	return &narrow
+}

@@ -1,0 +1,290 @@
+package merge
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"weir/internal/counting/penalty"
+	"weir/internal/counting/tally"
+	"weir/internal/testkit/effort"
+	"weir/leaky"
+)
+
+// span is the window of all buckets in a schedule. It is short, because a count outlives its head by less than a minute.
+const span = 50 * time.Second
+
+// writer is a replica in a schedule.
+type writer struct {
+	*replica
+	ends map[uint64]int64      // until when each count must last, by the decisions that it has seen
+	base map[uint64]leaky.Word // the words that it began with if it decides alone, and else nil
+}
+
+func (w *writer) clone() *writer { return &writer{w.replica.clone(), maps.Clone(w.ends), w.base} }
+
+func (w *writer) words() map[uint64]leaky.Word {
+	words := make(map[uint64]leaky.Word)
+	w.table.Range(*w.now, func(fingerprint uint64, word leaky.Word) bool {
+		words[fingerprint] = word
+		return true
+	})
+	return words
+}
+
+// describe returns all that a decision or a later merge can see, except when the table may drop a count.
+func (w *writer) describe() string {
+	table := w.words()
+	for fingerprint, word := range table {
+		if tally.Is(word) {
+			table[fingerprint] = leaky.Word(tally.Count(word))
+		}
+	}
+	text := fmt.Sprintln(table, w.Head, w.Revised, w.Folded, w.Loss, w.Begun)
+	for _, p := range w.Parts {
+		text += fmt.Sprintln(p.Origin, sum([]Part{p}), instants(p))
+	}
+	accounts := make(map[uint64]account)
+	for fingerprint, a := range w.Journal.accounts {
+		accounts[fingerprint] = *a
+	}
+	return text + fmt.Sprint(accounts)
+}
+
+// schedule is random decisions, forks and merges of a few buckets. Its draws are uniform: those of rapid favor the first
+// choices, and reach a merge of two different spans too seldom.
+type schedule struct {
+	*testing.T
+	seed            uint64
+	random          *rand.Rand
+	now             *int64
+	kinds           []leaky.Kind // of the buckets
+	noting          int          // the journal gets one in so many actions
+	writers, copies []*writer
+}
+
+func pick[E any](s *schedule, from ...E) E { return from[s.random.IntN(len(from))] }
+
+func (s *schedule) oneIn(n int) bool { return s.random.IntN(n) == 0 }
+
+// decide applies a random action. The journal gets some of them.
+func (s *schedule) decide(w *writer) {
+	*s.now += 2 * int64(time.Second)
+	key := s.random.IntN(len(s.kinds))
+	kind := s.kinds[key]
+	extra := pick[int64](s, 0, 0, 90) // of an override
+	rule, err := leaky.NewRule(kind, 10+extra, span)
+	if err != nil {
+		s.Fatal(err)
+	}
+	c := &leaky.Check{Fingerprint: uint64(2 + 2*key), Rule: rule, Cost: pick[int64](s, 1, 1, 2, 9)}
+	action := pick(s, leaky.Take, leaky.Take, leaky.Take, leaky.Charge, leaky.Refund, leaky.Reset)
+	switch {
+	case kind == leaky.Slots:
+		c.Cost, c.Ticket = 1, pick[uint64](s, 1, 2, 3)
+		action = pick(s, leaky.Take, leaky.Take, leaky.Renew, leaky.Release, leaky.Reset)
+	case key%2 == 1:
+		c.Block = &penalty.Block{Fingerprint: c.Fingerprint, For: []time.Duration{span / 2, time.Hour}}
+	}
+	counts := kind == leaky.Period || kind == leaky.Fixed || kind == leaky.Rolling
+	if action == leaky.Reset {
+		w.ResetLost(c.Fingerprint, counts)
+	}
+	before := Before(w.table, c, *s.now)
+	w.table.Apply(action, c, *s.now, w.noteEnd)
+	w.Head.Number++
+	if counts && s.oneIn(s.noting) {
+		w.Journal.Note(w.Head, w.table, &before, action, c.Cost, *s.now)
+	}
+}
+
+// noteEnd notes the expiry that a decision has given a count. A shift may have rounded the stored one up before.
+func (w *writer) noteEnd(fingerprint uint64) {
+	if word := w.table.Get(fingerprint); tally.Is(word) {
+		w.ends[fingerprint] = min(tally.Expiry(word), *w.now+int64(span))
+	}
+}
+
+// prolong makes a count last longer, as the edit of a calendar does.
+func (s *schedule) prolong(w *writer) {
+	for key, kind := range s.kinds {
+		fingerprint := uint64(2 + 2*key)
+		if word := live(w.table.Get(fingerprint), *s.now); kind == leaky.Period && word != 0 {
+			w.set(fingerprint, tally.New(tally.Count(word), max(tally.Expiry(word), *s.now+int64(span))))
+			w.noteEnd(fingerprint)
+		}
+	}
+}
+
+// send returns a history as it arrives at a node whose clock may differ.
+func (s *schedule) send(h History) History {
+	shift := pick(s, 0, 0, 0, time.Microsecond, -time.Millisecond, 2*time.Second)
+	arrived, err := Decode(h.Append(nil, *s.now), *s.now+int64(shift))
+	if err != nil {
+		s.Fatal(err)
+	}
+	return arrived
+}
+
+// begin adds a writer that has a copy, or has lost it, or has got it from an older release, or decides alone.
+func (s *schedule) begin(c *writer) {
+	w := c.clone()
+	w.History, w.base = s.send(w.History), nil
+	*s.now += int64(time.Second)
+	id := NewID(*s.now, 1)
+	switch pick(s, "copy", "copy", "alone", "alone", "empty", "older release") {
+	case "alone":
+		w.History, w.base = History{Head: Version{id, 1}}, w.words()
+	case "empty":
+		w.table.Clear()
+		w.History = History{}
+		w.Fork(id, w.table, nil, *s.now)
+		w.Loss = Loss{At: *s.now, Since: *s.now, Until: month}
+	case "older release":
+		w.History = History{}
+		w.Fork(id, w.table, nil, *s.now)
+	default:
+		w.Fork(id, w.table, nil, *s.now)
+	}
+	w.Journal.Since = *s.now
+	s.writers = append(s.writers, w)
+}
+
+// merge merges a copy within its scope, and compares that with a merge of all words.
+func (s *schedule) merge(w, c *writer) {
+	sealed := c.Seal(c.table, nil, *s.now)
+	if c.base != nil {
+		sealed = Alone(&c.History, c.table, c.base, nil, *s.now)
+	}
+	if s.oneIn(4) { // as release 0.4 sends it
+		sealed.erasures, sealed.Journal = sealed.oldTables().erasures, Journal{}
+	}
+	sealed = s.send(sealed)
+	full := w.clone()
+	full.mergeWithin(nil, full.table, &sealed, *s.now, func(uint64) {})
+	words := pick(s, 1<<12, 1<<12, w.table.Len()) // a small one includes many words by chance
+	w.mergeWithin(newScope(words).fill(&w.History, w.table, &sealed), w.table, &sealed, *s.now, func(uint64) {})
+	if got, want := w.describe(), full.describe(); got != want {
+		s.Fatalf("seed %d: got\n%s\nwant\n%s", s.seed, got, want)
+	}
+	for fingerprint, word := range w.words() {
+		w.ends[fingerprint] = max(w.ends[fingerprint], c.ends[fingerprint])
+		if due := min(w.ends[fingerprint], tally.Expiry(full.table.Get(fingerprint))); tally.Is(word) && tally.Expiry(word) < due {
+			s.Fatalf("seed %d: the count %d ends %v early", s.seed, fingerprint, time.Duration(due-tally.Expiry(word)))
+		}
+	}
+}
+
+func (s *schedule) step() {
+	w, c := pick(s, s.writers...), pick(s, s.copies...)
+	if !s.oneIn(4) {
+		c = pick(s, s.writers...).clone()
+	}
+	switch step := s.random.IntN(16); {
+	case step < 7:
+		s.decide(w)
+	case step == 7 && c.base == nil:
+		s.begin(c)
+	case step < 12 && w.base == nil:
+		s.merge(w, c)
+	case step == 12, step == 13:
+		*s.now += int64(pick(s, span/10, span/2, span))
+		w.Prune(w.table, *s.now)
+	case step == 14:
+		s.prolong(w)
+	case step == 15 && s.oneIn(2):
+		w.fold()
+	}
+	s.copies = append(s.copies, w.clone())
+}
+
+func TestScopeChangesNoResult(t *testing.T) {
+	kinds := []leaky.Kind{leaky.Fixed, leaky.Fixed, leaky.Period, leaky.Rolling, leaky.Bucket, leaky.Meter, leaky.Lockout, leaky.Slots}
+	for seed := range uint64(effort.Size(5000, 100_000)) {
+		s := &schedule{T: t, seed: seed, random: rand.New(rand.NewPCG(seed, 0)), now: new(t0)}
+		s.noting = pick(s, 1, 3, 20)
+		for range pick(s, 1, 2, 4) {
+			s.kinds = append(s.kinds, pick(s, kinds...))
+		}
+		s.writers = []*writer{{replica: open(s.now), ends: make(map[uint64]int64)}}
+		for range 4 {
+			s.decide(s.writers[0])
+		}
+		s.copies = []*writer{s.writers[0].clone()}
+		s.begin(s.copies[0])
+		for range 30 {
+			s.step()
+		}
+	}
+}
+
+// The schedules reach this case and the next two too seldom.
+func TestScopeHasACountWhoseProlongingLooksLikeRounding(t *testing.T) {
+	const later = month + int64(time.Minute)
+	theirs := open(new(t0)).add(5)
+	ours := theirs.clone().fork()
+	ours.Parts[0].Words[0].Word = signed(5, later)
+	ours.merge(theirs.set(1, tally.New(5, later)))
+	same(t, "expiry", tally.Expiry(ours.table.Get(1)), later)
+}
+
+func TestScopeHasWhatAnOlderReleaseHasResetAndTakenAgain(t *testing.T) {
+	theirs := open(new(t0)).add(5)
+	ours := theirs.clone().fork()
+	theirs.erasures = map[uint64]erasure{1: {theirs.add(-5).Head, 5}}
+	ours.erasures = map[uint64]erasure{1: {ours.add(-5).Head, 5}}
+	same(t, "count", ours.add(2).merge(theirs.add(5)).count(), 7)
+}
+
+func TestScopeHasAnInstantThatASuccessorHasReset(t *testing.T) {
+	ours := open(new(t0)).set(2, month)
+	theirs := ours.clone().fork().set(2, 0).fold()
+	same(t, "word", ours.merge(theirs).table.Get(2), 0)
+}
+
+// large returns a replica with that many words.
+func large(words int, word int64) *replica {
+	r := open(new(t0))
+	for i := range words {
+		r.set(uint64(i+2), word)
+	}
+	return r
+}
+
+// allocationsOfMerge stands for the work of a merge, which keeps each word that it visits in several maps.
+func allocationsOfMerge(ours *replica, sealed History) int {
+	return int(testing.AllocsPerRun(1, func() {
+		h := ours.Clone()
+		h.Merge(ours.table, &sealed, *ours.now, func(uint64) {})
+		h.DropRepeats(*ours.now)
+	}))
+}
+
+func TestMergeVisitsWhatHasChanged(t *testing.T) {
+	for _, c := range []struct {
+		name    string
+		word    int64
+		isAlone bool
+		visited int // of 100,000 in the table, and as many in parts; the scope has them by chance
+	}{
+		{"the former holder's counts", tally.New(5, month), false, 6},
+		{"a count of a node that was alone, beside counts", tally.New(5, month), true, 1},
+		{"the same beside instants", month, true, 3},
+	} {
+		theirs := large(100_000, c.word)
+		ours := theirs.clone().fork()
+		if c.isAlone {
+			ours.fork()
+			theirs = open(ours.now)
+		}
+		sealed := theirs.add(1).Seal(theirs.table, nil, *ours.now)
+		s := newScope(ours.table.Len()).fill(&ours.History, ours.table, &sealed)
+		narrow := ours.sealWithin(s, ours.table, nil, *ours.now)
+		same(t, c.name+": our words in the merge", narrow.Words(), c.visited)
+		if n := allocationsOfMerge(ours, sealed); n > 200 {
+			t.Errorf("%s: the merge allocates %d times", c.name, n)
+		}
+	}
+}
