@@ -24,3 +24,14 @@ func (t *Table) Slots() (n int) {
 	}
 	return n
 }
+
+// Probes returns how many slots a search for the fingerprint visits in the first generation.
+func (t *Table) Probes(fingerprint uint64) int {
+	g := t.first.Load()
+	start := g.start(fingerprint)
+	for n := 0; ; n++ {
+		if f := g.slots[(start+n)%len(g.slots)].fingerprint.Load(); f == fingerprint || f == 0 || f == frozen {
+			return n + 1
+		}
+	}
+}

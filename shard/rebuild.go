@@ -48,6 +48,19 @@ func (t *Table) Clear() {
 	t.room.lasting.Add(-t.lasting.Swap(0))
 }
 
+// Reserve makes room for n further words at once. Call it before storing words in the order of [Table.Range]. All sizes
+// of a table order their words alike, so these would pile up in the first slots of a table that is still growing, and
+// take quadratic time.
+func (t *Table) Reserve(n int, now int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.moveAll(now)
+	if g := t.first.Load(); g.claims.Load()+int64(n) > g.maxClaims {
+		t.open(g, t.Len()+n, now)
+		t.moveAll(now)
+	}
+}
+
 // grow makes room after an insertion has found the generation full.
 func (t *Table) grow(g *generation, now int64) {
 	t.mu.Lock()

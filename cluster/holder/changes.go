@@ -1,6 +1,11 @@
 package holder
 
-import "slices"
+import (
+	"slices"
+
+	"weir/leaky"
+	"weir/shard"
+)
 
 // keptChanges is the number of fingerprints whose memory a stream keeps for its next batch.
 const keptChanges = 64
@@ -8,12 +13,16 @@ const keptChanges = 64
 // changes is the set of buckets that a receiver lacks, by fingerprint. It is a list that may repeat
 // them, because every decision adds to it, and a map would cost several cache misses each time.
 //
-// Buckets leave in rounds, so that each gets its turn. A round has all that had changed when it began.
+// Buckets leave in rounds, so that each gets its turn. A round has all that had changed when it began. It is sorted,
+// which also scatters it over the receiver's table, see [shard.Table.Reserve].
 type changes struct {
 	list  []uint64
 	round int // list[:round] is what is left of the round, without repetitions
 	to    int // list[:to] is the batch in flight
 	least int // the list has at least this many different buckets
+
+	passed int  // acknowledged buckets that the array still has before the list
+	isSeen bool // unseen has returned the round
 }
 
 func (c *changes) add(fingerprint uint64) {
@@ -24,9 +33,30 @@ func (c *changes) add(fingerprint uint64) {
 	c.list = append(c.list, fingerprint)
 }
 
+// addAll adds every live bucket of a table.
+func (c *changes) addAll(t *shard.Table, at int64) {
+	c.list = slices.Grow(c.list, t.Len()) // else each growth would sort it
+	t.Range(at, func(fingerprint uint64, _ leaky.Word) bool {
+		c.add(fingerprint)
+		return true
+	})
+}
+
 func (c *changes) empty() bool { return len(c.list) == 0 }
 
-func (c *changes) has(fingerprint uint64) bool { return slices.Contains(c.list, fingerprint) }
+func (c *changes) has(fingerprint uint64) bool {
+	_, isInRound := slices.BinarySearch(c.list[:c.round], fingerprint)
+	return isInRound || slices.Contains(c.list[c.round:], fingerprint)
+}
+
+// unseen returns the buckets, but those of a round only once. A long round would otherwise go to the disk again and again.
+func (c *changes) unseen() []uint64 {
+	if c.isSeen {
+		return c.list[c.round:]
+	}
+	c.isSeen = true
+	return c.list
+}
 
 // count removes repetitions and returns the number of buckets. One that has changed since its round began may count twice.
 func (c *changes) count() int {
@@ -53,6 +83,7 @@ func (c *changes) batch(most int) (fingerprints []uint64, begins bool) {
 	if c.round == 0 || !c.exceeds(most) {
 		c.round = 0
 		c.round = c.count()
+		c.isSeen = false
 		begins = true
 	}
 	c.to = min(most, c.round)
@@ -64,11 +95,17 @@ func (c *changes) sent() int { return c.to }
 
 // acknowledge removes the batch in flight. Buckets that have changed since their round began stay.
 func (c *changes) acknowledge() {
-	c.list = slices.Delete(c.list, 0, c.to)
+	if len(c.list) > 2*c.to { // moving a long list after each batch would take quadratic time
+		c.list = c.list[c.to:]
+		c.passed += c.to
+	} else {
+		c.list = slices.Delete(c.list, 0, c.to)
+	}
 	c.round -= c.to
 	c.least -= c.to
 	c.to = 0
-	if cap(c.list) > max(keptChanges, 4*len(c.list)) {
+	if c.passed+cap(c.list) > max(keptChanges, 4*len(c.list)) {
 		c.list = append([]uint64(nil), c.list...)
+		c.passed = 0
 	}
 }

@@ -1,6 +1,7 @@
 package holder
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"testing"
@@ -89,4 +90,38 @@ func TestLongListIsNotSortedAgainForCounting(t *testing.T) {
 	c.add(1)
 	expect(t, "exceeds 50", c.exceeds(50), true)
 	expect(t, "the last change", c.list[100], 1)
+}
+
+func TestLongRoundTakesLinearWork(t *testing.T) {
+	const buckets, batch = 100_000, 100
+	var c changes
+	for fingerprint := range uint64(buckets) {
+		c.add(fingerprint + 1)
+	}
+	moved, saved := 0, 0
+	for c.batch(batch); len(c.list) > batch; c.batch(batch) {
+		saved += len(c.unseen())
+		next := &c.list[batch]
+		if c.acknowledge(); next != &c.list[0] {
+			moved += len(c.list)
+		}
+	}
+	expect(t, "buckets moved in memory", moved, 36_400) // whenever the array shrinks
+	expect(t, "buckets marked for the disk", saved, buckets)
+	c.acknowledge()
+	expect(t, "capacity afterwards", cap(c.list), 0)
+}
+
+func TestEachChangeIsUnseenOnce(t *testing.T) {
+	var c changes
+	unseen := func() string { return fmt.Sprint(c.unseen()) }
+	c.add(1)
+	c.add(2)
+	c.batch(1)
+	expect(t, "a new round", unseen(), "[1 2]")
+	c.add(2)
+	expect(t, "a change since", unseen(), "[2]")
+	c.add(3)
+	c.batch(9)
+	expect(t, "the next round", unseen(), "[1 2 3]")
 }

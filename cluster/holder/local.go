@@ -77,6 +77,7 @@ func (p *Partition) Alone() (merge.Record, bool) {
 func (p *Partition) restoreLocal(sealed *merge.History, at int64) {
 	p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
 	p.localHistory = merge.History{Head: sealed.Head, Journal: sealed.Journal}
+	p.local.Reserve(sealed.Words(), at)
 	for _, part := range sealed.Parts {
 		for _, w := range part.Words {
 			if w.Word < 0 { // units of the copy that were refunded
@@ -121,10 +122,7 @@ func (p *Partition) sendLocal() {
 		return
 	case o.to != to:
 		*o = offer{stream: newStream(to), head: p.localHistory.Head, accepted: true}
-		p.local.Range(p.clock(), func(fingerprint uint64, _ leaky.Word) bool {
-			o.dirty.add(fingerprint)
-			return true
-		})
+		o.dirty.addAll(p.local, p.clock())
 	}
 	bytes, ok := p.admitOffer(o)
 	if !ok {

@@ -67,7 +67,7 @@ func (p *Partition) markUnsent() {
 		return
 	}
 	at := p.clock()
-	for _, fingerprint := range p.lease.backup.dirty.list {
+	for _, fingerprint := range p.lease.backup.dirty.unseen() {
 		if lasts(p.table.Get(fingerprint), at) {
 			p.unsaved.add(fingerprint)
 		}
@@ -149,7 +149,8 @@ func (p *Partition) storedHistory() merge.History {
 func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }
 
 // words returns the live words that are wanted.
-func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) (found []merge.Word) {
+func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) []merge.Word {
+	found := make([]merge.Word, 0, t.Len())
 	t.Range(at, func(fingerprint uint64, w leaky.Word) bool {
 		if wanted(fingerprint, w) {
 			found = append(found, merge.Word{Fingerprint: fingerprint, Word: w})
@@ -175,6 +176,7 @@ func (p *Partition) Replay(r *merge.Record, at int64) {
 	}
 	if r.Replaces {
 		p.table.Clear()
+		p.table.Reserve(len(r.Words), at)
 	} else if p.role == roleNone && r.History.Head.Number != 0 && (len(r.Words) > 0 || !r.Revises) {
 		return // changes of a copy that was deleted before the snapshot got to it
 	}

@@ -30,6 +30,7 @@ import (
 type stored struct {
 	now    snapshot.Clock
 	id     uint64                // of the snapshot
+	words  []int                 // of each partition in the snapshot
 	visit  func(r *merge.Record) // gets each record, in order
 	gaps   int                   // damaged places so far
 	roster []uint32              // nil in the files of older releases
@@ -121,9 +122,10 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	return info, nil
 }
 
-// checkSnapshot reads all but the words of a snapshot, and returns the records of its annex.
+// checkSnapshot counts the words of a snapshot, reads all else, and returns the records of its annex.
 func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (records []merge.Record, err error) {
-	info, annex, err := snapshot.LoadWithAnnex(path, origin, s.now, func(snapshot.Entry) {})
+	s.words = make([]int, ring.Partitions)
+	info, annex, err := snapshot.LoadWithAnnex(path, origin, s.now, func(e snapshot.Entry) { s.words[e.Partition%ring.Partitions]++ })
 	if err != nil {
 		return nil, err
 	}
@@ -200,6 +202,9 @@ type loader struct {
 }
 
 func (l *loader) loadSnapshot(path string, annex []merge.Record) error {
+	for partition, n := range l.stored.words {
+		l.node.With(uint32(partition), func(p *holder.Partition) { p.Table().Reserve(n, l.stored.now.Deciding) })
+	}
 	var entry snapshot.Entry
 	store := func(p *holder.Partition) { p.Restore(entry.Fingerprint, entry.Word, l.stored.now.Deciding) }
 	_, err := snapshot.Load(path, l.local.Origin, l.stored.now, func(e snapshot.Entry) {
