@@ -314,3 +314,12 @@ func TestTimeoutsFollowTheForwardTimeout(t *testing.T) {
 		expect(t, what+": longer timeout of a node that suspects itself", p.Timeout(time.Second), time.Second)
 	}
 }
+
+// The reader of one connection can wait for the lock while that of another reports a later frame.
+func TestOldReadingOfTheClockMakesNoPeerSilent(t *testing.T) {
+	b := newHeartbeats("a", "b")
+	b.trip["a"], b.trip["b"] = 10, 10
+	b.until(1010)
+	b.p.MarkAlive(b.at()-200*ms, id("a"))
+	expect(t, "silent", b.p.Silent(b.at(), id("a")), false)
+}
