@@ -2,6 +2,8 @@ package ring
 
 import (
 	"fmt"
+	"log/slog"
+	"net"
 	"sync"
 	"testing"
 	"time"
@@ -33,6 +35,45 @@ func TestChangesOfSeveralMembersAtOnceAllSpread(t *testing.T) {
 					}
 				}
 			}
+		}
+	})
+}
+
+// overtaken lets something happen after the library has read the metadata, and before it numbers its message.
+type overtaken struct {
+	stranger
+	ring      *Ring
+	meanwhile chan func()
+}
+
+func (o overtaken) NodeMeta(limit int) []byte {
+	metadata := delegate{o.ring}.NodeMeta(limit)
+	select {
+	case f := <-o.meanwhile:
+		f()
+	default:
+	}
+	return metadata
+}
+
+func TestOlderChangeDoesNotOverruleAConcurrentOne(t *testing.T) {
+	virtually(t, func(t *testing.T, w *world) {
+		r := &Ring{config: w.config(1), roster: newRoster()}
+		r.config.Log = slog.New(slog.DiscardHandler)
+		err := r.setSelf(r.config.Self)
+		if err != nil {
+			t.Fatal(err)
+		}
+		d := overtaken{ring: r, meanwhile: make(chan func(), 1)}
+		if r.gossip, err = startGossip(r.config, net.ParseIP(host(1)), 7946, r.config.Transport, d); err != nil {
+			t.Fatal(err)
+		}
+		defer r.gossip.Shutdown()
+
+		d.meanwhile <- func() { r.SetPolicy("newer") }
+		r.SetState(Active)
+		if got, want := string(r.gossip.LocalNode().Meta), string(*r.metadata.Load()); got != want {
+			t.Errorf("gossip carries %q, want %q", got, want)
 		}
 	})
 }
