@@ -44,6 +44,7 @@ type comparison struct {
 	profiles      string   // a directory; "": none are taken
 	customerCount uint64
 	nodeCounts    []int // of the part sizes
+	tenantCounts  []int
 	floods        floodFlags
 
 	failoverSeconds int // after the event
@@ -73,6 +74,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	}
 	c.policy = plainPolicy
 	c.nodeCounts = []int{3, 9, 20}
+	c.tenantCounts = tenantCounts
 	c.floods = f.Flood
 	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 7)
 	c.failoverSeconds = cmp.Or(int(f.Flood.Seconds), 17)
@@ -81,6 +83,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 		c.failoverSeconds = int(c.floods.Seconds)
 		c.customerCount /= 10
 		c.nodeCounts = []int{3}
+		c.tenantCounts = tenantCounts[:1]
 		c.duration, c.keys, c.inTable, c.drain = 100*time.Millisecond, 2_000, 600_000, 12*time.Second
 	}
 	c.usual = f.schedule(16)

@@ -32,7 +32,7 @@ type compareFlags struct {
 	Duration   time.Duration `help:"Length of a turn, instead of 250ms. With long turns, lower --pairs." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
-	Flood floodFlags `embed:"" group:"The parts flood, failover and proxies"`
+	Flood floodFlags `embed:"" group:"The parts flood, failover, tenant and proxies"`
 }
 
 // schedule returns a schedule with so many rounds, unless the flags change it.

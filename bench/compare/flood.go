@@ -15,7 +15,7 @@ import (
 	"weir/bench/internal/report"
 )
 
-// floodFlags are the flags of the parts flood, failover and proxies.
+// floodFlags are the flags of the parts flood, failover, tenant and proxies.
 type floodFlags struct {
 	Rows    string   `help:"Run only the rows whose names match, such as 'calm|^loss' or 'nginx/'." placeholder:"REGEXP"`
 	NoRedis bool     `help:"Leave Redis out."`
@@ -64,6 +64,9 @@ func (f *floodFlags) checkRows() error {
 		names = append(names, row.Title())
 	}
 	names = append(names, proxies.CostsTitle)
+	for _, t := range tenantTrials(tenantCounts...) {
+		names = append(names, t.Title())
+	}
 	if !slices.ContainsFunc(names, f.selects) {
 		return fmt.Errorf("--rows: %q matches none of %s", f.Rows, strings.Join(names, ", "))
 	}

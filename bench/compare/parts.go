@@ -28,6 +28,7 @@ func pageParts() []part {
 		{"delay", withRedis((*comparison).delay)},
 		{"flood", (*comparison).flood},
 		{"failover", (*comparison).failover},
+		{"tenant", (*comparison).tenant},
 		{"proxies", (*comparison).proxies},
 		{"kinds", (*comparison).kinds},
 		{"quota-writes", (*comparison).quotaWrites},

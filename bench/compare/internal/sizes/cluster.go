@@ -22,6 +22,7 @@ const (
 // cluster is real nodes with default timeouts. Node i is in zone i % zones.
 type cluster struct {
 	binary, directory, policy string
+	flags                     []string // further ones, for each node
 	addresses                 []process.Addresses
 	nodes                     []*process.Process // nil for a node that is down
 
@@ -39,8 +40,11 @@ func (c *cluster) launch(nodes ...int) (err error) {
 	}
 	for _, i := range nodes {
 		name := fmt.Sprint("node", i+1)
-		c.nodes[i], err = process.StartNode(c.binary, name, c.addresses[i], "--policy", c.policy, "--join", strings.Join(seeds, ","),
-			"--availability-zone", fmt.Sprint("zone", i%zones), "--snapshot", filepath.Join(c.directory, name))
+		flags := []string{
+			"--policy", c.policy, "--join", strings.Join(seeds, ","),
+			"--availability-zone", fmt.Sprint("zone", i%zones), "--snapshot", filepath.Join(c.directory, name),
+		}
+		c.nodes[i], err = process.StartNode(c.binary, name, c.addresses[i], append(flags, c.flags...)...)
 		if err != nil {
 			return err
 		}

@@ -16,11 +16,25 @@ import (
 // ledger knows what each customer of a bucket must have used.
 type ledger struct {
 	bucket          string
+	subject         string         // the fields of a request, with a verb for the customer's number
 	exact, degraded []atomic.Int64 // the takes of each customer, by their answers
+	calls           *calls
 }
 
 func newLedger(bucket string, customers int) *ledger {
-	return &ledger{bucket, make([]atomic.Int64, customers), make([]atomic.Int64, customers)}
+	return &ledger{
+		bucket: bucket, subject: `"params":{"org":"customer-%07d"}`, calls: new(calls),
+		exact: make([]atomic.Int64, customers), degraded: make([]atomic.Int64, customers),
+	}
+}
+
+// body returns a call about n customers.
+func (l *ledger) body(action string, first, n int) []byte {
+	requests := make([]string, n)
+	for i := range requests {
+		requests[i] = fmt.Sprintf(`{"buckets":[%q],%s,"action":%q}`, l.bucket, fmt.Sprintf(l.subject, first+i), action)
+	}
+	return []byte("[" + strings.Join(requests, ",") + "]")
 }
 
 // allows reports whether the takes of a customer explain a count. A degraded one may count up to three times, or not at all.
@@ -78,10 +92,7 @@ func (c *caller) next() *load.Connection {
 
 // ask sends one call about n customers, and enters its takes in the ledger.
 func (c *caller) ask(l *ledger, action string, first, n int) ([]decision, error) {
-	requests := make([]string, n)
-	for i := range requests {
-		requests[i] = fmt.Sprintf(`{"buckets":[%q],"params":{"org":"customer-%07d"},"action":%q}`, l.bucket, first+i, action)
-	}
+	body := l.body(action, first, n)
 	c.balancer.RLock()
 	defer c.balancer.RUnlock()
 	connection := c.next()
@@ -89,7 +100,7 @@ func (c *caller) ask(l *ledger, action string, first, n int) ([]decision, error)
 		return nil, errNoNode
 	}
 	began := time.Now()
-	answer, err := connection.Post("/v1/decide", []byte("["+strings.Join(requests, ",")+"]"))
+	answer, err := connection.Post("/v1/decide", body)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +108,9 @@ func (c *caller) ask(l *ledger, action string, first, n int) ([]decision, error)
 	if err := json.Unmarshal(answer, &decisions); err != nil || len(decisions) != n {
 		return nil, fmt.Errorf("an answer is invalid: %.200s", answer)
 	}
-	c.misses.noteCall(began, slices.ContainsFunc(decisions, func(d decision) bool { return d.Degraded }))
+	degraded := slices.ContainsFunc(decisions, func(d decision) bool { return d.Degraded })
+	c.misses.noteCall(began, degraded)
+	l.calls.note(began, degraded)
 	for i, d := range decisions {
 		switch {
 		case !d.Allowed || len(d.Buckets) != 1:

@@ -1,5 +1,6 @@
 // Package sizes measures what grows with the number of nodes: the work of a start, a join and a death, the idle CPU time,
-// and the cost of a decision. Ledgers verify the counts. It needs Linux, and ss of iproute2.
+// and the cost of a decision. [Tenant] measures the failures of a node that has one large partition.
+// Ledgers verify the counts. It needs Linux, and ss of iproute2.
 package sizes
 
 import (
