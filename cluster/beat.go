@@ -46,7 +46,7 @@ func (c *Cluster) untilNext(period time.Duration) time.Duration {
 }
 
 // sendHeartbeats sends heartbeats. It has its own goroutine, because tickPartitions waits for locks of
-// partitions, and long calculations can hold these.
+// partitions, and long calculations can hold these. A peer may still read them late, see large.go.
 func (c *Cluster) sendHeartbeats() {
 	due := time.NewTimer(shortBeat)
 	defer due.Stop()

@@ -22,7 +22,7 @@ func newOutput() *output { return outputs.Get().(*output) }
 type class uint8
 
 const (
-	heartbeatMessage class = iota // on the line for calls. It must not wait for partitions
+	heartbeatMessage class = iota // on the line for calls, where it waits if a call before it waits for a partition
 	awaitedMessage                // on that line too, see [holder.CallsAwait]
 	otherMessage
 )

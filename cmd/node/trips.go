@@ -20,6 +20,9 @@ type routeCost struct {
 	all     bool               // the groups are taken in mode all
 }
 
+// beginAlike begins the advice that puts many counts into one partition.
+const beginAlike = "begin the key of"
+
 // writeRoundTrips lists the round trips of each route, and how to save one.
 func writeRoundTrips(w io.Writer, p *policy.Policy) error {
 	routes := p.Routes
@@ -29,11 +32,17 @@ func writeRoundTrips(w io.Writer, p *policy.Policy) error {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ROUTE\tROUND TRIPS\tBUCKETS, BY PARTITION\tTO SAVE ONE")
+	joinsKeys := false
 	for _, route := range routes {
 		cost := costOf(p, route)
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", route.Name, cost.roundTrips(), cost.partitions(), cost.advice(routes))
+		advice := cost.advice(routes)
+		joinsKeys = joinsKeys || strings.HasPrefix(advice, beginAlike)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", route.Name, cost.roundTrips(), cost.partitions(), advice)
 	}
 	table.Flush()
+	if joinsKeys {
+		text.WriteString("\nKeep the counts whose keys begin alike below 100,000; see docs/routes.md#large-tenants\n")
+	}
 	for line := range strings.Lines(text.String()) {
 		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
 			return err
@@ -148,7 +157,7 @@ func (c routeCost) advice(routes []*policy.Route) string {
 				continue
 			}
 			param := host.KeyParams[0]
-			advice := fmt.Sprintf("begin the key of %s with params.%s", namesOf(moved), param)
+			advice := fmt.Sprintf("%s %s with params.%s", beginAlike, namesOf(moved), param)
 			if anyLacks(routes, moved, param) {
 				advice += ", in a copy for routes with :" + param
 			}

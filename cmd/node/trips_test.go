@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,6 +18,8 @@ GET /orgs/:org/search    2            user | monthly         begin the key of us
 POST /orgs/:org/exports  2            user | exports         begin the key of user with params.org, in a copy for routes with :org
 POST /resend-code        1            resend
 *                        1            user
+
+Keep the counts whose keys begin alike below 100,000; see docs/routes.md#large-tenants
 `, "", "policy", "check", "--round-trips", path)
 }
 
@@ -58,6 +61,8 @@ routes:
 			t.Fatal(problems)
 		}
 		_, row, _ := strings.Cut(out, "GET /:org")
+		row, bound, _ := strings.Cut(row, "\n")
+		same(t, c.route+" names the bound", fmt.Sprint(bound != ""), fmt.Sprint(strings.Contains(c.want, "begin the key")))
 		same(t, c.route+" "+c.more, regexp.MustCompile("  +").ReplaceAllString(strings.TrimSpace(row), "; "), c.want)
 	}
 }

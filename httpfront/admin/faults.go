@@ -109,6 +109,16 @@ func headroomNotes(reported map[string]cluster.MemberStatus) []overview.Note {
 	return nil
 }
 
+// largePartitionNotes returns a note for each member that holds a large partition.
+func largePartitionNotes(reported map[string]cluster.MemberStatus) (notes []overview.Note) {
+	for _, name := range slices.Sorted(maps.Keys(reported)) {
+		if text := reported[name].LargePartition; text != "" {
+			notes = append(notes, overview.Note{Kind: "large_partition", Text: name + " " + text})
+		}
+	}
+	return notes
+}
+
 // failedCall returns the first member that cannot connect to the named one, and its error.
 func failedCall(name string, reported map[string]cluster.MemberStatus) (caller, err string) {
 	for _, caller := range slices.Sorted(maps.Keys(reported)) {
