@@ -10,7 +10,8 @@ import (
 
 // No decision runs during a merge. If that takes long, other nodes decide alone, and then offer these few words. If
 // each such merge took as long as the first, it would cause the next one. So a merge leaves out the words that it
-// cannot change: those that the other side lacks, and the counts on which both agree.
+// cannot change: those that the other side has never had, and those on which both agree. Instants agree only while the
+// clocks of the nodes do.
 //
 // The result is that of a merge of all words, with one exception. A shift to another clock rounds expiries up, so one of
 // our parts can have a later expiry than the table. A count that is left out keeps that of the table.
@@ -60,41 +61,73 @@ func (s scope) has(fingerprint uint64) bool {
 // fill adds what a merge with a sealed history needs, and returns the scope. It returns nil if the other side has changes
 // of the head's own share, because no part has the words to compare them with.
 func (s scope) fill(h *History, t *shard.Table, other *History) scope {
+	theirHead := other.Parts[len(other.Parts)-1:]
+	theirInstants := s.checksums(theirHead, hashOfInstant)
 	for _, g := range groups(newSide(h.outline()), newSide(other.Parts)) {
-		switch {
-		case len(g.theirs) == 0:
-		case g.hasHead:
+		if len(g.theirs) == 0 {
+			continue
+		}
+		if g.hasHead {
 			return nil
-		default:
-			s.addDifferences(g)
-			s.addProlonged(g, t)
+		}
+		both := slices.Concat(g.ours, g.theirs)
+		s.addUnequal(both, hashOfCount, s.checksums(g.ours, hashOfCount), s.checksums(g.theirs, hashOfCount))
+		for part := range slices.Chunk(both, 1) { // the other side may have emptied an instant since any of them
+			s.addUnequal(part, hashOfInstant, s.checksums(part, hashOfInstant), theirInstants)
 		}
 	}
+	s.addProlonged(other.Parts, t)
+	s.addOtherInstants(theirHead, t)
 	s.addCorrections(h, other)
 	s.addCorrections(other, h)
 	return s
 }
 
-// addDifferences adds all instants of a group, and the counts whose units differ between its sides. A map of all words
-// would be too slow. So a few fingerprints share a checksum, in which equal counts cancel out.
-func (s scope) addDifferences(g group) {
-	checksums := make([]uint64, 4*len(s)) // one for four words of the table
-	checksumOf := func(w Word) *uint64 { return element(checksums, mix(w.Fingerprint)) }
-	hash := func(w Word) uint64 { return mix(mix(w.Fingerprint) + uint64(countOf(w.Word).units)) }
-	eachWord(g.ours, func(w Word) { *checksumOf(w) += hash(w) })
-	eachWord(g.theirs, func(w Word) { *checksumOf(w) -= hash(w) })
-	eachWord(slices.Concat(g.ours, g.theirs), func(w Word) {
-		if !isCount(w.Word) || *checksumOf(w) != 0 {
+// checksums returns a table of the hashes of the words, for a comparison with other parts. A map would be too slow, so a
+// few fingerprints share a sum. The hash is 0 for a word that is not compared.
+func (s scope) checksums(parts []Part, hash func(Word) uint64) []uint64 {
+	sums := make([]uint64, 4*len(s)) // one for four words of the table
+	eachWord(parts, func(w Word) { *element(sums, mix(w.Fingerprint)) += hash(w) })
+	return sums
+}
+
+func hashOfCount(w Word) uint64 {
+	if !isCount(w.Word) {
+		return 0
+	}
+	return mix(mix(w.Fingerprint) + uint64(countOf(w.Word).units))
+}
+
+func hashOfInstant(w Word) uint64 {
+	if isCount(w.Word) {
+		return 0
+	}
+	return mix(w.Fingerprint)
+}
+
+// addUnequal adds those words of the parts in whose sums two results of checksums differ.
+func (s scope) addUnequal(parts []Part, hash func(Word) uint64, a, b []uint64) {
+	eachWord(parts, func(w Word) {
+		if at := mix(w.Fingerprint); hash(w) != 0 && *element(a, at) != *element(b, at) {
 			s.add(w.Fingerprint)
 		}
 	})
 }
 
-// addProlonged adds the counts that last longer on the other side than in the table. Our parts cannot tell, because
+// addProlonged adds the counts that last longer in the parts than in the table. Our own parts cannot tell, because
 // rounding may have given them the same expiry.
-func (s scope) addProlonged(g group, t *shard.Table) {
-	eachWord(g.theirs, func(w Word) {
+func (s scope) addProlonged(parts []Part, t *shard.Table) {
+	eachWord(parts, func(w Word) {
 		if isCount(w.Word) && countOf(w.Word).expiry > tally.Expiry(t.Get(w.Fingerprint)) {
+			s.add(w.Fingerprint)
+		}
+	})
+}
+
+// addOtherInstants adds the instants of the parts that the table does not have alike.
+func (s scope) addOtherInstants(parts []Part, t *shard.Table) {
+	eachWord(parts, func(w Word) {
+		if !isCount(w.Word) && w.Word != t.Get(w.Fingerprint) {
 			s.add(w.Fingerprint)
 		}
 	})

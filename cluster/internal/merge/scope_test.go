@@ -270,6 +270,7 @@ func TestMergeVisitsWhatHasChanged(t *testing.T) {
 		visited int // of 100,000 in the table, and as many in parts; the scope has them by chance
 	}{
 		{"the former holder's counts", tally.New(5, month), false, 6},
+		{"the former holder's instants", month, false, 2},
 		{"a count of a node that was alone, beside counts", tally.New(5, month), true, 1},
 		{"the same beside instants", month, true, 3},
 	} {
