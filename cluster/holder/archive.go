@@ -22,7 +22,7 @@ func (p *Partition) Unarchive(now int64, sealed *merge.History, apply bool, out 
 	if !p.settled() {
 		return 0
 	}
-	overlap := p.history.Overlap(sealed)
+	overlap := p.history.Overlap(p.table, sealed, p.clock())
 	if apply && overlap == merge.Adds {
 		p.peers.noteRestore()
 		p.merge(sealed)

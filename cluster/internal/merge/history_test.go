@@ -41,6 +41,7 @@ func (r *replica) fork() *replica {
 
 func (r *replica) clone() *replica {
 	c := &replica{r.Clone(), shard.NewTable(shard.NewRoom(0)), r.now}
+	c.table.Reserve(r.table.Len(), *r.now)
 	r.table.Range(*r.now, func(fingerprint uint64, w leaky.Word) bool {
 		c.table.Set(fingerprint, w, *r.now)
 		return true

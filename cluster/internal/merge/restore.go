@@ -35,9 +35,9 @@ const (
 	Entangled                    // the shares cannot be told apart, so a merge would keep the higher counts
 )
 
-// Overlap compares a sealed history with this one.
-func (h *History) Overlap(other *History) Overlap {
-	ours, theirs := newSide(h.outline()), newSide(other.Parts)
+// Overlap compares a sealed history with this one and its table.
+func (h *History) Overlap(t *shard.Table, other *History, now int64) Overlap {
+	ours, theirs := newSide(h.Seal(t, nil, now).Parts), newSide(other.Parts)
 	overlap := Covered
 	for _, g := range groups(ours, theirs) {
 		switch {

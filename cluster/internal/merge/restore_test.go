@@ -17,7 +17,7 @@ func (r *replica) backup() *History {
 
 // restore merges a backup if that is exact, and then folds all that a calm cluster would.
 func (r *replica) restore(backup *History) Overlap {
-	overlap := r.Overlap(backup)
+	overlap := r.Overlap(r.table, backup, *r.now)
 	if overlap == Adds {
 		r.Merge(r.table, backup, *r.now, func(uint64) {})
 	}
