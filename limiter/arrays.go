@@ -14,6 +14,7 @@ import (
 // errs must be as long as calls. CheckAll skips a call whose error is already set, and sets that of an invalid one.
 func (l *Limiter) CheckAll(ctx context.Context, calls []*Checks, errs []error) {
 	txns := make([]*txn.Txn, 0, len(calls))
+	var adjusting []*Checks
 	for i, c := range calls {
 		fair.Yield(i)
 		if errs[i] == nil {
@@ -22,7 +23,11 @@ func (l *Limiter) CheckAll(ctx context.Context, calls []*Checks, errs []error) {
 		if errs[i] == nil {
 			txns = append(txns, &c.txn)
 		}
+		if errs[i] == nil && c.Action.Adjusts() {
+			adjusting = append(adjusting, c)
+		}
 	}
+	l.keepPauses(ctx, adjusting...)
 	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, byAction(txns)...)
 	for i, c := range calls {
 		fair.Yield(i)

@@ -32,7 +32,7 @@ type Checks struct {
 	Receipt  Receipt
 	Delay    time.Duration // after which an allowed request may go ahead, see [policy.Limit].Wait
 
-	checks   []leaky.Check // by partition; one for each bucket unless Each is set
+	checks   []leaky.Check // by partition; one for each bucket unless Each is set. The gates of pauses follow
 	at       []int         // for each limit, the index of its check
 	unmerged []leaky.Check // one for each limit
 	order    []int         // of the limits, by bucket
@@ -48,6 +48,7 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if err := l.planChecks(c); err != nil {
 		return err
 	}
+	l.keepPauses(ctx, c)
 	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, &c.txn)
 	l.concludeChecks(c)
 	return nil
@@ -74,6 +75,9 @@ func (l *Limiter) planChecks(c *Checks) error {
 	}
 	if err := l.engine.Keys.Holds().SetTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return &policy.FieldError{Field: "hold", Detail: err.Error()}
+	}
+	if c.Action == leaky.Charge {
+		c.addGates(l.engine.Keys)
 	}
 	t := &c.txn
 	t.Checks, t.Action, t.Each = c.checks, c.Action, c.Each
