@@ -161,6 +161,27 @@ func TestSpansThatCannotHoldAreErrors(t *testing.T) {
 	}
 }
 
+func TestRouteThatWaitsForDifferentKeysGetsAWarning(t *testing.T) {
+	const warning = `[p:5: route "GET /" waits for "chat" and "all", whose keys differ, so all who share one count wait behind the ` +
+		"busiest of them; give both the same key, or let your application wait for one bucket and then for the other]"
+	for fields, want := range map[string]string{
+		"key: [params.bot]":                 warning,
+		"key: [params.bot, params.user]":    warning,
+		"key: [params.bot, account]":        warning,
+		"key: [params.bot, params.chat]":    "[]",
+		"key: [params.bot], enforce: false": "[]",
+	} {
+		_, warnings, err := file.Parse("p", []byte(`version: 1
+buckets:
+  chat: {limit: 1, window: 1s, wait: 1m, key: [params.bot, params.chat]}
+  all: {limit: 30, window: 1s, wait: 1m, `+fields+`}
+routes: {GET /: [chat, all]}`))
+		if got := fmt.Sprint(warnings); err != nil || got != want {
+			t.Errorf("%s: got %s and %v, want %s", fields, got, err, want)
+		}
+	}
+}
+
 func TestErrorsAboutABurstAdviseKeepingIt(t *testing.T) {
 	const limit = `p:2: the limit of bucket "b" is `
 	for fields, want := range map[string]string{

@@ -145,6 +145,9 @@ func (r *reader) checkWaits(route *policy.Route, v *value) {
 			r.add(v.line, "%s could exceed %q after a wait for %q; give both a window and wait, or make it a period", v.name, b.Name, waits.Name)
 		case firstPart(b) != firstPart(waits):
 			r.add(v.line, "%s waits for %q and %q, which no one node decides; begin both keys with the same part, such as params.provider", v.name, waits.Name, b.Name)
+		case !slices.Equal(b.Parts(), waits.Parts()) || !slices.Equal(b.KeyParams, waits.KeyParams):
+			r.warn(v.line, "%s waits for %q and %q, whose keys differ, so all who share one count wait behind the busiest of them; "+
+				"give both the same key, or let your application wait for one bucket and then for the other", v.name, waits.Name, b.Name)
 		}
 	}
 	if global {
