@@ -28,6 +28,7 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"weir/internal/api/admission"
+	"weir/internal/api/labels"
 	"weir/internal/system/fair"
 	"weir/internal/system/socket"
 	"weir/limiter"
@@ -62,6 +63,9 @@ type Front struct {
 	unmatched logged
 	ready     atomic.Bool
 	running   sync.WaitGroup
+
+	starved    logged
+	askedFirst labels.Set[series] // limits that a gateway has asked with 0 hits
 }
 
 const (

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/counting/fixedwindow"
+	"weir/internal/counting/kinds"
 	"weir/internal/customers"
 	"weir/internal/engine"
 	"weir/internal/txn"
@@ -43,7 +45,7 @@ func (l *Limiter) DecideDescriptors(ctx context.Context, domain string, descript
 	c := descriptorCall{limiter: l, policy: l.engine.InForce(), descriptors: descriptors, outcomes: make([]txn.Outcome, len(descriptors))}
 	c.Results = make([]DescriptorResult, len(descriptors))
 	hasQuota := false
-	for i, plan := range c.policy.PlanDescriptors(l.engine.Keys, domain, descriptors) {
+	for i, plan := range c.plan(domain) {
 		r := &c.Results[i]
 		r.DescriptorPlan, r.Allowed, c.outcomes[i].Cause = plan, true, txn.Decided
 		hasQuota = hasQuota || r.IsQuota() && descriptors[i].Action == leaky.Take
@@ -70,6 +72,21 @@ type descriptorCall struct {
 	outcomes    []txn.Outcome // of these
 }
 
+// plan returns the plans of the descriptors, in the domain's fixed windows if it has them.
+func (c *descriptorCall) plan(domain string) []policy.DescriptorPlan {
+	plans := c.policy.PlanDescriptors(c.limiter.engine.Keys, domain, c.descriptors)
+	if d, ok := c.policy.Domain(domain); !ok || !*fixedwindow.Of(d) {
+		return plans
+	}
+	now := c.limiter.engine.Now()
+	for i := range plans {
+		if plans[i].Counts() {
+			fixedwindow.Direct(&plans[i].Check, now)
+		}
+	}
+	return plans
+}
+
 // apply applies the action to the descriptors that ask for another one, or the same.
 func (c *descriptorCall) apply(ctx context.Context, action, asked leaky.Action) {
 	var checks []leaky.Check
@@ -89,21 +106,21 @@ func (c *descriptorCall) apply(ctx context.Context, action, asked leaky.Action) 
 	c.Degraded = c.Degraded || t.Degraded
 	for n, i := range indexes {
 		c.outcomes[i], c.Results[i].Result = t.Outcomes[n], t.Outcomes[n].Stated()
-		c.Results[i].conclude(action)
+		c.Results[i].conclude(action, t.Outcomes[n].Excess)
 	}
 }
 
-// conclude turns the result of the bucket into that of the descriptor.
-func (r *DescriptorResult) conclude(action leaky.Action) {
+// conclude turns the result of the bucket into that of the descriptor. excess is that of its [txn.Outcome].
+func (r *DescriptorResult) conclude(action leaky.Action, excess int64) {
 	rule, hits := r.Check.Rule, r.Check.Cost
 	switch {
 	case r.ShadowRefused:
 		r.Allowed = false
-	case action == leaky.Charge && r.Allowed && rule.Owes(r.Result):
+	case action == leaky.Charge && r.Allowed && (excess > 0 || rule.Owes(r.Result)):
 		r.Allowed = false
 		// The client may repeat its request. With room for one hit only, it would be charged
 		// and refused again, for ever.
-		if hits > 1 && hits <= rule.Limit() {
+		if hits > 1 && hits <= rule.Limit() && kinds.Of(rule.Kind()).Drains {
 			r.RetryAfter += time.Duration(hits-1) * rule.Interval()
 		}
 	}

@@ -54,7 +54,7 @@ func (p *Policy) operationCounters() (counters []counter) {
 }
 
 func (p *Policy) descriptorCounters() (counters []counter) {
-	for _, r := range p.DescriptorRules() {
+	for d, r := range p.DescriptorRules() {
 		if r.Limit.Unlimited {
 			continue
 		}
@@ -67,7 +67,11 @@ func (p *Policy) descriptorCounters() (counters []counter) {
 			parts = append(parts, part)
 		}
 		slices.Reverse(parts)
-		counters = append(counters, counter{Name: r.Bucket, Kind: "descriptor", Key: "[" + strings.Join(parts, ", ") + "]"})
+		kind := "descriptor"
+		if d.fixedWindows {
+			kind += " in fixed windows of " + r.Limit.Rule.Window().String()
+		}
+		counters = append(counters, counter{Name: r.Bucket, Kind: kind, Key: "[" + strings.Join(parts, ", ") + "]"})
 	}
 	slices.SortFunc(counters, func(a, b counter) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Key, b.Key)) })
 	return counters

@@ -45,7 +45,7 @@ type DescriptorPlan struct {
 func (p *DescriptorPlan) Counts() bool { return p.Check.Fingerprint != 0 }
 
 // PlanDescriptors returns a plan for each descriptor of a request. An unknown domain has no limits,
-// not even those that descriptors bring along.
+// not even those that descriptors bring along. The plans know no time, so the limiter applies fixed_windows.
 func (p *Policy) PlanDescriptors(keys Keys, domain string, descriptors []Descriptor) []DescriptorPlan {
 	plans := make([]DescriptorPlan, len(descriptors))
 	tree, ok := p.Domain(domain)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/counting/fixedwindow"
+	"weir/internal/features"
 	"weir/leaky"
 )
 
@@ -24,6 +26,9 @@ import (
 //     of its quotas, its other hits stay spent.
 //   - metadata: goes to the gateway if the descriptor passes.
 //   - detailed_metric, value_to_metric: metrics show all values of the descriptor, or that of this entry.
+//
+// weir adds fixed_windows, beside domain. If one file of a domain sets it, the limiter counts all descriptors of that
+// domain in the windows of envoyproxy/ratelimit, also those with their own limit.
 
 // Domain is a named tree of rules for Envoy's rate limit protocol. Gateways describe a request by
 // descriptors, which are lists of keys with values. Each entry of such a list leads one level down
@@ -32,7 +37,12 @@ type Domain struct {
 	Name  string
 	Rules []*DescriptorRule
 
-	level level // of Rules
+	level        level // of Rules
+	fixedWindows bool
+}
+
+func init() {
+	fixedwindow.Of = func(d any) *bool { return &d.(*Domain).fixedWindows }
 }
 
 // DescriptorRule is a node of that tree.
@@ -153,6 +163,7 @@ func (d *Domain) find(entries []Entry) (r *DescriptorRule) {
 // in [Policy.Hash].
 func (p *Policy) WithDomains(domains []*Domain, source []byte) *Policy {
 	with := *p
+	with.newestInDomains = features.PolicyField{}
 	with.domainSource, with.domains = source, make(map[string]*Domain, len(domains))
 	for _, d := range domains {
 		with.domains[d.Name] = d

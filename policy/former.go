@@ -69,8 +69,10 @@ func (p *Policy) namedRules() (rules []namedRule) {
 			add("allowance", r.Label, r.Rule)
 		}
 	}
-	for _, r := range p.DescriptorRules() {
-		add("bucket", r.Bucket, r.Limit.Rule)
+	for d, r := range p.DescriptorRules() {
+		if !d.fixedWindows {
+			add("bucket", r.Bucket, r.Limit.Rule)
+		}
 	}
 	return rules
 }

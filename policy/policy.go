@@ -58,12 +58,15 @@ type Policy struct {
 	domainSource   []byte
 	newestField    features.PolicyField // of the source
 
+	newestInDomains features.PolicyField
+
 	waits                          bool // a bucket has Wait
 	peeksInOrder, guardsFreeRoutes bool // see translate
 }
 
 func init() {
 	features.NewestFieldOf = func(p any) *features.PolicyField { return &p.(*Policy).newestField }
+	features.NewestDomainFieldOf = func(p any) *features.PolicyField { return &p.(*Policy).newestInDomains }
 }
 
 // New returns a policy with the exported fields of p. It numbers buckets and rules, computes the IDs

@@ -35,6 +35,7 @@ var layers = []string{
 	"ring",
 	"shard",
 	"internal/features/needs",
+	"internal/counting/fixedwindow",
 	"leaky",
 	"internal",
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/server"
+	"weir/internal/counting/fixedwindow"
 	"weir/internal/counting/kinds"
 	"weir/policy"
 )
@@ -142,6 +143,9 @@ func (a *Admin) listDomains(*server.Request) server.Answer {
 		limit := "unlimited"
 		if rule := r.Limit.Rule; !r.Limit.Unlimited {
 			limit = fmt.Sprintf("unit=%s requests_per_unit=%d", units[policy.Unit(rule.Window())], rule.Limit())
+		}
+		if *fixedwindow.Of(domain) {
+			limit += ", fixed_windows: true"
 		}
 		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // escapes control characters
 		lines = append(lines, fmt.Sprintf("%s: %s, shadow_mode: %t, quota_mode: %t\n", name[1:len(name)-1], limit, r.Shadow, r.Quota))

@@ -45,7 +45,9 @@ func lastPeriodEnd(reported map[string]cluster.MemberStatus) (until time.Time) {
 // reported is a fault in the same status.
 func (a *Admin) rollback(members []overview.Member, reported map[string]cluster.MemberStatus) *overview.Rollback {
 	zoned := slices.ContainsFunc(members, func(m overview.Member) bool { return m.Zone != "" })
-	release, text := features.GoBack(a.uses(reported), zoned, *features.NewestFieldOf(a.Limiter.Policy()))
+	p := a.Limiter.Policy()
+	newest := features.NewestFieldOf(p).OrNewer(*features.NewestDomainFieldOf(p))
+	release, text := features.GoBack(a.uses(reported), zoned, newest)
 	if features.RefusesTokenNames(release) && a.Tokens != nil && a.Tokens.HasNamesOrSupport() {
 		text += ". First remove the names and the role support from the --tokens-file"
 	}

@@ -80,7 +80,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	}
 	subject := r.Caller
 	if r.Check != nil {
-		subject = cmp.Or(subject, r.Check.Fingerprint>>1)
+		subject = cmp.Or(subject, bucketOf(r.Check)>>1)
 	}
 	if subject == 0 {
 		return "" // no operator could ask for it
@@ -91,7 +91,7 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 	}
 	id := subject
 	if len(r.Values) > 0 {
-		id += r.Check.Fingerprint
+		id += bucketOf(r.Check)
 	}
 	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Canonical(r.From.IP)} {
 		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, text)
@@ -119,6 +119,15 @@ func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys po
 		p.records[i].ownLimit = r.OwnLimit
 	}
 	return p.records[i].Params
+}
+
+// bucketOf returns the fingerprint of a check, and the same for all its periods if they are brief. One busy key would
+// otherwise fill the log with a record for each second.
+func bucketOf(c *leaky.Check) uint64 {
+	if c.Rule.Brief() {
+		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
+	}
+	return c.Fingerprint
 }
 
 // begin returns the index for a new record: the given one, a free one, or that of the oldest record.

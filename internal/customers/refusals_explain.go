@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/counting/fixedwindow"
 	"weir/internal/counting/kinds"
 	"weir/internal/engine"
 	"weir/internal/records/override"
@@ -123,11 +124,9 @@ func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
 	if r.Bucket == "" {
 		return check, r.ownLimit
 	}
-	for _, rule := range p.DescriptorRules() {
+	for domain, rule := range p.DescriptorRules() {
 		if rule.Bucket == r.Bucket {
-			check.Rule = rule.Limit.Rule
-			check.Shadow = rule.Shadow
-			return check, !rule.Limit.Unlimited
+			return descriptorCheck(check, domain, rule)
 		}
 	}
 	for _, rule := range p.OperationRules {
@@ -139,6 +138,22 @@ func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
 		}
 	}
 	return check, false
+}
+
+// descriptorCheck returns the check of a descriptor under today's rule. There is none if the rule is unlimited, or if its
+// counts have begun anew.
+func descriptorCheck(check leaky.Check, domain *policy.Domain, rule *policy.DescriptorRule) (_ leaky.Check, ok bool) {
+	if rule.Limit.Unlimited {
+		return check, false
+	}
+	before := check.Rule
+	check.Rule = rule.Limit.Rule
+	check.Shadow = rule.Shadow
+	if !*fixedwindow.Of(domain) {
+		return check, check.Rule.Kind() == before.Kind()
+	}
+	check.Rule = fixedwindow.Rule(check.Rule)
+	return check, check.Rule.Kind() == before.Kind() && check.Rule.Window() == before.Window()
 }
 
 // bucketCheck returns the check that a request meets in a bucket, under today's policy and overrides. There is none if the

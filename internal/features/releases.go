@@ -45,6 +45,9 @@ func (f PolicyField) describe() string {
 // which keeps the field out of its public API.
 var NewestFieldOf func(policy any) *PolicyField
 
+// NewestDomainFieldOf is like [NewestFieldOf] for the files of its domains, which can be replaced separately.
+var NewestDomainFieldOf func(policy any) *PolicyField
+
 // OrNewer returns the other field if that needs a later release, and otherwise f.
 func (f PolicyField) OrNewer(other PolicyField) PolicyField {
 	if other.firstRelease() > f.firstRelease() {

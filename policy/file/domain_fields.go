@@ -9,9 +9,9 @@ import (
 )
 
 // The fields in a domain's file. envoyproxy/ratelimit accepts each of them in every mapping, and
-// ignores it in the wrong one.
+// ignores it in the wrong one. It refuses fixed_windows, which is weir's own.
 var (
-	domainFields     = []string{"domain", "descriptors"}
+	domainFields     = []string{"domain", "descriptors", "fixed_windows"}
 	descriptorFields = []string{"key", "value", "rate_limit", "descriptors", "shadow_mode", "quota_mode", "detailed_metric", "value_to_metric", "share_threshold", "metadata"}
 	limitFields      = []string{"unit", "requests_per_unit", "unlimited", "name", "replaces"}
 	allDomainFields  = slices.Concat(domainFields, descriptorFields, limitFields)
@@ -31,6 +31,7 @@ func (r *reader) looseFields(v *value, known ...string) fields {
 			return nil
 		}
 		field.name = field.key
+		r.noteDomainField(field.key)
 		if !slices.Contains(known, field.key) {
 			r.strayField(v, field, known)
 			continue

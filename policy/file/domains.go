@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/counting/fixedwindow"
+	"weir/internal/features"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -33,9 +35,13 @@ func ParseDomains(base *policy.Policy, files map[string][]byte) (*policy.Policy,
 	var domains []*policy.Domain
 	for name, d := range readers {
 		d.checkReplaces()
-		domains = append(domains, policy.NewDomain(name, d.rules))
+		domain := policy.NewDomain(name, d.rules)
+		*fixedwindow.Of(domain) = d.hasFixedWindows()
+		domains = append(domains, domain)
 	}
-	return base.WithDomains(domains, source), sortProblems(r.warnings), nil
+	p := base.WithDomains(domains, source)
+	*features.NewestDomainFieldOf(p) = r.newest
+	return p, sortProblems(r.warnings), nil
 }
 
 // sortProblems sorts by file and line, and drops the repetitions that aliases cause.
@@ -53,6 +59,7 @@ type domainReader struct {
 	places   map[string]place   // of these rules, by label
 	names    map[string]bool    // of all limits
 	replaces map[string][]place // where limits replace a name
+	fixed    map[bool]place     // where fixed_windows has that value
 }
 
 // place is a line of a file.
@@ -77,13 +84,27 @@ func (r *reader) domainFile(source []byte, readers map[string]*domainReader) {
 	d := readers[name]
 	if d == nil {
 		d = &domainReader{reader: r, places: map[string]place{}, names: map[string]bool{}, replaces: map[string][]place{}}
+		d.fixed = map[bool]place{}
 		readers[name] = d
+	}
+	if v := f["fixed_windows"]; v != nil {
+		d.fixed[r.looseBoolean(v)] = place{r.file, v.line}
 	}
 	rules := d.descriptors(f["descriptors"], d.places)
 	if r.used.addLabels(len(name), rules); r.used.labelBytes > maxLabelBytes {
 		r.add(root.line, "the descriptors have over %d MiB of keys and values, counting those of their parents; shorten them", maxLabelBytes>>20)
 	}
 	d.rules = append(d.rules, rules...)
+}
+
+// hasFixedWindows reports whether a file of the domain sets fixed_windows, and warns if another says the opposite.
+func (r *domainReader) hasFixedWindows() bool {
+	on, isOn := r.fixed[true]
+	if off, isOff := r.fixed[false]; isOn && isOff {
+		r.file = off.file
+		r.warn(off.line, "fixed_windows: false has no effect, because %s:%d sets it for the whole domain; keep one", on.file, on.line)
+	}
+	return isOn
 }
 
 // addLabels counts the labels of rules below a label of that length.

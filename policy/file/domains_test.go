@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/counting/fixedwindow"
 	"weir/policy"
 	"weir/policy/file"
 )
@@ -168,4 +169,32 @@ func FuzzParseDomains(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestOneFileGivesItsWholeDomainFixedWindows(t *testing.T) {
+	const on, off = "domain: d\nfixed_windows: true", "domain: d\nfixed_windows: false"
+	for _, c := range []struct {
+		a, b  string
+		fixed bool
+		want  string
+	}{
+		{withFields(""), on, true, "d k 5/1s"},
+		{on, withFields(""), true, "d k 5/1s"},
+		{withFields(""), off, false, "d k 5/1s"},
+		{withFields(""), "domain: e\nfixed_windows: true", false, "d k 5/1s"},
+		{on, off, true, "b:2: fixed_windows: false has no effect, because a:2 sets it for the whole domain; keep one"},
+		{withFields("fixed_windows: true"), "domain: d", false,
+			"d k 5/1s\na:3: fixed_windows has no effect in the descriptor; move it to the top of a file"},
+	} {
+		if got := describeDomains(c.a, c.b); got != c.want {
+			t.Errorf("%q and %q: got %s, want %s", c.a, c.b, got, c.want)
+		}
+		p, _, err := file.ParseDomains(noLimits, map[string][]byte{"a": []byte(c.a), "b": []byte(c.b)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d, _ := p.Domain("d"); *fixedwindow.Of(d) != c.fixed {
+			t.Errorf("%q and %q: got fixed windows %t", c.a, c.b, !c.fixed)
+		}
+	}
 }

@@ -48,6 +48,16 @@ var fieldReleases = byPath([]fieldRow{
 	{"0.8", inBucket, "refund_on"},
 })
 
+// domainFieldReleases has the first release of each field of a domain's file that 0.2 refuses.
+var domainFieldReleases = byPath([]fieldRow{
+	{"0.20", "", "fixed_windows"},
+})
+
+// noteDomainField keeps the newest field of the domains' files. A release refuses an unknown one whatever its value is.
+func (r *reader) noteDomainField(name string) {
+	r.newest = r.newest.OrNewer(features.PolicyField{Name: name, Since: domainFieldReleases[name]})
+}
+
 // laterValues are the values that a field has accepted only since a later release. They leave out the
 // many spellings and higher bounds that 0.3 added, such as 1_000 and "1 minute", so the advice for 0.2 has a reservation.
 var laterValues = []struct {

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/testkit/testclock"
 )
@@ -76,6 +77,37 @@ func TestReportedHitsGetEqualAnswers(t *testing.T) {
 		want := fmt.Sprintf("%s, %[1]s %d of 100/DAY", c.code, c.left)
 		if got := p.agree(t, fmt.Sprint("tokens=ann +", c.hits)); got != want {
 			t.Errorf("%d hits: got %s, want %s", c.hits, got, want)
+		}
+	}
+}
+
+func TestFixedWindowsGetEqualAnswersAtAnyTime(t *testing.T) {
+	const day = 24 * time.Hour
+	units := []string{"second", "minute", "hour", "day", "week", "month", "year"}
+	yaml := "domain: units\ndescriptors:\n"
+	for _, unit := range units {
+		yaml += fmt.Sprintf("  - {key: %s, rate_limit: {unit: %[1]s, requests_per_unit: 20}}\n", unit)
+	}
+	yaml += `  - {key: trial, shadow_mode: true, rate_limit: {unit: hour, requests_per_unit: 9}}
+  - {key: usual, rate_limit: {name: usual, unit: minute, requests_per_unit: 4}}
+  - {key: vip, rate_limit: {replaces: [{name: usual}], unit: minute, requests_per_unit: 8}}
+`
+	clock := testclock.New()
+	p := pair{"units", startOriginal(t, yaml, clock), startNode(t, "fixed_windows: true\n"+yaml, clock)}
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(from ...string) string { return from[random.IntN(len(from))] }
+	for i, length := range []time.Duration{time.Second, time.Minute, time.Hour, day, 7 * day, 30 * day, 365 * day} {
+		refused := 0
+		for range 100 {
+			clock.Advance(time.Duration(random.Int64N(int64(length / 5))))
+			call := units[i] + "=x " + pick("+0", "+2", "+5", "+30")
+			call += pick("", "", " own=x +3 /10", " trial=x +4", " usual=x +2", " usual=x +2 vip=x +2")
+			if strings.HasPrefix(p.agree(t, call), "OVER_LIMIT") {
+				refused++
+			}
+		}
+		if refused < 20 || refused > 90 {
+			t.Errorf("the calls for the unit %s are one-sided: %d of 100 are refused", units[i], refused)
 		}
 	}
 }

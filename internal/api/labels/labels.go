@@ -33,3 +33,10 @@ func (s *Set[L]) Admit(label L, limit int) bool {
 	s.admitted[label] = true
 	return true
 }
+
+// Has reports whether the label is in the set.
+func (s *Set[L]) Has(label L) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.admitted[label]
+}

@@ -1,0 +1,45 @@
+package envoyfront
+
+import (
+	"time"
+
+	"weir/internal/api/labels"
+	"weir/internal/counting/kinds"
+	"weir/leaky"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// logStarved warns of a limit that is charged again while it is in debt. It keeps quiet about one that is ever asked
+// with 0 hits: that gateway stops at the refusal, and sends hits only for responses that were already under way.
+func (f *Front) logStarved(domain string, descriptors []policy.Descriptor, results []limiter.DescriptorResult) {
+	for i := range results {
+		d, r := &descriptors[i], &results[i]
+		if d.Action != leaky.Charge || !r.Counts() {
+			continue
+		}
+		s := series{domain, ownLimit}
+		if r.Rule != nil {
+			s.descriptor = r.Rule.Label
+		}
+		switch {
+		case d.Hits == 0:
+			f.askedFirst.Admit(s, labels.MaxRules)
+		case deepensDebt(r) && !f.askedFirst.Has(s) && f.starved.isNew(s):
+			f.config.Log.Warn("a descriptor's own hits count although they are refused, so its limit admits nothing while they keep coming",
+				"domain", domain, "descriptor", s.descriptor,
+				"hint", "if the gateway sends these hits before the request, write fixed_windows: true in the domain's file")
+		}
+	}
+}
+
+// deepensDebt reports whether a refused charge has found its bucket in debt. Hits above the limit never fit anyway.
+func deepensDebt(r *limiter.DescriptorResult) bool {
+	rule, hits := r.Check.Rule, r.Check.Cost
+	if !r.Over() || !kinds.Of(rule.Kind()).Drains || hits > rule.Limit() {
+		return false
+	}
+	before := r.Result
+	before.ResetAfter -= time.Duration(hits) * rule.Interval()
+	return rule.Owes(before)
+}
