@@ -27,8 +27,9 @@ func (l *Limiter) CheckAll(ctx context.Context, calls []*Checks, errs []error) {
 			adjusting = append(adjusting, c)
 		}
 	}
-	l.keepPauses(ctx, adjusting...)
+	refunds := l.guardRefunds(ctx, adjusting...)
 	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, byAction(txns)...)
+	l.undoLateRefunds(ctx, refunds)
 	for i, c := range calls {
 		fair.Yield(i)
 		if errs[i] == nil {

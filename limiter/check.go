@@ -48,8 +48,9 @@ func (l *Limiter) Check(ctx context.Context, c *Checks) error {
 	if err := l.planChecks(c); err != nil {
 		return err
 	}
-	l.keepPauses(ctx, c)
+	refunds := l.guardRefunds(ctx, c)
 	l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, &c.txn)
+	l.undoLateRefunds(ctx, refunds)
 	l.concludeChecks(c)
 	return nil
 }

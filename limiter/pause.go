@@ -3,7 +3,10 @@ package limiter
 // A pause only fills a window, so a refund would shorten it, and the window's word cannot tell a pause from a line of
 // turns. So a pause also closes a gate: a bucket with the same key and group, from which nobody takes. The clients use the
 // same gate for requeue. During a pause, a refund with wait gives nothing back. Reading the gate takes a round trip, so
-// other refunds do not. A pause that begins within that round trip is shortened by the one refund.
+// other refunds do not.
+//
+// A pause can begin within that round trip. So the refund reads the gate once more, and is undone before the answer if the
+// gate has closed meanwhile. Only a take that comes between the two gets its turn too early.
 
 import (
 	"context"
@@ -34,31 +37,72 @@ func (c *Checks) addGates(keys policy.Keys) {
 	}
 }
 
-// keepPauses cancels the refunds with wait to windows that are paused, or that one of the planned calls is about to pause.
-func (l *Limiter) keepPauses(ctx context.Context, calls ...*Checks) {
-	var refunds []*leaky.Check
-	var peeks []*txn.Txn // of each refund's gate and window
+// guardedRefund is a refund with wait.
+type guardedRefund struct {
+	call         *Checks
+	window, gate int     // indexes among the call's checks
+	before       txn.Txn // a peek at the gate and the window
+}
+
+// guardRefunds cancels the refunds with wait to windows that are paused, or that one of the planned calls is about to
+// pause. After the calls have run, pass the result to [Limiter.undoLateRefunds].
+func (l *Limiter) guardRefunds(ctx context.Context, calls ...*Checks) (refunds []*guardedRefund) {
+	var peeks []*txn.Txn
 	for _, c := range calls {
 		if c.Action != leaky.Refund {
 			continue
 		}
 		for i, at := range c.at {
-			if refund := &c.checks[at]; refund.Wait > 0 && refund.Cost > 0 {
-				window := leaky.Check{Partition: refund.Partition, Fingerprint: refund.Fingerprint, Rule: refund.Rule, Wait: refund.Wait}
-				refunds = append(refunds, refund)
-				peeks = append(peeks, &txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{gateOf(l.engine.Keys, &c.Limits[i]), window}})
+			if c.checks[at].Wait > 0 {
+				r := c.guardRefund(l.engine.Keys, i)
+				refunds = append(refunds, r)
+				peeks = append(peeks, &r.before)
 			}
 		}
 	}
 	if len(refunds) == 0 {
-		return
+		return nil
 	}
 	l.engine.Run(ctx, l.engine.InForce(), txn.Options{MoreFollows: true}, peeks...)
 	pausing := pausedBy(calls)
-	for i, refund := range refunds {
-		if pausing[refund.Fingerprint] || isPaused(&peeks[i].Outcomes[0], &peeks[i].Outcomes[1]) {
+	for _, r := range refunds {
+		refund := &r.call.checks[r.window]
+		if pausing[refund.Fingerprint] || isPaused(&r.before.Outcomes[0], &r.before.Outcomes[1]) {
 			refund.Cost = 0
 		}
+	}
+	return refunds
+}
+
+// guardRefund makes the planned refund of the limit at that index also read its gate.
+func (c *Checks) guardRefund(keys policy.Keys, i int) *guardedRefund {
+	r := &guardedRefund{call: c, window: c.at[i], gate: len(c.checks)}
+	window := c.checks[r.window]
+	window.Cost = 0
+	window.Block = nil
+	gate := gateOf(keys, &c.Limits[i])
+	gate.Wait = window.Wait // without it, the holder would cut a long pause down to the gate's greatest debt
+	r.before = txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{gate, window}}
+	c.checks = append(c.checks, gate)
+	c.txn.Checks = c.checks
+	return r
+}
+
+// undoLateRefunds charges the units of the refunds that a pause has overtaken.
+func (l *Limiter) undoLateRefunds(ctx context.Context, refunds []*guardedRefund) {
+	var charges []*txn.Txn
+	for _, r := range refunds {
+		refund, after := &r.call.checks[r.window], r.call.txn.Outcomes
+		wasRefunded := refund.Cost > 0 && after[r.window].Computed()
+		if wasRefunded && after[r.gate].ResetAfter > r.before.Outcomes[0].ResetAfter {
+			charge := r.before.Checks[1]
+			charge.Cost = refund.Cost
+			refund.Cost = 0 // several limits of a call can have this check
+			charges = append(charges, &txn.Txn{Action: leaky.Charge, Checks: []leaky.Check{charge}})
+		}
+	}
+	if len(charges) > 0 {
+		l.engine.Run(ctx, l.engine.InForce(), txn.Options{}, charges...)
 	}
 }
 

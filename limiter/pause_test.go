@@ -1,6 +1,7 @@
 package limiter_test
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,11 +110,44 @@ func TestRefundShortensALineThatIsNotPaused(t *testing.T) {
 	})
 }
 
-func TestOnlyARefundWithWaitTakesAFurtherRoundTrip(t *testing.T) {
+const roundTrip = 2 * time.Millisecond
+
+// withDistantWorkers is withWorkers on a network with that round trip.
+func withDistantWorkers(t *testing.T, f func(*testing.T, workers)) {
 	synctest.Test(t, func(t *testing.T) {
-		const roundTrip = 2 * time.Millisecond
 		delay := func(string, string) time.Duration { return roundTrip / 2 }
-		w := workers{limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, "version: 1"), Delay: delay})}
+		f(t, workers{limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, "version: 1"), Delay: delay})})
+	})
+}
+
+func TestPauseHoldsAgainstRefundsThatAreUnderWay(t *testing.T) {
+	withDistantWorkers(t, func(t *testing.T, w workers) {
+		for lead := roundTrip / 8; lead < 2*roundTrip; lead += roundTrip / 4 {
+			for range w.Limiters {
+				var settling sync.WaitGroup
+				for i, l := range w.Limiters {
+					refund := callOf(leaky.Refund, provider, 3000)
+					refund.Limits = append(refund.Limits, refund.Limits...) // one bucket, twice
+					settling.Go(func() {
+						if i == 0 {
+							l.CheckAll(t.Context(), []*limiter.Checks{refund}, []error{nil})
+						} else {
+							same(t, "error", l.Check(t.Context(), refund), nil)
+						}
+					})
+				}
+				time.Sleep(lead)
+				w.send(pauseOf(provider, "30s"))
+				settling.Wait()
+				same(t, "the next turn if the refunds began earlier by "+lead.String(), w.nextTurn(), 30*time.Second)
+				w.Clock.Advance(2 * time.Minute)
+			}
+		}
+	})
+}
+
+func TestOnlyARefundWithWaitTakesAFurtherRoundTrip(t *testing.T) {
+	withDistantWorkers(t, func(t *testing.T, w workers) {
 		roundTrips := func(c *limiter.Checks) (most int) {
 			for range w.Limiters {
 				began := time.Now()
@@ -128,5 +162,16 @@ func TestOnlyARefundWithWaitTakesAFurtherRoundTrip(t *testing.T) {
 		same(t, "a refund without wait", roundTrips(callOf(leaky.Refund, plain, 1)), 1)
 		same(t, "a refund with wait", roundTrips(callOf(leaky.Refund, provider, 1)), 2)
 		same(t, "a pause", roundTrips(pauseOf(provider, "30s")), 1)
+	})
+}
+
+func TestLongPauseHoldsToItsEnd(t *testing.T) {
+	withWorkers(t, func(t *testing.T, w workers) {
+		w.send(pauseOf(provider, "1d"))
+		for hours := 24; hours > 0; hours -= 8 {
+			refund := w.send(callOf(leaky.Refund, provider, 7500))
+			same(t, "the time until the bucket is empty", refund.Result(0).ResetAfter, time.Duration(hours)*time.Hour+39_999*time.Millisecond)
+			w.Clock.Advance(8 * time.Hour)
+		}
 	})
 }
