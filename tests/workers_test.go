@@ -85,6 +85,23 @@ func TestEightWorkersOnThreeNodesTakeTurns(t *testing.T) {
 	}
 }
 
+// A sleep would outlast the test.
+func TestReservationsLeaveTheSleepToTheWorker(t *testing.T) {
+	t.Parallel()
+	rules := "version: 1\nbuckets: {llm: {limit: 10, window: 1h, wait: 9h, counts: cost, key: []}}"
+	node := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New()).Addresses()[0]
+	client, err := weir.New(weir.Config{Nodes: []string{"http://" + node}, WhenAway: weir.Failing, Timeout: time.Minute})
+	same(t, "error", err, nil)
+	defer client.Close()
+	for i := range 4 {
+		want := fmt.Sprint(true, time.Duration(i)*time.Hour, nil)
+		turn, _, err := client.ReserveChecks(t.Context(), 10, weir.Check{Key: "llm", Limit: 10, Window: time.Hour, Wait: 9 * time.Hour})
+		same(t, "checks", fmt.Sprint(turn.Allowed, turn.Delay.Duration, err), want)
+		d, _, err := client.Reserve(t.Context(), weir.Request{Buckets: []string{"llm"}, CanWait: true}, 10)
+		same(t, "a bucket", fmt.Sprint(d.Allowed, d.Delay.Duration, err), want)
+	}
+}
+
 // timeTravel is a transport that moves the nodes' clock by each delay, as if the worker's sleep had taken that time.
 type timeTravel struct {
 	http.Transport

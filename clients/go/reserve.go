@@ -16,13 +16,15 @@ import (
 // Reserve sets the request's Action, Cost and Mode; a refused reservation spends nothing. An
 // estimate of 0 reserves one unit, because even a bucket in debt allows a cost of 0. Reserve
 // fails as [Client.Decide] does. The reservation is never nil.
+//
+// Reserve does not sleep. If the request has CanWait, sleep for the decision's Delay before the work.
 func (c *Client) Reserve(ctx context.Context, request Request, estimate int) (Decision, *Reservation, error) {
 	request.Cost = new(cmp.Or(estimate, 1))
 	return c.reserve(ctx, request, map[string]int{unnamed: *request.Cost})
 }
 
 // ReserveCosts is like [Client.Reserve] with an estimate for each named cost. Settle them with
-// [Reservation.SettleCosts]. Other costs of the request are taken as they are.
+// [Reservation.SettleCosts]. Other costs of the request are taken as they are. It does not sleep for a Delay.
 func (c *Client) ReserveCosts(ctx context.Context, request Request, estimates map[string]int) (Decision, *Reservation, error) {
 	reserved, costs := make(map[string]int), make(map[string]int)
 	for name, estimate := range estimates {
@@ -57,6 +59,8 @@ func (c *Client) reserve(ctx context.Context, request Request, estimates map[str
 // ReserveChecks is like [Client.Reserve] for limits that are not in the policy. Checks without
 // a Cost or Hold take the estimate and are settled. The others take their Cost and are not settled, so
 // a check with a Cost of 1 counts requests.
+//
+// Unlike [Client.Wait], it does not sleep. If checks have a Wait, sleep for the result's Delay before the work.
 func (c *Client) ReserveChecks(ctx context.Context, estimate int, checks ...Check) (Checked, *Reservation, error) {
 	estimate = cmp.Or(estimate, 1)
 	result, err := c.Check(ctx, All, withCost(checks, estimate)...)

@@ -211,6 +211,8 @@ export class Client extends DeprecatedClient {
    *
    * It sets the request's `action`, `mode` and estimated costs; a refused reservation spends nothing. An estimate of 0 reserves
    * one unit, because even a bucket in debt allows a cost of 0.
+   *
+   * Unlike `reserveChecks`, it does not sleep. If the request has `can_wait`, sleep for the result's `delay` before the work.
    */
   reserve<Name extends string>(request: ApiRequest, estimate: Costs<Name> & object): Promise<Decision & CostsReservation<Name>>;
   reserve(request: ApiRequest, estimate: number): Promise<Decision & Reservation>;
@@ -231,7 +233,7 @@ export class Client extends DeprecatedClient {
   /**
    * Like `reserve`, for limits that are not in the policy. Checks without `cost` or `hold` take the estimate and are settled.
    * The others take their `cost` and are not settled, so a check with a `cost` of 1 counts requests. If checks have a `wait`, it
-   * resolves when their turn has come.
+   * sleeps until their turn has come, so do not sleep for `delay` again.
    */
   async reserveChecks(checks: readonly AnyCheck[], estimate: number, options?: TurnOptions): Promise<CheckAnswer & Reservation> {
     const copy = checks.map((check) => ({ ...check }));

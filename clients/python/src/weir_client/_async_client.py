@@ -103,7 +103,10 @@ class AsyncClient(BaseClient[AsyncSender]):
         return without_gates(await self._ask(CHECK, pause_request(checks, seconds)), checks)
 
     async def reserve(self, request: Request | Sequence[Check], estimate: Costs) -> "AsyncReservation":
-        """Take an estimate of a cost that is known only afterwards, as Client.reserve does."""
+        """Take an estimate of a cost that is known only afterwards, as Client.reserve does.
+
+        It does not sleep. With `wait` or `can_wait`, sleep for the reservation's `decision.delay` before the work.
+        """
         plan = Estimate(request, estimate)
         return AsyncReservation(self, plan, await self._ask(plan.path, plan.take()))
 

@@ -114,6 +114,8 @@ class Client(BaseClient[Sender]):
 
         The estimate is a number for buckets with `counts: cost` and for checks without cost or hold, or a
         mapping for buckets with `counts: costs.NAME`. An estimate of 0 reserves one unit.
+
+        It does not sleep. With `wait` or `can_wait`, sleep for the reservation's `decision.delay` before the work.
         """
         plan = Estimate(request, estimate)
         return Reservation(self, plan, self._ask(plan.path, plan.take()))
