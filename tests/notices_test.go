@@ -230,3 +230,31 @@ func TestStoppingNodesHandTheirWebhooksOn(t *testing.T) {
 	same(t, "error", last.Close(context.Background()), nil)
 	same(t, "delivered", len(r.requests()), 3*customers)
 }
+
+// Each call reserves 32,000 tokens, and uses 300.
+func TestSecondBucketGivesOneNoticeBesideEstimates(t *testing.T) {
+	t.Parallel()
+	page := nodetest.Block(t, docs+"usage.md", "estimates")
+	onBudget := strings.Replace(page, "key: [params.org]}", "key: [params.org], notify: [80%]}", 1)
+	noticesOf := func(rules, bucket string) (usedAt []int) {
+		c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())
+		ask := func(target, action string, cost, used int) {
+			request := fmt.Sprintf(`{%s,"params":{"org":"acme"},"caller":{"account":"ann"},"action":%q,"cost":%d}`, target, action, cost)
+			d := nodetest.Parse[nodetest.Decision](t, c.Decide(request))
+			same(t, request, d.Allowed, true)
+			if slices.Contains(d.Effects, "notify:"+bucket+":80") {
+				usedAt = append(usedAt, used)
+			}
+		}
+		for used := 0; used < 90_000; used += 300 {
+			estimate := min(32_000, 100_000-used)
+			ask(`"route":"POST /chat"`, "take", estimate, used)
+			ask(`"route":"POST /chat"`, "refund", estimate-300, used+300)
+			ask(`"buckets":["used"]`, "charge", 300, used+300)
+		}
+		return usedAt
+	}
+	early := noticesOf(onBudget, "budget")
+	same(t, "notices of the budget itself, and the first", fmt.Sprint(len(early), early[:min(len(early), 1)]), "54 [48000]")
+	same(t, "notices of the second bucket", fmt.Sprint(noticesOf(page, "used")), "[80100]")
+}

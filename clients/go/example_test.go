@@ -276,14 +276,17 @@ func ExampleClient_Wait() {
 		return status, "0.1"
 	}
 
-	work := func() error {
-		provider := weir.Check{Key: "provider", Limit: 600, Window: time.Minute, Burst: 1, Wait: 30 * time.Second, Requeue: true}
+	work := func(ctx context.Context, tokens int) error {
+		provider := weir.Check{Key: "llm", Limit: 60_000, Window: time.Minute, Burst: 10_000, Cost: &tokens, Wait: time.Minute, Requeue: true}
 		for backoff := time.Second; ; backoff = min(2*backoff, time.Minute) {
 			turn, err := limits.Wait(ctx, provider)
 			if err != nil {
 				return err
 			}
-			if !turn.Allowed { // the turn would be more than 30 seconds away
+			if turn.Checks[0].Never {
+				return fmt.Errorf("%d tokens exceed the burst, so they never get a turn", tokens)
+			}
+			if !turn.Allowed { // the turn would be more than a minute away
 				select {
 				case <-time.After(cmp.Or(turn.Checks[0].RetryAfter.Duration, backoff)):
 				case <-ctx.Done():
@@ -311,11 +314,15 @@ func ExampleClient_Wait() {
 			}
 		}
 	}
-	fmt.Println(work())
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	fmt.Println(work(ctx, 1))
+	fmt.Println(work(ctx, 10_001))
 	// Output:
 	// 429 from the provider
 	// 200 from the provider
 	// <nil>
+	// 10001 tokens exceed the burst, so they never get a turn
 }
 
 // The client's code in the manual is part of the examples above or of the tests with frameworks, except the

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Hono } from "hono";
-import { Client } from "weir-client";
+import { type AnyCheck, Client } from "weir-client";
 import { limiter as expressLimiter, refuse } from "weir-client/express";
 import { limiter } from "weir-client/hono";
 import { allowed, fake } from "./fake.js";
@@ -161,14 +161,24 @@ test("the README's worker keeps its job through a refusal and each form of Retry
   const { callProvider } = await import("./examples/worker.js");
   t.mock.method(Date, "now", () => 1_600_000);
   const turns = [{ allowed: false, checks: [{ retry_after: 0.001 }] }];
-  t.mock.method(Client.prototype, "wait", async () => turns.pop() ?? { allowed: true });
+  t.mock.method(Client.prototype, "wait", async () => turns.pop() ?? { allowed: true, checks: [] });
   const pause = t.mock.method(Client.prototype, "pause", async () => {});
   const headers: Record<string, string>[] = [{ "Retry-After": "3000" }, { "Retry-After": "Thu, 01 Jan 1970 01:00:00 GMT" }, {}];
   const refusals = headers.map((headers) => new Response("", { status: 429, headers }));
   t.mock.method(globalThis, "fetch", async () => refusals.shift() ?? new Response());
-  assert.equal((await callProvider("http://127.0.0.1:1", t.signal)).status, 200);
+  assert.equal((await callProvider("http://127.0.0.1:1", 1, t.signal)).status, 200);
   assert.deepEqual(
     pause.mock.calls.map((call) => call.arguments[1]),
     [3000, 2000, 8],
   );
+});
+
+test("the README's worker fails if its cost exceeds the burst", async (t) => {
+  const { callProvider } = await import("./examples/worker.js");
+  const weir = new Client({ nodes, whenAway: "throw", timeout: 60_000 });
+  const wait = t.mock.method(Client.prototype, "wait", async () => assert.fail("it has asked again"));
+  wait.mock.mockImplementationOnce(((checks: AnyCheck[]) => weir.check(checks)) as never);
+  await assert.rejects(callProvider("http://127.0.0.1:1", 10_001, t.signal), {
+    message: "10001 tokens exceed the burst, so they never get a turn",
+  });
 });

@@ -10,6 +10,7 @@ import fastapi
 import flask
 import flask_limiter
 import httpx
+import pytest
 from flask_cors import CORS
 from harness import PATIENCE, Fake, Node, eventually
 from manual import example
@@ -91,7 +92,7 @@ def test_examples_survive_an_outage(dead: str) -> None:
     names = run_example("worker", node, weir=names["weir"], Check=Check, call_provider=lambda _: responses.pop(0))
     sleeps: list[float] = []
     names["time"] = SimpleNamespace(sleep=sleeps.append)
-    assert (names["run"]("job").status_code, sleeps) == (200, [7])
+    assert (names["run"]("job", 1).status_code, sleeps) == (200, [7])
 
 
 def test_no_request_waits_for_a_correction_in_the_background(fake: Fake) -> None:
@@ -121,12 +122,20 @@ def test_waiting(node: Node) -> None:
     with Client(node.url, when_away="raise", timeout=PATIENCE) as client:
         weir = Mock(wraps=client)
         names = run_example("worker", node, weir=weir, Check=Check, call_provider=lambda _: responses.pop(0))
-        sleep = Mock(side_effect=lambda _: client.check(names["provider"], action="reset"))
+        sleep = Mock(side_effect=lambda _: client.check([names["llm"]], action="reset"))
         names["time"] = SimpleNamespace(time=lambda: 1600, sleep=sleep)
         weir.pause.side_effect = lambda checks, _: client.pause(checks, 3000)
-        assert names["run"]("job").status_code == 200
+        assert names["run"]("job", 1).status_code == 200
     assert [call.args[1] for call in weir.pause.call_args_list] == [3000, 2000, 4]
     assert [round(call.args[0], -3) for call in sleep.call_args_list] == [3000] * 3
+
+
+def test_worker_fails_if_its_cost_exceeds_the_burst(node: Node) -> None:
+    with Client(node.url, when_away="raise", timeout=PATIENCE) as weir:
+        names = run_example("worker", node, weir=weir, Check=Check)
+        names["time"] = SimpleNamespace(sleep=lambda _: pytest.fail("it would ask again"))
+        with pytest.raises(ValueError, match=r"^10001 tokens exceed the burst, so they never get a turn$"):
+            names["run"]("job", 10_001)
 
 
 def test_permits(binary: str, tmp_path: Path) -> None:

@@ -1,0 +1,73 @@
+package limiter_test
+
+// These tests follow the advice of docs/recipes/workers.md, and show what happens without it.
+
+import (
+	"testing"
+	"time"
+
+	"weir/leaky"
+	"weir/policy"
+)
+
+// Thirty callers share 10 turns a second. Each gives up after 2 seconds, its work takes half a second, and a refused one
+// asks again at the next tick.
+func TestWaitBelowTheCallersTimeoutKeepsServing(t *testing.T) {
+	const tick, timeout, work = 100 * time.Millisecond, 2 * time.Second, 500 * time.Millisecond
+	for wait, want := range map[string]int{"30s": 0, "1400ms": 100} {
+		withWorkers(t, func(t *testing.T, w workers) {
+			limit := policy.Limit{Key: "api", Limit: 10, Window: "1s", Burst: 1, Wait: wait}
+			var busyUntil [30]time.Duration
+			served := 0 // of the calls that begin in the second ten seconds
+			for now := time.Duration(0); now < 20*time.Second; now += tick {
+				for i := range busyUntil {
+					if busyUntil[i] > now {
+						continue
+					}
+					turn := w.send(callOf(leaky.Take, limit, 1))
+					if !turn.Allowed() {
+						continue
+					}
+					busyUntil[i] = now + min(turn.Delay+work, timeout)
+					if turn.Delay+work < timeout && now >= 10*time.Second {
+						served++
+					}
+				}
+				w.Clock.Advance(tick)
+			}
+			same(t, "served with a wait of "+wait, served, want)
+		})
+	}
+}
+
+func TestBusyTenantHoldsNoOtherBackIfItWaitsForItsOwnLimitFirst(t *testing.T) {
+	all := policy.Limit{Key: "all", Group: "bot", Limit: 30, Window: "1s", Wait: "1m", Cost: 1}
+	chat := func(name string) policy.Limit {
+		return policy.Limit{Key: name, Group: "bot", Limit: 1, Window: "1s", Wait: "1m", Cost: 1}
+	}
+	withWorkers(t, func(t *testing.T, w workers) {
+		waitForBoth := func(name string) time.Duration {
+			call := callOf(leaky.Take, chat(name), 1)
+			call.Limits = append(call.Limits, all)
+			return w.send(call).Delay
+		}
+		for range 20 {
+			waitForBoth("busy")
+		}
+		same(t, "the wait of another chat", waitForBoth("quiet").Round(time.Second), 18*time.Second)
+	})
+	withWorkers(t, func(t *testing.T, w workers) {
+		waitForEach := func(name string) (waited time.Duration) {
+			for _, limit := range []policy.Limit{chat(name), all} {
+				delay := w.send(callOf(leaky.Take, limit, 1)).Delay
+				w.Clock.Advance(delay)
+				waited += delay
+			}
+			return waited
+		}
+		for i := range 20 {
+			same(t, "the wait of the busy chat", waitForEach("busy"), time.Duration(min(i, 1))*time.Second)
+			same(t, "the wait of another chat", waitForEach(string(rune('a'+i))), 0)
+		}
+	})
+}
