@@ -81,7 +81,6 @@ func (c *Checks) guardRefund(keys policy.Keys, i int) *guardedRefund {
 	window.Cost = 0
 	window.Block = nil
 	gate := gateOf(keys, &c.Limits[i])
-	gate.Wait = window.Wait // without it, the holder would cut a long pause down to the gate's greatest debt
 	r.before = txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{gate, window}}
 	c.checks = append(c.checks, gate)
 	c.txn.Checks = c.checks

@@ -63,15 +63,16 @@ func TestPauseHoldsWhileWorkersSettle(t *testing.T) {
 func TestPauseHoldsAgainstRefundsInItsOwnArray(t *testing.T) {
 	for name, pauseAt := range map[string]int{"pause first": 0, "pause last": 1} {
 		withWorkers(t, func(t *testing.T, w workers) {
-			calls, errs := make([]*limiter.Checks, 2), make([]error, 2)
+			calls, errs := make([]*limiter.Checks, 3), make([]error, 3)
+			calls[2] = callOf(leaky.Peek, provider, 1)
 			calls[pauseAt], calls[1-pauseAt] = pauseOf(provider, "30s"), callOf(leaky.Refund, provider, 7500)
 			w.Next().CheckAll(t.Context(), calls, errs)
-			same(t, name, w.nextTurn(), 30*time.Second)
+			same(t, name, calls[2].Delay, 30*time.Second)
 
 			calls[pauseAt] = callOf(leaky.Refund, provider, 100)
 			w.Next().CheckAll(t.Context(), calls, errs)
 			same(t, "after further refunds", w.nextTurn(), 30*time.Second)
-			same(t, "errors", [2]error(errs), [2]error{})
+			same(t, "errors", [3]error(errs), [3]error{})
 		})
 	}
 }
@@ -91,12 +92,13 @@ func TestPauseLeavesRefundsToOtherWindowsOfItsKey(t *testing.T) {
 }
 
 func TestRefundsCountAgainAfterAResetOfAPause(t *testing.T) {
-	for pause, taken := range map[string]int64{"30s": 39_000, "1h": 40_000} {
+	for pause, taken := range map[string]int64{"30s": 39_000, "1h": 40_000, "1d": 40_000} {
 		withWorkers(t, func(t *testing.T, w workers) {
 			w.send(pauseOf(provider, pause))
 			w.send(callOf(leaky.Reset, provider, 0))
 			w.send(callOf(leaky.Take, provider, taken))
-			same(t, "left after "+pause, w.send(callOf(leaky.Refund, provider, taken)).Result(0).Remaining, 40_000)
+			w.send(callOf(leaky.Refund, provider, taken))
+			same(t, "left after "+pause, w.send(callOf(leaky.Peek, provider, 1)).Result(0).Remaining, 40_000)
 		})
 	}
 }
