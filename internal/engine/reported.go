@@ -24,10 +24,12 @@ func (s *Selection) selects(b *policy.Bucket) bool {
 	return s.Buckets == nil || s.Buckets(b)
 }
 
-// Reported yields the selected counters that have a name.
+// Reported yields the selected counters that have a name. It skips the names of another hash key, but they stay
+// recorded, because the present key may be the wrong one.
 func (r *Reader) Reported(s Selection) iter.Seq[Count] {
 	return func(yield func(Count) bool) {
 		var pacer fair.Pacer
+		isReachable := r.Policy.NameChecker(r.engine.Keys)
 		n := 0
 		for known := range r.candidates(&s) {
 			n++
@@ -39,7 +41,11 @@ func (r *Reader) Reported(s Selection) iter.Seq[Count] {
 			if n%batchSize == 0 && r.Err() != nil {
 				return
 			}
-			if c, ok := r.counterOf(&s, known); ok && !yield(Count{Counter: c}) {
+			c, ok := r.counterOf(&s, known)
+			if !ok || !isReachable(c) {
+				continue
+			}
+			if !yield(Count{Counter: c}) {
 				return
 			}
 		}

@@ -1,0 +1,42 @@
+package policy
+
+import "net/netip"
+
+// NameChecker returns a function that reports whether requests can reach a counter that has a name. They cannot if a node
+// with another hash key has written the name: records outlast a change of the secret, but counts do not. The function
+// hashes the readable key again, and accepts a counter whose key is not whole. It is not safe for concurrent use.
+func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
+	var credential string
+	req := &Request{Caller: Caller{Credential: &credential}}
+	plan := &Plan{Params: Params{}}
+	planner := planner{policy: p, plan: plan, keys: keys, req: req}
+	buffer := make([]byte, 0, 4*maxValue)
+	return func(c Counter) bool {
+		b, n, readable := c.Bucket, c.Name, c.Key
+		for _, name := range b.KeyParams {
+			plan.Params[name] = readable.Value(PartOf(name))
+		}
+		if len(b.Parts()) > len(b.KeyParams) {
+			req.Caller.Account = readable.Value(partAccount)
+			req.Caller.Application = readable.Value(partApplication)
+			credential = readable.Value(partCredential)
+			plan.Route = readable.Value(partRoute)
+			if len(plan.Route) == maxValue { // it may have been cut
+				return true
+			}
+		}
+		caller := buffer
+		if b.ofCaller && req.Caller.Account != "" {
+			caller = req.Caller.appendCaller(buffer, netip.Addr{}, 0)
+		}
+		key, first, missing := planner.appendKey(caller[len(caller):], b, caller)
+		if missing != "" {
+			return true
+		}
+		if len(b.Placeholders) > 0 { // the readable key does not say which of them the request has filled
+			return uint32(keys.hashSubject(key[:first])%keys.partitions) == n.Fields().Partition
+		}
+		isAnonymous := n.Fingerprint()&1 == 1
+		return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isAnonymous) == n.Fingerprint()
+	}
+}
