@@ -12,6 +12,7 @@ import (
 
 	"weir/cluster/snapshot"
 	"weir/internal/records/recordfile"
+	"weir/internal/storage/backup"
 	"weir/internal/storage/changelog"
 	"weir/internal/storage/mismatch"
 )
@@ -26,6 +27,20 @@ const (
 const keepRecent = "(to keep the changes since its start, restart one node at a time, " +
 	"or on a single node run weir backup before and weir restore afterwards)"
 
+// errBackup replaces the error of a snapshot if a backup is in its place.
+var errBackup = errors.New("it is a backup, not a snapshot")
+
+// isBackup reports whether a file begins like one of weir backup.
+func isBackup(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, err = backup.NewReader(f)
+	return err == nil || errors.Is(err, backup.ErrVersion)
+}
+
 // snapshotRemedy says what to do about a snapshot that could not be loaded.
 func snapshotRemedy(path string, err error) string {
 	if changes, ok := errors.AsType[*changelog.LoadError](err); ok {
@@ -38,8 +53,13 @@ func snapshotRemedy(path string, err error) string {
 			"move the new nodes' empty snapshots aside, and start all again. " +
 			"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + moveSnapshot
 	case errors.Is(err, mismatch.ErrHashKey):
-		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
+		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before, " +
+			"which loses the counts and blocks made under the present hash key. " +
 			"If the cluster is meant to have the present hash key, " + moveSnapshot
+	case errors.Is(err, errBackup):
+		return "Move the file aside, and run weir restore with it while the node is running; the node then saves again"
+	case errors.Is(err, snapshot.ErrDamaged):
+		return loadRemedy(path, err, moveSnapshot) + ". If no other node has them, run weir restore with your last backup after that"
 	}
 	return loadRemedy(path, err, moveSnapshot)
 }
@@ -54,7 +74,7 @@ func loadRemedy(path string, err error, lastResort string) string {
 	case otherFormat:
 		remedy = "Restart the node with the release that wrote the file"
 	case errors.Is(err, snapshot.ErrDamaged): // a running node may save over the copy
-		remedy = "If you have an intact copy, stop the node, put the copy there and start it"
+		remedy = "If you have an intact copy of the snapshot, stop the node, put the copy there and start it"
 	case errors.Is(err, recordfile.ErrStale):
 		remedy = "If the whole cluster was down since then, touch the file and restart the node"
 	}

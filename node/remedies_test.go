@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 
 	"weir/cluster/faults"
 	"weir/internal/records"
+	"weir/internal/storage/backup"
 	"weir/internal/testkit/effort"
 )
 
@@ -28,8 +30,8 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 			"or on a single node run weir backup before and weir restore afterwards). Otherwise "
 		release   = "Restart the node with the release that wrote the file" + otherwise
 		disk      = "Fix the file or the disk, and restart the node" + otherwise
-		oldSecret = "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before. " +
-			"If the cluster is meant to have the present hash key, "
+		oldSecret = "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before, " +
+			"which loses the counts and blocks made under the present hash key. If the cluster is meant to have the present hash key, "
 	)
 	edit := func(suffix string, change func(content []byte) []byte) func(*Config) error {
 		return func(c *Config) error {
@@ -68,7 +70,17 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		"damaged snapshot": {
 			edit("", func(b []byte) []byte { return b[:7] }),
 			faults.Snapshot, "damaged snapshot: 7 bytes",
-			snapshot + "If you have an intact copy, stop the node, put the copy there and start it" + otherwise + lose,
+			snapshot + "If you have an intact copy of the snapshot, stop the node, put the copy there and start it" + otherwise + lose +
+				". If no other node has them, run weir restore with your last backup after that",
+		},
+		"a backup": {
+			edit("", func([]byte) []byte {
+				var file bytes.Buffer
+				_ = backup.NewWriter(&file, backup.Head{}).Close(backup.End{}) // a buffer takes everything
+				return file.Bytes()
+			}),
+			faults.Snapshot, "it is a backup, not a snapshot",
+			snapshot + "Move the file aside, and run weir restore with it while the node is running; the node then saves again",
 		},
 		"unreadable changes": {
 			replaceByFolder(".changes"),

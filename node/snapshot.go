@@ -17,6 +17,7 @@ import (
 
 	"weir/cluster"
 	"weir/cluster/faults"
+	"weir/cluster/snapshot"
 	"weir/internal/storage/changelog"
 	"weir/policy"
 )
@@ -117,6 +118,9 @@ func (n *Node) openSnapshots() (*snapshots, error) {
 		}
 	}
 	loaded, err := n.cluster.Restore(s.path)
+	if errors.Is(err, snapshot.ErrDamaged) && isBackup(s.path) {
+		err = errBackup
+	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		s.log.Info("no snapshot yet", "file", s.path)

@@ -64,10 +64,11 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 	}
 	log := run("damaged snapshot", true)
 	want := "cannot use its snapshot " + file + " (damaged snapshot: the last word is cut: unexpected EOF), " +
-		"and saves nothing over it. If you have an intact copy, stop the node, put the copy there and start it " +
+		"and saves nothing over it. If you have an intact copy of the snapshot, stop the node, put the copy there and start it " +
 		"(to keep the changes since its start, restart one node at a time, " +
 		"or on a single node run weir backup before and weir restore afterwards). " +
-		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
+		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again. " +
+		"If no other node has them, run weir restore with your last backup after that"
 	if strings.Count(log, want) != 1 {
 		t.Errorf("the log has not once %s:\n%s", want, log)
 	}

@@ -152,10 +152,11 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 	c.Add(protected(p), func(c *program.Config) { c.Name, c.Snapshot = "four", snapshot })
 	want := "snapshot: four cannot use its snapshot " + snapshot +
 		" (damaged snapshot: 7 bytes), and saves nothing over it. " +
-		"If you have an intact copy, stop the node, put the copy there and start it " +
+		"If you have an intact copy of the snapshot, stop the node, put the copy there and start it " +
 		"(to keep the changes since its start, restart one node at a time, " +
 		"or on a single node run weir backup before and weir restore afterwards). " +
-		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again"
+		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again. " +
+		"If no other node has them, run weir restore with your last backup after that"
 	for _, n := range c.Nodes { // they may still be connecting to the new node
 		nodetest.Eventually(t, n.Self().Name+" shows: "+want, func() bool { return shownFaults(p, client, n) == want })
 	}
