@@ -62,9 +62,13 @@ func (w *writer) int(name string, value *int) {
 
 // texts writes a member with an array of strings unless it is empty.
 func (w *writer) texts(name string, values []string) {
-	if len(values) == 0 {
-		return
+	if len(values) > 0 {
+		w.list(name, values)
 	}
+}
+
+// list writes a member with an array of strings.
+func (w *writer) list(name string, values []string) {
 	w.member(name)
 	*w = append(*w, '[')
 	for i, value := range values {

@@ -82,3 +82,16 @@ func TestDecideSendsEveryField(t *testing.T) {
 		t.Errorf(" got %s\nwant %s", weir.AppendJSON(&request, nil), want)
 	}
 }
+
+// Without flags, a peek has the plan that weir remembers. An empty list asks for the ordinary limit.
+func TestEmptyFlagsAreSentAndNilIsNot(t *testing.T) {
+	for want, flags := range map[string][]string{`{"caller":{}}`: nil, `{"caller":{"flags":[]}}`: {}} {
+		request := weir.Request{Caller: weir.Caller{Flags: flags}}
+		if got := weir.AppendJSON(&request, nil); string(got) != want {
+			t.Errorf("the client sends %s, want %s", got, want)
+		}
+		if got, _ := json.Marshal(request); string(got) != want {
+			t.Errorf("json.Marshal returns %s, want %s", got, want)
+		}
+	}
+}

@@ -111,7 +111,9 @@ func (r *Request) appendJSON(to []byte) []byte {
 	w.text("credential", string(r.Caller.Credential))
 	w.text("application", idText(r.Caller.Application))
 	w.bool("bot", r.Caller.Bot)
-	w.texts("flags", r.Caller.Flags)
+	if r.Caller.Flags != nil {
+		w.list("flags", r.Caller.Flags)
+	}
 	w.text("ip", r.Caller.IP)
 	w = append(w, '}')
 	w.text("locale", r.Locale)
@@ -171,7 +173,7 @@ type Caller struct {
 	Credential  Credential `json:"credential,omitempty"`
 	Application string     `json:"application,omitempty"` // the application that a Bearer token belongs to
 	Bot         *bool      `json:"bot,omitempty"`         // nil means true if Credential is Bot
-	Flags       []string   `json:"flags,omitempty"`       // of the account
+	Flags       []string   `json:"flags,omitzero"`        // of the account; empty means none, and nil lets a Peek use the last plan
 	IP          string     `json:"ip,omitempty"`          // older nodes refuse one with a port
 }
 
