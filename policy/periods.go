@@ -131,6 +131,11 @@ func (p *Policy) newName(plan *Plan, req *Request, s *PeriodStep, known []names.
 	f := names.Fields{Fingerprint: s.Key, Bucket: b.shape, Partition: plan.Checks[s.At].Partition, AskedDay: req.billingDay(), OwnLimit: names.NoLimit}
 	p.propose(b, &f, known, s.terms, plan.countedAt, plan.Now)
 	plan.remember(req, s, &f)
+	isNewCustomer := b.Report && len(known) == 0
+	if isNewCustomer && plan.Action == leaky.Charge { // any later charge may settle a take under an old plan
+		claim := req.Claim(b)
+		f.OwnLimit, f.Flag = claim.ownLimit, claim.flag
+	}
 	if b.Report && req.usesRemembered(b, plan.Action) { // the check has its limit only after Rename
 		f.Limit = b.ruleFor(ClaimOf(f.Encode()).brought(), s.terms, nil).Limit()
 	}

@@ -177,3 +177,28 @@ func plansOf(t *testing.T, s *limitertest.Nodes, q limiter.UsageQuery) map[strin
 	}
 	return plans
 }
+
+func TestChargeBringsThePlanOnlyOfANewCustomer(t *testing.T) {
+	const rules = "  quota: {limit: 100, period: %s, counts: cost, key: [params.org], flags: {PRO: 1000}, report: true}"
+	for _, period := range []string{"month", "day"} { // nodes agree on a month, but not on a day
+		limitertest.WithBuckets(t, fmt.Sprintf(rules, period), func(t *testing.T, s *limitertest.Nodes) {
+			const charge, asPro = `"action":"charge","cost":500`, `,"caller":{"flags":["PRO"]}`
+			// after sends a request, and returns what weir why then shows.
+			after := func(org, fields string) string {
+				s.Ask("quota", org, fields)
+				time.Sleep(time.Second)
+				all, err := s.Next().Standings(t.Context(), limitertest.Org(org))
+				same(t, "error", err, nil)
+				return fmt.Sprintf("%d of %d", all[0].Used, all[0].Limit)
+			}
+			s.On("01-31")
+			same(t, "a plan", after("new", charge+asPro), "500 of 1000")
+			same(t, "an operator's charge", after("moved", charge+asPro+`,"known":true`), "500 of 1000")
+			same(t, "a limit of its own", after("contract", charge+`,"limits":{"quota":700}`), "500 of 700")
+			same(t, "a downgrade", after("new", `"cost":0`), "500 of 100")
+			same(t, "a late settlement", after("new", charge+asPro), "1000 of 100")
+			s.On("02-01")
+			same(t, "a late settlement that begins a period", after("new", charge+asPro), "500 of 100")
+		})
+	}
+}

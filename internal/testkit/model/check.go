@@ -46,6 +46,9 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 	claim := claimOf(b, r)
 	if b.Kind == Period {
 		c.period = c.count.periodAt(cmp.Or(r.ReservedAt, w.now), w.now, b, r.BillingDay, c.terms)
+		if r.Action == Charge && c.isNewCustomer() {
+			c.rememberClaim(r)
+		}
 		bringsNothing := r.Caller.Flags == nil && claim.limit == nil
 		isLikeTake := r.Action == Take || r.Undo != nil
 		usesRemembered := !isLikeTake || r.Known

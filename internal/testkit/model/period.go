@@ -231,10 +231,21 @@ func (c *check) rememberTake(r *Request) {
 		last.limit = c.limit
 	}
 	if r.Action == Take && !r.Known {
-		last.claim = claimOf(c.Bucket, r)
-		last.claim.flags = []string{c.bestPlan(last.claim.flags).Flag}
+		c.rememberClaim(r)
 		last.billingDay = cmp.Or(r.BillingDay, last.billingDay)
 	}
+}
+
+func (c *check) rememberClaim(r *Request) {
+	claim := claimOf(c.Bucket, r)
+	claim.flags = []string{c.bestPlan(claim.flags).Flag}
+	c.period.last.claim = claim
+}
+
+// isNewCustomer reports whether the customer is reported, and weir remembers nothing of it yet.
+func (c *check) isNewCustomer() bool {
+	isKnown := c.count.keptAt(c.now, c.now) != nil || c.count.namedBefore(c.now, c.Bucket) != nil
+	return c.count.isReported(c.Bucket) && !isKnown
 }
 
 // keepsLimit reports whether the period has ended, and is settled under the limit of its last take.
