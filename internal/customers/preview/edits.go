@@ -66,6 +66,7 @@ func (c *comparison) listBucketEdits() {
 			continue
 		}
 		c.checkNamedKey(b, next)
+		c.checkCost(b, next)
 		if !c.keepsCounts(b) { // the effect says that it begins anew
 			continue
 		}
@@ -104,6 +105,29 @@ func (c *comparison) checkNamedKey(before, after *policy.Bucket) {
 	if !isListed {
 		c.invalidates(after.Name, "requests that name it now need "+neededParts(after)[i])
 	}
+}
+
+// checkCost notes what happens to requests if a bucket no longer counts the cost that they send.
+func (c *comparison) checkCost(before, after *policy.Bucket) {
+	if before.Cost != "" && !countsNamedCost(c.next.policy, before.Cost) {
+		c.invalidates(before.Name, "no bucket counts costs."+before.Cost+" any more, so requests with it get 400")
+	}
+	countsAnother := before.CountsCost() && after.CountsCost() && before.Cost != after.Cost
+	if !countsAnother {
+		return
+	}
+	field, steps := "cost", ""
+	if after.Cost != "" {
+		field = "costs." + after.Cost
+		if !countsNamedCost(c.world.policy, after.Cost) {
+			steps = ", and one with it gets 400 today; first add a bucket on no route that counts " + field + ", and send both costs"
+		}
+	}
+	c.effect.Warnings = appendNew(c.effect.Warnings, after.Name+": a request without "+field+" would count as 1"+steps)
+}
+
+func countsNamedCost(p *policy.Policy, name string) bool {
+	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Cost == name })
 }
 
 // isNew reports whether the policy in force lacks a bucket of the next one.

@@ -144,3 +144,26 @@ func TestPreviewNamesTheEditsThatMayMakeRequestsInvalid(t *testing.T) {
 		}
 	})
 }
+
+func TestPreviewWarnsOfACostThatRequestsMayLack(t *testing.T) {
+	const (
+		rules = "  tokens: {limit: 5, window: 1h, key: [params.org], counts: %s}\n%s"
+		spare = "  spare: {limit: 1, window: 1s, counts: costs.out}"
+		lack  = "tokens: a request without costs.out would count as 1"
+		first = lack + ", and one with it gets 400 today; first add a bucket on no route that counts costs.out, and send both costs"
+	)
+	for _, edit := range []struct{ from, to, others, want string }{
+		{"cost", "costs.out", "", "[" + first + "] []"},
+		{"cost", "costs.out", spare, "[" + lack + "] []"},
+		{"costs.in", "costs.out", spare, "[" + lack + "] [tokens: no bucket counts costs.in any more, so requests with it get 400]"},
+		{"costs.out", "cost", spare, "[tokens: a request without cost would count as 1] []"},
+		{"costs.out", "requests", "", "[] [tokens: no bucket counts costs.out any more, so requests with it get 400]"},
+		{"costs.out", "costs.out", "", "[] []"},
+		{"requests", "cost", "", "[] []"},
+	} {
+		limitertest.WithBuckets(t, fmt.Sprintf(rules, edit.from, edit.others), func(t *testing.T, s *limitertest.Nodes) {
+			e := previewPolicy(s, fmt.Sprintf(rules, edit.to, edit.others))
+			same(t, edit.from+" to "+edit.to, fmt.Sprint(e.Warnings, e.Invalid), edit.want)
+		})
+	}
+}
