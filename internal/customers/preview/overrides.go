@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/records/override"
+	"weir/internal/text/english"
 	"weir/policy"
 )
 
@@ -35,8 +36,11 @@ func (v *Previewer) OfOverrides(ctx context.Context, list []override.Override) *
 		}
 	}
 	precedence := newPrecedence(c.next, true)
+	warn := func(text string) { c.effect.Warnings = appendNew(c.effect.Warnings, text) }
+	buckets := BucketsOf(c.world.policy)
 	for _, o := range changed {
-		precedence.warn(o, func(text string) { c.effect.Warnings = appendNew(c.effect.Warnings, text) })
+		precedence.warn(o, warn)
+		warnOfUnreached(o, buckets, warn)
 	}
 	c.compareOverrides(precedence)
 	e := c.finish()
@@ -90,6 +94,29 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 	if overruled.Count > 0 {
 		c.effect.Overruled = &overruled
 	}
+}
+
+// warnOfUnreached reports the buckets that have the plan of an override, but not its subject in their keys. The text names
+// no subject, so those of a list repeat each other.
+func warnOfUnreached(o *override.Override, buckets []*policy.Bucket, report func(string)) {
+	var unreached []string
+	for _, b := range buckets {
+		if hasFlag(b, o.Flags...) && !countsBy(b, o.Subject.Param) {
+			unreached = append(unreached, b.Name)
+		}
+	}
+	if len(unreached) == 0 {
+		return
+	}
+	lack, part := "key lacks", "account"
+	if len(unreached) > 1 {
+		lack = "keys lack"
+	}
+	if o.Subject.Param != "" {
+		part = "params." + o.Subject.Param
+	}
+	report(fmt.Sprintf("the plan does not apply in %s, whose %s %s; send the plan with each request, or add %[3]s to the key",
+		english.List(unreached, "and"), lack, part))
 }
 
 // warnOfReturns returns a warning for each extra that outlasts the running period.

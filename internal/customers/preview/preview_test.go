@@ -425,3 +425,29 @@ func TestReleasedFunctionsOfTheSourceReadCounts(t *testing.T) {
 		same(t, "the block", v.BlockEnds(t.Context(), checks)[0].Sub(v.Now()), time.Hour)
 	})
 }
+
+func TestOverrideNamesTheBucketsThatItsPlanDoesNotReach(t *testing.T) {
+	const rules = `
+  monthly: {limit: 100, period: month, key: [params.org], flags: {PRO: 1000, TEAM: 500, TRIAL: 200}}
+  key_rate: {limit: 5, window: 1s, key: [account], flags: {PRO: 50, TEAM: 20}}
+  uploads: {limit: 5, window: 1s, flags: {TEAM: 20}}
+  seats: {limit: 5, window: 1s, key: [params.org, account], flags: {PRO: 50}}`
+	limitertest.WithBuckets(t, rules, func(t *testing.T, s *limitertest.Nodes) {
+		const remedy = "; send the plan with each request, or add params.org to the key"
+		for plans, want := range map[string]string{
+			"PRO":   "the plan does not apply in key_rate, whose key lacks params.org" + remedy,
+			"TEAM":  "the plan does not apply in key_rate and uploads, whose keys lack params.org" + remedy,
+			"TRIAL": "",
+			"":      "",
+		} {
+			o := limiter.Override{Subject: limitertest.Org("acme"), Flags: strings.Fields(plans)}
+			same(t, plans, strings.Join(s.Preview(o).Warnings, "\n"), want)
+			other := o
+			other.Subject = limitertest.Org("globex")
+			same(t, plans+" in a list", strings.Join(s.Preview(o, other).Warnings, "\n"), want)
+		}
+		ann := limiter.Override{Subject: limiter.Subject{Value: "ann"}, Flags: []string{"PRO"}}
+		same(t, "an account", strings.Join(s.Preview(ann).Warnings, "\n"),
+			"the plan does not apply in monthly, whose key lacks account; send the plan with each request, or add account to the key")
+	})
+}
