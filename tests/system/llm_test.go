@@ -1,6 +1,7 @@
 package system
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -34,7 +35,8 @@ func testJavaScriptGateway(t *testing.T) {
 	g.test(t, server)
 }
 
-// gateway is docs/llm.md with the addresses of a test, and a node with its policy.
+// gateway is docs/llm.md and its examples with the addresses of a test, and a node with their policy. The tests of the
+// Python client run the example for FastAPI.
 type gateway struct {
 	node *nodetest.Cluster
 	url  string
@@ -45,8 +47,9 @@ func newGateway(t *testing.T) *gateway {
 	needs(t, "curl")
 	_, blocks := nodetest.ReadPage(t, "../../docs/llm.md")
 	host := nodetest.NewLoopback(t).Host(1)
+	rules := nodetest.ParsePolicy(t, nodetest.ReadFile(t, "../../examples/paid-api/limits.yaml"))
 	g := &gateway{
-		node: nodetest.Start(t, 1, nodetest.ParsePolicy(t, nodetest.Block(t, "../../docs/llm.md", "llm.yaml")), testclock.New()),
+		node: nodetest.Start(t, 1, rules, testclock.New()),
 		url:  "http://" + host + ":3000", code: make(map[string]string),
 	}
 	here := strings.NewReplacer("127.0.0.1:8080", g.node.Next(), "127.0.0.1", host,
@@ -55,6 +58,7 @@ func newGateway(t *testing.T) *gateway {
 		g.code[b.Language] += here.Replace(b.Text)
 	}
 	g.code["go"] = here.Replace(nodetest.ReadFile(t, "../../examples/llm/main.go"))
+	g.code["js"] = here.Replace(nodetest.ReadFile(t, "../../examples/llm/gateway.mjs"))
 	return g
 }
 
@@ -70,20 +74,21 @@ func (g *gateway) test(t *testing.T, server *exec.Cmd) {
 		status, _ := nodetest.Get(t, g.url)
 		return status == http.StatusNotFound
 	})
-	printed, err := exec.Command("sh", "-ec", g.code["sh"]).CombinedOutput()
+	weir := fmt.Sprintf("weir() { %q \"$@\" --admin %s --timeout 1m; }\n", nodetest.Program(t), g.node.Nodes[0].Self().Admin)
+	printed, err := exec.Command("sh", "-ec", weir+g.code["sh"]).CombinedOutput()
 	if want := g.code["text"]; err != nil || want == "" || string(printed) != want {
 		t.Errorf("%v\n got %s\nwant %s", err, printed, want)
 	}
 	g.disconnect(t)
 }
 
-// disconnect leaves a stream after the free plan's 1000 tokens. The customer must pay for them.
+// disconnect leaves a stream after 1000 tokens. The customer must pay for them and for the request.
 func (g *gateway) disconnect(t *testing.T) {
-	req, err := http.NewRequest(http.MethodPost, g.url+"/chat?tokens=1000000000", nil)
+	req, err := http.NewRequest(http.MethodPost, g.url+"/v1/chat/completions?max_tokens=1&tokens=1000000000", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	req.Header.Set("X-Api-Key", "free")
+	req.Header.Set("Authorization", "Bearer sk-ann")
 	resp, err := http.DefaultClient.Do(req) // the node's client would read the whole stream
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +97,10 @@ func (g *gateway) disconnect(t *testing.T) {
 		t.Error(err)
 	}
 	resp.Body.Close()
-	nodetest.Eventually(t, "the gateway charges the tokens", func() bool {
-		return g.node.Left(`{"route":"POST /chat","caller":{"account":"1"}}`) == "requests=58 tokens=0"
+	nodetest.Eventually(t, "the gateway charges the tokens, and frees the slot", func() bool {
+		left := g.node.Left(`{"buckets":["streams","requests","tokens"],"params":{"org":"acme"}}`)
+		var tokens int // how many more the gateway has written depends on the buffers
+		_, err := fmt.Sscanf(left, "streams=30 requests=99997 tokens=%d", &tokens)
+		return err == nil && tokens <= 10_000_000-1006
 	})
 }
