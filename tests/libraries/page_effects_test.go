@@ -113,6 +113,24 @@ buckets:
 	s.shows("#saved", "model=large has a limit of 1 in tokens, with no end. The limit in tokens goes from 20 to 11. This locks out 3 customers."+memory)
 }
 
+func TestStatusPageNamesTheBucketThatAPlanDoesNotReach(t *testing.T) {
+	needs(t, "chromium")
+	t.Parallel()
+	const rules = `version: 1
+buckets:
+  monthly:  {limit: 10, period: month, key: [params.org], flags: {PRO: 50}, report: true}
+  key_rate: {limit: 5, window: 1s, key: [account], flags: {PRO: 50}}`
+	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s.post("/v1/decide", `{"buckets":["monthly"],"params":{"org":"acme"}}`)
+	s.open("#params.org=acme")
+	s.shows("#bars .count", "1 of 10 (10 %)")
+	s.choose("kind", "P")
+	s.enter("plan", "PRO")
+	s.shows("#saved", "org=acme has the plan PRO, with no end. The limit in monthly goes from 10 to 50. "+
+		"The plan does not apply in key_rate, whose key lacks params.org; send the plan with each request, or add params.org to the key. "+
+		"The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot.")
+}
+
 func TestStatusPageShowsRatesAndAssumesOnce(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
