@@ -77,9 +77,7 @@ func (l *Limiter) planChecks(c *Checks) error {
 	if err := l.engine.Keys.Holds().SetTickets(c.checks, c.Action, c.Settles.Hold); err != nil {
 		return &policy.FieldError{Field: "hold", Detail: err.Error()}
 	}
-	if c.Action == leaky.Charge {
-		c.addGates(l.engine.Keys)
-	}
+	c.addGates(l.engine.Keys)
 	t := &c.txn
 	t.Checks, t.Action, t.Each = c.checks, c.Action, c.Each
 	switch {

@@ -28,11 +28,17 @@ func gateOf(keys policy.Keys, limit *policy.Limit) leaky.Check {
 	return gate
 }
 
-// addGates makes a charge close the gates of the limits that it pauses. The answer leaves them out.
+// addGates makes a charge close the gates of the limits that it pauses, and a reset open those of its windows. The answer
+// leaves them out.
 func (c *Checks) addGates(keys policy.Keys) {
+	if c.Action != leaky.Charge && c.Action != leaky.Reset {
+		return
+	}
 	for i := range c.Limits {
-		if c.Limits[i].Pause != "" {
-			c.checks = append(c.checks, gateOf(keys, &c.Limits[i]))
+		limit := &c.Limits[i]
+		opens := c.Action == leaky.Reset && limit.Window != ""
+		if opens || limit.Pause != "" {
+			c.checks = append(c.checks, gateOf(keys, limit))
 		}
 	}
 }
@@ -118,8 +124,8 @@ func pausedBy(calls []*Checks) map[uint64]bool {
 	return paused
 }
 
-// isPaused reports whether a closed gate belongs to a pause of this window. A reset ends a pause but leaves its gate
-// closed, and all windows of a key share one gate. So the window must be full, and stay in use for as long.
+// isPaused reports whether a closed gate belongs to a pause of this window. All windows of a key share one gate, and a
+// reset by an older release leaves it closed. So the window must be full, and stay in use for as long.
 func isPaused(gate, window *txn.Outcome) bool {
 	isClosed := gate.Computed() && gate.ResetAfter > 0
 	return isClosed && window.Remaining == 0 && gate.ResetAfter <= window.ResetAfter+gateTolerance

@@ -172,8 +172,27 @@ func TestLongPauseHoldsToItsEnd(t *testing.T) {
 		w.send(pauseOf(provider, "1d"))
 		for hours := 24; hours > 0; hours -= 8 {
 			refund := w.send(callOf(leaky.Refund, provider, 7500))
-			same(t, "the time until the bucket is empty", refund.Result(0).ResetAfter, time.Duration(hours)*time.Hour+39_999*time.Millisecond)
+			want := time.Duration(hours)*time.Hour + 39_999*time.Millisecond
+			same(t, "the time until the bucket is empty", refund.Result(0).ResetAfter, want)
 			w.Clock.Advance(8 * time.Hour)
 		}
 	})
+}
+
+func TestResetEndsAPauseForLaterRefunds(t *testing.T) {
+	for _, c := range []struct {
+		ended, next string
+		want        time.Duration
+	}{{"30s", "", 0}, {"1h", "30s", 30 * time.Second}} {
+		withWorkers(t, func(t *testing.T, w workers) {
+			w.send(pauseOf(provider, c.ended))
+			w.send(callOf(leaky.Reset, provider, 0))
+			w.send(callOf(leaky.Take, provider, 40_000))
+			if c.next != "" {
+				w.send(pauseOf(provider, c.next))
+			}
+			w.send(callOf(leaky.Refund, provider, 37_500))
+			same(t, "the next turn", w.nextTurn(), c.want)
+		})
+	}
 }
