@@ -16,7 +16,7 @@ const (
 )
 
 const largeAdvice = "reorder the key, as in [caller, params.org], or divide the group. That costs a round trip, " +
-	"and starts these counts from 0; see docs/routes.md#large-tenants"
+	"and starts the counts from 0; the old ones stay until they expire. See docs/routes.md#large-tenants"
 
 // describeLarge returns the note on a large partition of this node, or "".
 func (c *Cluster) describeLarge() string {

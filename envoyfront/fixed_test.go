@@ -56,8 +56,8 @@ func TestStarvedLimitIsLoggedOnceWithItsRemedy(t *testing.T) {
 			log := w.warnings()
 			w.same("admitted", w.overload(descriptor), "[12 12 12 12 6 0 0 0]")
 			_, line, _ := strings.Cut(log.String(), " level=WARN ")
-			w.same("log", line, `msg="a descriptor's own hits count although they are refused, so its limit admits nothing while they keep coming" `+
-				"domain=d descriptor="+label+
+			w.same("log", line, `msg="a descriptor's own hits count although they are refused, `+
+				`so its limit admits nothing while they keep coming" domain=d descriptor=`+label+
 				` hint="if the gateway sends these hits before the request, write fixed_windows: true in the domain's file"`+"\n")
 		})
 	}

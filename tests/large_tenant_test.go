@@ -25,7 +25,8 @@ func TestLargeTenantIsANoteAndNoFault(t *testing.T) {
 	}
 	same(t, "notes", fmt.Sprint(overviewOf(t, n).Notes), "[{large_partition "+n.Self().Name+" holds 100,200 counts in one partition, "+
 		"so the failure of a node can stall other requests. To spread them, reorder the key, as in [caller, params.org], "+
-		"or divide the group. That costs a round trip, and starts these counts from 0; see docs/routes.md#large-tenants}]")
+		"or divide the group. That costs a round trip, and starts the counts from 0; the old ones stay until they expire. "+
+		"See docs/routes.md#large-tenants}]")
 	same(t, "faults", faultsAt(t, n.Self().Admin), "")
 	status, _ := nodetest.Get(t, "http://"+n.Self().HTTP+"/readyz")
 	same(t, "readyz", status, 200)
