@@ -23,10 +23,13 @@ import (
 )
 
 // serveH2C starts an application that speaks HTTP/2 without TLS, and returns its URL.
-func serveH2C(t *testing.T, handler http.HandlerFunc) string {
+func serveH2C(t *testing.T, handler http.HandlerFunc, changes ...func(*http.Server)) string {
 	app := httptest.NewUnstartedServer(handler)
 	app.Config.Protocols = new(http.Protocols)
 	app.Config.Protocols.SetUnencryptedHTTP2(true)
+	for _, change := range changes {
+		change(app.Config)
+	}
 	app.Start()
 	t.Cleanup(func() {
 		app.CloseClientConnections()
@@ -331,30 +334,50 @@ func turnFirstAway(t *testing.T, size int, turnAway func(*http2.Framer)) func(*w
 	}
 }
 
+// syncWithProxy returns when the proxy has taken all earlier frames of the application.
+func syncWithProxy(f *http2.Framer) {
+	f.WritePing(false, [8]byte{})
+	for frame, err := f.ReadFrame(); err == nil && frame.Header().Type != http2.FramePing; {
+		frame, err = f.ReadFrame()
+	}
+}
+
 func TestOnlyCallsThatTheApplicationTurnsAwayAreSentAgain(t *testing.T) {
 	t.Parallel()
+	goAway := func(last uint32, code http2.ErrCode, reason string) func(*http2.Framer) {
+		return func(f *http2.Framer) { f.WriteGoAway(last, code, []byte(reason)) }
+	}
+	graceful := goAway(0, http2.ErrCodeNo, "")
+	reset := func(code http2.ErrCode) func(*http2.Framer) {
+		return func(f *http2.Framer) {
+			f.WriteRSTStream(1, code)
+			graceful(f) // a second try would get a new connection
+		}
+	}
+	const failure = "Bad Gateway\n"
+	const quote = "http2: Transport: cannot retry err [http2: Transport received Server's graceful shutdown GOAWAY]"
 	for _, c := range []struct {
 		name          string
 		before, after int // bytes of the body
-		isReset       bool
+		turnAway      func(*http2.Framer)
 		want          string
 	}{
-		{"a whole body", 50_000, 0, false, "50000"},
-		{"a body that follows its head", 0, 7, false, "7"},
-		{"a part of a body", 3, 100_000, false, "100003"},
-		{"a long body", 70_000, 0, false, "Bad Gateway\n"},
-		{"an error", 1, 0, true, "Bad Gateway\n"},
+		{"a whole body", 50_000, 0, graceful, "50000"},
+		{"a body that follows its head", 0, 7, graceful, "7"},
+		{"a part of a body", 3, 100_000, graceful, "100003"},
+		{"a long body", 70_000, 0, graceful, failure},
+		{"a refused stream", 5, 0, reset(http2.ErrCodeRefusedStream), "5"},
+		{"an error", 1, 0, reset(http2.ErrCodeProtocol), failure},
+		{"an internal error", 1, 0, reset(http2.ErrCodeInternal), failure},
+		{"a crash", 1, 0, func(*http2.Framer) {}, failure},
+		{"a crash after a GOAWAY that accepts the call", 1, 0, goAway(1, http2.ErrCodeNo, ""), failure},
+		{"the same with the code of a refusal", 1, 0, goAway(1, http2.ErrCodeRefusedStream, ""), failure},
+		{"the same with a reason that quotes an error", 1, 0, goAway(1, http2.ErrCodeNo, quote), failure},
 	} {
 		isGivenUp := make(chan struct{})
 		app := serveRaw(t, turnFirstAway(t, c.before, func(f *http2.Framer) {
-			if c.isReset {
-				f.WriteRSTStream(1, http2.ErrCodeProtocol)
-			}
-			f.WriteGoAway(0, http2.ErrCodeNo, nil)
-			f.WritePing(false, [8]byte{})
-			for frame, err := f.ReadFrame(); err == nil && frame.Header().Type != http2.FramePing; {
-				frame, err = f.ReadFrame()
-			}
+			c.turnAway(f)
+			syncWithProxy(f)
 			close(isGivenUp)
 		}))
 		s := startSite(t, generous, strings.Replace(app, "http", "h2c", 1))
