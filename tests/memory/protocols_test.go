@@ -174,12 +174,18 @@ func connectGRPC(s *site) opener {
 	}
 }
 
-// connectH2C keeps the body of each request open, as a bidirectional call does.
-func connectH2C(s *site) opener {
+// dialH2C returns a visitor with one connection.
+func (s *site) dialH2C() *http.Transport {
 	transport := &http.Transport{Protocols: new(http.Protocols), HTTP2: &http.HTTP2Config{MaxReceiveBufferPerStream: visitorsWindow}}
 	transport.Protocols.SetUnencryptedHTTP2(true)
 	transport.MaxConnsPerHost = 1
 	s.t.Cleanup(transport.CloseIdleConnections)
+	return transport
+}
+
+// connectH2C keeps the body of each request open, as a bidirectional call does.
+func connectH2C(s *site) opener {
+	transport := s.dialH2C()
 	return func(ctx context.Context, path string) (end, error) {
 		body, upload := io.Pipe()
 		context.AfterFunc(ctx, func() { upload.CloseWithError(ctx.Err()) })

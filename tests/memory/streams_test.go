@@ -37,6 +37,7 @@ const (
 	slowReader      = "/shop.Files/Export"
 	slowApplication = "/shop.Files/Import"
 	quiet           = "/shop.Files/Watch"
+	ordinary        = "/shop.Files/Put" // a short call, which the application answers after one piece
 )
 
 // serveStream is the application's part of a load. The slow side moves a piece a second.
@@ -46,6 +47,8 @@ func serveStream(ctx context.Context, path string, e end) error {
 		return repeat(ctx, 0, e.send)
 	case slowApplication:
 		return repeat(ctx, time.Second, e.receive)
+	case ordinary:
+		return e.receive()
 	}
 	err := e.send()
 	<-ctx.Done()
@@ -166,22 +169,15 @@ func TestHonestStreams(t *testing.T) {
 }
 
 // Between two waves, short calls make garbage. Go then reuses the memory of freed buffers, which touches all of it.
-//
-// For each call to an application that allows large frames, net/http has a buffer of 512 KiB, and no option for it.
-// So these waves can kill a proxy of 256 MiB, as its page says. The test then skips that row.
 func TestHonestWavesOfStreams(t *testing.T) {
 	for _, p := range protocols {
 		t.Run(p.name, func(t *testing.T) {
 			a := newAudience(t, p, 256)
-			a.site.group.mayKill = p.name == overH2C.name
 			for wave := 0; wave < 4 && a.site.isAlive(); wave++ {
 				a.wave(18, 50, 3*time.Second)
 				for range 40 {
 					a.wave(1, 50, 0)
 				}
-			}
-			if a.site.group.mayKill && a.site.group.hasKilled() {
-				t.Skip("the buffers of net/http have filled the memory")
 			}
 			same(t, "broken streams", a.broken.Load(), 0)
 		})
