@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"net"
+	"strings"
 	"testing"
 
 	"golang.org/x/net/http2"
@@ -40,4 +41,20 @@ func TestOnlyTheFrameSizeOfTheFirstSettingsChanges(t *testing.T) {
 		must(t, err)
 		same(t, c.name, string(got), c.want)
 	}
+}
+
+func TestApplicationMaySendOnlySmallFrames(t *testing.T) {
+	t.Parallel()
+	allowed := make(chan uint32, 1)
+	app := serveRaw(t, func(c *wire) {
+		c.in.Discard(len(http2.ClientPreface))
+		frame, _ := http2.NewFramer(c, c.in).ReadFrame()
+		size, _ := frame.(*http2.SettingsFrame).Value(http2.SettingMaxFrameSize)
+		select {
+		case allowed <- size:
+		default:
+		}
+	})
+	startSite(t, generous, strings.Replace(app, "http", "h2c", 1)).open("GET /")
+	same(t, "the size of a frame", <-allowed, 16<<10)
 }
