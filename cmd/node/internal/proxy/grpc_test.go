@@ -350,8 +350,8 @@ func TestOnlyCallsThatTheApplicationTurnsAwayAreSentAgain(t *testing.T) {
 	graceful := goAway(0, http2.ErrCodeNo, "")
 	reset := func(code http2.ErrCode) func(*http2.Framer) {
 		return func(f *http2.Framer) {
+			f.WriteGoAway(1, http2.ErrCodeNo, nil) // so that a second try gets a new connection
 			f.WriteRSTStream(1, code)
-			graceful(f) // a second try would get a new connection
 		}
 	}
 	const failure = "Bad Gateway\n"
