@@ -57,9 +57,10 @@ func snapshotRemedy(path string, err error) string {
 			"which loses the counts and blocks made under the present hash key. " +
 			"If the cluster is meant to have the present hash key, " + moveSnapshot
 	case errors.Is(err, errBackup):
-		return "Move the file aside, and run weir restore with it while the node is running; the node then saves again"
+		return "Move the file aside, restart the node so that it saves again, and run weir restore with the file"
 	case errors.Is(err, snapshot.ErrDamaged):
-		return loadRemedy(path, err, moveSnapshot) + ". If no other node has them, run weir restore with your last backup after that"
+		return loadRemedy(path, err, moveSnapshot) +
+			". If no other node has them, restart it after that, and run weir restore with your last backup"
 	}
 	return loadRemedy(path, err, moveSnapshot)
 }

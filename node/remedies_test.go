@@ -71,7 +71,7 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 			edit("", func(b []byte) []byte { return b[:7] }),
 			faults.Snapshot, "damaged snapshot: 7 bytes",
 			snapshot + "If you have an intact copy of the snapshot, stop the node, put the copy there and start it" + otherwise + lose +
-				". If no other node has them, run weir restore with your last backup after that",
+				". If no other node has them, restart it after that, and run weir restore with your last backup",
 		},
 		"a backup": {
 			edit("", func([]byte) []byte {
@@ -80,7 +80,7 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 				return file.Bytes()
 			}),
 			faults.Snapshot, "it is a backup, not a snapshot",
-			snapshot + "Move the file aside, and run weir restore with it while the node is running; the node then saves again",
+			snapshot + "Move the file aside, restart the node so that it saves again, and run weir restore with the file",
 		},
 		"unreadable changes": {
 			replaceByFolder(".changes"),

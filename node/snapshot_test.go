@@ -68,7 +68,7 @@ func TestSnapshotOutlivesTheNode(t *testing.T) {
 		"(to keep the changes since its start, restart one node at a time, " +
 		"or on a single node run weir backup before and weir restore afterwards). " +
 		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again. " +
-		"If no other node has them, run weir restore with your last backup after that"
+		"If no other node has them, restart it after that, and run weir restore with your last backup"
 	if strings.Count(log, want) != 1 {
 		t.Errorf("the log has not once %s:\n%s", want, log)
 	}

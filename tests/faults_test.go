@@ -156,7 +156,7 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 		"(to keep the changes since its start, restart one node at a time, " +
 		"or on a single node run weir backup before and weir restore afterwards). " +
 		"Otherwise move the file aside, which loses the counts and blocks that no other node or backup has; the node then saves again. " +
-		"If no other node has them, run weir restore with your last backup after that"
+		"If no other node has them, restart it after that, and run weir restore with your last backup"
 	for _, n := range c.Nodes { // they may still be connecting to the new node
 		nodetest.Eventually(t, n.Self().Name+" shows: "+want, func() bool { return shownFaults(p, client, n) == want })
 	}
