@@ -120,7 +120,7 @@ class Relay(StreamingResponse):
                 self.count(chunk)
                 if chunk.choices:
                     yield f"data: {chunk.to_json(indent=None)}\n\n"
-        except openai.APIError:  # a visitor that leaves raises no such error
+        except Exception:  # a visitor that leaves only cancels or closes this generator
             log.exception("the provider has broken off a stream")
 
         await settle(self.reservation, self.used())  # before the last byte, so the next call finds the unused tokens
@@ -134,7 +134,9 @@ class Relay(StreamingResponse):
         if chunk.usage:
             self.reported = chunk.usage.total_tokens
         for choice in chunk.choices:
-            self.answer += choice.delta.content or ""
+            for field, text in choice.delta or ():  # also reasoning, whose field each provider names differently
+                if isinstance(text, str) and field != "role":
+                    self.answer += text
             if choice.finish_reason:
                 self.is_finished = True
 

@@ -23,6 +23,8 @@ class Provider(ThreadingHTTPServer):
     cut        closes the connection before the finish
     erring     sends an error instead of the finish
     truncated  ends its response without the finish
+    garbled    sends a chunk that is no JSON
+    thinking   is slow, and sends its text as reasoning
     """
 
     def __init__(self) -> None:
@@ -59,8 +61,9 @@ class _Handler(BaseHTTPRequestHandler):
         if model == "silent":
             self.rfile.read()  # until the gateway hangs up
             return
+        field = "reasoning_content" if model == "thinking" else "content"
         for _ in range(CHUNKS):
-            self._event({"choices": [{"index": 0, "delta": {"content": TEXT}}]})
+            self._event({"choices": [{"index": 0, "delta": {"role": "assistant", field: TEXT}}]})
         match model:
             case "cut":
                 return
@@ -68,7 +71,9 @@ class _Handler(BaseHTTPRequestHandler):
                 self._event({"error": {"message": "overloaded"}})
             case "truncated":
                 pass
-            case "slow":
+            case "garbled":
+                self._write("data: {\n\n")
+            case "slow" | "thinking":
                 proceed.wait(PATIENCE)
                 self._finish()
             case _:

@@ -140,7 +140,7 @@ def test_failure_before_the_stream_costs_nothing(customer: Customer, model: str,
     assert customer.used() == {"streams": 0, "requests": 0, "tokens": 0}
 
 
-@pytest.mark.parametrize("model", ["cut", "erring", "truncated"])
+@pytest.mark.parametrize("model", ["cut", "erring", "truncated", "garbled"])
 def test_failure_during_the_stream_returns_the_request(customer: Customer, model: str) -> None:
     stream = customer.chat(model)
     assert text_of(itertools.islice(stream, CHUNKS)) == TEXT * CHUNKS
@@ -150,9 +150,10 @@ def test_failure_during_the_stream_returns_the_request(customer: Customer, model
     assert customer.used() == {"streams": 0, "requests": 0, "tokens": PROMPT + 20 * CHUNKS}
 
 
-def test_visitor_that_leaves_pays_for_the_request_and_the_text(customer: Customer) -> None:
-    with customer.chat("slow") as stream:
-        assert text_of(itertools.islice(stream, CHUNKS)) == TEXT * CHUNKS
+@pytest.mark.parametrize(("model", "text"), [("slow", TEXT), ("thinking", "")], ids=["slow", "thinking"])
+def test_visitor_that_leaves_pays_for_the_request_and_the_text(customer: Customer, model: str, text: str) -> None:
+    with customer.chat(model) as stream:
+        assert text_of(itertools.islice(stream, CHUNKS)) == text * CHUNKS
         assert customer.used() == {"streams": 1, "requests": 1, "tokens": PROMPT + 1024}
     eventually(lambda: customer.used()["streams"] == 0)
     customer.gateway.provider.proceed.set()
