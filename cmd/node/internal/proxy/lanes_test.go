@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net"
@@ -131,6 +132,46 @@ func TestCallsShareAConnectionOnlyWithThoseOfTheirVisitor(t *testing.T) {
 	same(t, "lanes after the end", s.callsInLanes(), "map[0:128]")
 }
 
+// countDials counts the dials of the first lane.
+func (s *site) countDials() *atomic.Int64 {
+	dials := new(atomic.Int64)
+	lane := &s.upstream.h2c.all[0]
+	dial := lane.DialContext
+	lane.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return dial(ctx, network, address)
+	}
+	return dials
+}
+
+func TestCallWhoseBodyWasGivenUpIsNotSentAgain(t *testing.T) {
+	t.Parallel()
+	app := serveRaw(t, turnFirstAway(t, 3, func(f *http2.Framer) {
+		f.WriteGoAway(0, http2.ErrCodeNo, nil)
+		syncWithProxy(f)
+	}))
+	s := startSite(t, generous, strings.Replace(app, "http", "h2c", 1))
+	dials := s.countDials()
+	f := dialHTTP2(t, s.address)
+	f.post(1, "/", "", 3, false) // and the rest never comes
+	same(t, "statuses", f.statuses(1), "map[502:1]")
+	same(t, "dials", dials.Load(), 1)
+}
+
+func TestBusyLaneDialsOnce(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serveH2C(t, tellPeer))
+	dials := s.countDials()
+	f := dialHTTP2(t, s.address)
+	f.peerOf(1)
+	f.peerOf(3)
+	must(t, f.WriteRSTStream(3, http2.ErrCodeCancel))
+	s.awaitRequests(1)
+	time.Sleep(upstreamIdle * 3 / 2) // a longer sleep changes nothing
+	f.peerOf(5)
+	same(t, "dials", dials.Load(), 1)
+}
+
 func TestVisitorsBeyondTheLanesShareTheEmptiest(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, generous, serveH2C(t, tellPeer))
@@ -178,6 +219,7 @@ func TestCallThatMeetsTheExpiryOfAnIdleConnectionIsServedAndLeavesNoneOpen(t *te
 	}
 	s := startSite(t, generous, serveH2C(t, func(w http.ResponseWriter, r *http.Request) { io.Copy(w, r.Body) }, countConnections))
 	s.upstream.keepTime = forever
+	s.upstream.h2c.all[0].IdleConnTimeout = upstreamIdle
 	trace := &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) {
 		if c.Reused {
 			time.Sleep(upstreamIdle * 3 / 2) // the transport has chosen the connection, and has not sent the head
