@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -234,4 +235,16 @@ func TestCallThatMeetsTheExpiryOfAnIdleConnectionIsServedAndLeavesNoneOpen(t *te
 		s.awaitRequests(0)
 	}
 	nodetest.Eventually(t, "all connections to the application close", func() bool { return open.Load() == 0 })
+}
+
+func TestBodyThatTheTransportHasClosedUnreadCanStillBeSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from := &body{request: &http.Request{ProtoMajor: 2, Body: io.NopCloser(strings.NewReader("hello"))}}
+		kept := (&transport{keepTime: keepTime}).keep(from)
+		defer close(kept.decided)
+		kept.Close()
+		time.Sleep(time.Second)
+		sent, err := io.ReadAll(kept)
+		same(t, "the body", fmt.Sprint(string(sent), " ", err), "hello <nil>")
+	})
 }
