@@ -38,7 +38,7 @@ func (r *tenantRun) restart() error {
 	if err := r.launch(r.holder); err != nil {
 		return err
 	}
-	return r.nodes[r.holder].AwaitReady(patience)
+	return r.nodes[r.holder].AwaitReady(givenUp)
 }
 
 func (r *tenantRun) freeze() error {
@@ -97,15 +97,19 @@ func (r *tenantRun) observe(ctx context.Context, e event, result *Aftermath) err
 		}
 	}
 	began := time.Now()
-	if err := e.end(r); err != nil {
+	err := e.end(r)
+	switch {
+	case time.Since(began) >= givenUp: // the node is still loading or leaving
+	case err != nil:
 		return err
-	}
-	r.show(r.holder, r.nodes[r.holder] != nil)
-	if at, ok := r.awaitQuiet(ctx, began.Add(givenUp)); ok {
-		result.Settled = at.Sub(began)
+	default:
+		r.show(r.holder, r.nodes[r.holder] != nil)
+		if at, ok := r.awaitQuiet(ctx, began.Add(givenUp)); ok {
+			result.Settled = at.Sub(began)
+		}
 	}
 	after := make(map[*process.Process]int)
-	err := r.readTakeOvers(ctx, after)
+	err = r.readTakeOvers(ctx, after)
 	for node, n := range after {
 		result.TakeOvers += n - before[node]
 	}
