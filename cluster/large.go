@@ -2,7 +2,7 @@ package cluster
 
 // A seal, a full copy and the first merge after a failure take time for each count of a partition, under its lock. A call
 // for that partition then holds up the reader of its connection, and so the calls and heartbeats behind it. That is no
-// fault: such a cluster works, and settles after one stall.
+// fault: such a cluster works, and settles after at most one stall.
 
 import (
 	"fmt"
