@@ -45,6 +45,17 @@ func (p *planner) warnOfCost(b *Bucket, buckets []*Bucket) {
 	}
 }
 
+// warnOfReceipts warns if a refund with receipts has found no count in one of its buckets. A count that has expired is found.
+func (p *Policy) warnOfReceipts(plan *Plan, req *Request) {
+	for _, name := range req.Undo {
+		if b, ok := p.BucketOrGlobal(name); ok && !slices.Contains(plan.Buckets, b) {
+			plan.Warning = Warning{b, "has refunded nothing, because its receipt is for another count; " +
+				"send the caller, route and params of the take"}
+			return
+		}
+	}
+}
+
 func (p *Plan) warnOfProxy() {
 	if i := slices.IndexFunc(p.Buckets, func(b *Bucket) bool { return b.CountsCost() && !p.HasRouteCost(b) }); i >= 0 {
 		p.Warning = Warning{p.Buckets[i], "counts 1 for each request of forward auth, which knows no costs; give its routes a cost, or decide them with /v1/decide"}
