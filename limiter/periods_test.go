@@ -132,3 +132,21 @@ func TestEndedPeriodIsSettledUnderItsOwnLimit(t *testing.T) {
 		})
 	}
 }
+
+// The request's new day would end the period at once, but the running one goes on.
+func TestFirstRequestWithANewBillingDayGetsItsTurn(t *testing.T) {
+	const rules = "version: 1\nmode: all\nroutes: {GET /: [paced, monthly]}\nbuckets:\n" +
+		"  paced: {limit: 1, window: 10s, wait: 1m, key: [params.org]}\n" +
+		"  monthly: {limit: 100, period: month, key: [params.org]%s}"
+	const request = `"route":"GET /","can_wait":true,"billing_day":`
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(fmt.Sprintf(rules, ""))
+		s.On("01-15")
+		s.Clock.Advance(time.Date(2026, 1, 19, 23, 59, 55, 0, time.UTC).Sub(s.Clock.Now()))
+		list(s, request+"15")
+		s.Edit(fmt.Sprintf(rules, ", report: true"))
+		verdicts, decisions := list(s, request+"20")
+		same(t, "verdict", verdicts, "+")
+		same(t, "delay", decisions[0].Delay, 10*time.Second)
+	})
+}
