@@ -3,6 +3,7 @@ package limiter_test
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -163,6 +164,25 @@ func TestAnonymousAndCallerShareALine(t *testing.T) {
 			request := fmt.Sprintf(`"buckets":["a","b"],"caller":{"ip":"192.0.2.%d"},"can_wait":true`, i)
 			_, decisions := list(s, request, request)
 			same(t, "delay", decisions[1].Delay, 2*time.Minute)
+		}
+	})
+}
+
+// carrying has three buckets with five windows each, so that a request must peek at nine other counts first.
+func carrying() string {
+	const plans = `{limit: 1, window: 1h, key: [params.org], flags: {A: {limit: 1, window: 2h}, B: {limit: 1, window: 3h}, ` +
+		`C: {limit: 1, window: 4h}, D: {limit: 1, window: 5h}}}`
+	return fmt.Sprintf("version: 1\nbuckets: {x: %s, y: %[1]s, z: %[1]s}", plans)
+}
+
+func TestLongListFindsTheSharesOfOtherPlans(t *testing.T) {
+	const inAll = `"buckets":["x","y","z"],"caller":{"account":"1","flags":[%q]}`
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(carrying())
+		list(s, fmt.Sprintf(inAll, "A"))
+		for _, plan := range []string{"B", "C", "D"} { // each goes to another node
+			verdicts, _ := list(s, slices.Repeat([]string{fmt.Sprintf(inAll, plan)}, 1000)...)
+			same(t, "allowed under the plan "+plan, strings.Count(verdicts, "+"), 0)
 		}
 	})
 }

@@ -71,10 +71,14 @@ type Options struct {
 	MoreFollows   bool // leave a part of the context's deadline to a further call
 }
 
+// maxGroup keeps a group within one call between nodes. No request has so many checks, but a transaction that serves a
+// whole list of requests may.
+const maxGroup = 4096
+
 // groupEnd returns the end of the group that begins with that check.
 func (t *Txn) groupEnd(from int) int {
 	to := from + 1
-	for to < len(t.Checks) && t.Checks[to].Partition == t.Checks[from].Partition && !t.Each {
+	for to < min(len(t.Checks), from+maxGroup) && t.Checks[to].Partition == t.Checks[from].Partition && !t.Each {
 		to++
 	}
 	return to
