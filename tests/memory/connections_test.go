@@ -333,6 +333,42 @@ func TestProxySurvivesUnfinishedHeads(t *testing.T) {
 	}
 }
 
+// The heads begin together, when the connections have already taken all places.
+func TestProxySurvivesHeadsOnIdleConnections(t *testing.T) {
+	line := "GET / HTTP/1.1\r\nA: " + string(filler[:60_000])
+	for _, row := range []struct {
+		name   string
+		pieces []string
+	}{
+		{"long", []string{line}},
+		{"free", []string{line[:24_000]}}, // as much as a request may keep without a charge
+		{"pieces", []string{line[:4000], line[4000:24_000], line[24_000:]}},
+		{"lines", []string{"GET / HTTP/1.1\r\n" + shortLines()}},
+	} {
+		t.Run(row.name, func(t *testing.T) {
+			eachProxy(t, 256, func(t *testing.T, s *site) {
+				all := gather(t, s.address, 5000, func(c net.Conn) bool { return status(c, head("/")) == http.StatusOK })
+				for _, piece := range row.pieces {
+					all.send(piece)
+					s.expectService()
+				}
+				all.leave()
+				s.expectService()
+			})
+		})
+	}
+}
+
+// send writes to all connections at once. The proxy may have closed some.
+func (all *crowd) send(text string) {
+	var sending sync.WaitGroup
+	for _, c := range all.conns {
+		c.SetDeadline(time.Now().Add(10 * time.Second))
+		sending.Go(func() { io.WriteString(c, text) })
+	}
+	sending.Wait()
+}
+
 func TestNodeSurvivesConnections(t *testing.T) {
 	for name, use := range map[string]func(net.Conn) bool{
 		"idle":  func(c net.Conn) bool { return status(c, head("/healthz")) == http.StatusOK },

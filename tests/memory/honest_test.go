@@ -150,6 +150,27 @@ func TestHonestSlowUploads(t *testing.T) {
 	same(t, "failed requests", failed, 0)
 }
 
+// Single sign-on can make every head longer than what is free of charge.
+func TestHonestWavesOfLongHeads(t *testing.T) {
+	const visitors = 900
+	s := startSite(t, 256, pages)
+	all := gather(t, s.address, visitors, func(c net.Conn) bool { return status(c, head("/")) == http.StatusOK })
+	for wave := range 5 {
+		var served atomic.Int64
+		var asking sync.WaitGroup
+		for _, c := range all.conns {
+			c.SetDeadline(time.Now().Add(time.Minute))
+			asking.Go(func() {
+				if status(c, head("/", cookies, cookies)) == http.StatusOK {
+					served.Add(1)
+				}
+			})
+		}
+		asking.Wait()
+		same(t, fmt.Sprint("served in wave ", wave), served.Load(), visitors)
+	}
+}
+
 const fromBalancer = "X-Forwarded-For: 198.51.100.7"
 
 func TestHonestBalancerWithIdleConnections(t *testing.T) {

@@ -57,10 +57,10 @@ func TestHeadIsMeasuredInPiecesOfAnySize(t *testing.T) {
 
 func TestLongestUnfinishedHeadMakesRoom(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serve(t, ok), withBudget(65_000))
+	s := startSite(t, generous, serve(t, ok), withBudget(105_000))
 	shorter := s.beginHead(50_000)
 	longest := s.beginHead(60_000)
-	s.awaitHeld(110_000 + 2*lineMemory - 2*freeHead)
+	s.awaitHeld(110_000 + 2*lineMemory - 2*freeStart)
 	same(t, "a visitor with many cookies", s.status("GET /", cookies, cookies), 200)
 	awaitClosed(t, longest)
 	same(t, "the shorter head", shorter.send("\r\n\r\n").status(), 200)
@@ -68,11 +68,30 @@ func TestLongestUnfinishedHeadMakesRoom(t *testing.T) {
 	same(t, "warnings", strings.Count(s.logged.String(), "take too much memory"), 1)
 }
 
+func TestUnfinishedShortHeadsDisplaceOnlyLongOnes(t *testing.T) {
+	t.Parallel()
+	s := startSite(t, generous, serve(t, ok), withBudget(50_000))
+	long := s.beginHead(40_000)
+	s.awaitHeld(40_000 + lineMemory - freeStart)
+	var short []*wire
+	for range 5 {
+		short = append(short, s.beginHead(20_000))
+	}
+	s.awaitHeld(5 * (20_000 + lineMemory - freeStart))
+	awaitClosed(t, long)
+	awaitClosed(t, s.beginHead(30_000))
+	for _, c := range short {
+		same(t, "a short head", c.send("\r\n\r\n").status(), 200)
+	}
+	s.awaitHeld(0)
+	same(t, "a long head afterwards", s.beginHead(40_000).send("\r\n\r\n").status(), 200)
+}
+
 func TestHeadThatIsGivenUpHoldsNothing(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, generous, serve(t, ok), withBudget(65_000))
 	c := s.beginHead(50_000)
-	s.awaitHeld(50_000 + lineMemory - freeHead)
+	s.awaitHeld(50_000 + lineMemory - freeStart)
 	c.Close()
 	s.awaitHeld(0)
 }
@@ -130,7 +149,7 @@ func TestHTTP2IsNotCharged(t *testing.T) {
 
 func TestLongHeadStaysChargedUntilItsRequestEnds(t *testing.T) {
 	t.Parallel()
-	s := startSite(t, generous, serveRaw(t, echoSocket), withBudget(40_000))
+	s := startSite(t, generous, serveRaw(t, echoSocket), withBudget(60_000))
 	long := s.open("GET /", webSocket, cookies, cookies, cookies)
 	same(t, "a WebSocket with a long head", long.response().StatusCode, 101)
 	same(t, "held", s.held(), 24_490)
@@ -147,20 +166,21 @@ func TestFalsePrefaceOfHTTP2FreesNoHeadFromItsCharge(t *testing.T) {
 	s := startSite(t, generous, serve(t, ok), withBudget(100_000))
 	c := dial(t, s.address).send("PRI * HTTP/2.0\r\nHost: a\r\n\r\n")
 	c.answer()
+	nodetest.Eventually(t, "the server awaits a head", s.listener.all()[0].awaitsHead.Load) // or it reads one byte uncharged
 	c.send("GET / HTTP/1.1\r\nHost: " + strings.Repeat("x", 49_978))
-	s.awaitHeld(50_000 + lineMemory - freeHead)
+	s.awaitHeld(50_000 + lineMemory - freeStart)
 }
 
 // In a flood, the heads that were turned away and had not run since would otherwise fill the memory.
 func TestHeadsThatAreTurnedAwayHaveAReserve(t *testing.T) {
-	const budget = 1000
+	const budget = 30_000
 	l := newListener(nil, Config{Memory: 8 * budget}, &warnings{to: slog.New(slog.DiscardHandler)})
 	var all []*conn
 	arrives := func() bool { // each is a little shorter than the one before, and so displaces it
 		near, _ := net.Pipe()
 		c := &conn{Conn: near, listener: l}
 		all = append(all, c)
-		return l.heads.charge(c, freeHead+budget-len(all), false)
+		return l.heads.charge(c, freeStart+budget-len(all), false)
 	}
 	for i := range 3 {
 		same(t, fmt.Sprint("head ", i, " goes on"), arrives(), true)
@@ -172,5 +192,5 @@ func TestHeadsThatAreTurnedAwayHaveAReserve(t *testing.T) {
 	for _, c := range all {
 		l.heads.release(c)
 	}
-	same(t, "the budget and the reserve", fmt.Sprint(l.heads.left, l.heads.reserve), "1000 1000")
+	same(t, "the budget and the reserve", fmt.Sprint(l.heads.left, l.heads.reserve), "30000 30000")
 }
