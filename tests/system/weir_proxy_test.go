@@ -11,7 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testkit/effort"
 	"weir/internal/testkit/nodetest"
+	"weir/internal/testkit/testclock"
 )
 
 // startWeirProxy runs a command of the manual with a policy and before an application, and returns its address.
@@ -152,6 +154,21 @@ func TestExamplesOfWeirProxyCountEachVisitorsWrongPasswords(t *testing.T) {
 			same(t, "another visitor's", p.logIn(21, "wrong"), "map[200:5 429:2]")
 		})
 	}
+}
+
+// gunicorn cuts the header SCRIPT_NAME off the path, if it comes from loopback as weir proxy does.
+func TestNoHeaderLeadsGunicornToAnExhaustedLogin(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	site := &refundingSite{T: t, Nodes: nodetest.Start(t, 1, nodetest.ParsePolicy(t, "version: 1"), testclock.New())}
+	site.Run("testdata/applications", findPython(t), "-B -m gunicorn --bind HOST:3000 script_name:app")
+	p := &proxied{t: t, net: nodetest.NewLoopback(t)}
+	p.proxy = startWeirProxy(t, strings.Replace(behindOneProxy, "hops 1", "hops 0", 1), policyOfProxyPage(t), site.Address)
+	same(t, "wrong passwords", p.logIn(20, "wrong"), "map[401:5 429:2]")
+	direct, _ := p.ask("127.0.0.1", site.Address, "POST", "/x/login", "SCRIPT_NAME", "/x")
+	same(t, "without the proxy", direct.Status, "401 UNAUTHORIZED")
+	proxied, _ := p.ask(p.host(20), p.proxy, "POST", "/x/login", "SCRIPT_NAME", "/x")
+	same(t, "through the proxy", proxied.Status, "404 Not Found")
 }
 
 // Each site passes its requests to the application directly, and through weir proxy. No visitor must see a difference.

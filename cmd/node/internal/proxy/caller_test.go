@@ -140,3 +140,27 @@ func TestPeersOfAUnixSocketCountAsLoopback(t *testing.T) {
 	}
 	same(t, "remaining", s.remaining(), 1)
 }
+
+func TestLongListOfPlansLosesOnlyWholeNames(t *testing.T) {
+	t.Parallel()
+	const policy = `{version: 1, buckets: {all: {limit: 1, window: 1h, flags: {Pro: 2}}}, routes: {"*": [all]}, response: {headers: always}}`
+	groups := func(n int) string { return strings.Repeat("0f8fad5b-d9cb-469f-a165-70867728950e,", n) }
+	upTo := func(size int) string { return strings.Repeat("x", size-len(",Pro")) + "," }
+	for _, c := range []struct {
+		name, list, limit string
+		warns             bool
+	}{
+		{"after 30 groups", groups(30) + "Pro", "2", false},
+		{"at the end of 8 KB", upTo(8192) + "Pro", "2", false},
+		{"before the cut", upTo(8192) + "Pro,Other", "2", true},
+		{"the start of a name at 1 KB", upTo(1024) + "Pro_expired", "1", false},
+		{"the start of a name at 8 KB", upTo(8192) + "Pro_expired", "1", true},
+		{"one long name", "Pro" + strings.Repeat("x", 9000), "1", true},
+		{"more names than a node accepts", "Pro" + strings.Repeat(",7", 2000), "2", true},
+	} {
+		s := startSite(t, policy, serve(t, ok), behindProxy, withHeaders(t, "account=X-User", "flags=X-Groups"))
+		resp, _ := s.open("GET /", "X-Forwarded-For: 192.0.2.1", "X-User: ann", "X-Groups: "+c.list).answer()
+		same(t, c.name, resp.Header.Get("X-Ratelimit-Limit"), c.limit)
+		same(t, c.name+", a warning", s.remedies() == "let your proxy send only plans", c.warns)
+	}
+}

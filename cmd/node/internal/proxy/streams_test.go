@@ -67,6 +67,20 @@ func TestWebSocketEndsAfterTheApplicationHasClosedIt(t *testing.T) {
 	same(t, "free slots", s.remaining(), 2)
 }
 
+func TestUpgradeToAListOfProtocolsClosesTheSocketAndIsNotRefunded(t *testing.T) {
+	t.Parallel()
+	closed := make(chan error, 1)
+	s := startSite(t, refunding("5xx"), serveRaw(t, func(c *wire) {
+		http.ReadRequest(c.in)
+		c.SetDeadline(time.Now().Add(patience))
+		_, err := io.Copy(io.Discard, c.send(switching))
+		closed <- err
+	}))
+	same(t, "status", s.status("GET /", "Connection: Upgrade", "Upgrade: websocket, x"), 502)
+	same(t, "remaining", s.remaining(), 9)
+	must(t, <-closed)
+}
+
 func TestEventsArriveOneByOne(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{generous, twoSlots} {

@@ -116,6 +116,7 @@ func TestVisitorCannotSpeakForAProxy(t *testing.T) {
 	forged := []string{
 		"X-Forwarded-For: 192.0.2.1", "X_Forwarded_For: 192.0.2.1", "X-Real-IP: 192.0.2.1", "x_real.ip: 192.0.2.1", "X-Forwarded-Ssl: on",
 		"X-Forwarded-Proto: https", "Forwarded: for=192.0.2.1", "Weir-Refund: all", "Weir_Refund: all",
+		"SCRIPT_NAME: /x", "Path_Info: /login", "X-Script-Name: /x", "X-Original-URL: /login", "X-Rewrite-URL: /login",
 	}
 	_, got := s.open("GET /", forged...).answer()
 	same(t, "headers", got, "map[X-Forwarded-For:[127.0.0.1] X-Forwarded-Host:[example.com] X-Forwarded-Proto:[http]]")
