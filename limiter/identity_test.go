@@ -4,10 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode/utf8"
 
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
@@ -63,5 +66,29 @@ func TestReceiptOfAnotherCountIsWarnedOf(t *testing.T) {
 		same(t, "log lines", strings.Count(log.String(), "has refunded nothing"), 1)
 		time.Sleep(2 * time.Hour)
 		same(t, "after the count of hourly has expired", warning(searchOfAcme), "")
+	})
+}
+
+func TestCustomerWithALongNameInAPathKeepsItsCountAndStaysListed(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(edited)
+		whole, long := strings.Repeat("x", 256), strings.Repeat("x", 16_000)
+		for i, org := range []string{whole, whole + "x", long, long + "x", "x" + strings.Repeat("%C3%A4", 200)} {
+			for range i + 1 {
+				decideText(t, s.Next(), `"method":"GET","path":"/orgs/`+org+`/search"`)
+			}
+		}
+		time.Sleep(time.Second) // the names reach all nodes
+		list, err := s.Next().Usage(t.Context(), ofMonthly)
+		same(t, "error", err, nil)
+		used := map[string]int64{}
+		for i := range list.Len() {
+			u, _ := list.At(i)
+			org := u.Key["org"]
+			same(t, "a valid name of at most 256 bytes", utf8.ValidString(org) && len(org) <= 256, true)
+			used[org] += u.Used
+		}
+		same(t, "the count of a name that fits", used[whole], 1)
+		same(t, "all counts", fmt.Sprint(slices.Sorted(maps.Values(used))), "[1 2 3 4 5]")
 	})
 }

@@ -1,6 +1,25 @@
 package policy
 
-import "net/netip"
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/netip"
+	"strings"
+)
+
+// cutMark is in each value that [shortened] has cut.
+const cutMark = "…"
+
+// shortened returns a param's value for a name. Only a path can bring one above maxValue, which could exceed the size of
+// a record. Its end becomes a hash, so that it stays apart from other customers. The count's key has the whole value.
+func shortened(value string) string {
+	if len(value) <= maxValue {
+		return value
+	}
+	hash := sha256.Sum256([]byte(value))
+	end := fmt.Sprintf("%s%x", cutMark, hash[:8])
+	return strings.ToValidUTF8(value[:maxValue-len(end)], "") + end
+}
 
 // NameChecker returns a function that reports whether requests can reach a counter that has a name. They cannot if a node
 // with another hash key has written the name: records outlast a change of the secret, but counts do not. The function
@@ -13,6 +32,9 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 	buffer := make([]byte, 0, 4*maxValue)
 	return func(c Counter) bool {
 		b, n, readable := c.Bucket, c.Name, c.Key
+		if strings.Contains(string(readable), cutMark) {
+			return true
+		}
 		for _, name := range b.KeyParams {
 			plan.Params[name] = readable.Value(PartOf(name))
 		}
