@@ -94,3 +94,28 @@ routes: {GET /a: [minute, second], GET /b: [minute, second]}
 		same(t, tt.new, out.String(), tt.want)
 	}
 }
+
+func TestCheckNotesKeysThatCountSmallerNetworksThanItSeems(t *testing.T) {
+	const wider, narrower = "client_ip: {ipv6_prefix: 56}\n", "client_ip: {ipv6_prefix: 128}\n"
+	bucket := func(key string) string {
+		return "buckets: {b: {limit: 5, window: 1h, key: " + key + "}}\nroutes: {'*': [b]}"
+	}
+	const rule = "allowances: {op: {r: {kind: quota, limit: 5, window: 1h, key: ip64}}}"
+	for rules, want := range map[string]string{
+		wider + bucket("[ip64]"):         `own count in "b"; use the key subnet`,
+		wider + bucket("[ip, route]"):    `own count in "b"; use the key subnet`,
+		wider + rule:                     `own count in "op/r"; use the key subnet`,
+		bucket("[anonymous, subnet]"):    `own count in "b"; write key: [subnet]`,
+		wider + bucket("[anonymous]"):    "",
+		wider + bucket("[subnet]"):       "",
+		narrower + bucket("[ip64]"):      "",
+		bucket("[ip64]"):                 "",
+		bucket("[anonymous, params.id]"): "",
+	} {
+		var out strings.Builder
+		noteAddressKeys(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\n"+rules))
+		if got := out.String(); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s\n got %q\nwant %q", rules, got, want)
+		}
+	}
+}

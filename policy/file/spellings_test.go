@@ -126,12 +126,23 @@ func TestWarnsOfTextThatLooksLikeAParameter(t *testing.T) {
 		edited(":id", "<id>.json"):            "has brackets that weir reads as text",
 		edited(":id", "[id]", "a:b", "a::id"): `share one bucket "a::id"; write "GET /a/:id" here and in requests`,
 	}
+	for _, segment := range []string{"@:user", "v:version", "user_:id", "(signin|signup)", "(login)", `\d+`, ".+", "login$", "^login"} {
+		cases[ordinary+"  GET /b/"+segment+"/c: []"] = fmt.Sprintf("has %q, which weir reads as text", segment)
+	}
 	for _, text := range []string{"{id}", "${id}", "<id>", "[id]", "$id", "{{id}}"} {
 		cases[edited("a:b", "orders:"+text)] = fmt.Sprintf("has %s as plain text, so all values share one bucket; write the placeholder ::id", text)
 	}
 	for source, want := range cases {
 		if _, got := accepted(t, source); !strings.Contains(got, want) {
 			t.Errorf("%s\n got %s\nwant %s", source, got, want)
+		}
+	}
+}
+
+func TestTextThatIsNoPatternGetsNoWarning(t *testing.T) {
+	for _, segment := range []string{"models:list", "$batch", "c++", "@me", "Products(1)", ":id.json", "{id:[0-9]+}", `:id(\d+|new)`} {
+		if _, got := accepted(t, ordinary+"  GET /b/"+segment+": []"); got != "" {
+			t.Errorf("%s: got %s", segment, got)
 		}
 	}
 }
