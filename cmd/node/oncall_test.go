@@ -232,6 +232,7 @@ LAST      TIMES  CREDENTIAL  ADDRESS      BUCKET                       ROUTE
 	}
 	c.Decide(guildEmojis)
 	expect(t, exitFailed, `Account 1001 (bot) is blocked by anna (unverified) until 01:01:00 UTC, reason "ticket 4711"
+A block does not cover limits inside handlers
 `+unexamined+`134 more
 
 BLOCKED  UNTIL         BY                 REASON
