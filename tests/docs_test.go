@@ -145,6 +145,21 @@ func TestExamplesOfOperationsWork(t *testing.T) {
 	}
 }
 
+// The Python client's tests run the page's handlers.
+func TestUserWithoutCodesLeftIsToldTheWholeWait(t *testing.T) {
+	t.Parallel()
+	c := oneBy(t, nodetest.Block(t, allowancesPage, "limits.yaml"))
+	var waits []string
+	for range 3 {
+		for range 2 {
+			_, answer := callAs(c, "8080", "/v1/allowances/send_code", `{"subject":{"phone":"+12025550100","ip":"192.0.2.1"}}`)
+			waits = append(waits, nodetest.Parse[nodetest.Decision](t, answer).Headers["Retry-After"])
+		}
+		c.Clock.Advance(time.Minute)
+	}
+	same(t, "waits", strings.Join(waits, ","), ",60,,60,,86280")
+}
+
 func TestExamplesOfTheReferenceWork(t *testing.T) {
 	t.Parallel()
 	_, blocks := nodetest.ReadPage(t, apiPage)
