@@ -44,7 +44,7 @@ func (n *Node) openWebhook(secretFile []byte) error {
 	if secrets == nil {
 		n.log.Warn("webhooks are not signed, so the receiver cannot tell them from forged ones; set --webhook-secret-file")
 	}
-	n.webhook = webhook.New(webhook.Config{URL: n.config.Webhook, UserAgent: "weir", Log: n.log})
+	n.webhook = webhook.New(webhook.Config{URL: n.config.Webhook, UserAgent: "weir", Log: n.log, FullLog: n.config.Log})
 	n.webhook.SetSecrets(secrets)
 	return nil
 }
