@@ -1,0 +1,63 @@
+package httpfront
+
+import (
+	"strings"
+	"testing"
+)
+
+// changesInLog returns the attributes of the lines about operators' changes.
+func (n team) changesInLog() string {
+	var changes []string
+	for line := range strings.Lines(n.log.String()) {
+		if _, attributes, ok := strings.Cut(line, `msg="counts are changed, as an operator asked" `); ok {
+			changes = append(changes, attributes)
+		}
+	}
+	return strings.Join(changes, "")
+}
+
+func TestEveryFormOfAResetIsLoggedAlike(t *testing.T) {
+	const (
+		check     = `{"action":"reset","checks":[{"key":"k","limit":1,"window":"1h"}]}`
+		operation = `{"action":"reset","subject":{"account":"7"}}`
+	)
+	for _, c := range []struct{ request, usual, other string }{
+		{"POST /v1/decide", `{"action":"reset","route":"GET /orgs/:org",` + acme + `}`, `{"action":"reset","method":"GET","path":"/orgs/acme"}`},
+		{"api POST /v1/check?by=anna", check, "[" + check + `,{"action":"reset"}]`},
+		{"api POST /v1/allowances/greet?by=anna", operation, "[" + operation + `,{"action":"reset"}]`},
+	} {
+		n := startTeam(t)
+		n.do("anna", c.request, c.usual)
+		usual := n.changesInLog()
+		same(t, "lines", strings.Count(usual, "\n"), 1)
+		n.do("anna", c.request, c.other)
+		same(t, c.other, n.changesInLog(), usual+usual)
+	}
+}
+
+func TestSupportResetsNoPathThatNamesTwoCustomers(t *testing.T) {
+	const rules = `version: 1
+buckets:
+  monthly: {limit: 50, period: month, key: [params.org]}
+  pages: {limit: 50, period: month, key: [params.org, route]}
+routes:
+  GET /orgs/:org/search: [monthly, pages]
+  GET /orgs/:org/:page: [pages]
+  ANY /files/:org/*: [pages]
+  "*": []
+`
+	n := team{start(t, setup{rules: rules, tokens: teamTokens})}
+	const ofA = `,"params":{"org":"a"}`
+	for fields, want := range map[string]int{
+		`"/orgs/a/search"`:                       200,
+		`"/orgs/a/search.json"`:                  200,
+		`"/orgs/a/search;/../../a/search"`:       200,
+		`"/orgs/a/search;/../../b/search"` + ofA: 200, // the param replaces that of both readings
+		`"/files/a/x/y"`:                         200,
+		`"/orgs/a/search;/../../b/search"`:       403,
+		`"/orgs/a/search;/../../../files/b/x"`:   403,
+	} {
+		status, answer := n.call("sam", "POST /v1/decide", `{"action":"reset","method":"GET","path":`+fields+"}")
+		same(t, fields+" "+answer, status, want)
+	}
+}
