@@ -27,11 +27,13 @@ Examples:
 
 Notes:
 
+Exit status: 0, or 1 if a member did not answer, or 2 after an error.
+
 It drops the counts of periods that began while a node was filling up, and have counted no more than their first request. In a period of less than a day, that request must have cost one unit; --up-to drops larger counts. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.`
 }
 
-// Run drops the counters on all nodes.
-func (p *Purge) Run(stdout io.Writer) error {
+// Run drops the counters on all nodes, and reports whether all have answered.
+func (p *Purge) Run(stdout io.Writer) (complete bool, err error) {
 	p.Timeout = max(p.Timeout, usageTimeout)
 	var found purged
 	line, err := p.ask(p.sign("/v1/purge", nil), struct {
@@ -42,9 +44,9 @@ func (p *Purge) Run(stdout io.Writer) error {
 		err = p.withCheck(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
-	return p.print(stdout, found.describe(), line)
+	return found.Unreached == 0, p.print(stdout, found.describe(), line)
 }
 
 // purged is the answer of POST /v1/purge.
@@ -78,17 +80,23 @@ type Dismiss struct {
 
 // Help implements kong.HelpProvider.
 func (*Dismiss) Help() string {
-	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. The same holds for customers that weir usage has left out. It changes no count.
+	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end; with report: true, until the next ones end. The same holds for customers that weir usage has left out. It changes no count.
 
 Example:
 
 	# Accept the loss of a node that is gone for good
-	weir dismiss`
+	weir dismiss
+
+Notes:
+
+Exit status: 0, or 1 if a member did not answer, or 2 after an error.`
 }
 
-// Run dismisses the loss on all nodes.
-func (d *Dismiss) Run(stdout io.Writer) error {
-	return d.show(stdout, d.sign("/v1/dismiss", nil), struct{}{}, new(dismissed))
+// Run dismisses the loss on all nodes, and reports whether all have answered.
+func (d *Dismiss) Run(stdout io.Writer) (complete bool, err error) {
+	var found dismissed
+	err = d.show(stdout, d.sign("/v1/dismiss", nil), struct{}{}, &found)
+	return found.Unreached == 0, err
 }
 
 // dismissed is the answer of POST /v1/dismiss.

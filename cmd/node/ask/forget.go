@@ -19,14 +19,20 @@ func (*Forget) Help() string {
 Example:
 
 	# Remove the failed member weir-2
-	weir forget weir-2`
+	weir forget weir-2
+
+Notes:
+
+Exit status: 0, or 1 if a living member did not answer, or 2 after an error.`
 }
 
-// Run removes the member on all nodes.
-func (f *Forget) Run(stdout io.Writer) error {
-	return f.show(stdout, f.sign("/v1/forget", nil), struct {
+// Run removes the member on all nodes, and reports whether all have answered.
+func (f *Forget) Run(stdout io.Writer) (complete bool, err error) {
+	var found forgotten
+	err = f.show(stdout, f.sign("/v1/forget", nil), struct {
 		Member string `json:"member"`
-	}{f.Member}, new(forgotten))
+	}{f.Member}, &found)
+	return found.Unreached == 0, err
 }
 
 // forgotten is the answer of POST /v1/forget.
