@@ -18,11 +18,12 @@ func (n team) changesInLog() string {
 
 func TestEveryFormOfAResetIsLoggedAlike(t *testing.T) {
 	const (
+		byRoute   = `{"action":"reset","route":"GET /orgs/:org",` + acme + `}`
 		check     = `{"action":"reset","checks":[{"key":"k","limit":1,"window":"1h"}]}`
 		operation = `{"action":"reset","subject":{"account":"7"}}`
 	)
 	for _, c := range []struct{ request, usual, other string }{
-		{"POST /v1/decide", `{"action":"reset","route":"GET /orgs/:org",` + acme + `}`, `{"action":"reset","method":"GET","path":"/orgs/acme"}`},
+		{"POST /v1/decide", byRoute, `{"action":"reset","method":"GET","path":"/orgs/acme"}`},
 		{"api POST /v1/check?by=anna", check, "[" + check + `,{"action":"reset"}]`},
 		{"api POST /v1/allowances/greet?by=anna", operation, "[" + operation + `,{"action":"reset"}]`},
 	} {

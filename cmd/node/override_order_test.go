@@ -33,7 +33,8 @@ func TestEditedExportKeepsTheOrderOfOverrides(t *testing.T) {
 	c := startOne(t, twoPlans)
 	c.setInTurn("--name plan --flag PRO --by billing", "--name gift --extra monthly=1 --by sam", "--name downgrade --no-flags --by sam")
 	renamed := strings.Replace(strings.TrimPrefix(c.run("override list --csv"), "0 "), "PRO", "GOLD", 1)
-	same(t, "the dry run", c.importCSV(renamed, "--dry-run"), `0 The file is valid. Overrides that would be added: 0, changed: 2, unchanged: 1
+	same(t, "the dry run", c.importCSV(renamed, "--dry-run"),
+		`0 The file is valid. Overrides that would be added: 0, changed: 2, unchanged: 1
 No customer would be locked out
 
 LINE  OVERRIDE                 BEFORE    AFTER

@@ -25,7 +25,8 @@ func TestNamesOfAMonthExpireOverAnHour(t *testing.T) {
 		}
 		seconds := slices.Sorted(maps.Keys(bySecond))
 		clock := func(second int64) string { return time.Unix(second, 0).UTC().Format(time.DateTime) }
-		same(t, "the first and the last", clock(seconds[0])+" to "+clock(seconds[len(seconds)-1]), "2026-03-04 02:00:01 to 2026-03-04 02:59:57")
+		same(t, "the first", clock(seconds[0]), "2026-03-04 02:00:01")
+		same(t, "the last", clock(seconds[len(seconds)-1]), "2026-03-04 02:59:57")
 		same(t, "the most in one second", slices.Max(slices.Collect(maps.Values(bySecond))), 4)
 	})
 }

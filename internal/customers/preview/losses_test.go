@@ -26,7 +26,8 @@ func TestLossSparesOnlyPeriodsThatBeganAfterIt(t *testing.T) {
 			{"the month of a second loss", "01-29", "04-01", "02-10", false, false},
 			{"its own month, from a release whose losses end with it", "02-05", "03-01", "02-10", false, false},
 		} {
-			got := preview.Spares(t.Context(), s.Next().Effects(), engine.Selection{Previous: c.previous}, day(c.at), day(c.first), day(c.until))
+			periods := engine.Selection{Previous: c.previous}
+			got := preview.Spares(t.Context(), s.Next().Effects(), periods, day(c.at), day(c.first), day(c.until))
 			same(t, c.what, got, c.want)
 		}
 	})
