@@ -43,7 +43,7 @@ func printError(stderr io.Writer, err error) {
 }
 
 func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
-	command, _, err := parseFlags(args, stdout)
+	command, line, err := parseFlags(args, stdout)
 	if err != nil {
 		return exitUsage, err
 	}
@@ -55,6 +55,9 @@ func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 	case *proxyFlags: // reads no variables
 	default:
 		warnOfEnvironment(command, stderr)
+	}
+	if line.emptyAccount {
+		fmt.Fprintln(stderr, "weir: warning: --account is empty, so the list has all customers; leave the flag out if you mean that")
 	}
 	return runCommand(command, stdout, stderr)
 }

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 )
@@ -32,8 +33,8 @@ Exit status: 0, or 1 if a member did not answer, or 2 after an error.
 It drops the counts of periods that began while a node was filling up, and have counted no more than their first request. In a period of less than a day, that request must have cost one unit; --up-to drops larger counts. It then removes the names of reported customers that have neither usage nor an override, or says why it removes none.`
 }
 
-// Run drops the counters on all nodes, and reports whether all have answered.
-func (p *Purge) Run(stdout io.Writer) (complete bool, err error) {
+// Run drops the counters on all nodes. It returns an error unless all have answered.
+func (p *Purge) Run(stdout io.Writer) error {
 	p.Timeout = max(p.Timeout, usageTimeout)
 	var found purged
 	line, err := p.ask(p.sign("/v1/purge", nil), struct {
@@ -44,9 +45,9 @@ func (p *Purge) Run(stdout io.Writer) (complete bool, err error) {
 		err = p.withCheck(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
-	return found.Unreached == 0, p.print(stdout, found.describe(), line)
+	return cmp.Or(p.print(stdout, found.describe(), line), checkReached(found.Unreached))
 }
 
 // purged is the answer of POST /v1/purge.
@@ -92,11 +93,11 @@ Notes:
 Exit status: 0, or 1 if a member did not answer, or 2 after an error.`
 }
 
-// Run dismisses the loss on all nodes, and reports whether all have answered.
-func (d *Dismiss) Run(stdout io.Writer) (complete bool, err error) {
+// Run dismisses the loss on all nodes. It returns an error unless all have answered.
+func (d *Dismiss) Run(stdout io.Writer) error {
 	var found dismissed
-	err = d.show(stdout, d.sign("/v1/dismiss", nil), struct{}{}, &found)
-	return found.Unreached == 0, err
+	err := d.show(stdout, d.sign("/v1/dismiss", nil), struct{}{}, &found)
+	return cmp.Or(err, checkReached(found.Unreached))
 }
 
 // dismissed is the answer of POST /v1/dismiss.
@@ -117,6 +118,23 @@ func lineIfAny(label string, n int) string {
 		return ""
 	}
 	return fmt.Sprintf("%s: %d\n", label, n)
+}
+
+// unreachedError says that a change has missed some members, which do not learn of it by themselves.
+type unreachedError struct{}
+
+func (unreachedError) Error() string {
+	return "some members did not answer; repeat the command when they do"
+}
+
+// IsPrinted says that the command's output has this result already.
+func (unreachedError) IsPrinted() {}
+
+func checkReached(unreached int) error {
+	if unreached > 0 {
+		return unreachedError{}
+	}
+	return nil
 }
 
 func repeatFor(unreached int) string {

@@ -1,6 +1,7 @@
 package ask
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 )
@@ -26,13 +27,13 @@ Notes:
 Exit status: 0, or 1 if a living member did not answer, or 2 after an error.`
 }
 
-// Run removes the member on all nodes, and reports whether all have answered.
-func (f *Forget) Run(stdout io.Writer) (complete bool, err error) {
+// Run removes the member on all nodes. It returns an error unless all have answered.
+func (f *Forget) Run(stdout io.Writer) error {
 	var found forgotten
-	err = f.show(stdout, f.sign("/v1/forget", nil), struct {
+	err := f.show(stdout, f.sign("/v1/forget", nil), struct {
 		Member string `json:"member"`
 	}{f.Member}, &found)
-	return found.Unreached == 0, err
+	return cmp.Or(err, checkReached(found.Unreached))
 }
 
 // forgotten is the answer of POST /v1/forget.
