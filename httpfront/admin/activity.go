@@ -112,5 +112,8 @@ func (a *Admin) showTop(r *server.Request) server.Answer {
 		hash, _ := parseHash(c.Hash) // the recorder has written it
 		top.Callers[i].Account = a.Limiter.History().Blocked(hash).Account
 	}
-	return answer(top)
+	return answer(struct {
+		*activity.Top
+		Missing []string `json:"missing,omitempty"` // living members that did not answer
+	}{top, missing})
 }
