@@ -45,6 +45,7 @@ class Site:
         self.events: list[str] = []
         self.client = Client(url, when_away="raise", timeout=PATIENCE)
         self.async_client = AsyncClient(url, when_away="raise", timeout=PATIENCE)
+        self.options: dict[str, Any] = {}  # of the middleware
         self.leave: Callable[[], object] = lambda: None  # disconnects from an ASGI application
 
     def get(self, form: str, handler: Any, headers: Any = (), stays: bool = True) -> list[str]:
@@ -69,18 +70,19 @@ class Site:
         if "django" in form:
             urlpatterns[:] = [path("", view_for(StreamingHttpResponse))]
             if form == "around django":
-                return asgi.WeirMiddleware(get_asgi_application(), self.async_client)
+                return asgi.WeirMiddleware(get_asgi_application(), self.async_client, **self.options)
             settings.MIDDLEWARE = ["weir_client.django.WeirMiddleware"]
+            settings.WEIR |= self.options
             return get_wsgi_application() if form in WSGI else get_asgi_application()
         if form in ASGI:
             api = fastapi.FastAPI(dependencies=[fastapi.Depends(limit(lambda: {}))] if form == "fastapi" else [])
             api.get("/")(view_for(fastapi.responses.StreamingResponse))
-            return asgi.WeirMiddleware(api, self.async_client)
+            return asgi.WeirMiddleware(api, self.async_client, **self.options)
         app = flask.Flask(__name__)
         app.get("/")(lambda: app.ensure_sync(view_for(flask.Response))(flask.request._get_current_object()))
         if form == "wsgi":
-            return wsgi.WeirMiddleware(app, self.client)
-        Weir(app, client=self.client)
+            return wsgi.WeirMiddleware(app, self.client, **self.options)
+        Weir(app, client=self.client, **self.options)
         return app
 
     def _get_wsgi(self, app: Any, headers: Any, stays: bool) -> None:
@@ -334,3 +336,28 @@ def test_visitors_deadline_ends_refunds(
 def test_strangers_timeout_does_not_make_its_401_count(site: Site, status: int, is_refunded: bool) -> None:
     events = site.get("wsgi", lambda _: flask.abort(status), [("grpc-timeout", "0n")])
     assert ("month" in events) == is_refunded
+
+
+@pytest.mark.parametrize(
+    ("form", "error"), [*((form, KeyError) for form in WSGI + ASGI), *((form, SystemExit) for form in WSGI)]
+)
+def test_failed_hook_gives_units_and_slots_back(site: Site, form: str, error: Any, monkeypatch: Any) -> None:
+    actions = []
+
+    def call(_: Any, batch: Any) -> Any:
+        for job in batch:
+            actions.append(job.requests[0].get("action") or "take")
+            effects = ["notify:month:80"]
+            job.answers = [
+                Decision(allowed=True, refundable=TAKE["refundable"], hold="h", hold_for=3600, effects=effects)
+            ]
+        yield from ()
+
+    def on_notice(*_: object) -> None:
+        raise error
+
+    monkeypatch.setattr(Queue, "call", call)
+    site.options = {"on_notice": on_notice}
+    with suppress(SystemExit):  # as gunicorn raises it in a worker that has timed out
+        site.get(form, lambda _: pytest.fail("the handler has run"))
+    assert sorted(actions) == ["refund", "release", "take"]
