@@ -82,8 +82,11 @@ def test_server_does_not_send_a_file_after_the_release(fake: Fake, events: Any, 
     assert events == ["start", 65_536, "release", 34_464]
 
 
+@pytest.mark.parametrize("method", ["GET", "POST"])  # the application has not read the body
 @pytest.mark.parametrize(("kind", "first"), [("http", start()), ("websocket", {"type": "websocket.accept"})])
-def test_renewal_stops_for_an_abandoned_stream_only(fake: Fake, events: Any, kind: str, first: Any) -> None:
+def test_renewal_stops_for_an_abandoned_stream_only(
+    fake: Fake, events: Any, kind: str, first: Any, method: str
+) -> None:
     def is_renewing() -> bool:
         return any(task.get_coro().__name__ == "renew" for task in asyncio.all_tasks())  # type: ignore[union-attr]
 
@@ -96,7 +99,7 @@ def test_renewal_stops_for_an_abandoned_stream_only(fake: Fake, events: Any, kin
         events.append(await receive())
 
     gone = {"type": f"{kind}.disconnect"}
-    serve(fake, events, app, lambda: asyncio.sleep(0, gone), type=kind, renew_after_disconnect=0)
+    serve(fake, events, app, lambda: asyncio.sleep(0, gone), type=kind, method=method, renew_after_disconnect=0)
     assert events[1:] == [gone, "release"]
 
 

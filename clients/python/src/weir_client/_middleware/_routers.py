@@ -37,7 +37,7 @@ def asgi_target(app: object, scope: Mapping[str, Any]) -> Target:
         return Target(path, path)
     if _is_django(app, "asgi"):
         return django_target(path)
-    return Target(path, path, _starlette_redirects(app, scope))
+    return Target(path, path, starlette_redirects(app, scope))
 
 
 class AsgiTargets:
@@ -89,6 +89,8 @@ def _router_lacks_route(app: object, scope: Mapping[str, Any]) -> bool:
             match, child_scope = route.matches(dict(scope))
             if match.name == "FULL":
                 return _is_mount(route) and _router_lacks_route(route.app, {**scope, **child_scope})
+        if scope.get("method") == "HEAD":  # newer versions of FastAPI serve it with the handler of GET
+            return _router_lacks_route(app, {**scope, "method": "GET"})
         return True
     return False
 
@@ -113,7 +115,7 @@ def _adds_slash(match: object, path: bytes) -> bool:
     return bool(url) and unquote_to_bytes(urlsplit(url).path).endswith(path + b"/")
 
 
-def _starlette_redirects(app: object, scope: Mapping[str, Any]) -> bool:
+def starlette_redirects(app: object, scope: Mapping[str, Any]) -> bool:
     converters = sys.modules.get("starlette.convertors")
     if not converters or converters.CONVERTOR_TYPES.keys() != _STARLETTE_CONVERTERS:
         return False  # the application's own converters must not precede the limit
