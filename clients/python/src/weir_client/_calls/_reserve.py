@@ -6,15 +6,17 @@ from collections.abc import Mapping, Sequence
 import orjson
 
 from .._types import JSON, Check, Decision, Request
-from ._wire import CHECK, DECIDE, encode, units
+from ._costs import encode_request
+from ._wire import CHECK, DECIDE, units
 
 Costs = int | Mapping[str, int]
 
 
 def snapshot(request: Request | Sequence[Check]) -> tuple[str, JSON]:
     """Return the path and a copy of the body, because the caller may change its request before it settles."""
-    copy = orjson.loads(encode(request))
-    return (CHECK, {"checks": copy}) if isinstance(copy, list) else (DECIDE, copy)
+    if isinstance(request, Mapping):
+        return DECIDE, orjson.loads(encode_request(request))
+    return CHECK, orjson.loads(encode_request({"checks": list(request)}))
 
 
 def with_hold(request: JSON, action: str, decision: Decision) -> JSON:
