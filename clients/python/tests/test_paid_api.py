@@ -77,7 +77,9 @@ class Customer:
         http = openai.DefaultHttpxClient(event_hooks={"response": [self._note]}, trust_env=False)
         url = f"http://{self.gateway.host}/v1"
         sdk = openai.OpenAI(base_url=url, api_key=f"{self.org}-{key}", max_retries=retries, http_client=http)
-        return sdk.chat.completions.create(model=model, messages=MESSAGES, stream=True, timeout=PATIENCE, **options)
+        return sdk.chat.completions.create(
+            model=model, messages=MESSAGES, timeout=PATIENCE, **{"stream": True, **options}
+        )
 
     def _note(self, response: Any) -> None:
         self.statuses.append(response.status_code)
@@ -122,6 +124,13 @@ def test_stream_costs_what_the_provider_reports(customer: Customer) -> None:
     assert text_of(customer.chat()) == TEXT * CHUNKS
     eventually(lambda: customer.used()["streams"] == 0)
     assert customer.used() == {"streams": 0, "requests": 1, "tokens": REPORTED}
+
+
+@pytest.mark.parametrize("stream", [openai.omit, False, None])
+def test_call_without_stream_is_told_to_stream(customer: Customer, stream: Any) -> None:
+    assert customer.failure(stream=stream) == (400, "This API only streams. Set stream to true.")
+    eventually(lambda: customer.used()["streams"] == 0)
+    assert customer.used() == {"streams": 0, "requests": 0, "tokens": 0}
 
 
 def test_stranger_gets_401(customer: Customer) -> None:
