@@ -307,3 +307,12 @@ func TestSendsTokenWithoutLoggingIt(t *testing.T) {
 		}
 	})
 }
+
+// A node hangs up while such a call is being sent, so its 413 may never be read.
+func TestHugeCallIsRejectedAndNoOutage(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world) {
+		calls := w.serve("a", hangUp)
+		d, err := w.client(Config{}, "a").Decide(t.Context(), Request{Route: strings.Repeat("x", 20<<20)})
+		same(t, "result", fmt.Sprint(d.Allowed, calls.Load(), err), "false 0 weir: Request Entity Too Large: more than 4194304 bytes of body")
+	})
+}

@@ -6,7 +6,7 @@ import { test } from "node:test";
 
 /** Each room has its files, and the other rooms that they may import. */
 const rooms: Record<string, [files: RegExp, imports: string[]]> = {
-  types: [/^(actions|errors|ids|types|warn)\.ts$/, []],
+  types: [/^(actions|costs|errors|ids|types|warn)\.ts$/, []],
   transport: [/^transport\//, ["types"]],
   calls: [/^calls\//, ["types", "transport"]],
   permit: [/^permit\//, ["types", "transport", "calls"]],

@@ -9,7 +9,7 @@ import { ClusterHealth, Health } from "./health.js";
 import { Hints, isFromPrimary, type Keys } from "./hints.js";
 import { mistakeLogger, remedyForFailure, remedyForProblem } from "./mistakes.js";
 import { Attempt, Pings } from "./patience.js";
-import { type Address, type Answer, post, shown } from "./post.js";
+import { type Address, type Answer, checkLength, post, shown } from "./post.js";
 import { Pace } from "./slow.js";
 import { Standby } from "./standby.js";
 
@@ -110,6 +110,7 @@ export class Nodes {
    * @throws AwayError if no node answers in time
    */
   async call(path: string, bodies: readonly string[], actions: Actions, waited: number, first: unknown): Promise<Answer[]> {
+    checkLength(bodies);
     const once = actions.some(mustNotRepeat);
     const began = performance.now();
     const isHinted = path === "v1/decide" && bodies.length === 1 && !once;

@@ -24,6 +24,18 @@ export type Answer = { allowed: boolean; degraded?: boolean; taken?: true } | { 
 /** A 4xx that is not weir's. It does not prove that no node has processed the call. */
 export class ProxyError extends RequestError {}
 
+/** The most bytes that a node reads. It hangs up on a longer call, which would look like an outage. */
+const maxBody = 4 << 20;
+
+/** Throws the RequestError of a node if the call is too long. */
+export function checkLength(bodies: readonly string[]): void {
+  const characters = bodies.reduce((sum, body) => sum + body.length + 1, 1);
+  if (characters * 3 <= maxBody) return; // none has more bytes in UTF-8
+  if (new TextEncoder().encode(`[${bodies.join()}]`).length <= maxBody) return;
+  const detail = `more than ${maxBody} bytes of body`;
+  throw new RequestError({ type: "about:blank", title: "Request Entity Too Large", status: 413, detail });
+}
+
 /** Sends requests to one node and returns their answers, and the response with its hints. */
 export async function post(
   node: Address,
