@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { AwayError, type Check, type DecideRequest, RequestError } from "weir-client";
+import { AwayError, type Check, Client, type DecideRequest, RequestError } from "weir-client";
 import { type Call, allowed, fake } from "./fake.js";
 
 const request = (account: number | string): DecideRequest => ({ route: "GET /", caller: { account: `${account}` } });
@@ -287,4 +287,13 @@ test('with "throw" every method throws an AwayError', async (t) => {
     await answer;
   }
   assert.equal(away, 4);
+});
+
+test("150,000 requests that wait behind one of another kind are all answered", async () => {
+  let answered = 0;
+  const fetch = async (_: unknown, call?: RequestInit) => Response.json(JSON.parse(String(call?.body)).map(() => allowed));
+  const weir = new Client({ nodes: ["http://one"], whenAway: "throw", timeout: 600_000, fetch });
+  const first = weir.decide({ ...request(0), action: "peek" });
+  await Promise.all([first, ...numbers(0, 150_000).map((account) => weir.decide(request(account)).then(() => answered++))]);
+  assert.equal(answered, 150_000);
 });
