@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -54,7 +55,8 @@ func startApplication(t *testing.T, s middlewareScenario, node, ip string, byPat
 			return weir.Caller{IP: ip, Account: ip + key}
 		}
 		return weir.Caller{IP: ip}
-	}})
+	}, OnNotice: func(*http.Request, weir.Decision) { panic("the hook has failed") }})
+	api = withRecovery(api)
 	if s.Prefix != "" {
 		api = http.StripPrefix(s.Prefix, api)
 	}
@@ -79,7 +81,7 @@ func (a *application) routes() http.Handler {
 		})
 	}
 	ok := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok") }
-	for _, pattern := range []string{"GET /quick", "GET /items/{id}", "POST /login", "POST /paid", "/any/"} {
+	for _, pattern := range []string{"GET /quick", "GET /noticed", "GET /items/{id}", "POST /login", "POST /paid", "/any/"} {
 		handle(pattern, ok)
 	}
 	handle("GET /empty", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
@@ -101,6 +103,21 @@ func (a *application) routes() http.Handler {
 		a.begun <- r
 		http.ServeContent(w, r, "file.bin", time.Time{}, bytes.NewReader(download()))
 	})
+	handle("GET /generated", func(w http.ResponseWriter, r *http.Request) {
+		a.begun <- r
+		for chunk := range slices.Chunk(download(), 64<<10) {
+			if _, err := w.Write(chunk); err != nil {
+				return
+			}
+		}
+	})
+	handle(upload, func(w http.ResponseWriter, r *http.Request) {
+		a.begun <- r
+		if _, err := io.ReadAll(r.Body); err != nil {
+			panic(err)
+		}
+		ok(w, r)
+	})
 	handle("GET /socket", func(w http.ResponseWriter, r *http.Request) {
 		a.begun <- r
 		conn, _, err := w.(http.Hijacker).Hijack()
@@ -114,6 +131,18 @@ func (a *application) routes() http.Handler {
 		}()
 	})
 	return mux
+}
+
+// withRecovery answers a panic with a 500, as frameworks do.
+func withRecovery(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() {
+			if recover() != nil {
+				http.Error(w, "", http.StatusInternalServerError)
+			}
+		}()
+		next.ServeHTTP(w, r)
+	})
 }
 
 // withCORS does what the usual middleware for CORS does.

@@ -38,6 +38,8 @@ type step struct {
 	Hides, Logs []string
 }
 
+const upload = "POST /upload"
+
 // middlewareSection is the section middleware of scenarios.json.
 type middlewareSection struct {
 	Policy    json.RawMessage
@@ -91,8 +93,11 @@ func (a *application) play(t *testing.T, steps []step) {
 	for _, s := range steps {
 		switch {
 		case s.Start != "":
+			for len(a.begun) > 0 { // of send steps
+				<-a.begun
+			}
 			open, served = a.send(t, s), <-a.begun
-			if s.Start != "GET /slow" {
+			if s.Start != "GET /slow" && s.Start != upload {
 				open.readHead()
 			}
 		case s.Do == "disconnect":
@@ -166,7 +171,12 @@ func (a *application) send(t *testing.T, s step) *exchange {
 	conn.SetDeadline(time.Now().Add(time.Minute))
 	line := strings.Replace(s.Send+s.Start, "{long}", strings.Repeat("a", 20_000), 1)
 	line = strings.Replace(line, "{letters}", strings.Repeat("a", 300), 1)
-	head := fmt.Sprintf("%s HTTP/1.1\r\nHost: api\r\nContent-Length: %d\r\n", line, len(s.Body))
+	length := len(s.Body)
+	if s.Start == upload {
+		s.Body = "a"
+		length = 2
+	}
+	head := fmt.Sprintf("%s HTTP/1.1\r\nHost: api\r\nContent-Length: %d\r\n", line, length)
 	if s.Preflight {
 		head += "Origin: https://app.example\r\nAccess-Control-Request-Method: POST\r\n"
 	}

@@ -1,6 +1,10 @@
 // The application of the middleware's scenarios in each framework, set up as the README says.
 import { once } from "node:events";
 import { createServer, type Server } from "node:http";
+import { Readable } from "node:stream";
+import { text } from "node:stream/consumers";
+import { pipeline } from "node:stream/promises";
+import { ReadableStream } from "node:stream/web";
 import { createAdaptorServer, upgradeWebSocket } from "@hono/node-server";
 import { serveStatic } from "@hono/node-server/serve-static";
 import cors from "cors";
@@ -36,14 +40,14 @@ function expressApp(express: (typeof expresses)[number][1], { weir, caller, pref
   const root: Express = prefix ? express().use(prefix, app) : app;
   const server = createServer(root);
   const sockets = expressWs(app, server, { leaveRouterUntouched: true }).app;
-  const limit = limiter(weir, { caller: (req: Request) => caller(req.get("X-API-Key")) });
+  const limit = limiter(weir, { caller: (req: Request) => caller(req.get("X-API-Key")), onNotice: fail });
   if (setup.cors) app.use(cors({ origin }));
   app.use(prefix ? limit(["GET /items/:id"]) : limit()); // limit() would need the prefix in the policy
 
   const ran = () => events.emit("ran");
   const ok = (_: unknown, res: Express["response"]) => void (ran() && res.send("ok"));
   app
-    .get(["/quick", "/items/:id"], ok)
+    .get(["/quick", "/noticed", "/items/:id"], ok)
     .post(["/login", "/paid"], ok)
     .all(/^\/any\//, ok);
   app.get("/empty", (_, res) => void (ran() && res.sendStatus(204)));
@@ -56,6 +60,14 @@ function expressApp(express: (typeof expresses)[number][1], { weir, caller, pref
     events.once("finish", () => res.end("b")).emit("ran");
   });
   app.get("/download", (_, res) => void (ran() && res.sendFile(file, { dotfiles: "allow" })));
+  app.get("/generated", (_, res) => {
+    ran();
+    pipeline(Readable.fromWeb(generate()), res).catch(() => {});
+  });
+  app.post("/upload", (req, res, next) => {
+    ran();
+    text(req).then(() => res.send("ok"), next);
+  });
   sockets.ws("/socket", ran);
   return server;
 }
@@ -63,7 +75,7 @@ function expressApp(express: (typeof expresses)[number][1], { weir, caller, pref
 /** `form` is the argument of `limit`. Without `onNode`, Hono gets only what all platforms provide. */
 function honoApp(form: typeof matchedRoutes | undefined, onNode: boolean, { weir, caller, prefix, file, events, ...setup }: Setup): Server {
   const app = new Hono().basePath(prefix);
-  const limit = honoLimiter(weir, { caller: (c: Context) => caller(c.req.header("X-API-Key")), basePath: prefix });
+  const limit = honoLimiter(weir, { caller: (c: Context) => caller(c.req.header("X-API-Key")), basePath: prefix, onNotice: fail });
   if (setup.cors) app.use(honoCors({ origin }));
   const limited = limit(form);
   app.use(onNode ? limited : withoutNode(limited));
@@ -75,7 +87,7 @@ function honoApp(form: typeof matchedRoutes | undefined, onNode: boolean, { weir
     return finished;
   };
   const ok = (c: Context) => (ran() ? c.text("ok") : fail());
-  app.on("GET", ["/quick", "/items/:id"], ok).on("POST", ["/login", "/paid"], ok);
+  app.on("GET", ["/quick", "/noticed", "/items/:id"], ok).on("POST", ["/login", "/paid"], ok);
   for (const path of ["/any/named", "/any/paid", "/any/*"]) app.all(path, ok); // matchedRoutes knows only these patterns
   app.get("/empty", (c) => (ran() ? c.body(null, 204) : fail()));
   app.get("/broken", (_) => {
@@ -91,6 +103,12 @@ function honoApp(form: typeof matchedRoutes | undefined, onNode: boolean, { weir
     }),
   );
   app.get("/download", serveStatic({ path: file, onFound: () => void ran() }));
+  app.get("/generated", (_) => (ran() ? new Response(generate() as BodyInit) : fail()));
+  app.post("/upload", async (c) => {
+    ran();
+    await c.req.text();
+    return c.text("ok");
+  });
   app.get(
     "/socket",
     upgradeWebSocket((c) => (onNode ? { onOpen: ran } : holdWhileOpen(c, { onOpen: ran }))),
@@ -110,7 +128,13 @@ export function withoutNode(middleware: MiddlewareHandler): MiddlewareHandler {
   };
 }
 
-function fail(): never {
+/** Returns a web stream of 32 MiB. */
+export function generate(): ReadableStream<Uint8Array> {
+  let chunks = 512;
+  return new ReadableStream({ pull: (body) => (chunks-- > 0 ? body.enqueue(new Uint8Array(64 << 10)) : body.close()) });
+}
+
+export function fail(): never {
   throw new Error("broken");
 }
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomInt } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
-import { type IncomingMessage, request } from "node:http";
+import { type IncomingMessage, request, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
@@ -15,6 +15,7 @@ import { WebSocket } from "ws";
 import { apps, origin, type Setup } from "./apps.js";
 import { until } from "./harness.js";
 import { fresh, nodes } from "./live.js";
+import { appsOfManual } from "./manual-apps.js";
 
 interface Send {
   send: string;
@@ -34,6 +35,7 @@ interface Send {
 
 interface Scenario {
   name: string;
+  needs?: string;
   cors?: boolean;
   prefix?: string;
   unavailable?: "open" | "closed";
@@ -52,6 +54,8 @@ const file = resolve("build/download");
 writeFileSync(file, "");
 truncateSync(file, 32 << 20);
 
+type Build = (setup: Setup) => Server | Promise<Server>;
+
 class SlowReleases extends Client {
   override async decide(request: ApiRequest) {
     if (request.action === "release") await pause(50);
@@ -60,7 +64,7 @@ class SlowReleases extends Client {
 }
 
 /** Serves the scenario's application to new callers, and returns what its steps act on. */
-async function start(t: TestContext, build: (typeof apps)[string], { unavailable, slow_releases, cors = false, prefix = "" }: Scenario) {
+async function start(t: TestContext, build: Build, { unavailable, slow_releases, cors = false, prefix = "" }: Scenario) {
   const options = { nodes: unavailable ? ["http://127.0.0.1:1"] : nodes, timeout: 60_000, onAway: () => {} };
   const weir = new (slow_releases ? SlowReleases : Client)({ ...options, whenAway: unavailable ?? "throw" });
   const [id, ip] = [fresh(), `2001:db8:${randomInt(9999)}:${randomInt(9999)}::1`];
@@ -68,7 +72,7 @@ async function start(t: TestContext, build: (typeof apps)[string], { unavailable
   const log = t.mock.method(console, "error", () => {});
   const events = new EventEmitter();
   const ran = t.mock.fn();
-  const server = build({ weir, caller, cors, prefix, file, events: events.on("ran", ran) });
+  const server = await build({ weir, caller, cors, prefix, file, events: events.on("ran", ran) });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.after(() => server.close().closeAllConnections());
   const logged = () => log.mock.calls.map((call) => format(...call.arguments)).join("\n");
@@ -80,7 +84,7 @@ type App = Awaited<ReturnType<typeof start>>;
 function open({ port }: App, line: string, headers: Record<string, string> = {}, body?: string) {
   const [method, path] = line.replace("{long}", "a".repeat(20_000)).replace("{letters}", "a".repeat(300)).split(" ");
   const length = body ? { "Content-Length": body.length } : {};
-  const call = request({ host: "127.0.0.1", port, method, path, headers: { ...headers, ...length }, agent: false }).end(body);
+  const call = request({ host: "127.0.0.1", port, method, path, headers: { ...length, ...headers }, agent: false }).end(body);
   const response = new Promise<IncomingMessage>((resolve) => call.on("response", resolve).on("error", () => {}));
   return { call, response };
 }
@@ -110,9 +114,11 @@ async function send(app: App, step: Send): Promise<void> {
 async function begin(t: TestContext, app: App, line: string) {
   const [accepted, ran] = [once(app.server, "connection"), once(app.events, "ran")];
   const socket = line === "GET /socket" ? new WebSocket(`ws://127.0.0.1:${app.port}/socket`) : undefined;
-  const { call, response } = socket ? {} : open(app, line);
+  const isUpload = line === "POST /upload";
+  const { call, response } = socket ? {} : isUpload ? open(app, line, { "Content-Length": "2" }, "a") : open(app, line);
   t.after(() => socket?.terminate());
-  await Promise.all([ran, socket ? once(socket, "open") : line !== "GET /slow" && response]);
+  const isAnswered = line !== "GET /slow" && !isUpload;
+  await Promise.all([ran, socket ? once(socket, "open") : isAnswered && response]);
   const [connection] = (await accepted) as [Socket];
   return {
     async disconnect() {
@@ -127,8 +133,9 @@ async function begin(t: TestContext, app: App, line: string) {
   };
 }
 
-for (const [framework, build] of Object.entries(apps)) {
+for (const [framework, build] of Object.entries<Build>({ ...apps, ...appsOfManual })) {
   for (const scenario of scenarios) {
+    if (scenario.needs === "websocket" && framework in appsOfManual) continue; // ws serves those, as in sockets.ts
     test(`${framework}: ${scenario.name}`, async (t) => {
       const app = await start(t, build, scenario);
       let started: Awaited<ReturnType<typeof begin>> | undefined;
@@ -142,6 +149,7 @@ for (const [framework, build] of Object.entries(apps)) {
   }
   if (framework === "Hono with matchedRoutes") continue; // it sends no path
   for (const { first, then, status } of spellings) {
+    if (framework === "Fastify" && then.includes("%ff")) continue; // it answers with 400 before any hook
     test(`${framework}: ${then} after ${first}`, async (t) => {
       const app = await start(t, build, { name: then, steps: [] });
       await send(app, { send: first });

@@ -8,9 +8,11 @@ buckets:
   output: { limit: 100, window: 100d, key: [params.org], counts: costs.output }
   running: { limit: 1, hold: 1h, key: [params.org] }
   chat: { limit: 2, window: 100d }
+  messages: { limit: 500, window: 100d }
   rooms: { limit: 2, hold: 1h }
 routes:
   GET /chat: [chat]
+  POST /messages: [messages]
   GET /room: [rooms]
   POST /login: [login]
   GET /shops/:shop: [shop]

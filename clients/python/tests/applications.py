@@ -36,6 +36,21 @@ class SlowAsyncClient(AsyncClient):
         await super()._release(*args)
 
 
+def fail(*_: object) -> None:
+    raise KeyError("the hook has failed")
+
+
+def generate() -> Iterator[bytes]:
+    for _ in range(512):
+        yield bytes(64 << 10)
+
+
+def check_upload(body: bytes) -> bytes:
+    if len(body) < 2:
+        raise EOFError("the upload is cut off")
+    return b"ok"
+
+
 class SetUp:
     def __init__(self, header: str) -> None:
         fields = json.loads(header)
@@ -45,11 +60,19 @@ class SetUp:
 
     def for_wsgi(self) -> dict[str, Any]:
         client = (SlowClient if self._slow else Client)(self._node, when_away=self._when_away, timeout=60)
-        return {"client": client, "caller": lambda environ: self._caller(environ.get("HTTP_X_API_KEY"))}
+        return {
+            "client": client,
+            "caller": lambda environ: self._caller(environ.get("HTTP_X_API_KEY")),
+            "on_notice": fail,
+        }
 
     def for_asgi(self) -> dict[str, Any]:
         client = (SlowAsyncClient if self._slow else AsyncClient)(self._node, when_away=self._when_away, timeout=60)
-        return {"client": client, "caller": lambda scope: self._caller(dict(scope["headers"]).get(b"x-api-key"))}
+        return {
+            "client": client,
+            "caller": lambda scope: self._caller(dict(scope["headers"]).get(b"x-api-key")),
+            "on_notice": fail,
+        }
 
     def ran(self) -> None:
         with (self._directory / "ran").open("a") as file:
@@ -105,18 +128,28 @@ def with_fastapi(header: str) -> Any:
         set_up.ran()
         return FileResponse(DOWNLOAD)
 
+    def generated(request: fastapi.Request) -> fastapi.Response:
+        set_up.ran()
+        return StreamingResponse(generate())
+
+    async def upload(request: fastapi.Request) -> fastapi.Response:
+        set_up.ran()
+        return fastapi.Response(check_upload(await request.body()))
+
     async def socket(websocket: fastapi.WebSocket) -> None:
         set_up.ran()
         await websocket.accept()
         await websocket.receive()
 
-    for path in ("/quick", "/empty", "/broken", "/slow", "/items/{id}"):
+    for path in ("/quick", "/empty", "/broken", "/slow", "/noticed", "/items/{id}"):
         app.add_route(path, plain)
     for path in ("/login", "/paid"):
         app.add_route(path, plain, ["POST"])
     app.add_route("/any/{rest:path}", plain, ALL_METHODS)
     app.add_route("/stream", stream)
     app.add_route("/download", download)
+    app.add_route("/generated", generated)
+    app.add_route("/upload", upload, ["POST"])
     app.router.add_websocket_route("/socket", socket)
     return app
 
@@ -145,13 +178,23 @@ def with_flask(header: str) -> Any:
         set_up.ran()
         return flask.send_file(DOWNLOAD)
 
-    for path in ("/quick", "/empty", "/broken", "/slow", "/items/<id>"):
+    def generated() -> Iterator[bytes]:
+        set_up.ran()
+        return generate()
+
+    def upload() -> bytes:
+        set_up.ran()
+        return check_upload(flask.request.get_data())
+
+    for path in ("/quick", "/empty", "/broken", "/slow", "/noticed", "/items/<id>"):
         app.get(path)(plain)
     for path in ("/login", "/paid"):
         app.post(path)(plain)
     app.route("/any/<path:rest>", methods=ALL_METHODS)(plain)
     app.get("/stream")(stream)
     app.get("/download")(download)
+    app.get("/generated")(generated)
+    app.post("/upload")(upload)
     return _mounted(app, set_up.prefix)
 
 
@@ -171,9 +214,14 @@ def configure_django() -> None:
             return StreamingHttpResponse(set_up.stream())
         if request.path == "/download":
             return FileResponse(Path(DOWNLOAD).open("rb"))
+        if request.path == "/generated":
+            return StreamingHttpResponse(generate())
+        if request.path == "/upload":
+            return HttpResponse(check_upload(request.body))
         return HttpResponse(content, status=status)
 
-    urlpatterns.append(re_path("^(?:quick|empty|broken|slow|stream|download|login|paid|items/[^/]+|any/.*)$", view))
+    pages = "quick|empty|broken|slow|stream|download|generated|upload|noticed|login|paid|items/[^/]+|any/.*"
+    urlpatterns.append(re_path(f"^(?:{pages})$", view))
     settings.configure(ROOT_URLCONF=__name__, ALLOWED_HOSTS=["*"], LOGGING_CONFIG=None, CORS_ALLOWED_ORIGINS=[ORIGIN])
 
 

@@ -77,9 +77,12 @@ class Visitor(ExitStack):
 
     def start(self, step: Any) -> None:
         ran, is_socket = self._ran.read_text(), step["start"] == "GET /socket"
-        self._open = self._request(step["start"], UPGRADE if is_socket else {})
+        if step["start"] == "POST /upload":
+            self._open = self._request(step["start"], {"Content-Length": "2"}, "a")
+        else:
+            self._open = self._request(step["start"], UPGRADE if is_socket else {})
         eventually(lambda: self._ran.read_text() != ran)
-        if step["start"] != "GET /slow":
+        if step["start"] not in ("GET /slow", "POST /upload"):
             self._response = self.enter_context(self._open.getresponse())
             assert self._response.status == (101 if is_socket else 200)
 
