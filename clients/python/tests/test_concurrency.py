@@ -172,3 +172,36 @@ def test_child_process_has_its_own_connection_and_lock(fake: Fake) -> None:
         weir.decide({})
     before, in_child, after = fake.ports
     assert before == after != in_child
+
+
+@pytest.mark.parametrize(
+    ("action", "is_sent"),
+    [("fail", True), ("issue", True), ("impose", True), ("charge", True), ("take", False), ("succeed", False)],
+)
+def test_cancelled_task_still_reports_what_has_happened(
+    fake: Fake, action: Any, is_sent: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """Django cancels a view when its visitor leaves, and Starlette a stream. The request waits behind two calls."""
+    monkeypatch.setattr("weir_client._calls._queue.monotonic", lambda: 0.0)
+    may_answer = threading.Event()
+    fake.reply = lambda _: response([ALLOWED] * may_answer.wait(PATIENCE))
+
+    async def cancel() -> None:
+        async with AsyncClient(fake.url, when_away="raise", timeout=PATIENCE) as weir:
+            others = []
+            for calls in (1, 2):
+                others.append(asyncio.create_task(weir.decide({})))
+                while len(fake.calls) < calls:
+                    await asyncio.sleep(0.001)
+            request: Any = {"action": action}
+            task = asyncio.create_task(
+                weir.decide(request) if action == "charge" else weir.allowance("log_in", request)
+            )
+            await asyncio.sleep(0)
+            task.cancel()
+            await asyncio.wait([task])
+            may_answer.set()
+            await asyncio.gather(*others)
+
+    asyncio.run(cancel())
+    assert fake.calls[2:] == [[{"action": action}]] * is_sent

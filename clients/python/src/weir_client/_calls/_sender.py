@@ -140,7 +140,7 @@ class AsyncSender:
         try:
             await future
         except asyncio.CancelledError:
-            if not job.needs_node:
+            if not job.outlives_caller():
                 self._queue.waiting.pop(job, None)
             self._release(job)
             raise
