@@ -51,13 +51,49 @@ func TestJavaScriptClientPassesItsTests(t *testing.T) {
 	})
 }
 
+// The lock file holds the frameworks still. This test gives a copy of the client their latest releases.
+func TestJavaScriptMiddlewareWorksWithNewestFrameworks(t *testing.T) {
+	effort.Repetition(t)
+	needsJavaScript(t)
+	t.Parallel()
+	root := t.TempDir()
+	shell(t, "../..", fmt.Sprintf("git ls-files -z clients/js clients/*.json docs | xargs -0 cp --parents -t %q", root))
+	folder := filepath.Join(root, "clients/js")
+	install := []string{"install", "--ignore-scripts", "--no-audit", "--no-fund", "--save-dev"}
+	for _, name := range []string{
+		"express", "express-ws", "hono", "@hono/node-server", "fastify", "koa", "ws", "socket.io", "socket.io-client",
+		"express-rate-limit", "@fastify/rate-limit", "@nestjs/common", "@nestjs/core", "@nestjs/throttler", "rate-limiter-flexible",
+	} {
+		install = append(install, name+"@latest")
+	}
+	npmIn(t, folder, nil, install...)
+	npmIn(t, folder, nil, "run", "pretest")
+	t.Run("middleware", func(t *testing.T) {
+		_, env := startForJavaScript(t, 1, javaScriptScenarioPolicy(t))
+		npmIn(t, folder, env, "run", "test:middleware")
+	})
+	t.Run("policy", func(t *testing.T) {
+		_, env := startForJavaScript(t, 3, client+"/test/policy.yaml")
+		npmIn(t, folder, env, "run", "test:policy")
+	})
+	t.Run("built-in policy", func(t *testing.T) {
+		_, env := startForJavaScript(t, 3, "../../policy/file/default.yaml")
+		npmIn(t, folder, env, "run", "test:frameworks")
+	})
+}
+
 // npm runs npm in the client's directory, with these variables added to the environment.
 func npm(t *testing.T, env []string, args ...string) {
+	t.Helper()
+	npmIn(t, client, env, args...)
+}
+
+func npmIn(t *testing.T, folder string, env []string, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // only to end a hang
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "npm", args...)
-	cmd.Dir = client
+	cmd.Dir = folder
 	// The tests stay on loopback, and each process would spend 0.1 s on parsing the machine's certificates.
 	cmd.Env = append(cmd.Environ(), "NODE_EXTRA_CA_CERTS=")
 	cmd.Env = append(cmd.Env, env...)

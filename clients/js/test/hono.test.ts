@@ -115,7 +115,7 @@ test("a request is counted whatever its body contains", async () => {
   const limit = limiter(new Client({ nodes, whenAway: "closed", timeout: 10_000 }), {
     caller: () => ({ ip }),
     details: async (c: Context) => {
-      const any = await c.req.json();
+      const any = await c.req.json<any>();
       return { email: any, locale: any, accept_language: any, when: [any], params: { any } };
     },
   });
