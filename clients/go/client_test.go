@@ -313,6 +313,7 @@ func TestHugeCallIsRejectedAndNoOutage(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world) {
 		calls := w.serve("a", hangUp)
 		d, err := w.client(Config{}, "a").Decide(t.Context(), Request{Route: strings.Repeat("x", 20<<20)})
-		same(t, "result", fmt.Sprint(d.Allowed, calls.Load(), err), "false 0 weir: Request Entity Too Large: more than 4194304 bytes of body")
+		same(t, "allowed, and calls", fmt.Sprint(d.Allowed, calls.Load()), "false 0")
+		same(t, "error", fmt.Sprint(err), "weir: Request Entity Too Large: more than 4194304 bytes of body")
 	})
 }

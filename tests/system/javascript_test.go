@@ -78,7 +78,11 @@ func TestJavaScriptMiddlewareWorksWithNewestFrameworks(t *testing.T) {
 	})
 	t.Run("built-in policy", func(t *testing.T) {
 		_, env := startForJavaScript(t, 3, "../../policy/file/default.yaml")
-		npmIn(t, folder, env, "run", "test:frameworks")
+		run := []string{"run", "test:files", "--"}
+		for _, name := range []string{"express", "hono", "middleware", "routers", "existing-apps", "slots", "slot-endings", "stores"} {
+			run = append(run, "build/"+name+".test.js")
+		}
+		npmIn(t, folder, env, run...)
 	})
 }
 
