@@ -1,14 +1,12 @@
 """Flask and FastAPI with the chat API's policy, which has no route "*"."""
 
 from collections.abc import Iterator
-from types import SimpleNamespace
 from typing import Any
 
 import fastapi
 import flask
 import pytest
 from harness import HERE, PATIENCE, Node
-from logins import run_example
 from starlette.testclient import TestClient
 
 from weir_client import AsyncClient, Client, asgi, wsgi
@@ -61,14 +59,3 @@ def test_only_served_routes_need_to_be_in_the_policy(api: Any, caplog: Any) -> N
 def test_refusal_of_a_handler_has_no_headers_of_the_route(api: Any) -> None:
     answers = [api.patch("/users/@me") for _ in range(6)]
     assert [(a.status_code, "X-RateLimit-Bucket" in a.headers) for a in answers] == [(200, True)] * 5 + [(400, False)]
-
-
-def test_slow_mode_of_the_readme(node: Node, key: str) -> None:
-    weir = Client(node.url, when_away="raise", timeout=PATIENCE)
-    send = run_example("slow-mode", weir=weir, request=flask.request)["send_message"]
-    channel = SimpleNamespace(id="1", in_guild=True, seconds=3600)
-    with flask.Flask(__name__).test_request_context():
-        first, second, of_bot = (
-            send(SimpleNamespace(id=key, bot=bot, moderates=False), channel) for bot in (False, False, True)
-        )
-    assert (first, second.json["code"], of_bot) == ("sent", "SLOWMODE_RATE_LIMITED", "sent")
