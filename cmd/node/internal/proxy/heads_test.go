@@ -176,19 +176,22 @@ func TestHeadsThatAreTurnedAwayHaveAReserve(t *testing.T) {
 	const budget = 30_000
 	l := newListener(nil, Config{Memory: 8 * budget}, &warnings{to: slog.New(slog.DiscardHandler)})
 	var all []*conn
-	arrives := func() bool { // each is a little shorter than the one before, and so displaces it
+	arrives := func(charge int) bool {
 		near, _ := net.Pipe()
 		c := &conn{Conn: near, listener: l}
 		all = append(all, c)
-		return l.heads.charge(c, freeStart+budget-len(all), false)
+		return l.heads.charge(c, freeStart+charge, false)
 	}
-	for i := range 3 {
-		same(t, fmt.Sprint("head ", i, " goes on"), arrives(), true)
+	same(t, "the first head goes on", arrives(29_000), true)
+	same(t, "a shorter one displaces it", arrives(28_000), true)
+	same(t, "a head goes on that overdraws the reserve", arrives(27_000), false)
+	same(t, "a head goes on that fits the budget, but not beside the overdraft", arrives(21_000), false)
+	same(t, "the first head goes on after a further read", l.heads.charge(all[0], freeStart+29_000, false), false)
+	same(t, "the reserve", l.heads.reserve, budget-29_000-28_000-27_000-21_000)
+	for _, c := range all[1:] {
+		l.heads.release(c)
 	}
-	same(t, "a head goes on without a reserve", arrives(), false)
-	l.heads.release(all[3])
-	l.heads.release(all[0])
-	same(t, "a head goes on with a reserve", arrives(), true)
+	same(t, "a head goes on with a reserve", arrives(29_000), true)
 	for _, c := range all {
 		l.heads.release(c)
 	}
