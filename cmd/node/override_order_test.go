@@ -59,6 +59,16 @@ func TestUnchangedRowsOfAnImportOverruleNoOperator(t *testing.T) {
 	same(t, "after a change of another field", c.order(), "contract by anna, ticket by sam, plan by anna")
 }
 
+func TestUnchangedRowOvertakesNoRowThatAnOperatorHoldsBack(t *testing.T) {
+	t.Parallel()
+	c := startOne(t, twoPlans)
+	const nightly = "params.org,name,flags,zone,billing_day\nacme,region,,Europe/Paris,\nacme,old,GOLD,Europe/Rome,\nacme,new,PRO,,5\n"
+	c.importCSV(nightly, "")
+	c.setInTurn("--name ticket --billing-day 9 --by sam")
+	c.importCSV(strings.Replace(nightly, "Paris", "Berlin", 1), "")
+	same(t, "order", c.order(), "old by anna, new by anna, ticket by sam, region by anna")
+}
+
 func TestImportNamesStoredOverridesThatOutlastTheirRows(t *testing.T) {
 	t.Parallel()
 	c := startOne(t, twoPlans)
