@@ -61,7 +61,7 @@ func TestUsageStaysIncompleteAfterAPurgeUntilItIsDismissed(t *testing.T) {
 		_, body := nodetest.Get(t, "http://"+admin+"/v1/usage")
 		return fmt.Sprint(nodetest.Parse[map[string]any](t, body)["incomplete"])
 	}
-	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because their names or counts found no capacity, or were purged; see weir dismiss]`)
+	same(t, "after it", incomplete(), `[customers of "monthly" were left out in this period, because their names or counts found no capacity, were purged, or were lost; see weir dismiss]`)
 	_, ofOne := nodetest.Get(t, "http://"+admin+"/v1/usage?account=real")
 	same(t, "the list of one customer", fmt.Sprint(nodetest.Parse[map[string]any](t, ofOne)["incomplete"]), incomplete())
 	nodetest.Eventually(t, "the fault", func() bool { return strings.Contains(faultsAt(t, admin), "left out of weir usage") })

@@ -50,7 +50,7 @@ func (c withCustomers) on(day string) {
 	c.Clock.Advance(at.Sub(c.Clock.Now()))
 }
 
-var lossCause = regexp.MustCompile(`were lost|has restarted without`)
+var lossCause = regexp.MustCompile(`were lost at|has restarted without|were left out`)
 
 // doubts returns the exit status of a command, and the losses that it names.
 func (c withCustomers) doubts(args string) string {
@@ -65,9 +65,9 @@ func damageSnapshot(t *testing.T, dir string) {
 }
 
 // afterEachLoss runs a test on 29 January, after acme has lost its count. It has sent these further fields.
-func afterEachLoss(t *testing.T, fields string, test func(c withCustomers, incomplete string)) {
+func afterEachLoss(t *testing.T, fields string, test func(c withCustomers)) {
 	for cause, lose := range map[string]func(c withCustomers, dir string){
-		"were lost": func(c withCustomers, dir string) {
+		"were lost at": func(c withCustomers, dir string) {
 			c.crash(dir)
 			damageSnapshot(c.T, dir)
 		},
@@ -85,25 +85,32 @@ func afterEachLoss(t *testing.T, fields string, test func(c withCustomers, incom
 			lose(c, dir)
 			c = startStored(t, oneQuota, dir, c.Clock)
 			c.spend("acme", 1000, fields)
-			incomplete := "1[" + cause + "]"
-			nodetest.Eventually(t, "the node knows for how long it lacks counts", func() bool {
-				status := c.Nodes[0].Cluster().StatusOfAll(t.Context())["one"]
-				return status.Loss.Partitions > 0 || status.Attendance.Until > 0
-			})
-			same(t, "on that day", c.doubts("usage"), incomplete)
-			test(c, incomplete)
+			nodetest.Eventually(t, "the list is incomplete", func() bool { return c.doubts("usage") == "1["+cause+"]" })
+			test(c)
 		})
 	}
 }
 
+// endJanuary lets a loss reach its end. The wait for a member runs on the machine's clock, so forget ends it in its place.
+func (c withCustomers) endJanuary() {
+	c.on("02-01")
+	c.Clock.Advance(-5 * time.Second)
+	nodetest.Eventually(c.T, "the gap is noted", func() bool { return strings.Contains(c.run("usage"), "were left out") })
+	c.run("forget two")
+	c.on("02-01")
+}
+
+const gapOfLoss = "1[were left out]"
+
 func TestLossMakesOnlyTheListsOfItsPeriodIncomplete(t *testing.T) {
 	t.Parallel()
-	afterEachLoss(t, "", func(c withCustomers, incomplete string) {
-		c.on("02-01")
+	afterEachLoss(t, "", func(c withCustomers) {
+		c.endJanuary()
 		c.spend("acme", 2, "")
 		same(c.T, "the next period", c.doubts("usage"), "0[]")
 		same(c.T, "a preview", c.doubts("policy preview "+writeTemp(c.T, strings.Replace(oneQuota, "50000", "45000", 1))), "0[]")
-		same(c.T, "January", c.doubts("usage --previous"), incomplete)
+		same(c.T, "a backup", c.doubts("backup "+filepath.Join(c.TempDir(), "backup")), "0[]")
+		same(c.T, "January", c.doubts("usage --previous"), gapOfLoss)
 		c.on("03-01")
 		same(c.T, "February", c.doubts("usage --previous"), "0[]")
 	})
@@ -111,12 +118,15 @@ func TestLossMakesOnlyTheListsOfItsPeriodIncomplete(t *testing.T) {
 
 func TestLossFollowsTheBillingDayOfACustomer(t *testing.T) {
 	t.Parallel()
-	afterEachLoss(t, `,"billing_day":15`, func(c withCustomers, incomplete string) {
-		c.on("02-14")
-		same(c.T, "on the last day", c.doubts("usage"), incomplete)
-		c.on("02-16")
+	afterEachLoss(t, `,"billing_day":28`, func(c withCustomers) {
+		c.endJanuary()
+		c.on("02-27")
+		same(c.T, "on the last day", c.doubts("usage"), gapOfLoss)
+		c.on("03-20")
 		same(c.T, "the next period", c.doubts("usage"), "0[]")
-		same(c.T, "as the previous period", c.doubts("usage --previous"), incomplete)
+		same(c.T, "as the previous period", c.doubts("usage --previous"), gapOfLoss)
+		c.on("03-28")
+		same(c.T, "a period later", c.doubts("usage --previous"), "0[]")
 	})
 }
 

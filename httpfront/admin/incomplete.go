@@ -12,8 +12,6 @@ import (
 	"weir/cluster"
 	"weir/cluster/faults"
 	"weir/internal/api/overview"
-	"weir/internal/customers/preview"
-	"weir/internal/engine"
 	"weir/internal/records"
 	"weir/internal/storage/roster"
 	"weir/internal/text/english"
@@ -77,23 +75,6 @@ func pause(ctx context.Context, deadline time.Time) bool {
 // addLosses adds to the reasons for which an answer is incomplete why counts may be too low. Only a member itself knows
 // what it has lost. For patience, see reports; an answer that is incomplete anyway does not wait.
 func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.Duration) []string {
-	return a.addLossesUnless(ctx, reasons, patience, func(_, _ time.Time) bool { return false })
-}
-
-// lossFilter reports whether an answer is right despite losses, of which it gets the first time and the last end.
-type lossFilter func(first, until time.Time) bool
-
-// earlierThan returns the filter of an answer about the periods that a selection has now. A loss outlasts its period,
-// because lists of the previous period lack its counts, too.
-func (a *Admin) earlierThan(ctx context.Context, s engine.Selection) lossFilter {
-	now := a.Now()
-	return func(first, until time.Time) bool {
-		return preview.Spares(ctx, a.Limiter.Effects(), s, now, first, until)
-	}
-}
-
-// addLossesUnless is addLosses without those that spare the answer.
-func (a *Admin) addLossesUnless(ctx context.Context, reasons []string, patience time.Duration, spares lossFilter) []string {
 	if len(reasons) > 0 {
 		patience = 0
 	}
@@ -103,30 +84,13 @@ func (a *Admin) addLossesUnless(ctx context.Context, reasons []string, patience 
 			reasons = append(reasons, reason)
 		}
 	}
-	var loss cluster.Loss
-	for _, s := range reported {
-		loss = loss.Add(s.Loss)
+	for _, f := range losses(reported) {
+		reasons = append(reasons, "the cluster "+f.Text)
 	}
-	if loss.Partitions > 0 && !spares(loss.At, loss.Until) {
-		reasons = append(reasons, "the cluster "+loss.Describe())
-	}
-	absent := absentMembers(reported)
-	if len(absent) > 0 && !sparesAbsence(reported, spares) {
+	if absent := absentMembers(reported); len(absent) > 0 {
 		reasons = append(reasons, "the cluster "+describeRestart(absent))
 	}
 	return append(reasons, describeDamage(reported)...)
-}
-
-// sparesAbsence reports whether an answer is right without the counts of the members that others await.
-func sparesAbsence(reported map[string]cluster.MemberStatus, spares lossFilter) bool {
-	var until int64
-	for _, s := range reported {
-		if len(s.Attendance.Awaited) > 0 && s.Attendance.Until == 0 {
-			return false
-		}
-		until = max(until, s.Attendance.Until)
-	}
-	return spares(time.Time{}, time.Unix(until, 0))
 }
 
 // absentMembers returns the members that have not returned since the cluster stopped, see [roster.Absent].

@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/records"
 	"weir/internal/records/names"
+	"weir/policy"
 )
 
 // The record of a gap lies among the names. Earlier releases ignore it, and pass it on. Its key has the end of the period and the
@@ -30,13 +31,20 @@ func (e *Engine) NoteGap(n names.Name) {
 	if b == nil || !b.Report {
 		return
 	}
-	ends := p.Ends(b, n)
+	e.noteGap(p, b, p.Ends(b, n), n.Fields().Day)
+}
+
+// noteGap records a gap in the period with that end, unless the next one has ended, too.
+func (e *Engine) noteGap(p *policy.Policy, b *policy.Bucket, ends int64, billingDay int) {
 	key := fmt.Sprintf(gapKey, ends, b.Name)
 	if _, known := e.gaps.Load(key); known {
 		return
 	}
+	expires := p.PeriodEnd(b, billingDay, time.Unix(ends, 0))
+	if !expires.After(e.Now()) {
+		return
+	}
 	if _, isOnItsWay := e.noted.LoadOrStore(key, true); !isOnItsWay {
-		expires := p.PeriodEnd(b, n.Fields().Day, time.Unix(ends, 0))
 		e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: key, Expires: expires, Urgent: true})
 	}
 }

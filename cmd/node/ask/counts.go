@@ -81,7 +81,7 @@ type Dismiss struct {
 
 // Help implements kong.HelpProvider.
 func (*Dismiss) Help() string {
-	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end; with report: true, until the next ones end. The same holds for customers that weir usage has left out. It changes no count.
+	return `Without this command, weir status reports lost counts, and members that have not returned since the cluster stopped, until those nodes return or the periods end. The same holds for customers and counts that weir usage lacks, until the next periods end. It changes no count.
 
 Example:
 

@@ -22,7 +22,6 @@ type Roll struct {
 	met     []uint32          // by this node or by another one, the latest last; also those that need not return
 	renamed bool              // see Attendance.Renamed
 	until   time.Duration     // when the counts of the awaited will have expired; 0 until Expire sets it
-	ends    int64             // the same in Unix seconds; 0 until Announce sets it
 }
 
 // Member is another member of a view.
@@ -152,15 +151,6 @@ func (r *Roll) Expire(now, countsLast time.Duration) {
 	}
 }
 
-// Announce sets the end of the wait that [Roll.Attendance] tells. As with [Roll.Expire], the first call counts.
-func (r *Roll) Announce(end time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.ends == 0 {
-		r.ends = end.Unix()
-	}
-}
-
 // Awaits reports whether the node awaits a member. It takes no lock.
 func (r *Roll) Awaits() bool { return r.awaits.Load() }
 
@@ -176,7 +166,6 @@ func (r *Roll) attendance() Attendance {
 	if len(r.awaited) > 0 {
 		a.Awaited = slices.Sorted(maps.Keys(r.awaited))
 		a.Names = maps.Clone(r.awaited)
-		a.Until = r.ends
 	}
 	return a
 }
@@ -207,6 +196,5 @@ func (r *Roll) dismiss() {
 	}
 	r.renamed = false
 	r.until = 0
-	r.ends = 0
 	r.awaits.Store(false)
 }

@@ -26,8 +26,6 @@ type Attendance struct {
 	Met     []uint32          `json:"met,omitempty"`
 	Renamed bool              `json:"renamed,omitzero"` // its disk is that of an awaited member, but does not say of which
 	Names   map[uint32]string `json:"names,omitempty"`  // of the awaited; the disks of release 0.5 and earlier have none
-
-	Until int64 `json:"until,omitzero"` // when the wait ends, in Unix seconds; 0 if that is unknown, as up to release 0.20
 }
 
 // Absent returns the sorted names of the awaited members that no node has met. A name is empty if it is unknown.
