@@ -63,7 +63,7 @@ func TestReceiptOfAnotherCountIsWarnedOf(t *testing.T) {
 			"send the caller, route and params of the take"
 		same(t, "another organisation", warning(strings.Replace(searchOfAcme, "acme", "globex", 1)), want)
 		same(t, "no organisation", warning(`"buckets":["monthly"]`), want)
-		same(t, "log lines", strings.Count(log.String(), "has refunded nothing"), 1)
+		same(t, "log lines", strings.Count(log.String(), "a refund has found no count"), 1)
 		time.Sleep(2 * time.Hour)
 		same(t, "after the count of hourly has expired", warning(searchOfAcme), "")
 	})
