@@ -126,7 +126,7 @@ func TestWarnsOfTextThatLooksLikeAParameter(t *testing.T) {
 		edited(":id", "<id>.json"):            "has brackets that weir reads as text",
 		edited(":id", "[id]", "a:b", "a::id"): `share one bucket "a::id"; write "GET /a/:id" here and in requests`,
 	}
-	for _, segment := range []string{"@:user", "v:version", "user_:id", "(signin|signup)", "(login)", `\d+`, ".+", "login$", "^login"} {
+	for _, segment := range []string{"@:user", "v:version", "user_:id", "user-:id", "report.:format", "(signin|signup)", "(login)", `\d+`, ".+", "login$", "^login"} {
 		cases[ordinary+"  GET /b/"+segment+"/c: []"] = fmt.Sprintf("has %q, which weir reads as text", segment)
 	}
 	for _, text := range []string{"{id}", "${id}", "<id>", "[id]", "$id", "{{id}}"} {
@@ -140,7 +140,7 @@ func TestWarnsOfTextThatLooksLikeAParameter(t *testing.T) {
 }
 
 func TestTextThatIsNoPatternGetsNoWarning(t *testing.T) {
-	for _, segment := range []string{"models:list", "$batch", "c++", "@me", "Products(1)", ":id.json", "{id:[0-9]+}", `:id(\d+|new)`} {
+	for _, segment := range []string{"models:list", "-:list", "$batch", "c++", "@me", "Products(1)", ":id.json", "{id:[0-9]+}", `:id(\d+|new)`} {
 		if _, got := accepted(t, ordinary+"  GET /b/"+segment+": []"); got != "" {
 			t.Errorf("%s: got %s", segment, got)
 		}
