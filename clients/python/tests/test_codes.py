@@ -55,7 +55,8 @@ def test_five_of_concurrent_guesses_are_checked(site):
 
 def test_spellings_share_the_pause(site):
     assert [site.post("/send-code", phone).status_code for phone in SPELLINGS] == [200] + [429] * 7
-    assert site.post("/send-code", "no number").status_code == 400
+    for invalid in ["no number", "12", "+49 00171 1234567"]:
+        assert site.post("/send-code", invalid).status_code == 400
     assert site.sent == [PHONE]
 
 

@@ -2,7 +2,9 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
+import http2 from "node:http2";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import jwt from "@fastify/jwt";
 import { Client as McpClient, StreamableHTTPClientTransport } from "@modelcontextprotocol/client";
 import { NodeStreamableHTTPServerTransport } from "@modelcontextprotocol/node";
@@ -150,6 +152,56 @@ test("express-rate-limit refuses no success with one hit left", async (t) => {
   const app = express().use(rateLimit({ limit: 1, windowMs: 3_600_000, skipSuccessfulRequests: true, store }), (_, res) => res.end());
   assert.equal(await statuses(await serve(t, app), Array(200).fill("")), Array(200).fill(200).join(" "));
 });
+
+const withHandler = {
+  async Fastify(handle, isHttp2) {
+    const app = fastify({ http2: isHttp2 }).addHook("onRequest", async (request) => {
+      request.user = { id: request.headers.user };
+    });
+    run("fastify", { app, weir, limiter });
+    return (await app.post("/work", (_, reply) => handle(reply.raw)).ready()).routing;
+  },
+  Koa(handle) {
+    const app = new Koa().use((ctx, next) => {
+      ctx.state.user = { id: ctx.get("user") };
+      return next();
+    });
+    run("koa", { app, weir, limiter });
+    app.silent = true;
+    return app.use(async (ctx) => (ctx.body = await handle(ctx.res))).callback();
+  },
+};
+const lateAnswers = { nothing: () => {}, "a web stream": () => new ReadableStream({ pull: (to) => to.enqueue(new Uint8Array(1000)) }) };
+
+for (const [framework, build] of Object.entries(withHandler)) {
+  for (const [answer, late] of Object.entries(lateAnswers)) {
+    for (const isHttp2 of [false, true]) {
+      const user = `${framework} with HTTP/${isHttp2 ? 2 : 1} frees the slot of a visitor who has left before ${answer} is returned`;
+      test(user, async (t) => {
+        const visitor = new AbortController();
+        const handler = await build(async (res) => {
+          visitor.abort();
+          await once(res, "close");
+          return late();
+        }, isHttp2);
+        if (isHttp2) {
+          const server = http2.createServer(handler).listen(0, "127.0.0.1");
+          await once(server, "listening");
+          const session = http2.connect(`http://127.0.0.1:${server.address().port}`);
+          t.after(() => server.close() && session.destroy());
+          await once(session.request({ ":method": "POST", ":path": "/work", user }, { signal: visitor.signal }).end(), "error");
+        } else {
+          await assert.rejects(fetch(`${await serve(t, handler)}/work`, { method: "POST", headers: { user }, signal: visitor.signal }));
+        }
+        const isFree = async () => (await weir.decide({ action: "peek", route: "POST /work", caller: { account: user } })).allowed;
+        for (let tries = 0; !(await isFree()); tries++) {
+          assert(tries < 3000, "the slot stays");
+          await sleep(20);
+        }
+      });
+    }
+  }
+}
 
 test("NestJS on Fastify", async (t) => {
   const limit = limiter(weir, { caller: (req) => ({ account: req.headers.user }) });
