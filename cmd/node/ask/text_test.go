@@ -72,7 +72,7 @@ func TestAnswersAreEscaped(t *testing.T) {
 		lines int
 		text  string
 	}{
-		{10, c.describe()}, {6, d.describe()}, {9, r.describe(caller)}, {5, limited.describe(caller)}, {5, last.describe(caller)},
+		{10, c.describe()}, {6, d.describe()}, {10, r.describe(caller)}, {5, limited.describe(caller)}, {5, last.describe(caller)},
 		{5, penalized.describe(caller)},
 		{9, top.describe()}, {2, (&reloaded{Policy: evil, Warnings: []string{evil}}).describe()},
 		{2, (&forgotten{evil, 1}).describe()}, {5, describeBuckets(d.Buckets, false)},
