@@ -45,6 +45,7 @@ type comparison struct {
 	customerCount uint64
 	nodeCounts    []int // of the part sizes
 	tenantCounts  []int
+	tenants       tenantFlags
 	floods        floodFlags
 
 	failoverSeconds int // after the event
@@ -75,6 +76,7 @@ func (f *compareFlags) run(ctx context.Context, stdout, stderr io.Writer) error 
 	c.policy = plainPolicy
 	c.nodeCounts = []int{3, 9, 20}
 	c.tenantCounts = tenantCounts
+	c.tenants = f.Tenant
 	c.floods = f.Flood
 	c.floods.Seconds = cmp.Or(f.Flood.Seconds, 7)
 	c.failoverSeconds = cmp.Or(int(f.Flood.Seconds), 17)

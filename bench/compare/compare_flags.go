@@ -32,7 +32,8 @@ type compareFlags struct {
 	Duration   time.Duration `help:"Length of a turn, instead of 250ms. With long turns, lower --pairs." placeholder:"TIME"`
 	Profiles   string        `help:"Repeat each load of --loads, and of known customers, and write the nodes' CPU profiles to this directory." placeholder:"DIR"`
 
-	Flood floodFlags `embed:"" group:"The parts flood, failover, tenant and proxies"`
+	Flood  floodFlags  `embed:"" group:"The parts flood, failover, tenant and proxies"`
+	Tenant tenantFlags `embed:"" group:"The part tenant"`
 }
 
 // schedule returns a schedule with so many rounds, unless the flags change it.
@@ -90,6 +91,9 @@ func (f *compareFlags) check() error {
 		}
 	}
 	if err := f.Flood.check(); err != nil {
+		return err
+	}
+	if err := f.Tenant.check(len(f.Flood.Node) > 0); err != nil {
 		return err
 	}
 	if len(f.Flood.Node) > 1 && !slices.Equal(f.Only, []string{"flood"}) {
@@ -172,5 +176,5 @@ func (f *compareFlags) changes() (flags string) {
 	if f.Profiles != "" {
 		flags += " --profiles DIR"
 	}
-	return flags + f.Flood.changes()
+	return flags + f.Flood.changes() + f.Tenant.changes()
 }

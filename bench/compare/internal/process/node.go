@@ -48,6 +48,13 @@ func FreeAddresses(n int) ([]Addresses, error) {
 
 // StartNode starts a node of weir.
 func StartNode(binary, name string, at Addresses, args ...string) (*Process, error) {
-	return Start(name, " ready http=", binary, append([]string{"serve", "--name", name, "--log-level", "warn",
-		"--http", at.HTTP, "--admin", at.Admin, "--gossip", at.Gossip, "--rpc", at.RPC}, args...)...)
+	return Start(name, nodeIsReady, binary, serve(name, at, args)...)
+}
+
+const nodeIsReady = " ready http="
+
+// serve returns the arguments of a node.
+func serve(name string, at Addresses, args []string) []string {
+	return append([]string{"serve", "--name", name, "--log-level", "warn",
+		"--http", at.HTTP, "--admin", at.Admin, "--gossip", at.Gossip, "--rpc", at.RPC}, args...)
 }

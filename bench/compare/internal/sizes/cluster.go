@@ -22,7 +22,8 @@ const (
 // cluster is real nodes with default timeouts. Node i is in zone i % zones.
 type cluster struct {
 	binary, directory, policy string
-	flags                     []string // further ones, for each node
+	flags                     []string      // further ones, for each node
+	clocksApart               time.Duration // each node's clock is so far ahead of the one before
 	addresses                 []process.Addresses
 	nodes                     []*process.Process // nil for a node that is down
 
@@ -44,7 +45,8 @@ func (c *cluster) launch(nodes ...int) (err error) {
 			"--policy", c.policy, "--join", strings.Join(seeds, ","),
 			"--availability-zone", fmt.Sprint("zone", i%zones), "--snapshot", filepath.Join(c.directory, name),
 		}
-		c.nodes[i], err = process.StartNode(c.binary, name, c.addresses[i], append(flags, c.flags...)...)
+		ahead := time.Duration(i) * c.clocksApart
+		c.nodes[i], err = process.StartNodeAhead(ahead, c.binary, name, c.addresses[i], append(flags, c.flags...)...)
 		if err != nil {
 			return err
 		}

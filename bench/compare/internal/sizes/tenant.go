@@ -37,6 +37,7 @@ type Tenant struct {
 	Kind              string // of the bucket, as a policy spells it
 	Counts            int
 	Primary           bool
+	ClocksApart       time.Duration // unless it is 0, Binary must come from [process.BuildWithClock]
 }
 
 // Title names the trial.
@@ -64,9 +65,13 @@ type tenantRun struct {
 	other, large *ledger
 }
 
-// Run plays the events one after another, and passes each result to done.
-func (t Tenant) Run(ctx context.Context, done func(Aftermath)) error {
-	for rest := events; len(rest) > 0; {
+// Run plays the named events one after another, and passes each result to done.
+func (t Tenant) Run(ctx context.Context, names []string, done func(Aftermath)) error {
+	rest, err := eventsNamed(names)
+	if err != nil {
+		return err
+	}
+	for len(rest) > 0 {
 		played, err := t.playOnNewNodes(ctx, rest, done)
 		if err != nil {
 			return fmt.Errorf("%s: %w", t.Title(), err)
@@ -112,7 +117,7 @@ func (t Tenant) prepare() (*tenantRun, error) {
 		return nil, err
 	}
 	c := &cluster{
-		binary: t.Binary, directory: directory, policy: filepath.Join(directory, "policy.yaml"),
+		binary: t.Binary, directory: directory, policy: filepath.Join(directory, "policy.yaml"), clocksApart: t.ClocksApart,
 		addresses: addresses, nodes: make([]*process.Process, tenantNodes), shown: make([]bool, tenantNodes),
 	}
 	if t.Primary {
@@ -153,8 +158,8 @@ func (r *tenantRun) fill(ctx context.Context, keys int) error {
 }
 
 // TenantHeading has the first lines of a table in Markdown.
-const TenantHeading = "| counts | kind | event | settled after | further take-overs | longest wait of others | extra | lost |\n" +
-	"|---|---|---|---|---|---|---|---|\n"
+const TenantHeading = "| counts | kind | clocks apart | event | settled after | further take-overs | longest wait of others " +
+	"| extra | lost |\n|---|---|---|---|---|---|---|---|---|\n"
 
 // Line returns the result as a line of the table.
 func (a Aftermath) Line() string {
@@ -166,6 +171,6 @@ func (a Aftermath) Line() string {
 	if a.Settled == 0 {
 		settled = fmt.Sprintf("not in %.0f s", givenUp.Seconds())
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %d | %d ms | %d | %d |\n",
-		report.Count(uint64(a.Counts)), kind, a.Event, settled, a.TakeOvers, a.Longest.Milliseconds(), a.Extra, a.Lost)
+	return fmt.Sprintf("| %s | %s | %g ms | %s | %s | %d | %d ms | %d | %d |\n", report.Count(uint64(a.Counts)), kind,
+		float64(a.ClocksApart)/float64(time.Millisecond), a.Event, settled, a.TakeOvers, a.Longest.Milliseconds(), a.Extra, a.Lost)
 }

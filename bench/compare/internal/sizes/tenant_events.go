@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,6 +26,28 @@ var events = []event{
 	{"join", (*tenantRun).leave, (*tenantRun).restart},
 	{"hang", (*tenantRun).freeze, func(r *tenantRun) error { return r.nodes[r.holder].Signal(syscall.SIGCONT) }},
 	{"kill", (*tenantRun).crash, (*tenantRun).restart},
+}
+
+// CheckEvents returns an error if [Tenant.Run] cannot play these events.
+func CheckEvents(names []string) error {
+	_, err := eventsNamed(names)
+	return err
+}
+
+func eventsNamed(names []string) (named []event, _ error) {
+	previous := ""
+	for _, name := range names {
+		i := slices.IndexFunc(events, func(e event) bool { return e.name == name })
+		switch {
+		case i < 0:
+			return nil, fmt.Errorf("%q is none of leave, join, hang and kill", name)
+		case previous == "leave" && name != "join":
+			return nil, errors.New("only join can follow leave")
+		}
+		named = append(named, events[i])
+		previous = name
+	}
+	return named, nil
 }
 
 func (r *tenantRun) leave() error {
