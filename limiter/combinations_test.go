@@ -543,3 +543,20 @@ func TestEndedPeriodKeepsTheBanOfItsLastTakeAfterACharge(t *testing.T) {
 		same(t, "January", s.Usage(ofLastMonth), "[org:acme] 3/0 01-01 to 02-01")
 	})
 }
+
+func TestEmailLeavesABucketWithWaitInItsPlace(t *testing.T) {
+	const rules = `version: 1
+buckets:
+  sms: {limit: 1, window: 1h, wait: 1h, key: []}
+  monthly: {limit: 5, period: month, key: []}`
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, rules, "n1")
+		request := policy.Request{Buckets: []string{"sms", "monthly"}, Email: "ann@example.com"}
+		for range 3 {
+			_, err := l.Decide(t.Context(), &request)
+			same(t, "error", err, nil)
+		}
+		d, _ := l.Decide(t.Context(), &policy.Request{Action: "peek", Buckets: []string{"monthly"}})
+		same(t, "used after two refusals", d.Results[0].Used, 1)
+	})
+}
