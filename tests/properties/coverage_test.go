@@ -20,7 +20,7 @@ import (
 var (
 	otherPolicyFields = []string{
 		"response", "ratelimit_headers", // the form of answers
-		"client_ip", "forward_auth", "strip_prefixes", "credentials", // how a request finds its caller and its route
+		"client_ip", "forward_auth", "strip_prefixes", // how a request finds its caller and its route
 		"bypass_flag", "switches", "test_mode", // they turn all buckets off
 		"on_unreachable", "on_full", // failures
 		"allowances", // operations
@@ -30,7 +30,7 @@ var (
 		"keyed_by", // an older spelling of key
 	}
 	otherRequestFields = []string{
-		"method", "path", "when", "email", // how a request finds its buckets and its key
+		"method", "path", "when", // how a request finds its buckets
 		"locale", "accept_language", "test", "peek",
 	}
 	otherOverrideFields = []string{"Reason", "By", "Verified", "At"}

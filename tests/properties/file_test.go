@@ -2,6 +2,7 @@ package properties
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ func list[T any](items []T) string {
 // fileOf writes a policy as its author would.
 func fileOf(p model.Policy) string {
 	var top, buckets, routes strings.Builder
+	fmt.Fprintf(&top, "credentials: [%s]\n", model.OwnCredential)
 	if p.ModeAll {
 		top.WriteString("mode: all\n")
 	}
@@ -39,16 +41,17 @@ func fileOf(p model.Policy) string {
 		if b.Name == model.Global {
 			fmt.Fprintf(&top, "global: %s\n", fieldsOf(b))
 		} else {
-			fmt.Fprintf(&buckets, "  %s: %s\n", b.Name, fieldsOf(b))
+			fmt.Fprintf(&buckets, "  %q: %s\n", b.Name, fieldsOf(b))
 		}
 	}
 	for _, r := range p.Routes {
 		var items []string
 		for _, name := range r.Buckets {
+			item := strconv.Quote(name)
 			if cost, ok := r.Costs[name]; ok {
-				name = fmt.Sprintf("{%s: %d}", name, cost)
+				item = fmt.Sprintf("{%s: %d}", item, cost)
 			}
-			items = append(items, name)
+			items = append(items, item)
 		}
 		fmt.Fprintf(&routes, "  %s: %s\n", r.Name, list(items))
 	}
@@ -73,7 +76,7 @@ func fieldsOf(b model.Bucket) (m mapping) {
 	m.setIf(b.Report, "report", true)
 
 	m.setIf(b.BlockFor != nil, "block_for", list(b.BlockFor))
-	m.setIf(b.Exempt != nil, "exempt", list(b.Exempt))
+	m.setIf(b.Exempt != nil, "exempt", toJSON(b.Exempt))
 
 	var thresholds []string
 	for _, percent := range b.Notify {

@@ -6,12 +6,14 @@ import (
 	"encoding/json"
 	"errors"
 	"math"
+	"net/netip"
 	"slices"
 	"strconv"
 	"testing/synctest"
 	"time"
 
 	"weir/cluster"
+	"weir/internal/customers/preview"
 	"weir/internal/testkit/fabric"
 	"weir/internal/testkit/model"
 	"weir/internal/testkit/testclock"
@@ -122,16 +124,57 @@ func (p *product) load(next *policy.Policy) {
 	}
 }
 
-func (p *product) setOverride(o model.Override) bool {
-	_, err := p.next().SetOverrides(p.t.Context(), "", limiter.Override{
+func overrideOf(o model.Override) limiter.Override {
+	return limiter.Override{
 		Subject: limiter.Subject(o.Subject), Name: o.Name, Flags: o.Flags, Limits: o.Limits, Extra: o.Extra,
 		BillingDay: o.BillingDay, Zone: o.Zone, Blocked: o.Blocked, Until: o.Until,
-	})
+	}
+}
+
+// accepts reports whether weir has accepted an override. Any other error fails the test.
+func (p *product) accepts(err error) bool {
 	if _, invalid := errors.AsType[*limiter.OverrideError](err); invalid {
 		return false
 	}
 	p.must(err)
 	return true
+}
+
+func (p *product) setOverride(o model.Override) bool {
+	_, err := p.next().SetOverrides(p.t.Context(), "", overrideOf(o))
+	return p.accepts(err)
+}
+
+// previewOverride returns nil if weir refuses the override.
+func (p *product) previewOverride(o model.Override) *preview.Effect {
+	effect, err := p.next().PreviewOverrides(p.t.Context(), overrideOf(o))
+	if !p.accepts(err) {
+		return nil
+	}
+	return effect
+}
+
+// examine asks about the params of a request, and about its account or else its address.
+func (p *product) examine(r model.Request) limiter.Findings {
+	q := limiter.Question{IP: r.Caller.IP}
+	for name, value := range r.Params {
+		q.Subjects = append(q.Subjects, limiter.Subject{Param: name, Value: value})
+	}
+	if r.Caller.Account != "" {
+		q.Subjects = append(q.Subjects, limiter.Subject{Value: r.Caller.Account})
+	}
+	found, err := p.next().Examine(p.t.Context(), q)
+	p.must(err)
+	return found
+}
+
+// refusals returns the recent refusals of a request's caller, or else those of its organisation.
+func (p *product) refusals(r model.Request) []limiter.Refusal {
+	l, org := p.next(), r.Params["org"]
+	if r.Caller.Account == "" && r.Caller.IP == "" {
+		return l.Search(p.t.Context(), limiter.Search{Values: []uint64{l.Value("org", org)}})
+	}
+	return l.Refusals(p.t.Context(), l.Owner(&policy.Caller{Account: r.Caller.Account, IP: r.Caller.IP}))
 }
 
 func (p *product) setOverrideUntilPeriodEnd(o model.Override) (time.Time, bool) {
@@ -145,6 +188,29 @@ func (p *product) setOverrideUntilPeriodEnd(o model.Override) (time.Time, bool) 
 
 func (p *product) removeOverride(s model.Subject, name string) {
 	_, _, err := p.next().RemoveOverride(p.t.Context(), "", limiter.Subject(s), name)
+	p.must(err)
+}
+
+func (p *product) blockCaller(c model.Caller, d time.Duration) {
+	var caller policy.Caller
+	p.must(json.Unmarshal([]byte(toJSON(c)), &caller))
+	hash, err := p.next().Caller(&caller)
+	p.must(err)
+	p.block(hash, d)
+}
+
+func (p *product) blockNetwork(address string, d time.Duration) {
+	p.block(p.next().Subnet(netip.MustParseAddr(address)), d)
+}
+
+// block blocks the caller or the network with that hash. A duration of 0 ends its block.
+func (p *product) block(hash uint64, d time.Duration) {
+	c := p.clusters[p.turn%len(p.clusters)]
+	if d == 0 {
+		c.Unblock(p.t.Context(), hash)
+		return
+	}
+	_, err := c.Block(p.t.Context(), cluster.Block{Caller: hash, Rest: d})
 	p.must(err)
 }
 

@@ -14,17 +14,14 @@ func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {
 	effort.Long(t)
 	view := viewOf(1)
 	refunds := 0
-	rapid.Check(t, func(t *rapid.T) {
-		seed, steps := drawSeeds(t)
-		rapid.SyncTest(t, func(t *rapid.T) {
-			s := startSchedule(t, view, newDice(seed, seed))
-			s.refundWherePossible()
-			for _, step := range steps[:len(steps)/8] {
-				s.dice = newDice(seed, step)
-				refunds += s.refundAcrossEdit()
-			}
-			s.compareUsage()
-		})
+	check(t, func(t *rapid.T, seed uint64, steps []uint64) {
+		s := startSchedule(t, view, newDice(seed, seed))
+		s.refundWherePossible()
+		for _, step := range steps[:len(steps)/8] {
+			s.dice = newDice(seed, step)
+			refunds += s.refundAcrossEdit()
+		}
+		s.compareUsage()
 	})
 	if refunds == 0 {
 		t.Error("no schedule has refunded anything")

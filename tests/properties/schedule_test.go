@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/bits"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -31,21 +32,30 @@ func TestMain(m *testing.M) {
 func TestLimiterAnswersLikeTheModel(t *testing.T) {
 	effort.Long(t)
 	alone, three := viewOf(1), viewOf(3)
-	rapid.Check(t, func(t *rapid.T) {
-		seed, steps := drawSeeds(t)
+	check(t, func(t *rapid.T, seed uint64, steps []uint64) {
 		d, view := newDice(seed, seed), alone
 		if d.oneIn(*clusterEvery) {
 			view = three
 		}
-		rapid.SyncTest(t, func(t *rapid.T) {
-			s := startSchedule(t, view, d)
-			for _, step := range steps {
-				s.dice = newDice(seed, step)
-				s.step()
-			}
-			s.compareUsage()
-		})
+		s := startSchedule(t, view, d)
+		for _, step := range steps {
+			s.dice = newDice(seed, step)
+			s.step()
+		}
+		s.compareUsage()
 	})
+}
+
+// check runs schedules in virtual time, and logs how many have ended early. Rapid draws others in their place.
+func check(t *testing.T, run func(t *rapid.T, seed uint64, steps []uint64)) {
+	var begun, ended int
+	rapid.Check(t, func(t *rapid.T) {
+		seed, steps := drawSeeds(t)
+		begun++
+		rapid.SyncTest(t, func(t *rapid.T) { run(t, seed, steps) })
+		ended++
+	})
+	t.Logf("%d of %d schedules have ended early", begun-ended, begun)
 }
 
 // drawSeeds returns the seed of a schedule's policy, and one for each step. Rapid favours small numbers, so it takes
@@ -69,8 +79,11 @@ type schedule struct {
 	now       time.Time
 	policy    model.Policy
 	history   []model.Policy
-	customer  model.Request  // who sends the next requests
-	last      model.Decision // its waits suggest pauses
+	regular   model.Request
+	customer  model.Request              // who sends the next requests
+	last      model.Decision             // its waits suggest pauses
+	senders   []model.Request            // all so far, without their plans
+	refused   map[string][]model.Request // peeks like the takes that each bucket has refused; for "", an operator's block
 	taken     []receipt
 	isPlain   bool // requests bring no flags, limits or billing days
 	isHurried bool // no minute passes before a change
@@ -85,7 +98,7 @@ type receipt struct {
 }
 
 func startSchedule(t *rapid.T, view *ring.View, d dice) *schedule {
-	s := &schedule{t: t, dice: d, holds: make(map[string]string)}
+	s := &schedule{t: t, dice: d, holds: make(map[string]string), refused: make(map[string][]model.Request)}
 	var loaded *policy.Policy
 	for loaded == nil {
 		s.policy = d.policy()
@@ -95,7 +108,8 @@ func startSchedule(t *rapid.T, view *ring.View, d dice) *schedule {
 	s.note("at %s, start %d nodes with\n%s", s.now.Format(time.RFC3339Nano), len(view.Members()), fileOf(s.policy))
 	s.model = model.New(s.policy, s.now)
 	s.product = startProduct(t, view, loaded, s.now)
-	s.customer = d.customer(s.policy)
+	s.regular = d.regular()
+	s.customer = s.newCustomer()
 	return s
 }
 
@@ -104,7 +118,7 @@ func (s *schedule) step() {
 		slices.Repeat([]func(){s.ask}, 12),
 		slices.Repeat([]func(){s.pause}, 6),
 		slices.Repeat([]func(){s.askList, s.settle, s.changeCustomer, s.setOverride, s.editPolicy}, 2),
-		[]func(){s.removeOverride, s.compareUsage},
+		[]func(){s.removeOverride, s.compareUsage, s.block},
 	)
 	pick(s.dice, steps...)()
 }
@@ -178,6 +192,7 @@ func (s *schedule) decide(requests ...model.Request) {
 		if r.Action == model.Take && want.Reason != "" {
 			r.Action = model.Peek
 			refused = append(refused, r)
+			s.noteRefusal(r, want)
 		}
 	}
 	s.compareNotices()
@@ -186,6 +201,27 @@ func (s *schedule) decide(requests ...model.Request) {
 	for _, r := range refused {
 		s.decide(r)
 	}
+}
+
+// noteRefusal keeps a refused request without its costs.
+func (s *schedule) noteRefusal(r model.Request, d model.Decision) {
+	r.Cost = nil
+	r.Costs = nil
+	if d.Reason == "blocked" {
+		s.refused[""] = appendNew(s.refused[""], r)
+	}
+	for _, result := range d.Results {
+		if refuses(result) {
+			s.refused[result.Bucket] = appendNew(s.refused[result.Bucket], r)
+		}
+	}
+}
+
+func appendNew(requests []model.Request, r model.Request) []model.Request {
+	if slices.ContainsFunc(requests, func(known model.Request) bool { return reflect.DeepEqual(known, r) }) {
+		return requests
+	}
+	return append(requests, r)
 }
 
 // overlap reports whether a node works on the requests of a list at the same time. In mode all it admits the same
@@ -231,7 +267,7 @@ func (s *schedule) compareUsage() {
 
 func sorted(rows []model.Usage) []model.Usage {
 	slices.SortFunc(rows, func(a, b model.Usage) int {
-		return strings.Compare(fmt.Sprint(a.Bucket, a.Key), fmt.Sprint(b.Bucket, b.Key))
+		return strings.Compare(fmt.Sprint(a), fmt.Sprint(b))
 	})
 	return rows
 }

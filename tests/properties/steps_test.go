@@ -12,7 +12,7 @@ import (
 // ask sends a request, and sometimes repeats it, so that buckets are often full.
 func (s *schedule) ask() {
 	r := s.request(s.policy, s.customer)
-	for range pick(s.dice, 1, 1, 1, 1, 2, 5) {
+	for range pick(s.dice, 1, 1, 1, 1, 2, 5*int(min(s.scale, 4))) {
 		s.decide(r)
 	}
 }
@@ -24,7 +24,7 @@ func (s *schedule) askList() {
 	if s.oneIn(3) {
 		s.letNamesSettle()
 		defer s.letNamesSettle()
-		customers = append(customers, s.dice.customer(s.policy))
+		customers = append(customers, s.newCustomer())
 	}
 	var requests []model.Request
 	for range 2 + s.below(3) {
@@ -128,9 +128,18 @@ func (s *schedule) letNamesSettle() {
 	}
 }
 
+// newCustomer draws a customer, and notes its sender.
+func (s *schedule) newCustomer() model.Request {
+	customer := s.dice.customer(s.policy, s.regular)
+	sender := model.Request{Caller: customer.Caller, Email: customer.Email, Params: customer.Params}
+	sender.Caller.Flags = nil
+	s.senders = appendNew(s.senders, sender)
+	return customer
+}
+
 func (s *schedule) changeCustomer() {
 	s.letNamesSettle()
-	s.customer = s.dice.customer(s.policy)
+	s.customer = s.newCustomer()
 }
 
 func (s *schedule) setOverride() {
@@ -152,6 +161,21 @@ func (s *schedule) removeOverride() {
 	s.note("remove the override %q of %v", name, subject)
 	s.product.removeOverride(subject, name)
 	s.model.RemoveOverride(subject, name)
+}
+
+// block blocks the customer's credential, address or network for a while, or ends such a block.
+func (s *schedule) block() {
+	caller := s.customer.Caller
+	lasts := min(s.duration(), pick(s.dice, 0, time.Second, time.Minute, 30*24*time.Hour))
+	if s.oneIn(4) {
+		s.note("block the network of %s for %s", caller.IP, lasts)
+		s.product.blockNetwork(caller.IP, lasts)
+		s.model.BlockNetwork(caller.IP, lasts)
+		return
+	}
+	s.note("block %s for %s", toJSON(caller), lasts)
+	s.product.blockCaller(caller, lasts)
+	s.model.BlockCaller(caller, lasts)
 }
 
 // editPolicy changes one thing, or goes back to an earlier policy.

@@ -7,7 +7,9 @@
 //
 //	file           what it has                        manual
 //	policy.go      a policy, and what weir refuses    policy.md
-//	weir.go        counts, their keys, and edits      policy.md, "Keys"; policy-changes.md
+//	weir.go        counts, and edits                  policy-changes.md
+//	key.go         keys and placeholders              policy.md, "Keys"; built-in.md, "Placeholders"
+//	operator.go    blocks of callers, and weir why    admin-api.md; troubleshooting.md
 //	decide.go      the buckets and costs of a request api.md; routes.md; policy.md, "Waiting for a turn"
 //	limit.go       which limit applies                policy.md, "Plans, costs and bans"
 //	actions.go     each action over all buckets       api.md, "Actions"; routes.md, "mode"

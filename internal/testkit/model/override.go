@@ -65,9 +65,10 @@ func (p *Policy) canApply(o Override) bool {
 // CountsBy reports whether the bucket's key has the part that a subject is a value of.
 func (b *Bucket) CountsBy(s Subject) bool {
 	if s.Param == "" {
-		return b.keyHas("caller") || b.keyHas("account")
+		hasAccount := b.keyHas("caller") || b.keyHas("account")
+		return hasAccount && !b.keyHas("anonymous")
 	}
-	return b.keyHas("params." + s.Param)
+	return slices.Contains(b.Parts(), "params."+s.Param)
 }
 
 // RemoveOverride removes an override, if there is one.

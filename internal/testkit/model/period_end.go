@@ -63,6 +63,9 @@ func (w *Weir) periodEnds(b *Bucket, s Subject) (ends []time.Time) {
 		return ends
 	}
 	k := key{account: s.Value}
+	if b.keyHas("caller") {
+		k = callerKey(Caller{Account: s.Value})
+	}
 	if s.Param != "" {
 		k = key{params: s.Param + "=" + s.Value + " "}
 	}

@@ -23,6 +23,7 @@ type Request struct {
 	Buckets    []string          `json:"buckets,omitzero"`
 	Params     map[string]string `json:"params,omitzero"`
 	Caller     Caller            `json:"caller"`
+	Email      string            `json:"email,omitzero"`
 	Cost       *int64            `json:"cost,omitzero"`
 	Costs      map[string]int64  `json:"costs,omitzero"`
 	Limits     map[string]int64  `json:"limits,omitzero"`
@@ -36,11 +37,13 @@ type Request struct {
 	Receipts   []string          `json:"receipts,omitzero"`
 }
 
-// Caller is a session. It always has an address.
+// Caller is who sends a request. It always has an address.
 type Caller struct {
-	Account string   `json:"account,omitzero"`
-	IP      string   `json:"ip"`
-	Flags   []string `json:"flags,omitzero"`
+	Account     string   `json:"account,omitzero"`
+	Credential  string   `json:"credential,omitzero"`
+	Application string   `json:"application,omitzero"`
+	IP          string   `json:"ip"`
+	Flags       []string `json:"flags,omitzero"`
 }
 
 // Decision is the answer to a request. Its durations are rounded up to milliseconds.

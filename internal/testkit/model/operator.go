@@ -1,0 +1,55 @@
+package model
+
+import "time"
+
+// Credentials has the kinds of credential: weir's own, and one that each policy declares.
+var Credentials = []string{"session", "bot", "bearer", "admin_api_key", OwnCredential}
+
+// OwnCredential is in the credentials of each policy.
+const OwnCredential = "api_key"
+
+// BlockCaller blocks one credential of an account, or else an address. It replaces an earlier block, so 0 ends that.
+func (w *Weir) BlockCaller(c Caller, d time.Duration) { w.barred[callerKey(c)] = w.now.Add(d) }
+
+// BlockNetwork is BlockCaller for all callers without an account in the subnet of an address.
+func (w *Weir) BlockNetwork(address string, d time.Duration) {
+	w.barred[subnetKey(address)] = w.now.Add(d)
+}
+
+func callerKey(c Caller) (k key) {
+	k.addCaller(c)
+	return k
+}
+
+func subnetKey(address string) key { return key{networks: networkOf(address, "subnet")} }
+
+// barredFor returns how long an operator has blocked a caller or its network.
+func (w *Weir) barredFor(c Caller) time.Duration {
+	rest := max(w.barred[callerKey(c)].Sub(w.now), 0)
+	if c.Account == "" {
+		rest = max(rest, w.barred[subnetKey(c.IP)].Sub(w.now))
+	}
+	return roundUp(rest)
+}
+
+// Examine does to the counts what weir why does for a customer. Like an operator's peek, it moves a share to an edited window.
+func (w *Weir) Examine(r Request) {
+	r.Action = Peek
+	r.Known = true
+	for _, credential := range Credentials {
+		r.Caller.Credential = credential
+		for i := range w.policy.Buckets {
+			w.examine(&w.policy.Buckets[i], &r)
+		}
+	}
+}
+
+func (w *Weir) examine(b *Bucket, r *Request) {
+	k, missing := keyOf(b, r)
+	if b.Kind != Window || missing != "" || b.skipsAccount(r) {
+		return
+	}
+	if c := w.newCheck(b, k, r, 1); !c.skipped {
+		c.open("")
+	}
+}

@@ -1,0 +1,197 @@
+package properties
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"weir/internal/customers/preview"
+	"weir/internal/testkit/model"
+)
+
+// After an edit whose preview is harmless, no request that would have passed is refused or invalid.
+func TestHarmlessEditRefusesNobody(t *testing.T) {
+	checkSchedules(t, func(s *schedule) {
+		if s.oneIn(4) {
+			s.previewEdit()
+		} else {
+			s.step()
+		}
+	})
+}
+
+// The preview of an override names the buckets that lock its customer out or free it, or says that it cannot know.
+func TestPreviewOfAnOverrideIsThatOfTheNextRequest(t *testing.T) {
+	checkSchedules(t, func(s *schedule) {
+		if s.oneIn(6) {
+			s.previewOverride()
+		} else {
+			s.step()
+		}
+	})
+}
+
+// previewOverride sets an override, and compares its preview with the next requests before and after it.
+func (s *schedule) previewOverride() {
+	s.letNamesSettle()
+	s.advance(time.Millisecond) // so that this override is the latest
+	o := s.override(s.policy, s.now, s.duration())
+	s.examine(requestOf(o.Subject))
+	probes := s.probesOf(o.Subject)
+	before := s.refuseEach(probes)
+
+	effect := s.product.previewOverride(o)
+	s.note("override %+v, with the preview %s", o, toJSON(effect))
+	isAccepted := s.model.SetOverride(o)
+	s.same("the acceptance of a preview", effect != nil, isAccepted)
+	s.same("the acceptance of an override", s.product.setOverride(o), isAccepted)
+	if !isAccepted {
+		return
+	}
+	after := s.refuseEach(probes)
+	for _, b := range s.policy.Buckets {
+		var locksOut, frees bool
+		for i, p := range probes {
+			if p.bucket == b.Name {
+				locksOut = locksOut || after[i] && !before[i]
+				frees = frees || before[i] && !after[i]
+			}
+		}
+		s.compareEffect(effect, &b, o.Subject, locksOut, frees)
+	}
+}
+
+// compareEffect compares what a preview says of a bucket with what has happened there.
+func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject model.Subject, locksOut, frees bool) {
+	if !s.isPlain || s.hadOtherStart(b) {
+		return
+	}
+	var said preview.Bucket
+	if i := slices.IndexFunc(e.Buckets, func(each preview.Bucket) bool { return each.Name == b.Name }); i >= 0 {
+		said = e.Buckets[i]
+	}
+	r := requestOf(subject)
+	if hasKey(&r, b) && !s.hasHiddenCounts(b, subject) {
+		s.same("that "+b.Name+" locks out", said.LockedOut > 0, locksOut)
+		s.same("that "+b.Name+" frees", said.Freed > 0, frees)
+	}
+	if locksOut {
+		isUnchecked := slices.ContainsFunc(e.Unchecked, func(text string) bool { return strings.HasPrefix(text, b.Name+":") })
+		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || isUnchecked || e.Customer.Unknown, true)
+	}
+}
+
+// hasHiddenCounts reports whether an account has used a bearer token of an application, whose counts weir cannot list.
+func (s *schedule) hasHiddenCounts(b *model.Bucket, subject model.Subject) bool {
+	isHidden := func(r model.Request) bool { return r.Caller.Account == subject.Value && isOfApplication(r.Caller) }
+	return slices.Contains(b.Key, "caller") && slices.ContainsFunc(s.senders, isHidden)
+}
+
+// probe is a peek at one unit of a bucket.
+type probe struct {
+	bucket  string
+	request model.Request
+}
+
+// probesOf returns a probe for each sender with the subject, in each bucket that counts by it.
+func (s *schedule) probesOf(subject model.Subject) (probes []probe) {
+	for _, b := range s.policy.Buckets {
+		if !b.CountsBy(subject) {
+			continue
+		}
+		r := requestOf(subject)
+		requests := s.senders
+		if hasKey(&r, &b) {
+			requests = s.withEachCredential(r, &b)
+		}
+		for _, r := range requests {
+			if r.Caller.Account == subject.Value || r.Params[subject.Param] == subject.Value {
+				probes = append(probes, probe{b.Name, r})
+			}
+		}
+	}
+	return probes
+}
+
+func (s *schedule) refuseEach(probes []probe) (refused []bool) {
+	for _, p := range probes {
+		result, _ := s.peekAt(p.request, p.bucket)
+		refused = append(refused, refuses(result))
+	}
+	return refused
+}
+
+// requestOf returns a request that has nothing but the subject.
+func requestOf(subject model.Subject) model.Request {
+	if subject.Param == "" {
+		return model.Request{Caller: model.Caller{Account: subject.Value}}
+	}
+	return model.Request{Params: map[string]string{subject.Param: subject.Value}}
+}
+
+// previewEdit makes an edit if its preview is harmless, and compares the next requests before and after it.
+func (s *schedule) previewEdit() {
+	next := s.editRoutes(s.policy)
+	if s.oneIn(2) || len(s.policy.Buckets) > 6 {
+		next = s.edit(s.policy)
+	}
+	loaded := s.parse(next)
+	if loaded == nil || s.model.MayRefill(next) {
+		return
+	}
+	s.letNamesSettle()
+	for _, subject := range subjects { // the preview peeks at their counts, too
+		s.examine(requestOf(subject))
+	}
+	passing := slices.DeleteFunc(s.nextRequests(), func(r model.Request) bool { return !s.passes(r) })
+	if !s.product.next().Effects().OfPolicy(s.t.Context(), loaded).IsHarmless() {
+		return
+	}
+	s.load(next, loaded)
+	for _, r := range passing {
+		s.same("that the request still passes", s.passes(r), true)
+	}
+}
+
+// nextRequests returns a peek for each route and sender. Those of reported buckets have the plan of their last take.
+func (s *schedule) nextRequests() (requests []model.Request) {
+	for _, route := range s.policy.Routes {
+		for _, r := range s.senders {
+			r.Action = model.Peek
+			r.Route = route.Name
+			requests = append(requests, r)
+		}
+	}
+	return requests
+}
+
+// passes peeks with the product and with the model, in which a peek can also move a share.
+func (s *schedule) passes(r model.Request) bool {
+	if !slices.ContainsFunc(s.policy.Routes, func(route model.Route) bool { return route.Name == r.Route }) {
+		return false // the model knows no error for that
+	}
+	s.decide(r)
+	return s.last.Reason == "" && s.last.Invalid == ""
+}
+
+// editRoutes returns the policy with another cost, list or name of a route, or with a new bucket on one.
+func (d dice) editRoutes(p model.Policy) model.Policy {
+	p.Routes = slices.Clone(p.Routes)
+	route := &p.Routes[d.below(len(p.Routes))]
+	addBucket := func() {
+		b := d.bucket(d.name(fmt.Sprint("new", len(p.Buckets))), d.kind())
+		b.Shadow = !d.oneIn(4)
+		p.Buckets = slices.Insert(slices.Clone(p.Buckets), 1, b)
+		route.Buckets = append(slices.Clone(route.Buckets), b.Name)
+	}
+	pick(d,
+		func() { route.Costs = map[string]int64{route.Buckets[0]: d.routeCost()} },
+		func() { route.Buckets, route.Costs = d.someBuckets(p), nil },
+		func() { route.Name += "s" },
+		addBucket,
+		addBucket,
+	)()
+	return p
+}
