@@ -560,3 +560,15 @@ buckets:
 		same(t, "used after two refusals", d.Results[0].Used, 1)
 	})
 }
+
+func TestKeyWithAccountAndCallerGetsAnExtraOnce(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {monthly: {limit: 5, period: month, key: [account, caller], report: true}}")
+		s.Set(limiter.Override{Subject: limiter.Subject{Value: "ann"}, Extra: amounts{"monthly": 2}})
+		same(t, "the limit of a take", s.Decide("monthly", "acme", `"caller":{"account":"ann"}`).Results[0].Limit, 7)
+		list, err := s.Next().Usage(t.Context(), limiter.UsageQuery{})
+		same(t, "error", err, nil)
+		row, _ := list.At(0)
+		same(t, "the limit in the usage list", row.Limit, 7)
+	})
+}

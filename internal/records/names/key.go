@@ -49,11 +49,16 @@ const (
 // Subjects yields the params in the key with their values, and the account as the param "".
 func (k Key) Subjects() iter.Seq2[string, string] {
 	return func(yield func(param, value string) bool) {
+		hasAccount := false
 		for part, value := range k.All() {
 			switch part {
 			case Credential, Application, Route:
 				continue
 			case Account:
+				if hasAccount { // a key with account and caller has it twice
+					continue
+				}
+				hasAccount = true
 				part = ""
 			}
 			if !yield(strings.TrimPrefix(part, ParamPrefix), value) {
