@@ -572,3 +572,35 @@ func TestKeyWithAccountAndCallerGetsAnExtraOnce(t *testing.T) {
 		same(t, "the limit in the usage list", row.Limit, 7)
 	})
 }
+
+// waitOfRefusal returns the seconds for which weir why says that ann's only refusal would recur.
+func waitOfRefusal(t *testing.T, l *limiter.Limiter) float64 {
+	refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "ann"}))
+	if len(refusals) != 1 {
+		t.Fatalf("got the refusals %+v, want one", refusals)
+	}
+	return refusals[0].RetryAfter
+}
+
+// withRefusal runs f on a node that has admitted so many of ann's requests to the bucket a, and has refused the next.
+func withRefusal(t *testing.T, fields string, admitted int, f func(t *testing.T, l *limiter.Limiter, edit func(fields string))) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := func(fields string) string { return "version: 1\nbuckets: {a: {" + fields + "}}" }
+		l, _, _ := limitertest.Start(t, rules(fields), "n1")
+		for i := range admitted + 1 {
+			d, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
+			same(t, "error", err, nil)
+			same(t, "allowed", d.Allowed(), i < admitted)
+		}
+		f(t, l, func(fields string) { l.SetPolicy(limitertest.Parse(t, rules(fields))) })
+	})
+}
+
+func TestRefusalIsExplainedInTheWindowThatHasItsShare(t *testing.T) {
+	withRefusal(t, "limit: 4, window: 1h", 4, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 4, window: 10h")
+		same(t, "in a longer window", waitOfRefusal(t, l), 900)
+		edit("limit: 4, window: 1m")
+		same(t, "in a shorter window", waitOfRefusal(t, l), 900)
+	})
+}
