@@ -604,3 +604,10 @@ func TestRefusalIsExplainedInTheWindowThatHasItsShare(t *testing.T) {
 		same(t, "in a shorter window", waitOfRefusal(t, l), 900)
 	})
 }
+
+func TestRefusalOfAnAccountEndsWhenItsBucketBecomesAnonymous(t *testing.T) {
+	withRefusal(t, "limit: 1, window: 1h, key: [caller]", 1, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 1, window: 1h, key: [anonymous]")
+		same(t, "wait", waitOfRefusal(t, l), 0)
+	})
+}
