@@ -611,3 +611,15 @@ func TestRefusalOfAnAccountEndsWhenItsBucketBecomesAnonymous(t *testing.T) {
 		same(t, "wait", waitOfRefusal(t, l), 0)
 	})
 }
+
+func TestWhyLeavesOutAReportedBucketThatExemptsTheAddress(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 1, period: month, report: true, exempt: [192.0.2.1/32]"))
+		s.Ask("posts", "acme", "")
+		for ip, want := range map[string]int{"192.0.2.1": 0, "192.0.2.2": 1} {
+			found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme")}, IP: ip})
+			same(t, "error", err, nil)
+			same(t, "the limits of "+ip, len(found.Limits), want)
+		}
+	})
+}
