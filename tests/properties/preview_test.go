@@ -38,9 +38,9 @@ func (s *schedule) previewOverride() {
 	s.letNamesSettle()
 	s.advance(time.Millisecond) // so that this override is the latest
 	o := s.override(s.policy, s.now, s.duration())
-	s.examine(requestOf(o.Subject))
+	s.examine(o.Subject.Request())
 	probes := s.probesOf(o.Subject)
-	before := s.refuseEach(probes)
+	before := s.peekAtEach(probes)
 
 	effect := s.product.previewOverride(o)
 	s.note("override %+v, with the preview %s", o, toJSON(effect))
@@ -50,37 +50,68 @@ func (s *schedule) previewOverride() {
 	if !isAccepted {
 		return
 	}
-	after := s.refuseEach(probes)
+	after := s.peekAtEach(probes)
 	for _, b := range s.policy.Buckets {
-		var locksOut, frees bool
+		var seen change
 		for i, p := range probes {
 			if p.bucket == b.Name {
-				locksOut = locksOut || after[i] && !before[i]
-				frees = frees || before[i] && !after[i]
+				seen.add(before[i], after[i])
 			}
 		}
-		s.compareEffect(effect, &b, o.Subject, locksOut, frees)
+		if s.isPlain && !s.hadOtherStart(&b) {
+			s.compareEffect(effect, &b, o.Subject, seen)
+		}
 	}
 }
 
-// compareEffect compares what a preview says of a bucket with what has happened there.
-func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject model.Subject, locksOut, frees bool) {
-	if !s.isPlain || s.hadOtherStart(b) {
-		return
+// change is what an override has done to the probes of a bucket.
+type change struct {
+	locksOut, frees bool
+	refusesStill    bool
+	wasSpent        bool
+	isUnasked       bool // a probe has not reached the bucket
+}
+
+func (c *change) add(before, after model.Result) {
+	switch {
+	case before.Bucket == "" && after.Bucket == "":
+		c.isUnasked = true
+	case refuses(after) && !refuses(before):
+		c.locksOut = true
+	case refuses(before) && !refuses(after):
+		c.frees = true
+	case refuses(after):
+		c.refusesStill = true
 	}
+	c.wasSpent = c.wasSpent || before.Remaining == 0
+}
+
+// compareEffect compares what a preview says of a bucket with what has happened there.
+func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject model.Subject, seen change) {
 	var said preview.Bucket
 	if i := slices.IndexFunc(e.Buckets, func(each preview.Bucket) bool { return each.Name == b.Name }); i >= 0 {
 		said = e.Buckets[i]
 	}
-	r := requestOf(subject)
-	if hasKey(&r, b) && !s.hasHiddenCounts(b, subject) {
-		s.same("that "+b.Name+" locks out", said.LockedOut > 0, locksOut)
-		s.same("that "+b.Name+" frees", said.Freed > 0, frees)
+	r := subject.Request()
+	seesAll := hasKey(&r, b) && !s.hasHiddenCounts(b, subject)
+	if seen.refusesStill { // so the customer is refused, whatever becomes of its unused counts
+		if seesAll {
+			s.same("that the preview calls the customer refused", e.Customer.Refused, true)
+		}
+		return
 	}
-	if locksOut {
+	if seen.locksOut {
 		isUnchecked := slices.ContainsFunc(e.Unchecked, func(text string) bool { return strings.HasPrefix(text, b.Name+":") })
 		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || isUnchecked || e.Customer.Unknown, true)
 	}
+	if !seesAll || seen.isUnasked {
+		return
+	}
+	if guessesPlan := seen.wasSpent && b.Plans != nil && !b.Report; guessesPlan && said.LockedOut > 0 {
+		return // the count suggests that requests bring a flag, and the preview calls its answer assumed
+	}
+	s.same("that "+b.Name+" locks out", said.LockedOut > 0, seen.locksOut)
+	s.same("that "+b.Name+" frees", said.Freed > 0, seen.frees)
 }
 
 // hasHiddenCounts reports whether an account has used a bearer token of an application, whose counts weir cannot list.
@@ -101,7 +132,7 @@ func (s *schedule) probesOf(subject model.Subject) (probes []probe) {
 		if !b.CountsBy(subject) {
 			continue
 		}
-		r := requestOf(subject)
+		r := subject.Request()
 		requests := s.senders
 		if hasKey(&r, &b) {
 			requests = s.withEachCredential(r, &b)
@@ -115,20 +146,12 @@ func (s *schedule) probesOf(subject model.Subject) (probes []probe) {
 	return probes
 }
 
-func (s *schedule) refuseEach(probes []probe) (refused []bool) {
+func (s *schedule) peekAtEach(probes []probe) (results []model.Result) {
 	for _, p := range probes {
 		result, _ := s.peekAt(p.request, p.bucket)
-		refused = append(refused, refuses(result))
+		results = append(results, result)
 	}
-	return refused
-}
-
-// requestOf returns a request that has nothing but the subject.
-func requestOf(subject model.Subject) model.Request {
-	if subject.Param == "" {
-		return model.Request{Caller: model.Caller{Account: subject.Value}}
-	}
-	return model.Request{Params: map[string]string{subject.Param: subject.Value}}
+	return results
 }
 
 // previewEdit makes an edit if its preview is harmless, and compares the next requests before and after it.
@@ -143,7 +166,7 @@ func (s *schedule) previewEdit() {
 	}
 	s.letNamesSettle()
 	for _, subject := range subjects { // the preview peeks at their counts, too
-		s.examine(requestOf(subject))
+		s.examine(subject.Request())
 	}
 	passing := slices.DeleteFunc(s.nextRequests(), func(r model.Request) bool { return !s.passes(r) })
 	if !s.product.next().Effects().OfPolicy(s.t.Context(), loaded).IsHarmless() {

@@ -192,7 +192,7 @@ func (s *schedule) decide(requests ...model.Request) {
 		if r.Action == model.Take && want.Reason != "" {
 			r.Action = model.Peek
 			refused = append(refused, r)
-			s.noteRefusal(r, want)
+			s.noteRefusal(r, got[i])
 		}
 	}
 	s.compareNotices()

@@ -25,6 +25,7 @@ type check struct {
 	period   *period // nil for other kinds
 	terms    terms
 	limit    limit
+	brought  limit // by the request's own flags and limits, whatever weir remembers
 	cost     int64
 	skipped  bool          // only an operator's block applies
 	patience time.Duration // for which the request may wait here
@@ -44,6 +45,7 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		c.terms.blockedUntil = time.Time{}
 	}
 	claim := claimOf(b, r)
+	c.brought = limitOf(b, claim, c.terms)
 	if b.Kind == Period {
 		c.period = c.count.periodAt(cmp.Or(r.ReservedAt, w.now), w.now, b, r.BillingDay, c.terms)
 		if r.Action == Charge && c.isNewCustomer() {

@@ -10,6 +10,14 @@ import (
 // Subject is a customer: the value of a param, or an account if Param is empty.
 type Subject struct{ Param, Value string }
 
+// Request returns a request that has nothing but the subject.
+func (s Subject) Request() Request {
+	if s.Param == "" {
+		return Request{Caller: Caller{Account: s.Value}}
+	}
+	return Request{Params: map[string]string{s.Param: s.Value}}
+}
+
 // Override changes the limits of one customer.
 type Override struct {
 	Subject    Subject

@@ -73,6 +73,7 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	before := c.namedBefore(at, b)
 	if before != nil && b.Report {
 		remembered = before.last
+		c.unsure = c.unsure || before.isFading(at, b) && remembered.matters()
 	}
 	remembered.billingDay = cmp.Or(billingDay, remembered.billingDay)
 	proposed := c.periodOf(b, at, cmp.Or(t.billingDay, remembered.billingDay), t.zone)
@@ -115,12 +116,28 @@ func earliestDay(b *Bucket, p *period, at time.Time) int {
 // the former end or from the new one.
 func (c *count) checkNames(b *Bucket, now time.Time) {
 	for _, p := range c.periods {
-		outlastsFormer := !now.Before(p.firstEnd.Add(b.namesLast()))
-		outlastsNew := !now.Before(p.ends.Add(b.namesLast()))
-		if p.named && outlastsFormer != outlastsNew {
+		if !p.named || p.ends.Equal(p.firstEnd) {
+			continue
+		}
+		ages := []time.Duration{now.Sub(p.firstEnd), now.Sub(p.ends)}
+		if slices.Max(ages) >= b.namesLast()-fading && slices.Min(ages) < b.namesLast() {
 			c.unsure = true
 		}
 	}
+}
+
+// fading is the last part of the time for which names last. weir spreads their expiries over it.
+const fading = time.Hour
+
+// isFading reports whether weir may have dropped the period's name already.
+func (p *period) isFading(now time.Time, b *Bucket) bool {
+	return now.Sub(p.ends) >= b.namesLast()-fading
+}
+
+// matters reports whether a customer would notice that weir has forgotten its last take.
+func (t lastTake) matters() bool {
+	hasPlan := slices.ContainsFunc(t.claim.flags, func(flag string) bool { return flag != "" })
+	return hasPlan || t.claim.limit != nil || t.billingDay != 0
 }
 
 // wasCutShort reports whether the customer has a count in a month that an edit of starts may have ended early. Until
@@ -136,7 +153,7 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 }
 
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// choose, wasCutShort, checkNames, returnsEdited and mayMoveShare.
+// choose, wasCutShort, checkNames, isFading, returnsEdited and mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
@@ -244,8 +261,14 @@ func (c *check) rememberClaim(r *Request) {
 
 // isNewCustomer reports whether the customer is reported, and weir remembers nothing of it yet.
 func (c *check) isNewCustomer() bool {
-	isKnown := c.count.keptAt(c.now, c.now) != nil || c.count.namedBefore(c.now, c.Bucket) != nil
-	return c.count.isReported(c.Bucket) && !isKnown
+	if !c.count.isReported(c.Bucket) || c.count.keptAt(c.now, c.now) != nil {
+		return false
+	}
+	before := c.count.namedBefore(c.now, c.Bucket)
+	if before != nil && before.isFading(c.now, c.Bucket) {
+		c.count.unsure = true
+	}
+	return before == nil
 }
 
 // keepsLimit reports whether the period has ended, and is settled under the limit of its last take.

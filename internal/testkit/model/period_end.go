@@ -59,20 +59,41 @@ func (w *Weir) periodEnds(b *Bucket, s Subject) (ends []time.Time) {
 			ends = append(ends, p.ends)
 		}
 	}
-	if ends != nil {
-		return ends
+	var next time.Time
+	for _, k := range keysOf(b, s) {
+		c := w.countOf(b, k)
+		p := c.keptAt(w.now, w.now)
+		if p == nil {
+			p = c.choose(w.now, b, 0, w.termsOf(b, k))
+		}
+		switch {
+		case p.named || p.takes.sum() > 0:
+			ends = append(ends, p.ends)
+		case next.IsZero() || p.last.billingDay != 0:
+			next = p.ends
+		}
 	}
-	k := key{account: s.Value}
-	if b.keyHas("caller") {
-		k = callerKey(Caller{Account: s.Value})
+	if ends == nil {
+		return []time.Time{next}
 	}
-	if s.Param != "" {
-		k = key{params: s.Param + "=" + s.Value + " "}
+	return ends
+}
+
+// keysOf returns the keys that consist of a subject: an account has one for each credential. If the bucket's key has further
+// parts, it returns one that no request has.
+func keysOf(b *Bucket, s Subject) (keys []key) {
+	r := s.Request()
+	if _, missing := keyOf(b, &r); missing != "" {
+		partial := key{account: r.Caller.Account, route: "of no request"}
+		if s.Param != "" {
+			partial.params = s.Param + "=" + s.Value + " "
+		}
+		return []key{partial}
 	}
-	c := w.countOf(b, k)
-	p := c.keptAt(w.now, w.now)
-	if p == nil {
-		p = c.choose(w.now, b, 0, w.termsOf(b, k))
+	for _, credential := range Credentials {
+		r.Caller.Credential = credential
+		k, _ := keyOf(b, &r)
+		keys = append(keys, k)
 	}
-	return []time.Time{p.ends}
+	return slices.Compact(keys)
 }
