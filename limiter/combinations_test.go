@@ -623,3 +623,18 @@ func TestWhyLeavesOutAReportedBucketThatExemptsTheAddress(t *testing.T) {
 		}
 	})
 }
+
+func TestRefusalOnARouteWithoutThePlaceholderIgnoresItsOverrides(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h}}\nroutes: {GET /all: ['a::org']}")
+		s.Set(limiter.Override{Limits: amounts{"a::org": 9}})
+		l := s.Next()
+		for range 2 {
+			_, err := l.Decide(t.Context(), &policy.Request{
+				Route: "GET /all", Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
+			})
+			same(t, "error", err, nil)
+		}
+		same(t, "wait", waitOfRefusal(t, l), 3600)
+	})
+}
