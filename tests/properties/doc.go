@@ -1,13 +1,13 @@
 // Package properties compares the limiter with the model in internal/testkit/model.
 //
-// A property draws a policy and a schedule: requests of every action, lists, pauses, overrides and edits of the
-// policy. After each step both must have the same decisions and notices, and from time to time the same usage. A
+// A property draws a policy and a schedule: requests of every action, lists, pauses, overrides, blocks and edits of
+// the policy. After each step both must have the same decisions and notices, and from time to time the same usage. A
 // failure prints the shortest schedule that rapid finds.
 //
-// Two further properties run the same schedules. The verdict of weir why is that of the next request, and an edit with a
-// harmless preview refuses nobody.
+// Further properties run the same schedules. The verdict of weir why and the preview of an override are those of the next
+// request, and an edit with a harmless preview refuses nobody.
 //
-// The seed is fixed. To try others:
+// The seed is fixed, but each property must pass with any. To try others, as .ci/run --full does:
 //
 //	go test ./tests/properties -rapid.seed 0 -rapid.checks 10000
 //
