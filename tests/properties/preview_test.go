@@ -38,7 +38,7 @@ func (s *schedule) previewOverride() {
 	s.letNamesSettle()
 	s.advance(time.Millisecond) // so that this override is the latest
 	o := s.override(s.policy, s.now, s.duration())
-	s.examine(o.Subject.Request())
+	s.settleShares(o.Subject)
 	probes := s.probesOf(o.Subject)
 	before := s.peekAtEach(probes)
 
@@ -64,10 +64,17 @@ func (s *schedule) previewOverride() {
 	}
 }
 
+// settleShares peeks at a customer's counts before a preview, which may do so too, and then moves shares to edited windows.
+func (s *schedule) settleShares(subject model.Subject) {
+	s.examine(subject.Request())
+	s.model.Preview(subject)
+}
+
 // change is what an override has done to the probes of a bucket.
 type change struct {
 	locksOut, frees bool
 	refusesStill    bool
+	wasBanned       bool
 	wasSpent        bool
 	isUnasked       bool // a probe has not reached the bucket
 }
@@ -83,17 +90,24 @@ func (c *change) add(before, after model.Result) {
 	case refuses(after):
 		c.refusesStill = true
 	}
+	if before.Bucket != "" && before.Limit == 0 {
+		c.wasBanned = true
+	}
 	c.wasSpent = c.wasSpent || before.Remaining == 0
 }
 
 // compareEffect compares what a preview says of a bucket with what has happened there.
 func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject model.Subject, seen change) {
+	if s.hasHiddenCounts(b, subject) {
+		return
+	}
 	var said preview.Bucket
 	if i := slices.IndexFunc(e.Buckets, func(each preview.Bucket) bool { return each.Name == b.Name }); i >= 0 {
 		said = e.Buckets[i]
 	}
 	r := subject.Request()
-	seesAll := hasKey(&r, b) && !s.hasHiddenCounts(b, subject)
+	hidesShare := seen.wasBanned && s.hadOtherWindow(b) // a ban looks for no share in other windows
+	seesAll := hasKey(&r, b) && !hidesShare
 	if seen.refusesStill { // so the customer is refused, whatever becomes of its unused counts
 		if seesAll {
 			s.same("that the preview calls the customer refused", e.Customer.Refused, true)
@@ -101,8 +115,7 @@ func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject mod
 		return
 	}
 	if seen.locksOut {
-		isUnchecked := slices.ContainsFunc(e.Unchecked, func(text string) bool { return strings.HasPrefix(text, b.Name+":") })
-		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || isUnchecked || e.Customer.Unknown, true)
+		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || warnsOf(e, b.Name), true)
 	}
 	if !seesAll || seen.isUnasked {
 		return
@@ -114,10 +127,29 @@ func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject mod
 	s.same("that "+b.Name+" frees", said.Freed > 0, seen.frees)
 }
 
-// hasHiddenCounts reports whether an account has used a bearer token of an application, whose counts weir cannot list.
+// warnsOf reports whether a preview says that a bucket refuses the customer after the change, or that it cannot know.
+func warnsOf(e *preview.Effect, bucket string) bool {
+	isRefused := slices.ContainsFunc(e.Changes, func(c preview.Change) bool { return c.Bucket == bucket && c.After.Refuses })
+	isUnchecked := slices.ContainsFunc(e.Unchecked, func(text string) bool { return strings.HasPrefix(text, bucket+":") })
+	return isRefused || isUnchecked || e.Customer.Unknown
+}
+
+// hadOtherWindow reports whether a share may lie in the window of another plan, or in that of an earlier policy.
+func (s *schedule) hadOtherWindow(b *model.Bucket) bool {
+	differs := func(p model.Policy) bool {
+		earlier := p.Bucket(b.Name)
+		if earlier == nil || earlier.Kind != model.Window {
+			return false
+		}
+		return earlier.HasSeveralWindows() || earlier.Span != b.Span || earlier.Burst*b.Limit != b.Burst*earlier.Limit
+	}
+	return differs(s.policy) || slices.ContainsFunc(s.history, differs)
+}
+
+// hasHiddenCounts reports whether an account has used a bearer token of an application. weir finds such counts only with report.
 func (s *schedule) hasHiddenCounts(b *model.Bucket, subject model.Subject) bool {
 	isHidden := func(r model.Request) bool { return r.Caller.Account == subject.Value && isOfApplication(r.Caller) }
-	return slices.Contains(b.Key, "caller") && slices.ContainsFunc(s.senders, isHidden)
+	return !b.Report && slices.Contains(b.Key, "caller") && slices.ContainsFunc(s.senders, isHidden)
 }
 
 // probe is a peek at one unit of a bucket.
@@ -165,17 +197,23 @@ func (s *schedule) previewEdit() {
 		return
 	}
 	s.letNamesSettle()
-	for _, subject := range subjects { // the preview peeks at their counts, too
-		s.examine(subject.Request())
+	for _, subject := range subjects {
+		s.settleShares(subject)
 	}
 	passing := slices.DeleteFunc(s.nextRequests(), func(r model.Request) bool { return !s.passes(r) })
-	if !s.product.next().Effects().OfPolicy(s.t.Context(), loaded).IsHarmless() {
+	effect := s.product.next().Effects().OfPolicy(s.t.Context(), loaded)
+	if !effect.IsHarmless() {
 		return
 	}
 	s.load(next, loaded)
 	for _, r := range passing {
-		s.same("that the request still passes", s.passes(r), true)
+		s.same("that the request still passes", s.passes(r) || warnsOfLack(effect, s.last.Invalid), true)
 	}
+}
+
+// warnsOfLack reports whether a preview warns of requests that name a route, and leave out a param of its path.
+func warnsOfLack(e *preview.Effect, field string) bool {
+	return field != "" && slices.ContainsFunc(e.Warnings, func(text string) bool { return strings.Contains(text, "must send "+field) })
 }
 
 // nextRequests returns a peek for each route and sender. Those of reported buckets have the plan of their last take.

@@ -63,3 +63,20 @@ func (w *Weir) examine(b *Bucket, r *Request) {
 		c.open("")
 	}
 }
+
+// Preview notes what a preview may do beyond [Weir.Examine]. It also peeks at the counts that an unlimited plan skips.
+func (w *Weir) Preview(s Subject) {
+	for i := range w.policy.Buckets {
+		b := &w.policy.Buckets[i]
+		if b.Kind != Window || !b.CountsBy(s) {
+			continue
+		}
+		for _, k := range keysOf(b, s) {
+			c := w.newCheck(b, k, &Request{Action: Peek, Known: true}, 1)
+			if c.limit.unlimited {
+				c.limit = limitOf(b, claim{}, terms{})
+				w.unsure = w.unsure || c.mayMoveShare()
+			}
+		}
+	}
+}
