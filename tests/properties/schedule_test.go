@@ -152,8 +152,8 @@ func (s *schedule) parse(p model.Policy) *policy.Policy {
 	return loaded
 }
 
-// decide compares the answers to a list of requests, and their notices.
-func (s *schedule) decide(requests ...model.Request) {
+// decide compares the answers to a list of requests, and their notices. It returns those of the product.
+func (s *schedule) decide(requests ...model.Request) []model.Decision {
 	for i := 0; s.isPlain && i < len(requests); i++ {
 		requests[i].Caller.Flags = nil
 		requests[i].Limits = nil
@@ -201,6 +201,7 @@ func (s *schedule) decide(requests ...model.Request) {
 	for _, r := range refused {
 		s.decide(r)
 	}
+	return got
 }
 
 // noteRefusal keeps a refused request without its costs.
