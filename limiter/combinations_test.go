@@ -638,3 +638,15 @@ func TestRefusalOnARouteWithoutThePlaceholderIgnoresItsOverrides(t *testing.T) {
 		same(t, "wait", waitOfRefusal(t, l), 3600)
 	})
 }
+
+func TestWhyWithAParamNamesTheBearerTokensThatItDoesNotSearch(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(`version: 1
+buckets:
+  monthly: {limit: 5, period: month, report: true}
+  team: {limit: 5, window: 1h, key: [params.org]}`)
+		found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme"), {Value: "ann"}}})
+		same(t, "error", err, nil)
+		same(t, "the first that is not examined", found.Unexamined[0], "bearer tokens of applications")
+	})
+}
