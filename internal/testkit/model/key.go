@@ -13,7 +13,7 @@ type key struct {
 	networks                         string // one for each part that counts addresses
 	email, route                     string
 	params                           string // as in "org=acme model=large "
-	unfilled                         int    // placeholders that the route's path lacks. They equal no value, even if the key has the same param
+	unfilled                         int    // placeholders that the route's path lacks; they equal no value
 }
 
 // keyOf returns the key of a request in a bucket, or else the field that the request lacks.
