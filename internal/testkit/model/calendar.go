@@ -59,6 +59,24 @@ func (c Calendar) around(t time.Time) (starts, ends time.Time) {
 	return starts, ends
 }
 
+// regroups reports whether an edit in the running month has changed which billing days end that month together with this
+// one, as 30 and 31 do in February. The manual leaves open whether they then share a count.
+func (c Calendar) regroups(billingDay int, t time.Time) bool {
+	starts, ends := c.with(billingDay, "").boundaries(t)
+	if billingDay < 28 || c.former == nil || c.editedAt.Before(starts) {
+		return false
+	}
+	_, formerEnd := c.former.with(billingDay, "").boundaries(c.editedAt)
+	for day := 28; day <= 31; day++ {
+		_, other := c.with(day, "").boundaries(t)
+		_, formerOther := c.former.with(day, "").boundaries(c.editedAt)
+		if other.Equal(ends) != formerOther.Equal(formerEnd) {
+			return true
+		}
+	}
+	return c.former.regroups(billingDay, c.editedAt)
+}
+
 func (c Calendar) boundaries(t time.Time) (starts, ends time.Time) {
 	zone := location(c.Zone)
 	if length := c.length(); length > 0 {

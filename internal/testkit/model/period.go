@@ -73,7 +73,9 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 	before := c.namedBefore(at, b)
 	if before != nil && b.Report {
 		remembered = before.last
-		c.unsure = c.unsure || before.isFading(at, b) && remembered.matters()
+		if before.isFading(at, b) && remembered.matters() {
+			c.unsure = true
+		}
 	}
 	remembered.billingDay = cmp.Or(billingDay, remembered.billingDay)
 	proposed := c.periodOf(b, at, cmp.Or(t.billingDay, remembered.billingDay), t.zone)
@@ -91,6 +93,7 @@ func (c *count) choose(at time.Time, b *Bucket, billingDay int, t terms) *period
 		c.unsure = true
 	}
 	if chosen != proposed {
+		c.unsure = c.unsure || b.regroups(chosen.billingDay, at)
 		chosen.billingDay = earliestDay(b, chosen, at)
 		chosen.starts, _ = b.with(chosen.billingDay, "").around(at)
 		remembered.billingDay = cmp.Or(remembered.billingDay, chosen.billingDay)
@@ -153,7 +156,7 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 }
 
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// choose, wasCutShort, checkNames, isFading, returnsEdited and mayMoveShare.
+// choose, wasCutShort, checkNames, isFading, regroups, returnsEdited and mayMoveShare.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
@@ -162,6 +165,9 @@ func (w *Weir) Unsure() bool {
 func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *period {
 	if !b.HasZone() {
 		zone = ""
+	}
+	if zone == "" && b.regroups(billingDay, at) {
+		c.unsure = true
 	}
 	starts, ends := b.with(billingDay, zone).around(at)
 	found := &period{ends: ends, firstEnd: ends, zone: zone}
