@@ -650,3 +650,18 @@ buckets:
 		same(t, "the first that is not examined", found.Unexamined[0], "bearer tokens of applications")
 	})
 }
+
+func TestRefusalWithAParamInKeyAndNameGetsAnExtraOnce(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h, key: [params.org]}}")
+		s.Set(limiter.Override{Extra: amounts{"a::org": 1}})
+		l := s.Next()
+		for range 3 {
+			_, err := l.Decide(t.Context(), &policy.Request{
+				Buckets: []string{"a::org"}, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
+			})
+			same(t, "error", err, nil)
+		}
+		same(t, "wait", waitOfRefusal(t, l), 3600)
+	})
+}
