@@ -665,3 +665,13 @@ func TestRefusalWithAParamInKeyAndNameGetsAnExtraOnce(t *testing.T) {
 		same(t, "wait", waitOfRefusal(t, l), 3600)
 	})
 }
+
+func TestRefusalByABanEndsWithIt(t *testing.T) {
+	withRefusal(t, "limit: 0, window: 1h", 0, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 4, window: 1h")
+		_, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
+		same(t, "error", err, nil)
+		edit("limit: 4, window: 1m")
+		same(t, "wait", waitOfRefusal(t, l), 0)
+	})
+}
