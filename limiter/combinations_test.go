@@ -675,3 +675,13 @@ func TestRefusalByABanEndsWithIt(t *testing.T) {
 		same(t, "wait", waitOfRefusal(t, l), 0)
 	})
 }
+
+func TestPreviewOfAnOverrideSaysThatItCannotSeeVisitors(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {seats: {limit: 5, period: month, key: [params.org, caller], report: true}}")
+		for limit, want := range map[int64]string{1: "seats: a limit is lowered, and callers without an account are not reported", 9: ""} {
+			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": limit}})
+			same(t, fmt.Sprint("not checked with the limit ", limit), strings.Join(effect.Unchecked, "; "), want)
+		}
+	})
+}

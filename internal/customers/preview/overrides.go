@@ -77,6 +77,7 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 		return c.single || c.mayDiffer(b, []override.Subject{s})
 	}
 	c.compare(c.ofChanged(c.next.overrides, differs))
+	c.noteVisitors()
 	var overruled Finding
 	earlier := newPrecedence(c.world, true)
 	for s := range c.next.overrides.Changed() {
@@ -93,6 +94,25 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 	}
 	if overruled.Count > 0 {
 		c.effect.Overruled = &overruled
+	}
+}
+
+// noteVisitors names the reported buckets in which an override lowers the limit of callers without an account. Their counts
+// have no names.
+func (c *comparison) noteVisitors() {
+	for _, b := range c.world.policy.Buckets {
+		if !b.Report || !slices.Contains(b.Parts(), policy.KeyCaller) {
+			continue
+		}
+		for s := range c.next.overrides.Changed() {
+			if s.Param == "" || !countsBy(b, s.Param) {
+				continue
+			}
+			before, after := c.limitsOf(b, claimOf(b), []override.Subject{s})
+			if after.isStricter(&before) && !after.bans() {
+				c.leaveUnchecked(b.Name, "a limit is lowered, and callers without an account are not reported")
+			}
+		}
 	}
 }
 
