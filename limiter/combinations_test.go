@@ -685,3 +685,15 @@ func TestPreviewOfAnOverrideSaysThatItCannotSeeVisitors(t *testing.T) {
 		}
 	})
 }
+
+func TestPreviewWarnsOfThePlaceholderOfABucketThatBecomesEnforced(t *testing.T) {
+	const rules = `version: 1
+buckets: {"a::org": {limit: 5, period: day, key: [account], optional: true, report: true, enforce: %t}}
+routes: {GET /:org: ["a::org"]}`
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, fmt.Sprintf(rules, false), "n1")
+		effect := l.Effects().OfPolicy(t.Context(), limitertest.Parse(t, fmt.Sprintf(rules, true)))
+		same(t, "warnings", strings.Join(effect.Warnings, "; "),
+			"GET /:org: requests that name this route instead of a path must send params.org for a::org")
+	})
+}

@@ -129,7 +129,13 @@ func (c *comparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
 		return
 	}
 	required := c.requiredParts(before)
-	for _, part := range neededParts(b) {
+	needed := neededParts(b)
+	for _, name := range b.Placeholders { // even an optional bucket needs those of the path
+		if r.HasParam(name) {
+			needed = append(needed, "params."+name)
+		}
+	}
+	for _, part := range needed {
 		name, isParam := strings.CutPrefix(part, "params.")
 		isInPath := r.HasParam(name) || name == r.Rest
 		leavesPath := isParam && !isInPath && segmentOf(before, name) >= 0
