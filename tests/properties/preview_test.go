@@ -117,7 +117,8 @@ func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject mod
 	if seen.locksOut && !s.hasRival(b, subject) {
 		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || warnsOf(e, b.Name), true)
 	}
-	if !seesAll || seen.isUnasked {
+	listsUnprobed := b.Report && s.hasUnfilledCount(b)
+	if !seesAll || seen.isUnasked || listsUnprobed {
 		return
 	}
 	if guessesPlan := seen.wasSpent && b.Plans != nil && !b.Report; guessesPlan && said.LockedOut > 0 {
