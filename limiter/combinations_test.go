@@ -697,3 +697,12 @@ routes: {GET /:org: ["a::org"]}`
 			"GET /:org: requests that name this route instead of a path must send params.org for a::org")
 	})
 }
+
+func TestPreviewOfABanNamesTheMembersWithoutACount(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {seats: {limit: 1, period: month, key: [params.org, account], report: true}}")
+		s.Ask("seats", "acme", `"caller":{"account":"ann"}`) // she is refused already
+		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 0}})
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "), "seats: a limit falls to 0, which also refuses customers without a count")
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/engine"
 	"weir/internal/records/override"
 	"weir/internal/text/english"
 	"weir/policy"
@@ -77,7 +78,7 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 		return c.single || c.mayDiffer(b, []override.Subject{s})
 	}
 	c.compare(c.ofChanged(c.next.overrides, differs))
-	c.noteVisitors()
+	c.noteUnnamed()
 	var overruled Finding
 	earlier := newPrecedence(c.world, true)
 	for s := range c.next.overrides.Changed() {
@@ -97,19 +98,26 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 	}
 }
 
-// noteVisitors names the reported buckets in which an override lowers the limit of callers without an account. Their counts
-// have no names.
-func (c *comparison) noteVisitors() {
+// noteUnnamed names the reported buckets in which a change may lock out customers whose counts have no names.
+func (c *comparison) noteUnnamed() {
 	for _, b := range c.world.policy.Buckets {
-		if !b.Report || !slices.Contains(b.Parts(), policy.KeyCaller) {
+		if !b.Report || engine.HasPlainKey(b) {
 			continue
 		}
+		namesNobody := c.totalsOf(b.Name).lockedOut.count() == 0
+		hasVisitors := slices.Contains(b.Parts(), policy.KeyCaller)
 		for s := range c.next.overrides.Changed() {
-			if s.Param == "" || !countsBy(b, s.Param) {
+			if !countsBy(b, s.Param) {
 				continue
 			}
 			before, after := c.limitsOf(b, claimOf(b), []override.Subject{s})
-			if after.isStricter(&before) && !after.bans() {
+			switch {
+			case !after.isStricter(&before):
+			case after.bans():
+				if namesNobody {
+					c.leaveUnchecked(b.Name, "a limit falls to 0, which also refuses customers without a count")
+				}
+			case hasVisitors && s.Param != "":
 				c.leaveUnchecked(b.Name, "a limit is lowered, and callers without an account are not reported")
 			}
 		}
