@@ -149,10 +149,12 @@ func (s *schedule) hadOtherWindow(b *model.Bucket) bool {
 		if earlier == nil || earlier.Kind != model.Window {
 			return false
 		}
-		return earlier.HasSeveralWindows() || earlier.Span != b.Span || earlier.Burst*b.Limit != b.Burst*earlier.Limit
+		return earlier.HasSeveralWindows() || earlier.Span != b.Span || burstShare(earlier) != burstShare(b)
 	}
 	return differs(s.policy) || slices.ContainsFunc(s.history, differs)
 }
+
+func burstShare(b *model.Bucket) float64 { return float64(b.Burst) / float64(max(b.Limit, 1)) }
 
 // hasHiddenCounts reports whether an account has used a bearer token of an application. weir finds such counts only with report.
 func (s *schedule) hasHiddenCounts(b *model.Bucket, subject model.Subject) bool {
