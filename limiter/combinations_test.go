@@ -677,8 +677,8 @@ func TestRefusalByABanEndsWithIt(t *testing.T) {
 }
 
 func TestPreviewOfAnOverrideSaysThatItCannotSeeVisitors(t *testing.T) {
-	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-		s.Edit("version: 1\nbuckets: {seats: {limit: 5, period: month, key: [params.org, caller], report: true}}")
+	const seats = "  seats: {limit: 5, period: month, key: [params.org, caller], report: true}"
+	limitertest.WithBuckets(t, seats, func(t *testing.T, s *limitertest.Nodes) {
 		for limit, want := range map[int64]string{1: "seats: a limit is lowered, and callers without an account are not reported", 9: ""} {
 			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": limit}})
 			same(t, fmt.Sprint("not checked with the limit ", limit), strings.Join(effect.Unchecked, "; "), want)
@@ -704,5 +704,16 @@ func TestPreviewOfABanNamesTheMembersWithoutACount(t *testing.T) {
 		s.Ask("seats", "acme", `"caller":{"account":"ann"}`) // she is refused already
 		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 0}})
 		same(t, "not checked", strings.Join(effect.Unchecked, "; "), "seats: a limit falls to 0, which also refuses customers without a count")
+	})
+}
+
+func TestPreviewOfAnOverrideSaysThatANewReportListsOnlySomeMembers(t *testing.T) {
+	const seats = "  seats: {limit: 5, period: day, key: [params.org, account], report: %t}"
+	limitertest.WithBuckets(t, fmt.Sprintf(seats, false), func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("seats", "acme", `"caller":{"account":"ann"}`)
+		s.Edit("version: 1\nbuckets:\n" + fmt.Sprintf(seats, true))
+		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 1}})
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "),
+			"seats: a limit is lowered, and customers without a request since report was added are not listed")
 	})
 }

@@ -105,6 +105,7 @@ func (c *comparison) noteUnnamed() {
 			continue
 		}
 		namesNobody := c.totalsOf(b.Name).lockedOut.count() == 0
+		listsAll := c.listsAll(b)
 		hasVisitors := slices.Contains(b.Parts(), policy.KeyCaller)
 		for s := range c.next.overrides.Changed() {
 			if !countsBy(b, s.Param) {
@@ -117,6 +118,8 @@ func (c *comparison) noteUnnamed() {
 				if namesNobody {
 					c.leaveUnchecked(b.Name, "a limit falls to 0, which also refuses customers without a count")
 				}
+			case !listsAll:
+				c.leaveUnchecked(b.Name, "a limit is lowered, and customers without a request since report was added are not listed")
 			case hasVisitors && s.Param != "":
 				c.leaveUnchecked(b.Name, "a limit is lowered, and callers without an account are not reported")
 			}
