@@ -54,7 +54,7 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		bringsNothing := r.Caller.Flags == nil && claim.limit == nil
 		isLikeTake := r.Action == Take || r.Undo != nil
 		usesRemembered := !isLikeTake || r.Known
-		if c.count.isReported(b) && bringsNothing && usesRemembered && r.Receipts == nil {
+		if b.Report && bringsNothing && usesRemembered && r.Receipts == nil {
 			claim = c.period.last.claim
 		}
 	}

@@ -265,9 +265,10 @@ func (c *check) rememberClaim(r *Request) {
 	c.period.last.claim = claim
 }
 
-// isNewCustomer reports whether the customer is reported, and weir remembers nothing of it yet.
+// isNewCustomer reports whether weir would remember the customer, and knows nothing of it yet.
 func (c *check) isNewCustomer() bool {
-	if !c.count.isReported(c.Bucket) || c.count.keptAt(c.now, c.now) != nil {
+	isRemembered := c.Report && c.count.keepsNames(c.Bucket, c.terms)
+	if !isRemembered || c.count.keptAt(c.now, c.now) != nil {
 		return false
 	}
 	before := c.count.namedBefore(c.now, c.Bucket)
