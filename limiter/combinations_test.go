@@ -717,3 +717,15 @@ func TestPreviewOfAnOverrideSaysThatANewReportListsOnlySomeMembers(t *testing.T)
 			"seats: a limit is lowered, and customers without a request since report was added are not listed")
 	})
 }
+
+func TestPreviewOfEnforcingSaysThatAPenaltyCanOutlastItsPeriod(t *testing.T) {
+	const fields = "limit: 1, period: minute, report: true, block_for: 1h"
+	limitertest.WithBuckets(t, "  posts: {key: [params.org], enforce: false, "+fields+"}", func(t *testing.T, s *limitertest.Nodes) {
+		s.Take(2, "posts", "acme", "")
+		s.Clock.Advance(2 * time.Minute)
+		enforced := "version: 1\nbuckets: {posts: {key: [params.org], " + fields + "}}"
+		same(t, "harmless", s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, enforced)).IsHarmless(), false)
+		s.Edit(enforced)
+		same(t, "allowed", s.Take(1, "posts", "acme", ""), 0)
+	})
+}
