@@ -9,7 +9,7 @@ import (
 // instant. It reports false if the override could not apply, or if the periods in question have no common end.
 func (w *Weir) SetOverrideUntilPeriodEnd(o Override) (time.Time, bool) {
 	before := slices.Clone(w.overrides)
-	o.Until = time.Time{}
+	o.Until = w.now.AddDate(100, 0, 0) // so it differs from a stored one without an end
 	if !w.policy.canApply(o) {
 		return time.Time{}, false
 	}
