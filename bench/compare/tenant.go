@@ -28,7 +28,7 @@ var tenantCounts = []int{100_000, 1_000_000}
 
 // tenantFlags are the flags of the part tenant.
 type tenantFlags struct {
-	Clocks []time.Duration `help:"Let the clocks of the nodes differ by each of these times, instead of 2ms,30ms." placeholder:"TIME"`
+	Clocks []time.Duration `help:"Let the clocks of the nodes differ by each of these times, instead of 2ms." placeholder:"TIME"`
 	Events []string        `help:"What happens to the holder, instead of leave,join,hang,hang,kill." placeholder:"EVENT"`
 	Source string          `help:"Build the nodes from this other checkout, such as that of a release." placeholder:"DIR"`
 }
@@ -76,7 +76,7 @@ func (c *comparison) tenantNodes() (binary string, clocks []time.Duration, err e
 	}
 	clocks = c.tenants.Clocks
 	if len(clocks) == 0 {
-		clocks = []time.Duration{2 * time.Millisecond, 30 * time.Millisecond}
+		clocks = []time.Duration{2 * time.Millisecond}
 	}
 	binary, err = process.BuildWithClock(c.ctx, cmp.Or(c.tenants.Source, "."), c.directory)
 	return binary, clocks, err
