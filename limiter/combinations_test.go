@@ -729,3 +729,16 @@ func TestPreviewOfEnforcingSaysThatAPenaltyCanOutlastItsPeriod(t *testing.T) {
 		same(t, "allowed", s.Take(1, "posts", "acme", ""), 0)
 	})
 }
+
+func TestPreviewOfEnforcingIsHarmlessOnceEarlierPenaltiesHaveEnded(t *testing.T) {
+	const fields = "limit: 1, period: day, report: true, block_for: 1h"
+	limitertest.WithBuckets(t, "  posts: {key: [params.org], enforce: false, "+fields+"}", func(t *testing.T, s *limitertest.Nodes) {
+		enforced := limitertest.Parse(t, "version: 1\nbuckets: {posts: {key: [params.org], "+fields+"}}")
+		s.Clock.Advance(23*time.Hour + 30*time.Minute)
+		s.Take(2, "posts", "acme", "")
+		s.Clock.Advance(45 * time.Minute)
+		same(t, "during the penalty", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), false)
+		s.Clock.Advance(time.Hour)
+		same(t, "after it", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), true)
+	})
+}
