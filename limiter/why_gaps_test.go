@@ -1,0 +1,47 @@
+package limiter_test
+
+import (
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weir/internal/customers"
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// Each test here pins a case in which weir why or the usage list disagreed with the next request.
+
+// takeOn sends a request of ann in acme to a route, and returns the reason of its refusal.
+func takeOn(s *limitertest.Nodes, route string) limiter.Reason {
+	s.T.Helper()
+	request := policy.Request{Route: route, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"}}
+	d, err := s.Limiters[0].Decide(s.T.Context(), &request)
+	if err != nil {
+		s.T.Fatal(err)
+	}
+	return d.Reason
+}
+
+func TestWhyFindsAPenaltyBesideTheCountOfAnUnfilledPlaceholder(t *testing.T) {
+	const rules = `version: 1
+buckets: {"a::org": {limit: 1, period: minute, key: [params.org], report: true, block_for: 5m}}
+routes: {"GET /x/:org": ["a::org"], "GET /y": ["a::org"]}`
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules)})
+		takeOn(s, "GET /x/:org")
+		takeOn(s, "GET /x/:org")
+		s.Clock.Advance(time.Minute)
+		same(t, "the route without the placeholder", takeOn(s, "GET /y"), "")
+
+		acme := []limiter.Subject{limitertest.Org("acme")}
+		found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: acme})
+		same(t, "error", err, nil)
+		isPenalized := func(l limiter.Standing) bool { return !l.BlockedUntil.IsZero() }
+		same(t, "that the verdict has the penalty", slices.ContainsFunc(customers.Judge(false, found.Limits, nil).Limits, isPenalized), true)
+		same(t, "usage", s.Usage(limiter.UsageQuery{Subjects: acme}), "[org:acme] 1/1 01-01 to 01-01")
+		same(t, "the route with it", takeOn(s, "GET /x/:org"), limiter.ReasonBucket)
+	})
+}
