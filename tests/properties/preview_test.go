@@ -98,16 +98,13 @@ func (c *change) add(before, after model.Result) {
 
 // compareEffect compares what a preview says of a bucket with what has happened there.
 func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject model.Subject, seen change) {
-	if s.hasHiddenCounts(b, subject) {
-		return
-	}
 	var said preview.Bucket
 	if i := slices.IndexFunc(e.Buckets, func(each preview.Bucket) bool { return each.Name == b.Name }); i >= 0 {
 		said = e.Buckets[i]
 	}
 	r := subject.Request()
 	hidesShare := seen.wasBanned && s.hadOtherWindow(b) // a ban looks for no share in other windows
-	seesAll := hasKey(&r, b) && !hidesShare
+	seesAll := hasKey(&r, b) && !hidesShare && !s.hasHiddenCounts(b, subject)
 	if seen.refusesStill { // so the customer is refused, whatever becomes of its unused counts
 		if seesAll {
 			s.same("that the preview calls the customer refused", e.Customer.Refused, true)

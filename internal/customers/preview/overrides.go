@@ -79,6 +79,7 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 	}
 	c.compare(c.ofChanged(c.next.overrides, differs))
 	c.noteUnnamed()
+	c.noteApplications()
 	var overruled Finding
 	earlier := newPrecedence(c.world, true)
 	for s := range c.next.overrides.Changed() {
@@ -122,6 +123,28 @@ func (c *comparison) noteUnnamed() {
 				c.leaveUnchecked(b.Name, "a limit is lowered, and customers without a request since report was added are not listed")
 			case hasVisitors && s.Param != "":
 				c.leaveUnchecked(b.Name, "a limit is lowered, and callers without an account are not reported")
+			}
+		}
+	}
+}
+
+// noteApplications notes the buckets in which a change may lock out an account's applications, whose counts only report lists.
+// Most accounts have none, so one customer is only described as not fully known.
+func (c *comparison) noteApplications() {
+	for _, b := range BucketsOf(c.world.policy) {
+		isByCallerAlone := len(b.Parts()) == 1 && b.Parts()[0] == policy.KeyCaller
+		if b.Report || !isByCallerAlone {
+			continue
+		}
+		for s := range c.next.overrides.Changed() {
+			before, after := c.limitsOf(b, claimOf(b), []override.Subject{s})
+			switch {
+			case !after.isStricter(&before):
+			case after.bans(): // it refuses at any count
+			case c.single:
+				c.unknown = true
+			default:
+				c.leaveUnchecked(b.Name, "a limit is lowered, and weir cannot list the bearer tokens of applications")
 			}
 		}
 	}

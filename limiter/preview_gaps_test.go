@@ -1,0 +1,34 @@
+package limiter_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"weir/internal/testkit/limitertest"
+	"weir/limiter"
+)
+
+// Each test here pins a count or a limit that the preview of an override cannot see, and so must not vouch for.
+
+func account(name string) limiter.Subject { return limiter.Subject{Value: name} }
+
+func TestPreviewOfAnOverrideSaysThatItCannotSeeApplications(t *testing.T) {
+	const unlisted = "calls: a limit is lowered, and weir cannot list the bearer tokens of applications"
+	for _, c := range []struct {
+		report    bool
+		limit     int64
+		unchecked string
+	}{{false, 1, unlisted}, {false, 9, ""}, {false, 0, ""}, {true, 1, ""}} {
+		calls := fmt.Sprintf("  calls: {limit: 5, period: day, report: %t}", c.report)
+		limitertest.WithBuckets(t, calls, func(t *testing.T, s *limitertest.Nodes) {
+			s.Ask("calls", "acme", `"caller":{"account":"ann","credential":"bearer","application":"ci"}`)
+			o := limiter.Override{Subject: account("ann"), Limits: amounts{"calls": c.limit}}
+			alone := s.Preview(o)
+			same(t, fmt.Sprint("unknown with ", c), alone.Customer.Unknown, c.unchecked != "")
+			same(t, fmt.Sprint("lines for one customer with ", c), len(alone.Unchecked), 0)
+			list := s.Preview(o, limiter.Override{Subject: account("bob"), Limits: amounts{"calls": 9}})
+			same(t, fmt.Sprint("not checked in a list with ", c), strings.Join(list.Unchecked, "; "), c.unchecked)
+		})
+	}
+}
