@@ -45,3 +45,28 @@ routes: {"GET /x/:org": ["a::org"], "GET /y": ["a::org"]}`
 		same(t, "the route with it", takeOn(s, "GET /x/:org"), limiter.ReasonBucket)
 	})
 }
+
+func TestRefusalByAParamsBlockEndsWhenItsRouteSkipsTheBlock(t *testing.T) {
+	rules := func(listed string) string {
+		return `version: 1
+buckets:
+  orgs: {limit: 9, window: 1m, key: [params.org]}
+  trial: {limit: 9, window: 1m, key: [params.org], enforce: false}
+  callers: {limit: 9, window: 1m}
+  "paths::org": {limit: 9, window: 1m}
+routes: {"GET /x/:org": [orgs, trial, callers, "paths::org"], "GET /y": [` + listed + "]}"
+	}
+	for listed, isBlocked := range map[string]bool{"callers, orgs": true, "callers": false, "trial": false, `"paths::org"`: false} {
+		synctest.Test(t, func(t *testing.T) {
+			s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules("orgs"))})
+			s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+			same(t, "before the edit", takeOn(s, "GET /y"), limiter.ReasonBlocked)
+			s.Edit(rules(listed))
+
+			l := s.Limiters[0]
+			refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "ann"}))
+			same(t, "that the refusal recurs with "+listed, refusals[0].RetryAfter > 0, isBlocked)
+			same(t, "that the route is blocked with "+listed, takeOn(s, "GET /y") == limiter.ReasonBlocked, isBlocked)
+		})
+	}
+}

@@ -38,16 +38,30 @@ func (sv *Service) BlockedParams() (blocks []Override) {
 	return blocks
 }
 
-// blockingParam returns the hash of the param whose block ends last, or 0 if none is blocked.
-func (sv *Service) blockingParam(params policy.Params) (hash uint64) {
+// blockingParam returns the param whose block ends last, if one is blocked.
+func (sv *Service) blockingParam(params policy.Params) (found Subject, ok bool) {
 	var last time.Time
 	for name, value := range params {
 		s := Subject{Param: name, Value: value}
 		if until := sv.blockedUntil(s); until.After(last) {
-			hash, last = sv.SubjectHash(s), until
+			found, last = s, until
 		}
 	}
-	return hash
+	return found, !last.IsZero()
+}
+
+// meetsBlock reports whether the requests of a route may count in a bucket in which the block of a param refuses them.
+// Those of an unknown route may count in any.
+func meetsBlock(p *policy.Policy, routeName, param string) bool {
+	isBlocking := func(b *policy.Bucket) bool { return !b.Shadow && slices.Contains(b.Subjects(), param) }
+	route, ok := p.Route(routeName)
+	if !ok {
+		return slices.ContainsFunc(p.Buckets, isBlocking)
+	}
+	return slices.ContainsFunc(route.Buckets, func(listed policy.RouteBucket) bool {
+		hasParam := route.HasParam(param) || slices.Contains(listed.Bucket.KeyParams, param)
+		return hasParam && isBlocking(listed.Bucket)
+	})
 }
 
 // blockedUntil returns the end of a subject's block, or the zero time.
