@@ -32,3 +32,28 @@ func TestPreviewOfAnOverrideSaysThatItCannotSeeApplications(t *testing.T) {
 		})
 	}
 }
+
+func TestPreviewOfAnOverrideSaysThatABanHidesOtherWindows(t *testing.T) {
+	const plain = "limit: 4, window: 1h"
+	const paced = plain + ", flags: {PRO: {limit: 4, window: 1d}}"
+	for _, c := range []struct {
+		name, before, after string
+		isUnknown           bool
+	}{
+		{"another plan", paced, paced, true},
+		{"a removed plan", paced, plain, true},
+		{"an edited window", "limit: 4, window: 1d", plain, true},
+		{"one window", plain, plain, false},
+	} {
+		limitertest.WithBuckets(t, "  posts: {counts: cost, key: [params.org], "+c.before+"}", func(t *testing.T, s *limitertest.Nodes) {
+			s.Ask("posts", "acme", `"cost":4,`+asPro)
+			s.Set(limiter.Override{Limits: amounts{"posts": 0}})
+			s.Edit(posts(c.after))
+			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 4}})
+			same(t, "unknown with "+c.name, effect.Customer.Unknown, c.isUnknown)
+			same(t, "refused with "+c.name, effect.Customer.Refused, !c.isUnknown)
+			same(t, "unseen with "+c.name, effect.Customer.Unseen, false)
+			same(t, "harmless with "+c.name, effect.IsHarmless(), true)
+		})
+	}
+}

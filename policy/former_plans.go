@@ -49,6 +49,11 @@ func (p *Policy) planWindows(b *Bucket, age time.Duration) (windows []time.Durat
 	return windows
 }
 
+// HasOtherWindows reports whether a spent share of the bucket may lie in the window of another plan, or of an earlier policy.
+func (p *Policy) HasOtherWindows(b *Bucket) bool {
+	return p.formers[b.Name] != 0 || len(p.planWindows(b, 0)) > 0
+}
+
 // rememberPlans keeps the windows of the history that no key of the policy has. Call it after setting formers.
 func (p *Policy) rememberPlans(history windowHistory) {
 	p.formerPlans = nil

@@ -103,7 +103,7 @@ func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject mod
 		said = e.Buckets[i]
 	}
 	r := subject.Request()
-	hidesShare := seen.wasBanned && s.hadOtherWindow(b) // a ban looks for no share in other windows
+	hidesShare := seen.wasBanned && b.Kind == model.Window && callsUnknown(e, b.Name)
 	seesAll := hasKey(&r, b) && !hidesShare && !s.hasHiddenCounts(b, subject)
 	if seen.refusesStill { // so the customer is refused, whatever becomes of its unused counts
 		if seesAll {
@@ -139,19 +139,10 @@ func (s *schedule) hasRival(b *model.Bucket, subject model.Subject) bool {
 	return b.CountsBy(other) && s.model.OverridesLimit(other, b)
 }
 
-// hadOtherWindow reports whether a share may lie in the window of another plan, or in that of an earlier policy.
-func (s *schedule) hadOtherWindow(b *model.Bucket) bool {
-	differs := func(p model.Policy) bool {
-		earlier := p.Bucket(b.Name)
-		if earlier == nil || earlier.Kind != model.Window {
-			return false
-		}
-		return earlier.HasSeveralWindows() || earlier.Span != b.Span || burstShare(earlier) != burstShare(b)
-	}
-	return differs(s.policy) || slices.ContainsFunc(s.history, differs)
+// callsUnknown reports whether a preview says that it does not know a count in the bucket.
+func callsUnknown(e *preview.Effect, bucket string) bool {
+	return slices.ContainsFunc(e.Changes, func(c preview.Change) bool { return c.Bucket == bucket && c.Unknown })
 }
-
-func burstShare(b *model.Bucket) float64 { return float64(b.Burst) / float64(max(b.Limit, 1)) }
 
 // hasHiddenCounts reports whether an account has used a bearer token of an application. weir finds such counts only with report.
 func (s *schedule) hasHiddenCounts(b *model.Bucket, subject model.Subject) bool {

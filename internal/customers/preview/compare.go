@@ -131,7 +131,7 @@ func (c *comparison) tally(k *counter) {
 		c.leaveUnchecked(k.Bucket.Name, "a limit is lowered, and weir cannot list the other parts of the key")
 	}
 	c.searched = c.searched || !k.partial || k.Bucket.Report
-	c.seen = c.seen || k.isUnread() || k.hasBegun() || c.hasEarlierPeriod(k)
+	c.seen = c.seen || k.isUnread() || k.isHidden || k.hasBegun() || c.hasEarlierPeriod(k)
 	c.refused = c.refused || e.is.Refuses
 	if k.isUnknown() && k.after.canRefuse() {
 		c.unknown = true
