@@ -70,3 +70,26 @@ routes: {"GET /x/:org": [orgs, trial, callers, "paths::org"], "GET /y": [` + lis
 		})
 	}
 }
+
+// sharedByPaths returns a policy whose bucket has a count for each organisation, and one for all requests of GET /y.
+func sharedByPaths(report string) string {
+	return `version: 1
+buckets: {"a::org": {limit: 9, period: month, key: [], report: ` + report + `}}
+routes: {"GET /x/:org": ["a::org"], "GET /y": ["a::org"]}`
+}
+
+func TestNameFromBeforeReportIsNotTheCountForEverybody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, sharedByPaths("false"))})
+		s.Set(limiter.Override{BillingDay: 15})
+		takeOn(s, "GET /x/:org")
+		takeOn(s, "GET /x/:org")
+		s.Edit(sharedByPaths("true"))
+		takeOn(s, "GET /y")
+		same(t, "after the edit", s.Usage(limiter.UsageQuery{}), "[] 1/9 01-01 to 02-01")
+
+		s.Ask("a::org", "acme", `"action":"charge"`)
+		s.On("01-16")
+		same(t, "after a charge", s.Usage(limiter.UsageQuery{Previous: true}), "[org:acme] 3/9 12-15 to 01-15")
+	})
+}

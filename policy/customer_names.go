@@ -62,3 +62,15 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 		return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isAnonymous) == n.Fingerprint()
 	}
 }
+
+// IsShared reports whether a counter that has a name is the one for everybody: its bucket has an empty key, and no placeholder
+// is filled. An empty readable key does not say that, because a name from before the bucket was reported has one, too.
+func (c *Counter) IsShared(keys Keys) bool {
+	b := c.Bucket
+	if len(b.Parts()) > 0 {
+		return false
+	}
+	key, _, _ := new(planner).appendKey(nil, b, nil)
+	isAnonymous := c.Name.Fingerprint()&1 == 1
+	return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isAnonymous) == c.Name.Fingerprint()
+}

@@ -1,9 +1,6 @@
 package model
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Usage is a row of the usage list.
 type Usage struct {
@@ -50,17 +47,9 @@ func (w *Weir) list(choose func(*Bucket, *count) (*period, limit)) (rows []Usage
 			continue
 		}
 		c.checkNames(b, w.now)
-		c.unsure = c.unsure || c.looksShared(b)
 		if p, limit := choose(b, c); p != nil && p.listed {
 			rows = append(rows, Usage{b.Name, c.key.readable(b), p.takes.sum(), limit.units, limit.unlimited, p.starts, p.ends})
 		}
 	}
 	return rows
-}
-
-// looksShared reports whether a name from before report was added looks like that of the count for everybody. Such a name has
-// no key, and neither has a bucket with an empty key whose placeholder is unfilled. weir then lists it without its param.
-func (c *count) looksShared(b *Bucket) bool {
-	isUnlisted := func(p *period) bool { return p.named && !p.listed }
-	return len(b.Key) == 0 && c.key.params != "" && slices.ContainsFunc(c.periods, isUnlisted)
 }
