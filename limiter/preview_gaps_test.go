@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
@@ -54,6 +55,25 @@ func TestPreviewOfAnOverrideSaysThatABanHidesOtherWindows(t *testing.T) {
 			same(t, "refused with "+c.name, effect.Customer.Refused, !c.isUnknown)
 			same(t, "unseen with "+c.name, effect.Customer.Unseen, false)
 			same(t, "harmless with "+c.name, effect.IsHarmless(), true)
+		})
+	}
+}
+
+func TestPreviewOfAnOverrideSaysThatItMayUncoverThatOfAnotherSubject(t *testing.T) {
+	const unlisted = "seats: a limit may fall where a request also has the override of another part of the key"
+	for _, c := range []struct {
+		report    bool
+		ofAnn     int64
+		unchecked string
+	}{{false, 1, unlisted}, {true, 0, unlisted}, {true, 1, ""}, {false, 9, ""}} {
+		seats := fmt.Sprintf("  seats: {limit: 5, period: day, key: [params.org, account], report: %t}", c.report)
+		limitertest.WithBuckets(t, seats, func(t *testing.T, s *limitertest.Nodes) {
+			s.Set(limiter.Override{Subject: account("ann"), Limits: amounts{"seats": c.ofAnn}})
+			s.Clock.Advance(time.Minute)
+			s.Set(limiter.Override{Limits: amounts{"seats": 3}})
+			s.Ask("seats", "acme", `"caller":{"account":"bob"}`)
+			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Extra: amounts{"seats": 1}})
+			same(t, fmt.Sprint("not checked with ", c), strings.Join(effect.Unchecked, "; "), c.unchecked)
 		})
 	}
 }

@@ -111,7 +111,7 @@ func (s *schedule) compareEffect(e *preview.Effect, b *model.Bucket, subject mod
 		}
 		return
 	}
-	if seen.locksOut && !s.hasRival(b, subject) {
+	if seen.locksOut {
 		s.same("that the preview warns of "+b.Name, said.LockedOut > 0 || warnsOf(e, b.Name), true)
 	}
 	listsUnprobed := b.Report && s.hasUnfilledCount(b)
@@ -130,13 +130,6 @@ func warnsOf(e *preview.Effect, bucket string) bool {
 	isRefused := slices.ContainsFunc(e.Changes, func(c preview.Change) bool { return c.Bucket == bucket && c.After.Refuses })
 	isUnchecked := slices.ContainsFunc(e.Unchecked, func(text string) bool { return strings.HasPrefix(text, bucket+":") })
 	return isRefused || isUnchecked || e.Customer.Unknown
-}
-
-// hasRival reports whether another subject in the bucket's key has a limit or a plan by an override. A change can uncover that,
-// and weir does not know which subjects occur together until they have a name.
-func (s *schedule) hasRival(b *model.Bucket, subject model.Subject) bool {
-	other := subjects[1-slices.Index(subjects, subject)]
-	return b.CountsBy(other) && s.model.OverridesLimit(other, b)
 }
 
 // callsUnknown reports whether a preview says that it does not know a count in the bucket.

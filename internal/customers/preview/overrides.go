@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/internal/engine"
 	"weir/internal/records/override"
+	"weir/internal/system/fair"
 	"weir/internal/text/english"
 	"weir/policy"
 )
@@ -80,6 +82,7 @@ func (c *comparison) compareOverrides(precedence *Precedence) {
 	c.compare(c.ofChanged(c.next.overrides, differs))
 	c.noteUnnamed()
 	c.noteApplications()
+	c.noteRivals()
 	var overruled Finding
 	earlier := newPrecedence(c.world, true)
 	for s := range c.next.overrides.Changed() {
@@ -148,6 +151,46 @@ func (c *comparison) noteApplications() {
 			}
 		}
 	}
+}
+
+// noteRivals names the buckets in which a change uncovers or overrules the override of another subject in the key. weir does
+// not know which subjects occur together until they have a name.
+func (c *comparison) noteRivals() {
+	for _, b := range c.world.policy.Buckets {
+		isNamed := func(text string) bool { return strings.HasPrefix(text, b.Name+":") }
+		isWarnedOf := c.totalsOf(b.Name).lockedOut.count() > 0 || slices.ContainsFunc(c.effect.Unchecked, isNamed)
+		if !isWarnedOf && c.mayRefuseWithRival(b) {
+			c.leaveUnchecked(b.Name, "a limit may fall where a request also has the override of another part of the key")
+		}
+	}
+}
+
+// mayRefuseWithRival reports whether a changed subject and one of another param may together be refused without being listed.
+func (c *comparison) mayRefuseWithRival(b *policy.Bucket) bool {
+	const mostPairs = 1_000_000 // more would take seconds
+	listsAll := c.listsAll(b)
+	pairs := 0
+	for _, param := range b.Subjects() {
+		changed := slices.DeleteFunc(slices.Collect(c.next.overrides.Changed()), func(s override.Subject) bool {
+			return s.Param == param || !countsBy(b, s.Param)
+		})
+		if len(changed) == 0 {
+			continue
+		}
+		for terms := range c.next.overrides.OfParam(param) {
+			rival := terms.Overrides()[0].Subject
+			for _, s := range changed {
+				pairs++
+				fair.Yield(pairs)
+				before, after := c.limitsOf(b, claimOf(b), []override.Subject{s, rival})
+				mayBeUnlisted := !listsAll || after.bans()
+				if pairs > mostPairs || mayBeUnlisted && after.isStricter(&before) {
+					return true
+				}
+			}
+		}
+	}
+	return false
 }
 
 // warnOfUnreached reports the buckets that have the plan of an override, but not its subject in their keys. The text names

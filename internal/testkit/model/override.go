@@ -84,12 +84,6 @@ func (w *Weir) RemoveOverride(s Subject, name string) {
 	w.overrides = slices.DeleteFunc(w.overrides, func(o Override) bool { return o.Subject == s && o.Name == name })
 }
 
-// OverridesLimit reports whether an override in force gives the subject a limit or a plan in the bucket.
-func (w *Weir) OverridesLimit(s Subject, b *Bucket) bool {
-	t := w.termsOf(b, keysOf(b, s)[0])
-	return t.limit != nil || t.flags != nil
-}
-
 // terms are the overrides of a count taken together.
 type terms struct {
 	flags        []string
