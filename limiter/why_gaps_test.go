@@ -93,3 +93,16 @@ func TestNameFromBeforeReportIsNotTheCountForEverybody(t *testing.T) {
 		same(t, "after a charge", s.Usage(limiter.UsageQuery{Previous: true}), "[org:acme] 3/9 12-15 to 01-15")
 	})
 }
+
+func TestWhyDoesNotClaimToListThePenaltiesOfApplications(t *testing.T) {
+	const bucket = "  calls: {limit: 1, period: minute, key: [caller], report: true, block_for: 5m}"
+	const asApplication = `"caller":{"account":"ann","credential":"bearer","application":"ci"}`
+	limitertest.WithBuckets(t, bucket, func(t *testing.T, s *limitertest.Nodes) {
+		s.Take(2, "calls", "acme", asApplication)
+		s.Clock.Advance(time.Minute)
+		found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{{Value: "ann"}}})
+		same(t, "error", err, nil)
+		same(t, "that they are not examined", slices.Contains(found.Unexamined, "bearer tokens of applications"), true)
+		same(t, "allowed", s.Take(1, "calls", "acme", asApplication), 0)
+	})
+}
