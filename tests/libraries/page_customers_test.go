@@ -361,7 +361,7 @@ func (s *shop) admitsDoubts() {
 	s.enter("amount", "7")
 	s.shows("#saved", "No clear answer. The change may have been made; look at this view before you repeat it.")
 	answer("v1/usage", `answer.incomplete = ["a node did not answer"]`)
-	s.click("#add") // the same override again
+	s.choose("add", "\r") // the same override again. The view is reloading, which can move the button from under a click
 	s.shows("#saved:not(.broken) ~ * #overrides b", "7 more in monthly")
 
 	s.click("#back")
