@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 )
 
-// Each test here pins a count or a limit that the preview of an override cannot see, and so must not vouch for.
+// Each test here pins a count or a limit that a preview cannot see, and so must not vouch for.
 
 func account(name string) limiter.Subject { return limiter.Subject{Value: name} }
 
@@ -76,4 +77,71 @@ func TestPreviewOfAnOverrideSaysThatItMayUncoverThatOfAnotherSubject(t *testing.
 			same(t, fmt.Sprint("not checked with ", c), strings.Join(effect.Unchecked, "; "), c.unchecked)
 		})
 	}
+}
+
+func TestPreviewOfAnOverrideSaysThatItCannotSeeVisitors(t *testing.T) {
+	const seats = "  seats: {limit: 5, period: month, key: [params.org, caller], report: true}"
+	limitertest.WithBuckets(t, seats, func(t *testing.T, s *limitertest.Nodes) {
+		for limit, want := range map[int64]string{1: "seats: a limit is lowered, and callers without an account are not reported", 9: ""} {
+			effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": limit}})
+			same(t, fmt.Sprint("not checked with the limit ", limit), strings.Join(effect.Unchecked, "; "), want)
+		}
+	})
+}
+
+func TestPreviewWarnsOfThePlaceholderOfABucketThatBecomesEnforced(t *testing.T) {
+	const rules = `version: 1
+buckets: {"a::org": {limit: 5, period: day, key: [account], optional: true, report: true, enforce: %t}}
+routes: {GET /:org: ["a::org"]}`
+	synctest.Test(t, func(t *testing.T) {
+		l, _, _ := limitertest.Start(t, fmt.Sprintf(rules, false), "n1")
+		effect := l.Effects().OfPolicy(t.Context(), limitertest.Parse(t, fmt.Sprintf(rules, true)))
+		same(t, "warnings", strings.Join(effect.Warnings, "; "),
+			"GET /:org: requests that name this route instead of a path must send params.org for a::org")
+	})
+}
+
+func TestPreviewOfABanNamesTheMembersWithoutACount(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {seats: {limit: 1, period: month, key: [params.org, account], report: true}}")
+		s.Ask("seats", "acme", `"caller":{"account":"ann"}`) // she is refused already
+		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 0}})
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "), "seats: a limit falls to 0, which also refuses customers without a count")
+	})
+}
+
+func TestPreviewOfAnOverrideSaysThatANewReportListsOnlySomeMembers(t *testing.T) {
+	const seats = "  seats: {limit: 5, period: day, key: [params.org, account], report: %t}"
+	limitertest.WithBuckets(t, fmt.Sprintf(seats, false), func(t *testing.T, s *limitertest.Nodes) {
+		s.Ask("seats", "acme", `"caller":{"account":"ann"}`)
+		s.Edit("version: 1\nbuckets:\n" + fmt.Sprintf(seats, true))
+		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 1}})
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "),
+			"seats: a limit is lowered, and customers without a request since report was added are not listed")
+	})
+}
+
+func TestPreviewOfEnforcingSaysThatAPenaltyCanOutlastItsPeriod(t *testing.T) {
+	const fields = "limit: 1, period: minute, report: true, block_for: 1h"
+	limitertest.WithBuckets(t, "  posts: {key: [params.org], enforce: false, "+fields+"}", func(t *testing.T, s *limitertest.Nodes) {
+		s.Take(2, "posts", "acme", "")
+		s.Clock.Advance(2 * time.Minute)
+		enforced := "version: 1\nbuckets: {posts: {key: [params.org], " + fields + "}}"
+		same(t, "harmless", s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, enforced)).IsHarmless(), false)
+		s.Edit(enforced)
+		same(t, "allowed", s.Take(1, "posts", "acme", ""), 0)
+	})
+}
+
+func TestPreviewOfEnforcingIsHarmlessOnceEarlierPenaltiesHaveEnded(t *testing.T) {
+	const fields = "limit: 1, period: day, report: true, block_for: 1h"
+	limitertest.WithBuckets(t, "  posts: {key: [params.org], enforce: false, "+fields+"}", func(t *testing.T, s *limitertest.Nodes) {
+		enforced := limitertest.Parse(t, "version: 1\nbuckets: {posts: {key: [params.org], "+fields+"}}")
+		s.Clock.Advance(23*time.Hour + 30*time.Minute)
+		s.Take(2, "posts", "acme", "")
+		s.Clock.Advance(45 * time.Minute)
+		same(t, "during the penalty", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), false)
+		s.Clock.Advance(time.Hour)
+		same(t, "after it", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), true)
+	})
 }

@@ -106,3 +106,106 @@ func TestWhyDoesNotClaimToListThePenaltiesOfApplications(t *testing.T) {
 		same(t, "allowed", s.Take(1, "calls", "acme", asApplication), 0)
 	})
 }
+
+// waitOfRefusal returns the seconds for which weir why says that ann's only refusal would recur.
+func waitOfRefusal(t *testing.T, l *limiter.Limiter) float64 {
+	refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "ann"}))
+	if len(refusals) != 1 {
+		t.Fatalf("got the refusals %+v, want one", refusals)
+	}
+	return refusals[0].RetryAfter
+}
+
+// withRefusal runs f on a node that has admitted so many of ann's requests to the bucket a, and has refused the next.
+func withRefusal(t *testing.T, fields string, admitted int, f func(t *testing.T, l *limiter.Limiter, edit func(fields string))) {
+	synctest.Test(t, func(t *testing.T) {
+		rules := func(fields string) string { return "version: 1\nbuckets: {a: {" + fields + "}}" }
+		l, _, _ := limitertest.Start(t, rules(fields), "n1")
+		for i := range admitted + 1 {
+			d, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
+			same(t, "error", err, nil)
+			same(t, "allowed", d.Allowed(), i < admitted)
+		}
+		f(t, l, func(fields string) { l.SetPolicy(limitertest.Parse(t, rules(fields))) })
+	})
+}
+
+func TestRefusalIsExplainedInTheWindowThatHasItsShare(t *testing.T) {
+	withRefusal(t, "limit: 4, window: 1h", 4, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 4, window: 10h")
+		same(t, "in a longer window", waitOfRefusal(t, l), 900)
+		edit("limit: 4, window: 1m")
+		same(t, "in a shorter window", waitOfRefusal(t, l), 900)
+	})
+}
+
+func TestRefusalOfAnAccountEndsWhenItsBucketBecomesAnonymous(t *testing.T) {
+	withRefusal(t, "limit: 1, window: 1h, key: [caller]", 1, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 1, window: 1h, key: [anonymous]")
+		same(t, "wait", waitOfRefusal(t, l), 0)
+	})
+}
+
+func TestWhyLeavesOutAReportedBucketThatExemptsTheAddress(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(posts("limit: 1, period: month, report: true, exempt: [192.0.2.1/32]"))
+		s.Ask("posts", "acme", "")
+		for ip, want := range map[string]int{"192.0.2.1": 0, "192.0.2.2": 1} {
+			found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme")}, IP: ip})
+			same(t, "error", err, nil)
+			same(t, "the limits of "+ip, len(found.Limits), want)
+		}
+	})
+}
+
+func TestRefusalOnARouteWithoutThePlaceholderIgnoresItsOverrides(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h}}\nroutes: {GET /all: ['a::org']}")
+		s.Set(limiter.Override{Limits: amounts{"a::org": 9}})
+		l := s.Next()
+		for range 2 {
+			_, err := l.Decide(t.Context(), &policy.Request{
+				Route: "GET /all", Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
+			})
+			same(t, "error", err, nil)
+		}
+		same(t, "wait", waitOfRefusal(t, l), 3600)
+	})
+}
+
+func TestWhyWithAParamNamesTheBearerTokensThatItDoesNotSearch(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit(`version: 1
+buckets:
+  monthly: {limit: 5, period: month, report: true}
+  team: {limit: 5, window: 1h, key: [params.org]}`)
+		found, err := s.Next().Examine(t.Context(), limiter.Question{Subjects: []limiter.Subject{limitertest.Org("acme"), {Value: "ann"}}})
+		same(t, "error", err, nil)
+		same(t, "the first that is not examined", found.Unexamined[0], "bearer tokens of applications")
+	})
+}
+
+func TestRefusalWithAParamInKeyAndNameGetsAnExtraOnce(t *testing.T) {
+	limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+		s.Edit("version: 1\nbuckets: {'a::org': {limit: 1, fixed: 1h, key: [params.org]}}")
+		s.Set(limiter.Override{Extra: amounts{"a::org": 1}})
+		l := s.Next()
+		for range 3 {
+			_, err := l.Decide(t.Context(), &policy.Request{
+				Buckets: []string{"a::org"}, Params: policy.Params{"org": "acme"}, Caller: policy.Caller{Account: "ann"},
+			})
+			same(t, "error", err, nil)
+		}
+		same(t, "wait", waitOfRefusal(t, l), 3600)
+	})
+}
+
+func TestRefusalByABanEndsWithIt(t *testing.T) {
+	withRefusal(t, "limit: 0, window: 1h", 0, func(t *testing.T, l *limiter.Limiter, edit func(string)) {
+		edit("limit: 4, window: 1h")
+		_, err := l.Decide(t.Context(), &policy.Request{Buckets: []string{"a"}, Caller: policy.Caller{Account: "ann"}})
+		same(t, "error", err, nil)
+		edit("limit: 4, window: 1m")
+		same(t, "wait", waitOfRefusal(t, l), 0)
+	})
+}
