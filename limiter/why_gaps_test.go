@@ -2,6 +2,7 @@ package limiter_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -207,5 +208,110 @@ func TestRefusalByABanEndsWithIt(t *testing.T) {
 		same(t, "error", err, nil)
 		edit("limit: 4, window: 1m")
 		same(t, "wait", waitOfRefusal(t, l), 0)
+	})
+}
+
+// A check names one former window. The bucket's own comes first, so that of a plan needs a further peek.
+func TestWhyFindsAShareThatTwoEditsHaveLeftInTheWindowOfAPlan(t *testing.T) {
+	for name, refuses := range map[string]func(*limitertest.Nodes) bool{
+		"why": func(s *limitertest.Nodes) bool {
+			list, err := s.Next().Standings(s.T.Context(), limitertest.Org("acme"))
+			same(s.T, "error", err, nil)
+			return list[0].RetryAfter == 1800
+		},
+		"a preview": func(s *limitertest.Nodes) bool {
+			return s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 2}}).Customer.Refused
+		},
+	} {
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 1d}}"))
+			s.Ask("posts", "acme", `"cost":4,`+asPro)
+			s.Edit(posts("limit: 4, window: 2h"))
+			same(t, "that "+name+" finds the limit spent", refuses(s), true)
+			same(t, "allowed", s.Take(1, "posts", "acme", ""), 0)
+		})
+	}
+}
+
+// refuseAndEdit lets a node refuse ann's request, and edits the policy. It reports whether weir why then says that the refusal
+// would recur, and whether it does. An operator has blocked the organisation acme.
+func refuseAndEdit(t *testing.T, request policy.Request, before, after string) (isForeseen, recurs bool) {
+	request.Caller.Account = "ann"
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, before)})
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		isRefused := func() bool {
+			sent := request
+			d, err := s.Limiters[0].Decide(t.Context(), &sent)
+			same(t, "error", err, nil)
+			return !d.Allowed()
+		}
+		isRefused() // it spends the only unit
+		same(t, "refused before the edit", isRefused(), true)
+		s.Edit(after)
+		isForeseen = waitOfRefusal(t, s.Limiters[0]) > 0
+		recurs = isRefused()
+	})
+	return isForeseen, recurs
+}
+
+func TestRefusalEndsWhenAnEditLetsItsRequestSkipTheCause(t *testing.T) {
+	const rules = `version: 1
+global: {limit: 100, window: 1h}
+buckets:
+  orgs: {limit: 9, window: 1h, key: [params.org]}
+  mails: {limit: 9, window: 1h, key: [params.org, email], optional: true}
+  visitors: {limit: 9, window: 1h, key: [params.org, anonymous]}
+  seats: {limit: 9, period: day, key: [params.org, account]}
+  spare: {limit: 9, window: 1h}
+  once: {limit: 1, window: 1h}
+routes:
+  GET /a: [orgs, mails, visitors]
+  GET /b: [once, spare]
+  GET /c: [spare]
+  GET /d: [seats, once]`
+	tight := strings.Replace(rules, "limit: 100", "limit: 1", 1)
+	acme := policy.Params{"org": "acme"}
+	onRoute := func(route string) policy.Request { return policy.Request{Route: route} }
+	naming := func(buckets ...string) policy.Request { return policy.Request{Buckets: buckets} }
+	routeOfAcme := policy.Request{Route: "GET /a", Params: acme}
+	bucketOfAcme := policy.Request{Buckets: []string{"orgs"}, Params: acme}
+	for _, c := range []struct {
+		name             string
+		request          policy.Request
+		before, old, new string
+		recurs           bool
+	}{
+		{"a block: only skipped buckets remain", routeOfAcme, rules, "[orgs, mails", "[mails", false},
+		{"a block: a skipped bucket goes", routeOfAcme, rules, "[orgs, mails", "[orgs", true},
+		{"a block: another bucket comes", routeOfAcme, rules, "[orgs, mails", "[seats, mails", true},
+		{"a block: a named bucket in shadow mode", bucketOfAcme, rules, "orgs: {", "orgs: {enforce: false, ", false},
+		{"a block: another bucket in shadow mode", bucketOfAcme, rules, "seats: {", "seats: {enforce: false, ", true},
+		{"a bucket leaves the route", onRoute("GET /b"), rules, "[once, spare]", "[spare]", false},
+		{"a bucket leaves another route", onRoute("GET /b"), rules, "[seats, once]", "[seats]", true},
+		{"global: the route is exempt", onRoute("GET /c"), tight, "spare: {", "spare: {exempt_from_global: true, ", false},
+		{"global: the route is free", onRoute("GET /c"), tight, "/c: [spare]", "/c: []", false},
+		{"global: a named bucket is exempt", naming("spare"), tight, "spare: {", "spare: {exempt_from_global: true, ", false},
+		{"global: one of two is exempt", naming("spare", "once"), tight, "spare: {", "spare: {exempt_from_global: true, ", true},
+	} {
+		isForeseen, recurs := refuseAndEdit(t, c.request, c.before, strings.Replace(c.before, c.old, c.new, 1))
+		same(t, c.name+", refused again", recurs, c.recurs)
+		same(t, c.name+", foreseen", isForeseen, c.recurs)
+	}
+}
+
+func TestRefusalHasTheWaitOfTheBlockThatItsRequestHasMet(t *testing.T) {
+	const buckets = `  orgs: {limit: 9, window: 1h, key: [params.org]}
+  teams: {limit: 9, window: 1h, key: [params.team]}`
+	limitertest.WithBuckets(t, buckets, func(t *testing.T, s *limitertest.Nodes) {
+		red := limiter.Subject{Param: "team", Value: "red"}
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
+		s.Set(limiter.Override{Subject: red, Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		l := s.Next()
+		_, err := l.Decide(t.Context(), &policy.Request{
+			Buckets: []string{"orgs"}, Params: policy.Params{"org": "acme", "team": "red"}, Caller: policy.Caller{Account: "ann"},
+		})
+		same(t, "error", err, nil)
+		same(t, "wait", waitOfRefusal(t, l), 60)
 	})
 }

@@ -7,7 +7,6 @@ import (
 
 	"weir/internal/records"
 	"weir/internal/records/override"
-	"weir/policy"
 )
 
 // BlockName is the name of the override that blocks a param's value. No other override has it.
@@ -38,30 +37,19 @@ func (sv *Service) BlockedParams() (blocks []Override) {
 	return blocks
 }
 
-// blockingParam returns the param whose block ends last, if one is blocked.
-func (sv *Service) blockingParam(params policy.Params) (found Subject, ok bool) {
-	var last time.Time
-	for name, value := range params {
+// blockingParam returns the param whose block has refused a request, if any. The request may have other blocked params, by
+// which none of its buckets counts.
+func (sv *Service) blockingParam(r *Refused) (_ Subject, ok bool) {
+	if r.BlockedUntil == 0 {
+		return Subject{}, false
+	}
+	for name, value := range r.Params {
 		s := Subject{Param: name, Value: value}
-		if until := sv.blockedUntil(s); until.After(last) {
-			found, last = s, until
+		if sv.blockedUntil(s).Equal(time.Unix(0, r.BlockedUntil)) {
+			return s, true
 		}
 	}
-	return found, !last.IsZero()
-}
-
-// meetsBlock reports whether the requests of a route may count in a bucket in which the block of a param refuses them.
-// Those of an unknown route may count in any.
-func meetsBlock(p *policy.Policy, routeName, param string) bool {
-	isBlocking := func(b *policy.Bucket) bool { return !b.Shadow && slices.Contains(b.Subjects(), param) }
-	route, ok := p.Route(routeName)
-	if !ok {
-		return slices.ContainsFunc(p.Buckets, isBlocking)
-	}
-	return slices.ContainsFunc(route.Buckets, func(listed policy.RouteBucket) bool {
-		hasParam := route.HasParam(param) || slices.Contains(listed.Bucket.KeyParams, param)
-		return hasParam && isBlocking(listed.Bucket)
-	})
+	return Subject{}, false
 }
 
 // blockedUntil returns the end of a subject's block, or the zero time.
