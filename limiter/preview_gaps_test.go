@@ -145,3 +145,29 @@ func TestPreviewOfEnforcingIsHarmlessOnceEarlierPenaltiesHaveEnded(t *testing.T)
 		same(t, "after it", s.Next().Effects().OfPolicy(t.Context(), enforced).IsHarmless(), true)
 	})
 }
+
+func TestPreviewOfAnOverrideSaysThatVisitorsMayMeetThatOfAnotherParam(t *testing.T) {
+	const seats = "  seats: {limit: 5, period: day, key: [params.org, params.team, caller], report: true}"
+	limitertest.WithBuckets(t, seats, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{Subject: limiter.Subject{Param: "team", Value: "red"}, Limits: amounts{"seats": 1}})
+		s.Clock.Advance(time.Minute)
+		s.Set(limiter.Override{Limits: amounts{"seats": 3}})
+		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Extra: amounts{"seats": 1}})
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "),
+			"seats: a limit may fall where a request also has the override of another part of the key")
+	})
+}
+
+func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, sharedByPaths("false"))})
+		s.Set(limiter.Override{BillingDay: 15, Extra: amounts{"a::org": 5}})
+		takeOn(s, "GET /x/:org")
+		takeOn(s, "GET /x/:org")
+		s.Edit(sharedByPaths("true"))
+		lower := strings.Replace(sharedByPaths("true"), "limit: 9", "limit: 2", 1)
+		same(t, "locked out", s.Next().Effects().OfPolicy(t.Context(), limitertest.Parse(t, lower)).LockedOut, 0)
+		s.Edit(lower)
+		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
+	})
+}

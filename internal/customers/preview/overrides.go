@@ -169,6 +169,7 @@ func (c *comparison) noteRivals() {
 func (c *comparison) mayRefuseWithRival(b *policy.Bucket) bool {
 	const mostPairs = 1_000_000 // more would take seconds
 	listsAll := c.listsAll(b)
+	hasVisitors := slices.Contains(b.Parts(), policy.KeyCaller)
 	pairs := 0
 	for _, param := range b.Subjects() {
 		changed := slices.DeleteFunc(slices.Collect(c.next.overrides.Changed()), func(s override.Subject) bool {
@@ -183,7 +184,8 @@ func (c *comparison) mayRefuseWithRival(b *policy.Bucket) bool {
 				pairs++
 				fair.Yield(pairs)
 				before, after := c.limitsOf(b, claimOf(b), []override.Subject{s, rival})
-				mayBeUnlisted := !listsAll || after.bans()
+				mayBeVisitor := hasVisitors && s.Param != "" && param != ""
+				mayBeUnlisted := !listsAll || after.bans() || mayBeVisitor
 				if pairs > mostPairs || mayBeUnlisted && after.isStricter(&before) {
 					return true
 				}
