@@ -154,6 +154,16 @@ LINE  OVERRIDE              BEFORE    AFTER
 	same(t, "nothing has changed", c.firstLine("why --param org=acme"), "0 No limit of org=acme refuses now, or has refused in the last ten minutes")
 }
 
+func TestDryRunOfOneRowSaysThatCountsAreUnknown(t *testing.T) {
+	t.Parallel()
+	c := startOne(t, "version: 1\nbuckets: {calls: {limit: 5, period: day}}")
+	headline := func(limit string) string {
+		return strings.Split(c.importCSV("account,limits.calls\nann,"+limit, "--dry-run"), "\n")[1]
+	}
+	same(t, "a fall", headline("1"), "No customer would be locked out, as far as weir knows the counts")
+	same(t, "a rise", headline("9"), "No customer would be locked out")
+}
+
 // effectOf runs a command, and returns the paragraph about its effect.
 func (c withPlans) effectOf(args string) string {
 	c.clock.Advance(time.Second)
