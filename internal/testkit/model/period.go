@@ -9,9 +9,9 @@ import (
 // period is one period of one customer's quota.
 type period struct {
 	starts, ends time.Time
-	firstEnd     time.Time // before any edit
-	billingDay   int       // that has chosen it, or 0
-	zone         string    // of the override that has chosen it
+	formerEnds   []time.Time // before each edit that has moved it
+	billingDay   int         // that has chosen it, or 0
+	zone         string      // of the override that has chosen it
 	takes        ledger
 	thresholds   map[int]*threshold // by percentage
 
@@ -116,13 +116,16 @@ func earliestDay(b *Bucket, p *period, at time.Time) int {
 }
 
 // checkNames notes if the manual leaves open whether weir still has a name. After an edit, that lasts for one period from
-// the former end or from the new one.
+// a former end or from the new one.
 func (c *count) checkNames(b *Bucket, now time.Time) {
 	for _, p := range c.periods {
-		if !p.named || p.ends.Equal(p.firstEnd) {
+		if !p.named || len(p.formerEnds) == 0 {
 			continue
 		}
-		ages := []time.Duration{now.Sub(p.firstEnd), now.Sub(p.ends)}
+		ages := []time.Duration{now.Sub(p.ends)}
+		for _, end := range p.formerEnds {
+			ages = append(ages, now.Sub(end))
+		}
 		if slices.Max(ages) >= b.namesLast()-fading && slices.Min(ages) < b.namesLast() {
 			c.unsure = true
 		}
@@ -170,7 +173,7 @@ func (c *count) periodOf(b *Bucket, at time.Time, billingDay int, zone string) *
 		c.unsure = true
 	}
 	starts, ends := b.with(billingDay, zone).around(at)
-	found := &period{ends: ends, firstEnd: ends, zone: zone}
+	found := &period{ends: ends, zone: zone}
 	for _, p := range c.periods {
 		if p.ends.Equal(ends) && p.zone == zone {
 			found = p
@@ -209,8 +212,12 @@ func (c *count) namedBefore(t time.Time, b *Bucket) (latest *period) {
 // followCalendar lets the running periods end at the next boundary of the bucket's calendar, which may be new.
 func (c *count) followCalendar(b *Bucket, now time.Time) {
 	for _, p := range c.periods {
-		if p.contains(now) && p.zone == "" {
-			_, p.ends = b.with(p.billingDay, "").around(now)
+		if !p.contains(now) || p.zone != "" {
+			continue
+		}
+		if _, ends := b.with(p.billingDay, "").around(now); !ends.Equal(p.ends) {
+			p.formerEnds = append(p.formerEnds, p.ends)
+			p.ends = ends
 		}
 	}
 }
