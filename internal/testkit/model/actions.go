@@ -39,6 +39,7 @@ func (w *Weir) take(checks []*check, r *Request) (d Decision) {
 	}
 	if waits || r.Mode == "all" || w.policy.ModeAll || refusesAfterRefundable(buckets) {
 		d = takeAll(checks, hold)
+		w.unsure = w.unsure || d.Reason != "" && slices.ContainsFunc(checks, (*check).mayReturnLater)
 	} else {
 		d = takeInOrder(checks, hold)
 		w.unsure = w.unsure || slices.ContainsFunc(checks[len(d.Results):], (*check).mayMoveShare)
@@ -69,6 +70,19 @@ func takeAll(checks []*check, hold string) Decision {
 	}
 	d.Delay = roundUp(delay)
 	return d
+}
+
+// mayReturnLater reports whether a refused take may delay the earlier units of its twentieth, within what the manual allows.
+// weir takes from large buckets with plenty of units before it hears of a refusal, and then refunds that.
+func (c *check) mayReturnLater() bool {
+	b, ok := c.counter.(*book)
+	if !ok || c.Kind != Rolling {
+		return false
+	}
+	hasPlenty := c.cost > 0 && c.cost <= b.limit/100 && b.used() <= b.limit/2
+	return hasPlenty && slices.ContainsFunc(*b.takes, func(t take) bool {
+		return b.twentieth(t.at) == b.twentieth(b.now) && t.returns.Before(b.now.Add(c.Span))
+	})
 }
 
 func longestDelay(checks []*check) (longest time.Duration) {

@@ -159,7 +159,7 @@ func (c *count) wasCutShort(at time.Time, b *Bucket) bool {
 }
 
 // Unsure reports whether weir may have chosen another period than the model, or have moved a share earlier. See
-// choose, wasCutShort, checkNames, isFading, regroups, returnsEdited and mayMoveShare.
+// choose, wasCutShort, checkNames, isFading, regroups, returnsEdited, mayMoveShare and mayReturnLater.
 func (w *Weir) Unsure() bool {
 	return w.unsure || slices.ContainsFunc(w.counts, func(c *count) bool { return c.unsure })
 }
