@@ -14,10 +14,7 @@ import (
 	"weir/policy"
 )
 
-const (
-	shortestWait = time.Hour        // for a member, as in package cluster
-	gapLead      = 10 * time.Second // so that an export at the stroke of midnight finds the gaps
-)
+const gapLead = 10 * time.Second // so that an export at the stroke of midnight finds the gaps
 
 // CountsEnd returns until when the counts of a policy's buckets matter if they are lost at an instant: until their periods
 // end. Buckets that drain make up for a loss by themselves, so they count for an hour at most.
@@ -41,7 +38,7 @@ type lossWatch struct {
 }
 
 func newLossWatch(p *policy.Policy, now time.Time) lossWatch {
-	wait := max(shortestWait, CountsEnd(p, now).Sub(now))
+	wait := max(roster.AwaitAtLeast, CountsEnd(p, now).Sub(now))
 	return lossWatch{absence: cluster.Loss{Partitions: 1, At: now, Until: now.Add(wait)}}
 }
 

@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// AwaitAtLeast is how long a node awaits members even if their counts expire sooner.
+const AwaitAtLeast = time.Hour
+
 // maxMet bounds the members that a roll remembers to have met. It forgets the earliest first.
 const maxMet = 1024
 
