@@ -101,6 +101,11 @@ func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymou
 	}
 }
 
+// hasOtherPlans reports whether a plan has a window of its own. For an operator, one that an edit has removed counts too.
+func (p *planner) hasOtherPlans(b *Bucket) bool {
+	return b.windows != nil || p.req.Known && len(p.policy.formerPlans[b.Name]) > 0
+}
+
 // guessesPlan reports whether the request may have another plan than the customer's own requests: it is an operator's, or
 // a peek or a correction without any plan. It must not move the spent share, which could drain early in another window.
 func (p *planner) guessesPlan(ts terms) bool {

@@ -108,7 +108,6 @@ func Read[T any](r *Reader, elements iter.Seq[T], countOf func(*T) *Count, adjus
 				c.Check = r.Policy.Peek(&c.Counter, &r.engine.Overrides, r.Now, nil)
 				adjust(&batch[i])
 			}
-			r.carry(&peek, counts)
 			r.peek(&peek, counts)
 			for i := range batch {
 				if !yield(&batch[i]) {
@@ -172,17 +171,6 @@ func (r *Reader) findPeriods(counts []*Count) {
 	}
 	for i, c := range proposed {
 		c.Name = list[i].Name
-	}
-}
-
-// carry brings the spent shares of the counts from their former windows, as the next requests would.
-func (r *Reader) carry(t *txn.Txn, counts []*Count) {
-	t.Checks = t.Checks[:0]
-	for _, c := range counts {
-		t.Checks = append(t.Checks, c.Carriers()...)
-	}
-	if len(t.Checks) > 0 {
-		r.engine.Run(r.ctx, r.Policy, txn.Options{MoreFollows: true}, t)
 	}
 }
 
