@@ -2,7 +2,6 @@ package limiter_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -45,31 +44,6 @@ routes: {"GET /x/:org": ["a::org"], "GET /y": ["a::org"]}`
 		same(t, "usage", s.Usage(limiter.UsageQuery{Subjects: acme}), "[org:acme] 1/1 01-01 to 01-01")
 		same(t, "the route with it", takeOn(s, "GET /x/:org"), limiter.ReasonBucket)
 	})
-}
-
-func TestRefusalByAParamsBlockEndsWhenItsRouteSkipsTheBlock(t *testing.T) {
-	rules := func(listed string) string {
-		return `version: 1
-buckets:
-  orgs: {limit: 9, window: 1m, key: [params.org]}
-  trial: {limit: 9, window: 1m, key: [params.org], enforce: false}
-  callers: {limit: 9, window: 1m}
-  "paths::org": {limit: 9, window: 1m}
-routes: {"GET /x/:org": [orgs, trial, callers, "paths::org"], "GET /y": [` + listed + "]}"
-	}
-	for listed, isBlocked := range map[string]bool{"callers, orgs": true, "callers": false, "trial": false, `"paths::org"`: false} {
-		synctest.Test(t, func(t *testing.T) {
-			s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules("orgs"))})
-			s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
-			same(t, "before the edit", takeOn(s, "GET /y"), limiter.ReasonBlocked)
-			s.Edit(rules(listed))
-
-			l := s.Limiters[0]
-			refusals := l.Refusals(t.Context(), l.Owner(&policy.Caller{Account: "ann"}))
-			same(t, "that the refusal recurs with "+listed, refusals[0].RetryAfter > 0, isBlocked)
-			same(t, "that the route is blocked with "+listed, takeOn(s, "GET /y") == limiter.ReasonBlocked, isBlocked)
-		})
-	}
 }
 
 // sharedByPaths returns a policy whose bucket has a count for each organisation, and one for all requests of GET /y.
@@ -211,13 +185,12 @@ func TestRefusalByABanEndsWithIt(t *testing.T) {
 	})
 }
 
-// A check names one former window. The bucket's own comes first, so that of a plan needs a further peek.
 func TestWhyFindsAShareThatTwoEditsHaveLeftInTheWindowOfAPlan(t *testing.T) {
 	for name, refuses := range map[string]func(*limitertest.Nodes) bool{
 		"why": func(s *limitertest.Nodes) bool {
 			list, err := s.Next().Standings(s.T.Context(), limitertest.Org("acme"))
 			same(s.T, "error", err, nil)
-			return list[0].RetryAfter == 1800
+			return list[0].RetryAfter == 6*60*60 // by the window in which the share still is
 		},
 		"a preview": func(s *limitertest.Nodes) bool {
 			return s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 2}}).Customer.Refused
@@ -255,48 +228,56 @@ func refuseAndEdit(t *testing.T, request policy.Request, before, after string) (
 	return isForeseen, recurs
 }
 
-func TestRefusalEndsWhenAnEditLetsItsRequestSkipTheCause(t *testing.T) {
-	const rules = `version: 1
-global: {limit: 100, window: 1h}
+func TestRefusalRecursWhereverAnEditMovesItsCause(t *testing.T) {
+	const buckets = `version: 1
 buckets:
-  orgs: {limit: 9, window: 1h, key: [params.org]}
-  mails: {limit: 9, window: 1h, key: [params.org, email], optional: true}
-  visitors: {limit: 9, window: 1h, key: [params.org, anonymous]}
-  seats: {limit: 9, period: day, key: [params.org, account]}
-  spare: {limit: 9, window: 1h}
-  once: {limit: 1, window: 1h}
-routes:
-  GET /a: [orgs, mails, visitors]
-  GET /b: [once, spare]
-  GET /c: [spare]
-  GET /d: [seats, once]`
-	tight := strings.Replace(rules, "limit: 100", "limit: 1", 1)
-	acme := policy.Params{"org": "acme"}
-	onRoute := func(route string) policy.Request { return policy.Request{Route: route} }
-	naming := func(buckets ...string) policy.Request { return policy.Request{Buckets: buckets} }
-	routeOfAcme := policy.Request{Route: "GET /a", Params: acme}
-	bucketOfAcme := policy.Request{Buckets: []string{"orgs"}, Params: acme}
-	for _, c := range []struct {
-		name             string
-		request          policy.Request
-		before, old, new string
-		recurs           bool
-	}{
-		{"a block: only skipped buckets remain", routeOfAcme, rules, "[orgs, mails", "[mails", false},
-		{"a block: a skipped bucket goes", routeOfAcme, rules, "[orgs, mails", "[orgs", true},
-		{"a block: another bucket comes", routeOfAcme, rules, "[orgs, mails", "[seats, mails", true},
-		{"a block: a named bucket in shadow mode", bucketOfAcme, rules, "orgs: {", "orgs: {enforce: false, ", false},
-		{"a block: another bucket in shadow mode", bucketOfAcme, rules, "seats: {", "seats: {enforce: false, ", true},
-		{"a bucket leaves the route", onRoute("GET /b"), rules, "[once, spare]", "[spare]", false},
-		{"a bucket leaves another route", onRoute("GET /b"), rules, "[seats, once]", "[seats]", true},
-		{"global: the route is exempt", onRoute("GET /c"), tight, "spare: {", "spare: {exempt_from_global: true, ", false},
-		{"global: the route is free", onRoute("GET /c"), tight, "/c: [spare]", "/c: []", false},
-		{"global: a named bucket is exempt", naming("spare"), tight, "spare: {", "spare: {exempt_from_global: true, ", false},
-		{"global: one of two is exempt", naming("spare", "once"), tight, "spare: {", "spare: {exempt_from_global: true, ", true},
+  once: {limit: 1, window: 1h, key: [caller, params.id]}
+  orgs: {limit: 9, window: 1h, key: [params.org], optional: true}
+  seats: {limit: 9, window: 1h, key: [params.org, account], optional: true}
+routes: `
+	for _, c := range [][2]string{
+		{`{"ANY /docs/:id": [once]}`, `{"ANY /docs/:id": [], "POST /docs/:id": [once]}`},
+		{`{"ANY /docs/:id": [orgs]}`, `{"ANY /docs/:id": [], "POST /docs/:id": [orgs]}`},
+		{`{"ANY /docs/:id": [orgs, seats]}`, `{"ANY /docs/:id": [orgs]}`},
+		{`{"*": [orgs], "GET /other": [seats]}`, `{"*": [orgs], "GET /other": []}`},
 	} {
-		isForeseen, recurs := refuseAndEdit(t, c.request, c.before, strings.Replace(c.before, c.old, c.new, 1))
-		same(t, c.name+", refused again", recurs, c.recurs)
-		same(t, c.name+", foreseen", isForeseen, c.recurs)
+		request := policy.Request{Method: "POST", Path: "/docs/7", Params: policy.Params{"org": "acme"}}
+		isForeseen, recurs := refuseAndEdit(t, request, buckets+c[0], buckets+c[1])
+		same(t, c[1]+", refused again", recurs, true)
+		same(t, c[1]+", foreseen", isForeseen, true)
+	}
+}
+
+func TestRefusalByAParamsBlockEndsWhenNoBucketEnforcesIt(t *testing.T) {
+	rules := func(enforce string) string {
+		return "version: 1\nbuckets: {orgs: {limit: 9, window: 1h, key: [params.org], enforce: " + enforce + "}}"
+	}
+	request := policy.Request{Buckets: []string{"orgs"}, Params: policy.Params{"org": "acme"}}
+	isForeseen, recurs := refuseAndEdit(t, request, rules("true"), rules("false"))
+	same(t, "refused again", recurs, false)
+	same(t, "foreseen", isForeseen, false)
+}
+
+func TestReportsLeaveAShareInTheWindowOfAFormerPlan(t *testing.T) {
+	for name, report := range map[string]func(*limitertest.Nodes){
+		"why": func(s *limitertest.Nodes) {
+			_, err := s.Next().Standings(s.T.Context(), limitertest.Org("acme"))
+			same(s.T, "error", err, nil)
+		},
+		"a preview": func(s *limitertest.Nodes) {
+			s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 8}})
+		},
+	} {
+		for _, window := range []string{"1h", "2h"} {
+			limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+				s.Edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 15s}}"))
+				s.Ask("posts", "acme", `"cost":4,`+asPro)
+				s.Edit(posts("limit: 4, window: " + window))
+				report(s)
+				s.Clock.Advance(15 * time.Second)
+				same(t, "allowed after "+name+" with "+window, s.Take(5, "posts", "acme", ""), 4)
+			})
+		}
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/records"
 	"weir/internal/records/override"
+	"weir/policy"
 )
 
 // BlockName is the name of the override that blocks a param's value. No other override has it.
@@ -50,6 +51,12 @@ func (sv *Service) blockingParam(r *Refused) (_ Subject, ok bool) {
 		}
 	}
 	return Subject{}, false
+}
+
+// enforcesBlock reports whether the block of a param refuses in any bucket. The route of a refusal cannot narrow that
+// down, because an edit may have given the request's path to another route.
+func enforcesBlock(p *policy.Policy, param string) bool {
+	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return !b.Shadow && slices.Contains(b.Subjects(), param) })
 }
 
 // blockedUntil returns the end of a subject's block, or the zero time.

@@ -85,9 +85,8 @@ func TestRepeatedRefusalAllocatesNothing(t *testing.T) {
 	l := newRefusalLog()
 	keys := policy.NewKeys([16]byte{}, 1021)
 	r := &Refused{Reason: "bucket", Bucket: "b", Route: "GET /a", From: &policy.Caller{Account: "1001", IP: "10.0.3.17"}, Caller: 7}
-	rules := &policy.Policy{}
-	l.add(r, noon, rules, keys)
-	same(t, "allocations", testing.AllocsPerRun(100, func() { l.add(r, noon, rules, keys) }), 0)
+	l.add(r, noon, new(policy.Policy), keys)
+	same(t, "allocations", testing.AllocsPerRun(100, func() { l.add(r, noon, new(policy.Policy), keys) }), 0)
 }
 
 func same[T comparable](t testing.TB, what string, got, want T) {

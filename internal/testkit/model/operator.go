@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 )
 
@@ -32,6 +33,14 @@ func (w *Weir) barredFor(c Caller) time.Duration {
 		rest = max(rest, w.barred[subnetKey(c.IP)].Sub(w.now))
 	}
 	return roundUp(rest)
+}
+
+// BlocksParam reports whether an operator has blocked a param of the request, and any enforced bucket counts by that.
+func (w *Weir) BlocksParam(r Request) bool {
+	return slices.ContainsFunc(w.overrides, func(o Override) bool {
+		isEnforced := slices.ContainsFunc(w.policy.Buckets, func(b Bucket) bool { return !b.Shadow && b.CountsBy(o.Subject) })
+		return isEnforced && o.Blocked && o.Until.After(w.now) && r.Params[o.Subject.Param] == o.Subject.Value
+	})
 }
 
 // Examine does to the counts what weir why does for a customer. Like an operator's peek, it moves a share to an edited window.
