@@ -171,3 +171,18 @@ func TestPreviewDoesNotTakeANameFromBeforeReportForEverybody(t *testing.T) {
 		same(t, "the next request", takeOn(s, "GET /x/:org"), "")
 	})
 }
+
+func TestPreviewSaysWhenOverridesHaveTooManyPairs(t *testing.T) {
+	limitertest.WithBuckets(t, "  seats: {limit: 5, period: day, key: [params.org, account]}", func(t *testing.T, s *limitertest.Nodes) {
+		var accounts []limiter.Override
+		for i := range 1001 {
+			accounts = append(accounts, limiter.Override{Subject: account(fmt.Sprint(i)), Extra: amounts{"seats": 1}})
+		}
+		for i := range 100 {
+			s.Set(limiter.Override{Subject: limitertest.Org(fmt.Sprint(i)), Extra: amounts{"seats": 1}})
+		}
+		same(t, "100,000 pairs", len(s.Preview(accounts[:1000]...).Unchecked), 0)
+		same(t, "more", strings.Join(s.Preview(accounts...).Unchecked, "; "),
+			"seats: too many overrides of different parts of the key could meet in a request")
+	})
+}

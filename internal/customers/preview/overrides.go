@@ -3,6 +3,7 @@ package preview
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -156,43 +157,53 @@ func (c *comparison) noteApplications() {
 // noteRivals names the buckets in which a change uncovers or overrules the override of another subject in the key. weir does
 // not know which subjects occur together until they have a name.
 func (c *comparison) noteRivals() {
+	const mostPairs = 100_000 // in all buckets; a million would take most of a second
+	pairs := 0
 	for _, b := range c.world.policy.Buckets {
 		isNamed := func(text string) bool { return strings.HasPrefix(text, b.Name+":") }
-		isWarnedOf := c.totalsOf(b.Name).lockedOut.count() > 0 || slices.ContainsFunc(c.effect.Unchecked, isNamed)
-		if !isWarnedOf && c.mayRefuseWithRival(b) {
-			c.leaveUnchecked(b.Name, "a limit may fall where a request also has the override of another part of the key")
+		if c.totalsOf(b.Name).lockedOut.count() > 0 || slices.ContainsFunc(c.effect.Unchecked, isNamed) {
+			continue
+		}
+		listsAll := c.listsAll(b)
+		hasVisitors := slices.Contains(b.Parts(), policy.KeyCaller)
+		for s, rival := range c.rivalsIn(b) {
+			pairs++
+			fair.Yield(pairs)
+			if pairs > mostPairs {
+				c.leaveUnchecked(b.Name, "too many overrides of different parts of the key could meet in a request")
+				break
+			}
+			before, after := c.limitsOf(b, claimOf(b), []override.Subject{s, rival})
+			mayBeVisitor := hasVisitors && s.Param != "" && rival.Param != ""
+			mayBeUnlisted := !listsAll || after.bans() || mayBeVisitor
+			if mayBeUnlisted && after.isStricter(&before) {
+				c.leaveUnchecked(b.Name, "a limit may fall where a request also has the override of another part of the key")
+				break
+			}
 		}
 	}
 }
 
-// mayRefuseWithRival reports whether a changed subject and one of another param may together be refused without being listed.
-func (c *comparison) mayRefuseWithRival(b *policy.Bucket) bool {
-	const mostPairs = 1_000_000 // more would take seconds
-	listsAll := c.listsAll(b)
-	hasVisitors := slices.Contains(b.Parts(), policy.KeyCaller)
-	pairs := 0
-	for _, param := range b.Subjects() {
-		changed := slices.DeleteFunc(slices.Collect(c.next.overrides.Changed()), func(s override.Subject) bool {
-			return s.Param == param || !countsBy(b, s.Param)
-		})
-		if len(changed) == 0 {
-			continue
-		}
-		for terms := range c.next.overrides.OfParam(param) {
-			rival := terms.Overrides()[0].Subject
-			for _, s := range changed {
-				pairs++
-				fair.Yield(pairs)
-				before, after := c.limitsOf(b, claimOf(b), []override.Subject{s, rival})
-				mayBeVisitor := hasVisitors && s.Param != "" && param != ""
-				mayBeUnlisted := !listsAll || after.bans() || mayBeVisitor
-				if pairs > mostPairs || mayBeUnlisted && after.isStricter(&before) {
-					return true
+// rivalsIn yields each changed subject of a bucket with each subject of another part of its key that has overrides.
+func (c *comparison) rivalsIn(b *policy.Bucket) iter.Seq2[override.Subject, override.Subject] {
+	return func(yield func(s, rival override.Subject) bool) {
+		for _, param := range b.Subjects() {
+			changed := slices.DeleteFunc(slices.Collect(c.next.overrides.Changed()), func(s override.Subject) bool {
+				return s.Param == param || !countsBy(b, s.Param)
+			})
+			if len(changed) == 0 {
+				continue
+			}
+			for terms := range c.next.overrides.OfParam(param) {
+				rival := terms.Overrides()[0].Subject
+				for _, s := range changed {
+					if !yield(s, rival) {
+						return
+					}
 				}
 			}
 		}
 	}
-	return false
 }
 
 // warnOfUnreached reports the buckets that have the plan of an override, but not its subject in their keys. The text names
