@@ -101,9 +101,15 @@ func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymou
 	}
 }
 
-// hasOtherPlans reports whether a plan has a window of its own. For an operator, one that an edit has removed counts too.
-func (p *planner) hasOtherPlans(b *Bucket) bool {
-	return b.windows != nil || p.req.Known && len(p.policy.formerPlans[b.Name]) > 0
+// formersOf returns checks that peek at the former buckets of carriers, and leave the spent share there.
+func formersOf(b *Bucket, carriers []leaky.Check) *[]leaky.Check {
+	var formers []leaky.Check
+	for _, c := range carriers {
+		if rule, err := NewBucketRule(b.CountsCost(), c.Rule.Limit(), c.Former.Window); err == nil {
+			formers = append(formers, leaky.Check{Partition: c.Partition, Fingerprint: c.Former.Fingerprint, Rule: rule})
+		}
+	}
+	return &formers
 }
 
 // guessesPlan reports whether the request may have another plan than the customer's own requests: it is an operator's, or

@@ -53,6 +53,7 @@ func followShares(ctx context.Context, e *txn.Executor, txns []*txn.Txn, opts tx
 		if found := firstInUse(searches[i]); found != nil {
 			c.Fingerprint = found.Fingerprint
 			c.Rule = found.Rule
+			c.Former = leaky.Former{}
 		}
 		c.Elsewhere = nil
 	}

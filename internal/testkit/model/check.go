@@ -64,9 +64,6 @@ func (w *Weir) newCheck(b *Bucket, k key, r *Request, cost int64) *check {
 		c.limit = c.period.last.limit
 	}
 	c.guesses = r.GuessesPlan() && (r.Known || c.terms.flags == nil)
-	if r.Known && w.hadPlans[b.Name] && !c.bans() { // an operator moves no share while weir remembers a former plan's window
-		w.unsure = w.unsure || c.mayMoveShare()
-	}
 
 	// An unlimited plan skips a bucket, unless its usage is reported, or the request may still hold a slot.
 	mustCount := b.Report || r.Hold != ""
