@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/internal/program"
+	"weir/internal/records/override"
 	"weir/internal/testkit/nodetest"
 	"weir/internal/testkit/testclock"
 )
@@ -162,6 +163,13 @@ func TestDryRunOfOneRowSaysThatCountsAreUnknown(t *testing.T) {
 	}
 	same(t, "a fall", headline("1"), "No customer would be locked out, as far as weir knows the counts")
 	same(t, "a rise", headline("9"), "No customer would be locked out")
+
+	var rises strings.Builder
+	for i := range override.MaxList {
+		fmt.Fprintf(&rises, "a%d,9\n", i)
+	}
+	printed := c.importCSV("account,limits.calls\n"+rises.String()+"zed,1", "--dry-run")
+	same(t, "a fall after a full list", strings.Split(printed, "\n")[1], "No customer would be locked out, as far as weir knows the counts")
 }
 
 // effectOf runs a command, and returns the paragraph about its effect.

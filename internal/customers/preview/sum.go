@@ -36,6 +36,7 @@ func (e *Effect) Add(more *Effect) {
 		e.Overruled = cmp.Or(e.Overruled, new(Finding))
 		e.Overruled.Add(more.Overruled.Count, more.Overruled.First...)
 	}
+	e.Customer = cmp.Or(e.Customer, more.Customer) // of a list with one override
 	e.Rows = append(e.Rows, more.Rows...)
 }
 
