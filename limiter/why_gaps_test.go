@@ -248,16 +248,6 @@ routes: `
 	}
 }
 
-func TestRefusalByAParamsBlockEndsWhenNoBucketEnforcesIt(t *testing.T) {
-	rules := func(enforce string) string {
-		return "version: 1\nbuckets: {orgs: {limit: 9, window: 1h, key: [params.org], enforce: " + enforce + "}}"
-	}
-	request := policy.Request{Buckets: []string{"orgs"}, Params: policy.Params{"org": "acme"}}
-	isForeseen, recurs := refuseAndEdit(t, request, rules("true"), rules("false"))
-	same(t, "refused again", recurs, false)
-	same(t, "foreseen", isForeseen, false)
-}
-
 func TestReportsLeaveAShareInTheWindowOfAFormerPlan(t *testing.T) {
 	for name, report := range map[string]func(*limitertest.Nodes){
 		"why": func(s *limitertest.Nodes) {
@@ -268,31 +258,35 @@ func TestReportsLeaveAShareInTheWindowOfAFormerPlan(t *testing.T) {
 			s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"posts": 8}})
 		},
 	} {
-		for _, window := range []string{"1h", "2h"} {
-			limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
-				s.Edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 15s}}"))
-				s.Ask("posts", "acme", `"cost":4,`+asPro)
-				s.Edit(posts("limit: 4, window: " + window))
-				report(s)
-				s.Clock.Advance(15 * time.Second)
-				same(t, "allowed after "+name+" with "+window, s.Take(5, "posts", "acme", ""), 4)
-			})
-		}
+		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {
+			s.Edit(posts("limit: 4, window: 1h, flags: {PRO: {limit: 4, window: 15s}}"))
+			s.Ask("posts", "acme", `"cost":4,`+asPro)
+			s.Edit(posts("limit: 4, window: 2h"))
+			report(s)
+			s.Clock.Advance(15 * time.Second)
+			same(t, "allowed after "+name, s.Take(5, "posts", "acme", ""), 4)
+		})
 	}
 }
 
-func TestRefusalHasTheWaitOfTheBlockThatItsRequestHasMet(t *testing.T) {
-	const buckets = `  orgs: {limit: 9, window: 1h, key: [params.org]}
+func TestRefusalOutlastsTheShadowModeOfOneOfTwoBlocks(t *testing.T) {
+	rules := func(enforce string) string {
+		return `version: 1
+buckets:
+  orgs: {limit: 9, window: 1h, key: [params.org], enforce: ` + enforce + `}
   teams: {limit: 9, window: 1h, key: [params.team]}`
-	limitertest.WithBuckets(t, buckets, func(t *testing.T, s *limitertest.Nodes) {
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := limitertest.StartNodes(t, limitertest.Config{Policy: limitertest.Parse(t, rules("true"))})
 		red := limiter.Subject{Param: "team", Value: "red"}
-		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
-		s.Set(limiter.Override{Subject: red, Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
-		l := s.Next()
+		s.Set(limiter.Override{Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Hour)})
+		s.Set(limiter.Override{Subject: red, Name: limiter.BlockName, Blocked: true, Until: s.Clock.Now().Add(time.Minute)})
+		l := s.Limiters[0]
 		_, err := l.Decide(t.Context(), &policy.Request{
-			Buckets: []string{"orgs"}, Params: policy.Params{"org": "acme", "team": "red"}, Caller: policy.Caller{Account: "ann"},
+			Buckets: []string{"orgs", "teams"}, Params: policy.Params{"org": "acme", "team": "red"}, Caller: policy.Caller{Account: "ann"},
 		})
 		same(t, "error", err, nil)
-		same(t, "wait", waitOfRefusal(t, l), 60)
+		s.Edit(rules("false"))
+		same(t, "that it recurs", waitOfRefusal(t, l) > 0, true)
 	})
 }

@@ -38,25 +38,16 @@ func (sv *Service) BlockedParams() (blocks []Override) {
 	return blocks
 }
 
-// blockingParam returns the param whose block has refused a request, if any. The request may have other blocked params, by
-// which none of its buckets counts.
-func (sv *Service) blockingParam(r *Refused) (_ Subject, ok bool) {
-	if r.BlockedUntil == 0 {
-		return Subject{}, false
-	}
-	for name, value := range r.Params {
+// blockingParam returns the hash of the param whose block ends last, or 0 if none is blocked.
+func (sv *Service) blockingParam(params policy.Params) (hash uint64) {
+	var last time.Time
+	for name, value := range params {
 		s := Subject{Param: name, Value: value}
-		if sv.blockedUntil(s).Equal(time.Unix(0, r.BlockedUntil)) {
-			return s, true
+		if until := sv.blockedUntil(s); until.After(last) {
+			hash, last = sv.SubjectHash(s), until
 		}
 	}
-	return Subject{}, false
-}
-
-// enforcesBlock reports whether the block of a param refuses in any bucket. The route of a refusal cannot narrow that
-// down, because an edit may have given the request's path to another route.
-func enforcesBlock(p *policy.Policy, param string) bool {
-	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return !b.Shadow && slices.Contains(b.Subjects(), param) })
+	return hash
 }
 
 // blockedUntil returns the end of a subject's block, or the zero time.

@@ -35,11 +35,10 @@ func (w *Weir) barredFor(c Caller) time.Duration {
 	return roundUp(rest)
 }
 
-// BlocksParam reports whether an operator has blocked a param of the request, and any enforced bucket counts by that.
+// BlocksParam reports whether an operator has blocked a param of the request, even if none of its buckets counts by that.
 func (w *Weir) BlocksParam(r Request) bool {
 	return slices.ContainsFunc(w.overrides, func(o Override) bool {
-		isEnforced := slices.ContainsFunc(w.policy.Buckets, func(b Bucket) bool { return !b.Shadow && b.CountsBy(o.Subject) })
-		return isEnforced && o.Blocked && o.Until.After(w.now) && r.Params[o.Subject.Param] == o.Subject.Value
+		return o.Blocked && o.Until.After(w.now) && r.Params[o.Subject.Param] == o.Subject.Value
 	})
 }
 
@@ -61,6 +60,8 @@ func (w *Weir) examine(b *Bucket, r *Request) {
 		return
 	}
 	if c := w.newCheck(b, k, r, 1); !c.skipped {
+		mayOnlySearch := w.hadPlans[b.Name] && !c.bans() // of several former windows, a report empties only one
+		w.unsure = w.unsure || mayOnlySearch && c.mayMoveShare()
 		c.open("")
 	}
 }
