@@ -150,3 +150,27 @@ func TestFirstRequestWithANewBillingDayGetsItsTurn(t *testing.T) {
 		same(t, "delay", decisions[0].Delay, 10*time.Second)
 	})
 }
+
+func TestSettlementFindsATakeFromBeforeAnOverridesZone(t *testing.T) {
+	// Days end at 23:00 UTC in Berlin and Paris, and at 05:00 UTC in New York.
+	for _, c := range []struct {
+		own, overridden string
+		usedNow         int64
+	}{
+		{"Europe/Berlin", "Europe/Paris", 0},
+		{"Europe/Berlin", "America/New_York", 0},
+		{"America/New_York", "Europe/Berlin", 5},
+	} {
+		tokens := "  tokens: {limit: 9, period: day, counts: cost, key: [params.org], zone: " + c.own + "}"
+		limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
+			s.Clock.Advance(time.Date(2026, 1, 20, 22, 59, 50, 0, time.UTC).Sub(s.Clock.Now()))
+			reservedAt := s.Decide("tokens", "acme", `"cost":3`).ReservedAt
+			s.Clock.Advance(20 * time.Second)
+			s.Set(limiter.Override{Zone: c.overridden})
+			charged := s.Decide("tokens", "acme", `"action":"charge","cost":2,"reserved_at":"`+reservedAt+`"`)
+			name := c.own + " and " + c.overridden
+			same(t, "used in the period of the take with "+name, limitertest.Spent(charged.Results[0]), 5)
+			same(t, "used now with "+name, limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), c.usedNow)
+		})
+	}
+}
