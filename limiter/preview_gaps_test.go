@@ -106,7 +106,8 @@ func TestPreviewOfABanNamesTheMembersWithoutACount(t *testing.T) {
 		s.Edit("version: 1\nbuckets: {seats: {limit: 1, period: month, key: [params.org, account], report: true}}")
 		s.Ask("seats", "acme", `"caller":{"account":"ann"}`) // she is refused already
 		effect := s.Preview(limiter.Override{Subject: limitertest.Org("acme"), Limits: amounts{"seats": 0}})
-		same(t, "not checked", strings.Join(effect.Unchecked, "; "), "seats: a limit falls to 0, which also refuses customers without a count")
+		same(t, "not checked", strings.Join(effect.Unchecked, "; "),
+			"seats: a limit falls to 0, which also refuses customers without a count")
 	})
 }
 
