@@ -112,6 +112,20 @@ func (m machines) fill(i int) {
 	m.expectAll("at first", i)
 }
 
+// awaitMerge waits until each customer has a count. A node that starts after the others offers them its snapshot's.
+func (m machines) awaitMerge() {
+	m.T.Helper()
+	eventually(m.T, "the counts are merged", func() bool {
+		missing := 0
+		m.Each(0, customers, true, func(_ int, a nodetest.Decision) {
+			if a.Buckets[0].Remaining == fleetLimit {
+				missing++
+			}
+		})
+		return missing == 0
+	})
+}
+
 func (m machines) expectAll(what string, nodes ...int) {
 	m.T.Helper()
 	m.Expect(what, 0, customers, fleetLimit-usedUnits)
@@ -151,8 +165,11 @@ func TestNodeWithoutASecretGrowsIntoThree(t *testing.T) {
 	m.writeSecret(hashKey.ReplaceAllString(nodetest.ReadFile(t, m.secret()), "hash-key: "+strings.Repeat("0", 32)))
 	m.moveAside(2)
 	m.moveAside(3)
-	m.startMembers(1, 2, 3)
+	m.startMembers(2, 3) // without their snapshots, they do not know that they should await the first node
+	m.AwaitAgreement(2, 2, 3)
+	m.startMembers(1)
 	m.AwaitAgreement(3, 1, 2, 3)
+	m.awaitMerge()
 	m.awaitNoFaults(1)
 	m.expectAll("in the cluster", 1, 2, 3)
 	m.Leave(1)
