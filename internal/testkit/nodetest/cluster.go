@@ -33,6 +33,7 @@ type Cluster struct {
 func Start(t testing.TB, n int, rules *policy.Policy, clock *testclock.Clock, change ...func(*program.Config)) *Cluster {
 	t.Helper()
 	c := &Cluster{Clock: clock, rules: rules, label: rand.Text()}
+	t.TempDir() // the first call schedules the removal of all, which must wait until the nodes have stopped writing
 	t.Cleanup(c.kill)
 	document := customDocument
 	if rules != nil && rules.BuiltIn {

@@ -1,6 +1,8 @@
 package nodetest_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -21,4 +23,16 @@ func TestClustersOfDifferentTestsStayApart(t *testing.T) {
 			t.Errorf("a cluster has %d members, want 1", len(members))
 		}
 	}
+}
+
+func TestTemporaryDirectoriesOutlastTheNodes(t *testing.T) {
+	var dir string
+	c := nodetest.Start(t, 0, nil, nil)
+	t.Cleanup(func() { // runs just before the nodes are killed
+		if _, err := os.Stat(dir); err != nil {
+			t.Errorf("a node may still be saving: %v", err)
+		}
+	})
+	dir = t.TempDir()
+	c.Add(func(config *program.Config) { config.Snapshot = filepath.Join(dir, "snapshot") })
 }
