@@ -151,7 +151,7 @@ func TestFirstRequestWithANewBillingDayGetsItsTurn(t *testing.T) {
 	})
 }
 
-func TestSettlementFindsATakeFromBeforeAnOverridesZone(t *testing.T) {
+func TestRefundFindsATakeFromBeforeAnOverridesZone(t *testing.T) {
 	// Days end at 23:00 UTC in Berlin and Paris, and at 05:00 UTC in New York.
 	for _, c := range []struct {
 		own, overridden string
@@ -159,7 +159,7 @@ func TestSettlementFindsATakeFromBeforeAnOverridesZone(t *testing.T) {
 	}{
 		{"Europe/Berlin", "Europe/Paris", 0},
 		{"Europe/Berlin", "America/New_York", 0},
-		{"America/New_York", "Europe/Berlin", 5},
+		{"America/New_York", "Europe/Berlin", 1},
 	} {
 		tokens := "  tokens: {limit: 9, period: day, counts: cost, key: [params.org], zone: " + c.own + "}"
 		limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
@@ -167,10 +167,49 @@ func TestSettlementFindsATakeFromBeforeAnOverridesZone(t *testing.T) {
 			reservedAt := s.Decide("tokens", "acme", `"cost":3`).ReservedAt
 			s.Clock.Advance(20 * time.Second)
 			s.Set(limiter.Override{Zone: c.overridden})
-			charged := s.Decide("tokens", "acme", `"action":"charge","cost":2,"reserved_at":"`+reservedAt+`"`)
+			refunded := s.Decide("tokens", "acme", `"action":"refund","cost":2,"reserved_at":"`+reservedAt+`"`)
 			name := c.own + " and " + c.overridden
-			same(t, "used in the period of the take with "+name, limitertest.Spent(charged.Results[0]), 5)
+			same(t, "used in the period of the take with "+name, limitertest.Spent(refunded.Results[0]), 1)
 			same(t, "used now with "+name, limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), c.usedNow)
 		})
 	}
+}
+
+func TestRefundSparesAPeriodThatALaterTakeHasBegun(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		override limiter.Override
+		day      string // of the takes
+		usedNow  int64
+	}{
+		{"a billing day", limiter.Override{BillingDay: 15}, "", 5},
+		{"a zone", limiter.Override{Zone: "America/New_York"}, "", 5},
+		{"takes whose own month goes on", limiter.Override{BillingDay: 15}, `,"billing_day":20`, 6},
+	} {
+		tokens := "  tokens: {limit: 9, period: month, counts: cost, key: [params.org]}"
+		limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
+			s.Clock.Advance(time.Date(2026, 1, 31, 23, 59, 50, 0, time.UTC).Sub(s.Clock.Now()))
+			reservedAt := s.Decide("tokens", "acme", `"cost":3`+c.day).ReservedAt
+			s.Clock.Advance(20 * time.Second)
+			s.Set(c.override)
+			s.Decide("tokens", "acme", `"cost":5`+c.day)
+			time.Sleep(time.Second) // all nodes learn the name
+			s.Decide("tokens", "acme", `"action":"refund","cost":2,"reserved_at":"`+reservedAt+`"`)
+			same(t, "used now with "+c.name, limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), c.usedNow)
+		})
+	}
+}
+
+// A take of 0 leaves no name, and an override that has changed does not tell whether it has applied to that take.
+func TestChargeAfterATakeOfNothingCountsUnderAChangedOverride(t *testing.T) {
+	tokens := "  tokens: {limit: 9, period: month, counts: cost, key: [params.org]}"
+	limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
+		s.Clock.Advance(time.Date(2026, 1, 31, 23, 59, 50, 0, time.UTC).Sub(s.Clock.Now()))
+		s.Set(limiter.Override{BillingDay: 15})
+		reservedAt := s.Decide("tokens", "acme", `"cost":0`).ReservedAt
+		s.Clock.Advance(20 * time.Second)
+		s.Set(limiter.Override{BillingDay: 15, Limits: map[string]int64{"tokens": 20}})
+		s.Decide("tokens", "acme", `"action":"charge","cost":2,"reserved_at":"`+reservedAt+`"`)
+		same(t, "used", limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), 2)
+	})
 }
