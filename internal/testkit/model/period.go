@@ -13,6 +13,7 @@ type period struct {
 	billingDay   int         // that has chosen it, or 0
 	zone         string      // of the override that has chosen it
 	takes        ledger
+	unnamedTakes []time.Time        // the reserved_at of the takes that have counted without a name
 	thresholds   map[int]*threshold // by percentage
 
 	// A named period is the customer's only one until it ends, whatever billing day or zone it gets meanwhile.
@@ -20,6 +21,8 @@ type period struct {
 	listed  bool      // its name is readable, because a request has come under report
 	drafted time.Time // until then it is as if named, although nothing has counted
 	last    lastTake
+
+	chosenAt time.Time // for a name
 }
 
 // lastTake is what weir remembers of a reported customer.
@@ -44,13 +47,39 @@ func (c *count) keepsNames(b *Bucket, t terms) bool {
 // periodAt returns the period in which a request with that billing day counts at an instant.
 func (c *count) periodAt(at, now time.Time, b *Bucket, billingDay int, t terms) *period {
 	c.checkNames(b, now)
+	taken := c.takenUnnamed(at, b, billingDay)
 	if p := c.keptAt(at, now); p != nil {
+		if taken != nil && !taken.contains(p.chosenAt) {
+			return taken
+		}
 		return p
 	}
+	if taken != nil {
+		_, ends := b.with(t.billingDay, t.zone).around(at)
+		if !taken.contains(now) || !ends.After(now) {
+			return taken
+		}
+	}
 	if c.keepsNames(b, t) {
-		return c.choose(at, b, billingDay, t)
+		p := c.choose(at, b, billingDay, t)
+		p.chosenAt = now
+		return p
 	}
 	return c.periodOf(b, at, billingDay, "") // each billing day has a count of its own
+}
+
+// takenUnnamed returns the period of the take that a request settles, if it has no name. That of a later override may overlap it.
+func (c *count) takenUnnamed(at time.Time, b *Bucket, billingDay int) *period {
+	if c.isReported(b) {
+		return nil
+	}
+	_, ends := b.with(billingDay, "").around(at)
+	for _, p := range c.periods {
+		if !p.named && p.ends.Equal(ends) && slices.ContainsFunc(p.unnamedTakes, at.Equal) {
+			return p
+		}
+	}
+	return nil
 }
 
 // keptAt returns the named or drafted period that contains an instant, or nil.
@@ -239,6 +268,9 @@ func (c *check) draft(r *Request) {
 func (c *check) remember(r *Request) {
 	p := c.period
 	keepsName := c.count.keepsNames(c.Bucket, c.terms) || c.now.Before(p.drafted)
+	if !keepsName && r.Action == Take {
+		p.unnamedTakes = append(p.unnamedTakes, c.now.Truncate(time.Millisecond))
+	}
 	hasCounted := p.takes.sum() > 0 && p.ends.After(c.now)
 	if keepsName && hasCounted && !p.named {
 		p.named = true
