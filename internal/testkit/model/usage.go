@@ -36,6 +36,7 @@ func (w *Weir) PreviousUsage() []Usage {
 		if runningSince.After(p.ends) { // a period without requests lies between them
 			return nil, limit{}
 		}
+		c.unsure = c.unsure || p.isFading(w.now, b) // an edit has lengthened the running period
 		return p, p.last.limit
 	})
 }
