@@ -200,7 +200,19 @@ func TestRefundSparesAPeriodThatALaterTakeHasBegun(t *testing.T) {
 	}
 }
 
-// A take of 0 leaves no name, and an override that has changed does not tell whether it has applied to that take.
+func TestRefundUnderAnEarlierOverrideFindsItsPeriodBeforeTheNameHasSpread(t *testing.T) {
+	tokens := "  tokens: {limit: 9, period: month, counts: cost, key: [params.org]}"
+	limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
+		s.Set(limiter.Override{BillingDay: 15})
+		s.Clock.Advance(time.Date(2026, 1, 31, 23, 59, 50, 0, time.UTC).Sub(s.Clock.Now()))
+		reservedAt := s.Decide("tokens", "acme", `"cost":3`).ReservedAt
+		s.Clock.Advance(20 * time.Second)
+		s.Decide("tokens", "acme", `"action":"refund","cost":2,"reserved_at":"`+reservedAt+`"`)
+		same(t, "used", limitertest.Spent(s.Decide("tokens", "acme", `"action":"peek"`).Results[0]), 1)
+	})
+}
+
+// A take of 0 leaves no name, and an edited override keeps no record of its earlier calendar.
 func TestChargeAfterATakeOfNothingCountsUnderAChangedOverride(t *testing.T) {
 	tokens := "  tokens: {limit: 9, period: month, counts: cost, key: [params.org]}"
 	limitertest.WithBuckets(t, tokens, func(t *testing.T, s *limitertest.Nodes) {
