@@ -80,9 +80,11 @@ func (s stored) recordGap(t *testing.T, data string) {
 	decide("early", "")
 	strangers := 0
 	nodetest.Eventually(t, "the names are full", func() bool {
-		strangers++
-		decide(fmt.Sprint(strangers), "")
-		decide(fmt.Sprint(strangers), `,"action":"refund","undo":["monthly"]`)
+		for range 3 { // a list for each would give a sweep the time to remove them
+			strangers++
+			decide(fmt.Sprint(strangers), "")
+			decide(fmt.Sprint(strangers), `,"action":"refund","undo":["monthly"]`)
+		}
 		return strings.Contains(fetch(t, http.MethodGet, admin, "usage"), "no further names")
 	})
 	nodetest.Eventually(t, "the last customer is counted", func() bool { return !strings.Contains(decide("late", ""), `"degraded":true`) })
