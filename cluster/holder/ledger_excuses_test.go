@@ -60,10 +60,24 @@ func (l *ledger) isJustMerged(e entry, c crash) bool {
 		return false
 	}
 	return slices.ContainsFunc(l.apart, func(p pause) bool {
-		wasApart := p.from-int64(2*Beat) <= e.at && e.at <= c.at
-		isUnsaved := p.to <= c.at && c.at-p.to <= int64(time.Second)
+		wasApart := l.apartSince(p.from)-int64(2*Beat) <= e.at && e.at <= c.at
+		isUnsaved := p.to <= c.at && c.at-p.to <= afterRepair
 		return wasApart && isUnsaved
 	})
+}
+
+// afterRepair is how long the replicas need after a repair to get what was counted apart.
+const afterRepair = int64(time.Second)
+
+// apartSince returns since when nodes have been apart at that instant. If one separation begins before the replicas have
+// caught up with another, the counts of the first have yet to reach all nodes, so both are one split.
+func (l *ledger) apartSince(at int64) int64 {
+	for _, p := range slices.Backward(l.apart) {
+		if p.from < at && at <= p.to+afterRepair {
+			at = p.from
+		}
+	}
+	return at
 }
 
 // sendsHistory reports whether changes of the partition wait behind a history, which may take several round trips. All

@@ -109,6 +109,20 @@ func TestRareSchedulesEqualTheLedger(t *testing.T) {
 	}
 }
 
+// A split runs into a broken link, which then heals. The holder merges the other side's copy and crashes, at any
+// distance from the repair. From a second on, the ledger excuses nothing that was counted apart.
+func TestCrashAfterTwoSeparationsEqualsTheLedger(t *testing.T) {
+	effort.Long(t)
+	for delay := int64(0); delay <= 1400; delay += 200 {
+		s := randomDisturbances(181101685)
+		link, crash := s.changes[5], &s.changes[6]
+		expect(t, "the last changes", link.what+", "+crash.what, "pair, crash")
+		crash.at = link.at + link.long + delay
+		w, _, _ := playLedger(s, false)
+		expect(t, fmt.Sprintf("after %d ms", delay), strings.Join(w.faults, "\n"), "")
+	}
+}
+
 func TestCountsEqualTheLedger(t *testing.T) {
 	effort.Long(t)
 	first, exact, all := *seed, 0, 0

@@ -74,13 +74,7 @@ func (a *account) track(number int, units int64) {
 //
 // The end of a span is a reset. It gets the earliest time, because another history may have begun the next one.
 func (a *account) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
-	if a.at == 0 && len(a.entries) > 0 { // they come from an older release, which keeps no times
-		a.at = until
-		a.entries[0].at = until
-		if units, ok := count(0); ok {
-			a.track(0, units)
-		}
-	}
+	a.date(until, count)
 	if lapsed {
 		a.add(entry{Version: head, at: until / 2, kind: reset})
 		a.track(0, 0)

@@ -52,6 +52,6 @@ func TestHistoryThatSeemsLaterThanItsDiskNeverCountsTwice(t *testing.T) {
 	ahead := a.clone()
 	ahead.Fork(NewID(*a.now+int64(10*time.Minute), 1), ahead.table, nil, *a.now)
 	ahead.add(50).Saved = *a.now
-	a.fork().add(50).Adopt(*a.now) // the same 50, from a node of an older release
+	a.fork().add(50).Adopt(*a.now) // the same 50, from a snapshot without histories
 	same(t, "the count", a.mergeByAnyClock(ahead).count(), 450)
 }

@@ -19,7 +19,7 @@ import (
 //	loss      at, since, until, [fingerprint, presumed units], [fingerprint, version of its reset]
 //	origin    [version], horizon, [member]
 //
-// Presumed and erased units are for release 0.4, see legacy.go. The journal travels among the latter.
+// Presumed and erased units come only from old data, see migrate.go. The journal lies among the latter.
 
 // ErrInvalid means that bytes are no history or record.
 var ErrInvalid = errors.New("invalid history")
@@ -29,12 +29,11 @@ func (h *History) Append(b []byte, now int64) []byte {
 	b = reserve(b, h.Words())
 	b = appendNumbers(appendVersion(appendNumbers(b, now), h.Head), int64(h.Revised), h.Begun, h.Saved)
 	b = appendNumbers(b, h.Loss.At, h.Loss.Since, h.Loss.Until)
-	old := h.oldTables()
-	b = appendMap(b, old.presumed, func(b []byte, units int64) []byte { return appendNumbers(b, units) })
+	b = appendNumbers(b, 0) // presumed units
 	b = appendMap(b, h.Loss.Resets, appendVersion)
-	b = appendErasures(b, old.erasures, h.Journal.pieces())
+	b = appendErasures(b, h.erasures, h.Journal.pieces())
 	b = appendNumbers(h.Folded.append(b), int64(len(h.Parts)))
-	for _, p := range h.partsWith(old.presumed, -1) {
+	for _, p := range h.Parts {
 		b = appendWords(p.append(b), p.Words)
 	}
 	return b

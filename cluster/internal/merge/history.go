@@ -63,7 +63,7 @@ type History struct {
 	Begun   int64 // when the oldest of its histories began; 0 for decisions that a node made alone
 	Saved   int64 // when this copy was last current; 0 unless it comes from a disk
 
-	erasures map[uint64]erasure // of release 0.4, by fingerprint
+	erasures map[uint64]erasure // resets that are in no journal, see migrate.go
 }
 
 // Clone returns a copy that later changes do not affect.

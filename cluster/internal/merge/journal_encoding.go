@@ -11,9 +11,8 @@ import (
 //	journal   since, until, [member], [account]
 //	account   fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
 //
-// Release 0.4 refuses a history with further bytes. So these travel as erasures with the fingerprint 0, which no
-// bucket has: 16 bytes in each version, and then one erasure with their number. That release keeps only the last of
-// them, so it drops the journal, which it would not continue.
+// In a history, these bytes lie in erasures with the fingerprint 0, which no bucket has: 16 bytes in each version, and
+// then one erasure with their number.
 
 const pieceSize = 16
 

@@ -113,27 +113,6 @@ func TestCorrectionsDuringASecondLoss(t *testing.T) {
 	same(t, "the loss that remains", a.Loss.At, lost.Loss.At)
 }
 
-// inOldRelease returns the replica with only those corrections that release 0.4 keeps.
-func (r *replica) inOldRelease() *replica {
-	old, c := r.oldTables(), r.clone()
-	c.Journal = Journal{}
-	c.adoptOldTables(old)
-	return c
-}
-
-func TestCorrectionsOfTheOldReleaseApply(t *testing.T) {
-	lost := open(new(t0)).add(600)
-	a := open(lost.now)
-	a.Loss = Loss{At: *a.now, Since: *a.now, Until: month}
-	a.do(leaky.Refund, leaky.Period, 499).add(7)
-	same(t, "a refund of lost units, at home", a.inOldRelease().merge(lost).count(), 108)
-	same(t, "and away", lost.clone().merge(a.inOldRelease()).count(), 108)
-
-	b := lost.clone().fork().do(leaky.Reset, leaky.Period, 0).add(300)
-	lost.do(leaky.Reset, leaky.Period, 0).add(200)
-	same(t, "a reset in both releases", b.inOldRelease().merge(lost).count(), 500)
-}
-
 func TestResetOfABucketThatDrainsOutlastsAnUnrelatedPart(t *testing.T) {
 	a := open(new(t0)).set(2, month)
 	b, unrelated := a.clone().fork(), open(a.now)

@@ -69,7 +69,7 @@ func (s side) coversAll(parts []Part) bool {
 
 // mayInclude reports whether own, a part of this side, may have changes of the other part.
 func (s side) mayInclude(own, other Part) bool {
-	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts of an older release
+	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts without a history
 		return true
 	}
 	return slices.ContainsFunc(other.Versions, func(v Version) bool {

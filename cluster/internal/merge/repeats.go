@@ -9,7 +9,7 @@ import (
 
 // Every fork freezes all instants, so a disk would get one more copy of them with each crash of the cluster. A stored
 // part may therefore have only its differences from the part before it. Its first word is then a reference to that
-// part, and an empty word stands for each instant that is gone. Releases up to 0.7 ignore both as expired.
+// part, and an empty word stands for each instant that is gone.
 
 // reference returns the word that stands for all instants of the part.
 func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }

@@ -157,7 +157,7 @@ func (m *merger) joinAccounts(c counter, total counts) *account {
 	}
 	entries := joined.entries
 	for i := range entries {
-		entries[i].at = cmp.Or(entries[i].at, m.now) // release 0.4 keeps no times
+		entries[i].at = cmp.Or(entries[i].at, m.now) // presumed units have no time, see migrate.go
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Or(cmp.Compare(a.at, b.at), cmp.Compare(a.Number, b.Number)) })
 	joined.entries = nil

@@ -1,58 +1,25 @@
 package merge
 
-import (
-	"slices"
+import "slices"
 
-	"weir/internal/counting/tally"
-)
+// This file reads two tables of corrections, which a history has no need for since it has a journal. The files of
+// release 0.4 have only these. Up to 0.21, files and messages have them beside the journal.
 
-// Release 0.4 has no journal. It keeps two tables in its place, and nodes of both releases must understand each
-// other's corrections as far as these tables go:
-//
-//   - A lost partition has the units that refunds could not remove. Unlike here, the share of a sealed history has
-//     already fallen by them.
-//   - Erasures are resets with their units, so that two of the same count remove these once.
-
+// erasure is a reset with its units.
 type erasure struct {
 	Version
 	units int64
 }
 
-// oldTables are the corrections of a history as release 0.4 has them.
+// oldTables has both tables, by fingerprint.
 type oldTables struct {
-	presumed map[uint64]int64
-	erasures map[uint64]erasure
-}
-
-// oldTables derives them from the journal.
-func (h *History) oldTables() oldTables {
-	old := oldTables{presumed: make(map[uint64]int64), erasures: union(h.erasures, nil)}
-	for fingerprint, a := range h.Journal.accounts {
-		if a.layout == manyCells || len(a.entries) == 0 {
-			continue
-		}
-		if first := a.entries[0]; first.kind == reset {
-			old.erasures[fingerprint] = erasure{first.Version, max(-first.applied, 0)}
-		} else if units := a.unmet(); units > 0 && h.Lost() {
-			old.presumed[fingerprint] = min(units, tally.Max)
-		}
-	}
-	return old
-}
-
-// unmet returns the units that refunds have not removed.
-func (a *account) unmet() (units int64) {
-	for _, e := range a.entries {
-		if e.kind == refunded || e.kind == settled {
-			units += e.units + e.applied
-		}
-	}
-	return units
+	presumed map[uint64]int64   // units that refunds could not remove from a lost partition
+	erasures map[uint64]erasure // resets
 }
 
 // adoptOldTables keeps what a decoded history does not have in its journal.
 func (h *History) adoptOldTables(old oldTables) {
-	h.Parts = h.partsWith(old.presumed, +1)
+	h.Parts = h.partsWith(old.presumed)
 	for fingerprint, units := range old.presumed {
 		if h.Journal.accounts[fingerprint] == nil {
 			refund := entry{Version: Version{h.Head.ID, h.Revised}, kind: refunded, units: units}
@@ -70,8 +37,9 @@ func (h *History) adoptOldTables(old oldTables) {
 	}
 }
 
-// partsWith returns the parts. If the history is sealed, it adds units to the head's share, or subtracts them.
-func (h *History) partsWith(units map[uint64]int64, sign int64) []Part {
+// partsWith returns the parts. If the history is sealed, it adds the presumed units to the head's share, from which
+// the writer has subtracted them.
+func (h *History) partsWith(units map[uint64]int64) []Part {
 	last := len(h.Parts) - 1
 	if len(units) == 0 || last < 0 || !slices.Contains(h.Parts[last].Versions, h.Head) {
 		return h.Parts
@@ -82,12 +50,24 @@ func (h *History) partsWith(units map[uint64]int64, sign int64) []Part {
 		if c.expiry == 0 {
 			c.expiry = h.Loss.Until
 		}
-		shares[fingerprint] = count{c.units + sign*n, c.expiry}
+		shares[fingerprint] = count{c.units + n, c.expiry}
 	}
 	parts := slices.Clone(h.Parts)
 	others := slices.DeleteFunc(slices.Clone(parts[last].Words), func(w Word) bool { return isCount(w.Word) })
 	parts[last].Words = append(others, shares.words()...)
 	return parts
+}
+
+// date gives a time to an account that consists of presumed units, which have none.
+func (a *account) date(at int64, count func(cell int) (units int64, ok bool)) {
+	if a.at != 0 || len(a.entries) == 0 {
+		return
+	}
+	a.at = at
+	a.entries[0].at = at
+	if units, ok := count(0); ok {
+		a.track(0, units)
+	}
 }
 
 func (a *account) hasReset() bool {
