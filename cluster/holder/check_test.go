@@ -16,6 +16,9 @@ func (w *world) check(n *node) {
 			w.fault("the epoch that %s knows falls from %d to %d for partition %d", n.id.Name, n.epochs[i], p.epoch, i)
 		}
 		n.epochs[i] = p.epoch
+		if p.hasLease() && !p.history.Known() {
+			w.fault("%s has the lease of partition %d, but no history", n.id.Name, i)
+		}
 		if p.role != roleHolder {
 			continue
 		}
@@ -40,6 +43,14 @@ func (w *world) check(n *node) {
 		if backups > 1 {
 			w.fault("partition %d has %d backups", i, backups)
 		}
+	}
+}
+
+// checkStamp checks that a holder's message names its history. Its receiver relies on that.
+func (w *world) checkStamp(from *node, m *rpc.Message) {
+	needsHistory := slices.Contains([]rpc.MessageKind{update, grantLease, dropCopy}, m.Kind)
+	if needsHistory && m.Stamp.History == 0 {
+		w.fault("%s sends %s for partition %d without a history", from.id.Name, messageNames[m.Kind], m.Partition)
 	}
 }
 

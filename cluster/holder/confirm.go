@@ -89,16 +89,16 @@ func (p *Partition) onAskStillHolder(from rpc.Node, m *rpc.Message) {
 func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	switch {
 	case !f.holder.node.IsZero() && f.holder.beats(p.claim()):
-		p.stepDown(f.holder, false)
+		p.stepDown(f.holder)
 		return
 	case f.backup.epoch > p.epoch && f.backup.epoch >= f.latest.epoch:
 		// The node that took over has not answered, but its backup has. If that node is gone,
 		// its backup takes over.
 		p.suggest(f, s)
-		p.stepDown(f.backup, false)
+		p.stepDown(f.backup)
 		return
 	case f.latest.epoch > p.epoch && p.isPeer(f.latest.node):
-		p.stepDown(f.latest, false)
+		p.stepDown(f.latest)
 		return
 	}
 	for n := range s.awaited {

@@ -34,11 +34,6 @@ func TestGrantThatDoesNotFitTheCopyIsRefused(t *testing.T) {
 	backupB(t).sees("B", "A").receives("A", m).sends("grantRefused to A")
 }
 
-func TestGrantOfAnOlderReleaseBeginsAHistory(t *testing.T) {
-	b := backupB(t).sees("B", "A").receives("A", rpc.Message{Kind: grantLease, Epoch: 2, Number: fresh})
-	expect(t, "B has a history", b.is(roleHolder, 2, "B").p.history.Known(), true)
-}
-
 func TestAnswersAboutLostCountsStayDegradedAfterAGrant(t *testing.T) {
 	b := backupB(t).sees("B", "A")
 	b.p.peers.Resume(b.h.now, []uint32{nameHash(id("E"))}, 0)

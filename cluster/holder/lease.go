@@ -124,7 +124,7 @@ func (p *Partition) buildBackup() {
 	}
 	s.completing = true
 	m := p.nextUpdate(s, update, fullBatch)
-	m.Flags, s.makesBackup = flagBackup|p.tookOverFrom(s.to), true
+	m.Flags, s.makesBackup = flagBackup, true
 	p.sendBatch(s, m, urgent)
 }
 
@@ -135,7 +135,7 @@ func (p *Partition) startCopy() {
 		return
 	}
 	m := p.firstUpdate(s)
-	m.Flags = flagNewCopy | p.tookOverFrom(s.to)
+	m.Flags = flagNewCopy
 	p.sendBatch(s, m, urgent)
 }
 
@@ -185,7 +185,7 @@ func (p *Partition) sendUpdate(s *stream, pri priority) bool {
 		s.turnEnd = p.now + int64(longestTurn)
 	}
 	m := p.nextUpdate(s, update, bytes)
-	m.Flags, s.makesBackup = p.tookOverFrom(s.to), false
+	s.makesBackup = false
 	p.sendBatch(s, m, pri)
 	return true
 }
@@ -207,15 +207,6 @@ func (p *Partition) dropObsolete() {
 			p.sendMessage(n, rpc.Message{Kind: dropCopy, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()})
 		}
 	}
-}
-
-// tookOverFrom returns flagTookOver if this node took the partition over from the other one,
-// and has held it since. It then has every update that the other one knows it has.
-func (p *Partition) tookOverFrom(other rpc.Node) uint8 {
-	if p.role == roleHolder && p.takeover.from == other && p.takeover.epoch == p.epoch {
-		return flagTookOver
-	}
-	return 0
 }
 
 func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
@@ -277,7 +268,7 @@ func (p *Partition) onCopyDropped(from rpc.Node, _ *rpc.Message) { delete(p.leas
 func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 	switch {
 	case p.role == roleHolder:
-		reply := rpc.Message{Kind: currentHolder, Flags: p.tookOverFrom(from), Epoch: p.epoch, Number: m.Number, Node: p.holder}
+		reply := rpc.Message{Kind: currentHolder, Epoch: p.epoch, Number: m.Number, Node: p.holder}
 		if from == p.successor() {
 			reply.Flags |= flagBackup
 		}

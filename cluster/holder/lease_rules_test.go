@@ -69,13 +69,6 @@ func TestBackupInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T
 	a.ticks().sends("update to C")
 }
 
-func TestOnlyTheReplacedHolderMayOmitTheWordsThatItHasSent(t *testing.T) {
-	b := backupB(t).misses("A").hears("C", suggestTakeover, 1, "A")
-	expect(t, "flag for A", b.p.tookOverFrom(id("A")), flagTookOver)
-	expect(t, "flag for C", b.p.tookOverFrom(id("C")), 0)
-	expect(t, "flag for A in a later epoch", b.hears("C", notHolder, 5, "B").p.tookOverFrom(id("A")), 0)
-}
-
 func TestOnlyTheAnswerToTheLastUpdateCompletesABackup(t *testing.T) {
 	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
 	a.gets("C", updateReceived, 1, a.p.number-2)

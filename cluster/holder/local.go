@@ -36,9 +36,6 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 		p.inherit(p.local, func() { p.local.Merge(fingerprint, copied, at) })
 		p.localBase[fingerprint] = max(base, copied)
 	}
-	if p.localStream.exists() {
-		p.localStream.dirty.add(fingerprint)
-	}
 	return p.local
 }
 
@@ -122,7 +119,6 @@ func (p *Partition) sendLocal() {
 		return
 	case o.to != to:
 		*o = offer{stream: newStream(to), head: p.localHistory.Head, accepted: true}
-		o.dirty.addAll(p.local, p.clock())
 	}
 	bytes, ok := p.admitOffer(o)
 	if !ok {
@@ -137,9 +133,9 @@ func (p *Partition) sendLocal() {
 func (p *Partition) onLocalReceived(m *rpc.Message) {
 	o := &p.localStream
 	switch done := o.answered(m); {
-	case done && (o.head == p.localHistory.Head || o.dirty.empty() && o.head.ID == 0):
+	case done && o.head == p.localHistory.Head:
 		p.dropLocal()
-	case done && o.head.ID != 0:
+	case done:
 		*o = offer{} // there were further decisions, which the next tick offers
 	default:
 		p.sendLocal()

@@ -53,7 +53,6 @@ const (
 	flagWantsLease = 4  // updateReceived: the sender's view makes it the owner
 	flagLast       = 8  // mergeBuckets: there are no more words; mergeReceived: the holder has the copy
 	flagCopy       = 64 // mergeBuckets: the stamp is that of a copy, not of a local table
-	flagTookOver   = 16 // update, notHolder: the sender took the partition over from the receiver
 	flagHolderGone = 32 // notHolder, currentHolder: the sender believes that the holder it names is gone
 	flagReplaced   = 32 // statusReply: the holder it names has started again since
 )

@@ -105,7 +105,6 @@ type Partition struct {
 // takeover is what a node remembers about a partition that it took from a failed holder.
 type takeover struct {
 	from  rpc.Node
-	epoch uint64
 	until int64 // when the failed node may get the partition back
 }
 
@@ -183,7 +182,7 @@ func (p *Partition) takeOver() bool {
 	p.fork()
 	p.becomeHolder(p.epoch + 2) // a grant adds 1, and one may be under way
 	p.inheritLoss()
-	p.takeover = takeover{failed, p.epoch, p.now + int64(holdOff)}
+	p.takeover = takeover{failed, p.now + int64(holdOff)}
 	p.out.TakenFrom = append(p.out.TakenFrom, failed)
 	p.begin()
 	return true
@@ -210,17 +209,11 @@ func (p *Partition) begin() {
 	p.reroute = true
 }
 
-// stepDown gives way to a better claim. It offers the new holder its copy. If that node wants plain
-// words, and was the backup and took over, the unacknowledged changes are enough.
-func (p *Partition) stepDown(to claim, tookOver bool) {
+// stepDown gives way to a better claim. It offers the new holder its copy.
+func (p *Partition) stepDown(to claim) {
 	p.markUnsent()
 	p.outdateCopies()
 	merging := offer{stream: newStream(to.node), head: p.history.Head}
-	if backup := &p.lease.backup; tookOver && backup.to == to.node {
-		merging.dirty = backup.dirty
-	} else {
-		p.markAll(&merging.stream)
-	}
 	for _, s := range []*stream{&p.lease.backup, &p.lease.next} {
 		if s.exists() && s.to != to.node {
 			p.sendMessage(s.to, rpc.Message{Kind: currentHolder, Epoch: to.epoch, Node: to.node})

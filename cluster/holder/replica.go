@@ -109,7 +109,7 @@ func (p *Partition) accepts(from rpc.Node, m *rpc.Message) bool {
 		p.nameHolder(from, notHolder)
 		return false
 	case p.hasLease():
-		p.stepDown(sender, m.Flags&flagTookOver != 0)
+		p.stepDown(sender)
 		return false
 	case p.copy.merging.exists():
 		p.mergeInto(sender)
@@ -121,7 +121,7 @@ func (p *Partition) accepts(from rpc.Node, m *rpc.Message) bool {
 // nameHolder names the holder to another node. The kind is notHolder if that node wrongly
 // believes that it is the holder itself, else currentHolder.
 func (p *Partition) nameHolder(to rpc.Node, kind rpc.MessageKind) {
-	m := rpc.Message{Kind: kind, Flags: p.tookOverFrom(to), Epoch: p.epoch, Node: p.holder}
+	m := rpc.Message{Kind: kind, Epoch: p.epoch, Node: p.holder}
 	if p.holder.IsZero() || p.gone(p.holder) {
 		m.Flags |= flagHolderGone
 	}
@@ -151,7 +151,7 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 		if p.peers.Placement().Leaving {
 			return
 		}
-		p.beginCopy(m)
+		p.beginCopy()
 	}
 	if !p.copy.follows || !p.store(m) {
 		p.send(from, copyMissing, m.Number)
@@ -223,7 +223,7 @@ func (p *Partition) onNotHolder(from rpc.Node, m *rpc.Message) {
 			p.epoch = m.Epoch + 1
 		}
 	default:
-		p.stepDown(named, m.Flags&flagTookOver != 0 && from == m.Node)
+		p.stepDown(named)
 	}
 }
 

@@ -71,17 +71,3 @@ func TestHolderOutbidsABetterClaimOnlyIfBothNodesTakeItsHolderForGone(t *testing
 	holderA(t).receives("B", rpc.Message{Kind: notHolder, Flags: flagHolderGone, Epoch: 3, Node: earlierRun}).is(roleHolder, 4, "A")
 	holderA(t).receives("B", rpc.Message{Kind: notHolder, Flags: flagHolderGone, Epoch: 3, Node: id("C")}).is(roleCopy, 3, "C")
 }
-
-func TestHolderOffersAllWordsUnlessItsBackupItselfSaysThatItTookOver(t *testing.T) {
-	for _, c := range []struct {
-		from  string
-		flags uint8
-		words int
-	}{{"B", flagTookOver, 0}, {"B", 0, 1}, {"C", flagTookOver, 1}} {
-		a := holderA(t)
-		a.h.take("A", 1, 1)
-		a.ticks().isAnswered("B", updateReceived)
-		a.receives(c.from, rpc.Message{Kind: notHolder, Flags: c.flags, Epoch: 3, Node: id("B")})
-		expect(t, "words to offer", a.p.copy.merging.dirty.count(), c.words)
-	}
-}

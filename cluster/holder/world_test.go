@@ -313,6 +313,7 @@ var messageNames = []string{"?", "ping", "pong", "update", "revokeBackup", "drop
 
 func (w *world) send(from *node, m Outgoing) {
 	to := w.find(m.To)
+	w.checkStamp(from, &m.Message)
 	if w.logging && AboutPartition(&m.Message) {
 		w.note("%s -> %s p%d %s e%d #%d f%d %v %d words", from.id.Name, m.To.Name, m.Partition, messageNames[m.Kind], m.Epoch, m.Number, m.Flags, m.Node, len(m.Words))
 	}
