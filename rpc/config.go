@@ -23,9 +23,6 @@ func (n Node) IsZero() bool { return n == Node{} }
 type Config struct {
 	Self Node
 
-	// Capabilities are those that the server states.
-	Capabilities Capabilities
-
 	// Zone is the availability zone that the server states, of at most MaxName bytes.
 	Zone string
 

@@ -8,7 +8,7 @@
 //	hello           [1 or 9, protocol, number of the client]
 //	                [1, number of the server, proof of the server]
 //	                [1, proof of the client, name, boot]
-//	                [1, name, boot, clock, capabilities, zone, primary]
+//	                [1, name, boot, clock, features, zone, primary]
 //	refusal         [2, code, text]
 //	request         [3, id, hop, action, failed name, failed boot, [[check, ...], ...]]
 //	reply           [4, id, clock, 0, [group, ...]]

@@ -120,7 +120,7 @@ func (r *Recorder) AddBusiest(t *Top, others []string) {
 		b.Networks = append(b.Networks, Sender{IP: network, Requests: all, Anonymous: min(anonymous[network], all)})
 	}
 	for _, name := range others {
-		if p := r.peers[name]; p == nil || !p.samples {
+		if r.peers[name] == nil {
 			b.Missing = append(b.Missing, name)
 		}
 	}

@@ -57,8 +57,7 @@ func TestPeersLearnAndForgetNamesAndDroppedTakes(t *testing.T) {
 		a.RecordCaller(1, &policy.Caller{Account: "ann\xff"}, true)
 	}
 	exchange(1)
-	same(t, "merge", b.Merge("older", `{"until":0}`), nil)
-	same(t, "missing", fmt.Sprint(busiestOf(b, "a", "older").Busiest.Missing), "[older]")
+	same(t, "missing", fmt.Sprint(busiestOf(b, "a", "silent").Busiest.Missing), "[silent]")
 	same(t, "dropped", fmt.Sprint(b.Activity(State{}, nil).Dropped), "map[a:20]")
 	exchange(Steps - 1)
 	same(t, "account", b.Account(1), "ann\ufffd")
