@@ -196,18 +196,37 @@ func TestSnapshotsOfReleasesOpenWhole(t *testing.T) {
 			if *record == release {
 				s.record(t, data)
 			}
-			dir, snapshot := s.files(t, "2d"), nodetest.ReadFile(t, data+".snapshot")
-			for _, suffix := range s.suffixes() {
-				putFile(t, dir+"/snapshot"+suffix, nodetest.ReadFile(t, data+".snapshot"+suffix))
-			}
-			const formatAt, wallClockAt = 8, 36 // see package snapshot
-			if format := binary.BigEndian.Uint32([]byte(snapshot[formatAt:])); format != s.format {
-				t.Fatalf("the snapshot has format %d, want %d", format, s.format)
-			}
-			saved := time.Unix(0, int64(binary.BigEndian.Uint64([]byte(snapshot[wallClockAt:]))))
+			dir, saved := s.install(t, data)
 			s.expectState(t, s.start(t, dir, saved), data)
 		})
 	}
+}
+
+// If the snapshot is a symbolic link, releases up to 0.9 have left the other files beside the link.
+func TestFilesBesideALinkOpenWhole(t *testing.T) {
+	effort.Long(t)
+	t.Parallel()
+	const release, data = "9a8d3a5", "testdata/releases/9a8d3a5"
+	s := storedBy[release]
+	dir, saved := s.install(t, data)
+	target := filepath.Join(t.TempDir(), "target")
+	same(t, "move", os.Rename(dir+"/snapshot", target), nil)
+	same(t, "link", os.Symlink(target, dir+"/snapshot"), nil)
+	s.expectState(t, s.start(t, dir, saved), data)
+}
+
+// install returns a directory with the configuration and the files of a release, and the time of its snapshot.
+func (s stored) install(t *testing.T, data string) (dir string, saved time.Time) {
+	dir = s.files(t, "2d")
+	for _, suffix := range s.suffixes() {
+		putFile(t, dir+"/snapshot"+suffix, nodetest.ReadFile(t, data+".snapshot"+suffix))
+	}
+	const formatAt, wallClockAt = 8, 36 // see package snapshot
+	snapshot := []byte(nodetest.ReadFile(t, data+".snapshot"))
+	if format := binary.BigEndian.Uint32(snapshot[formatAt:]); format != s.format {
+		t.Fatalf("the snapshot has format %d, want %d", format, s.format)
+	}
+	return dir, time.Unix(0, int64(binary.BigEndian.Uint64(snapshot[wallClockAt:])))
 }
 
 // start runs a current node on the files in a directory, with a clock that stands still.

@@ -33,7 +33,7 @@ type stored struct {
 	words  []int                 // of each partition in the snapshot
 	visit  func(r *merge.Record) // gets each record, in order
 	gaps   int                   // damaged places so far
-	roster []uint32              // nil in the files of older releases
+	roster []uint32              // nil if the files have only words
 	roll   []byte                // of the last rollFrame, or nil
 	begun  snapshot.Clock        // of the snapshot
 	saved  snapshot.Clock        // of the last write
@@ -118,7 +118,7 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	d.note = info.Note
 	d.savedBlocks = digestOf(d.local.Blocks)
 	d.noteSaved(s.saved)
-	d.older.Store(s.roster == nil)
+	d.onlyWords.Store(s.roster == nil)
 	return info, nil
 }
 
@@ -133,8 +133,8 @@ func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (records []m
 	s.textAt = annex.Saved
 	s.saved = annex.Saved
 	s.begun = annex.Saved
-	if len(annex.Data) < 8 { // of an older release
-		s.id = uint64(s.saved.Deciding)<<32 ^ uint64(s.saved.Wall)
+	if len(annex.Data) < 8 {
+		s.id = idWithoutAnnex(s.saved)
 		return nil, nil
 	}
 	s.id = binary.BigEndian.Uint64(annex.Data)
@@ -284,8 +284,8 @@ func (d *Disk) histories(at int64) map[uint32]merge.History {
 	return all
 }
 
-// savedRoll returns the roll of a disk. A snapshot without its change log has only the roster, as do the files of
-// release 0.5 and earlier.
+// savedRoll returns the roll of a disk. A snapshot without its change log has only the roster, as does a change log
+// without a rollFrame.
 func (s *stored) savedRoll() (saved roster.Saved) {
 	if json.Unmarshal(s.roll, &saved) != nil {
 		return roster.Saved{Unnamed: s.roster}

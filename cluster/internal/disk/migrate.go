@@ -1,0 +1,13 @@
+package disk
+
+import "weir/cluster/snapshot"
+
+// The snapshots of releases up to 0.3 have only words: no annex, and so no ID, roster or histories.
+
+// idWithoutAnnex returns the ID by which a change log continues such a snapshot.
+func idWithoutAnnex(saved snapshot.Clock) uint64 {
+	return uint64(saved.Deciding)<<32 ^ uint64(saved.Wall)
+}
+
+// TakeOnlyWords reports, once, whether the disk has loaded such a snapshot.
+func (d *Disk) TakeOnlyWords() bool { return d.onlyWords.Swap(false) }

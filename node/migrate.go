@@ -1,0 +1,87 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"time"
+
+	"weir/internal/records/recordfile"
+	"weir/internal/storage/atomicfile"
+	"weir/internal/storage/changelog"
+)
+
+// sideFiles are the suffixes of the files beside a snapshot. A merge can add a damaged copy, so those come last.
+var sideFiles = []string{".changes", ".records", ".changes" + changelog.DamagedSuffix, ".records" + recordfile.DamagedSuffix}
+
+// moveSideFiles moves the files that releases up to 0.9 kept beside a link to its target, whose lock must be held.
+// After a crash, the next start completes the move.
+func (n *Node) moveSideFiles(link string) error {
+	if isOtherFile(link+".lock", n.config.Snapshot+".lock") {
+		lock, err := lockSnapshot(link)
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
+		defer os.Remove(lock.Path())
+	}
+	for _, suffix := range sideFiles {
+		from, to := link+suffix, n.config.Snapshot+suffix
+		if !isOtherFile(from, to) {
+			continue
+		}
+		var err error
+		switch {
+		case suffix == ".records" && !modified(to).IsZero():
+			err = recordfile.Merge(to, from, n.config.Now)
+		case modified(to).After(modified(from)):
+			continue // two change logs cannot merge, and only the later one can continue the snapshot
+		default:
+			err = copyFile(to, from)
+		}
+		if err != nil {
+			return fmt.Errorf("cannot move %s to %s: %w", from, to, err)
+		}
+		_ = os.Remove(from) // if its directory is read-only, the next start finds nothing new in it
+		n.log.Info("moved a file to the target of the snapshot's link", "from", from, "to", to)
+	}
+	return nil
+}
+
+// isOtherFile reports whether there is a file at path that is not the one at target.
+func isOtherFile(path, target string) bool {
+	file, err := os.Stat(path)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	other, err := os.Stat(target)
+	return err != nil || !os.SameFile(file, other)
+}
+
+// modified returns when a file was last written, or zero if there is none.
+func modified(path string) time.Time {
+	file, err := os.Stat(path)
+	if err != nil {
+		return time.Time{}
+	}
+	return file.ModTime()
+}
+
+// copyFile replaces a file by a copy of another, with its age. They may be on different file systems.
+func copyFile(to, from string) error {
+	source, err := os.Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	_, err = atomicfile.Replace(to, func(f *os.File) error {
+		if _, err := io.Copy(f, source); err != nil {
+			return err
+		}
+		_ = os.Chtimes(f.Name(), time.Time{}, modified(from)) // not every volume allows that
+		return nil
+	})
+	return err
+}
