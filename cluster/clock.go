@@ -10,7 +10,7 @@ import (
 
 // Nodes compare their clocks by an empty call. Words that go to a peer are moved by the difference, and a
 // sudden change reveals that this machine was paused. Pongs carry a clock as well, which saves most of these
-// calls. The pongs of older nodes carry no clock.
+// calls.
 const (
 	measureEvery = holder.SilenceLimit // a longer pause allows others to take over, so it must be noticed
 	measureAgain = time.Second         // while pongs confirm the last comparison

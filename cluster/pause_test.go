@@ -100,7 +100,7 @@ func TestPongsReplaceMostComparisonsOfClocks(t *testing.T) {
 			}
 		}
 		same(t, "between comparisons", fmt.Sprint(intervals), "[950ms 950ms 950ms]")
-		same(t, "the pong of an older node confirms a comparison", p.messages.ClockAgrees(0), false)
+		same(t, "a pong with another clock confirms a comparison", p.messages.ClockAgrees(0), false)
 
 		for range 25 { // at every distance from the last comparison
 			before := a.peers.CountPauses(a.now())

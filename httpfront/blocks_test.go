@@ -104,7 +104,7 @@ func TestUnblock(t *testing.T) {
 	}
 }
 
-// A node with an earlier version takes both for the reason, and refuses a list with a longer one.
+// Reason and operator share one note of a bounded length.
 func TestLongReasonCutsOperator(t *testing.T) {
 	n := start(t, setup{rules: blockable})
 	for _, c := range []struct {

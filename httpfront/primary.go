@@ -6,8 +6,8 @@ import (
 	"weir/httpfront/server"
 )
 
-// The primary announces itself with a Weir-Hop that names it twice. Released clients read that as a correct hint,
-// whereas a new header would take the Go client off its fast path.
+// The primary announces itself with a Weir-Hop that names it twice. That is also a correct hint,
+// whereas a further header would take the Go client off its fast path.
 
 // isPrimary reports whether clients should send all their calls to this node.
 func (f *Front) isPrimary() bool { return f.config.Cluster.ServesAsPrimary() && !f.server.Draining() }

@@ -1,7 +1,7 @@
 package limiter
 
 // Whether a notice is due depends on two marks for each threshold. They are counters of the same period and partition as
-// the count, so they are copied, saved and merged with it, and holders of every release keep them.
+// the count, so they are copied, saved and merged with it.
 //
 //	sent   the notice has been sent under this limit. Each limit has its own, because the requests of one customer can
 //	       bring different ones. It is armed again when a request finds the count well below the threshold

@@ -2,7 +2,7 @@ package limiter
 
 // A bucket counts no take that it refuses, even in shadow mode. But usage lists and notices are about what a customer was
 // served. So a period in shadow mode that has either is run under the highest limit, and the asking node then works out
-// what the true limit would have answered. Holders of every release can do their part, and it needs no further message.
+// what the true limit would have answered. That needs no further message.
 
 import (
 	"context"

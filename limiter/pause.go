@@ -124,8 +124,8 @@ func pausedBy(calls []*Checks) map[uint64]bool {
 	return paused
 }
 
-// isPaused reports whether a closed gate belongs to a pause of this window. All windows of a key share one gate, and a
-// reset by an older release leaves it closed. So the window must be full, and stay in use for as long.
+// isPaused reports whether a closed gate belongs to a pause of this window. All windows of a key share one gate.
+// So the window must be full, and stay in use for as long.
 func isPaused(gate, window *txn.Outcome) bool {
 	isClosed := gate.Computed() && gate.ResetAfter > 0
 	return isClosed && window.Remaining == 0 && gate.ResetAfter <= window.ResetAfter+gateTolerance

@@ -11,7 +11,7 @@ import (
 // If something changes between a take and its refund:
 //
 //   - After a change of a cost, limit, plan or override, the units of the take return. In a window, they are a share of
-//     the take's limit. That needs nodes and a client of release 0.9 or later.
+//     the take's limit.
 //   - If the route whose path supplies the key's param is removed, the node cannot find the count, and the take stays
 //     counted.
 //   - After a reset, the refund lowers the new count, though not below 0. Five refunds after a reset and eight new
@@ -26,7 +26,7 @@ import (
 // A response waits for its refund, so a visitor who reads it to its end finds the units with the next request. Its rate
 // limit headers show the count before the refund. If the visitor leaves so early that the middleware skips the
 // application, the request is refunded, whatever refund_on lists. Every request stays counted if nobody reports its
-// status, as in weir replay, or with a client older than 0.8. A request that names its buckets, and lists one with
+// status, as in weir replay. A request that names its buckets, and lists one with
 // refund_on before another, is decided in mode all.
 
 // Receipt is the part of a take's answer that later calls about the same request need.

@@ -13,7 +13,7 @@ type lastSave struct {
 	err       error
 }
 
-// saveLast ends the regular saves, and begins to write the whole snapshot, which is all that older releases read.
+// saveLast ends the regular saves, and begins to write the whole snapshot.
 // It waits for that until the context ends.
 func (s *snapshots) saveLast(ctx context.Context) *lastSave {
 	s.timer.stop()

@@ -13,7 +13,7 @@ import (
 	"weir/internal/system/hosts"
 )
 
-// dnsPrefix may precede a seed, and changes nothing. Up to release 0.9, a name without it stood for only one address.
+// dnsPrefix may precede a seed, and changes nothing.
 const dnsPrefix = "dns+"
 
 const (

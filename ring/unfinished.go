@@ -1,7 +1,7 @@
 package ring
 
 // A member that was leaving vanishes from the View when it ends. If it could not hand everything over, it must stay there
-// as failed. Earlier releases refuse metadata with a further state, so it says that in a message, which they ignore.
+// as failed. Its metadata has no state for that, so it says it in a message.
 
 import (
 	"fmt"

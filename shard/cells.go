@@ -16,7 +16,7 @@ import (
 //	          1 + n        cell n: the units of a twentieth of the span
 //	          1000 + n     its mark: a span and two cells after its last take. Its last three digits check the count
 //
-// The units of a cell return a span after its last take. The mark is optional. Release 0.4 keeps none, and a merge
+// The units of a cell return a span after its last take. The mark is optional, and a merge
 // adds counts but not marks. So a mark applies only if its digits fit the count. Without it the units return a span
 // after the end of the cell, which is never too early. A mark outlives that instant, or returned units would count again.
 //

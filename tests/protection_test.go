@@ -120,7 +120,7 @@ func TestRefusesStrangers(t *testing.T) {
 		}
 	}
 
-	// The hello of a node of an earlier version without a secret.
+	// The hello of a node with another protocol, and without a secret.
 	const hello = "\x00\x00\x00\x0f\x99\x01\x02\x01\xa4weir\xa1x\x05\xa0\x00\x01"
 	say := func(conn net.Conn) string {
 		defer conn.Close()

@@ -232,7 +232,7 @@ func TestTextFormatIsStable(t *testing.T) {
 	}
 }
 
-// Earlier versions wrote no operator.
+// A note need not have an operator.
 func TestDecodesEarlierText(t *testing.T) {
 	text, err := hex.DecodeString(strings.ReplaceAll("0000000000000007"+
 		"00000000000000c1 0000000000001000 0000000000000002 0000000000000010 0000000000000020 04 7370616d", " ", ""))

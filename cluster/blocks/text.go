@@ -17,8 +17,7 @@ type record struct {
 	NoteSize  uint8
 }
 
-// The note is the reason of the block, and after the character 0 the operator. Earlier versions take the
-// whole note for the reason.
+// The note is the reason of the block, and after the character 0 the operator.
 const afterReason = "\x00"
 
 func (e *Entry) note() string {

@@ -49,7 +49,6 @@ type Search struct {
 	Bucket string   `json:"bucket"`
 	Values []uint64 `json:"values"` // the bucket's key has all of them, or some and no others
 
-	// Nodes of 0.6 and earlier ignore these fields.
 	Caller uint64 `json:"caller,omitzero"` // the hash of a caller, an owner or an address
 	Shadow bool   `json:"shadow,omitzero"` // select what shadow mode has left out, instead of real refusals
 }

@@ -11,8 +11,8 @@ import (
 	"weir/policy"
 )
 
-// The record of a gap lies among the names. Earlier releases ignore it, and pass it on. Its key has the end of the period and the
-// name of the bucket. It expires when the next period ends.
+// The record of a gap lies among the names. Its key has the end of the period and the name of the bucket.
+// It expires when the next period ends.
 const (
 	gapPrefix = "weir usage gap "
 	gapKey    = gapPrefix + "%d %q"

@@ -10,8 +10,7 @@ import (
 )
 
 // A count from before an edit added report has no name until its next request. A record says so until the last of these
-// periods has ended, also to nodes that start later. Its key ends with the name of the bucket. Earlier releases take it
-// for a gap that they cannot read, and pass it on.
+// periods has ended, also to nodes that start later. Its key ends with the name of the bucket.
 //
 // Only a reload leaves the record. A node that starts with the edit does not know the policy that it had before.
 const unlistedPrefix = gapPrefix + "unlisted "

@@ -6,7 +6,7 @@ import (
 	"weir/internal/records/names"
 )
 
-// proposalJSON is a [Proposal] between nodes. Release 0.5 reads a list only in exactly this form, without spaces:
+// proposalJSON is a [Proposal] between nodes. A list looks like this:
 //
 //	[{"name":"AQID","counts":true},{"name":"BAUG","counts":false}]
 type proposalJSON struct {

@@ -5,7 +5,6 @@ import (
 	"testing"
 )
 
-// Release 0.5 reads no other form.
 func TestProposalsKeepTheirEncoding(t *testing.T) {
 	const want = `[{"name":"Af/+","counts":true},{"name":"YQ==","counts":false},{"name":"","counts":true}]`
 	list := []Proposal{{"\x01\xff\xfe", true}, {"a", false}, {"", true}}

@@ -15,7 +15,7 @@ func TestLeastMemoryIsThatOfTheSmallestMember(t *testing.T) {
 		members []string
 		want    int64
 	}{
-		{"an older release states none", map[string]int64{"b": 0, "c": 900}, []string{"b", "c"}, 500},
+		{"a member states none", map[string]int64{"b": 0, "c": 900}, []string{"b", "c"}, 500},
 		{"a smaller member", map[string]int64{"b": 200, "c": 300}, []string{"b", "c"}, 200},
 		{"it is silent", map[string]int64{"c": 300}, []string{"b", "c"}, 200},
 		{"it has grown", map[string]int64{"b": 800}, []string{"b", "c"}, 300},

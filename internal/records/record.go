@@ -22,8 +22,7 @@ const (
 	storedTables = 2
 )
 
-// HistoryPrefix begins the keys of [History], and no others. Release 04d4559 drops a whole chunk that has an unknown
-// table, but keeps and passes on names that it cannot read. So on disk and between nodes the history is part of [Names].
+// HistoryPrefix begins the keys of [History], and no others. On disk and between nodes, the history is part of [Names].
 // The prefix is longer than the key of a name.
 const HistoryPrefix = "weir history\x00"
 

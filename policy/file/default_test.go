@@ -141,7 +141,7 @@ func TestDefaultWarnings(t *testing.T) {
 		"GET /stickers/:sticker_id/source :user_id",
 		"POST /voice/channels/:channel_id/entrance-sound :user_id",
 	}
-	// The file lacks effect, so that a copy of it also loads in release 0.2.
+	// The first warning is that the file lacks effect.
 	if warnings = warnings[1:]; len(warnings) != len(want) {
 		t.Fatalf("%d warnings, want %d: %v", len(warnings), len(want), warnings)
 	}

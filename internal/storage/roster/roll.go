@@ -54,7 +54,7 @@ func (r *Roll) Saved() Saved {
 	return s
 }
 
-// Saved is a roll on a disk. The disks of release 0.5 and earlier have only Unnamed, with their own node among them.
+// Saved is a roll on a disk. A disk without names has only Unnamed, with its own node among them.
 type Saved struct {
 	Self    string   `json:"self"`
 	Members []string `json:"members,omitempty"`

@@ -25,7 +25,7 @@ type Attendance struct {
 	Awaited []uint32          `json:"awaited,omitempty"`
 	Met     []uint32          `json:"met,omitempty"`
 	Renamed bool              `json:"renamed,omitzero"` // its disk is that of an awaited member, but does not say of which
-	Names   map[uint32]string `json:"names,omitempty"`  // of the awaited; the disks of release 0.5 and earlier have none
+	Names   map[uint32]string `json:"names,omitempty"`  // of the awaited, as far as the disk has them
 }
 
 // Absent returns the sorted names of the awaited members that no node has met. A name is empty if it is unknown.
