@@ -12,9 +12,7 @@ func (f *Front) endpoints() []server.Endpoint {
 		{Method: http.MethodPost, Path: "/v1/decide", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleDecide, Support: true, Handle: f.deciding(f.decide), TurnAway: turnAway},
 		{Method: http.MethodPost, Path: "/v1/allowances/{operation}", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(oneOrArray(f.operate, f.operateArray)), TurnAway: turnAway},
 		{Method: http.MethodPost, Path: "/v1/check", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(oneOrArray(f.check, f.checkArray)), TurnAway: turnAway},
-		{Method: http.MethodPost, Path: "/v1/refund", Listener: server.OnAPI, Role: server.RoleDecide, Handle: f.deciding(f.refund), TurnAway: turnAway},
 		{Method: http.MethodPost, Path: "/v1/ping", Listener: server.OnAPI, Role: server.RoleDecide, Handle: server.WhenReady(f.ready.Load, f.ping)},
-		{Method: http.MethodPost, Path: "/v1/reset", Listener: server.OnAdmin, Role: server.RoleAdmin, Handle: server.WhenReady(f.ready.Load, f.reset)},
 		{Method: http.MethodGet, Path: "/healthz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.healthz},
 		{Method: http.MethodGet, Path: "/readyz", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz},
 		{Method: http.MethodGet, Path: "/healthcheck", Listener: server.OnAPI | server.OnAdmin, Role: server.RoleNone, Handle: f.readyz}, // as in envoyproxy/ratelimit

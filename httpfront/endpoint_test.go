@@ -18,9 +18,7 @@ var served = []string{
 	"POST /v1/decide api+admin decide",
 	"POST /v1/allowances/{operation} api decide",
 	"POST /v1/check api decide",
-	"POST /v1/refund api decide",
 	"POST /v1/ping api decide",
-	"POST /v1/reset admin admin",
 	"GET /healthz api+admin none",
 	"GET /readyz api+admin none",
 	"GET /healthcheck api+admin none",
@@ -129,9 +127,7 @@ func askOf(method, path string) (ask, body string) {
 		return path, `{"route":"GET /plain","action":"peek","caller":{"account":"1"}}`
 	case "/v1/allowances/{operation}":
 		return "/v1/allowances/greet", `{"subject":{"account":"1"}}`
-	case "/v1/reset":
-		return path, `{"keys":[{"key":"k","window":"1s"}]}`
-	case "/v1/check", "/v1/refund":
+	case "/v1/check":
 		return path, `{"checks":[{"key":"k","limit":1,"window":"1s"}]}`
 	case "/v1/block":
 		return path, `{"caller":{"account":"2"},"for":"1h"}`

@@ -229,7 +229,7 @@ func TestSupportChangesOneCustomerAtATime(t *testing.T) {
 	)
 	n.do("api", "api POST /v1/decide", "["+monthly+`,"cost":10},`+all+"}]")
 	counts := func() string {
-		return n.do("root", "POST /v1/decide", "["+monthly+`,"peek":true},`+all+`,"peek":true}]`)
+		return n.do("root", "POST /v1/decide", "["+monthly+`,"action":"peek"},`+all+`,"action":"peek"}]`)
 	}
 	before := counts()
 	for _, test := range []struct{ request, body, want string }{

@@ -27,9 +27,7 @@ var nullBodies = map[string][]string{
 	"/v1/allowances/{operation}": withActions([]string{"fail", "take", "peek"}, `"subject":{"account":"1"}`),
 	"/v1/check": withActions([]string{"take", "charge", "refund", "peek", "reset"},
 		`"checks":[{"key":"k","limit":1000,"window":"1h"},{"key":"k","limit":1000,"period":"day","cost":2}]`),
-	"/v1/refund": {`{"checks":[{"key":"k","limit":1000,"window":"1h"}]}`},
-	"/v1/reset":  {`{"keys":[{"key":"k","window":"1h"}]}`},
-	"/v1/why":    {`{"account":"1"}`},
+	"/v1/why": {`{"account":"1"}`},
 	"/v1/inspect": {
 		`{"route":"GET /plain","caller":{"account":"1"},"params":{"org":"acme"}}`,
 		`{"checks":[{"key":"k","limit":1000,"window":"1h"}]}`,

@@ -36,7 +36,7 @@ func (f *Front) dropTakes(items []limiter.Item) {
 }
 
 func isValidTake(item *limiter.Item) bool {
-	return item.Err == nil && isTake(item.Request.Action) && !item.Request.Peek
+	return item.Err == nil && isTake(item.Request.Action)
 }
 
 func isTake(action string) bool { return action == "" || action == policy.Take.String() }

@@ -25,12 +25,7 @@ var actionNames = [...]string{
 // action returns what the members action and mode ask for together.
 func (r *Request) action() (leaky.Action, error) {
 	action, err := ParseAction(r.Action)
-	if r.Peek && r.Action == "" {
-		action = leaky.Peek
-	}
 	switch {
-	case err == nil && r.Peek && action != leaky.Peek:
-		return 0, fieldErrorf("peek", "contradicts the action %s; leave it out", r.Action)
 	case err != nil || r.Mode == "":
 		return action, err
 	case r.Mode != "all":

@@ -24,8 +24,6 @@ type Request struct {
 	AcceptLanguage string            `json:"accept_language"`
 	Test           *Test             `json:"test"`
 
-	// Earlier versions refuse these fields, so they are only encoded if set.
-
 	Method string           `json:"method,omitzero"` // with Path, instead of a route
 	Path   string           `json:"path,omitzero"`
 	Costs  map[string]int64 `json:"costs,omitzero"` // for buckets that count costs.NAME; 1 if absent
@@ -44,11 +42,6 @@ type Request struct {
 	// Known is for operators. In reported buckets, a take without flags and limits then has those that were last
 	// used, as other actions do.
 	Known bool `json:"known,omitzero"`
-
-	// Peek is the same as the action "peek".
-	//
-	// Deprecated: Use Action.
-	Peek bool `json:"peek,omitzero"`
 }
 
 // Caller is the client that makes a request, as far as the API server knows it.

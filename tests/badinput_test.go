@@ -52,7 +52,7 @@ func TestBadBodiesNameTheFault(t *testing.T) {
 		{"duplicate member", with(`"route":"GET /experiments"`), 400, "route"},
 		{"duplicate parameter", with(`"params":{"a":"1","a":"2"}`), 400, "params.a"},
 		{"wrong type: route", `{"route":5}`, 400, "route"},
-		{"wrong type: peek", with(`"peek":1`), 400, "peek"},
+		{"wrong type: can_wait", with(`"can_wait":1`), 400, "can_wait"},
 		{"unknown action", with(`"action":"succeed"`), 400, "action"},
 		{"unknown mode", with(`"mode":"each"`), 400, "mode"},
 		{"negative cost", with(`"cost":-1`), 400, "cost"},

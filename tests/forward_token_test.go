@@ -22,7 +22,7 @@ func TestForwardAuthAloneWaivesItsToken(t *testing.T) {
 			c.ForwardAuthNoToken = noToken
 		})
 		var got []int
-		for _, path := range []string{"/v1/forward-auth/items/1", "/v1/decide", "/v1/refund"} {
+		for _, path := range []string{"/v1/forward-auth/items/1", "/v1/decide", "/v1/check"} {
 			request, err := http.NewRequest(http.MethodPost, "http://"+c.Nodes[0].Self().HTTP+path, strings.NewReader(""))
 			if err != nil {
 				t.Fatal(err)

@@ -43,7 +43,7 @@ func ReadChecks(body []byte, to []policy.Limit) (c Checks, err error) {
 	if err != nil {
 		return c, err
 	}
-	return Checks{action, raw.limits, raw.mode == "each", raw.hold, raw.reservedAt}, CheckLength("checks", len(raw.limits))
+	return Checks{action, raw.limits, raw.mode == "each", raw.hold, raw.reservedAt}, checkCount(len(raw.limits))
 }
 
 func readChecksFast(text string, to []policy.Limit) (raw rawChecks, ok bool) {
@@ -70,7 +70,7 @@ func readChecksStrictly(body []byte, to []policy.Limit) (rawChecks, error) {
 		return rawChecks{}, err
 	}
 	if len(b.Checks) > MaxElements {
-		return rawChecks{}, CheckLength("checks", len(b.Checks))
+		return rawChecks{}, checkCount(len(b.Checks))
 	}
 	for i, check := range b.Checks {
 		if check.Units == nil {

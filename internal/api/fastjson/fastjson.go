@@ -22,19 +22,19 @@ import (
 	"weir/policy"
 )
 
-// MaxElements is the longest list of requests, checks or keys in one call.
+// MaxElements is the longest list of requests or checks in one call.
 const MaxElements = 1000
 
 // ErrTooMany reports a list with more than MaxElements elements.
 var ErrTooMany = errors.New("too many elements")
 
-// CheckLength returns an error if the main list of a body is empty or too long.
-func CheckLength(field string, n int) error {
+// checkCount returns an error if a body has no checks, or too many.
+func checkCount(n int) error {
 	switch {
 	case n == 0:
-		return &policy.FieldError{Field: field, Detail: fmt.Sprintf("missing; 1 to %d are wanted", MaxElements)}
+		return &policy.FieldError{Field: "checks", Detail: fmt.Sprintf("missing; 1 to %d are wanted", MaxElements)}
 	case n > MaxElements:
-		return errors.Join(ErrTooMany, &policy.FieldError{Field: field, Detail: fmt.Sprintf("more than %d in one call", MaxElements)})
+		return errors.Join(ErrTooMany, &policy.FieldError{Field: "checks", Detail: fmt.Sprintf("more than %d in one call", MaxElements)})
 	}
 	return nil
 }

@@ -23,6 +23,7 @@ var hints = []struct {
 	text    string
 }{
 	{"Flags", []string{"plan", "plans", "tier", "flag"}, "a plan is a flag; put it into the list flags"},
+	{"Action", []string{"peek"}, "set action to peek, or leave this field out for a take"},
 	{
 		"Caller", []string{"account", "user", "ip", "flags", "plan", "tier"},
 		"put it into caller, which has account, ip, and the plan in the list flags",

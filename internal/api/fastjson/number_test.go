@@ -92,7 +92,7 @@ func TestErrorsNameTheCause(t *testing.T) {
 }
 
 func TestIntegerIDsAllocateNothing(t *testing.T) {
-	body := []byte(`{"method":"GET","path":"/a","peek":true,"params":{"a":7,"b":"x"},"caller":{"account":-1001}}`)
+	body := []byte(`{"method":"GET","path":"/a","can_wait":true,"params":{"a":7,"b":"x"},"caller":{"account":-1001}}`)
 	var r Requests
 	if n := testing.AllocsPerRun(10, func() { _ = r.Read(body) }); n != 0 || r.List[0].Caller.Account != "-1001" {
 		t.Errorf("%v allocations for %+v", n, r.List)

@@ -32,7 +32,7 @@ func (r *reader) request(q *policy.Request) bool {
 		{"action", &q.Action}, {"cost", &q.Cost}, {"limits", &q.Limits}, {"mode", &q.Mode},
 		{"method", &q.Method}, {"path", &q.Path}, {"costs", &q.Costs},
 		{"billing_day", &q.BillingDay}, {"reserved_at", &q.ReservedAt}, {"hold", &q.Hold},
-		{"peek", &q.Peek}, {"known", &q.Known}, {"can_wait", &q.CanWait}, {"undo", &q.Undo}, {"receipts", &q.Receipts},
+		{"known", &q.Known}, {"can_wait", &q.CanWait}, {"undo", &q.Undo}, {"receipts", &q.Receipts},
 	})
 }
 

@@ -16,7 +16,7 @@ var usualTexts = []string{
 	`{"route":"GET /guilds/:guild_id","params":{"guild_id":"42"},"caller":{"account":"1001","credential":"bot","bot":true,"flags":["A","B"],"ip":"203.0.113.7"},"locale":"pt-BR","accept_language":"pt;q=0.8"}`,
 	` { "buckets" : [ "a" , "b" ] , "when" : [ ] , "email" : "a@b.c" , "action" : "charge" , "cost" : 0 , "mode" : "all" , "limits" : { "a" : 0 , "b" : 7 } , "caller" : { "application" : "é" } } `,
 	`{"buckets":[],"params":{},"caller":{"bot":false,"flags":[]}}`,
-	`{}`, `{"method":"GET","path":"/a/7","costs":{"a":0,"b":7},"peek":true}`,
+	`{}`, `{"method":"GET","path":"/a/7","costs":{"a":0,"b":7},"can_wait":true}`,
 	`{"action":"impose","subject":{"email":"e","ip":"i","account":"a","ticket":"t","channel":"c","guild":"g","message":"m","reporter":"r","phone":"p","code":"o","interval":30,"changed":false,"bot":true,"bypass":true,"guild_channel":false,"path":"x"},"delay":"45s","locale":"l","accept_language":"al"}`,
 	`{"caller":{"account":18446744073709551616,"application":0},"params":{"a": -7 }}`, `{"subject":{"guild":42}}`,
 	`{"params":[],"limits":[ ],"costs":[],"when":{},"undo":{ },"caller":{"flags":{}}}`, `{"caller":[]}`, `{"subject":[]}`,
@@ -25,6 +25,7 @@ var usualTexts = []string{
 
 // unusualTexts are invalid, or have something that the reader leaves to Decode.
 var unusualTexts = []string{
+	`{"route":"a","peek":true}`, `{"route":"a","peek":false}`,
 	``, ` `, `{`, `}`, `[]`, `null`, `{"route":"a"} x`, `{"route":"a"}{}`, `{"route":"a",}`, `{,}`, `{"route" "a"}`, `{"route":}`,
 	`{"route":"a","route":"a"}`, `{"caller":{"ip":"a","ip":"a"}}`, `{"params":{"a":"1","a":"2"}}`, `{"Route":"a"}`, `{"x":1}`, `{"caller":{"x":1}}`,
 	`{"route":1}`, `{"route":null}`, `{"route":["a"]}`, `{"route":{}}`, `{"caller":{"bot":"true"}}`, `{"caller":{"bot":truex}}`, `{"caller":{"bot":tru`,
@@ -149,7 +150,7 @@ func TestBodiesDoNotMix(t *testing.T) {
 	var used Requests
 	for _, text := range []string{
 		`[{"buckets":["a"],"params":{"x":"1"},"when":["w"],"caller":{"credential":"bot","bot":true,"flags":["F"]}},{"action":"peek"}]`,
-		`{"method":"GET","path":"/a","costs":{"a":2},"peek":true}`,
+		`{"method":"GET","path":"/a","costs":{"a":2},"can_wait":true}`,
 		`{"route":"r"}`,
 		`[{"route":"r"},{"buckets":[],"params":{"y":"2"},"caller":{"bot":false,"credential":"session"}}]`,
 		`[{},7]`,

@@ -16,12 +16,10 @@ type Cluster struct {
 	Faults    []Fault   `json:"faults"`          // what an operator should mend
 	Notes     []Note    `json:"notes,omitempty"` // what an operator should know
 	Members   []Member  `json:"members"`
-	Rollback  *Rollback `json:"rollback,omitempty"` // nil in the answers of older releases
-	Refusals  *Refusals `json:"refusals,omitempty"` // the same, and unless the request asks for them
+	Rollback  *Rollback `json:"rollback,omitempty"`
+	Refusals  *Refusals `json:"refusals,omitempty"` // nil unless the request asks for them
 
 	Primary string `json:"primary,omitempty"` // the member that owns every partition, if one applies
-
-	PolicyError string `json:"policy_error,omitempty"` // for programs that are older than Faults
 }
 
 // Transfers counts the partitions that this node has moved since it started.
