@@ -41,7 +41,7 @@ const unnamed = ""
 
 func (c *Client) reserve(ctx context.Context, request Request, estimates map[string]int) (Decision, *Reservation, error) {
 	request = request.clone() // Settle must send the same params, flags and limits
-	request.Action, request.Peek, request.Mode = Take, false, All
+	request.Action, request.Mode = Take, All
 	d, err := c.Decide(ctx, request)
 	r := &Reservation{estimates: estimates, allowed: d.Allowed, taken: !d.Degraded || d.Taken, away: d.Away, slots: c.slotsOf(request, d)}
 	request.ReservedAt = d.ReservedAt
