@@ -75,8 +75,6 @@ export interface Details {
   locale?: string;
   accept_language?: string;
   test?: Test;
-  /** @deprecated Use `action: "peek"`. */
-  peek?: boolean;
 }
 
 /** A request to the API, with its `route` as in the policy, or with the `buckets` to use. */

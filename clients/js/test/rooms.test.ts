@@ -10,7 +10,7 @@ const rooms: Record<string, [files: RegExp, imports: string[]]> = {
   transport: [/^transport\//, ["types"]],
   calls: [/^calls\//, ["types", "transport"]],
   permit: [/^permit\//, ["types", "transport", "calls"]],
-  client: [/^(client|deprecated|index)\.ts$/, ["types", "transport", "calls", "permit"]],
+  client: [/^(client|index)\.ts$/, ["types", "transport", "calls", "permit"]],
   middleware: [/^middleware\/|^(express|hono)\.ts$/, ["types", "calls", "permit", "client"]],
   stores: [/^stores\/|^((express|fastify)-rate-limit|nestjs-throttler|rate-limiter-flexible)\.ts$/, ["types", "calls", "permit", "client"]],
 };

@@ -42,7 +42,7 @@ export async function choose(
   if (!accepted.has("*") || possible().length > 1) {
     const asked = accepted.get("*") === false ? possible() : [fallback, ...possible()];
     const requests = await Promise.all(asked.map(request));
-    const answers = await client.decideAll(requests.map((one) => ({ ...one, action: "peek", peek: undefined, mode: undefined })));
+    const answers = await client.decideAll(requests.map((one) => ({ ...one, action: "peek", mode: undefined })));
     for (const [i, candidate] of asked.entries()) {
       const answer = answers[i];
       if (answer && "away" in answer) return answer;
