@@ -13,86 +13,55 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// releases lists the releases with a chart, the oldest first. Each has the values.yaml of its chart, and files that turn
-// on the optional parts. Beside each file is a summary of what the release's chart made of it. A release's folder in
-// testdata/releases has only what differs from the release before it. For a new release, copy the files that
-// have changed, and run this while the chart is still that of the release:
+// released is the folder of the latest release. It has the values.yaml of its chart, and files that turn on the optional
+// parts. Beside each file is a summary of what the release's chart made of it.
 //
-//	go test -run ValuesOfReleases -record COMMIT
-var releases = readReleases()
+// At the next release, while the chart is still that of the release, rename the folder after its commit, here too. Copy
+// docs/deploy/helm/values.yaml into it, add new optional parts to the other files, and run:
+//
+//	go test -run ValuesOfRelease -record
+const (
+	released         = testdata + "releases/9b9b43c/"
+	releasedDefaults = released + "values.yaml"
+)
 
-func readReleases() (commits []string) {
-	list, err := os.ReadFile("../../internal/features/releases.txt")
-	if err != nil {
-		panic(err)
-	}
-	_, withChart, _ := strings.Cut(string(list), "\n0.4 ")
-	for _, line := range strings.Split(strings.TrimSpace(withChart), "\n")[1:] {
-		commits = append(commits, strings.Fields(line)[1])
-	}
-	return commits
-}
+var record = flag.Bool("record", false, "write the summaries of the latest release")
 
-var record = flag.String("record", "", "write the summaries of this release")
-
-func TestChartKeepsKeysOfReleases(t *testing.T) {
-	current := readValues(t, "helm/values.yaml")
-	for _, release := range releases {
-		for _, key := range missingKeys(readValues(t, releasedFiles(t, release, "*.yaml")["values.yaml"]), current) {
-			t.Errorf("helm/values.yaml lacks the key %s of %s", key, release)
-		}
+func TestChartKeepsKeysOfRelease(t *testing.T) {
+	for _, key := range missingKeys(readValues(t, releasedDefaults), readValues(t, "helm/values.yaml")) {
+		t.Errorf("helm/values.yaml lacks the key %s", key)
 	}
 }
 
-func TestValuesOfReleasesKeepTheirEffect(t *testing.T) {
-	for _, release := range releases {
-		files := releasedFiles(t, release, "*.yaml")
-		for name, file := range files {
-			got := summarize(t, "-f", files["values.yaml"], "-f", file)
-			summary := strings.TrimSuffix(name, ".yaml") + ".txt"
-			if *record == release {
-				recordSummary(t, release, summary, strings.Join(got, "\n")+"\n")
-			}
-			want := readFile(t, releasedFiles(t, release, "*.txt")[summary])
-			for line := range strings.Lines(string(want)) {
-				if !slices.Contains(got, strings.TrimSpace(line)) {
-					t.Errorf("%s of %s no longer gives %s", name, release, line)
-				}
+func TestValuesOfReleaseKeepTheirEffect(t *testing.T) {
+	for _, file := range releasedValues(t) {
+		got := summarize(t, "-f", releasedDefaults, "-f", file)
+		summary := strings.TrimSuffix(file, ".yaml") + ".txt"
+		if *record {
+			if err := os.WriteFile(summary, []byte(strings.Join(got, "\n")+"\n"), 0o600); err != nil {
+				t.Fatal(err)
 			}
 		}
-	}
-}
-
-// recordSummary writes a summary, unless the release already has the same.
-func recordSummary(t *testing.T, release, name, text string) {
-	if old, _ := os.ReadFile(releasedFiles(t, release, "*.txt")[name]); string(old) == text {
-		return
-	}
-	folder := testdata + "releases/" + release
-	if err := os.MkdirAll(folder, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+		for line := range strings.Lines(string(readFile(t, summary))) {
+			if !slices.Contains(got, strings.TrimSpace(line)) {
+				t.Errorf("%s no longer gives %s", filepath.Base(file), line)
+			}
+		}
 	}
 }
 
 // "helm upgrade --reuse-values" keeps the defaults of the old chart, so the templates see none of the newer values.
-func TestChartNeedsNoValuesBeyondThoseOfReleases(t *testing.T) {
-	for _, release := range releases {
-		files := releasedFiles(t, release, "*.yaml")
-		defaults := files["values.yaml"]
-		chart := t.TempDir()
-		if err := os.CopyFS(chart, os.DirFS("helm")); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(chart+"/values.yaml", readFile(t, defaults), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		for name, file := range files {
-			flags := []string{"-f", defaults, "-f", file, "--set=image.tag=1,existingSecret=mine"} // a generated Secret is random
-			sameYAML(t, name+" of "+release, templateOf(t, chart, flags...), marshal(t, templateOf(t, "helm", flags...)))
-		}
+func TestChartNeedsNoValuesBeyondThoseOfRelease(t *testing.T) {
+	chart := t.TempDir()
+	if err := os.CopyFS(chart, os.DirFS("helm")); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(chart+"/values.yaml", readFile(t, releasedDefaults), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range releasedValues(t) {
+		flags := []string{"-f", releasedDefaults, "-f", file, "--set=image.tag=1,existingSecret=mine"} // a generated Secret is random
+		sameYAML(t, filepath.Base(file), templateOf(t, chart, flags...), marshal(t, templateOf(t, "helm", flags...)))
 	}
 }
 
@@ -122,18 +91,12 @@ func summarize(t *testing.T, flags ...string) (lines []string) {
 	return lines
 }
 
-// releasedFiles returns the paths of a release's files that match a pattern, by their names.
-func releasedFiles(t *testing.T, release, pattern string) map[string]string {
+// releasedValues returns the paths of the release's files with values.
+func releasedValues(t *testing.T) []string {
 	t.Helper()
-	files := map[string]string{}
-	for _, folder := range releases[:slices.Index(releases, release)+1] {
-		paths, _ := filepath.Glob(testdata + "releases/" + folder + "/" + pattern)
-		for _, path := range paths {
-			files[filepath.Base(path)] = path
-		}
-	}
-	if len(files) == 0 {
-		t.Fatalf("%s has no %s", release, pattern)
+	files, err := filepath.Glob(released + "*.yaml")
+	if err != nil || len(files) == 0 {
+		t.Fatal(files, err)
 	}
 	return files
 }

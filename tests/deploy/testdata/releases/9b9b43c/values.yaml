@@ -21,7 +21,12 @@ replicas: 3
 # of Helm refuse a second rollback, because the Services exist. Volumes do not grow when you set this.
 primary: false
 
-# The name of your own Secret. Without it, the first installation generates one.
+# The name of your own Secret. Without it, the first installation generates one. It has these keys:
+#   secret          the output of "weir secret new"; required
+#   tokens          the tokens file; required
+#   decide-token    a token of that role alone, for its clients and "helm test"
+#   metrics-token   the same, for the PodMonitor. A generated Secret also has overrides-token, support-token and admin-token
+#   webhook-secret  signs notices; required with a webhook
 existingSecret: ""
 
 # A customer takes 1,100 bytes of memory and 1,200 of disk, with one monthly quota and an override; count it twice if it has two
@@ -54,11 +59,15 @@ networkPolicy:
   enabled: true
   egress: [] # further rules for nodes, backups and "helm test", such as one for a collector of traces
 
+# A network policy cannot name a host. So nodes may connect to the URL's port at any address, and to the namespace of a Service that
+# the URL names.
 webhook:
-  url: "" # opens the way in the network policy, too
+  url: ""
   existingSecret: "" # instead of url: a Secret with the key "url", if the URL is confidential
   port: 443 # the port of that URL
 
+# Your own certificate needs the DNS names of the Services NAME and NAME-admin, and the URI weir:NAME.NAMESPACE. NAME is the name of the
+# chart's main Service, such as weir.
 tls:
   enabled: false # for all ports, with certificates of cert-manager
   existingSecret: "" # or with yours: tls.crt, tls.key and ca.crt
@@ -71,6 +80,11 @@ forwardAuth:
 # 15008, and a network policy that opens it opens every port. Sidecars are not affected.
 # For a gateway in the root namespace, the network policy admits matching pods of all namespaces. If you also set envoyGateway, name
 # the gateway's own namespace where you can: every admitted pod may then use forward auth without a token.
+# With Istio's chart "gateway", the label is the release name without "istio-". For the release and namespace istio-ingress:
+#   istio:
+#     enabled: true
+#     namespace: istio-ingress
+#     selector: {istio: ingress}
 istio:
   enabled: false
   namespace: istio-system # of the gateway
@@ -79,8 +93,13 @@ istio:
   skipGatewayCheck: false # true if Helm may not list pods. An installation does so to warn when the selector matches none
   provider: weir # the name in meshConfig.extensionProviders
 
-# Needs Envoy Gateway 1.6 or later. Prefer 1.7 or later: 1.6 can count a request several times.
+# Needs Envoy Gateway 1.6 or later. Prefer 1.7 or later: 1.6 also retries after a reset or a 5xx, so a request can count six times.
 # After two failures in a row, the gateway avoids a node, at first for five seconds.
+# With mergeGateways, its pods have the label of the GatewayClass instead of the Gateway's. Admit them like this, for the class eg:
+#   api:
+#     from:
+#       - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: envoy-gateway-system}}
+#         podSelector: {matchLabels: {gateway.envoyproxy.io/owning-gatewayclass: eg}}
 envoyGateway:
   enabled: false
   gateway: "" # required: the name of the Gateway
@@ -105,7 +124,8 @@ monitoring:
       podSelector:
         matchLabels: {app.kubernetes.io/name: prometheus}
 
-# A backup's job may run for an hour.
+# A backup's job may run for an hour. With monitoring.rules and kube-state-metrics, the alert WeirBackupFailed fires if a backup has not
+# succeeded 70 minutes after it was due.
 backup:
   claim: "" # the name of your PersistentVolumeClaim; turns backups on
   schedule: "0 3 * * *"
@@ -118,6 +138,17 @@ env: {}
 # Mappings are merged. Containers, variables, volumes, mounts, ports and pull secrets are added, or replace the entry with the same
 # name (for mounts, the same path). Any other list replaces that of the chart. GOMEMLIMIT follows a memory limit that you set here.
 # The pods for the policy check, backups and "helm test" take only serviceAccountName. Create that account before you install.
+# For example:
+#   podSpec:
+#     serviceAccountName: limits
+#     containers:
+#       - name: weir
+#         env:
+#           - {name: OTEL_EXPORTER_OTLP_HEADERS, valueFrom: {secretKeyRef: {name: tracing, key: headers}}}
+#         volumeMounts:
+#           - {name: company-ca, mountPath: /etc/ssl/company}
+#     volumes:
+#       - {name: company-ca, configMap: {name: company-ca}}
 podSpec: {}
 
 # For OpenShift, which assigns user and group IDs itself. Otherwise all pods run as 65532, because they need an fsGroup to read their Secret.
