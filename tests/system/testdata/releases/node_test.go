@@ -13,17 +13,17 @@ import (
 
 var binary = flag.String("weir", "", "the binary that runs the nodes")
 
-// nodetest stands in for the internal package, so that a test beside the examples of 0.14 compiles. That test does not run.
+// nodetest stands in for the internal package, so that a test beside the examples compiles. That test does not run.
 var nodetest struct {
 	ReadFile func(*testing.T, string) string
 }
 
-// startNodeWithClock is called by the examples of 0.9, with the real clock.
+// startNodeWithClock replaces the function of that name, which the examples call with the real clock.
 func startNodeWithClock(rules string, _ func() time.Time) (address string, stop func()) {
 	return startNode(rules)
 }
 
-// startNode replaces the function of that name which the examples of each release call.
+// startNode replaces the function of that name which the examples call.
 func startNode(rules string) (address string, stop func()) {
 	must := func(err error) {
 		if err != nil {
