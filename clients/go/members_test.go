@@ -77,7 +77,6 @@ func empty(prefix string, v reflect.Value) (names []string) {
 func TestDecideSendsEveryField(t *testing.T) {
 	var request weir.Request
 	fill(reflect.ValueOf(&request).Elem())
-	reflect.ValueOf(&request).Elem().FieldByName("Peek").SetZero() // it is sent as an action
 	if want, _ := json.Marshal(request); !bytes.Equal(weir.AppendJSON(&request, nil), want) {
 		t.Errorf(" got %s\nwant %s", weir.AppendJSON(&request, nil), want)
 	}

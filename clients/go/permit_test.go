@@ -29,9 +29,6 @@ func TestPermitScenarios(t *testing.T) {
 			t.Run(c.Name+","+form, func(t *testing.T) {
 				simulate(t, func(t *testing.T, w *world) {
 					node := &permitNode{scenarios: s, t: t, replies: c.Replies, take: string(s.Permits.Take)}
-					if c.NoReceipts {
-						node.take = regexp.MustCompile(`, "receipt": "."`).ReplaceAllString(node.take, "")
-					}
 					take := decode[map[string]json.RawMessage](t, []byte(node.take))
 					maps.Copy(take, c.Changes)
 					changed, _ := json.Marshal(take)
@@ -162,7 +159,7 @@ func TestAcquireSleepsUntilItsTurnOrUndoesTheTake(t *testing.T) {
 		same(t, "the second times out", errors.Is(err, context.DeadlineExceeded), true)
 		same(t, "a refund after the deadline", first.Refund("month"), false)
 		first.Finish(http.StatusGatewayTimeout)
-		same(t, "refunds", fmt.Sprint(node.refunds), "[month logins]")
+		same(t, "refunds", fmt.Sprint(node.refunds), "[month logins M L]")
 	})
 }
 

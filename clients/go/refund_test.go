@@ -11,7 +11,8 @@ import (
 )
 
 const refundableJSON = `{"allowed":true,"headers":{},"effects":[],"degraded":false,"reserved_at":"2026-01-01T00:00:00Z","buckets":[],
-	"refundable":[{"bucket":"month","statuses":["4xx","5xx"]},{"bucket":"logins","statuses":["200","404"],"within":3}]}`
+	"refundable":[{"bucket":"month","statuses":["4xx","5xx"],"receipt":"M"},
+	{"bucket":"logins","statuses":["200","404"],"within":3,"receipt":"L"}]}`
 
 // serveRefundable starts a node that calls onTake, and lists the refunds that it gets.
 func serveRefundable(t *testing.T, w *world, onTake func()) (refunds *[]string) {

@@ -48,7 +48,6 @@ type scenarios struct {
 			Warns                   []string
 			Changes                 map[string]json.RawMessage
 			Returns                 []bool
-			NoReceipts              bool `json:"no_receipts"`
 		}
 	}
 	Outages struct{ Scenarios []outageScenario }

@@ -33,9 +33,7 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
       JsonObject bucket = element.getAsJsonObject();
       if (lists(bucket, status) && !hasDrained(bucket)) {
         undo.add(bucket.get("bucket"));
-        if (bucket.has("receipt")) {
-          receipts.add(bucket.get("receipt"));
-        }
+        receipts.add(bucket.get("receipt"));
       }
     }
     if (undo.isEmpty()) {
@@ -44,9 +42,7 @@ record Refund(Weir weir, JsonObject take, JsonObject decision, long takenAtNanos
     JsonObject refund = take.deepCopy();
     refund.addProperty("action", "refund");
     refund.add("undo", undo);
-    if (receipts.size() == undo.size()) {
-      refund.add("receipts", receipts);
-    }
+    refund.add("receipts", receipts);
     if (decision.has("reserved_at")) {
       refund.add("reserved_at", decision.get("reserved_at"));
     }

@@ -12,7 +12,7 @@ import { getRequestListener } from "@hono/node-server";
 import express from "express";
 import { Hono } from "hono";
 import { stream } from "hono/streaming";
-import { type ApiRequest, Client, type Permit, type Refundable, RefusedError } from "weir-client";
+import { type ApiRequest, Client, type Permit, RefusedError } from "weir-client";
 import * as forExpress from "weir-client/express";
 import * as forHono from "weir-client/hono";
 import { allowed } from "./fake.js";
@@ -46,7 +46,6 @@ function simulate(t: TestContext, take: object = permits.take, names: string[] =
 for (const scenario of permits.scenarios) {
   test(`scenario: ${scenario.name}`, async (t) => {
     const take = structuredClone({ ...permits.take, ...scenario.changes });
-    if (scenario.no_receipts) for (const bucket of take.refundable as Refundable[]) delete bucket.receipt;
     const { weir, node } = simulate(t, take, scenario.replies);
     const visitor = new AbortController();
     const returns: boolean[] = [];

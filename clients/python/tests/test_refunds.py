@@ -16,9 +16,9 @@ from weir_client._calls._queue import Queue
 from weir_client._middleware import _django_asgi
 
 REFUNDABLE: list[Refundable] = [
-    {"bucket": "month", "statuses": ["4xx", "5xx"]},
-    {"bucket": "sockets", "statuses": ["101"], "within": 1e6},
-    {"bucket": "drained", "statuses": ["4xx", "5xx"], "within": 0},
+    {"bucket": "month", "statuses": ["4xx", "5xx"], "receipt": "M"},
+    {"bucket": "sockets", "statuses": ["101"], "within": 1e6, "receipt": "S"},
+    {"bucket": "drained", "statuses": ["4xx", "5xx"], "within": 0, "receipt": "D"},
 ]
 
 

@@ -102,7 +102,7 @@ class Refundable(TypedDict, total=False):
     bucket: Required[str]
     statuses: Required[Sequence[str]]  # such as 404, 5xx or handler
     within: float  # seconds until the units have returned by themselves; a period has none
-    receipt: str  # opaque; a refund repeats it in receipts
+    receipt: Required[str]  # opaque; a refund repeats it in receipts
 
 
 @dataclass(kw_only=True)
