@@ -104,7 +104,7 @@ func TestUnblock(t *testing.T) {
 	}
 }
 
-// Reason and operator share one note of a bounded length.
+// A list of blocks has one text for both, of at most 128 bytes.
 func TestLongReasonCutsOperator(t *testing.T) {
 	n := start(t, setup{rules: blockable})
 	for _, c := range []struct {

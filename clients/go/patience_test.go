@@ -35,7 +35,7 @@ func TestWaitsForALateNodeAsItsPingSays(t *testing.T) {
 		"dead connection": {hang, advise("0.75"), "750ms, 4 pings, 1 repeated, away false"},
 		"a member hangs":  {hang, advise("0"), "500ms, 3 pings, 1 repeated, away false"},
 		"the node hangs":  {hang, hang, "500ms, 3 pings, 1 repeated, away false"},
-		"an older node":   {hang, http.NotFound, "500ms, 3 pings, 1 repeated, away false"},
+		"ping not found":  {hang, http.NotFound, "500ms, 3 pings, 1 repeated, away false"},
 		"too much":        {hang, advise("7"), "1s, 1 pings, 0 repeated, away true"},
 	} {
 		for _, own := range []bool{false, true} {

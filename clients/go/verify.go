@@ -17,7 +17,7 @@ import (
 // help. Only [Client.Verify] returns it.
 var ErrSetup = errors.New("the set-up is wrong")
 
-// verifyBody peeks at a concurrency limit, which only nodes with all features of this client know.
+// verifyBody peeks at a limit that is not in the policy.
 const verifyBody = `{"checks":[{"key":"weir:verify","limit":1,"hold":"1s"}],"action":"peek"}`
 
 // newPeek returns a call that spends nothing, and needs no policy.

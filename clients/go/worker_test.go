@@ -156,7 +156,7 @@ func TestWaitingForAReleaseIsNoIdleTime(t *testing.T) {
 	})
 }
 
-// Here the tests are answered, although the retries time out. The bounds are the results of release 0.11, which has no tests.
+// Here the tests are answered, although the retries time out. The bounds are the results of a client that sends no tests.
 func TestMisleadingTestsMakeNothingWorse(t *testing.T) {
 	for _, c := range []struct {
 		delay     time.Duration

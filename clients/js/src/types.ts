@@ -166,7 +166,7 @@ export interface Allowed extends Answer {
 /** The request may not go ahead. Answer it with `status`, `headers` and `body`. */
 export interface Refused extends Answer {
   allowed: false;
-  /** Missing if the node is older than the client. */
+  /** Missing only if the middleware refuses a malformed path. */
   reason?: Reason;
   /** From 400 to 599. */
   status: number;

@@ -158,7 +158,7 @@ test("malformed and missing headers change nothing", async (t) => {
   }
 });
 
-test("old nodes give hints only for callers", async (t) => {
+test("without Weir-Shared, only the same caller follows a hint", async (t) => {
   const { cluster, ask, askAsStrangers, introduce } = await start(t);
   await introduce();
   cluster.first = "b";

@@ -1,4 +1,4 @@
-// What applications could observe of release 0.7's middleware.
+// Small habits of the middleware on which applications can depend.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import express from "express";

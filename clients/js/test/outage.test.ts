@@ -94,7 +94,7 @@ for (const { name, nodes: names, timeout, steps } of scenarios) {
   });
 }
 
-// Here the tests are answered, although the retries time out. The bounds are the results of release 0.11, which has no tests.
+// Here the tests are answered, although the retries time out. The bounds are the results of a client that sends no tests.
 for (const [fields, pause, waited, unanswered] of [
   [{ delay: 400 }, busy, 34, 49],
   [{ delay: 400 }, 1200, 35, 35],

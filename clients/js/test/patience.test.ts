@@ -12,7 +12,7 @@ for (const [name, status, answer, ms, repeated] of [
   ["an overloaded node", 200, '{"patience":1}', 200, 0],
   ["a healthy cluster", 200, '{"patience":0.75}', 150, 1],
   ["a cluster in which a node hangs", 200, '{"patience":0}', 100, 1],
-  ["an older node", 404, "{}", 100, 1],
+  ["a proxy that passes no pings", 404, "{}", 100, 1],
   ["another server", 200, "<html>", 100, 1],
   ["a node that asks for too much", 200, '{"patience":7}', 200, 0],
 ] as const) {

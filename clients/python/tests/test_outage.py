@@ -120,7 +120,7 @@ def test_scenario(monkeypatch: Any, caplog: Any, case: Any) -> None:
 def test_misleading_tests_make_nothing_worse(
     monkeypatch: Any, delay: int, hang_at_takes: str, pause: float, most: tuple[int, int]
 ) -> None:
-    """The tests are answered, but the retries time out. The bounds are the results of 0.11, which has no tests."""
+    """The tests are answered, but the retries time out. The bounds are those of a client without tests."""
     worker = Worker(monkeypatch)
     worker.delay = delay
     worker.hang_at_takes = hang_at_takes

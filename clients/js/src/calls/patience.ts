@@ -1,6 +1,6 @@
 // A call that is only late would count twice if it went to another node. So before the client gives up, it pings the same
 // address. Pings wait in no queue, and their answer says for which part of its time the call should keep waiting. A node that hangs
-// does not answer, and an older one rejects the ping.
+// does not answer.
 import type { Send } from "../transport/connect.js";
 
 /** What the late calls at one address share, with times by `performance.now()`. */

@@ -15,7 +15,7 @@ export interface Address {
 /** How many paths of a node the client remembers. Each operation has one. */
 const maxPaths = 1000;
 
-/** A peek needs no policy and spends nothing. Nodes that know periods also know slots and raw paths. */
+/** A peek needs no policy and spends nothing. */
 export const peek = JSON.stringify({ checks: [{ key: "weir-client:verify", limit: 1, period: "day" }], action: "peek" });
 
 /** The answer to one request. */

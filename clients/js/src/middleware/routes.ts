@@ -55,7 +55,7 @@ export function matcher(routes: readonly string[]): (request: Location) => Match
  */
 export function named(name: string): (request: Omit<Location, "method">, known: Match["params"]) => Match {
   const respelled = name.replace(/\/.*/, (path) => respell(variants(path)[0]));
-  const route = /[{?*]/.test(name) ? respelled : name; // older nodes know <id> and [id] only as written
+  const route = /[{?*]/.test(name) ? respelled : name; // with <id> or [id] as written, weir may use other keys
   const pattern = patternOf(respelled.split(" ")[1] ?? "");
   const rest = restName(variants(name.replace(/^[^/{]*/, ""))[0]);
   const needed = pattern.flatMap((part) => (part.startsWith(":") ? part.slice(1) : [])).concat(rest ?? []);

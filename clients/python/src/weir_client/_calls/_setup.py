@@ -7,7 +7,7 @@ from .._errors import AwayError, NotWeirError, ProxyError, RequestError, SetupEr
 from .._transport._http import Address, Response
 from ._wire import encode, read_answers
 
-# A peek spends nothing. Nodes that know slots have everything that this client uses.
+# A peek needs no policy and spends nothing.
 PROBE = encode([{"action": "peek", "checks": [{"key": "weir-client/verify", "limit": 1, "hold": "1s"}]}])
 
 TOKEN_REMEDY = "set the option token to one of role decide from the nodes' --tokens-file"
