@@ -45,8 +45,12 @@ func TestExportKeepsNamesAsText(t *testing.T) {
 	same(t, "import", c.importCSV(plain, ""), unchanged)
 	same(t, "import of the safe file", c.importCSV(safe, ""), unchanged)
 	misread, _ := charmap.Windows1252.NewDecoder().String(plain)
-	same(t, "opened as Windows-1252, and saved as UTF-8", c.importCSV("\ufeff"+misread, ""), unchanged+
-		`A spreadsheet has misread the encoding of 2 cells, so line 4 reads "MÃ¼ller" as "Müller". Export with --spreadsheet to avoid that`+"\n")
+	const refusal = "weir: FILE: line %d: params.org: %q looks like UTF-8 that a spreadsheet has misread; " +
+		"export with --spreadsheet, or put ' before it if it is right\n"
+	same(t, "opened as Windows-1252, and saved as UTF-8", c.importCSV("\ufeff"+misread, ""),
+		"2 "+fmt.Sprintf(refusal, 4, "MÃ¼ller")+fmt.Sprintf(refusal, 10, "Ã¼nd"))
+	c.importCSV("params.org,flags\n'MÃ¼ller,PRO", "")
+	same(t, "a name that only looks misread", find(`'M.*?,`, c.run("override list --spreadsheet --param org=MÃ¼ller")), "'MÃ¼ller,")
 	same(t, "rewritten names", linesWith(c.importCSV("params.org,name,flags\n1-Mar,Jan-27,PRO\nTRUE,,PRO\n$5.00,,PRO", "--dry-run"), "spreadsheet"),
 		`A spreadsheet may have rewritten 4 names, such as "1-Mar" in line 2. A changed name adds an override beside the old one. Export with --spreadsheet to avoid that`+"\n")
 }
@@ -110,7 +114,7 @@ func TestImportWarnsOfDoubtfulIDsAndKeepsThem(t *testing.T) {
 		sums = "The last row, %q in line 2, looks like a row of sums, but counts as a customer. If it is none, delete the row and any override that it has set\n"
 	)
 	for warning, ids := range map[string][]string{
-		rewritten: {"12 345", "12\u00a0346", "1\u202f234\u202f567", "1'001", "1’002", "1'003.00", "1,00,001", "M√ºller", "M├╝ller", "M\ufffdller"},
+		rewritten: {"12 345", "12\u00a0346", "1\u202f234\u202f567", "1'001", "1’002", "1'003.00", "1,00,001", "M\ufffdller"},
 		sums:      {"Total (2 rows)", "Total: 2", "Grand Total (2)", "Summe 2 Kunden", "(2 rows)"},
 		"":        {"12345", "12 34", "O'Neil", "l’école", "Müller", "Ні", "total-7", "Totally 2", "sum41"},
 	} {

@@ -52,7 +52,7 @@ func (c withCustomers) run(args string, more ...string) string {
 
 func (c withCustomers) importCSV(text, flags string) string {
 	file := writeTemp(c.T, text)
-	return strings.Replace(c.run("override import --by anna "+flags, file), file, "FILE", 1)
+	return strings.ReplaceAll(c.run("override import --by anna "+flags, file), file, "FILE")
 }
 
 // withoutEffect removes the second paragraph from the output of a change. effect_test.go tests it.

@@ -22,12 +22,12 @@ type overrideReader struct {
 	zones   map[string]*time.Location
 	order   func() sheet.Order // that all dates of the file show
 
-	longIDs           int
-	rounded           findings // see [sheet.Cell.Rounded]
-	repaired, retyped findings
-	durations         findings // in the column for
-	lastTotal         findings // the subject of the latest row, if it may be the label of sums
-	lastSummary       findings // the same, if it only resembles one
+	longIDs     int
+	rounded     findings // see [sheet.Cell.Rounded]
+	retyped     findings
+	durations   findings // in the column for
+	lastTotal   findings // the subject of the latest row, if it may be the label of sums
+	lastSummary findings // the same, if it only resembles one
 }
 
 // findings count cells of one kind, and remember the first.
@@ -85,7 +85,8 @@ func (r *overrideReader) next() (j override.JSON, line int, err error) {
 			continue
 		}
 		isExported = isExported || c.field == "at"
-		if err := r.read(&j, c, r.review(c, row[i], line)); err != nil {
+		r.review(c, row[i], line)
+		if err := r.read(&j, c, row[i]); err != nil {
 			r.forgetLastRow()
 			return j, line, fmt.Errorf("line %d: %s: %w", line, c, err)
 		}
@@ -108,20 +109,19 @@ func (r *overrideReader) forgetLastRow() {
 	r.lastSummary = findings{}
 }
 
-// review notes what a spreadsheet may have done to a cell, and returns the cell to read.
-func (r *overrideReader) review(c column, cell sheet.Cell, line int) sheet.Cell {
-	if repaired, ok := cell.Repaired(); ok {
-		r.repaired.add(line, fmt.Sprintf("%.40q as %.40q", cell.Text(), repaired.Text()))
-		cell = repaired
-	}
-	if identifies := c.isSubject() || c.field == "name"; identifies && cell.Retyped() {
+// identifies reports whether the column tells overrides apart.
+func (c column) identifies() bool { return c.isSubject() || c.field == "name" }
+
+// review notes what a spreadsheet may have done to a cell.
+func (r *overrideReader) review(c column, cell sheet.Cell, line int) {
+	if c.identifies() && cell.Retyped() {
 		r.retyped.add(line, cell.Text())
 	}
 	if c.field == "for" {
 		r.durations.add(line, cell.Text())
 	}
 	if !c.isSubject() {
-		return cell
+		return
 	}
 	if cell.MayBeTotal() {
 		r.lastTotal.add(line, cell.Text())
@@ -135,7 +135,6 @@ func (r *overrideReader) review(c column, cell sheet.Cell, line int) sheet.Cell 
 	if rounded {
 		r.rounded.add(line, "")
 	}
-	return cell
 }
 
 // readUntil reads the end after all columns, because it depends on the zone.
@@ -176,10 +175,6 @@ func (r *overrideReader) warnings() (warnings []string) {
 	if r.Guessed {
 		warnings = append(warnings, "The file is not UTF-8, and is read as Windows-1252. If that is wrong, names with accents do not match")
 	}
-	if f := r.repaired; f.count > 0 {
-		warnings = append(warnings, fmt.Sprintf("A spreadsheet has misread the encoding of %s, so line %d reads %s. Export with --spreadsheet to avoid that",
-			english.Plural(int64(f.count), "cell"), f.line, f.text))
-	}
 	if f := r.retyped; f.count > 0 {
 		warnings = append(warnings, fmt.Sprintf("A spreadsheet may have rewritten %s, such as %q in line %d. A changed name adds an override beside the old one. "+
 			"Export with --spreadsheet to avoid that", english.Plural(int64(f.count), "name"), f.text, f.line))
@@ -197,6 +192,10 @@ func (r *overrideReader) warnings() (warnings []string) {
 // read reads a cell that is not empty.
 func (r *overrideReader) read(j *override.JSON, c column, cell sheet.Cell) (err error) {
 	text := unescape(cell.Text())
+	if c.identifies() && cell.Misread() {
+		return fmt.Errorf("%q looks like UTF-8 that a spreadsheet has misread; "+
+			"export with --spreadsheet, or put ' before it if it is right", text)
+	}
 	switch c.field {
 	case "account":
 		j.Account, err = r.readID(cell)

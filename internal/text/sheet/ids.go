@@ -70,55 +70,20 @@ func (c Cell) ResemblesTotal() bool {
 }
 
 // Retyped reports whether the cell looks like a name that a spreadsheet has read as a date, a truth value, a price or a
-// number, or in an encoding that [Cell.Repaired] does not undo.
+// number, or that has lost a character.
 func (c Cell) Retyped() bool {
 	s := strings.TrimSpace(string(c))
 	if len(s) <= len("$1,000,000,000.00") && retyped.MatchString(s) {
 		return true
 	}
-	return formatted.MatchString(s) || isMisread(s)
+	return formatted.MatchString(s) || strings.ContainsRune(s, utf8.RuneError)
 }
 
-// isMisread reports whether s has lost a character, or looks like UTF-8 that was read in the encoding of a Mac or of DOS.
-func isMisread(s string) bool {
-	switch {
-	case isASCII(s):
-		return false
-	case strings.ContainsRune(s, utf8.RuneError):
-		return true
-	case strings.Contains(s, "’"): // on a Mac, the bytes of l’école happen to be UTF-8
-		return false
-	}
-	return slices.ContainsFunc([]*charmap.Charmap{charmap.Macintosh, charmap.CodePage437, charmap.CodePage850}, func(m *charmap.Charmap) bool {
-		bytes, err := m.NewEncoder().String(s)
-		return err == nil && utf8.ValidString(bytes)
-	})
-}
-
-// Repaired undoes what happens to a cell if a spreadsheet opens UTF-8 as Windows-1252, and saves it: Müller becomes
-// MÃ¼ller. It reports whether it has changed the cell. An apostrophe protects a cell.
-func (c Cell) Repaired() (Cell, bool) {
-	if isASCII(string(c)) || strings.HasPrefix(string(c), guard) {
-		return c, false
-	}
-	var bytes []byte
-	for _, r := range c {
-		b, ok := charmap.Windows1252.EncodeRune(r)
-		if !ok && r > 0xff {
-			return c, false
-		} else if !ok { // Windows passes the five bytes that the code page lacks as they are
-			b = byte(r)
-		}
-		bytes = append(bytes, b)
-	}
-	if !utf8.Valid(bytes) {
-		return c, false
-	}
-	return Cell(bytes), true
-}
-
-func isASCII(s string) bool {
-	return !strings.ContainsFunc(s, func(c rune) bool { return c >= utf8.RuneSelf })
+// Misread reports whether a spreadsheet seems to have opened the cell's UTF-8 as Windows-1252, which makes MÃ¼ller of
+// Müller. An apostrophe protects a cell.
+func (c Cell) Misread() bool {
+	saved, err := charmap.Windows1252.NewEncoder().String(string(c))
+	return err == nil && saved != string(c) && utf8.ValidString(saved) && !strings.HasPrefix(saved, guard)
 }
 
 // Rounded reports whether the cell is a number with more than the 15 digits that spreadsheets keep, and

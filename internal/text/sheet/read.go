@@ -15,15 +15,15 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// A file may be UTF-8, UTF-16 or else Windows-1252. It may have commas, semicolons, tabs or "sep=", title rows, and
-// empty rows and columns. An import treats what spreadsheets do to values in three ways:
+// A file may be UTF-8, UTF-16 with a byte order mark, or else Windows-1252. It may have commas, semicolons, tabs or
+// "sep=", title rows, and empty rows and columns. An import treats what spreadsheets do to values in three ways:
 //
 //   - It reads numbers such as "10 000" and "10000.00", and dates such as "04.01.27" and "4-Jan-27". It reads
-//     "04/02/2027" if other dates show the order. It repairs misread UTF-8, and says so.
+//     "04/02/2027" if other dates show the order.
 //   - It warns of a name that may have been rewritten, such as "1-Mar" or "TRUE", and of a last row such as "Total (2
 //     rows)".
-//   - It refuses a value with two readings, such as "10.000", a rewritten ID such as "1.2E+17", a row "Total", an
-//     unknown column, and the same subject and name twice.
+//   - It refuses a value with two readings, such as "10.000", a rewritten ID such as "1.2E+17" or "MÃ¼ller", a row
+//     "Total", an unknown column, and the same subject and name twice.
 
 // maxTitleLines is how many lines may precede the header.
 const maxTitleLines = 20
@@ -82,23 +82,18 @@ func decode(data []byte) (text string, guessed bool, err error) {
 		return "", false, errors.New("this is a workbook or an archive; save the table as CSV")
 	}
 	var unmarked transform.Transformer = transform.Nop
-	switch bytes.IndexByte(data[:min(2, len(data))], 0) {
-	case 0:
-		unmarked = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM).NewDecoder()
-	case 1:
-		unmarked = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM).NewDecoder()
+	isUTF16 := bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
+	if guessed = !isUTF16 && !utf8.Valid(data); guessed {
+		if bytes.ContainsFunc(data, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError }) {
+			return "", false, fmt.Errorf("line %d: the file is partly UTF-8, but this line is not; save it as CSV UTF-8", lineOf(data, utf8.RuneError))
+		}
+		unmarked = charmap.Windows1252.NewDecoder()
 	}
 	if data, _, err = transform.Bytes(unicode.BOMOverride(unmarked), data); err != nil {
 		return "", false, err
 	}
-	if guessed = !utf8.Valid(data); guessed {
-		if bytes.ContainsFunc(data, func(c rune) bool { return c >= utf8.RuneSelf && c != utf8.RuneError }) {
-			return "", false, fmt.Errorf("line %d: the file is partly UTF-8, but this line is not; save it as CSV UTF-8", lineOf(data, utf8.RuneError))
-		}
-		data, _ = charmap.Windows1252.NewDecoder().Bytes(data) // it cannot fail
-	}
 	if bytes.IndexByte(data, 0) >= 0 {
-		return "", false, fmt.Errorf("line %d: this is not text; save the table as CSV UTF-8", lineOf(data, 0))
+		return "", false, fmt.Errorf("line %d: this is binary, or UTF-16 without a byte order mark; save it as CSV UTF-8", lineOf(data, 0))
 	}
 	return strings.TrimSuffix(string(data), "\x1a"), guessed, nil // DOS ends files with that character
 }

@@ -11,6 +11,8 @@ import (
 	_ "time/tzdata"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
 )
 
@@ -36,13 +38,13 @@ func TestReadsFilesOfSpreadsheets(t *testing.T) {
 		s, _ := unicode.UTF16(order, mark).NewEncoder().String("org\tn\r\nmüller\t5\r\n")
 		return s
 	}
+	const binary = "this is binary, or UTF-16 without a byte order mark; save it as CSV UTF-8"
 	for file, want := range map[string]string{
 		"org,n\nmüller,5":                                "2:müller=5",
 		"\ufefforg;n\r\nmüller;5\r\n":                    "2:müller=5",
 		"org,n\rm\xfcller,5\r\x1a":                       "2:müller=5",
 		utf16(unicode.LittleEndian, unicode.UseBOM):      "2:müller=5",
 		utf16(unicode.BigEndian, unicode.UseBOM):         "2:müller=5",
-		utf16(unicode.LittleEndian, unicode.IgnoreBOM):   "2:müller=5",
 		"sep=:\norg:n\na,b:5":                            "3:a,b=5",
 		"Our \"plans, 2027;;\n\norg;n;;\n;;;\na;5;;\n;;": "5:a=5",
 		" org , n\n a , \"10,000\"\n\"b\nc\",1\nd":       "2:a=10,000 3:b\nc=1 5:d=",
@@ -51,15 +53,36 @@ func TestReadsFilesOfSpreadsheets(t *testing.T) {
 		"":                            "no header",
 		"a,5":                         "no header",
 		"PK\x03\x04":                  "this is a workbook or an archive; save the table as CSV",
-		"org,n\na,\x00":               "line 2: this is not text; save the table as CSV UTF-8",
+		"org,n\na,\x00":               "line 2: " + binary,
 		"org,n\nmüller,1\nm\xfcller,": "line 3: the file is partly UTF-8, but this line is not; save it as CSV UTF-8",
 		"org,n,note\na,10,500,":       "line 2: 10,500 is two cells; write 10500, or put it in quotes",
 		"org,n,note\na,10,000":        "line 2: 10,000 is two cells; write 10000, or put it in quotes",
 		"org,n\na,1,b":                `line 2: column 3 has the value "b", but no name in line 1; if a cell contains ',', put it in quotes`,
 		"t\norg,n\na,1\n\"b,1\nc,1":   `line 4: a quote is unmatched; put the whole cell in quotes, and write "" for each quote in it`,
+
+		utf16(unicode.LittleEndian, unicode.IgnoreBOM): "line 1: " + binary,
+		utf16(unicode.BigEndian, unicode.IgnoreBOM):    "line 1: " + binary,
+		"\ufefforg,n\nm\xfcller,5":                     "line 2: the file is partly UTF-8, but this line is not; save it as CSV UTF-8",
 	} {
 		if got := readAll(file); got != want {
 			t.Errorf("%q: %q, want %q", file, got, want)
+		}
+	}
+}
+
+func TestFirstAccentMayBeInTheLastRow(t *testing.T) {
+	text := "org,n\n" + strings.Repeat("acme,1\n", 20_000) + "Müller’s €,café"
+	for _, e := range []encoding.Encoding{
+		unicode.UTF8, unicode.UTF8BOM, charmap.Windows1252,
+		unicode.UTF16(unicode.LittleEndian, unicode.UseBOM), unicode.UTF16(unicode.BigEndian, unicode.UseBOM),
+	} {
+		file, err := e.NewEncoder().Bytes([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, guessed, err := decode(file)
+		if got != text || guessed != (e == charmap.Windows1252) || err != nil {
+			t.Errorf("%s: the text ends with %q; guessed: %t, %v", e, got[max(0, len(got)-30):], guessed, err)
 		}
 	}
 }
@@ -188,10 +211,13 @@ func TestFormulaAfterASemicolonIsText(t *testing.T) {
 	}
 }
 
-func TestRepairedUndoesOnlyMisreadUTF8(t *testing.T) {
-	for c, want := range map[Cell]Cell{"MÃ¼ller": "Müller", "Ã\u0081lvaro": "Álvaro", "æ\u009d±äº¬": "東京", "Müller": "Müller", "SÃO": "SÃO", "'MÃ¼ller": "'MÃ¼ller", "東京": "東京"} {
-		if got, changed := c.Repaired(); got != want || changed != (c != want) {
-			t.Errorf("%q becomes %q, %t; want %q", c, got, changed, want)
+func TestMisreadIsOnlyUTF8AsWindows1252(t *testing.T) {
+	for c, want := range map[Cell]bool{
+		"MÃ¼ller": true, "äº¬": true,
+		"acme": false, "Müller": false, "SÃO": false, "'MÃ¼ller": false, "東京": false,
+	} {
+		if got := c.Misread(); got != want {
+			t.Errorf("%q: %t, want %t", c, got, want)
 		}
 	}
 }
