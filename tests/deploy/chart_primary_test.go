@@ -59,16 +59,13 @@ func TestServicesOfPodsOutlastThePrimary(t *testing.T) {
 	const services = "service/weir-0 service/weir-1 service/weir-2"
 	uids := func() string { return k.run("kubectl get --ignore-not-found -o jsonpath={..uid} " + services) }
 
-	k.run("kubectl create service clusterip weir-0 --tcp=80") // not of this release, so the chart must leave it alone
 	k.run(install)
-	k.run("kubectl delete service/weir-0")
 	sameYAML(t, "Services without a primary", uids(), `""`)
 
 	k.run(install + " --set primary=true")
 	created := uids()
 	sameYAML(t, "Services with a primary", len(strings.Fields(created)), "3")
 	for _, command := range []string{
-		"kubectl annotate " + services + " helm.sh/resource-policy-", // as the chart of 0.11 has made them
 		install,
 		"helm rollback weir 2 --no-hooks",
 		"helm rollback weir 1 --no-hooks",

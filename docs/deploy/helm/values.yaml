@@ -16,9 +16,8 @@ replicas: 3
 # The first three pods get a Service each, for clients. A certificate in tls.existingSecret needs these names, too.
 # These Services stay until you delete them, even without a primary.
 # Once all clients ask the chart's main Service again, delete them: kubectl delete service weir-0 weir-1 weir-2. Move the clients
-# beforehand if Argo CD or another tool prunes objects, or if you roll back to the chart of release 0.11 or earlier, which keeps
-# neither the Services nor their names in its certificate. After such a rollback, return to a primary with helm upgrade: older versions
-# of Helm refuse a second rollback, because the Services exist. Volumes do not grow when you set this.
+# beforehand if Argo CD or another tool prunes objects. To return to a primary, use helm upgrade: Helm 3 refuses such a rollback
+# while the Services exist. Volumes do not grow when you set this.
 primary: false
 
 # The name of your own Secret. Without it, the first installation generates one. It has these keys:

@@ -42,11 +42,8 @@ spec:
     - {name: gossip, port: 7946, targetPort: gossip}
     - {name: gossip-udp, port: 7946, targetPort: gossip-udp, protocol: UDP}
     - {name: rpc, port: 7947, targetPort: rpc}
+{{- if .Values.primary }}
 {{- range until 3 }}
-{{- /* A Service of this release stays part of it, because the chart of 0.11 did not tell Helm to keep it. */}}
-{{- $existing := lookup "v1" "Service" $.Release.Namespace (print $name "-" .) }}
-{{- $release := dig "metadata" "annotations" "meta.helm.sh/release-name" "" $existing }}
-{{- if or $.Values.primary (eq $release $.Release.Name) }}
 ---
 # Clients need an address of the primary, and others that never lead to it. These names stay while the cluster is scaled.
 apiVersion: v1
