@@ -98,13 +98,11 @@ func (c *comparison) startLimiters(l *lineUp, a application) error {
 		return err
 	}
 	l.layouts = append(l.layouts, &site{name: a.name, limiter: "weir", servers: nodes})
-	if c.knowPrimary(c.weir) {
-		primary, err := c.startPrimary(policy)
-		if err != nil {
-			return err
-		}
-		l.layouts = append(l.layouts, &site{name: withPrimary + a.name, limiter: "weir", servers: primary})
+	primary, err := c.startPrimary(policy)
+	if err != nil {
+		return err
 	}
+	l.layouts = append(l.layouts, &site{name: withPrimary + a.name, limiter: "weir", servers: primary})
 	peers := []*site{{name: a.peer, limiter: "redis"}}
 	if slices.Contains(peersWithHeaders, a.peer) {
 		peers = append(peers, &site{name: a.peer + " with headers on", limiter: "redis-headers"})

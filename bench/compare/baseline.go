@@ -2,8 +2,6 @@ package main
 
 import (
 	"errors"
-	"os"
-	"regexp"
 	"sync"
 
 	"weir/bench/compare/client"
@@ -11,29 +9,16 @@ import (
 	"weir/bench/internal/load"
 )
 
-var refundOn = regexp.MustCompile(`, refund_on: \[.*?\]`)
-
-// forOlderBuilds returns a policy without the field that releases up to 0.7 refuse.
-func forOlderBuilds(policy []byte) []byte { return refundOn.ReplaceAll(policy, nil) }
-
 // againstBaseline compares three nodes with three of another build. The first rows are a control, which compares
 // this build with itself.
 func (c *comparison) againstBaseline() error {
-	text, err := os.ReadFile(readmePolicy)
-	if err != nil {
-		return err
-	}
-	policy, err := c.writePolicy(forOlderBuilds(text))
-	if err != nil {
-		return err
-	}
 	for _, other := range []struct{ name, build string }{
 		{"control, this build against itself", c.weir},
 		{"this build against the baseline", c.baseline},
 	} {
 		sides := []starter{
-			func() (*target, error) { return c.startWithDisks(c.weir, 3, policy) },
-			func() (*target, error) { return c.startWithDisks(other.build, 3, policy) },
+			func() (*target, error) { return c.startWithDisks(c.weir, 3, readmePolicy) },
+			func() (*target, error) { return c.startWithDisks(other.build, 3, readmePolicy) },
 		}
 		p := pairing{name: other.name, language: golang}
 		err := c.compare(p, sides, step{"900", (*pairing).ordinaryBuilds}, step{"64", (*pairing).saturatedBuilds}, at512)

@@ -58,7 +58,7 @@ func (c *comparison) runFailovers() error {
 	var results []*flood.Outage
 	table := flood.OutageHeading
 	fmt.Fprint(c.progress, table)
-	for _, t := range c.failoverTrials(c.knowPrimary(c.weir)) {
+	for _, t := range c.failoverTrials() {
 		result := new(flood.Outage)
 		if err := c.runIsolated("failover-trial", t, result); err != nil {
 			return cmp.Or(c.ctx.Err(), fmt.Errorf("%s of %s: %w", t.Row.Name, t.Server, err))
@@ -72,7 +72,7 @@ func (c *comparison) runFailovers() error {
 }
 
 // failoverTrials returns a trial for each line of the table.
-func (c *comparison) failoverTrials(knowPrimary bool) (trials []failoverTrial) {
+func (c *comparison) failoverTrials() (trials []failoverTrial) {
 	for _, row := range failoverRows {
 		if !c.floods.selects(row.Name) {
 			continue
@@ -88,9 +88,7 @@ func (c *comparison) failoverTrials(knowPrimary bool) (trials []failoverTrial) {
 			trials = append(trials, failoverTrial{t, downAfter})
 		}
 		add(flood.WeirName, 0)
-		if knowPrimary {
-			add(flood.PrimaryName, 0)
-		}
+		add(flood.PrimaryName, 0)
 		if c.floods.NoRedis {
 			continue
 		}
@@ -132,7 +130,7 @@ func failoverTrialCommand(ctx context.Context, text string, stdout io.Writer) er
 
 // endNode ends the last of three nodes, which is the primary if they have one.
 func (t *failoverTrial) endNode(c *comparison, network *flood.Network) (*flood.Outage, error) {
-	policy, err := c.writePolicy(forOlderBuilds(flood.Policy))
+	policy, err := c.writePolicy(flood.Policy)
 	if err != nil {
 		return nil, err
 	}

@@ -77,9 +77,9 @@ func (f *floodFlags) checkRows() error {
 func (f *floodFlags) selects(row string) bool { return regexp.MustCompile(f.Rows).MatchString(row) }
 
 // servers returns the servers that play a row.
-func (f *floodFlags) servers(row flood.Row, knowPrimary bool) []string {
+func (f *floodFlags) servers(row flood.Row) []string {
 	servers := []string{flood.WeirName}
-	if knowPrimary && row.TriesPrimary() {
+	if row.TriesPrimary() {
 		servers = append(servers, flood.PrimaryName)
 	}
 	if !f.NoRedis && !row.NeedsCluster() {
@@ -107,7 +107,6 @@ func (c *comparison) floodRows() error {
 		fmt.Fprintln(c.progress, text)
 		notes += "\n" + text + "\n"
 	}
-	knowPrimary := c.knowPrimary(c.floods.Node...)
 	table := flood.Heading()
 	fmt.Fprint(c.progress, table)
 	for _, row := range rows {
@@ -115,7 +114,7 @@ func (c *comparison) floodRows() error {
 			note(fmt.Sprintf("Skipped %s: %v.", row.Name, err))
 			continue
 		}
-		for _, server := range c.floods.servers(row, knowPrimary) {
+		for _, server := range c.floods.servers(row) {
 			result, err := c.runTrial(row, server)
 			if c.ctx.Err() != nil {
 				return c.ctx.Err()

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"bytes"
 	"fmt"
-	"os/exec"
 	"slices"
 
 	"weir/bench/compare/internal/turns"
@@ -12,17 +10,6 @@ import (
 
 // withPrimary begins the rows of nodes with --primary. All other rows are those of the ring.
 const withPrimary = "primary: "
-
-// knowPrimary reports whether all builds have the flag --primary. With older ones, only the ring is measured.
-func (c *comparison) knowPrimary(builds ...string) bool {
-	for _, build := range builds {
-		help, err := exec.CommandContext(c.ctx, build, "serve", "--help").Output()
-		if err == nil && !bytes.Contains(help, []byte("--primary")) { // a broken build fails when it starts
-			return false
-		}
-	}
-	return true
-}
 
 // startPrimary starts three nodes with --snapshot. The last is the primary, so that clients have to find it.
 func (c *comparison) startPrimary(policy string) (*target, error) {
@@ -40,11 +27,12 @@ func (c *comparison) startPrimary(policy string) (*target, error) {
 
 // compareLayouts compares three nodes with a peer, both as a ring and with a primary. kind names their client.
 func (c *comparison) compareLayouts(p pairing, kind, policy string, peer starter, steps ...step) error {
-	sides := []starter{askedBy(kind, func() (*target, error) { return c.startWithDisks(c.weir, 3, policy) }), peer}
-	p.hasPrimary = c.knowPrimary(c.weir)
-	if p.hasPrimary {
-		sides = append(sides, askedBy(kind, func() (*target, error) { return c.startPrimary(policy) }))
+	sides := []starter{
+		askedBy(kind, func() (*target, error) { return c.startWithDisks(c.weir, 3, policy) }),
+		peer,
+		askedBy(kind, func() (*target, error) { return c.startPrimary(policy) }),
 	}
+	p.hasPrimary = true
 	p.hasTwin = slices.Contains(controlledParts, c.part)
 	if p.hasTwin {
 		sides = append(sides, peer)

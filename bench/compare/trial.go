@@ -53,7 +53,7 @@ func trialCommand(ctx context.Context, text string, stdout io.Writer) error {
 }
 
 func (t *trial) againstWeir(c *comparison, play flood.Trial) (*flood.Result, error) {
-	policy, err := c.writePolicy(forOlderBuilds(flood.Policy)) // no request of a flood is refunded
+	policy, err := c.writePolicy(flood.Policy)
 	if err != nil {
 		return nil, err
 	}
