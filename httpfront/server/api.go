@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net"
 	"net/http"
@@ -19,10 +18,6 @@ import (
 
 // MaxHeaderBytes is the longest header that the server reads.
 const MaxHeaderBytes = 16 << 10
-
-// maxChunkedBytes bounds a chunked body with its framing. The longest body fits even in chunks
-// of one byte, which take six bytes each.
-const maxChunkedBytes = 8 * MaxBodyBytes
 
 const (
 	keptAnswer = 256 << 10              // the longest answer whose memory is used again
@@ -74,7 +69,7 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 	r := s.requests.Get().(*Request)
 	unread := length > shortBody || length < 0 && ctx.Request.IsBodyStream()
 	if p == nil && endpoint.Method == http.MethodPost {
-		if err := s.readAPIBody(ctx, &r.buffer, length); err != nil {
+		if err := r.buffer.read(ctx.RequestBodyStream(), length, &s.bodies); err != nil {
 			p = readProblem(err)
 		} else if unread {
 			unread, received = false, time.Now()
@@ -112,22 +107,6 @@ func (s *Server) serveAPI(ctx *fasthttp.RequestCtx) {
 	case s.draining.Load() || conn.evicted.Load():
 		ctx.SetConnectionClose()
 	}
-}
-
-// readAPIBody reads a request's body, whose length is negative if it comes in chunks. fasthttp
-// skips chunk extensions of any length, so the connection itself must bound them.
-func (s *Server) readAPIBody(ctx *fasthttp.RequestCtx, body *bodyBuffer, length int) error {
-	if length >= 0 {
-		return body.read(ctx.RequestBodyStream(), length, &s.bodies)
-	}
-	c := ctx.Conn().(*limitedConn)
-	c.chunks = &io.LimitedReader{R: c.Conn, N: maxChunkedBytes}
-	defer func() { c.chunks = nil }()
-	err := body.read(ctx.RequestBodyStream(), length, &s.bodies)
-	if err != nil && c.chunks.N == 0 {
-		return &Problem{Status: http.StatusRequestEntityTooLarge, Detail: fmt.Sprintf("more than %d bytes of chunks and their extensions", maxChunkedBytes)}
-	}
-	return err
 }
 
 func (s *Server) handleAPI(e *Endpoint, r *Request) Answer {

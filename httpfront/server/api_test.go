@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-
-	"weir/internal/testkit/effort"
 )
 
 func post(headers, body string) string {
@@ -166,15 +164,15 @@ func TestGuardAnswersForPanickingHandler(t *testing.T) {
 
 // Chunk extensions are no part of the body, so its bound does not cover them.
 func TestBoundsChunkExtensions(t *testing.T) {
-	const tooLong = `{"type":"about:blank","title":"Request Entity Too Large","status":413,"detail":"more than 33554432 bytes of chunks and their extensions"}`
+	const unread = `{"type":"about:blank","title":"Bad Request","status":400,"detail":"the request could not be read"}`
 	extended := func(n int) string { return "1;" + strings.Repeat("x", n) + "\r\n \r\n" }
 	for _, c := range []struct {
 		name, chunks string
 		status       int
 		body         string
 	}{
-		{"one long extension", extended(33 << 20), 413, tooLong},
-		{"many short ones", strings.Repeat(extended(1<<10), 33<<10), 413, tooLong},
+		{"one long extension", extended(17 << 10), 400, unread},
+		{"many short ones", strings.Repeat(extended(1<<10), 17), 400, unread},
 		{"a few", strings.Repeat(extended(10), 2), 200, "  " + question},
 	} {
 		virtually(t, func(t *testing.T, lan network) {
@@ -184,21 +182,7 @@ func TestBoundsChunkExtensions(t *testing.T) {
 			r := conn.Receive()
 			same(t, c.name, r.Status, c.status)
 			same(t, c.name, r.Body, c.body)
-			same(t, c.name, r.Closes, c.status == 413)
+			same(t, c.name, r.Closes, c.status == 400)
 		})
 	}
-}
-
-func TestBoundOfChunksEndsWithItsRequest(t *testing.T) {
-	effort.Long(t)
-	virtually(t, func(t *testing.T, lan network) {
-		n := start(t, lan, 0)
-		c := n.dial(n.api)
-		for range 2 {
-			c.Send(post("Transfer-Encoding: chunked\r\n", "1;"+strings.Repeat("x", 31<<20)+"\r\n \r\n"+chunked(question)))
-			same(t, "chunks", c.Receive().Status, 200)
-		}
-		c.Send(post("Content-Length: 2097152\r\n", strings.Repeat(" ", 2<<20-len(question))+question))
-		same(t, "a length", c.Receive().Status, 200)
-	})
 }
