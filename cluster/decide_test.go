@@ -211,7 +211,7 @@ func TestRefusesInvalidPartition(t *testing.T) {
 		client := rpc.NewClient(stranger, rpc.Node{Name: "n1", Boot: 1}, rpcOf("n1"))
 		defer client.Close()
 		good, bad := check(1, 1, rule(t, 5, time.Hour)), check(ring.Partitions, 1, rule(t, 5, time.Hour))
-		_, err := client.Decide(t.Context(), &rpc.DecideRequest{Groups: [][]leaky.Check{{good}, {bad}}})
+		err := client.DecideInto(t.Context(), rpc.DefaultTimeout, &rpc.DecideRequest{Groups: [][]leaky.Check{{good}, {bad}}}, new(rpc.DecideReply))
 		same(t, "code", rpc.CodeOf(err), rpc.CodeInvalid)
 		if err == nil || !strings.Contains(err.Error(), "partition 1021 of 1021") {
 			t.Errorf("%v", err)

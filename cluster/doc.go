@@ -5,7 +5,7 @@
 // The checks of a group share a partition, and its holder decides them together. Read decide.go
 // and send.go along with these steps:
 //
-//  1. [Cluster.Decide] decides the groups whose partitions this node owns and holds. It
+//  1. [Cluster.DecideInto] decides the groups whose partitions this node owns and holds. It
 //     returns if there are no others.
 //  2. It sends all other groups to the owners of their partitions, with one call to each node.
 //  3. The owner is nearly always the holder, and decides. Otherwise it returns the name of the

@@ -101,7 +101,7 @@ func TestPassedOnCallEndsAfterFourHops(t *testing.T) {
 		defer client.Close()
 		p := owned(t, three, "n2", second, "n3")
 		send := func() {
-			_, err := client.Decide(t.Context(), &rpc.DecideRequest{Hop: 1, Groups: one(check(p, 1, rule(t, 5, time.Hour)))})
+			err := client.DecideInto(t.Context(), rpc.DefaultTimeout, &rpc.DecideRequest{Hop: 1, Groups: one(check(p, 1, rule(t, 5, time.Hour)))}, new(rpc.DecideReply))
 			same(t, "error", err, nil)
 		}
 		var ofC uint64

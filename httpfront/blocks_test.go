@@ -32,7 +32,7 @@ func (n *node) post(path, body string) string {
 // hashOf returns the hash of a caller as in answers.
 func hashOf(t *testing.T, caller policy.Caller) string {
 	t.Helper()
-	hash, err := policy.NewKeys([16]byte{}, ring.Partitions).Caller(&caller)
+	hash, err := new(policy.Policy).Caller(policy.NewKeys([16]byte{}, ring.Partitions), &caller)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -143,7 +143,7 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 				checks = append(checks, []leaky.Check{{Partition: partition, Fingerprint: 7, Rule: rule, Cost: 1}})
 			}
 			began := time.Now()
-			peer.cluster.Decide(t.Context(), checks, cluster.Options{Action: leaky.Take})
+			peer.cluster.DecideInto(t.Context(), new(cluster.Memory), checks, cluster.Options{Action: leaky.Take})
 			same(t, "the peer's wait, in whole beats", time.Since(began).Round(timing.Beat), want)
 		})
 	}

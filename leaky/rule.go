@@ -64,7 +64,6 @@ const (
 	MinInterval = time.Microsecond // shortest time in which one unit may drain
 
 	MaxPeriodLimit = kinds.MaxTally // units of a Period
-	MaxSlots       = kinds.MaxSlots
 
 	// MaxCost is more than any bucket can hold with its debt, so a higher cost has the same
 	// effect. Such costs add up without overflow.

@@ -18,21 +18,9 @@ import "context"
 // nodes crash at once. Such customers keep their counts, and are listed from their next request on.
 
 // PurgeNames removes the names of the customers that have no override, and no usage in any period. It returns their
-// number. Call it after [cluster.Cluster.Purge], to make room for new customers.
-func (l *Limiter) PurgeNames(ctx context.Context) (int, error) {
-	removed, _, err := l.engine.PurgeNames(ctx, false)
-	return removed, err
-}
-
-// UnusedNames returns how many names [Limiter.PurgeNames] would remove.
-func (l *Limiter) UnusedNames(ctx context.Context) int {
-	unused, _, _ := l.engine.PurgeNames(ctx, true) // only a removal can fail
-	return unused
-}
-
-// PurgeNamesOrExplain is [Limiter.PurgeNames], or with dryRun [Limiter.UnusedNames]. If there are names but it removes
-// none, it says why, in a text for people.
-func (l *Limiter) PurgeNamesOrExplain(ctx context.Context, dryRun bool) (removed int, whyNone string) {
+// number. If there are names but it removes none, it says why, in a text for people. Call it after
+// [cluster.Cluster.Purge], to make room for new customers.
+func (l *Limiter) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string) {
 	removed, whyNone, err := l.engine.PurgeNames(ctx, dryRun)
 	if err != nil && l.engine.Names.Len() > 0 {
 		return 0, err.Error()

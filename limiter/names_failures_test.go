@@ -85,7 +85,7 @@ func (c *crowd) summary() string {
 func TestWaitingNamesOutlastASplit(t *testing.T) {
 	withReplicas(t, func(t *testing.T, c *crowd) {
 		c.flood(250)
-		same(t, "the purge", c.purge(), "200 <nil>")
+		same(t, "the purge", c.purge(), 200)
 		c.run(2 * time.Second)
 		for i := range 30 {
 			c.use(2, "monthly", fmt.Sprint("customer", i), 7)
@@ -108,7 +108,7 @@ func TestRefundedStrangersLeaveNoGapWhileAMemberIsDead(t *testing.T) {
 		c.use(0, "monthly", "acme", 7)
 		c.run(40 * time.Second)
 		same(t, "gaps", c.gaps(), "[] []")
-		same(t, "the purge", c.purge(), "200 <nil>")
+		same(t, "the purge", c.purge(), 200)
 		c.run(2 * time.Second)
 		same(t, "the list", c.summary(), "1 7 true")
 	})
@@ -147,12 +147,12 @@ func TestNoNameIsRemovedDuringARestore(t *testing.T) {
 		time.Sleep(time.Second)
 		c.tidyAfter(0)
 		same(t, "names after a sweep", c.names().Records, 200)
-		same(t, "a purge", c.purge(), "0 <nil>")
-		_, why := c.Next().PurgeNamesOrExplain(t.Context(), true)
+		same(t, "a purge", c.purge(), 0)
+		_, why := c.Next().PurgeNames(t.Context(), true)
 		same(t, "its reason", why, "a restore is running, and its counts arrive after their names; try again when it has ended")
 		close(resume)
 		restoring.Wait()
-		same(t, "a purge afterwards", c.purge(), "200 <nil>")
+		same(t, "a purge afterwards", c.purge(), 200)
 	})
 }
 

@@ -48,7 +48,10 @@ func (c *crowd) tidyAfter(d time.Duration) {
 
 func (c *crowd) names() records.Size { return c.Clusters[0].Records().Size(records.Names) }
 
-func (c *crowd) purge() string { return fmt.Sprint(c.Next().PurgeNames(c.T.Context())) }
+func (c *crowd) purge() (removed int) {
+	removed, _ = c.Next().PurgeNames(c.T.Context(), false)
+	return removed
+}
 
 func (c *crowd) gaps() string { return fmt.Sprint(c.Next().UsageGaps(false), c.Next().UsageGaps(true)) }
 
@@ -96,7 +99,7 @@ func TestListStaysIncompleteAfterACustomerWasLeftOut(t *testing.T) {
 		same(t, "waiting names", list.Waiting, 1)
 		time.Sleep(30 * time.Second)
 		c.Usage(limiter.UsageQuery{})
-		same(t, "the purge", c.purge(), "200 <nil>")
+		same(t, "the purge", c.purge(), 200)
 		same(t, "after it", c.Usage(limiter.UsageQuery{})+c.gaps(), "[monthly] []")
 		c.Clock.Advance(40 * 24 * time.Hour)
 		same(t, "in the next period", c.gaps(), "[] [monthly]")
@@ -125,7 +128,7 @@ func TestPurgeRemovesUnusedNamesOfAnEndedPeriod(t *testing.T) {
 		c.invented = 0
 		c.invent(4)
 		c.Ask("monthly", "3", "")
-		same(t, "the purge", c.purge(), "8 <nil>")
+		same(t, "the purge", c.purge(), 8)
 		same(t, "names of the first three", c.names().Records, 6)
 	})
 }
@@ -142,7 +145,7 @@ func TestTakeThatRacesWithARemovalStaysListed(t *testing.T) {
 				decideText(t, c.Limiters[i%3], fmt.Sprintf(`"buckets":["monthly"],"params":{"org":"%d"}`, i+1))
 			})
 		}
-		removed, _ := c.Next().PurgeNames(t.Context())
+		removed, _ := c.Next().PurgeNames(t.Context(), false)
 		c.tidyAfter(0)
 		takes.Wait()
 		list, _ := c.Next().Usage(t.Context(), limiter.UsageQuery{})
@@ -158,7 +161,7 @@ func TestTakeThatWasPlannedBeforeARemovalStaysListed(t *testing.T) {
 		var b limiter.Batch
 		b.Add(&policy.Request{Buckets: []string{"monthly"}, Params: map[string]string{"org": "1"}})
 		c.Next().CountAfter(t.Context(), &b, func() {
-			same(t, "the purge", c.purge()+c.Usage(limiter.UsageQuery{}), "1 <nil>")
+			same(t, "the purge", fmt.Sprint(c.purge(), c.Usage(limiter.UsageQuery{})), "1")
 		})
 		same(t, "the list", c.Usage(limiter.UsageQuery{}), "[org:1] 1/100 01-01 to 02-01")
 	})

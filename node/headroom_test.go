@@ -170,7 +170,7 @@ func TestClusterIsNotJudgedAsIfItLostASecondNode(t *testing.T) {
 	}
 	for p := range uint32(ring.Partitions) {
 		check := leaky.Check{Partition: p, Fingerprint: 2, Rule: dailyRule(t, leaky.Bucket), Cost: 1}
-		a.cluster.Decide(ctx, [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
+		a.cluster.DecideInto(ctx, new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
 	}
 	expect("a single node", 1, false)
 	same(t, "settled by a view with more members", fmt.Sprint(a.cluster.Settled(viewOf("a b c"))), "false")

@@ -51,7 +51,7 @@ func TestNodeWithoutFrontDecidesForItsProgram(t *testing.T) {
 	}
 	for i, want := range []bool{true, true, false} {
 		check := leaky.Check{Partition: 7, Fingerprint: 7, Rule: rule, Cost: 1}
-		out := n.Cluster().Decide(t.Context(), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
+		out := n.Cluster().DecideInto(t.Context(), new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
 		if got := out[0].Results[0].Allowed; got != want || out[0].Degraded {
 			t.Errorf("take %d: allowed %t, degraded %t; want allowed %t", i+1, got, out[0].Degraded, want)
 		}

@@ -30,7 +30,7 @@ func take(t *testing.T, n *Node) (allowed bool) {
 		t.Fatal(err)
 	}
 	check := leaky.Check{Partition: 7, Fingerprint: 7, Rule: rule, Cost: 1}
-	out := n.Cluster().Decide(t.Context(), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
+	out := n.Cluster().DecideInto(t.Context(), new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
 	return out[0].Results[0].Allowed
 }
 

@@ -72,9 +72,3 @@ func (c *Caller) unnamedError() error {
 	}
 	return fieldErrorf("caller", "give an account or an IP address")
 }
-
-// Owner is [Policy.Owner] for a policy with default settings.
-func (k Keys) Owner(c *Caller) uint64 { return new(Policy).Owner(k, c) }
-
-// Caller is [Policy.Caller] for a policy with default settings.
-func (k Keys) Caller(c *Caller) (uint64, error) { return new(Policy).Caller(k, c) }

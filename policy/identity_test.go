@@ -247,7 +247,7 @@ func TestCallerHashEqualsThatOfRequests(t *testing.T) {
 	p := mustParse(t, planPolicy)
 	hashes := map[uint64]int{}
 	for i, caller := range distinctCallers {
-		hash, err := testKeys.Caller(&caller)
+		hash, err := new(policy.Policy).Caller(testKeys, &caller)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -265,7 +265,7 @@ func TestCallerHashEqualsThatOfRequests(t *testing.T) {
 		"caller.credential: unknown credential \"user\"; use session, bot, bearer or admin_api_key": {
 			Account: "a", Credential: of("user")},
 	} {
-		if _, err := testKeys.Caller(&caller); err == nil || err.Error() != want {
+		if _, err := new(policy.Policy).Caller(testKeys, &caller); err == nil || err.Error() != want {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"net"
 	"time"
 )
@@ -136,4 +137,17 @@ func DecodeRefusal(frame []byte) string {
 		return ""
 	}
 	return d.text("text", maxText)
+}
+
+// Decide is [Client.DecideInto] with a new reply, and the deadline of the context as its timeout.
+func (c *Client) Decide(ctx context.Context, req *DecideRequest) (*DecideReply, error) {
+	within := DefaultTimeout
+	if by, ok := ctx.Deadline(); ok {
+		within = time.Until(by)
+	}
+	reply := new(DecideReply)
+	if err := c.DecideInto(ctx, within, req, reply); err != nil {
+		return nil, err
+	}
+	return reply, nil
 }

@@ -11,7 +11,6 @@ import (
 	"weir/internal/records/bounds"
 	"weir/internal/records/names"
 	"weir/internal/testkit/nodetest"
-	"weir/limiter"
 )
 
 // faultWith returns the fault of a cluster whose customers each have an override and a monthly quota, in the first
@@ -22,7 +21,7 @@ func faultWith(customers, mib int) string {
 	nameBytes := len(name.RecordKey()) + len(name) + recordOverhead
 	return bounds.Fault([]bounds.Use{
 		{Bound: bounds.Overrides, Held: customers, Most: records.MaxRecords},
-		{Bound: bounds.Customers, Held: customers, Most: limiter.MaxNames},
+		{Bound: bounds.Customers, Held: customers, Most: engine.MaxNames},
 		{Bound: bounds.Names, Held: 3 * customers, Most: 3 * records.MaxRecords},
 		{Bound: bounds.NameBytes, Held: 3 * customers * nameBytes, Most: engine.NameShare(int64(mib) << 20)},
 	})

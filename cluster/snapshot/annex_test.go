@@ -16,7 +16,7 @@ func TestAnnexComesBackAndIsNoWord(t *testing.T) {
 	for size := range 42 {
 		chunks = append(chunks, bytes.Repeat([]byte{byte(6 * size)}, size))
 	}
-	if _, err := snapshot.SaveWithAnnex(path, origin, saved, "", words{{1, 1}: leaky.Word(t0 + hour)}.all(), slices.Values(chunks)); err != nil {
+	if _, err := snapshot.Save(path, origin, saved, "", words{{1, 1}: leaky.Word(t0 + hour)}.all(), slices.Values(chunks)); err != nil {
 		t.Fatal(err)
 	}
 	info, annex, err := snapshot.LoadWithAnnex(path, origin, saved, func(snapshot.Entry) {})

@@ -19,7 +19,7 @@ const (
 func small(t testing.TB) []byte {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "small")
-	if _, err := snapshot.Save(path, origin, saved, smallText, words{
+	if _, err := saveWords(path, origin, saved, smallText, words{
 		{0, 1}:     leaky.Word(t0 + 1),
 		{1020, 2}:  leaky.Word(t0 + hour + 5),
 		{17, 1e15}: leaky.Word(t0 + int64(leaky.MaxWindow)),

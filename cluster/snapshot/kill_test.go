@@ -48,7 +48,7 @@ func saveEndlessly(path string, halts bool) error {
 	generations := []words{generation(1), generation(2)}
 	for i := 0; ; i++ {
 		yielded := 0
-		_, err := snapshot.Save(path, origin, saved, "", func(yield func(snapshot.Entry) bool) {
+		_, err := saveWords(path, origin, saved, "", func(yield func(snapshot.Entry) bool) {
 			for entry := range generations[i%2].all() {
 				if yielded++; yielded == 5_000 {
 					fmt.Print("i")

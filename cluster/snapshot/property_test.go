@@ -37,7 +37,7 @@ func TestLoadIsNeverMorePermissive(t *testing.T) {
 				break
 			}
 		}
-		n, err := snapshot.Save(path, origin, at, "", slices.Values([]snapshot.Entry{{Partition: 5, Fingerprint: 6, Word: word}}))
+		n, err := saveWords(path, origin, at, "", slices.Values([]snapshot.Entry{{Partition: 5, Fingerprint: 6, Word: word}}))
 		if err != nil || n != 1 {
 			t.Fatalf("saved %d: %v", n, err)
 		}

@@ -3,6 +3,7 @@ package snapshot_test
 import (
 	"errors"
 	"io/fs"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -34,7 +35,7 @@ func TestFailedSaveChangesNothing(t *testing.T) {
 				t.Fatal(err)
 			}
 			path := dir + "/" + c.path
-			n, err := snapshot.Save(path, origin, saved, "", words{{1, 1}: leaky.Word(t0 + hour)}.all())
+			n, err := saveWords(path, origin, saved, "", words{{1, 1}: leaky.Word(t0 + hour)}.all())
 			if err == nil || n != 0 {
 				t.Fatalf("saved %d words, %v", n, err)
 			}
@@ -55,7 +56,7 @@ func TestOldFileStaysUntilTheSaveIsDone(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "words")
 	old := words{{7, 8}: leaky.Word(t0 + 9)}
 	save(t, path, old)
-	_, err := snapshot.Save(path, origin, saved, "", func(yield func(snapshot.Entry) bool) {
+	_, err := saveWords(path, origin, saved, "", func(yield func(snapshot.Entry) bool) {
 		for i := range uint64(10_000) { // fills several buffers
 			if !yield(snapshot.Entry{Partition: 1, Fingerprint: i + 1, Word: leaky.Word(t0 + hour)}) {
 				return
@@ -100,4 +101,9 @@ func TestLoadReportsMissingFile(t *testing.T) {
 	if errors.Is(err, snapshot.ErrDamaged) || len(got) != 0 || info != (snapshot.Info{}) {
 		t.Errorf("%v, %+v, %v", got, info, err)
 	}
+}
+
+// saveWords saves a snapshot without an annex.
+func saveWords(path string, origin snapshot.Origin, at snapshot.Clock, text string, entries iter.Seq[snapshot.Entry]) (int, error) {
+	return snapshot.Save(path, origin, at, text, entries, func(func([]byte) bool) {})
 }

@@ -33,7 +33,7 @@ func TestSnapshotReplacesNothingBeforeItIsSynced(t *testing.T) {
 	if err := os.WriteFile(path, []byte("old"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err := Save(path, Origin{}, Clock{}, "", func(func(Entry) bool) { redirect(t, path+".tmp") })
+	_, err := Save(path, Origin{}, Clock{}, "", func(func(Entry) bool) { redirect(t, path+".tmp") }, func(func([]byte) bool) {})
 	if kept, _ := os.ReadFile(path); !errors.Is(err, syscall.EINVAL) || string(kept) != "old" {
 		t.Errorf("the error is %v, and the file has %q", err, kept)
 	}

@@ -52,7 +52,7 @@ func TestSetTokensReplacesTokens(t *testing.T) {
 	n.setTokens(someTokens)
 	same(t, "no token", n.send("GET", n.admin+"/v1/cluster", "").Status, 401)
 	same(t, "a token", ask(), 200)
-	same(t, "from a file with a BOM", n.server.CheckToken("Bearer \ufeff"+adminToken, RoleAdmin), nil)
+	same(t, "from a file with a BOM", n.server.config.Tokens.Check([]byte("Bearer \ufeff"+adminToken), RoleAdmin.String()), nil)
 	if err := n.server.SetTokens(nil); err == nil {
 		t.Error("an empty file is taken")
 	}

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/internal/records/override"
 	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 )
@@ -28,7 +29,7 @@ buckets:
 func summaries(l *limiter.Limiter) string {
 	var all []string
 	for _, o := range l.Overrides(acme) {
-		all = append(all, fmt.Sprintf("%s: %s by %s", o.Name, o.Summary(), o.By))
+		all = append(all, fmt.Sprintf("%s: %s by %s", o.Name, override.Summarize(&o, nil), o.By))
 	}
 	return strings.Join(all, "; ")
 }

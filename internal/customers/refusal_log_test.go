@@ -14,7 +14,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 func (l *refusalLog) refuse(t testing.TB, from policy.Caller, route string, at time.Time) {
 	t.Helper()
 	keys := policy.NewKeys([16]byte{}, 1021)
-	hash, err := keys.Caller(&from)
+	hash, err := new(policy.Policy).Caller(keys, &from)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -23,7 +23,7 @@ func (l *refusalLog) refuse(t testing.TB, from policy.Caller, route string, at t
 
 // routes returns the routes of an account's refusals, with their number.
 func (l *refusalLog) routes(account string, now time.Time) (routes string) {
-	for _, r := range l.of(policy.NewKeys([16]byte{}, 1021).Owner(&policy.Caller{Account: account}), now) {
+	for _, r := range l.of(new(policy.Policy).Owner(policy.NewKeys([16]byte{}, 1021), &policy.Caller{Account: account}), now) {
 		routes += fmt.Sprint(r.Route, "=", r.Count, " ")
 	}
 	return routes

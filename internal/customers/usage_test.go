@@ -103,8 +103,8 @@ func TestInventedNamesDisplaceNoCustomer(t *testing.T) {
 		const listed = "[org:old] 1/100 01-01 to 02-01; [org:acme] 1/1000 01-01 to 02-01"
 		same(t, "full", s.Usage(limiter.UsageQuery{Above: 0.01})+fmt.Sprint(s.Next().NamesAreFull()), listed+"true")
 		same(t, "without a name", s.Ask("monthly", "new", `"billing_day":9`), "2/100 until 02-01 00:00")
-		purged, err := s.Next().PurgeNames(t.Context())
-		same(t, "purged", fmt.Sprint(purged, err, s.Next().NamesAreFull()), "399 <nil> false")
+		purged, _ := s.Next().PurgeNames(t.Context(), false)
+		same(t, "purged", fmt.Sprint(purged, s.Next().NamesAreFull()), "399 false")
 	})
 }
 

@@ -38,7 +38,7 @@ func fill(c *cluster.Cluster, keys uint64, rule leaky.Rule) error {
 				checks[i] = leaky.Check{Partition: uint32(key % partitions), Fingerprint: key, Rule: rule, Cost: 1}
 				groups[i] = checks[i : i+1]
 			}
-			for _, out := range c.Decide(context.Background(), groups, cluster.Options{Action: leaky.Take}) {
+			for _, out := range c.DecideInto(context.Background(), new(cluster.Memory), groups, cluster.Options{Action: leaky.Take}) {
 				if out.Degraded || len(out.Results) != 1 || !out.Results[0].Allowed {
 					mu.Lock()
 					failed = fmt.Errorf("the answer to a fresh key is %+v", out)

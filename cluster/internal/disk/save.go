@@ -44,7 +44,7 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 			more = more && yield(encoded)
 		}
 	}
-	n, err := snapshot.SaveWithAnnex(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), annex)
+	n, err := snapshot.Save(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), annex)
 	if err == nil {
 		d.noteSaved(clock)
 		err = d.endSnapshot(run)

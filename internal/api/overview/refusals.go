@@ -11,7 +11,7 @@ type Refusals struct {
 	Exhausted *Exhausted `json:"exhausted,omitzero"` // nil if no bucket is reported
 
 	Dropped map[string]uint64 `json:"dropped_takes,omitempty"` // by node, in the last ten minutes
-	Policy  *PolicyAge        `json:"policy,omitzero"`         // nil in the answers of older releases
+	Policy  *PolicyAge        `json:"policy,omitzero"`
 
 	Broken []Rejection `json:"broken,omitempty"` // of the buckets that reject nearly all of their requests
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/records/names"
+	"weir/internal/records/override"
 	"weir/internal/testkit/effort"
 	"weir/internal/testkit/limitertest"
 	"weir/leaky"
@@ -88,7 +89,7 @@ func TestPreviewOfAnOverrideForetellsTheNextRequest(t *testing.T) {
 						e := s.Preview(second)
 						s.Set(second)
 						was, is := !d.Allowed(), s.Take(1, "b", name, "") == 0
-						same(t, first.Summary()+" to "+second.Summary()+" after "+name,
+						same(t, override.Summarize(&first, nil)+" to "+override.Summarize(&second, nil)+" after "+name,
 							fmt.Sprint(e.Customer.Refused, e.LockedOut == 1, e.Freed == 1), fmt.Sprint(is, is && !was, was && !is))
 						turned += e.LockedOut + e.Freed
 					}

@@ -55,10 +55,8 @@ type Override struct {
 	Verified bool // By is the name of a token; the node sets it
 }
 
-// Summary describes what the override changes, as in "plan PRO, monthly +10000, billing day 15".
-func (o *Override) Summary() string { return Summarize(o, nil) }
-
-// Summarize is [Override.Summary] for a caller that knows which of the extras are in buckets with a period.
+// Summarize describes what an override changes, as in "plan PRO, monthly +10000, billing day 15". eachPeriod has
+// the buckets with a period, as far as the caller knows them.
 func Summarize(o *Override, eachPeriod []string) string {
 	var parts []string
 	add := func(present bool, format string, args ...any) {
