@@ -32,8 +32,6 @@ func (w *world) reporting() (n1, n2, n3 *node) {
 	for _, m := range s.members {
 		s.name = m.Name
 		n := w.newFront(s)
-		n.limiter.ServeCalendars()
-		n.limiter.ServeNames()
 		n.join()
 		n.serve()
 		nodes = append(nodes, n)

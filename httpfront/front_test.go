@@ -154,6 +154,8 @@ func newFront(t testing.TB, s setup) *node {
 	if err != nil {
 		t.Fatal(err)
 	}
+	n.limiter.ServeCalendars()
+	n.limiter.ServeNames()
 	n.front = New(Config{
 		Limiter:        n.limiter,
 		Cluster:        n.cluster,

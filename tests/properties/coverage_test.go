@@ -31,7 +31,7 @@ var (
 	}
 	otherRequestFields = []string{
 		"method", "path", "when", // how a request finds its buckets
-		"locale", "accept_language", "test", "peek",
+		"locale", "accept_language", "test",
 	}
 	otherOverrideFields = []string{"Reason", "By", "Verified", "At"}
 )
