@@ -30,7 +30,7 @@ func neverProcessed(err error) bool {
 	return ok
 }
 
-// turnedAway are the details with which nodes of all releases turn a call away unread. A status
+// turnedAway are the details with which nodes turn a call away unread. A status
 // or media type proves nothing: a proxy can send the same after a node has processed the call.
 var turnedAway = []string{
 	"this node is not ready to decide",

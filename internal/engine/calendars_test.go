@@ -18,9 +18,9 @@ func monthly(t *testing.T, fields string) *policy.Policy {
 	return limitertest.Parse(t, "version: 1\nbuckets: {m: {limit: 10, counts: cost, period: month, "+fields+"}}")
 }
 
-// startEditors starts the nodes a, b and c. The one named older does not answer queries about calendars.
-func startEditors(t *testing.T, older string) *limitertest.Nodes {
-	return limitertest.StartNodes(t, limitertest.Config{Policy: monthly(t, ""), Older: older})
+// startEditors starts the nodes a, b and c. The one named silent does not answer queries about calendars.
+func startEditors(t *testing.T, silent string) *limitertest.Nodes {
+	return limitertest.StartNodes(t, limitertest.Config{Policy: monthly(t, ""), Silent: silent})
 }
 
 func decide(e *limitertest.Nodes, l *limiter.Limiter, r policy.Request, cost int64) limiter.Decision {
@@ -117,7 +117,7 @@ func TestNodesReturnToTheirCalendarOnceNoneHasTheEditedOne(t *testing.T) {
 	})
 }
 
-func TestCountsOfAnOlderNodeLiveUntilTheNewEnd(t *testing.T) {
+func TestCountsOfASilentNodeLiveUntilTheNewEnd(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := startEditors(t, "a") // c holds the counter
 		e.On("01-20")

@@ -2,8 +2,8 @@ package merge
 
 import "slices"
 
-// This file reads two tables of corrections, which a history has no need for since it has a journal. The files of
-// release 0.4 have only these. Up to 0.21, files and messages have them beside the journal.
+// This file reads two tables of corrections, whose work the journal does. The files of release 0.4 have only these
+// tables. Up to 0.21, files and messages have them beside the journal.
 
 // erasure is a reset with its units.
 type erasure struct {

@@ -4,7 +4,7 @@ import type { Response } from "./connect.js";
 /** No node processed the call. */
 export class NotProcessed extends Error {}
 
-/** The details with which nodes of all releases turn a call away. A proxy may send the same status and type after forwarding it. */
+/** The details with which nodes turn a call away. A proxy may send the same status and type after forwarding it. */
 const details = new Set([
   "this node is not ready to decide",
   "too many connections",
