@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"weir/bench/internal/load"
-	"weir/internal/text/textfile"
+	"weir/internal/textfile"
 )
 
 // access returns the servers that the flags name, and the token that their headers contain.

@@ -14,7 +14,7 @@ import (
 	"weir/bench/internal/capacity"
 	"weir/bench/internal/load"
 	"weir/bench/internal/routes"
-	"weir/internal/text/textfile"
+	"weir/internal/textfile"
 	"weir/policy/file"
 )
 

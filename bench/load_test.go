@@ -18,7 +18,7 @@ import (
 	"testing"
 
 	"weir/bench/internal/load"
-	"weir/internal/program"
+	"weir/node/daemon"
 )
 
 func TestTemplateReadsWeirsAnswersOverTLS(t *testing.T) {
@@ -72,12 +72,12 @@ func loadTest(t *testing.T, url string, flags ...string) string {
 
 func TestLoadVerifiesOnlyLimitsThatItKnows(t *testing.T) {
 	start := func(path string) (url string) {
-		var config program.Config
+		var config daemon.Config
 		var err error
 		if config.Policy, err = readPolicy(path); err != nil {
 			t.Fatal(err)
 		}
-		n, err := program.Open(t.Context(), config)
+		n, err := daemon.Open(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cluster/blocks"
 	"weir/cluster/internal/mesh"
+	"weir/internal/records/blocks"
 	"weir/rpc"
 )
 

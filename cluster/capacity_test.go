@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/shard"
+	"weir/tests/kit/effort"
 )
 
 // runSmallFleet is withSmallFleet in a subtest.

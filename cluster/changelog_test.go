@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/internal/storage/changelog"
 	"weir/leaky"
 )
@@ -77,7 +76,7 @@ func TestLargeSnapshotIsWrittenLessOften(t *testing.T) {
 		n, path, orgs := f.nodes["n1"], f.path("n1"), f.orgs(leaky.Period, 1000)
 		for i := len(orgs); i < 200_000; i++ { // 4 MB
 			c := orgs[i%300]
-			c.Fingerprint = tally.Derive(1, uint64(i))
+			c.Fingerprint = leaky.Derive(1, uint64(i))
 			orgs = append(orgs, c)
 		}
 		f.ask("n1", leaky.Take, orgs, 1)

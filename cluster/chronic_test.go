@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/internal/timing"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 const (

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/rpc"
 )
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
+	"weir/internal/faults"
 	"weir/leaky"
 	"weir/ring"
 )

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/ring"
 	"weir/shard"
@@ -41,7 +40,7 @@ func withSmallFleet(t *testing.T, zones string, replicas int, test func(*testing
 func (f *smallFleet) newKeys(n int, r leaky.Rule) (checks []leaky.Check) {
 	for range n {
 		f.lastKey++
-		checks = append(checks, check(uint32(f.lastKey%ring.Partitions), tally.Derive(1, f.lastKey), r))
+		checks = append(checks, check(uint32(f.lastKey%ring.Partitions), leaky.Derive(1, f.lastKey), r))
 	}
 	return checks
 }

@@ -7,9 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/counting/tally"
-	"weir/internal/testkit/effort"
 	"weir/leaky"
+	"weir/tests/kit/effort"
 )
 
 // changeLogSize returns the size of a node's change log.
@@ -75,7 +74,7 @@ func crashLoop(f *fleet, names ...string) string {
 	orgs := append(f.orgs(leaky.Period, 1000)[:150], f.orgs(leaky.Bucket, 1000)[150:]...) // quotas and rate limits
 	for i := len(orgs); i < counts; i++ {
 		c := orgs[i%300]
-		c.Fingerprint = tally.Derive(1, uint64(i))
+		c.Fingerprint = leaky.Derive(1, uint64(i))
 		orgs = append(orgs, c)
 	}
 	f.ask("n1", leaky.Take, orgs, 7)

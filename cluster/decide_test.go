@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/leaky"
 	"weir/ring"
 	"weir/rpc"

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 // delay holds back everything that n3 sends, calls and heartbeats too, while the event happens.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"sync"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/rpc"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/leaky"
 	"weir/ring"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/ring"
+	"weir/tests/kit/fabric"
 )
 
 const pair = "n1:active n2:active"

@@ -10,8 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/holder"
-	"weir/internal/counting/tally"
+	"weir/cluster/internal/holder"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -114,7 +113,7 @@ func (f *fleet) kill(names ...string) {
 func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	for org := range uint64(300) {
 		checks = append(checks, leaky.Check{
-			Partition: uint32(org * 3 % ring.Partitions), Fingerprint: tally.Derive(org<<8|1, uint64(kind)),
+			Partition: uint32(org * 3 % ring.Partitions), Fingerprint: leaky.Derive(org<<8|1, uint64(kind)),
 			Rule: ruleOf(f.t, kind, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)),
 		})
 	}

@@ -8,11 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 const threeActive = "n1:active n2:active n3:active"
@@ -32,7 +31,7 @@ func (o *tenant) grow(perSecond int, d time.Duration) {
 	for range d / (10 * time.Millisecond) {
 		first := len(o.users)
 		for i := first; i < first+perSecond/100; i++ {
-			o.users = append(o.users, []leaky.Check{check(o.partitions[i%len(o.partitions)], tally.Derive(uint64(i), 1), o.rule)})
+			o.users = append(o.users, []leaky.Check{check(o.partitions[i%len(o.partitions)], leaky.Derive(uint64(i), 1), o.rule)})
 		}
 		o.holder.Decide(o.t.Context(), o.users[first:], Options{Action: leaky.Take})
 		time.Sleep(10 * time.Millisecond)

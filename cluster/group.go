@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster/holder"
-	"weir/cluster/traces"
-	"weir/internal/counting/kinds"
+	"weir/cluster/internal/holder"
+	"weir/internal/kinds"
+	"weir/internal/traces"
 	"weir/leaky"
 	"weir/rpc"
 )

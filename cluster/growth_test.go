@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 var growthNodes = flag.Int("growth.nodes", 6, "nodes in TestGrowth, 4 to 200")

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/ring"
 )
 

@@ -13,12 +13,12 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weir/cluster/holder"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
+	"weir/cluster/internal/holder"
 	"weir/leaky"
 	"weir/ring"
 	"weir/rpc"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 func TestMain(m *testing.M) {

@@ -8,9 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/cluster/holder"
-	"weir/internal/counting/kinds"
-	"weir/internal/counting/penalty"
+	"weir/cluster/internal/holder"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -62,7 +61,7 @@ func checksOfEveryKind(t *testing.T) map[string]leaky.Check {
 	waits, blocks, changed := checks["bucket"], checks["bucket"], checks["bucket"]
 	changed.Former = leaky.Former{Fingerprint: 6, Window: 4 * time.Hour}
 	waits.Wait = time.Second
-	blocks.Block = &penalty.Block{Fingerprint: 4, For: []time.Duration{time.Hour}}
+	blocks.Block = &leaky.Penalty{Fingerprint: 4, For: []time.Duration{time.Hour}}
 	checks["wait"], checks["block_for"], checks["changed window"] = waits, blocks, changed
 	return checks
 }

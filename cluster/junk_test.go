@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/ring"
 	"weir/shard"
@@ -22,7 +21,7 @@ func TestJunkFromBeforeARestartMakesRoom(t *testing.T) {
 				batch := f.orgs(leaky.Period, 1000)[:100]
 				for i := range batch {
 					junk++
-					batch[i].Partition, batch[i].Fingerprint = uint32(junk%ring.Partitions), tally.Derive(1, junk)
+					batch[i].Partition, batch[i].Fingerprint = uint32(junk%ring.Partitions), leaky.Derive(1, junk)
 				}
 				f.ask("n1", leaky.Take, batch, 1)
 				time.Sleep(2 * shortBeat)

@@ -7,7 +7,7 @@ package cluster
 import (
 	"fmt"
 
-	"weir/internal/text/english"
+	"weir/internal/english"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 )
 
 // All nodes stop, and one stalls until the others have left. It has no copy of this partition.

@@ -5,9 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
-	"weir/internal/testkit/effort"
 	"weir/leaky"
+	"weir/tests/kit/effort"
 )
 
 func TestSettlementsSurviveRollingRestart(t *testing.T) {
@@ -154,7 +153,7 @@ func TestLargePartitionAddsUpAndIsFolded(t *testing.T) {
 		var orgs []leaky.Check
 		c := f.orgs(leaky.Period, 1000)[0]
 		for org := range uint64(10_000) {
-			c.Fingerprint = tally.Derive(1, org)
+			c.Fingerprint = leaky.Derive(1, org)
 			orgs = append(orgs, c)
 		}
 		f.ask("n1", leaky.Take, orgs, 400)

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 const rollingRestart = "rolling restart"

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/ring"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/internal/timing"
+	"weir/tests/kit/fabric"
 )
 
 // queueGauge finds the longest queue in front of a host's narrow link.

@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 

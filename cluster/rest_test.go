@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 )
 
 // rested starts three nodes, and returns 15 ms after a beat in which they rest.

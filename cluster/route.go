@@ -5,7 +5,7 @@ import (
 	"errors"
 	"sync"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/rpc"
 )
 

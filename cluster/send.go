@@ -5,8 +5,8 @@ import (
 	"slices"
 	"sync"
 
-	"weir/cluster/holder"
-	"weir/cluster/traces"
+	"weir/cluster/internal/holder"
+	"weir/internal/traces"
 	"weir/leaky"
 	"weir/rpc"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 )
 

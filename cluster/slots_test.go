@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 )
 

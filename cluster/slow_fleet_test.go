@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -284,7 +283,7 @@ func (f *slowFleet) traffic() (sent, views uint64) {
 func (f *slowFleet) quotas(series uint64, n int, limit int64) (checks []leaky.Check) {
 	for i := range uint64(n) {
 		checks = append(checks, leaky.Check{
-			Partition: uint32((series + i*3) % ring.Partitions), Fingerprint: tally.Derive(i<<8|series, 1),
+			Partition: uint32((series + i*3) % ring.Partitions), Fingerprint: leaky.Derive(i<<8|series, 1),
 			Rule: ruleOf(f.t, leaky.Period, limit, leaky.MaxWindow).EndingIn(time.Until(f.end)),
 		})
 	}

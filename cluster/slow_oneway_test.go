@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
+	"weir/internal/faults"
 	"weir/leaky"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 // firewall drops what is sent to ports of the last node, which can still call out.

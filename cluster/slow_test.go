@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"weir/internal/storage/backup"
-	"weir/internal/testkit/effort"
 	"weir/internal/timing"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 // forwardTimeout is the default.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 )

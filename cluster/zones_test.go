@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/cluster/holder"
-	"weir/internal/testkit/effort"
+	"weir/cluster/internal/holder"
 	"weir/leaky"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 const six = "n1:active n2:active n3:active n4:active n5:active n6:active"

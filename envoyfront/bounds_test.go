@@ -25,9 +25,9 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"weir/internal/api/admission"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
+	"weir/internal/admission"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 const decideMethod = rls.RateLimitService_ShouldRateLimit_FullMethodName

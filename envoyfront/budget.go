@@ -11,9 +11,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"weir/internal/system/fair"
-	"weir/internal/system/frames"
-	"weir/internal/system/scale"
+	"weir/internal/fair"
+	"weir/internal/memory"
 )
 
 // The bounds of this port:
@@ -64,12 +63,12 @@ type connection struct {
 	budget *budget
 	host   string
 
-	pending list.List      // of *call that may receive more bytes, the oldest first
-	frames  frames.Scanner // for headers that have not ended, of which gRPC reports nothing
-	read    int64          // bytes since its start
-	charged int64          // sum of its calls
-	unsent  int64          // bytes of answers
-	held    int64          // its part of budget.held
+	pending list.List    // of *call that may receive more bytes, the oldest first
+	frames  frameScanner // for headers that have not ended, of which gRPC reports nothing
+	read    int64        // bytes since its start
+	charged int64        // sum of its calls
+	unsent  int64        // bytes of answers
+	held    int64        // its part of budget.held
 }
 
 // call is the share of one call in a budget.
@@ -94,7 +93,7 @@ func (l listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &connection{Conn: conn, budget: l.budget, host: fair.Host(conn), frames: frames.OfClient()}
+	c := &connection{Conn: conn, budget: l.budget, host: fair.Host(conn), frames: newFrameScanner()}
 	c.update(func() { l.budget.conns[c] = true })
 	return c, nil
 }
@@ -208,7 +207,7 @@ func (c *call) takeSeat() {
 	if c.method != rls.RateLimitService_ShouldRateLimit_FullMethodName {
 		return
 	}
-	if b := c.conn.budget; b.seats < scale.Bound(maxSeats, b.memory) {
+	if b := c.conn.budget; b.seats < memory.Scale(maxSeats, b.memory) {
 		b.seats++
 		c.seated = true
 		c.charge(-callMemory)

@@ -27,10 +27,10 @@ import (
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
 
-	"weir/internal/api/admission"
-	"weir/internal/api/labels"
-	"weir/internal/system/fair"
-	"weir/internal/system/socket"
+	"weir/internal/admission"
+	"weir/internal/fair"
+	"weir/internal/labels"
+	"weir/internal/socket"
 	"weir/limiter"
 )
 

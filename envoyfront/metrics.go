@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"weir/internal/api/labels"
+	"weir/internal/labels"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"

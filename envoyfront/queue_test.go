@@ -7,7 +7,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
-	"weir/internal/api/admission"
+	"weir/internal/admission"
 )
 
 func TestCallWaitsForItsTurnAndCountsAfterItsDeadline(t *testing.T) {

@@ -3,8 +3,8 @@ package envoyfront
 import (
 	"time"
 
-	"weir/internal/api/labels"
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
+	"weir/internal/labels"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"

@@ -17,13 +17,13 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 
 	"weir/cluster"
-	"weir/internal/testkit/fabric"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
 	"weir/policy"
 	"weir/policy/file"
 	"weir/ring"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
+	"weir/tests/kit/testclock"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

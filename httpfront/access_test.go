@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
-	"weir/internal/testkit/apitest"
+	"weir/httpfront/internal/server"
+	"weir/tests/kit/apitest"
 )
 
 const (

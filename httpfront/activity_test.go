@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"weir/httpfront/activity"
-	"weir/internal/testkit/testclock"
 	"weir/ring"
+	"weir/tests/kit/testclock"
 )
 
 // pass moves the clocks of the nodes into the next step.

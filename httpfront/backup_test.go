@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"weir/internal/storage/backup"
-	"weir/internal/testkit/apitest"
+	"weir/tests/kit/apitest"
 )
 
 // restores sends a node its own backup, and returns the answers to a check and to a wrong confirmation.

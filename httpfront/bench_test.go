@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"weir/cluster"
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // BenchmarkDecideCall measures a call for decisions without HTTP: reading the body, deciding on

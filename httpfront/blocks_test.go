@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/blocks"
+	"weir/internal/records/blocks"
 	"weir/policy"
 	"weir/ring"
 )

@@ -1,9 +1,9 @@
 package httpfront
 
 import (
-	"weir/httpfront/server"
-	"weir/internal/api/fastjson"
+	"weir/httpfront/internal/server"
 	"weir/limiter"
+	"weir/policy/fastjson"
 )
 
 // check serves POST /v1/check.

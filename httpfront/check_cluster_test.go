@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/holder"
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
+	"weir/internal/timing"
 	"weir/policy"
 )
 
@@ -162,7 +162,7 @@ func TestRefundIsSentOnce(t *testing.T) {
 		}
 		taken := checked(true, oneChecked(true, 1, 0, "0", "28800000"))
 		n1.calls(called{"check", body(1), taken})
-		time.Sleep(holder.Beat)
+		time.Sleep(timing.Beat)
 		time.AfterFunc(5*hop/2, func() { w.net.Cut("n1", "n2") })
 		defer w.net.Heal("n1", "n2")
 		var other sync.WaitGroup
@@ -183,7 +183,7 @@ func TestChargeIsSentOnce(t *testing.T) {
 		n1, n3 := nodes[0], nodes[2]
 		body := fmt.Sprintf(`{"checks":[{"key":%q,"limit":10,"window":"10h","cost":3}]}`, n1.keyAt("n2", "n3"))
 		n1.calls(called{"charge", body, checked(true, oneChecked(true, 10, 7, "0", "10800"))})
-		time.Sleep(holder.Beat)
+		time.Sleep(timing.Beat)
 		time.AfterFunc(3*hop/2, func() { w.net.Cut("n1", "n2") })
 		defer w.net.Heal("n1", "n2")
 		n1.calls(called{"charge", body, `{"allowed":true,"degraded":true,"checks":[` + oneChecked(true, 10, 0, "0", "0") + `]}`})
@@ -225,7 +225,7 @@ func (c *crowd) ask(n *node, random *rand.Rand, until time.Time) {
 		for key, units := range cost {
 			if answer.Allowed {
 				c.spent[key] += units
-				if now := time.Now(); began.Before(c.died) && c.died.Sub(now) < holder.Beat+4*hop {
+				if now := time.Now(); began.Before(c.died) && c.died.Sub(now) < timing.Beat+4*hop {
 					c.late[key] += units
 				}
 			}

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // modelled is one check of a random call.

@@ -10,14 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/internal/records"
 	"weir/internal/storage/backup"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
 	"weir/limiter"
 	"weir/policy"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 const reported = "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [account], report: true}}\n"

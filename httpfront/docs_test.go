@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // readReference returns the pages that describe the two ports. The table of the admin API has no column for the

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 func TestChangesAnswerWithTheirEffectOnRequest(t *testing.T) {

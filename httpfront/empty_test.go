@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 const emptyRules = `version: 1

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
-	"weir/internal/testkit/apitest"
+	"weir/httpfront/internal/server"
+	"weir/tests/kit/apitest"
 )
 
 const oneBucket = "version: 1\nbuckets: {plain: {limit: 2, window: 10s}}\nroutes: {GET /plain: [plain]}\n"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/apitest"
+	"weir/tests/kit/apitest"
 )
 
 // bannedOrders refuses one route, so the status shows which route a node has found.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/apitest"
+	"weir/tests/kit/apitest"
 )
 
 const teamRules = `version: 1

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/httpfront/server"
-	"weir/internal/testkit/apitest"
+	"weir/httpfront/internal/server"
+	"weir/tests/kit/apitest"
 )
 
 // forwardRules has each kind of limit that can apply to forward-auth.

@@ -18,14 +18,14 @@ import (
 	"go.uber.org/goleak"
 
 	"weir/cluster"
-	"weir/internal/api/admission"
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/testclock"
+	"weir/internal/admission"
 	"weir/limiter"
 	"weir/policy"
 	"weir/policy/file"
 	"weir/ring"
 	"weir/rpc"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/testclock"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 const fuzzRules = `version: 1

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/limiter"
 )
 

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/traces"
-	"weir/httpfront/server"
-	"weir/internal/api/admission"
-	"weir/internal/testkit/apitest"
+	"weir/httpfront/internal/server"
+	"weir/internal/admission"
 	"weir/internal/timing"
+	"weir/internal/traces"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/apitest"
 )
 
 // backlog is a node whose calls wait until release starts all of them.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/limiter"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"weir/cluster"
 	"weir/httpfront/activity"
-	"weir/httpfront/server"
-	"weir/internal/customers/history"
+	"weir/httpfront/internal/server"
 	"weir/internal/records"
-	"weir/internal/testkit/testclock"
+	"weir/internal/records/history"
+	"weir/tests/kit/testclock"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 func TestBlockCoversAllSpellingsOfACaller(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/fabric"
+	"weir/tests/kit/fabric"
 )
 
 const nullRules = `version: 1

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/ring"
+	"weir/tests/kit/fabric"
 )
 
 func TestEveryStatusNamesTheNodeThatCannotBeReached(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"weir/httpfront/server"
-	"weir/internal/text/yamljson"
+	"weir/httpfront/internal/server"
+	"weir/internal/yamljson"
 	"weir/policy"
 )
 

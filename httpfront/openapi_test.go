@@ -15,9 +15,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/httpfront/server"
-	"weir/internal/testkit/apitest"
+	"weir/httpfront/internal/server"
 	"weir/policy/file"
+	"weir/tests/kit/apitest"
 )
 
 // ports are the names of the listeners in the description.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/policy"
 	"weir/policy/file"
 )

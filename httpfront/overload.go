@@ -3,7 +3,7 @@ package httpfront
 import (
 	"net/http"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/internal/timing"
 	"weir/limiter"
 	"weir/policy"

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/api/admission"
-	"weir/internal/system/socket"
-	"weir/internal/testkit/apitest"
+	"weir/internal/admission"
+	"weir/internal/socket"
 	"weir/internal/timing"
 	"weir/leaky"
+	"weir/tests/kit/apitest"
 )
 
 func (c *countedConn) Closed() bool { return socket.Closed(c.Conn) }

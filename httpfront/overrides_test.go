@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 	"weir/internal/records/override"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
+	"weir/tests/kit/testclock"
 )
 
 // startWithCustomers starts a node, and returns a function that calls /v1/overrides. In its answers, each

@@ -3,7 +3,7 @@ package httpfront
 import (
 	"net/http"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // The primary announces itself with a Weir-Hop that names it twice. That is also a correct hint,

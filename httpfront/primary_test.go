@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/api/overview"
+	"weir/internal/overview"
 )
 
 // withPrimary starts n1 and n2, each with its --primary.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // problemText is the JSON of a problem.

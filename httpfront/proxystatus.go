@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // A policy may refuse with any status, but proxies recognize a failing node by its status. They

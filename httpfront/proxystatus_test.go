@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"testing"
 
-	"weir/httpfront/server"
+	"weir/httpfront/internal/server"
 )
 
 // queryHead is the head of a request that has only a query.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/apitest"
+	"weir/tests/kit/apitest"
 )
 
 const question = `{"route":"GET /plain","caller":{"account":"1"}}`

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/apitest"
 	"weir/policy"
 	"weir/policy/file"
+	"weir/tests/kit/apitest"
 )
 
 func parsed(t *testing.T, text string) *policy.Policy {

@@ -6,10 +6,10 @@ import (
 	"testing"
 
 	"weir/cluster"
-	"weir/httpfront/server"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/testclock"
+	"weir/httpfront/internal/server"
 	"weir/limiter"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/testclock"
 )
 
 // startWithUsage starts a node on which the organisations a to e have used 10 to 50 of 50. It returns functions

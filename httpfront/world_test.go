@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/cluster/holder"
-	"weir/internal/testkit/fabric"
-	"weir/internal/testkit/testclock"
+	"weir/internal/timing"
 	"weir/ring"
+	"weir/tests/kit/fabric"
+	"weir/tests/kit/testclock"
 )
 
 // hop is the delay between two nodes. Clients have none.
@@ -137,7 +137,7 @@ func (w *world) settle(nodes ...*node) {
 			if ctx.Err() != nil {
 				w.t.Fatalf("not settled: %+v", r)
 			}
-			time.Sleep(holder.Beat)
+			time.Sleep(timing.Beat)
 		}
 	}
 	w.afterBeat()
@@ -146,6 +146,6 @@ func (w *world) settle(nodes ...*node) {
 // afterBeat returns 15 ms after a beat. All nodes have the first beat 10 ms after the start.
 func (w *world) afterBeat() {
 	const first = 10 * time.Millisecond
-	time.Sleep(holder.Beat - (time.Since(w.began)-first-15*time.Millisecond)%holder.Beat)
+	time.Sleep(timing.Beat - (time.Since(w.began)-first-15*time.Millisecond)%timing.Beat)
 	synctest.Wait()
 }

@@ -2,8 +2,6 @@ package leaky
 
 import (
 	"time"
-
-	"weir/internal/counting/penalty"
 )
 
 // Check asks one bucket for units. It holds the hashes of the bucket's key, never the
@@ -39,7 +37,7 @@ type Check struct {
 	// take that waits, it is the shortest delay.
 	Until time.Duration
 	// Block is set by policies, for a bucket with block_for.
-	Block *penalty.Block
+	Block *Penalty
 }
 
 // Anonymous reports whether callers without account can create the bucket. Policies set

@@ -2,8 +2,6 @@ package leaky
 
 import (
 	"time"
-
-	"weir/internal/counting/tally"
 )
 
 // periodGrace is how long a count outlives its period, for nodes whose wall clocks are behind.
@@ -14,14 +12,14 @@ const periodGrace = int64(time.Minute)
 //
 // The holder learns only the time that is left, so its own clock need not agree.
 func (c *Check) InPeriod(end, now time.Time) {
-	c.Fingerprint = tally.Derive(c.Fingerprint, uint64(end.Unix()))
+	c.Fingerprint = Derive(c.Fingerprint, uint64(end.Unix()))
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 
 // InRenamedPeriod is [Check.InPeriod] for a period whose counter is named after another instant than
 // its end, because its calendar was edited.
 func (c *Check) InRenamedPeriod(name, end, now time.Time) {
-	c.Fingerprint = tally.Derive(c.Fingerprint, uint64(name.Unix()))
+	c.Fingerprint = Derive(c.Fingerprint, uint64(name.Unix()))
 	c.Rule = c.Rule.EndingIn(end.Sub(now))
 }
 
@@ -36,7 +34,7 @@ func (r Rule) EndingIn(left time.Duration) Rule {
 
 // peekPeriod ignores the word's expiry: each period has its own word, so its count is never stale.
 func (r Rule) peekPeriod(w Word, cost int64) Result {
-	res := Result{Remaining: r.limit - tally.Count(w), ResetAfter: r.Interval()}
+	res := Result{Remaining: r.limit - TallyCount(w), ResetAfter: r.Interval()}
 	switch {
 	case r.Bans():
 		res.RetryAfter = res.ResetAfter
@@ -60,13 +58,13 @@ func (r Rule) takePeriod(w Word, now, cost int64) (Word, Result) {
 }
 
 func (r Rule) chargePeriod(w Word, now, units int64) Word {
-	used := tally.Count(w)
-	return Word(tally.New(used+min(units, tally.Max-used), max(tally.Expiry(w), now+r.interval+periodGrace)))
+	used := TallyCount(w)
+	return Word(NewTally(used+min(units, MaxTallyCount-used), max(TallyExpiry(w), now+r.interval+periodGrace)))
 }
 
 func refundPeriod(w Word, units int64) Word {
-	if units >= tally.Count(w) {
+	if units >= TallyCount(w) {
 		return 0
 	}
-	return Word(tally.New(tally.Count(w)-units, tally.Expiry(w)))
+	return Word(NewTally(TallyCount(w)-units, TallyExpiry(w)))
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 )
 
-// Kind says how a bucket counts. Frames and keys hold its number. Package internal/counting/kinds has the traits of each
+// Kind says how a bucket counts. Frames and keys hold its number. Package internal/kinds has the traits of each
 // kind, and lists what a new one needs.
 type Kind uint8
 

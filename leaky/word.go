@@ -3,8 +3,7 @@ package leaky
 import (
 	"time"
 
-	"weir/internal/counting/kinds"
-	"weir/internal/counting/tally"
+	"weir/internal/kinds"
 )
 
 // Word is the whole state of one bucket: the instant, in Unix nanoseconds, at
@@ -16,8 +15,8 @@ func Merge(a, b Word) Word { return max(a, b) }
 
 // Expired reports whether the word means the same as no word at all.
 func Expired(w Word, now int64) bool {
-	if tally.Is(w) {
-		return tally.Expiry(w) <= now
+	if IsTally(w) {
+		return TallyExpiry(w) <= now
 	}
 	return int64(w) <= now
 }

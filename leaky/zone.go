@@ -2,8 +2,6 @@ package leaky
 
 import (
 	"time"
-
-	"weir/internal/counting/tally"
 )
 
 // ZoneError is how far two zone databases may disagree about the end of a period.
@@ -26,13 +24,13 @@ func (r Rule) Brief() bool { return r.kind == Period && r.window < periodGrace }
 
 // Earlier returns the fingerprint of the counter of a brief period that has ended so many periods earlier.
 func (c *Check) Earlier(periods int64) uint64 {
-	return tally.Derive(c.Zoned.Fingerprint, uint64(c.Zoned.End-periods*c.Rule.window/int64(time.Second)))
+	return Derive(c.Zoned.Fingerprint, uint64(c.Zoned.End-periods*c.Rule.window/int64(time.Second)))
 }
 
 // Aliases returns the fingerprints that other zone databases may give the counter.
 func (z Zoned) Aliases() (fingerprints [4]uint64) {
 	for i, by := range [...]time.Duration{-ZoneError, ZoneError, -ZoneError / 2, ZoneError / 2} {
-		fingerprints[i] = tally.Derive(z.Fingerprint, uint64(z.End+int64(by/time.Second)))
+		fingerprints[i] = Derive(z.Fingerprint, uint64(z.End+int64(by/time.Second)))
 	}
 	return fingerprints
 }

@@ -4,9 +4,9 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/engine"
-	"weir/internal/system/fair"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/fair"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

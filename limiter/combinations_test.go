@@ -7,10 +7,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
-	"weir/internal/customers/history"
+	"weir/internal/records/history"
 	"weir/policy"
 )
 

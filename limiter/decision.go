@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/api/fastjson"
-	"weir/internal/counting/kinds"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/kinds"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
+	"weir/policy/fastjson"
 )
 
 // Decision is the answer about one request of an API. If it refuses, it has everything that

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/engine"
+	"weir/limiter/engine"
 )
 
 func same[T comparable](t testing.TB, what string, got, want T) {

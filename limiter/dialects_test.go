@@ -9,9 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weir/internal/testkit/limitertest"
 	"weir/leaky"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"weir/policy"
 )

@@ -5,12 +5,12 @@ import (
 	"strconv"
 	"time"
 
-	"weir/internal/api/fastjson"
-	"weir/internal/counting/kinds"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/kinds"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
+	"weir/policy/fastjson"
 )
 
 // appendFields adds the RateLimit header fields of the IETF draft, in the form that the

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api/response"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/response"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"weir/cluster"
 	"weir/policy"

@@ -9,11 +9,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/policy"
 	"weir/policy/file"
 	"weir/shard"
+	"weir/tests/kit/limitertest"
 )
 
 const logins = `

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 )
 
 func TestRefundFindsTheCountOfItsTakeUnderEveryKey(t *testing.T) {

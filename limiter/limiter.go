@@ -21,8 +21,8 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/customers"
-	"weir/internal/engine"
+	"weir/limiter/customers"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

@@ -23,7 +23,6 @@ package limiter
 // counts of a flood.
 
 import (
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -57,7 +56,7 @@ type watch struct {
 // markOf returns the fingerprint of a mark. The limit is 0 for a mark that all limits share.
 func markOf(count uint64, percent int, limit int64) uint64 {
 	const firstWord = 1 << 61 // neither slots, cells, blocks nor the ends of periods derive from it. Snapshots hold the result
-	return tally.Derive(tally.Derive(count, firstWord+uint64(percent)), uint64(limit))
+	return leaky.Derive(leaky.Derive(count, firstWord+uint64(percent)), uint64(limit))
 }
 
 // raise adds units to the mark, and returns the take that does so at the holder unless the mark is beyond highest.

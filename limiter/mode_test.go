@@ -4,8 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"weir/policy"
 )

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"weir/internal/storage/backup"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/ring"
 	"weir/shard"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/limitertest"
 )
 
 // withReplicas is withCrowd for nodes that outlive a failure.

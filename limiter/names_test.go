@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"weir/internal/records"
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 // crowd is three nodes that keep the names of 200 customers.

@@ -7,13 +7,13 @@ import (
 	"net/http"
 	"time"
 
-	"weir/internal/api/fastjson"
-	"weir/internal/api/response"
-	"weir/internal/customers"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/response"
 	"weir/leaky"
+	"weir/limiter/customers"
+	"weir/limiter/engine"
 	"weir/policy"
+	"weir/policy/fastjson"
 )
 
 // Operate does what the request asks about an operation of the policy, such as to take one

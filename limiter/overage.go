@@ -7,11 +7,10 @@ package limiter
 import (
 	"context"
 
-	"weir/internal/counting/kinds"
-	"weir/internal/counting/tally"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/kinds"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 
@@ -115,7 +114,7 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 	if i.hasTaken(o) {
 		taken = min(c.Cost, count)
 	}
-	before := leaky.Word(tally.New(count-taken, 0))
+	before := leaky.Word(leaky.NewTally(count-taken, 0))
 	if t.Action.Adjusts() {
 		o.Result = c.Rule.Balance(before, 0)
 	} else {

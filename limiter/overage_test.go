@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"weir/policy"
 )

@@ -1,6 +1,6 @@
 package limiter
 
-import "weir/internal/engine"
+import "weir/limiter/engine"
 
 // If a refused request would pass once an override has ended, Retry-After names that moment. A bucket with block_for
 // states the wait under the present limit. A ban hides what a window has spent, so the request after it may have to

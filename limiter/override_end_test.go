@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 )
 
 func TestRetryAfterKnowsThatAnOverrideEnds(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/policy"
 )

@@ -6,10 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 // provider regains 1,000 tokens a second.

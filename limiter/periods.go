@@ -27,8 +27,8 @@ import (
 	"context"
 	"slices"
 
-	"weir/internal/engine"
-	"weir/internal/system/fair"
+	"weir/internal/fair"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"weir/internal/records"
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 func TestReportedCustomerHasOneCountWhateverBillingDay(t *testing.T) {

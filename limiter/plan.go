@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/api/clientip"
-	"weir/internal/engine"
-	"weir/internal/system/fair"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/clientip"
+	"weir/internal/fair"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

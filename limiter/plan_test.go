@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 func TestOverridesChooseTheLimit(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 )
 
 // Each test here pins a count or a limit that a preview cannot see, and so must not vouch for.

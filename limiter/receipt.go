@@ -3,9 +3,9 @@ package limiter
 import (
 	"time"
 
-	"weir/internal/api/fastjson"
-	"weir/internal/counting/kinds"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/kinds"
+	"weir/policy/fastjson"
 )
 
 // If something changes between a take and its refund:

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 )
 
 const edited = `

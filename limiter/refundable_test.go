@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 const refunding = `

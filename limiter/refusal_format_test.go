@@ -6,9 +6,9 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 func TestRefusalOfABucketBeatsThatOfThePolicyFieldByField(t *testing.T) {

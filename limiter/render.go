@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/internal/api/response"
-	"weir/internal/engine"
+	"weir/internal/response"
 	"weir/leaky"
+	"weir/limiter/engine"
 	"weir/policy"
 )
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"time"
 
-	"weir/internal/customers"
-	"weir/internal/system/fair"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/fair"
 	"weir/leaky"
+	"weir/limiter/customers"
 	"weir/policy"
 )
 

@@ -8,12 +8,12 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"pgregory.net/rapid"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/policy"
 	"weir/shard"

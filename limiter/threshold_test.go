@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/limitertest"
 
 	"weir/policy"
 )

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/counting/kinds"
-	"weir/internal/engine"
-	"weir/internal/txn"
+	"weir/cluster/txn"
+	"weir/internal/kinds"
+	"weir/limiter/engine"
 )
 
 // verdict returns which of n checks an answer reports as its refusal, or -1. It is the one with the longest wait,

@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"text/tabwriter"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 
 	"weir/cluster"
 	"weir/leaky"

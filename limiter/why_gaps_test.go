@@ -6,10 +6,10 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/customers"
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/limiter/customers"
 	"weir/policy"
+	"weir/tests/kit/limitertest"
 )
 
 // Each test here pins a case in which weir why or the usage list disagreed with the next request.

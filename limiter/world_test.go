@@ -3,8 +3,8 @@ package limiter_test
 import (
 	"testing"
 
-	"weir/internal/testkit/limitertest"
 	"weir/limiter"
+	"weir/tests/kit/limitertest"
 )
 
 func same[T comparable](t testing.TB, what string, got, want T) {

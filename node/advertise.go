@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/netip"
 
-	"weir/internal/system/hosts"
+	"weir/internal/hosts"
 	"weir/ring"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/system/socket"
+	"weir/internal/socket"
 )
 
 // certificates hold the node's own certificate and the authorities that it trusts. A reload

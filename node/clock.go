@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 )
 
 // maxClockDifference is how much wall clocks may differ. Clocks set by NTP differ by milliseconds, and

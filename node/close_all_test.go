@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/fabric"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/fabric"
 )
 
 func TestFrontClosesBeforeGossipHasSpreadOnlyIfAllNodesStop(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/apitest"
 	"weir/ring"
+	"weir/tests/kit/apitest"
 )
 
 func TestOnlyTheLastNodeSaysThatAllCountsAreLost(t *testing.T) {

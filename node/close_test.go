@@ -11,8 +11,8 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"weir/internal/testkit/effort"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 // hurried is a context whose deadline seems near until the node begins to leave. So only the wait for the disk is short.

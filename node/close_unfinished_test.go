@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 // Gossip reaches the other node, but no counts do, as on a link that drops large packets.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/policy/file"
 )
 

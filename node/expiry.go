@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 )
 
 // maxNotice is how long before its end a long-lived certificate counts as a fault.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/internal/timing"
 	"weir/ring"
 )

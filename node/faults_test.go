@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cluster/faults"
-	"weir/internal/testkit/apitest"
+	"weir/internal/faults"
+	"weir/tests/kit/apitest"
 )
 
 // A clock that is off by two and a half seconds would fill the log with "2s" and "3s".

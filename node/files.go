@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 )
 
 // readTimeout is how long a node waits for a file that it has read before. weir reload waits a second longer.

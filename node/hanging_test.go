@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/internal/testkit/effort"
+	"weir/internal/faults"
+	"weir/tests/kit/effort"
 )
 
 func eventually(t *testing.T, what string, holds func() bool) {

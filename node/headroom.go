@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/ring"
 	"weir/shard"
 )

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/cluster/faults"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/testclock"
+	"weir/internal/faults"
 	"weir/leaky"
 	"weir/ring"
 	"weir/shard"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/testclock"
 )
 
 // viewOf returns a view of members such as "a", "a@zone" and "a@failed". "A" is "a" after a restart.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/ring"
 )
 

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/cluster/faults"
-	"weir/internal/testkit/fabric"
+	"weir/internal/faults"
 	"weir/ring"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // joinInMemory starts the ring and the cluster of a node, which is all that checkMembers needs.

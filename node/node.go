@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/cluster/traces"
-	"weir/internal/api/webhook"
+	"weir/internal/traces"
+	"weir/internal/webhook"
 	"weir/limiter"
 	"weir/policy"
 	"weir/ring"
@@ -60,12 +60,15 @@ type Config struct {
 	Notify func(limiter.Event)
 
 	Front     func(*Node) Front // creates the front; nil: the node does not listen at HTTP, Admin and Envoy
-	Collector *traces.Collector // receives traces; nil: the node sends none
+	Collector *Collector        // receives traces; nil: the node sends none
 	Version   string
 	Log       *slog.Logger // default: none; its handler must not block; repeated warnings are left out for a minute
 
 	Now func() time.Time // default: time.Now; tests stop or move it
 }
+
+// Collector describes the OTLP collector that receives a node's traces.
+type Collector = traces.Collector
 
 // DefaultConfig returns the configuration to start with. Unlike the zero Config, it keeps a backup of
 // each partition, so that a crash does not refill the node's buckets.

@@ -11,9 +11,9 @@ import (
 	"time"
 	"unicode"
 
-	"weir/cluster/faults"
-	"weir/internal/api/webhook"
-	"weir/internal/text/english"
+	"weir/internal/english"
+	"weir/internal/faults"
+	"weir/internal/webhook"
 	"weir/limiter"
 )
 

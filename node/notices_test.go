@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/api/webhook"
+	"weir/internal/webhook"
 	"weir/limiter"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/effort"
 )
 
 func fileWith(t *testing.T, text string) string {

@@ -3,8 +3,8 @@ package node
 import (
 	"fmt"
 
-	"weir/cluster/faults"
-	"weir/internal/text/english"
+	"weir/internal/english"
+	"weir/internal/faults"
 	"weir/policy/file"
 )
 

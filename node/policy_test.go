@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 )
 
 // mountConfigMap fills a directory as Kubernetes does, with a file for each domain.

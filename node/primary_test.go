@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/testclock"
 )
 
 func TestUnseenPrimaryIsLoggedOnceAfterAMinute(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/text/textfile"
+	"weir/internal/textfile"
 	"weir/policy/file"
 )
 

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/policy/file"
 )
 

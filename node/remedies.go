@@ -14,7 +14,6 @@ import (
 	"weir/internal/records/recordfile"
 	"weir/internal/storage/backup"
 	"weir/internal/storage/changelog"
-	"weir/internal/storage/mismatch"
 )
 
 // The advice about a file names first the remedy that keeps the data. Moving the file aside comes last, with what that loses.
@@ -48,11 +47,11 @@ func snapshotRemedy(path string, err error) string {
 		return loadRemedy(path, changes.Cause, move)
 	}
 	switch {
-	case errors.Is(err, mismatch.ErrNoSecret):
+	case errors.Is(err, changelog.ErrNoSecret):
 		return "If this file has the counts that matter, stop all nodes, set the hash-key in their --secret-file to 32 zeroes, " +
 			"move the new nodes' empty snapshots aside, and start all again. " +
 			"But if the cluster already counts under its secret, that would lose those counts. Then keep the secret, and " + moveSnapshot
-	case errors.Is(err, mismatch.ErrHashKey):
+	case errors.Is(err, changelog.ErrHashKey):
 		return "If the secret was changed or left out by mistake, restart the node with the --secret-file that it had before, " +
 			"which loses the counts and blocks made under the present hash key. " +
 			"If the cluster is meant to have the present hash key, " + moveSnapshot
@@ -67,7 +66,7 @@ func snapshotRemedy(path string, err error) string {
 
 // loadRemedy says what to do about any file of the snapshot at path that could not be loaded, unless the secret is the cause.
 func loadRemedy(path string, err error, lastResort string) string {
-	_, otherFormat := errors.AsType[mismatch.Format](err)
+	_, otherFormat := errors.AsType[changelog.FormatError](err)
 	remedy := "Fix the file or the disk, and restart the node"
 	switch {
 	case errors.Is(err, fs.ErrPermission):

@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
+	"weir/internal/faults"
 	"weir/internal/records"
 	"weir/internal/storage/backup"
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 // The tests of tests/system follow the advice about owners and about a file from before the secret.

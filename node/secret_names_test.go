@@ -9,10 +9,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
 	"weir/limiter"
 	"weir/policy"
 	"weir/policy/file"
+	"weir/tests/kit/effort"
 )
 
 // The file of records outlasts a change of the secret, so it then has the names of both hash keys.

@@ -16,8 +16,8 @@ import (
 	"github.com/gofrs/flock"
 
 	"weir/cluster"
-	"weir/cluster/faults"
 	"weir/cluster/snapshot"
+	"weir/internal/faults"
 	"weir/internal/storage/changelog"
 	"weir/policy"
 )

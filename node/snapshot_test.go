@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/testkit/effort"
 	"weir/leaky"
+	"weir/tests/kit/effort"
 )
 
 // take takes a unit of a bucket with room for one.

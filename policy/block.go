@@ -4,7 +4,6 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/counting/penalty"
 	"weir/leaky"
 )
 
@@ -27,7 +26,7 @@ const anyWindow = 2
 
 // block returns the block of a check that has no period yet. It lasts as long as the count does, so it must not depend
 // on a window whose share can move. The key is invalid afterwards.
-func (k Keys) block(b *Bucket, check *leaky.Check, key []byte) *penalty.Block {
+func (k Keys) block(b *Bucket, check *leaky.Check, key []byte) *leaky.Penalty {
 	if !b.kind().Carries {
 		return b.block(check.Fingerprint)
 	}
@@ -35,22 +34,22 @@ func (k Keys) block(b *Bucket, check *leaky.Check, key []byte) *penalty.Block {
 }
 
 // block returns the block with that fingerprint, or nil if the bucket has no block_for.
-func (b *Bucket) block(fingerprint uint64) *penalty.Block {
+func (b *Bucket) block(fingerprint uint64) *leaky.Penalty {
 	if b.BlockFor == nil {
 		return nil
 	}
-	return &penalty.Block{Fingerprint: fingerprint, For: b.BlockFor, Bucket: b.nameHash}
+	return &leaky.Penalty{Fingerprint: fingerprint, For: b.BlockFor, Bucket: b.nameHash}
 }
 
 // block returns the block of the limit's check that has no period yet, or nil if the limit has no block_for.
-func (l *Limit) block(fingerprint uint64) (*penalty.Block, error) {
+func (l *Limit) block(fingerprint uint64) (*leaky.Penalty, error) {
 	if l.BlockFor == "" {
 		return nil, nil
 	}
 	var lengths []time.Duration
 	for text := range strings.SplitSeq(l.BlockFor, ",") {
-		if len(lengths) == penalty.MaxDurations {
-			return nil, fieldErrorf("block_for", "more than %d durations", penalty.MaxDurations)
+		if len(lengths) == leaky.MaxPenalties {
+			return nil, fieldErrorf("block_for", "more than %d durations", leaky.MaxPenalties)
 		}
 		length, err := parseSpan("block_for", text)
 		if err != nil {
@@ -58,11 +57,11 @@ func (l *Limit) block(fingerprint uint64) (*penalty.Block, error) {
 		}
 		lengths = append(lengths, length)
 	}
-	return &penalty.Block{Fingerprint: fingerprint, For: lengths}, nil
+	return &leaky.Penalty{Fingerprint: fingerprint, For: lengths}, nil
 }
 
 // Block returns the block of the counter's key, or nil if its bucket has no block_for.
-func (c *Counter) Block() *penalty.Block {
+func (c *Counter) Block() *leaky.Penalty {
 	if c.Name == "" {
 		return c.check.Block
 	}

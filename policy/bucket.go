@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/api/response"
-	"weir/internal/counting/calendar"
-	"weir/internal/counting/kinds"
+	"weir/internal/calendar"
+	"weir/internal/kinds"
+	"weir/internal/response"
 	"weir/leaky"
 )
 

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/counting/calendar"
-	"weir/internal/counting/kinds"
+	"weir/internal/calendar"
+	"weir/internal/kinds"
 )
 
 // After an edit of a calendar, all nodes count by the new one, even those that still have the old file, and snapshots

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/counting/penalty"
 	"weir/internal/records/names"
+	"weir/leaky"
 )
 
 // The built-in policy follows the conventions of a chat API: keyed_by, placeholders in the names of buckets, and
@@ -24,7 +24,7 @@ type keying struct {
 	ofAccount     bool            // its key contains the account
 	params        []string        // those of its key, and then its placeholders
 	shape         uint64          // see names.Fields.Bucket
-	nameHash      uint64          // see penalty.Block.Bucket
+	nameHash      uint64          // see leaky.Penalty.Bucket
 	windows       []time.Duration // see Bucket.keyWindows
 	ordinary      choice          // for a request without flags, limits and overrides
 	byCallerAlone bool
@@ -62,7 +62,7 @@ func (p *Policy) translate(routes []*Route) {
 		if b.Wait > 0 && !b.Shadow {
 			k.rank, p.waits = 2, true
 		}
-		k.nameHash = penalty.BucketHash(b.Name)
+		k.nameHash = leaky.BucketHash(b.Name)
 		k.windows = b.keyWindows()
 		k.ordinary = b.ruleFor(brought{ownLimit: names.NoLimit}, nil, nil)
 		b.keying = k

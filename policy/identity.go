@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"net/netip"
 
-	"weir/internal/api/clientip"
+	"weir/internal/clientip"
 )
 
 // parseIP returns the same address for all its spellings.

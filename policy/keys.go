@@ -7,7 +7,7 @@ import (
 
 	"github.com/dchest/siphash"
 
-	"weir/internal/api/clientip"
+	"weir/internal/clientip"
 	"weir/leaky"
 )
 

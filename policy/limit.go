@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"weir/internal/counting/calendar"
-	"weir/internal/counting/kinds"
+	"weir/internal/calendar"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 

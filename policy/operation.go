@@ -3,7 +3,7 @@ package policy
 import (
 	"time"
 
-	"weir/internal/api/response"
+	"weir/internal/response"
 	"weir/leaky"
 )
 

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 

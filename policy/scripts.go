@@ -2,14 +2,12 @@ package policy
 
 import (
 	"strings"
-
-	"weir/internal/text/script"
 )
 
 // scriptDepth returns the most segments that a path can have up to a script with a route, or 0 if there is no such route.
 func scriptDepth(prefixes []prefix, routes []*Route) (depth int) {
 	for _, route := range routes {
-		if script.IsName(route.lastSegment()) {
+		if IsScript(route.lastSegment()) {
 			depth = max(depth, strings.Count(route.Path, "/"))
 		}
 	}
@@ -29,11 +27,11 @@ func scriptDepth(prefixes []prefix, routes []*Route) (depth int) {
 // the path's own route spells the script.
 func (m *matcher) appendScripts(dst []match, method string, segments []string) []match {
 	for i, segment := range segments[:min(len(segments)-1, m.scriptDepth)] {
-		if !script.IsName(segment) || i < m.listedSegments(segments) {
+		if !IsScript(segment) || i < m.listedSegments(segments) {
 			continue
 		}
 		route, values, _ := m.find(method, segments[:i+1])
-		if route == nil || !script.IsName(route.lastSegment()) {
+		if route == nil || !IsScript(route.lastSegment()) {
 			continue
 		}
 		if own := m.patternAt(method, segments, i); !spellsScript(own, route.lastSegment()) {
@@ -71,5 +69,5 @@ func (m *matcher) patternAt(method string, segments []string, i int) string {
 // So /:page.php/* frees a path from /:page.php, but not from /login.php.
 func spellsScript(own, ofScript string) bool {
 	isVaguer := strings.HasPrefix(own, ":") && !strings.HasPrefix(ofScript, ":")
-	return script.IsName(own) && !isVaguer
+	return IsScript(own) && !isVaguer
 }

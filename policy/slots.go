@@ -5,11 +5,10 @@ import (
 	"slices"
 
 	"weir/leaky"
-	"weir/policy/internal/slots"
 )
 
 // Holds returns the maker of holds.
-func (k Keys) Holds() slots.Holds {
+func (k Keys) Holds() Holds {
 	return func(text string) uint64 { return k.Values(Entry{Key: "hold", Value: text}) }
 }
 
@@ -20,7 +19,7 @@ func (p *Plan) bindSlots(keys Keys, hold string, proxied bool) error {
 		return &FieldError{"hold", err.Error()}
 	}
 	for i, c := range slices.Backward(p.Checks) {
-		if p.Action == leaky.Renew && c.Ticket == 0 || proxied && c.Shadow && slots.Is(c.Rule) {
+		if p.Action == leaky.Renew && c.Ticket == 0 || proxied && c.Shadow && isSlots(c.Rule) {
 			p.Checks, p.Buckets = slices.Delete(p.Checks, i, i+1), slices.Delete(p.Buckets, i, i+1)
 		}
 	}
@@ -30,7 +29,7 @@ func (p *Plan) bindSlots(keys Keys, hold string, proxied bool) error {
 // FreeSlots makes the plan occupy no slots, for those who cannot release them. It returns an error if there are any.
 func (p *Plan) FreeSlots() (err error) {
 	for i, b := range p.Buckets {
-		if slots.Is(b.Rule) {
+		if isSlots(b.Rule) {
 			p.Checks[i].Cost = 0
 			err = fmt.Errorf("the bucket %q limits concurrent requests, but forward-auth cannot release a slot; use /v1/decide for this route, or weir proxy", b.Name)
 		}

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 func TestSuccessorsAreTheLibrarysOwnersWithoutTheOwner(t *testing.T) {

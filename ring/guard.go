@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/system/fair"
+	"weir/internal/fair"
 )
 
 // Limits on gossip streams.

@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weir/internal/testkit/fabric"
+	"weir/tests/kit/fabric"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

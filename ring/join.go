@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/system/hosts"
+	"weir/internal/hosts"
 )
 
 const (

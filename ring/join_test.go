@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/system/hosts"
-	"weir/internal/testkit/fabric"
+	"weir/internal/hosts"
+	"weir/tests/kit/fabric"
 )
 
 // distant is a transport that needs a round trip to connect, as TCP does.

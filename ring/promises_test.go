@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 // docs/consistency.md says when the other members agree on a death.

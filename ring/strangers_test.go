@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"weir/internal/testkit/fabric"
+	"weir/tests/kit/fabric"
 )
 
 // stranger takes part in the gossip with any metadata, and accepts all members.

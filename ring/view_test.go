@@ -15,8 +15,8 @@ import (
 	"github.com/dchest/siphash"
 	"pgregory.net/rapid"
 
-	"weir/internal/testkit/effort"
 	"weir/ring"
+	"weir/tests/kit/effort"
 )
 
 func active(names ...string) []ring.Member {

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 func TestCallsToSeveralPeersShareOneTimeout(t *testing.T) {

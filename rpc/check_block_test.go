@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/penalty"
 	"weir/leaky"
 )
 
@@ -15,7 +14,7 @@ func TestBlockOfACheckArrivesWithItsBucket(t *testing.T) {
 		t.Fatal(err)
 	}
 	for bucket, array := range map[uint64]byte{8: 0x96, 0: 0x95} { // the first byte, in MessagePack
-		sent := &penalty.Block{Fingerprint: 7, For: []time.Duration{time.Hour}, Bucket: bucket}
+		sent := &leaky.Penalty{Fingerprint: 7, For: []time.Duration{time.Hour}, Bucket: bucket}
 		data := frame(func(e *encoder) { e.blocking(&leaky.Check{Fingerprint: 6, Rule: rule, Block: sent}) })
 		d := newDecoder()
 		d.reset(data)

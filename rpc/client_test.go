@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 func TestDecideSendsRequestAndReply(t *testing.T) {

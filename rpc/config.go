@@ -7,7 +7,7 @@ import (
 	"net"
 	"time"
 
-	"weir/internal/system/socket"
+	"weir/internal/socket"
 )
 
 // Node identifies one run of a node. The zero Node means no node.

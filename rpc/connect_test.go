@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // The dial goes on for the other callers.

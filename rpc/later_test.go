@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // parking decides the first group of requests with hop 1 at once, and the others when the gate opens

@@ -9,9 +9,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // world is the state that the operations of FuzzLive change.

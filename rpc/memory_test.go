@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 func TestReusedReplyHoldsNoOldResults(t *testing.T) {

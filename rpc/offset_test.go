@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // ahead returns a clock that is ahead of the test's by d.

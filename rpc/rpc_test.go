@@ -15,9 +15,9 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weir/internal/testkit/fabric"
 	"weir/leaky"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -8,8 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 // The handshake takes two round trips of 1.8 seconds.

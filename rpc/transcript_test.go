@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/txn"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/policy"
 	"weir/rpc"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/internal/system/socket"
+	"weir/internal/socket"
 )
 
 var (

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/system/socket"
+	"weir/internal/socket"
 )
 
 // The frames overflow the socket's buffer, so senders and run both write parts of them.

@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/testkit/fabric"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
 )
 
 func TestServerStatesItsZone(t *testing.T) {

@@ -1,8 +1,7 @@
 package shard
 
 import (
-	"weir/internal/counting/kinds"
-	"weir/internal/counting/tally"
+	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -70,19 +69,19 @@ func (s *span) rolls() bool { return s.step != 0 }
 // length returns the span in whole ticks.
 func (s *span) length() int64 { return ceilTick(int64(s.check.Rule.Window())) }
 
-func (s *span) headFingerprint() uint64 { return tally.Derive(s.check.Fingerprint, 0) }
+func (s *span) headFingerprint() uint64 { return leaky.Derive(s.check.Fingerprint, 0) }
 
 // cell returns the fingerprint of the cell with that age. The present one has the age 0.
 func (s *span) cell(age int64) uint64 {
 	if !s.rolls() {
 		return s.check.Fingerprint
 	}
-	return tally.Derive(s.check.Fingerprint, uint64(1+s.number(age)))
+	return leaky.Derive(s.check.Fingerprint, uint64(1+s.number(age)))
 }
 
 // mark returns the fingerprint of that cell's mark.
 func (s *span) mark(age int64) uint64 {
-	return tally.Derive(s.check.Fingerprint, uint64(firstMark+s.number(age)))
+	return leaky.Derive(s.check.Fingerprint, uint64(firstMark+s.number(age)))
 }
 
 func (s *span) number(age int64) int64 {
@@ -118,7 +117,7 @@ func (s *span) count(age int64) int64 {
 	if age < s.behind || left <= 0 {
 		return 0
 	}
-	n := tally.Count(s.table.Get(s.cell(age)))
+	n := leaky.TallyCount(s.table.Get(s.cell(age)))
 	if mayHaveReturned := n > 0 && left <= s.step; mayHaveReturned && s.returns(age, n) <= s.now {
 		return 0
 	}
@@ -131,7 +130,7 @@ func (s *span) setCell(age, count, returns int64, changed report) {
 		s.set(s.cell(age), 0, changed)
 		return
 	}
-	s.set(s.cell(age), tally.New(count, s.latest(age)), changed)
+	s.set(s.cell(age), leaky.NewTally(count, s.latest(age)), changed)
 	if s.rolls() {
 		before := int64(s.table.Get(s.mark(age))) / tick * tick // a concurrent take may have read the clock later
 		s.set(s.mark(age), max(returns+2*s.step, before)+count%markDigits, changed)

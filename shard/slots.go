@@ -3,7 +3,6 @@ package shard
 import (
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -99,7 +98,7 @@ func (r *row) result(o occupancy) leaky.Result {
 // free seat, because a copy of the length may lag behind those of the seats.
 func (r *row) survey() occupancy {
 	o := occupancy{free: -1, own: -1}
-	for seat, length := int64(0), tally.Count(r.get(0)); ; seat++ {
+	for seat, length := int64(0), leaky.TallyCount(r.get(0)); ; seat++ {
 		w := r.get(firstWord(seat))
 		expiry := w - w%tick
 		if expiry <= r.now || w%tick == vacated {
@@ -138,7 +137,7 @@ func (r *row) expiry() int64 { return (r.now + int64(r.check.Rule.Window())) / t
 
 func (r *row) occupy(seat int64, o *occupancy, changed report) {
 	o.length, o.last = max(o.length, seat+1), max(o.last, r.expiry())
-	r.set(0, tally.New(o.length, o.last), changed)
+	r.set(0, leaky.NewTally(o.length, o.last), changed)
 	for i, rest := int64(0), r.check.Ticket; i < ticketDigits; i, rest = i+1, rest/ticketBase {
 		r.set(firstWord(seat)+i, r.expiry()+int64(rest%ticketBase), changed)
 	}
@@ -157,7 +156,7 @@ func (r *row) lacksRoom(seat int64) bool {
 	return r.table.room.lacks(fingerprint, &r.check.Rule) && !r.table.first.Load().locate(valid(fingerprint)).claimed
 }
 
-func (r *row) fingerprint(n int64) uint64 { return tally.Derive(r.check.Fingerprint, uint64(n)) }
+func (r *row) fingerprint(n int64) uint64 { return leaky.Derive(r.check.Fingerprint, uint64(n)) }
 
 func (r *row) get(n int64) int64 { return int64(r.table.Get(r.fingerprint(n))) }
 

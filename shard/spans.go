@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -117,7 +116,7 @@ func (s *span) spend(counts []int64, changed report) {
 	case counts[0] == 0:
 		s.head = s.now + s.length()
 	}
-	counts[0] = min(counts[0]+min(c.Cost, tally.Max), tally.Max)
+	counts[0] = min(counts[0]+min(c.Cost, leaky.MaxTallyCount), leaky.MaxTallyCount)
 	s.set(s.headFingerprint(), s.latest(0)+s.number(0), changed)
 	s.setCell(0, counts[0], s.now+s.length(), changed)
 }

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
@@ -17,8 +17,8 @@ func TestUsageIsIncompleteWhileAMemberHasNotReturned(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [params.org], report: true}}\n")
-	named := func(name string) func(*program.Config) {
-		return func(c *program.Config) { c.Name, c.Snapshot = name, filepath.Join(dir, name) }
+	named := func(name string) func(*daemon.Config) {
+		return func(c *daemon.Config) { c.Name, c.Snapshot = name, filepath.Join(dir, name) }
 	}
 	first := nodetest.Start(t, 1, rules, testclock.New(), named("one"))
 	first.Add(named("two"))

@@ -7,8 +7,8 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"weir/cluster/faults"
-	"weir/internal/testkit/nodetest"
+	"weir/internal/faults"
+	"weir/tests/kit/nodetest"
 )
 
 // The tests themselves need promtool, see tests/system/prometheus_test.go.

@@ -12,18 +12,18 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/internal/program"
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/internal/faults"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 const forgot = `{"route":"POST /auth/forgot","caller":{"ip":"192.0.2.1"}}`
 
 // memberAt configures a node that listens at its own address of l.
-func memberAt(l nodetest.Loopback, number int, name string, c *program.Config) {
+func memberAt(l nodetest.Loopback, number int, name string, c *daemon.Config) {
 	c.Name, c.HTTP, c.Admin = name, l.At(number, 8080), l.At(number, 8081)
 	c.Gossip, c.RPC = l.At(number, 7946), l.At(number, 7947)
 	c.Cluster, c.JoinTimeout = "test", 100*time.Millisecond
@@ -61,7 +61,7 @@ func TestNodeThatReachesNoOtherSaysSo(t *testing.T) {
 	shared := secret("shared")
 	c := nodetest.Start(t, 0, nodetest.DefaultPolicy(t), nil)
 	for number, name := range map[int]string{1: "weir-1", 2: "weir-2"} {
-		c.Add(func(config *program.Config) {
+		c.Add(func(config *daemon.Config) {
 			memberAt(l, number, name, config)
 			config.Credentials.Secret, config.Join = shared, []string{l.At(1, 7946), l.At(2, 7946), l.At(3, 7946)}
 		})
@@ -79,11 +79,11 @@ func TestNodeThatReachesNoOtherSaysSo(t *testing.T) {
 			" has another secret than weir-1, so it cannot join, and limits may be too high. Give all nodes the same --secret-file"},
 	} {
 		var log apitest.Log
-		config := program.Config{}
+		config := daemon.Config{}
 		memberAt(l, fault.number, "weir-3", &config)
 		config.Policy, config.Credentials.Secret, config.Join = nodetest.DefaultPolicy(t), fault.secret, []string{fault.join}
 		config.Log = slog.New(slog.NewTextHandler(&log, nil))
-		lone, err := program.Open(t.Context(), config)
+		lone, err := daemon.Open(t.Context(), config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,11 +126,11 @@ func TestNodeWaitsUntilItSeesExpectedMembers(t *testing.T) {
 	}
 	open := func(ctx context.Context, number int, name string) <-chan opened {
 		done := make(chan opened, 1)
-		config := program.Config{}
+		config := daemon.Config{}
 		memberAt(l, number, name, &config)
 		config.Policy, config.Expect, config.Join = nodetest.DefaultPolicy(t), 2, []string{l.At(1, 7946), l.At(2, 7946)}
 		go func() {
-			n, err := program.Open(ctx, config)
+			n, err := daemon.Open(ctx, config)
 			done <- opened{n, err}
 		}()
 		return done

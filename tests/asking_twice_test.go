@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // The policy is that of weir policy init, with its global limit and the manual's routes.
@@ -19,7 +19,7 @@ func TestRecipesThatAskTwiceCountOnceInGlobal(t *testing.T) {
 routes:
   ` + strings.Join(routes, "\n  ")
 	edits := strings.NewReplacer("\nroutes:", additions, "# global:", "global:")
-	rules := edits.Replace(nodetest.ReadFile(t, "../cmd/node/starter.yaml"))
+	rules := edits.Replace(nodetest.ReadFile(t, "../cli/starter.yaml"))
 	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, rules), testclock.New())
 	for ip, second := range map[string]string{
 		"192.0.2.1": `"route": "GET /visitors"`,

@@ -6,12 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"weir/cluster/faults"
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/internal/faults"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
@@ -41,7 +41,7 @@ func TestUsageIsIncompleteAfterAStartOnBadFiles(t *testing.T) {
 			dir := t.TempDir()
 			rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 50, period: month, key: [params.org], report: true}}\n")
 			start := func() *nodetest.Cluster {
-				return nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) {
+				return nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) {
 					c.Name, c.Snapshot, c.Credentials.Secret = "one", filepath.Join(dir, "snapshot"), filepath.Join(dir, "secret")
 				})
 			}

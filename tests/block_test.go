@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // operate blocks or unblocks a caller at one node, and returns when all nodes know.
@@ -67,8 +67,8 @@ func TestBlocksOutliveNodes(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "snapshot")
-	save := func(c *program.Config) { c.Snapshot = file }
-	fail := func(c *program.Config) { c.FailAfter = time.Second }
+	save := func(c *daemon.Config) { c.Snapshot = file }
+	fail := func(c *daemon.Config) { c.FailAfter = time.Second }
 	clock := testclock.New()
 	c := nodetest.Start(t, 2, nodetest.DefaultPolicy(t), clock, fail)
 	refused := func(what string, by *nodetest.Cluster, wait string) {

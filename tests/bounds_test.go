@@ -6,19 +6,19 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
 	"weir/internal/records"
 	"weir/internal/records/names"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestStatusWarnsBeforeNamesAreFull(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 9, period: month, key: [params.org], report: true}}")
-	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.MaxBuckets = 100 }).Nodes[0]
+	n := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.MaxBuckets = 100 }).Nodes[0]
 	for i := range uint64(90) { // as requests would, but their counts would fill the node first
 		name := (&names.Fields{Fingerprint: i, Ends: 1}).Encode()
 		n.Cluster().NoteRecord(records.Record{Table: records.Names, Key: name.RecordKey(), Value: string(name)})
@@ -36,7 +36,7 @@ func TestUsageStaysIncompleteAfterAPurgeUntilItIsDismissed(t *testing.T) {
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 9, period: month, key: [account], report: true}}")
 	snapshot := filepath.Join(t.TempDir(), "snapshot")
 	start := func(capacity int64) *nodetest.Cluster {
-		return nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) {
+		return nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) {
 			c.MaxBuckets = capacity
 			c.Snapshot = snapshot
 		})

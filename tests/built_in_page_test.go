@@ -3,7 +3,7 @@ package tests
 import (
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 func TestExamplesOfTheBuiltInPolicyWork(t *testing.T) {

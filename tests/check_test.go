@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // limit is one check in the body of a call.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // goClient returns a client with a timeout that a busy machine never exceeds.

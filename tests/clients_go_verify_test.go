@@ -8,8 +8,8 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 func TestGoClientVerifiesProtectedNode(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
 	"weir/policy/file"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const (
@@ -181,7 +181,7 @@ func runOnNodeWithPolicyFile(t *testing.T, blocks []nodetest.CodeBlock) {
 	if err := os.WriteFile(file, []byte(blocks[at].Text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[at].Text), testclock.New(), func(config *program.Config) {
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, blocks[at].Text), testclock.New(), func(config *daemon.Config) {
 		config.PolicyFile, config.Cluster, config.Version = file, "weir", "v1.0.0"
 	})
 	if n := runExamples(t, c, blocks); n == 0 {

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // editedCluster is a cluster with a monthly quota. Each node has its own policy file, snapshot and log.
@@ -72,7 +72,7 @@ func (c *editedCluster) start(name, fields string) *node.Node {
 		c.t.Fatal(err)
 	}
 	c.t.Cleanup(func() { log.Close() })
-	return c.Add(func(config *program.Config) {
+	return c.Add(func(config *daemon.Config) {
 		config.Name, config.PolicyFile, config.Snapshot, config.ForwardAuth = name, path+".yaml", path+".snapshot", true
 		config.Log = slog.New(slog.NewTextHandler(log, nil))
 	})

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // Many callers take from one bucket through three nodes. The nodes admit exactly the limit, and

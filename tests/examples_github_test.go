@@ -3,8 +3,8 @@ package tests
 import (
 	"testing"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestRefusedRequestsSpendNoQuotaInTheExampleOfGitHub(t *testing.T) {

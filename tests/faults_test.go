@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // adminGet returns the answer of a protected node's admin port.
@@ -76,12 +76,12 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 	own.Write("policy", []byte(slowBucket))
 	var ahead atomic.Int64 // clock of the second node
 	log := new(nodetest.Output)
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, slowBucket), nil, protected(p), func(c *program.Config) { c.Name = "one" })
-	two := c.Add(protected(own), func(c *program.Config) {
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, slowBucket), nil, protected(p), func(c *daemon.Config) { c.Name = "one" })
+	two := c.Add(protected(own), func(c *daemon.Config) {
 		c.Name, c.PolicyFile, c.Log = "two", own.Path("policy"), slog.New(slog.NewTextHandler(log, nil))
 		c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 	})
-	c.Add(protected(p), func(c *program.Config) { c.Name = "three" })
+	c.Add(protected(p), func(c *daemon.Config) { c.Name = "three" })
 	client := p.Client(p.CA)
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -149,7 +149,7 @@ func TestAllNodesShowAFaultUntilItIsMended(t *testing.T) {
 
 	snapshot := filepath.Join(own.Dir, "snapshot")
 	own.Write("snapshot", []byte("damaged"))
-	c.Add(protected(p), func(c *program.Config) { c.Name, c.Snapshot = "four", snapshot })
+	c.Add(protected(p), func(c *daemon.Config) { c.Name, c.Snapshot = "four", snapshot })
 	want := "snapshot: four cannot use its snapshot " + snapshot +
 		" (damaged snapshot: 7 bytes), and saves nothing over it. " +
 		"If you have an intact copy of the snapshot, stop the node, put the copy there and start it " +

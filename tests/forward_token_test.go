@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // Envoy Gateway cannot add a token, and passes on the Authorization header of its client.
@@ -16,7 +16,7 @@ func TestForwardAuthAloneWaivesItsToken(t *testing.T) {
 	t.Parallel()
 	for noToken, want := range map[bool]string{false: "[401 401 401]", true: "[200 401 401]"} {
 		p := nodetest.NewCredentials(t)
-		c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *program.Config) {
+		c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *daemon.Config) {
 			c.Credentials.Tokens = p.Path("tokens")
 			c.ForwardAuth = true
 			c.ForwardAuthNoToken = noToken

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // Callers without an account can fill at most half of the memory for buckets. When all of it is
@@ -22,7 +22,7 @@ func TestFloodOfNewKeysKeepsExistingBuckets(t *testing.T) {
 		log := new(nodetest.Output)
 		c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, "version: 1\non_full: "+onFull+"\n"+
 			"buckets: {\"once::id\": {limit: 1, window: 23h, exempt_from_global: true}}\nroutes: {\"GET /once/:id\": [\"once::id\"]}\n"),
-			testclock.New(), func(c *program.Config) { c.MaxBuckets, c.Log = room, slog.New(slog.NewTextHandler(log, nil)) })
+			testclock.New(), func(c *daemon.Config) { c.MaxBuckets, c.Log = room, slog.New(slog.NewTextHandler(log, nil)) })
 		// expect requests decisions about n keys. For noRoom of them there is no room, and
 		// allowed is the decision for the others.
 		expect := func(what string, n int, key func(i int) string, noRoom int, allowed bool) {

@@ -6,11 +6,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/faults"
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/internal/faults"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // startWithCounts starts nodes with 1,100 monthly counts. Those fit three nodes, but not two.
@@ -18,7 +18,7 @@ func startWithCounts(t *testing.T, nodes int) *nodetest.Cluster {
 	effort.Long(t)
 	t.Parallel()
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {monthly: {limit: 9, period: month, key: [params.org]}}")
-	c := nodetest.Start(t, nodes, rules, testclock.New(), func(config *program.Config) { config.MaxBuckets = 2000 })
+	c := nodetest.Start(t, nodes, rules, testclock.New(), func(config *daemon.Config) { config.MaxBuckets = 2000 })
 	addCounts(nodetest.NewClient(t, c.Nodes[0].Self().HTTP), "first", 11)
 	return c
 }

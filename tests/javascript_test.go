@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
 	"weir/policy"
+	"weir/tests/kit/nodetest"
 )
 
 func TestTypeScriptDeclaresEveryMemberOfRequests(t *testing.T) {

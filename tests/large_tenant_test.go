@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestLargeTenantIsANoteAndNoFault(t *testing.T) {

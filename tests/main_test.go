@@ -3,9 +3,9 @@ package tests
 import (
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestMain(m *testing.M) { nodetest.Main(m) }
@@ -37,4 +37,4 @@ func three(t *testing.T) *nodetest.Cluster {
 }
 
 // exact turns off backups. A backup that took over from a slow node could miss its latest units.
-func exact(c *program.Config) { c.Replicas = 0 }
+func exact(c *daemon.Config) { c.Replicas = 0 }

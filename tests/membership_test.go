@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // The seed of each node is the next one, and that of the last the first. The first node to start
@@ -23,7 +23,7 @@ func TestNodesStartedBeforeTheirSeedsBecomeOneCluster(t *testing.T) {
 	t.Parallel()
 	c, l := nodetest.Start(t, 0, nodetest.DefaultPolicy(t), testclock.New()), nodetest.NewLoopback(t)
 	for node := range 3 {
-		c.Add(func(config *program.Config) {
+		c.Add(func(config *daemon.Config) {
 			config.Gossip, config.Join, config.JoinTimeout = l.At(node+1, 7946), []string{l.At((node+1)%3+1, 7946)}, 100*time.Millisecond
 		})
 	}
@@ -100,7 +100,7 @@ func TestLeavingNodeLosesNoDecisionAndNoCount(t *testing.T) {
 
 func TestDrainingNodeSendsCallersElsewhere(t *testing.T) {
 	t.Parallel()
-	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *program.Config) { c.DrainDelay = time.Hour })
+	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *daemon.Config) { c.DrainDelay = time.Hour })
 	node := c.Nodes[0]
 	ctx, cancel := context.WithCancel(t.Context())
 	closed := make(chan error, 1)

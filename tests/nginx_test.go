@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // nginx refuses a shared zone of less than eight pages, and some arm64 systems have pages of 64 KiB.

@@ -19,11 +19,11 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const noticePolicy = `version: 1
@@ -112,7 +112,7 @@ func TestEachThresholdGivesOneEventAmongConcurrentCallers(t *testing.T) {
 		t.Run("the receiver "+trouble, func(t *testing.T) {
 			t.Parallel()
 			r := startWebhookReceiver(t)
-			c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) { c.Webhook = r.url })
+			c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *daemon.Config) { c.Webhook = r.url })
 			c.Decide(noticeRequest("closed", "other")) // from now on that route refuses, and undoes its takes
 			r.down.Store(trouble == "is down")
 			if trouble == "hangs" {
@@ -172,7 +172,7 @@ func TestWebhookIsSignedAndItsFailureIsAFault(t *testing.T) {
 	oldKey, key := bytes.Repeat([]byte("o"), 24), bytes.Repeat([]byte("k"), 24)
 	putFile(t, secrets, "whsec_"+base64.StdEncoding.EncodeToString(oldKey))
 	events := make(chan limiter.Event, 3)
-	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) {
+	c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *daemon.Config) {
 		c.Webhook, c.Credentials.WebhookSecret, c.Log = r.url, secrets, slog.New(slog.NewTextHandler(log, nil))
 		c.Notify = func(e limiter.Event) { events <- e }
 	})
@@ -214,7 +214,7 @@ func TestStoppingNodesHandTheirWebhooksOn(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
 	r := startWebhookReceiver(t)
-	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *program.Config) { c.Webhook = r.url })
+	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, noticePolicy), testclock.New(), func(c *daemon.Config) { c.Webhook = r.url })
 	r.down.Store(true)
 	const customers = 12
 	for i := range customers {

@@ -13,15 +13,15 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // protected configures nodes to use the credentials.
-func protected(p *nodetest.Credentials) func(*program.Config) {
-	return func(c *program.Config) {
+func protected(p *nodetest.Credentials) func(*daemon.Config) {
+	return func(c *daemon.Config) {
 		c.Cluster = "weir"
 		c.Credentials = node.CredentialFiles{
 			Secret: p.Path("secret"), Tokens: p.Path("tokens"), Certificate: p.Path("cert"), Key: p.Path("cert"), CA: p.Path("ca"),
@@ -110,7 +110,7 @@ func TestRefusesStrangers(t *testing.T) {
 	t.Parallel()
 	p := nodetest.NewCredentials(t)
 	log := new(nodetest.Output)
-	c := nodetest.Start(t, 2, nodetest.ParsePolicy(t, slowBucket), nil, protected(p), func(c *program.Config) {
+	c := nodetest.Start(t, 2, nodetest.ParsePolicy(t, slowBucket), nil, protected(p), func(c *daemon.Config) {
 		c.Log = slog.New(slog.NewTextHandler(log, nil))
 	})
 	decideItems(p, p.Client(p.CA), c.Nodes[0], "take")
@@ -178,12 +178,12 @@ func TestRefusesStrangers(t *testing.T) {
 		{"another label", p.Path("secret"), "other"},
 	} {
 		stranger.Certify(p.CA, "weir:"+tt.cluster, time.Hour)
-		config := program.Config{Config: node.Config{
+		config := daemon.Config{Config: node.Config{
 			Policy: nodetest.ParsePolicy(t, slowBucket), Replicas: 1, Join: []string{c.Nodes[0].Self().Gossip, c.Nodes[1].Self().Gossip}, JoinTimeout: 300 * time.Millisecond,
 		}}
 		protected(stranger)(&config)
 		config.Cluster, config.Credentials.Secret = tt.cluster, tt.secret
-		n, err := program.Open(context.Background(), config)
+		n, err := daemon.Open(context.Background(), config)
 		if err != nil {
 			t.Fatal(err)
 		}

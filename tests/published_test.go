@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // published is a node with the policy of a public API. Its clock begins at midnight UTC.

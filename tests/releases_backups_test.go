@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // From 0.5 on the records have the customers' history, and a cluster can write a backup. The backup in the test data

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // From 0.4 on a node has three files. The test data are those of a node that was stopped, restarted, used and

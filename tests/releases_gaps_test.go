@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // From 0.9 on a record says that a list of usage lacks customers. That takes a full node, so each release has a third set
@@ -34,7 +34,7 @@ func TestFilesOfReleasesKeepGapsInUsage(t *testing.T) {
 
 			backup := nodetest.ReadFile(t, data+".backup")
 			created := createdAt(t, backup)
-			admin := nodetest.Start(t, 1, nodetest.ParsePolicy(t, memberPolicy), nil, func(c *program.Config) {
+			admin := nodetest.Start(t, 1, nodetest.ParsePolicy(t, memberPolicy), nil, func(c *daemon.Config) {
 				c.Credentials.Secret = s.files(t, "2d") + "/secret"
 				c.Now = func() time.Time { return created }
 			}).Nodes[0].Self().Admin

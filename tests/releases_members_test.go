@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // From 0.6 on FILE.changes has the roll of members, and the records say whether an author is the name of a token. That
@@ -48,7 +48,7 @@ func (s stored) startMember(t *testing.T, data string) string {
 	s.copyFiles(t, data, snapshot)
 	const wallClockAt = 36 // see package snapshot
 	saved := binary.BigEndian.Uint64([]byte(nodetest.ReadFile(t, data)[wallClockAt:]))
-	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, memberPolicy), nil, func(c *program.Config) {
+	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, memberPolicy), nil, func(c *daemon.Config) {
 		c.Name = "one"
 		c.Snapshot = snapshot
 		c.Credentials.Secret = s.files(t, "2d") + "/secret"

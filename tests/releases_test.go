@@ -21,10 +21,10 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"weir/internal/features"
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // For each release, testdata/releases has the files that its binary wrote, and the answers that it
@@ -231,7 +231,7 @@ func (s stored) install(t *testing.T, data string) (dir string, saved time.Time)
 
 // start runs a current node on the files in a directory, with a clock that stands still.
 func (s stored) start(t *testing.T, dir string, now time.Time) *node.Node {
-	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, s.policy("2d")), nil, func(c *program.Config) {
+	return nodetest.Start(t, 1, nodetest.ParsePolicy(t, s.policy("2d")), nil, func(c *daemon.Config) {
 		c.Snapshot, c.Credentials.Secret, c.Now = dir+"/snapshot", dir+"/secret", func() time.Time { return now }
 		if s.domain != "" {
 			c.Envoy, c.EnvoyConfig = "127.0.0.1:0", dir+"/envoy"
@@ -264,7 +264,7 @@ func TestChangedWindowRefillsNothingAcrossRestarts(t *testing.T) {
 	for _, reloaded := range []string{"1d", "2d"} { // the window at the first stop
 		snapshot := filepath.Join(t.TempDir(), "snapshot")
 		run := func(window string, do func(*nodetest.Cluster)) {
-			c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, stored{}.policy(window)), nil, func(c *program.Config) { c.Snapshot = snapshot })
+			c := nodetest.Start(t, 1, nodetest.ParsePolicy(t, stored{}.policy(window)), nil, func(c *daemon.Config) { c.Snapshot = snapshot })
 			do(c)
 			if err := c.Nodes[0].Close(t.Context()); err != nil {
 				t.Fatal(err)

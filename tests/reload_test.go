@@ -8,11 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // The nodes change the limit one after the other.
@@ -31,7 +31,7 @@ func TestReloadKeepsTheUsedShareOfBuckets(t *testing.T) {
 		}
 		return text
 	}
-	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, write("60")), testclock.New(), func(c *program.Config) { c.PolicyFile = file })
+	c := nodetest.Start(t, 3, nodetest.ParsePolicy(t, write("60")), testclock.New(), func(c *daemon.Config) { c.PolicyFile = file })
 	item := func(id string) string {
 		return `{"route":"GET /items/:id","params":{"id":"` + id + `"},"caller":{"account":"1"}}`
 	}

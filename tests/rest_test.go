@@ -9,9 +9,9 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const objectRules = `version: 1
@@ -28,7 +28,7 @@ routes:
 // Every way in must find the same counter.
 func TestRestOfPathIsAParam(t *testing.T) {
 	t.Parallel()
-	c := nodetest.Start(t, 2, nodetest.ParsePolicy(t, objectRules), testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
+	c := nodetest.Start(t, 2, nodetest.ParsePolicy(t, objectRules), testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true })
 	api := "http://" + c.Nodes[1].Self().HTTP
 	client, err := weir.New(weir.Config{Nodes: []string{api}, WhenAway: weir.Failing, Timeout: time.Minute})
 	if err != nil {

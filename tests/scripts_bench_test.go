@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // benchWithoutNpm returns a checkout in which the part javascript lacks a system package. The stub of apt-get ends

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // scripts/faults takes too long for the gate. This test notices when a change leaves one of its entries behind.
@@ -36,12 +36,12 @@ func TestEachPlantedFaultStillApplies(t *testing.T) {
 }
 
 func TestInvariantsOfTheHolderNameExistingTests(t *testing.T) {
-	names := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(nodetest.ReadFile(t, "../cluster/holder/doc.go"), -1)
+	names := regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(nodetest.ReadFile(t, "../cluster/internal/holder/doc.go"), -1)
 	if len(names) == 0 {
 		t.Fatal("the package comment names no test")
 	}
 	for _, name := range names {
-		if !hasTest(t, "cluster/holder", name) && !hasTest(t, "cluster", name) {
+		if !hasTest(t, "cluster/internal/holder", name) && !hasTest(t, "cluster", name) {
 			t.Errorf("there is no %s", name)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // macOS has bash 3.2 and the tools of BSD. CI has neither, so this test looks for the usual mistakes.

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestConcurrentUsersGetExactlyTheLimitOfTheirOrganisation(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/engine"
 	"weir/internal/records"
 	"weir/internal/records/bounds"
 	"weir/internal/records/names"
-	"weir/internal/testkit/nodetest"
+	"weir/limiter/engine"
+	"weir/tests/kit/nodetest"
 )
 
 // faultWith returns the fault of a cluster whose customers each have an override and a monthly quota, in the first

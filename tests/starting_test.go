@@ -9,11 +9,11 @@ import (
 	"sync"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
 	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // Gossip does not use TLS, so such a node joins. If it became active, it would open all partitions anew.
@@ -22,14 +22,14 @@ func TestOnlyNodeWithTLSDoesNotDecide(t *testing.T) {
 	t.Parallel()
 	l, files := nodetest.NewLoopback(t), nodetest.NewCredentials(t)
 	protected := node.CredentialFiles{Secret: files.Path("secret")}
-	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(config *program.Config) {
+	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(config *daemon.Config) {
 		memberAt(l, 1, "plain", config)
 		config.Cluster = "weir"
 		config.Credentials = protected
 	})
 
 	var log apitest.Log
-	var config program.Config
+	var config daemon.Config
 	memberAt(l, 2, "secure", &config)
 	config.Cluster = "weir"
 	config.Policy = nodetest.DefaultPolicy(t)
@@ -44,7 +44,7 @@ func TestOnlyNodeWithTLSDoesNotDecide(t *testing.T) {
 	defer starting.Wait()
 	defer stop()
 	starting.Go(func() {
-		if n, err := program.Open(ctx, config); err == nil {
+		if n, err := daemon.Open(ctx, config); err == nil {
 			t.Error("the node has started", n.Kill())
 		}
 	})
@@ -70,7 +70,7 @@ func TestNodeThatIsStoppedWhileItStartsHasLeft(t *testing.T) {
 		t.Run(reason.Error(), func(t *testing.T) {
 			t.Parallel()
 			var log apitest.Log
-			first := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(config *program.Config) {
+			first := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), nil, func(config *daemon.Config) {
 				config.Cluster = t.Name()
 				config.Log = slog.New(slog.NewTextHandler(&log, nil))
 			}).Nodes[0]

@@ -17,10 +17,10 @@ import (
 	tracepb "go.opentelemetry.io/proto/slim/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"weir/cluster/traces"
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // collector receives spans by OTLP over HTTP.
@@ -144,8 +144,8 @@ func TestCallContinuesTheTraceOfItsCaller(t *testing.T) {
 	to := startCollector(t)
 	c := nodetest.Start(t, 0, nodetest.DefaultPolicy(t), testclock.New())
 	for _, name := range []string{"one", "two"} {
-		c.Add(func(c *program.Config) {
-			c.Name, c.Collector = name, &traces.Collector{URL: to.URL + "/v1/traces", Timeout: time.Minute}
+		c.Add(func(c *daemon.Config) {
+			c.Name, c.Collector = name, &node.Collector{URL: to.URL + "/v1/traces", Timeout: time.Minute}
 		})
 	}
 	nodes := c.Nodes

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
-	"weir/internal/text/yamljson"
+	"weir/internal/yamljson"
+	"weir/node/daemon"
 	"weir/policy/file"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the nodes' answers into the transcripts, and their metrics into the manual; review the diff")
@@ -47,7 +47,7 @@ func TestTranscripts(t *testing.T) {
 			t.Parallel()
 			s := &conversation{t: t, file: filepath.Join(t.TempDir(), "policy.yaml"), vars: map[string]string{}}
 			putFile(t, s.file, soldLimits)
-			s.Cluster = nodetest.Start(t, 3, nodetest.ParsePolicy(t, soldLimits), testclock.New(), exact, func(c *program.Config) { c.PolicyFile = s.file })
+			s.Cluster = nodetest.Start(t, 3, nodetest.ParsePolicy(t, soldLimits), testclock.New(), exact, func(c *daemon.Config) { c.PolicyFile = s.file })
 			s.play(file)
 		})
 	}

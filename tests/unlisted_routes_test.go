@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // The manual and the warning of weir policy check describe both cases.

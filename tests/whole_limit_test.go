@@ -9,12 +9,12 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/apitest"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
 	"weir/policy"
+	"weir/tests/kit/apitest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // These tests send exactly the limit. A further request would get the unit that another was wrongly refused.
@@ -41,7 +41,7 @@ func startRacingNodes(t *testing.T, rules *policy.Policy) *racingNodes {
 		}
 		return now
 	}
-	r.Cluster = nodetest.Start(t, 3, rules, clock, func(c *program.Config) { c.Now = read })
+	r.Cluster = nodetest.Start(t, 3, rules, clock, func(c *daemon.Config) { c.Now = read })
 	r.HTTP.Transport = r.HTTP.Transport.(*apitest.Transport).Next // without the check of answers, which is slow
 	return r
 }

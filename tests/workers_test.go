@@ -14,8 +14,8 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // turn is what one worker got from one Wait.

@@ -9,8 +9,8 @@ import (
 	"weir/bench/compare/client"
 	"weir/bench/compare/internal/credentials"
 	"weir/bench/compare/internal/process"
-	"weir/internal/program"
 	"weir/node"
+	"weir/node/daemon"
 	"weir/policy/file"
 )
 
@@ -66,7 +66,7 @@ func startChatNode(t *testing.T) *target {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n, err := program.Open(t.Context(), program.Config{Config: node.Config{Policy: rules}})
+	n, err := daemon.Open(t.Context(), daemon.Config{Config: node.Config{Policy: rules}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -21,7 +21,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"weir/internal/testkit/fabric"
+	"weir/tests/kit/fabric"
 )
 
 func TestMain(m *testing.M) {

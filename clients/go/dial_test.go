@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/dnstest"
+	"weir/tests/kit/dnstest"
 )
 
 // byName returns a client that knows a server by a name, and the server's DNS.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 var ctx = context.Background()

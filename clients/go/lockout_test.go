@@ -11,7 +11,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // A visitor that closes its sending half ends the request's context, and can still read the answer.

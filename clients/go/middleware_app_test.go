@@ -16,7 +16,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/apitest"
+	"weir/tests/kit/apitest"
 )
 
 // application has the handlers of the middleware scenarios, behind Limit on a real server.

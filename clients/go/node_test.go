@@ -4,10 +4,10 @@ import (
 	"log"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/testclock"
 	"weir/node"
+	"weir/node/daemon"
 	"weir/policy/file"
+	"weir/tests/kit/testclock"
 )
 
 // startNode starts a node with a policy and a stopped clock, and returns its address.
@@ -23,7 +23,7 @@ func startNodeWithClock(rules string, now func() time.Time) (address string, sto
 	}
 	parsed, _, err := file.Parse("example.yaml", []byte(rules))
 	must(err)
-	n, err := program.Open(ctx, program.Config{Config: node.Config{Policy: parsed, Now: now}})
+	n, err := daemon.Open(ctx, daemon.Config{Config: node.Config{Policy: parsed, Now: now}})
 	must(err)
 	return "http://" + n.Self().HTTP, func() { must(n.Kill()) }
 }

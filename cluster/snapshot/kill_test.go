@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"weir/cluster/snapshot"
-	"weir/internal/testkit/effort"
 	"weir/leaky"
+	"weir/tests/kit/effort"
 )
 
 // Environment variables of a process that saves until it is killed: the path, and whether

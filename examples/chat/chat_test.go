@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"weir/clients/go/weirtest"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 const bot = "Bot demo"

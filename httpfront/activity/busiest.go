@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"strings"
 
-	"weir/internal/api/clientip"
+	"weir/internal/clientip"
 	"weir/policy"
 )
 

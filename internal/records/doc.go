@@ -1,7 +1,7 @@
 // Package records implements a replicated set of records, of which every node has a full copy. The package
 // does no I/O, and knows nothing of what the records mean.
 //
-// A set has one record for each table and key: that of the latest change, by the rules of package lww. So all
+// A set has one record for each table and key: that of the latest change, by the rules of [Change]. So all
 // nodes end with the same set, in whatever order and how often they merge each other's records.
 //
 // # In a cluster

@@ -9,8 +9,6 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	"weir/internal/records/lww"
 )
 
 // Entry is an encoded record. It has the same form in memory, between nodes and on disk, so a record costs
@@ -57,13 +55,13 @@ func micros(t time.Time) int64 {
 
 func (e Entry) number(at int) int64 { return int64(uint64At(string(e[at:]))) }
 
-func (e Entry) table() Table       { return tableOf(Table(e[0]), e.key()) }
-func (e Entry) removed() bool      { return e[1] == 1 }
-func (e Entry) change() lww.Change { return lww.Change{At: e.number(2), By: uint64(e.number(10))} }
-func (e Entry) expires() int64     { return e.number(18) }
-func (e Entry) keyEnd() int        { return headSize + uint16At(string(e[26:])) }
-func (e Entry) key() string        { return string(e[headSize:e.keyEnd()]) }
-func (e Entry) value() string      { return string(e[e.keyEnd():]) }
+func (e Entry) table() Table   { return tableOf(Table(e[0]), e.key()) }
+func (e Entry) removed() bool  { return e[1] == 1 }
+func (e Entry) change() Change { return Change{At: e.number(2), By: uint64(e.number(10))} }
+func (e Entry) expires() int64 { return e.number(18) }
+func (e Entry) keyEnd() int    { return headSize + uint16At(string(e[26:])) }
+func (e Entry) key() string    { return string(e[headSize:e.keyEnd()]) }
+func (e Entry) value() string  { return string(e[e.keyEnd():]) }
 
 func (e Entry) record() Record {
 	r := Record{Table: e.table(), Removed: e.removed(), Key: e.key(), Value: e.value(), Change: e.change()}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"weir/internal/records/lww"
 )
 
 // Table is a space of keys with a bound of its own.
@@ -80,9 +78,9 @@ type Record struct {
 	Removed bool // in a write: remove the key. For a watcher: the key was removed, or has expired
 	Urgent  bool // in a write: a batch of such records may take the table to twice its bounds
 	Key     string
-	Value   string     // any bytes
-	Expires time.Time  // on the wall clock, in whole microseconds; zero means never
-	Change  lww.Change // set by the write
+	Value   string    // any bytes
+	Expires time.Time // on the wall clock, in whole microseconds; zero means never
+	Change  Change    // set by the write
 }
 
 func (r *Record) check() error {

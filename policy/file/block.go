@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/counting/penalty"
+	"weir/leaky"
 	"weir/policy"
 )
 
@@ -22,8 +22,8 @@ func (r *reader) blockFor(v *value) (lengths []time.Duration) {
 			lengths = append(lengths, r.window(&part))
 		}
 	}
-	if n := len(lengths); len(r.errors) == errors && (n == 0 || n > penalty.MaxDurations) {
-		r.add(v.line, "%s has %d durations; write 1 to %d, as in [2m, 1h, 1d]", v.name, n, penalty.MaxDurations)
+	if n := len(lengths); len(r.errors) == errors && (n == 0 || n > leaky.MaxPenalties) {
+		r.add(v.line, "%s has %d durations; write 1 to %d, as in [2m, 1h, 1d]", v.name, n, leaky.MaxPenalties)
 	}
 	return lengths
 }

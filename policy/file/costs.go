@@ -1,7 +1,7 @@
 package file
 
 import (
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/api/response"
+	"weir/internal/response"
 )
 
 func readPage(t *testing.T, file string) string {

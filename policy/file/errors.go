@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/internal/text/spelling"
+	"weir/internal/english"
 )
 
 // Problem is an error or a warning about one line of a policy file.
@@ -45,7 +45,7 @@ func (e Errors) Error() string {
 // suggest returns a remedy for an unknown name: the known name that was probably meant, or
 // else the other remedy.
 func suggest(name string, known []string, otherwise string) string {
-	found := spelling.Closest(name, known)
+	found := english.Closest(name, known)
 	if i := slices.IndexFunc(known, func(k string) bool { return strings.HasPrefix(k, name+"::") }); i >= 0 {
 		found = known[i] // a bucket without its placeholders
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/api/response"
+	"weir/internal/response"
 	"weir/policy/file"
 )
 

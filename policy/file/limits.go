@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/counting/calendar"
-	"weir/internal/counting/kinds"
+	"weir/internal/calendar"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )

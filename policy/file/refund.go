@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/policy"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/api/response"
+	"weir/internal/response"
 	"weir/policy"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"weir/internal/api/response"
+	"weir/internal/response"
 	"weir/policy"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"weir/internal/text/yamljson"
+	"weir/internal/yamljson"
 )
 
 const schemaPath = "../../docs/policy.schema.json"
@@ -64,7 +64,7 @@ func TestSchemaHasTheFieldsAndWordsOfTheParser(t *testing.T) {
 func TestSchemaAndParserAgreeOnFiles(t *testing.T) {
 	var sources []string
 	examples, _ := filepath.Glob("../../examples/*.yaml")
-	for _, path := range append(examples, "default.yaml", "testdata/pricing.yaml", "../../cmd/node/starter.yaml") {
+	for _, path := range append(examples, "default.yaml", "testdata/pricing.yaml", "../../cli/starter.yaml") {
 		sources = append(sources, readPage(t, path))
 	}
 	for _, fields := range []string{

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"weir/internal/text/yamlsyntax"
+	"weir/internal/yamlsyntax"
 )
 
 // document returns the only document of a policy, or nil after an error.

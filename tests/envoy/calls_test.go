@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/testclock"
 )
 
 // request parses a call, which consists of these words:

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/testclock"
 )
 
 // shop has each kind of rule. Its quickest limit drains one hit in 14 minutes.

@@ -23,10 +23,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
 	"weir/policy/file"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestMain(m *testing.M) {
@@ -80,7 +80,7 @@ func startNode(t *testing.T, yaml string, clock *testclock.Clock) service {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := nodetest.Start(t, 1, rules, clock, func(c *program.Config) { c.Envoy = "127.0.0.1:0" })
+	c := nodetest.Start(t, 1, rules, clock, func(c *daemon.Config) { c.Envoy = "127.0.0.1:0" })
 	return dial(t, c.Nodes[0].EnvoyAddress())
 }
 

@@ -18,8 +18,8 @@ import (
 	"github.com/labstack/echo/v5"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const frameworksPolicy = `

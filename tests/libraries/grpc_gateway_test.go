@@ -24,8 +24,8 @@ import (
 
 	weir "weir/clients/go"
 	"weir/clients/go/weirgrpc"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // newLocalGateway has the lines of docs/grpc.md.

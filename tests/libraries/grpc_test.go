@@ -21,8 +21,8 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const rpcPolicy = `

@@ -3,8 +3,8 @@ package libraries
 import (
 	"testing"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 func TestMain(m *testing.M) { nodetest.Main(suite{m}) }

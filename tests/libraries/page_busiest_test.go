@@ -6,14 +6,14 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 func TestStatusPageShowsWhoIsBehindTheTraffic(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
-	s := newShop(t, func(c *program.Config) {
+	s := newShop(t, func(c *daemon.Config) {
 		c.Policy = nodetest.ParsePolicy(t, "version: 1\nbuckets: {trial: {limit: 1, window: 1h, enforce: false}}")
 		c.ShowAccounts = true
 	})
@@ -33,7 +33,7 @@ func TestStatusPageShowsWhoIsBehindTheTraffic(t *testing.T) {
 func TestStatusPageAnswersOnItsFirstScreen(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
-	s := newShop(t, func(c *program.Config) {
+	s := newShop(t, func(c *daemon.Config) {
 		c.Policy = nodetest.ParsePolicy(t, `
 version: 1
 buckets: {register: {limit: 5, window: 1h}, search: {limit: 6, window: 1h}}
@@ -71,7 +71,7 @@ func TestStatusPageKeepsItsFirstScreenTrue(t *testing.T) {
 	t.Parallel()
 	// flooded returns a page that was open before a caller sent 256 requests.
 	flooded := func(t *testing.T, caller string) *shop {
-		s := newShop(t, func(c *program.Config) {
+		s := newShop(t, func(c *daemon.Config) {
 			c.Policy = nodetest.ParsePolicy(t, "version: 1\nbuckets: {search: {limit: 6, window: 1h}}\nroutes: {GET /search: [search]}")
 			c.ShowAccounts = true
 		})

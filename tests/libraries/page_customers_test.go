@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
-	"weir/internal/text/sheet"
+	"weir/internal/sheet"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 
 	devtools "github.com/chromedp/cdproto/browser"
 	"github.com/chromedp/chromedp"
@@ -39,7 +39,7 @@ type shop struct {
 	downloads string
 }
 
-func newShop(t *testing.T, change ...func(*program.Config)) *shop {
+func newShop(t *testing.T, change ...func(*daemon.Config)) *shop {
 	t.Helper()
 	s := &shop{client: newFleet(t, 0), downloads: t.TempDir()}
 	s.nodes = nodetest.Start(t, 3, nodetest.ParsePolicy(t, customerLimits), testclock.New(), change...)
@@ -122,7 +122,7 @@ func TestStatusPageDoesTheTasksOfADay(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
 	files, started := nodetest.NewCredentials(t), 0
-	s := newShop(t, func(c *program.Config) {
+	s := newShop(t, func(c *daemon.Config) {
 		started++
 		c.Name, c.Cluster, c.FailAfter = fmt.Sprint("weir-", started), "production", 5*time.Second
 		c.Credentials.Secret, c.Credentials.Tokens = files.Path("secret"), files.Path("tokens")

@@ -5,10 +5,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 
 	"github.com/chromedp/chromedp"
 )
@@ -60,7 +60,7 @@ buckets:
   tokens: {limit: 10, period: month, key: [params.org, params.model], counts: cost, flags: {PRO: 50}, report: true}
   daily:  {limit: 10, period: day, key: [params.org, params.model], flags: {PRO: 50}}`
 	const memory = " The change is in memory only, and lost when all nodes stop. Run nodes with --snapshot."
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/overrides?by=ops-1", `{"params":{"model":"large"},"name":"launch","extra":{"tokens":10}}`)
 	for _, org := range []string{"a", "b", "c"} {
 		s.post("/v1/decide", `{"buckets":["tokens"],"params":{"org":"`+org+`","model":"large"},"cost":15}`)
@@ -120,7 +120,7 @@ func TestStatusPageNamesTheBucketThatAPlanDoesNotReach(t *testing.T) {
 buckets:
   monthly:  {limit: 10, period: month, key: [params.org], flags: {PRO: 50}, report: true}
   key_rate: {limit: 5, window: 1s, key: [account], flags: {PRO: 50}}`
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", `{"buckets":["monthly"],"params":{"org":"acme"}}`)
 	s.open("#params.org=acme")
 	s.shows("#bars .count", "1 of 10 (10 %)")

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"weir/httpfront/activity"
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
 	weirnode "weir/node"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 
 	"github.com/chromedp/chromedp"
 )
@@ -45,7 +45,7 @@ type scene struct {
 }
 
 // scene starts the nodes weir-1 to weir-n. The functions may change the configuration of each.
-func (b *browser) scene(t *testing.T, n int, change ...func(*program.Config)) *scene {
+func (b *browser) scene(t *testing.T, n int, change ...func(*daemon.Config)) *scene {
 	t.Helper()
 	b.t = t
 	s := &scene{fleet: newFleet(t, 0), b: b, files: nodetest.NewCredentials(t)}
@@ -56,12 +56,12 @@ func (b *browser) scene(t *testing.T, n int, change ...func(*program.Config)) *s
 	if *pictures != "" {
 		s.past.Store(time.Now().Add(-10 * time.Minute).UnixNano())
 	}
-	s.nodes = nodetest.Start(t, 1, nodetest.ParsePolicy(t, ordinaryLimits), nil, append([]func(*program.Config){s.configure}, change...)...)
+	s.nodes = nodetest.Start(t, 1, nodetest.ParsePolicy(t, ordinaryLimits), nil, append([]func(*daemon.Config){s.configure}, change...)...)
 	if *pictures != "" {
 		s.remember()
 	}
 	for range n - 1 {
-		s.nodes.Add(append([]func(*program.Config){s.configure}, change...)...)
+		s.nodes.Add(append([]func(*daemon.Config){s.configure}, change...)...)
 	}
 	if *pictures != "" {
 		t.Cleanup(s.callers.Steady())
@@ -75,7 +75,7 @@ func (b *browser) scene(t *testing.T, n int, change ...func(*program.Config)) *s
 }
 
 // configure configures the next node.
-func (s *scene) configure(c *program.Config) {
+func (s *scene) configure(c *daemon.Config) {
 	node := len(s.Shown) + 1
 	s.Show(node, nil)
 	at := func(name string) string { return s.files.Path(fmt.Sprint(name, "-", node)) }
@@ -165,7 +165,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 
 	t.Run("alone", func(t *testing.T) {
 		var seed string
-		s := b.scene(t, 1, func(c *program.Config) {
+		s := b.scene(t, 1, func(c *daemon.Config) {
 			seed = strings.TrimSuffix(c.Gossip, "1:7946") + "2:7946"
 			c.Join, c.JoinTimeout = []string{seed}, time.Millisecond
 		})
@@ -174,7 +174,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	})
 
 	t.Run("slow", func(t *testing.T) {
-		s := b.scene(t, 2, func(c *program.Config) { c.ForwardTimeout = 0 }) // the default
+		s := b.scene(t, 2, func(c *daemon.Config) { c.ForwardTimeout = 0 }) // the default
 		s.process(3)
 		s.Signal(s.Hide(3), syscall.SIGSTOP)
 		defer s.callers.Steady()()
@@ -206,7 +206,7 @@ func TestStatusPageExplainsFaults(t *testing.T) {
 	})
 
 	t.Run("failed", func(t *testing.T) {
-		s := b.scene(t, 2, func(c *program.Config) { c.FailAfter = 5 * time.Second })
+		s := b.scene(t, 2, func(c *daemon.Config) { c.FailAfter = 5 * time.Second })
 		s.process(3)
 		s.Kill(3)
 		s.says(first, "weir-3 does not answer, so its replicas decide. Restart it or replace it.")

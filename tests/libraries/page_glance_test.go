@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 const limitsOfEachKind = `
@@ -43,7 +43,7 @@ func TestStatusPageShowsTheLimitOfTheBucketThatRefusesMost(t *testing.T) {
 
 	t.Run("each kind", func(t *testing.T) {
 		t.Parallel()
-		s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, limitsOfEachKind) })
+		s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, limitsOfEachKind) })
 		s.open("")
 		// Each bucket refuses once more than the one before, and so takes over the card.
 		for _, c := range []struct {
@@ -75,7 +75,7 @@ func TestStatusPageShowsTheLimitOfTheBucketThatRefusesMost(t *testing.T) {
 		t.Parallel()
 		const before = "version: 1\nbuckets: {search: {limit: 6, window: 1h}}"
 		file := tempFile(t, "policy", before)
-		s := newShop(t, func(c *program.Config) { c.Policy, c.PolicyFile = nodetest.ParsePolicy(t, before), file })
+		s := newShop(t, func(c *daemon.Config) { c.Policy, c.PolicyFile = nodetest.ParsePolicy(t, before), file })
 		edit := func(buckets string) {
 			if err := os.WriteFile(file, []byte("version: 1\nbuckets: "+buckets), 0o600); err != nil {
 				t.Fatal(err)
@@ -92,7 +92,7 @@ func TestStatusPageShowsTheLimitOfTheBucketThatRefusesMost(t *testing.T) {
 
 	t.Run("the built-in policy", func(t *testing.T) {
 		t.Parallel()
-		s := newShop(t, func(c *program.Config) { c.Policy = nodetest.DefaultPolicy(t) })
+		s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.DefaultPolicy(t) })
 		s.open("")
 		const request = `{"route":"DELETE /oauth2/applications/:id","params":{"id":"5"},` + caller + `}`
 		send(s, 12, request)
@@ -103,7 +103,7 @@ func TestStatusPageShowsTheLimitOfTheBucketThatRefusesMost(t *testing.T) {
 
 	t.Run("an allowance", func(t *testing.T) {
 		t.Parallel()
-		s := newShop(t, func(c *program.Config) {
+		s := newShop(t, func(c *daemon.Config) {
 			c.Policy = nodetest.ParsePolicy(t, "version: 1\nallowances: {invite: {daily: {kind: bucket, key: account, limit: 1, window: 1d}}}")
 		})
 		s.open("")

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"weir/httpfront/activity"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 
 	"github.com/chromedp/chromedp"
 )

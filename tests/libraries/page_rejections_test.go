@@ -6,15 +6,15 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 func TestStatusPageNamesABucketThatRejectsItsRequests(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
 	const rules = "version: 1\nbuckets: {user: {limit: 9, window: 1m, key: [email]}}\nroutes: {'*': [user]}"
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", nodetest.Array(20, `{"method":"GET","path":"/","caller":{"account":"1"}}`))
 	s.nodes.Clock.Advance(5 * time.Second)
 	s.open("")
@@ -31,7 +31,7 @@ buckets:
   user:    {limit: 1, window: 1m}
   monthly: {limit: 50, period: month, key: [params.org], report: true}
 routes: {"GET /:org": [user, monthly]}`
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", nodetest.Array(5, `{"method":"GET","path":"/acme","caller":{"account":"1"}}`))
 	s.open("#params.org=acme")
 	s.shows("#reason", "No limit of org=acme refuses now, or has refused in the last ten minutes.")
@@ -42,7 +42,7 @@ func TestStatusPageBeginsWithAFullNode(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
 	const rules = "version: 1\nbuckets: {b: {limit: 9, window: 1h, key: [params.id]}}"
-	s := newShop(t, func(c *program.Config) {
+	s := newShop(t, func(c *daemon.Config) {
 		c.Policy = nodetest.ParsePolicy(t, rules)
 		c.MaxBuckets = 100
 	})

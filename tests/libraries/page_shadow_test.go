@@ -4,15 +4,15 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 func TestStatusPageShowsWhomShadowModeWouldRefuse(t *testing.T) {
 	needs(t, "chromium")
 	t.Parallel()
 	const rules = "version: 1\nbuckets: {trial: {limit: 1, window: 1h, key: [params.org], enforce: false}}"
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", nodetest.Array(4, `{"buckets":["trial"],"params":{"org":"<b>"}}`))
 	s.post("/v1/decide", `{"buckets":["trial"]}`)
 	s.nodes.Clock.Advance(5 * time.Second)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 const supportToken = "support-token-of-a-test"
@@ -19,7 +19,7 @@ func TestStatusPageServesSupport(t *testing.T) {
 	files := nodetest.NewCredentials(t)
 	files.Write("tokens", []byte("admin "+nodetest.AdminToken+"\nsupport "+supportToken+" anna\n"))
 	started := 0
-	s := newShop(t, func(c *program.Config) {
+	s := newShop(t, func(c *daemon.Config) {
 		started++
 		c.Name, c.Cluster = fmt.Sprint("weir-", started), "production"
 		c.Credentials.Secret, c.Credentials.Tokens = files.Path("secret"), files.Path("tokens")

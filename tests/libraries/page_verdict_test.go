@@ -3,8 +3,8 @@ package libraries
 import (
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
 )
 
 func TestStatusPageWordsTheVerdictOfTheNode(t *testing.T) {
@@ -15,7 +15,7 @@ buckets:
   monthly:    {limit: 10, period: month, key: [params.org], flags: {PRO: 20}}
   bad_logins: {limit: 1, rolling: 1h, key: [ip64], scope: shared, block_for: 15m}
 routes: {POST /login: [{bad_logins: 0}]}`
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	const pro = `{"buckets":["monthly"],"params":{"org":"acme"},"caller":{"flags":["PRO"]}`
 	s.post("/v1/decide", nodetest.Array(21, pro+"}"))
 	s.post("/v1/decide", pro+`,"action":"refund","cost":5}`)
@@ -38,7 +38,7 @@ buckets:
   export:  {limit: 0, window: 1h, key: [account], flags: {PRO: 10}}
 routes: {"GET /:org": [{monthly: 10}], POST /export: [export]}
 allowances: {log_in: {tries: {kind: lockout, key: account, limit: 1, window: 15m}}}`
-	s := newShop(t, func(c *program.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
+	s := newShop(t, func(c *daemon.Config) { c.Policy = nodetest.ParsePolicy(t, rules) })
 	s.post("/v1/decide", `{"method":"GET","path":"/a","caller":{"account":"k"}}`)
 	s.nodes.Allowance("log_in", `{"action":"fail","subject":{"account":"locked"}}`)
 

@@ -22,8 +22,8 @@ import (
 	"github.com/labstack/echo/v5"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // goSite has the handlers of a [systemtest.RefundingSite]. Each framework answers in its usual way.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/httpfront/activity"
-	"weir/internal/program"
+	"weir/node/daemon"
 
 	"github.com/chromedp/chromedp"
 )
@@ -20,7 +20,7 @@ func TestScreenshots(t *testing.T) {
 		t.Skip("needs -pictures")
 	}
 	b := newBrowser(t)
-	s := b.scene(t, 3, func(c *program.Config) {
+	s := b.scene(t, 3, func(c *daemon.Config) {
 		c.ForwardTimeout = 0 // the default
 		c.ShowAccounts = true
 		c.FailAfter = 5 * time.Second

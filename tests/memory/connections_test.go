@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 const pages = `version: 1

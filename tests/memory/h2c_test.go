@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 // ask makes a call with a body of that size and without a length, as gRPC does. It returns the status and size of the answer.

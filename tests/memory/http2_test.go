@@ -13,8 +13,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 // A script is what a client of HTTP/2 sends. It ignores the server's frames.

@@ -15,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/node/daemon"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 // quota has the buckets of the README.
@@ -335,7 +335,7 @@ func TestClusterSurvivesCountsAndNamesWhileANodeIsDown(t *testing.T) {
 // useAt adds to the files of a node that so many customers have made a request at an earlier time.
 func (c *cluster) useAt(then time.Time, format string, customers int, fields string) {
 	c.t.Helper()
-	past := nodetest.Start(c.t, 1, nodetest.ParsePolicy(c.t, quota), nil, func(config *program.Config) {
+	past := nodetest.Start(c.t, 1, nodetest.ParsePolicy(c.t, quota), nil, func(config *daemon.Config) {
 		config.Name = "node-0"
 		config.Snapshot = c.snapshot(0)
 		back := time.Since(then)

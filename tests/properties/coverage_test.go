@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/model"
 	"weir/limiter"
 	"weir/policy"
+	"weir/tests/kit/model"
 )
 
 // The fields that the model leaves to other tests. Add a new field to the model and to the generators, unless it

@@ -1,4 +1,4 @@
-// Package properties compares the limiter with the model in internal/testkit/model.
+// Package properties compares the limiter with the model in tests/kit/model.
 //
 // A property draws a policy and a schedule: requests of every action, lists, pauses, overrides, blocks and edits of
 // the policy. After each step both must have the same decisions and notices, and from time to time the same usage. A

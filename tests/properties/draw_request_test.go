@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/testkit/model"
+	"weir/tests/kit/model"
 )
 
 var (

@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/counting/kinds"
-	"weir/internal/testkit/model"
+	"weir/internal/kinds"
 	"weir/policy/file"
+	"weir/tests/kit/model"
 )
 
 // trial is four takes from a bucket with a limit of 2.

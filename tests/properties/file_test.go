@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/testkit/model"
+	"weir/tests/kit/model"
 )
 
 // mapping is a YAML mapping on one line.

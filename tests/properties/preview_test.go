@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/customers/preview"
-	"weir/internal/testkit/model"
+	"weir/limiter/customers/preview"
+	"weir/tests/kit/model"
 )
 
 // After an edit whose preview is harmless, no request that would have passed is refused or invalid.

@@ -13,14 +13,14 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/customers/preview"
-	"weir/internal/testkit/fabric"
-	"weir/internal/testkit/model"
-	"weir/internal/testkit/testclock"
 	"weir/limiter"
+	"weir/limiter/customers/preview"
 	"weir/policy"
 	"weir/ring"
 	"weir/rpc"
+	"weir/tests/kit/fabric"
+	"weir/tests/kit/model"
+	"weir/tests/kit/testclock"
 )
 
 // product is a cluster of limiters in a bubble of synctest. It takes and returns the types of the model. Decisions

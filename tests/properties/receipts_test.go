@@ -6,8 +6,8 @@ import (
 
 	"pgregory.net/rapid"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/model"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/model"
 )
 
 func TestRefundsAcrossEditsAnswerLikeTheModel(t *testing.T) {

@@ -13,11 +13,11 @@ import (
 	"go.uber.org/goleak"
 	"pgregory.net/rapid"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/model"
 	"weir/policy"
 	"weir/policy/file"
 	"weir/ring"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/model"
 )
 
 var clusterEvery = flag.Int("cluster-every", 20, "run one in so many schedules on three nodes, which takes five times as long")

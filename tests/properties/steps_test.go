@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/testkit/model"
 	"weir/policy"
+	"weir/tests/kit/model"
 )
 
 // ask sends a request, and sometimes repeats it, so that buckets are often full.

@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 // failure is a test or a package that has failed.

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 func main() {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 const skipping = `

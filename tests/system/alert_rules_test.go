@@ -3,7 +3,7 @@ package system
 import (
 	"testing"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 func TestAlertRulesFireInTheirTests(t *testing.T) {

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 const javaScriptPage = docs + "frameworks/javascript.md"
@@ -137,7 +137,7 @@ func testTwoHooksUnderStarterPolicy(t *testing.T, folder string) {
 		"\nroutes:", "  visitors: {limit: 6000, window: 1m}\nroutes:\n  "+route,
 		"# global: {limit: 50,", "global: {limit: 10,",
 	)
-	nodes := threeNodesWith(t, edits.Replace(nodetest.ReadFile(t, "../../cmd/node/starter.yaml")))
+	nodes := threeNodesWith(t, edits.Replace(nodetest.ReadFile(t, "../../cli/starter.yaml")))
 	shell(t, folder, fmt.Sprintf("node two-hooks.js %s %q", nodes, absolute(t, "../..")))
 }
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // capture records the packets between the nodes of one test, by port. It needs root.

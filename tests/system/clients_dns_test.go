@@ -20,10 +20,10 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/dnstest"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/dnstest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // The variables with which the test runs itself in its namespaces.

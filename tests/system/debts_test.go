@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // meter applies an action to 200 buckets at a node. Each must have that many units left afterwards.

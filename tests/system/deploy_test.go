@@ -12,7 +12,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // First items of the ranges that the steps of the test use.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // startEmbedded runs the program on the page about embedding, with pairs of old and new text, and returns its address.

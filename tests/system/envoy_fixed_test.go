@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/program"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
 	"weir/policy/file"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // The node runs in this process, so that the test moves its clock: 12 requests in each second, which cost 5 of 50.
@@ -20,7 +20,7 @@ func TestEnvoyKeepsAdmittingAnOverloadedRouteInFixedWindows(t *testing.T) {
 		costsFive = "rate_limits: [{actions: [{remote_address: {}}], hits_addend: {number: 5}}]"
 	)
 	e := startEnvoy(t, 0, nil, [2]string{"domain: shop\n", "domain: shop\n" + strings.Repeat(" ", 22) + costsFive + "\n"})
-	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *program.Config) { c.Envoy = e.net.At(1, 8082) })
+	c := nodetest.Start(t, 1, nodetest.DefaultPolicy(t), testclock.New(), func(c *daemon.Config) { c.Envoy = e.net.At(1, 8082) })
 	e.awaitHealthy(1)
 	overload := func(setting string) string {
 		rules, _, err := file.ParseDomains(nodetest.DefaultPolicy(t), map[string][]byte{"shop.yaml": []byte(domain + setting)})

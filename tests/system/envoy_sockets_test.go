@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 // Envoy's own default allows 1,024 connections to the API, and all_addresses 2,048 requests.

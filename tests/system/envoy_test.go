@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // shopDomain has limits of which no unit drains during a test.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // The commands of docs/first-cluster.md run in one shell. Each must print the block below it.

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // resident returns the resident memory of a process in kilobytes, without the pages of its binary: the kernel drops

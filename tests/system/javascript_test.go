@@ -16,8 +16,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 const client = "../../clients/js"

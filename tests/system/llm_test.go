@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestGoGatewayOfPageAnswersAsShown(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // A node hangs and continues. The log of the others names it, and its own log says why.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/systemtest"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/systemtest"
 )
 
 func TestMain(m *testing.M) { nodetest.Main(suite{m}) }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // backUpMixedCluster starts blocks in a cluster with a node of each version. Each node then writes a backup, which a

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // goBackWithOverrides sets and imports overrides, and takes three nodes back to a release. The first gets the records over

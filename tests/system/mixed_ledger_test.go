@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // quotaRules needs the day on which months start. Nothing drains or expires during a test.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // onCall is a cluster of three nodes with disks, as an operator sees it.

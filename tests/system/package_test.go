@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // needrestart evaluates the files of its conf.d as Perl, after its own list of exceptions.

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // Each client sends a take and a charge in each round, whether or not earlier ones have ended. The test logs the lost

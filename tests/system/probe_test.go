@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestPythonFrameworksWithstandProbe(t *testing.T) {
@@ -151,7 +151,7 @@ func TestProxiesWithstandProbe(t *testing.T) {
 	t.Run("recipes", func(t *testing.T) {
 		block := func(recipe, name string) string { return nodetest.Block(t, docs+"recipes/"+recipe, name) }
 		rules := nodetest.ParsePolicy(t, block("api-keys.md", "limits.yaml"))
-		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.ForwardAuth = true })
+		node := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true })
 		probeHolds(t, 2, "-H", "X-Api-Key: key-ann-1", "http://"+startNginxWith(t, node.Next(), block("api-keys.md", "nginx"))+orders)
 
 		probeHolds(t, 5, "-d", "password=wrong", "http://"+startWiki(t).proxy+"/login")

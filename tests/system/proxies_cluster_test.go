@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // yearlyPolicy has limits of which no unit drains during a test.

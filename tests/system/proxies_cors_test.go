@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // corsEdits returns the edits that docs/proxies.md links to for a proxy under "Browsers".

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // slowNode stands in for a node behind a proxy. It holds each call for /held until the test gives it a status.

@@ -19,16 +19,16 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"weir/internal/program"
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/node/daemon"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 func TestNginxRefusesGRPCWithItsWait(t *testing.T) {
 	t.Parallel()
 	rules := nodetest.ParsePolicy(t, "version: 1\nbuckets: {calls: {limit: 1, window: 1h}}\nroutes: {'*': [calls]}\n")
-	self := nodetest.Start(t, 1, rules, testclock.New(), func(c *program.Config) { c.ForwardAuth = true }).Nodes[0].Self()
+	self := nodetest.Start(t, 1, rules, testclock.New(), func(c *daemon.Config) { c.ForwardAuth = true }).Nodes[0].Self()
 	listener, err := net.Listen("tcp", nodetest.NewLoopback(t).At(1, 3000))
 	if err != nil {
 		t.Fatal(err)

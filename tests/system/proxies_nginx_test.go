@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // stubNode allows every request. While it is down, it drops the connection, which nginx counts like a timeout.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // existingSite is a configuration that knows nothing of weir. In its texts, DIR is the site's folder, and APP

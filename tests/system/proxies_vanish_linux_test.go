@@ -9,8 +9,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // dropConnections makes Linux drop the packets that would open a connection to the address. It fills a listener's backlog.

@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 // machines is a fleet whose nodes keep their names and snapshots over restarts. Its tests follow the advice of faults.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 func TestServletFilterWarnsOnceOfAProxy(t *testing.T) {

@@ -1,6 +1,6 @@
 package system
 
-import "weir/internal/testkit/systemtest"
+import "weir/tests/kit/systemtest"
 
 // This file gives short names to the helpers that tests/system and tests/libraries share.
 

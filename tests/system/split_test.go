@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/nodetest"
 )
 
 // namespaces gives each node its own network namespace. A bridge connects them and this process. It

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
 )
 
 const javaPage = docs + "frameworks/java.md"

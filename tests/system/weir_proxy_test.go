@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/testkit/effort"
-	"weir/internal/testkit/nodetest"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/effort"
+	"weir/tests/kit/nodetest"
+	"weir/tests/kit/testclock"
 )
 
 // startWeirProxy runs a command of the manual with a policy and before an application, and returns its address.

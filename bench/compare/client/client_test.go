@@ -9,8 +9,8 @@ import (
 
 	"weir/bench/compare/internal/credentials"
 	"weir/bench/internal/load"
-	"weir/internal/program"
 	"weir/node"
+	"weir/node/daemon"
 	"weir/policy/file"
 )
 
@@ -31,7 +31,7 @@ func meetBothLimits(t *testing.T, client string) {
 		t.Fatal(err)
 	}
 	now := time.Now()
-	n, err := program.Open(t.Context(), program.Config{Config: node.Config{Policy: rules, Now: func() time.Time { return now }}})
+	n, err := daemon.Open(t.Context(), daemon.Config{Config: node.Config{Policy: rules, Now: func() time.Time { return now }}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"weir/cluster"
-	"weir/internal/program"
 	"weir/leaky"
 	"weir/node"
+	"weir/node/daemon"
 	"weir/policy/file"
 )
 
@@ -19,7 +19,7 @@ func openNode() (*node.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	return program.Open(context.Background(), program.Config{Config: node.Config{
+	return daemon.Open(context.Background(), daemon.Config{Config: node.Config{
 		Policy: rules, Now: func() time.Time { return time.Unix(0, begin) },
 	}})
 }

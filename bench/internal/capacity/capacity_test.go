@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/internal/load"
-	"weir/internal/program"
+	"weir/node/daemon"
 	"weir/policy/file"
 )
 
@@ -41,9 +41,9 @@ func oneBucket(t *testing.T, fields string) Config {
 // addNode starts a node that joins no other.
 func addNode(t *testing.T, c *Config) {
 	t.Helper()
-	var config program.Config // it listens at free ports
+	var config daemon.Config // it listens at free ports
 	config.Policy = c.Policy
-	n, err := program.Open(t.Context(), config)
+	n, err := daemon.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
 	}

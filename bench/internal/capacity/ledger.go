@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"weir/internal/text/english"
+	"weir/internal/english"
 )
 
 // maxListed bounds the lists in texts. The JSON has all entries.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/api/fastjson"
-	"weir/internal/counting/kinds"
+	"weir/internal/kinds"
 	"weir/policy"
+	"weir/policy/fastjson"
 )
 
 // Prefix begins each account, param and e-mail address of the test.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"weir/internal/text/english"
+	"weir/internal/english"
 )
 
 // Point is the latency at one rate, in microseconds.

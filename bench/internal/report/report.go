@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/bench/internal/load"
-	"weir/internal/text/english"
+	"weir/internal/english"
 )
 
 // Report is a complete comparison.

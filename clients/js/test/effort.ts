@@ -1,4 +1,4 @@
-// $WEIR_TEST_EFFORT says which tests run, as it does for those in Go: see internal/testkit/effort.
+// $WEIR_TEST_EFFORT says which tests run, as it does for those in Go: see tests/kit/effort.
 const effort = process.env.WEIR_TEST_EFFORT ?? "";
 
 /** Whether the tests of the gate run. */

@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/blocks"
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/cluster/internal/mesh"
+	"weir/internal/records/blocks"
 	"weir/internal/storage/roster"
-	"weir/internal/testkit/testclock"
+	"weir/tests/kit/testclock"
 )
 
 // slowNode has no counts, and takes a second for each partition.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"weir/cluster/blocks"
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/cluster/internal/merge"
 	"weir/cluster/internal/mesh"
 	"weir/cluster/snapshot"
+	"weir/internal/records/blocks"
 	"weir/internal/storage/changelog"
 	"weir/internal/storage/roster"
 	"weir/ring"

@@ -5,16 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster/blocks"
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/cluster/internal/merge"
 	"weir/cluster/internal/mesh"
+	"weir/internal/records/blocks"
 	"weir/internal/storage/roster"
-	"weir/internal/testkit/testclock"
 	"weir/leaky"
 	"weir/ring"
 	"weir/rpc"
 	"weir/shard"
+	"weir/tests/kit/testclock"
 )
 
 // idleNode has partitions, but no peers and no requests.

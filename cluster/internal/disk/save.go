@@ -9,10 +9,10 @@ import (
 	"os"
 	"time"
 
-	"weir/cluster/holder"
+	"weir/cluster/internal/holder"
 	"weir/cluster/internal/merge"
 	"weir/cluster/snapshot"
-	"weir/internal/system/fair"
+	"weir/internal/fair"
 	"weir/ring"
 )
 

@@ -3,7 +3,7 @@ package merge
 import (
 	"slices"
 
-	"weir/internal/counting/tally"
+	"weir/leaky"
 )
 
 // account has the entries of one counter.
@@ -43,7 +43,7 @@ const (
 )
 
 // maxUnits keeps sums from overflowing.
-const maxUnits = tally.Max
+const maxUnits = leaky.MaxTallyCount
 
 // maxEntries bounds an account to which many histories have written.
 const maxEntries = 256

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -71,8 +70,8 @@ func (h *History) reviveTable(t *shard.Table, other *History, by, now int64, cha
 	before := sum(aged)
 	for fingerprint, c := range sum(parts) {
 		if w := t.Get(fingerprint); c != before[fingerprint] {
-			units := tally.Count(live(w, now)) + c.units - before[fingerprint].units
-			m.set(fingerprint, signed(max(units, 0), max(c.expiry, tally.Expiry(w))))
+			units := leaky.TallyCount(live(w, now)) + c.units - before[fingerprint].units
+			m.set(fingerprint, signed(max(units, 0), max(c.expiry, leaky.TallyExpiry(w))))
 		}
 	}
 	for fingerprint, w := range instants(parts[frozen]) {

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/counting/tally"
+	"weir/leaky"
 )
 
 // load returns the copy as a node has it after loading its disk with a clock that is ahead.
@@ -34,11 +34,11 @@ func (r *replica) mergeByAnyClock(other *replica) *replica {
 func TestYoungerCopyRevivesOnlyWhatAgeingHasCost(t *testing.T) {
 	const day = 24 * hour
 	young := open(new(t0)).add(400)
-	young.set(2, tally.New(7, t0+day)).set(3, t0+day).set(4, t0+9*day).set(5, t0+9*day)
+	young.set(2, leaky.NewTally(7, t0+day)).set(3, t0+day).set(4, t0+9*day).set(5, t0+9*day)
 	aged := young.clone().add(-400).set(5, t0+4*day).load(2 * day)
 	show := func(r *replica) string {
 		days := func(fingerprint uint64) int64 { return (int64(r.table.Get(fingerprint)) - t0) / day }
-		return fmt.Sprint("counts ", r.count(), tally.Count(r.table.Get(2)), ", days ", days(3), days(4), days(5))
+		return fmt.Sprint("counts ", r.count(), leaky.TallyCount(r.table.Get(2)), ", days ", days(3), days(4), days(5))
 	}
 	const want = "counts 0 7, days 1 9 2"
 	first := aged.clone().fork()

@@ -3,8 +3,7 @@ package merge
 import (
 	"time"
 
-	"weir/internal/counting/kinds"
-	"weir/internal/counting/tally"
+	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -32,14 +31,14 @@ func counterOf(check *leaky.Check) counter {
 	return counter{check.Fingerprint, layout(min(kinds.Of(check.Rule.Kind()).Cells, int(manyCells)))}
 }
 
-func headOf(fingerprint uint64) uint64 { return tally.Derive(fingerprint, 0) }
+func headOf(fingerprint uint64) uint64 { return leaky.Derive(fingerprint, 0) }
 
 // word returns the fingerprint of a cell. Counters with one tally have only cell 0.
 func (c counter) word(cell int) uint64 {
 	if c.layout != manyCells {
 		return c.fingerprint
 	}
-	return tally.Derive(c.fingerprint, uint64(1+cell))
+	return leaky.Derive(c.fingerprint, uint64(1+cell))
 }
 
 // reach returns how many cells a correction can change.
@@ -112,5 +111,5 @@ func (c counter) count(t *shard.Table, cell int, now int64) int64 {
 	if c.hasEnded(t, now) {
 		return 0
 	}
-	return tally.Count(live(t.Get(c.word(cell)), now))
+	return leaky.TallyCount(live(t.Get(c.word(cell)), now))
 }

@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -16,26 +15,26 @@ func signed(units, expiry int64) leaky.Word {
 	case units < 0:
 		return -signed(-units, expiry)
 	}
-	return leaky.Word(tally.New(min(units, tally.Max), expiry))
+	return leaky.Word(leaky.NewTally(min(units, leaky.MaxTallyCount), expiry))
 }
 
 // shareOf returns the word of what a tally has beyond its inherited count. If that is only a later expiry, the share is
 // a tally of 0. Otherwise a merge would drop a prolonged count at its former end.
 func shareOf(w leaky.Word, inherited count) leaky.Word {
-	own := count{tally.Count(w) - inherited.units, tally.Expiry(w)}
+	own := count{leaky.TallyCount(w) - inherited.units, leaky.TallyExpiry(w)}
 	if prolonged := inherited.units > 0 && own.expiry > inherited.expiry; prolonged && own.units == 0 {
-		return leaky.Word(tally.New(0, own.expiry))
+		return leaky.Word(leaky.NewTally(0, own.expiry))
 	}
 	return signed(own.units, own.expiry)
 }
 
-func isCount(w leaky.Word) bool { return w < 0 || tally.Is(w) }
+func isCount(w leaky.Word) bool { return w < 0 || leaky.IsTally(w) }
 
 func countOf(w leaky.Word) count {
 	if w < 0 {
-		return count{-tally.Count(-w), tally.Expiry(-w)}
+		return count{-leaky.TallyCount(-w), leaky.TallyExpiry(-w)}
 	}
-	return count{tally.Count(w), tally.Expiry(w)}
+	return count{leaky.TallyCount(w), leaky.TallyExpiry(w)}
 }
 
 // counts has shares by fingerprint.

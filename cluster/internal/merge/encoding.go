@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -197,7 +196,7 @@ func byFingerprint[V any](d *decoder, value func() V) (m map[uint64]V) {
 	return m
 }
 
-func (d *decoder) units() int64 { return int64(min(d.number(), tally.Max)) }
+func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyCount)) }
 
 func (d *decoder) history() (h History) {
 	d.number() // the clock
@@ -252,9 +251,9 @@ func shifted(w leaky.Word, by int64) leaky.Word {
 	case w == 0 || by == 0:
 		return w
 	case w < 0:
-		return -tally.Shift(-w, by)
-	case tally.Is(w):
-		return tally.Shift(w, by)
+		return -leaky.ShiftTally(-w, by)
+	case leaky.IsTally(w):
+		return leaky.ShiftTally(w, by)
 	}
-	return min(max(w+leaky.Word(by), 0), tally.MaxInstant)
+	return min(max(w+leaky.Word(by), 0), leaky.MaxUntagged)
 }

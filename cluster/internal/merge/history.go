@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -116,7 +115,7 @@ func (h *History) Adopt(now int64) {
 // HasCounts reports whether the table has a live count.
 func HasCounts(t *shard.Table, now int64) (found bool) {
 	t.Range(now, func(_ uint64, w leaky.Word) bool {
-		found = tally.Is(w)
+		found = leaky.IsTally(w)
 		return !found
 	})
 	return found
@@ -139,7 +138,7 @@ func (h *History) sealWithin(s scope, t *shard.Table, members []uint32, now int6
 		if !s.has(fingerprint) {
 			return true
 		}
-		if tally.Is(w) {
+		if leaky.IsTally(w) {
 			w = shareOf(w, inherited[fingerprint])
 			delete(inherited, fingerprint)
 		}
@@ -198,7 +197,7 @@ func Alone(head *History, t *shard.Table, base map[uint64]leaky.Word, members []
 		case heads[w.Fingerprint]:
 			return false
 		}
-		return !tally.Is(w.Word) && w.Word <= base[w.Fingerprint]
+		return !leaky.IsTally(w.Word) && w.Word <= base[w.Fingerprint]
 	})
 	return h
 }

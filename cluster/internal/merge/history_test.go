@@ -9,7 +9,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"weir/internal/counting/tally"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -55,9 +54,9 @@ func (r *replica) set(fingerprint uint64, w int64) *replica {
 	return r
 }
 
-func (r *replica) count() int64 { return tally.Count(r.table.Get(1)) }
+func (r *replica) count() int64 { return leaky.TallyCount(r.table.Get(1)) }
 
-func (r *replica) add(units int64) *replica { return r.set(1, tally.New(r.count()+units, month)) }
+func (r *replica) add(units int64) *replica { return r.set(1, leaky.NewTally(r.count()+units, month)) }
 
 // merge merges another copy as it would arrive.
 func (r *replica) merge(other *replica) *replica {
@@ -103,9 +102,9 @@ func TestSeparateHistoriesAddUpOnce(t *testing.T) {
 // An edit of a calendar prolongs the word in the table, but not the shares in the parts.
 func TestMergeKeepsTheExpiryOfAProlongedCount(t *testing.T) {
 	const later = month + 24*hour
-	a := open(new(t0)).add(600).fork().set(1, tally.New(600, later))
+	a := open(new(t0)).add(600).fork().set(1, leaky.NewTally(600, later))
 	b := open(a.now).merge(a)
-	same(t, "expiry", tally.Expiry(b.table.Get(1)), later)
+	same(t, "expiry", leaky.TallyExpiry(b.table.Get(1)), later)
 
 	*a.now = month + hour
 	same(t, "count after the former end", open(a.now).merge(a).count(), 600)

@@ -1,7 +1,6 @@
 package merge
 
 import (
-	"weir/internal/counting/tally"
 	"weir/leaky"
 )
 
@@ -24,7 +23,7 @@ func (m *merger) mergeSpans(total counts, base map[uint64]leaky.Word) (heads []W
 			early, late = late, early
 		}
 		earlyEnd, lateEnd := live(early.instants[head], m.now), live(late.instants[head], m.now)
-		if earlyEnd == lateEnd || tally.Is(lateEnd) || early.counts[fingerprint].units <= 0 {
+		if earlyEnd == lateEnd || leaky.IsTally(lateEnd) || early.counts[fingerprint].units <= 0 {
 			continue
 		}
 		lateUnits := late.counts[fingerprint].units

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"weir/cluster/blocks"
 	"weir/cluster/snapshot"
+	"weir/internal/records/blocks"
 	"weir/rpc"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"weir/internal/text/english"
+	"weir/internal/english"
 )
 
 // Bound is the most that a cluster keeps of something.

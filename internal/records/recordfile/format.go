@@ -25,7 +25,6 @@ import (
 
 	"weir/internal/records"
 	"weir/internal/storage/changelog"
-	"weir/internal/storage/mismatch"
 )
 
 const header = "weir records 1\n"
@@ -91,7 +90,7 @@ func read(from io.Reader, merge func([]records.Entry)) (c contents, err error) {
 		}
 		if c.size == 0 {
 			if match := anyHeader.FindSubmatch(b); match != nil {
-				return c, mismatch.Format(fmt.Sprintf("it has version %s, and this release reads version 1", match[1]))
+				return c, changelog.FormatError(fmt.Sprintf("it has version %s, and this release reads version 1", match[1]))
 			}
 			c.damaged = true
 		}

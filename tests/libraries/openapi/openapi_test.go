@@ -7,7 +7,7 @@ import (
 
 	"github.com/getkin/kin-openapi/openapi3"
 
-	"weir/internal/text/yamljson"
+	"weir/internal/yamljson"
 )
 
 // This test is in the module tests/libraries so that applications do not inherit the validator's modules.

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/testkit/effort"
+	"weir/tests/kit/effort"
 )
 
 func TestNodeDecidesByAClockThatIsAhead(t *testing.T) {

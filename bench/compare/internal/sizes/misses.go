@@ -11,7 +11,7 @@ import (
 // shows a brief miss. But the calls pass through all nodes, so a stall that delays a heartbeat delays a call, too.
 const (
 	shortestMiss = timing.MinOverdue - timing.Beat // a stall of this length can make a heartbeat overdue
-	aftermath    = 10 * time.Second                // of a miss; mergeTime in cluster/holder
+	aftermath    = 10 * time.Second                // of a miss; mergeTime in cluster/internal/holder
 )
 
 // misses remembers until when nodes may suffer from having missed a peer.

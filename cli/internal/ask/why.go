@@ -1,0 +1,292 @@
+package ask
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/internal/records/history"
+	"weir/internal/records/override"
+	"weir/limiter"
+	"weir/limiter/customers"
+	"weir/policy"
+)
+
+// Why shows what refuses a caller, or did so a short while ago.
+type Why struct {
+	Caller
+	Search *search `embed:""` // a pointer, so that commands are comparable
+	AdminPort
+}
+
+// Help implements kong.HelpProvider.
+func (*Why) Help() string {
+	return `Shows the refusals of the last ten minutes, on all nodes and with all credentials. For an account, an address or a param it also shows each limit: what is used, where the limit comes from, and when it is back. It names the buckets whose keys it cannot know.
+
+Examples:
+
+	# Ask about an account
+	weir why --account 1001
+
+	# Ask about a visitor without an account
+	weir why --ip 203.0.113.7
+
+	# Ask about an organisation
+	weir why --param org=acme
+
+	# Ask about an account in its organisation
+	weir why --account 1001 --param org=acme
+
+Notes:
+
+Exit status: 0 if the caller is not limited now, 1 if it is or may be, 2 if the usage is wrong or no node answers.
+
+It knows of the buckets under "Not examined" only what they have refused in the last ten minutes, and without a caller only if their key has the params. A reported bucket is listed there if weir has no count of the customer in it. Without report, it tries the plan and the limit of the last refusal, so peek with weir decide if the API server now sends a higher one.
+
+(assumed) marks figures that hold unless the API server sends a plan, a limit or a billing day. (no_identity) means that it sends no usable address.
+
+A plan that lacks a bucket counts as limited only after a refusal. If all routes give a bucket a cost of 0, it limits the customer only during a penalty. A window shows a percentage, because it keeps its spent share when its limit changes.`
+}
+
+// Run prints the reason, and a table of the refusals. It reports whether the caller is free of
+// limits now.
+func (w *Why) Run(stdout io.Writer) (free bool, err error) {
+	search := cmp.Or(w.Search, new(search))
+	if !w.accepts(search) {
+		return false, errors.New("name the caller with one of --account ID, --ip ADDRESS and --caller HASH, or else give --descriptor, --key or --bucket; --param also works with a caller, or alone")
+	}
+	found, line, err := w.why(&w.Caller, search)
+	if err != nil {
+		return false, err
+	}
+	caller := cmp.Or(search.name(), w.name())
+	if w.Caller != (Caller{}) && len(search.Param) > 0 {
+		caller = w.name() + " with " + search.name()
+	}
+	if w.IP != "" && !slices.ContainsFunc(found.Refusals, func(r limiter.Refusal) bool { return r.Credential != "" }) {
+		caller += " (without an account)"
+	}
+	caller = withAccount(caller, found.Account)
+	text := found.describe(caller)
+	return found.Verdict.State == customers.NotLimited, w.print(stdout, text, line)
+}
+
+// accepts reports whether the flags name one caller, perhaps with params, or else a search.
+func (w *Why) accepts(s *search) bool {
+	if w.Caller == (Caller{}) {
+		return s.name() != ""
+	}
+	return w.check() == nil && s.Key == "" && s.Bucket == "" && len(s.Descriptor) == 0
+}
+
+// why asks the node about a caller, a search, or both.
+func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err error) {
+	request := struct {
+		Account string            `json:"account"`
+		IP      string            `json:"ip"`
+		Hash    string            `json:"caller_hash"`
+		Bucket  string            `json:"bucket"`
+		Key     string            `json:"key"`
+		Params  map[string]string `json:"params,omitempty"`
+		Limits  bool              `json:"limits"`
+	}{c.Account, c.IP, c.Hash, s.Bucket, s.Key, s.params(), c.Account != "" || c.IP != "" || len(s.Param) > 0}
+	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
+	found.hasOnlyParams = *c == Caller{} && len(s.Param) > 0
+	found.bucket = s.Bucket
+	line, err = p.ask("/v1/why", request, found)
+	for name, value := range s.Param {
+		found.given[policy.PartOf(name)] = value
+	}
+	if c.Account != "" {
+		found.given[policy.PartOf("")] = c.Account
+	}
+	return found, line, err
+}
+
+// reasons is the answer of POST /v1/why.
+type reasons struct {
+	Verdict     customers.Verdict `json:"verdict"`
+	NotExamined []string          `json:"not_examined"`
+	NeedAccount []string          `json:"need_account"`
+	Support     bool              `json:"support"` // the token may not reset
+	Account     string            `json:"account"` // behind a hash
+
+	Blocks   []block           `json:"blocks"`
+	Refusals []limiter.Refusal `json:"refusals"` // the latest first
+	Shadow   []limiter.Refusal `json:"shadow"`   // that shadow mode has left out
+	Missing  []string          `json:"missing"`  // members that did not answer
+
+	Limits     []limiter.Standing `json:"limits"`  // the fullest first
+	Omitted    int64              `json:"omitted"` // limits that follow those
+	Overrides  []override.JSON    `json:"overrides"`
+	Incomplete []string           `json:"incomplete"` // why counts may be too low
+
+	given    map[string]string // the parts of keys that the operator has named
+	ip       string            // the same
+	isSearch bool              // the operator has named no caller
+	port     *AdminPort        // that was asked
+
+	hasOnlyParams bool   // the operator has given params, but no caller
+	bucket        string // the only one that the operator has asked about, if any
+}
+
+func (r *reasons) hasBlock() bool {
+	return len(r.Blocks) > 0 || slices.ContainsFunc(r.Overrides, customers.BlocksParam)
+}
+
+type block struct {
+	Credential  string    `json:"credential"`
+	Application string    `json:"application"`
+	Network     string    `json:"network"`
+	Reason      string    `json:"reason"`
+	By          string    `json:"by"`
+	Verified    bool      `json:"verified"`
+	RetryAfter  float64   `json:"retry_after"`
+	EndsAt      time.Time `json:"ends_at"`
+}
+
+// bucketOf returns the bucket of a refusal, with the params that select it.
+func bucketOf(r *limiter.Refusal) string {
+	if r.Params == "" {
+		return r.Bucket
+	}
+	return r.Bucket + " (" + describeQuery(r.Params) + ")"
+}
+
+func (r *reasons) isComplete() bool {
+	return r.Blocks != nil && r.Refusals != nil && r.Verdict.State != ""
+}
+
+// describe begins with sentences that can be read to the customer.
+func (r *reasons) describe(caller string) string {
+	var b strings.Builder
+	b.WriteString(r.describeVerdict(caller))
+	if r.hasBlock() {
+		b.WriteString("A block does not cover limits inside handlers\n")
+	}
+	b.WriteString(r.describePenalties())
+	b.WriteString(r.describeOutOfReach())
+	b.WriteString(describeShadowTotal(r.Shadow))
+	b.WriteString(r.describeUnexamined())
+	if len(r.Missing) > 0 {
+		fmt.Fprintf(&b, "No answer from %s, so refusals may be missing\n", printable(enumerate(r.Missing)))
+	}
+	for _, cause := range r.Incomplete {
+		fmt.Fprintf(&b, "Counts may be too low: %s\n", printable(cause))
+	}
+	if len(r.Limits) > 0 {
+		b.WriteString("\n" + r.describeLimits())
+	}
+	if len(r.Overrides) > 0 {
+		b.WriteString("\n" + describeOverrides(r.Overrides))
+	}
+	for _, t := range []*table{tableOfBlocks(r.Blocks), tableOfRefusals(r.Refusals)} {
+		if len(t.rows) > 1 {
+			b.WriteString("\n")
+			t.write(&b)
+		}
+	}
+	b.WriteString(describeShadows(r.Shadow))
+	return b.String()
+}
+
+// describeBlocks describes the block that ends last.
+func describeBlocks(caller string, blocks []block) string {
+	last := slices.MaxFunc(blocks, func(a, b block) int { return a.EndsAt.Compare(b.EndsAt) })
+	var kinds []string
+	for _, b := range blocks {
+		if b.Credential != "" {
+			kinds = append(kinds, describeCredential(b.Credential, b.Application))
+		}
+	}
+	if 0 < len(kinds) && slices.ContainsFunc(allKinds(), func(kind string) bool { return !slices.Contains(kinds, kind) }) {
+		caller += " (" + strings.Join(kinds, ", ") + ")"
+	}
+	text := caller + " is blocked"
+	if !strings.Contains(caller, last.Network) {
+		text += " with its network " + printable(last.Network)
+	}
+	if last.By != "" {
+		text += " by " + printable(history.Author(last.By, last.Verified))
+	}
+	text += " until " + last.end()
+	if last.Reason != "" {
+		text += `, reason "` + printable(last.Reason) + `"`
+	}
+	return text + "\n"
+}
+
+// end returns the instant at which the block ends, in relation to the clock of the node.
+func (b *block) end() string {
+	return instant(b.EndsAt, b.EndsAt.Add(-time.Duration(b.RetryAfter*float64(time.Second))))
+}
+
+func joinCauses(causes []string) string {
+	const most = 8 // a bucket can refuse very many keys
+	if len(causes) > most {
+		causes = append(causes[:most], "and more, see below")
+	}
+	return strings.Join(causes, "; ")
+}
+
+// cause returns the end of a sentence that begins with "refused".
+func cause(reason limiter.Reason, bucket string) string {
+	by := "by bucket " + printable(bucket)
+	if bucket == "" {
+		by = "by the limit in the request"
+	}
+	switch reason {
+	case "bucket":
+		return by
+	case "concurrency":
+		return by + ", with too many requests in progress"
+	case "global":
+		return "by the global limit"
+	case "blocked":
+		return "by the block of an operator"
+	case "no_identity":
+		return "because the request had no usable address of the client"
+	case "full":
+		return "because a node had no capacity for another count"
+	case "unreachable":
+		return "because no node could decide"
+	}
+	return "for the reason " + printable(string(reason)) // of a later version
+}
+
+func tableOfBlocks(blocks []block) *table {
+	t := &table{numbers: make([]bool, 4)}
+	t.add("BLOCKED", "UNTIL", "BY", "REASON")
+	for _, b := range blocks {
+		blocked := cmp.Or(printable(b.Network), describeCredential(b.Credential, b.Application))
+		t.add(blocked, b.end(), orDash(history.Author(b.By, b.Verified)), orDash(b.Reason))
+	}
+	return t
+}
+
+// tableOfRefusals has the longest texts at the end, so that most rows take less than 100 columns.
+func tableOfRefusals(refusals []limiter.Refusal) *table {
+	t := &table{numbers: []bool{false, true, false, false, false, false}}
+	t.add("LAST", "TIMES", "CREDENTIAL", "ADDRESS", "BUCKET", "ROUTE")
+	for _, r := range refusals {
+		bucket := bucketOf(&r)
+		if r.Reason != "bucket" && r.Reason != "global" && r.Reason != "concurrency" {
+			bucket = "(" + string(r.Reason) + ")" // not exhausted, whichever bucket it was
+		}
+		t.add(r.Last.Local().Format(time.TimeOnly), strconv.FormatUint(r.Count, 10), describeCredential(r.Credential, r.Application), orDash(r.IP),
+			orDash(bucket), orDash(r.Route))
+	}
+	t.addAccounts(refusals)
+	return t
+}
+
+func describeCredential(kind, application string) string {
+	return orDash(strings.TrimSpace(kind + " " + application))
+}
+
+func orDash(text string) string { return cmp.Or(printable(text), "-") }

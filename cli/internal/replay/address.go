@@ -1,0 +1,49 @@
+package replay
+
+import (
+	"net/netip"
+	"strings"
+
+	"weir/internal/clientip"
+)
+
+func lastOf(list string) string { return strings.TrimSpace(list[strings.LastIndexByte(list, ',')+1:]) }
+
+// isAddressList reports whether text is an IP address, or a list that ends with one. Clients can invent the others.
+func isAddressList(text string) bool {
+	if text = clientip.Trim(lastOf(text)); !strings.ContainsAny(text, ".:") {
+		return false
+	}
+	_, err := netip.ParseAddr(text)
+	return err == nil
+}
+
+// hasPort reports whether the last address of a list has a port.
+func hasPort(list string) bool { return clientip.Trim(lastOf(list)) != lastOf(list) }
+
+func listHas(list, address string) bool {
+	address = clientip.Trim(lastOf(address))
+	for each := range strings.SplitSeq(list, ",") {
+		if clientip.Trim(each) == address {
+			return true
+		}
+	}
+	return false
+}
+
+// withoutPort removes a port that is always there, even after an IPv6 address without brackets.
+func withoutPort(address string) string {
+	if colon := strings.LastIndexByte(address, ':'); colon >= 0 {
+		return address[:colon]
+	}
+	return address
+}
+
+// isHost reports whether a field without a name looks like a domain name, with or without a port.
+func isHost(text string) bool {
+	name, _, _ := strings.Cut(text, ":")
+	dot := strings.LastIndexByte(name, '.')
+	isLetter := func(c rune) bool { return 'a' <= c|0x20 && c|0x20 <= 'z' }
+	return dot > 0 && dot < len(name)-2 && isLetter(rune(name[dot+1])) &&
+		!strings.ContainsFunc(name, func(c rune) bool { return !isLetter(c) && (c < '0' || c > '9') && c != '.' && c != '-' })
+}

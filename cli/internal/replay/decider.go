@@ -1,0 +1,112 @@
+package replay
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/internal/clientip"
+	"weir/internal/records/override"
+	"weir/policy"
+	"weir/policy/file"
+	"weir/shard"
+)
+
+// keys put all buckets into one partition.
+var keys = policy.NewKeys([16]byte{}, 1)
+
+var errNoCaller = errors.New("the log has no IP address for the client")
+
+// decider decides entries as a node decides the requests of a proxy. One goroutine may plan while
+// another decides.
+type decider struct {
+	policy    *policy.Policy
+	overrides *override.Index
+	costs     []string // names that its buckets count
+	store     txn.TableStore
+	executor  *txn.Executor
+	txns      [1]*txn.Txn
+}
+
+// planned is an entry under one policy.
+type planned struct {
+	*entry
+	plan   policy.Plan
+	err    error  // why no bucket can be asked
+	ip     string // of the client
+	caller uint64 // its hash, or 0 if there is none
+}
+
+// newDecider works on a copy of the policy in which all keys are optional. So a value that the log lacks
+// takes a request out of one bucket, not out of all.
+func newDecider(p *policy.Policy, overrides *override.Index) (*decider, error) {
+	p, _, err := file.Parse("policy", p.Source())
+	if err != nil {
+		return nil, err
+	}
+	d := &decider{overrides: overrides, store: txn.TableStore{Table: shard.NewTable(shard.NewRoom(0))}}
+	d.executor, d.txns[0] = txn.NewExecutor(&d.store), new(txn.Txn)
+	for _, b := range p.Buckets {
+		b.Optional = true
+		if b.Cost != "" {
+			d.costs = append(d.costs, b.Cost)
+		}
+	}
+	d.policy = policy.New(*p, p.Source())
+	return d, nil
+}
+
+// plan prepares the decision about an entry. It reuses the memory of p.
+func (d *decider) plan(p *planned, e *entry) {
+	r := d.request(e)
+	p.plan.Reset()
+	arrival := policy.Arrival{Method: e.method, Target: e.target, Overrides: d.overrides, Now: func() time.Time { return time.Unix(0, e.at) }}
+	if p.err = d.policy.PlanSteps(&p.plan, keys, &r, arrival); p.err == nil && p.plan.Forbidden {
+		p.err = errNoCaller
+	}
+	_ = p.plan.FreeSlots() // the report warns of them
+	if p.isBlocked() {     // it spends nothing
+		p.plan.Checks, p.plan.Buckets, p.plan.Periods = p.plan.Checks[:0], p.plan.Buckets[:0], p.plan.Periods[:0]
+	}
+	if p.entry, p.ip, p.caller = e, clientip.Canonical(r.Caller.IP), p.plan.Caller; p.caller == 0 {
+		p.caller, _ = d.policy.Caller(keys, &r.Caller)
+	}
+}
+
+func (d *decider) request(e *entry) policy.Request {
+	r := policy.Request{Params: e.params, Caller: policy.Caller{Account: e.account, IP: e.address}}
+	if strings.Contains(e.address, ",") || strings.Contains(e.address, "=") {
+		r.Caller.IP = clientip.FromList(e.address, d.policy.ClientIP.TrustedHops)
+	}
+	for name, cost := range e.costs {
+		if name == "" {
+			r.Cost = &cost
+		} else if slices.Contains(d.costs, name) {
+			set(&r.Costs, name, cost)
+		}
+	}
+	return r
+}
+
+// decide reports whether a bucket or a block refuses the entry.
+func (d *decider) decide(p *planned) (refused bool) {
+	if p.err != nil || p.isBlocked() {
+		return p.isBlocked()
+	}
+	t := d.txns[0]
+	t.Checks, t.Action, d.store.Now = p.plan.Checks, p.plan.Action, p.at
+	d.executor.Run(context.Background(), d.txns[:], txn.Options{})
+	return t.Refused()
+}
+
+func (p *planned) isBlocked() bool { return p.err == nil && p.plan.BlockedUntil != 0 }
+
+// addr returns the caller's address for the report. It may be invalid.
+func (p *planned) addr() netip.Addr {
+	addr, _ := netip.ParseAddr(p.ip)
+	return addr.WithZone("").Unmap()
+}

@@ -1,0 +1,54 @@
+package replay
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"runtime/debug"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/english"
+)
+
+// A key with several requests in the current window takes up to about 500 bytes, to find the suggested limits, and
+// counts as five toward the bound. Beyond 10,000 different paths, their counts are lower bounds.
+
+// manyKeys is the number of keys from which their tables dominate the heap.
+const manyKeys = 250_000
+
+// checkMemory stops the replay at [Options].MaxKeys.
+func (r *run) checkMemory() {
+	keys := max(r.keys, r.callers.len)
+	if keys >= manyKeys && r.gcPercent == nil {
+		// The tables have no pointers, so frequent collections are cheap. Rare ones would double the memory.
+		r.gcPercent = new(debug.SetGCPercent(15))
+	}
+	if r.MaxKeys > 0 && keys > r.MaxKeys {
+		r.stopped.Store(true)
+	}
+}
+
+func (r *run) restoreCollector() {
+	if r.gcPercent != nil {
+		debug.SetGCPercent(*r.gcPercent)
+	}
+}
+
+func (r *run) tooManyKeys() error {
+	return fmt.Errorf("the counts have outgrown the memory for %s keys after %s, at %s UTC; replay a shorter log, filter it with --path or --host, or raise --max-keys (about 100 bytes each)",
+		english.Number(int64(r.MaxKeys)), english.Plural(r.report.Requests, "request"), r.report.To.Format(time.DateTime))
+}
+
+// stoppable is a log that fails once the replay has stopped, so that nobody waits for the rest of it.
+type stoppable struct {
+	io.Reader
+	stopped *atomic.Bool
+}
+
+func (s stoppable) Read(p []byte) (int, error) {
+	if s.stopped.Load() {
+		return 0, errors.New("the replay has stopped")
+	}
+	return s.Reader.Read(p)
+}

@@ -1,0 +1,50 @@
+package replay
+
+import (
+	"fmt"
+	"slices"
+
+	"weir/internal/english"
+)
+
+const (
+	maxProxies  = 8  // private addresses; more are probably the clients of an internal service
+	minEvidence = 20 // requests
+)
+
+// proxySigns collects signs that the log's addresses are those of load balancers.
+type proxySigns struct {
+	proxied int64 // requests with an unused X-Forwarded-For
+	address majority
+	private []string // all addresses, unless varied is true
+	varied  bool     // there are accounts, public addresses or many private ones
+}
+
+func (s *proxySigns) add(e *planned) {
+	if e.proxied {
+		s.proxied++
+	}
+	if e.ip == "" {
+		return
+	}
+	s.address.add(e.ip)
+	if !s.varied && !slices.Contains(s.private, e.ip) {
+		s.private = append(s.private, e.ip)
+		s.varied = len(s.private) > maxProxies || !e.addr().IsPrivate()
+	}
+	s.varied = s.varied || e.account != ""
+}
+
+// warning returns "" if the addresses look like those of clients.
+func (s *proxySigns) warning(requests int64) string {
+	const remedies = "see --forwarded-for, --address-field and client_ip.trusted_hops"
+	switch n := s.address.count; {
+	case s.proxied > 0 && s.proxied*20 >= requests: // a few clients send the header themselves
+		return fmt.Sprintf("%s of the requests have another client address in X-Forwarded-For; if a proxy of yours sets it, pass --forwarded-for", english.Percent(s.proxied, requests))
+	case n >= minEvidence && n*10 >= requests*9:
+		return fmt.Sprintf("%s of the requests come from %s, which is probably a proxy; %s", english.Percent(n, requests), printable(s.address.name), remedies)
+	case requests >= minEvidence && len(s.private) > 1 && !s.varied:
+		return fmt.Sprintf("all requests come from %d private addresses, which are probably proxies; %s", len(s.private), remedies)
+	}
+	return ""
+}

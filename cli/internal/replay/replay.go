@@ -1,0 +1,269 @@
+// Package replay runs access logs through a policy, at their logged times and without a node.
+//
+// Sources parse lines into entries, merge orders them by time, and a decider passes them to the planner,
+// the executor and the table that nodes use. Memory grows with callers and keys, not with lines.
+package replay
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/english"
+	"weir/internal/records/override"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// Options configure [Run].
+type Options struct {
+	Policy    *policy.Policy
+	Compare   *policy.Policy  // an older policy; may be nil
+	Overrides *override.Index // for both policies; may be nil
+	Format    Format
+	Filter    Filter
+	Reorder   time.Duration                      // how far lines may be out of order
+	MaxKeys   int                                // of all buckets together, and of callers; 0 for no bound
+	Progress  func(requests int64, at time.Time) // called now and then; may be nil
+}
+
+const progressEvery = 250_000 // requests
+
+// Run replays the logs together. It fails if one of them has no readable line.
+func Run(logs []Log, opts Options) (*Report, error) {
+	r, err := newRun(opts)
+	if err != nil {
+		return nil, err
+	}
+	for _, log := range logs {
+		s, err := newSource(Log{log.Name, stoppable{log, &r.stopped}}, r.parser)
+		if err != nil {
+			return nil, err
+		}
+		r.sources = append(r.sources, s)
+	}
+	defer r.restoreCollector()
+	if err := r.stages(); r.stopped.Load() {
+		return nil, r.tooManyKeys()
+	} else if err != nil {
+		return nil, err
+	}
+	report := r.finish()
+	if report.Requests == 0 {
+		return nil, fmt.Errorf("the filters for path and host leave out all %s", english.Plural(report.Filtered, "request"))
+	}
+	return report, nil
+}
+
+// run holds the counts of a replay.
+type run struct {
+	Options
+	flags        []string // of all buckets
+	parser       *parser
+	sources      []*source
+	current, old *decider // old may be nil
+
+	report                              Report
+	buckets                             []*bucketCounts // by index; nil until a request concerns one
+	callers                             hashMap[struct{}]
+	keys                                int // of all buckets
+	refused, newlyRefused, newlyAllowed tally
+	proxies                             proxySigns
+	unrouted, undecided                 frequent
+	matched                             map[string]bool   // by the name of a route
+	firstUndecided                      map[string]string // file and line, by cause
+	refusedAtEnd                        bool              // a refused entry may have the time of its end
+	overridden, blocked                 int64             // requests
+	scratch                             []byte
+
+	stopped   atomic.Bool // at MaxKeys
+	gcPercent *int        // to restore at the end
+}
+
+type bucketCounts struct {
+	*ladder
+	requests                   int64
+	refused                    tally
+	noKey, noCost, noCondition int64 // requests for which the log lacks it
+	free                       int64 // requests whose route costs 0
+	hasRealCost                bool  // a request has asked for units, and their number was not assumed
+
+	plans map[string]*ladder // by planReport.Plan; only with overrides
+}
+
+// isExamined reports whether the log has put the bucket's limit to a test. c may be nil.
+func (c *bucketCounts) isExamined() bool {
+	if c == nil {
+		return false
+	}
+	return c.hasRealCost || c.refused.requests > 0
+}
+
+func newRun(opts Options) (r *run, err error) {
+	r = &run{
+		flags:   flagsOf(opts.Policy),
+		matched: make(map[string]bool),
+		Options: opts, parser: newParser(opts.Format),
+		buckets:  make([]*bucketCounts, len(opts.Policy.Buckets)+1),
+		unrouted: frequent{}, undecided: frequent{}, firstUndecided: make(map[string]string),
+	}
+	if r.parser.filter, err = opts.Filter.compile(); err != nil {
+		return nil, err
+	}
+	if r.current, err = newDecider(opts.Policy, opts.Overrides); err == nil && opts.Compare != nil {
+		r.old, err = newDecider(opts.Compare, opts.Overrides)
+	}
+	return r, err
+}
+
+// add decides and counts an entry. old is the same entry under the older policy, if there is one.
+func (r *run) add(e, old *planned) {
+	refused := r.current.decide(e)
+	if e.caller != 0 {
+		r.callers.at(e.caller)
+	}
+	r.countRequest(e)
+	r.noteRoutes(e)
+	if e.err != nil {
+		r.countUndecided(e)
+	} else if e.isBlocked() {
+		r.blocked++
+	} else {
+		r.countChecks(e, refused)
+		r.countRoute(e)
+	}
+	if refused {
+		r.report.Timeline.column(e.at).Refused++
+		r.count(&r.refused, e)
+		r.refusedAtEnd = r.refusedAtEnd || e.mayBeEnd
+	}
+	if r.old != nil {
+		if before := r.old.decide(old); refused && !before {
+			r.count(&r.newlyRefused, e)
+		} else if before && !refused && e.err == nil {
+			r.count(&r.newlyAllowed, e)
+		}
+	}
+}
+
+func (r *run) countRequest(e *planned) {
+	report := &r.report
+	if report.To = time.Unix(0, e.at).UTC(); report.Requests == 0 {
+		report.From = report.To
+	}
+	report.Requests++
+	report.Timeline.column(e.at).Requests++
+	r.proxies.add(e)
+	if r.Progress != nil && report.Requests%progressEvery == 0 {
+		r.Progress(report.Requests, report.To)
+	}
+}
+
+func (r *run) countUndecided(e *planned) {
+	r.report.Undecided++
+	cause := []byte(e.err.Error())
+	r.undecided.add(cause)
+	if name := printable(string(cause[:min(len(cause), maxName)])); r.firstUndecided[name] == "" && len(r.firstUndecided) < maxNames {
+		r.firstUndecided[name] = fmt.Sprintf(" (first at %s:%d)", e.source.name, e.line)
+	}
+}
+
+func (r *run) countChecks(e *planned, refused bool) {
+	plan := &e.plan
+	if refused || slices.ContainsFunc(plan.Checks, func(c leaky.Check) bool { return c.Cost > 0 }) {
+		r.report.Counted++
+	}
+	if plan.HasOverride() {
+		r.overridden++
+	}
+	for i, b := range plan.Buckets {
+		counts := r.bucket(b)
+		counts.requests++
+		key := plan.Checks[i].Fingerprint
+		if n := slices.IndexFunc(plan.Periods, func(s policy.PeriodStep) bool { return s.At == i }); n >= 0 {
+			key = plan.Periods[n].Key
+		}
+		before := counts.size()
+		counts.add(key, plan.Checks[i].Cost, e.at)
+		r.keys += counts.size() - before
+		r.countPlan(counts, e, key, plan.Checks[i].Cost)
+		if o := &r.current.txns[0].Outcomes[i]; o.Computed() && (!o.Allowed || o.ShadowRefused) {
+			r.count(&counts.refused, e)
+		}
+		_, logged := e.costs[b.Cost]
+		switch {
+		case b.CountsCost() && !logged && !plan.HasRouteCost(b):
+			counts.noCost++
+		case plan.Checks[i].Cost > 0:
+			counts.hasRealCost = true
+		case plan.HasRouteCost(b):
+			counts.free++
+		}
+	}
+}
+
+// countRoute counts a path without a route, and the buckets of a route that the plan has left out.
+func (r *run) countRoute(e *planned) {
+	plan := &e.plan
+	route, ok := r.current.policy.Route(plan.Route)
+	if !ok || route.Name == policy.AnyRoute {
+		r.scratch = appendShape(r.scratch[:0], e.entry)
+		r.unrouted.add(r.scratch)
+	}
+	if !ok || len(plan.Checks) == 0 && r.isExempt(e) {
+		return
+	}
+	for _, b := range route.Buckets {
+		if b.Condition != "" {
+			r.bucket(b.Bucket).noCondition++
+		} else if !slices.Contains(plan.Buckets, b.Bucket) && !e.skips(b.Bucket) {
+			r.bucket(b.Bucket).noKey++
+		}
+	}
+}
+
+// skips reports whether the bucket is not meant for this caller.
+func (p *planned) skips(b *policy.Bucket) bool {
+	if p.account != "" && slices.Contains(b.Key, policy.KeyAnonymous) {
+		return true
+	}
+	return p.isIn(b.Exempt)
+}
+
+func (p *planned) isIn(networks []netip.Prefix) bool {
+	return slices.ContainsFunc(networks, func(n netip.Prefix) bool { return n.Contains(p.addr()) })
+}
+
+// isExempt reports whether the policy, rather than the log, is the reason for a plan without checks.
+func (r *run) isExempt(e *planned) bool {
+	return limitsAreOff(r.Policy) || e.isIn(r.Policy.ExemptNetworks)
+}
+
+func limitsAreOff(p *policy.Policy) bool { return p.TestMode || p.Switches.DisableRateLimits }
+
+func (r *run) bucket(b *policy.Bucket) *bucketCounts {
+	if r.buckets[b.Index] == nil {
+		r.buckets[b.Index] = &bucketCounts{ladder: newLadder(b)}
+	}
+	return r.buckets[b.Index]
+}
+
+// count adds a request to a tally.
+func (r *run) count(t *tally, e *planned) {
+	t.add(e.caller, func() string { return r.callerName(e) })
+}
+
+func (r *run) callerName(e *planned) string {
+	switch account, addr := e.account, e.addr(); {
+	case account != "":
+		return "account " + account
+	case addr.Is4():
+		return addr.String()
+	case addr.Is6():
+		return netip.PrefixFrom(addr, cmp.Or(r.Policy.ClientIP.IPv6Prefix, 64)).Masked().String()
+	}
+	return "unknown"
+}

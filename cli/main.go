@@ -1,0 +1,82 @@
+// Package cli has the commands of weir, with their flags and their help.
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"strings"
+)
+
+// Exit statuses.
+const (
+	exitOK     = 0
+	exitFailed = 1 // the node did not stop cleanly, the cluster is unwell, or the request or caller is refused
+	exitUsage  = 2 // a flag or file is invalid, the node cannot start, or no node answers
+)
+
+// version is that of the release, or empty.
+var version string
+
+// Main executes the command line of the process, and returns its exit status.
+func Main(release string) int {
+	version = release
+	return run(os.Args[1:], os.Stdout, os.Stderr)
+}
+
+// run executes one command and returns its exit status.
+func run(args []string, stdout, stderr io.Writer) int {
+	status, err := execute(args, stdout, stderr)
+	printError(stderr, err)
+	return status
+}
+
+// printError prints exactly one line for each error, and nothing for nil.
+func printError(stderr io.Writer, err error) {
+	if list, ok := err.(interface{ Lines() []string }); ok {
+		for _, line := range list.Lines() {
+			fmt.Fprintln(stderr, "weir:", line)
+		}
+	} else if err != nil {
+		fmt.Fprintln(stderr, "weir:", strings.ReplaceAll(err.Error(), "\n", "; "))
+	}
+}
+
+func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
+	command, line, err := parseFlags(args, stdout)
+	if err != nil {
+		return exitUsage, err
+	}
+	if command == nil { // parseFlags has printed the help
+		return exitOK, nil
+	}
+	switch command.(type) {
+	case *serveFlags: // warns through its queue
+	case *proxyFlags: // reads no variables
+	default:
+		warnOfEnvironment(command, stderr)
+	}
+	if line.emptyAccount {
+		fmt.Fprintln(stderr, "weir: warning: --account is empty, so the list has all customers; leave the flag out if you mean that")
+	}
+	return runCommand(command, stdout, stderr)
+}
+
+type versionFlags struct{}
+
+// Run prints the version.
+func (*versionFlags) Run(stdout io.Writer) error {
+	_, err := fmt.Fprintln(stdout, "weir", versionText())
+	return err
+}
+
+func versionText() string {
+	if version != "" {
+		return version
+	}
+	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
+		return info.Main.Version
+	}
+	return "(devel)"
+}

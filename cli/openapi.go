@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"weir/cli/internal/openapi"
+	"weir/policy"
+	"weir/policy/file"
+)
+
+// compareWithAPI prints how the policy fits the OpenAPI document in a file, and reports whether each route matches an
+// operation. The policy is nil for files of domains.
+func (f *checkFlags) compareWithAPI(stdout io.Writer, p *policy.Policy) (fits bool, err error) {
+	if p == nil {
+		return false, errors.New("--openapi: files for Envoy have no routes; name a policy file")
+	}
+	if strings.Contains(f.OpenAPI, "://") {
+		return false, errors.New("--openapi: weir fetches no URL; save the document to a file")
+	}
+	options, err := f.apiOptions(p)
+	if err != nil {
+		return false, err
+	}
+	document, err := openapi.Read(f.OpenAPI)
+	if err != nil {
+		return false, fmt.Errorf("--openapi: %w", err)
+	}
+	report := document.Compare(p, options)
+	_, err = fmt.Fprint(stdout, report)
+	return report.Fits(), err
+}
+
+// apiOptions checks --base-path and --ignore.
+func (f *checkFlags) apiOptions(p *policy.Policy) (openapi.Options, error) {
+	options := openapi.Options{BasePaths: f.BasePath}
+	for _, path := range f.BasePath {
+		if !strings.HasPrefix(path, "/") || strings.ContainsAny(path, "?#") {
+			return options, fmt.Errorf("--base-path: %q is no path; write one such as /shop, or / for none", path)
+		}
+	}
+	for _, written := range f.Ignore {
+		name := routeName(written)
+		if !slices.ContainsFunc(p.Routes, func(r *policy.Route) bool { return r.Name == name }) {
+			return options, fmt.Errorf("--ignore: the policy has no route %q; write its method and path, as in 'OPTIONS /*'", written)
+		}
+		options.Ignored = append(options.Ignored, name)
+	}
+	return options, nil
+}
+
+// routeName returns the name of a route in any spelling that a policy accepts, or "".
+func routeName(written string) string {
+	p, _, err := file.Parse("", fmt.Appendf(nil, "version: 1\nroutes: {%q: []}", written))
+	if err != nil || len(p.Routes) != 1 {
+		return ""
+	}
+	return p.Routes[0].Name
+}

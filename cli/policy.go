@@ -1,0 +1,288 @@
+package cli
+
+import (
+	_ "embed" // of the starter
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"weir/internal/english"
+	"weir/limiter/customers/preview"
+	"weir/limiter/engine"
+	"weir/policy"
+	"weir/policy/file"
+)
+
+//go:embed starter.yaml
+var starterPolicy []byte
+
+// Run prints the starter policy.
+func (*initFlags) Run(stdout io.Writer) error {
+	_, err := stdout.Write(starterPolicy)
+	return err
+}
+
+// run prints whether a policy file or the files of domains are valid, and each mistake
+// with its line.
+func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
+	p, summary, warnings, err := summarize(f.File)
+	for _, w := range warnings {
+		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
+	}
+	if err != nil {
+		fmt.Fprintln(stderr, err)
+		return exitUsage, nil
+	}
+	if p != nil {
+		warnOfSentParams(stderr, f.File, p)
+		noteOpenQuotas(stderr, f.File, p)
+		noteRefundedSuccesses(stderr, f.File, p)
+		noteLongPeriods(stderr, f.File, p)
+		noteOrder(stderr, f.File, p)
+		noteAddressKeys(stderr, f.File, p)
+	}
+	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
+	if f.RoundTrips && p != nil {
+		if err := writeRoundTrips(stdout, p); err != nil {
+			return exitOK, err
+		}
+	}
+	if f.OpenAPI != "" {
+		return exitStatus(f.compareWithAPI(stdout, p))
+	}
+	if len(f.BasePath) > 0 || len(f.Ignore) > 0 {
+		return exitStatus(false, errors.New("--base-path and --ignore need --openapi"))
+	}
+	return exitOK, nil
+}
+
+// warnOfSentParams prints a line for each param that a key needs and a route's path lacks. Many correct policies
+// have one, so [file.Parse] does not warn of it: nodes would log that at every start.
+func warnOfSentParams(w io.Writer, path string, p *policy.Policy) {
+	warn := func(isRequired bool, effect string) {
+		buckets, routes := map[string][]string{}, map[string][]string{} // by param
+		for _, route := range preview.RoutesOf(p) {
+			for _, listed := range route.Buckets {
+				for _, param := range listed.Bucket.KeyParams {
+					isSupplied := route.HasParam(param) || param == route.Rest || p.ForwardAuth.Params[param] != ""
+					if !isSupplied && !listed.Bucket.Optional && requiresParam(p, route, param) == isRequired {
+						buckets[param] = append(buckets[param], listed.Bucket.Name)
+						routes[param] = append(routes[param], route.Name)
+					}
+				}
+			}
+		}
+		for _, param := range slices.Sorted(maps.Keys(routes)) {
+			fmt.Fprintf(w, "%s: warning: no path supplies params.%s to %s on %s; %s\n",
+				path, param, quoteFew(buckets[param]), quoteFew(routes[param]), effect)
+		}
+	}
+	warn(true, "requests get 400 unless they send it")
+	warn(false, "requests without it pass, but would get 400 once the limit is enforced")
+}
+
+// requiresParam reports whether an enforced bucket of the route makes a request without the param fail.
+func requiresParam(p *policy.Policy, route *policy.Route, param string) bool {
+	return slices.ContainsFunc(route.Buckets, func(listed policy.RouteBucket) bool {
+		b := listed.Bucket
+		return engine.Enforces(p, b) && !b.Optional && slices.Contains(b.KeyParams, param)
+	})
+}
+
+// noteOpenQuotas prints a line for the quotas that anybody can spend by naming a customer in a path. They are safe if
+// the application authorises first, so [file.Parse] does not warn of them.
+func noteOpenQuotas(w io.Writer, path string, p *policy.Policy) {
+	var open []string
+	for _, route := range p.Routes {
+		for _, listed := range route.Buckets {
+			if b := listed.Bucket; !b.Period.IsZero() && !refundsStrangers(b) && isKeyedByPath(b, route) {
+				open = append(open, b.Name)
+			}
+		}
+	}
+	if open != nil {
+		fmt.Fprintf(w, "%s: note: a stranger can spend a customer's quota in %s, whose key comes only from the path; "+
+			"check membership before asking weir, or add refund_on: [4xx, 5xx]\n", path, quoteFew(open))
+	}
+}
+
+// refundsStrangers reports whether refund_on has a status with which an application can turn a stranger away.
+func refundsStrangers(b *policy.Bucket) bool {
+	return slices.ContainsFunc(b.RefundOn, func(status string) bool { return status[0] == '4' })
+}
+
+// noteRefundedSuccesses prints a line for the buckets that take a status for proof of a success.
+func noteRefundedSuccesses(w io.Writer, path string, p *policy.Policy) {
+	var trusting []string
+	for _, b := range p.Buckets {
+		if slices.ContainsFunc(b.RefundOn, func(status string) bool { return status[0] == '2' || status[0] == '3' }) {
+			trusting = append(trusting, b.Name)
+		}
+	}
+	if trusting != nil {
+		fmt.Fprintf(w, "%s: note: refund_on of %s lists a 2xx or 3xx, so failures with that status are free too, such as a redirected wrong password; "+
+			"write refund_on: [handler], and let the handler refund\n", path, quoteFew(trusting))
+	}
+}
+
+// noteLongPeriods prints a line for each period that is a duration above a day, and so begins at an unexpected time.
+func noteLongPeriods(w io.Writer, path string, p *policy.Policy) {
+	for _, b := range p.Buckets {
+		if b.Period.HasZone() || b.Period.Length() <= 24*time.Hour {
+			continue
+		}
+		next := b.Period.End(time.Now()).UTC().Format("2 January 2006 at 15:04 MST")
+		fmt.Fprintf(w, "%s: note: the periods of %s in %q are counted from 1 January 1970, so the next begins on %s; "+
+			"week and month follow the calendar\n", path, b.Period, b.Name, next)
+	}
+}
+
+// noteAddressKeys prints a line for each kind of key that counts smaller networks than its author probably expects.
+func noteAddressKeys(w io.Writer, path string, p *policy.Policy) {
+	ignoresPrefix := func(part policy.KeyPart) bool { return part == policy.KeyIP || part == policy.KeyIP64 }
+	var narrow, split []string
+	for _, b := range p.Buckets {
+		if slices.ContainsFunc(b.Key, ignoresPrefix) {
+			narrow = append(narrow, b.Name)
+		}
+		if slices.Contains(b.Key, policy.KeyAnonymous) && slices.Contains(b.Key, policy.KeySubnet) {
+			split = append(split, b.Name)
+		}
+	}
+	for _, rule := range p.OperationRules {
+		if slices.ContainsFunc(rule.Key, ignoresPrefix) {
+			narrow = append(narrow, rule.Label)
+		}
+	}
+	isWide := 0 < p.ClientIP.IPv6Prefix && p.ClientIP.IPv6Prefix < 64
+	if isWide && narrow != nil {
+		fmt.Fprintf(w, "%s: note: ipv6_prefix does not apply to the keys ip and ip64, so each /64 or address has its own count in %s; "+
+			"use the key subnet, or in a bucket caller or anonymous\n", path, quoteFew(narrow))
+	}
+	if split != nil {
+		fmt.Fprintf(w, "%s: note: anonymous is an address, so each address of a subnet has its own count in %s; write key: [subnet]. "+
+			"To spare accounts, add params.anonymous and optional: true, and send that param only for other visitors\n", path, quoteFew(split))
+	}
+}
+
+// isKeyedByPath reports whether the route's path alone chooses one of the bucket's counts.
+func isKeyedByPath(b *policy.Bucket, route *policy.Route) bool {
+	for _, part := range b.Parts() {
+		if part != policy.KeyParam && part != policy.KeyRoute {
+			return false
+		}
+	}
+	for _, param := range b.KeyParams {
+		if !route.HasParam(param) && param != route.Rest {
+			return false
+		}
+	}
+	return len(b.KeyParams) > 0 || slices.ContainsFunc(b.Placeholders, route.HasParam)
+}
+
+// quoteFew lists the first three different names, and counts the others.
+func quoteFew(names []string) string {
+	const few = 3
+	var quoted []string
+	seen := map[string]bool{}
+	for _, name := range names {
+		if !seen[name] && len(quoted) < few {
+			quoted = append(quoted, strconv.Quote(name))
+		}
+		seen[name] = true
+	}
+	if more := len(seen) - few; more > 0 {
+		quoted = append(quoted, fmt.Sprint(more, " more"))
+	}
+	return english.List(quoted, "and")
+}
+
+// summarize describes a file or directory. It reads a file only once, because it may be a pipe. The policy is nil
+// for files of domains.
+func summarize(path string) (*policy.Policy, string, []file.Problem, error) {
+	if isDirectory(path) {
+		files, err := file.ReadDomains(path)
+		if err != nil {
+			return nil, "", nil, err
+		}
+		summary, warnings, err := summarizeDomains(files)
+		if len(files) == 0 {
+			warnings = append(warnings, file.Problem{File: path, Line: 1, Text: "the directory has no files, so nothing is limited; add one with a domain and its descriptors"})
+		}
+		return nil, summary, warnings, err
+	}
+	data, err := file.Read(path)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	if file.IsDomain(data) {
+		summary, warnings, err := summarizeDomains(map[string][]byte{path: data})
+		return nil, summary, warnings, err
+	}
+	p, warnings, err := file.Parse(path, data)
+	if err != nil {
+		return nil, "", nil, err
+	}
+	routes := len(p.Routes)
+	if p.Fallback != nil {
+		routes++
+	}
+	return p, fmt.Sprintf("buckets %d, routes %d, hash %s", len(p.Buckets), routes, p.Hash()), warnings, nil
+}
+
+// summarizeDomains names no hash, because that of a node also depends on its policy file.
+func summarizeDomains(files map[string][]byte) (string, []file.Problem, error) {
+	p, warnings, err := file.ParseDomains(new(policy.Policy), files)
+	if err != nil {
+		return "", nil, err
+	}
+	_, limits := p.CountDomains()
+	return fmt.Sprintf("files for Envoy %d, limits %d", len(files), limits), warnings, nil
+}
+
+// loadLimits returns the policy of --policy with the domains of --envoy-config.
+func (f *serveFlags) loadLimits() (*policy.Policy, []file.Problem, error) {
+	p, warnings, err := loadPolicy(f.Policy)
+	if err != nil {
+		return nil, nil, fmt.Errorf("--policy: %w", err)
+	}
+	if f.EnvoyConfig == "" {
+		return p, warnings, nil
+	}
+	var more []file.Problem
+	files, err := file.ReadDomains(f.EnvoyConfig)
+	if err == nil {
+		p, more, err = file.ParseDomains(p, files)
+	}
+	if err != nil {
+		return nil, nil, fmt.Errorf("--envoy-config: %w", err)
+	}
+	return p, append(warnings, more...), nil
+}
+
+// Run prints the policy that a node with the same --policy loads.
+func (f *showFlags) Run(stdout io.Writer) error {
+	p, _, err := loadPolicy(f.Policy)
+	if err != nil {
+		return err
+	}
+	_, err = stdout.Write(p.Source())
+	return err
+}
+
+// loadPolicy reads a policy file, or returns the embedded policy if path is empty.
+func loadPolicy(path string) (*policy.Policy, []file.Problem, error) {
+	if path == "" {
+		p, err := file.Default()
+		return p, nil, err
+	}
+	data, err := file.Read(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	return file.Parse(path, data)
+}

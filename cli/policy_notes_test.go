@@ -1,0 +1,121 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"weir/tests/kit/nodetest"
+)
+
+func TestCheckNotesQuotasThatStrangersCanSpend(t *testing.T) {
+	for fields, want := range map[string]bool{
+		"period: month, key: [params.org]":                 true,
+		"period: month, key: [params.org, route]":          true,
+		"period: month, key: [params.org], refund_on: 4xx": false,
+		"period: month, key: [params.org, account]":        false,
+		"period: month, key: [params.tenant]":              false,
+		"period: day, key: [params.org], refund_on: 5xx":   true,
+		"period: month, key: []":                           false,
+		"period: month":                                    false,
+		"window: 1m, key: [params.org]":                    false,
+	} {
+		var out strings.Builder
+		noteOpenQuotas(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, "+fields+"}}\nroutes: {'GET /:org': [b]}"))
+		if got := strings.HasPrefix(out.String(), `p.yaml: note: a stranger can spend a customer's quota in "b"`); got != want {
+			t.Errorf("%s: got %q, want a note: %v", fields, out.String(), want)
+		}
+	}
+}
+
+func TestCheckNotesStatusesThatFailuresCanHave(t *testing.T) {
+	for statuses, want := range map[string]bool{"302": true, "[2xx, 500]": true, "[4xx, 5xx]": false, "[Handler]": false} {
+		var out strings.Builder
+		noteRefundedSuccesses(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\nbuckets: {b: {limit: 9, window: 1m, refund_on: "+statuses+"}}"))
+		if got := strings.Contains(out.String(), "write refund_on: [handler]"); got != want {
+			t.Errorf("%s: got %q, want a note: %v", statuses, out.String(), want)
+		}
+	}
+}
+
+func TestCheckSaysWhenLongPeriodsBegin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) { // on 1 January 2000
+		path := filepath.Join(t.TempDir(), "p.yaml")
+		for _, c := range []struct {
+			period, says string
+			status       int
+		}{
+			{"year", "counted from 1 January 1970, so 365d is no calendar year", exitUsage},
+			{"365d", `365d in "b" are counted from 1 January 1970, so the next begins on 24 December 2000 at 00:00 UTC`, exitOK},
+			{"25h", "1 January 2000 at 07:00 UTC", exitOK},
+			{"24h", "", exitOK},
+			{"month", "", exitOK},
+		} {
+			rules := "version: 1\nbuckets: {b: {limit: 9, period: " + c.period + "}}\nroutes: {'*': [b]}"
+			if err := os.WriteFile(path, []byte(rules), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			var stdout, stderr strings.Builder
+			status, _ := (&checkFlags{File: path}).run(&stdout, &stderr)
+			got := stderr.String()
+			if status != c.status || !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
+				t.Errorf("%s: got %d %q, want %d %q", c.period, status, got, c.status, c.says)
+			}
+		}
+	})
+}
+
+func TestCheckNotesABucketThatTheRefusalsOfAnotherUseUp(t *testing.T) {
+	const rules = `version: 1
+buckets:
+  minute: {limit: 60, window: 1m}
+  second: {limit: 5, window: 1s}
+routes: {GET /a: [minute, second], GET /b: [minute, second]}
+`
+	const note = `p.yaml: note: requests that "second" refuses still spend "minute", as on "GET /a"; ` +
+		`list "second" first, or write mode: all` + "\n"
+	for _, tt := range []struct{ old, new, want string }{
+		{"", "", note},
+		{"window: 1m", "period: day", note},
+		{"window: 1s", "hold: 10s", note},
+		{"[minute, second]", "[second, minute]", ""},
+		{"version: 1", "version: 1\nmode: all", ""},
+		{"1m}", "1m, block_for: 1h}", ""},
+		{"1m}", "1m, key: [ip]}", ""},
+		{"1m}", "1m, burst: 5}", ""},
+		{"1s}", "1s, enforce: false}", ""},
+		{"window: 1m", "hold: 1m", ""},
+		{"[minute,", "[{minute: 0},", ""},
+	} {
+		var out strings.Builder
+		noteOrder(&out, "p.yaml", nodetest.ParsePolicy(t, strings.ReplaceAll(rules, tt.old, tt.new)))
+		same(t, tt.new, out.String(), tt.want)
+	}
+}
+
+func TestCheckNotesKeysThatCountSmallerNetworksThanItSeems(t *testing.T) {
+	const wider, narrower = "client_ip: {ipv6_prefix: 56}\n", "client_ip: {ipv6_prefix: 128}\n"
+	bucket := func(key string) string {
+		return "buckets: {b: {limit: 5, window: 1h, key: " + key + "}}\nroutes: {'*': [b]}"
+	}
+	const rule = "allowances: {op: {r: {kind: quota, limit: 5, window: 1h, key: ip64}}}"
+	for rules, want := range map[string]string{
+		wider + bucket("[ip64]"):         `own count in "b"; use the key subnet`,
+		wider + bucket("[ip, route]"):    `own count in "b"; use the key subnet`,
+		wider + rule:                     `own count in "op/r"; use the key subnet`,
+		bucket("[anonymous, subnet]"):    `own count in "b"; write key: [subnet]`,
+		wider + bucket("[anonymous]"):    "",
+		wider + bucket("[subnet]"):       "",
+		narrower + bucket("[ip64]"):      "",
+		bucket("[ip64]"):                 "",
+		bucket("[anonymous, params.id]"): "",
+	} {
+		var out strings.Builder
+		noteAddressKeys(&out, "p.yaml", nodetest.ParsePolicy(t, "version: 1\n"+rules))
+		if got := out.String(); !strings.Contains(got, want) || (got == "") != (want == "") {
+			t.Errorf("%s\n got %q\nwant %q", rules, got, want)
+		}
+	}
+}

@@ -1,0 +1,196 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	stdlog "log"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	weir "weir/clients/go"
+	"weir/internal/memory"
+	"weir/internal/socket"
+	"weir/proxy"
+)
+
+// decisionTimeout is the longest time for which a request waits for the nodes. Tests raise it.
+var decisionTimeout = weir.DefaultTimeout
+
+// A backend is what a proxy runs beside its port for visitors: a node, or the admin port for a cluster's client.
+type backend struct {
+	client weir.Config
+	admin  string // may be empty
+	close  func(context.Context) error
+}
+
+// run serves until a signal stops it. As a node does, it prints its error after the lines that are still queued.
+func (f *proxyFlags) run(stdout, stderr io.Writer) (int, error) {
+	defer runtime.KeepAlive(newBallast(memory.Limit()))
+	ignored := make(chan os.Signal, 1) // neither a closed terminal nor a closed log ends the site
+	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)
+	defer signal.Stop(ignored)
+	out := newOutput(stdout, stderr, f.LogFormat, f.LogLevel)
+	defer out.flush(context.Background())
+	running, release := untilSignal(out, "a second signal ended the proxy before it had finished its requests and saved its counts")
+	defer release()
+	status, err := f.serve(running, out)
+	if errors.Is(err, context.Canceled) {
+		return exitOK, nil // stopped while it started
+	}
+	printError(flagNamer{out.stderr}, err)
+	return status, nil
+}
+
+// serve starts the backend, and serves visitors until the context ends.
+func (f *proxyFlags) serve(running context.Context, out output) (status int, err error) {
+	if f.socket, err = socketOfSystemd(); err != nil {
+		return exitUsage, err
+	}
+	config, err := f.config()
+	if err != nil {
+		return exitUsage, err
+	}
+	config.Log = newLogger(flagNamer{out.stderr}, f.LogFormat, f.LogLevel)
+	config.Metrics = proxy.NewMetrics()
+	config.Memory = memory.Limit()
+	config.MaxConnections = connectionsOfProxy(socket.MaxFiles(), config.Memory)
+	stopAdjusting := (&garbageLimit{100}).adjustOften() // a flood of connections grows the heap quickly
+	defer stopAdjusting()
+
+	open := f.openCluster
+	if f.Policy != "" {
+		open = f.openNode
+	}
+	b, err := open(running, config, out)
+	if err != nil {
+		return exitUsage, err
+	}
+	status, err = f.serveVisitors(running, config, b, out)
+	closing, cancel := context.WithTimeout(context.Background(), f.closeTime())
+	defer cancel()
+	if failure := b.close(closing); failure != nil {
+		return max(status, exitFailed), errors.Join(err, failure)
+	}
+	return status, err
+}
+
+// connectionsOfProxy returns how many connections of visitors fit into so many files and bytes.
+func connectionsOfProxy(files int, bytes int64) int {
+	const reserve, each = 32 << 20, 80 << 10 // an event stream takes 70 kB, and makes garbage
+	most := 16384
+	if 0 < bytes && bytes < 1<<30 {
+		most = int(max((bytes-reserve)/each, 256))
+	}
+	return min(most, files/8*3) // as many again lead to the application, and the rest is for weir
+}
+
+func (f *proxyFlags) serveVisitors(running context.Context, config proxy.Config, b backend, out output) (status int, err error) {
+	log := config.Log
+	b.client.Log = log
+	b.client.Timeout = max(b.client.Timeout, decisionTimeout)
+	b.client.OnAway = config.Metrics.CountUnanswered
+	if config.Limits, err = weir.New(b.client); err != nil {
+		return exitUsage, err
+	}
+	defer config.Limits.Close()
+	if err := verifySetup(running, config.Limits, log); err != nil {
+		return exitUsage, err
+	}
+	if config.Away, err = proxy.NewAwayClient(b.client); err != nil {
+		return exitUsage, err
+	}
+	defer config.Away.Close()
+	listener, err := f.listen()
+	if err != nil {
+		return exitUsage, err
+	}
+	if config.TrustedHops > 0 && f.isReachable() {
+		log.Warn("every machine that reaches --listen may name any visitor; let only your proxies reach it", "address", f.address())
+	}
+	if isDirect := config.TrustedHops == 0; isDirect && config.To.Scheme == "h2c" && f.isReachable() {
+		log.Warn("with h2c://, any client can exhaust the proxy's memory; "+
+			"let only trusted clients reach it, or end HTTP/2 at a proxy in front", "address", f.address())
+	}
+	p := proxy.New(config)
+	stdlog.SetOutput(p.ErrorLog()) // the transport has no log of its own
+	failed := p.Start(listener)
+	out.flush(running) // so that the ready line follows the log of the start
+	f.printReady(out.stdout, listener.Addr().String(), b.admin)
+	notifySystemd(log, "READY=1")
+
+	select {
+	case <-running.Done():
+	case <-failed: // visitors would wait for ever at systemd's socket
+		status = exitFailed
+	}
+	log.Info("stopping")
+	notifySystemd(log, "STOPPING=1")
+	draining, cancel := context.WithTimeout(context.Background(), f.DrainTimeout)
+	defer cancel()
+	if err := p.Close(draining); err != nil {
+		return exitFailed, err
+	}
+	return status, nil
+}
+
+// closeTime returns how long the node has for its snapshot. A short time for requests does not shorten that.
+func (f *proxyFlags) closeTime() time.Duration { return max(f.DrainTimeout, 20*time.Second) }
+
+var errNoFallback = errors.New(`the policy has no route for all other paths; add "*" to its routes, with its buckets or with []`)
+
+// verifySetup returns the mistakes that would fail visitors' requests. Nodes that are down are none.
+func verifySetup(ctx context.Context, limits *weir.Client, log *slog.Logger) error {
+	err := limits.Verify(ctx)
+	if errors.Is(err, weir.ErrSetup) {
+		return err
+	}
+	if errors.Is(err, weir.ErrAway) {
+		log.Warn("starting although nodes do not answer; check them, and --nodes", "error", err)
+	}
+	// Only the route "*" matches this path.
+	_, err = limits.Decide(ctx, weir.Request{Action: weir.Peek, Method: http.MethodOptions, Path: "*", Caller: weir.Caller{IP: "192.0.2.1"}})
+	if problem, ok := errors.AsType[*weir.Problem](err); ok && problem.Field == "route" {
+		return errNoFallback
+	}
+	return ctx.Err()
+}
+
+func (f *proxyFlags) printReady(stdout io.Writer, listen, admin string) {
+	addresses := []any{slog.String("listen", listen), slog.String("to", f.To)}
+	if admin != "" {
+		addresses = append(addresses, slog.String("admin", admin))
+	}
+	if f.LogFormat == "json" {
+		slog.New(slog.NewJSONHandler(stdout, nil)).Info("ready", addresses...)
+		return
+	}
+	fmt.Fprintln(stdout, append([]any{"weir proxy ready"}, addresses...)...)
+}
+
+// A flagNamer writes the client's messages with the names of the flags in place of those of its Config.
+type flagNamer struct{ to io.Writer }
+
+var flagNames = strings.NewReplacer(
+	"weir: weir: ", "weir: ",
+	"Config.Nodes", "--nodes",
+	"set the IP in Options.Caller", "check --trusted-hops, and the addresses that your proxy sends",
+	"set Config.Token to", "give --token-file with",
+	"Config.Token", "--token-file",
+	"the RootCAs of Config.TLS", "the file of --ca",
+	"Config.Fallback.Window", "the window of --when-away",
+	"Config.Fallback", "--when-away",
+)
+
+// Write implements [io.Writer].
+func (w flagNamer) Write(line []byte) (int, error) {
+	_, err := io.WriteString(w.to, flagNames.Replace(string(line)))
+	return len(line), err
+}

@@ -1,0 +1,134 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"go.yaml.in/yaml/v3"
+	"golang.org/x/net/netutil"
+
+	weir "weir/clients/go"
+	"weir/internal/overview"
+	"weir/node"
+	"weir/node/daemon"
+	"weir/policy"
+	"weir/proxy"
+)
+
+// ownNodeTimeout is long, because there is no other node to ask. When thousands of visitors have waited for a restart, a
+// short one would refuse some of them, and count others twice.
+const ownNodeTimeout = 30 * time.Second
+
+// openNode starts a lone node, whose other ports the system chooses on loopback.
+func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out output) (backend, error) {
+	rules, warnings, err := loadPolicy(f.Policy)
+	if err != nil {
+		return backend{}, fmt.Errorf("--policy: %w", err)
+	}
+	logPolicyWarnings(c.Log, warnings)
+	if fields := fieldsOfForwardAuth(rules); fields != nil {
+		c.Log.Warn("weir proxy ignores the policy's fields for forward auth; use --trusted-hops and --header",
+			"fields", strings.Join(fields, ", "))
+	}
+	flags := serveFlags{Admin: f.adminAddress()}
+	config := daemon.Config{
+		Config: node.Config{
+			Cluster: overview.ProxyLabel,
+			Name:    "proxy", // the same after a restart, or the snapshot would miss a member
+			Admin:   flags.Admin, Policy: rules, PolicyFile: f.Policy, Snapshot: f.Snapshot, Version: versionText(), Log: c.Log,
+		},
+		AdminHosts:      flags.adminHosts(),
+		DroppedLogLines: out.stderr.Dropped,
+		Metrics:         c.Metrics.Collectors(),
+		ShowAccounts:    f.ShowAccounts,
+		CheckPolicy:     requireFallback,
+	}
+	n, err := awaitStart(running, f.closeTime(), func() (*node.Node, error) { return daemon.Open(running, config) })
+	if err != nil {
+		return backend{}, flags.explain(err)
+	}
+	tending, stop := context.WithCancel(running)
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	var tasks sync.WaitGroup
+	tasks.Go(func() { reloadAtSignals(tending, hangups, n.Reload) })
+	return backend{
+		// Only overload makes this node late, and that must not lift the limits.
+		client: weir.Config{Nodes: []string{"http://" + n.Self().HTTP}, WhenAway: weir.Closed, Timeout: ownNodeTimeout},
+		admin:  n.Self().Admin,
+		close: func(ctx context.Context) error {
+			signal.Stop(hangups)
+			stop()
+			defer tasks.Wait() // Close ends the wait for a file
+			return n.Close(ctx)
+		},
+	}, nil
+}
+
+func requireFallback(rules *policy.Policy) error {
+	if rules.Fallback == nil {
+		return errNoFallback
+	}
+	return nil
+}
+
+// fieldsOfForwardAuth returns those that the policy sets. It reads the source, because the policy has defaults in their place.
+func fieldsOfForwardAuth(rules *policy.Policy) (fields []string) {
+	var set struct {
+		ForwardAuth any            `yaml:"forward_auth"`
+		ClientIP    map[string]any `yaml:"client_ip"`
+	}
+	_ = yaml.Unmarshal(rules.Source(), &set) // it has been parsed before
+	if set.ForwardAuth != nil {
+		fields = append(fields, "forward_auth")
+	}
+	for _, name := range []string{"header", "trusted_hops"} {
+		if set.ClientIP[name] != nil {
+			fields = append(fields, "client_ip."+name)
+		}
+	}
+	return fields
+}
+
+// openCluster reads the credentials for --nodes, and serves --admin.
+func (f *proxyFlags) openCluster(_ context.Context, c proxy.Config, _ output) (b backend, err error) {
+	b.close = func(context.Context) error { return nil }
+	if b.client, err = f.clusterConfig(); err != nil || f.Admin == "" {
+		return b, err
+	}
+	listener, err := listenAt("admin", f.Admin)
+	if err != nil {
+		return b, err
+	}
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(c.Metrics.Collectors()...)
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	ok := func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "ok\n") }
+	mux.HandleFunc("GET /healthz", ok)
+	mux.HandleFunc("GET /readyz", ok) // for weir ready. Without nodes the proxy still serves, by --when-away
+	const timeout, maxConnections = 10 * time.Second, 64
+	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout}
+	server.ErrorLog = slog.NewLogLogger(c.Log.Handler(), slog.LevelWarn)
+	var serving sync.WaitGroup
+	serving.Go(func() { server.Serve(netutil.LimitListener(listener, maxConnections)) })
+	b.admin = listener.Addr().String()
+	b.close = func(context.Context) error {
+		defer serving.Wait()
+		return server.Close()
+	}
+	return b, nil
+}

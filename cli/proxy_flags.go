@@ -1,0 +1,165 @@
+package cli
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/cli/internal/credentials"
+	weir "weir/clients/go"
+	"weir/policy"
+	"weir/proxy"
+)
+
+// proxyFlags have no variables, because those of a node have the same names.
+type proxyFlags struct {
+	Listen      string   `help:"Address for visitors, or for the proxy in front. A socket from systemd replaces it." default:"127.0.0.1:8000" placeholder:"HOST:PORT" env:"-"`
+	To          string   `help:"The application: http://HOST:PORT, https://, h2c:// or unix:///PATH. Required." placeholder:"URL" env:"-"`
+	TrustedHops *int     `help:"How many addresses your own proxies append to X-Forwarded-For; 0 if visitors connect directly. Required." placeholder:"N" env:"-"`
+	Header      []string `help:"Take a field from a header: ip, account, flags, key or params.NAME, which replaces a param of the path. Repeatable." placeholder:"FIELD=HEADER" env:"-"`
+	Admin       string   `help:"Serve /healthz, /readyz and /metrics. With --policy it is the node's admin port: on loopback, and 127.0.0.1:8081 if not given." placeholder:"HOST:PORT" env:"-"`
+
+	DrainTimeout time.Duration `help:"How long requests may go on after a signal to stop." default:"20s" placeholder:"DURATION" env:"-"`
+
+	Policy   string `help:"Policy file of a node inside this process." placeholder:"FILE" env:"-" group:"With a node of its own:"`
+	Snapshot string `help:"File that keeps the counts over a restart." placeholder:"FILE" env:"-" group:"With a node of its own:"`
+
+	ShowAccounts bool `help:"Show account IDs in weir top, weir why and the status page." env:"-" group:"With a node of its own:"`
+
+	Nodes     []string `help:"API addresses of some nodes, as HOST:PORT or URL." placeholder:"ADDRESS" env:"-" group:"With a cluster:"`
+	WhenAway  string   `help:"While no node answers: open, closed, or a limit for each caller such as 100/1m. Required." placeholder:"RULE" env:"-" group:"With a cluster:"`
+	TokenFile string   `help:"File with a token of the role decide, or the tokens file of a node." placeholder:"FILE" env:"-" group:"With a cluster:"`
+	CA        string   `name:"ca" help:"CA certificates of the nodes, PEM; turns on TLS." placeholder:"FILE" env:"-" group:"With a cluster:"`
+
+	LogFormat string     `help:"text or json." enum:"text,json" default:"text" placeholder:"FORMAT" env:"-" group:"Log, on standard error:"`
+	LogLevel  slog.Level `help:"debug, info, warn or error." default:"info" placeholder:"LEVEL" env:"-" group:"Log, on standard error:"`
+
+	socket net.Listener // from systemd, in place of Listen; may be nil
+}
+
+const maxTrustedHops = 1000 // as in a policy
+
+// config checks the flags, and returns those of the proxy itself.
+func (f *proxyFlags) config() (c proxy.Config, err error) {
+	if err := errors.Join(f.checkValues(), f.checkSource(), f.checkAddresses()); err != nil {
+		return c, err
+	}
+	c.TrustedHops = *f.TrustedHops
+	if c.To, err = proxy.ParseUpstream(f.To); err != nil {
+		return c, fmt.Errorf("--to: %w", err)
+	}
+	if err := f.checkLoop(c.To); err != nil {
+		return c, err
+	}
+	if c.Headers, err = proxy.ParseHeaders(f.Header, c.TrustedHops); err != nil {
+		return c, fmt.Errorf("--header: %w", err)
+	}
+	return c, nil
+}
+
+func (f *proxyFlags) checkValues() error {
+	switch {
+	case f.To == "":
+		return errors.New("--to: give the address of the application, such as http://127.0.0.1:3000")
+	case f.TrustedHops == nil: // either default would fail silently
+		return errors.New("--trusted-hops: give 0 if visitors connect directly, or 1 behind one proxy that sets X-Forwarded-For")
+	case *f.TrustedHops < 0 || *f.TrustedHops > maxTrustedHops:
+		return fmt.Errorf("--trusted-hops: write a number from 0 to %d", maxTrustedHops)
+	case *f.TrustedHops == 0 && f.hasUnixSocket():
+		return errors.New("--trusted-hops: visitors have no address on a Unix socket; give 1, and let your proxy set X-Forwarded-For")
+	case f.DrainTimeout < time.Second:
+		return fmt.Errorf("--drain-timeout: %s is below 1s", f.DrainTimeout)
+	}
+	return nil
+}
+
+// checkSource refuses flags that do not belong to the source of decisions: a node of its own, or a cluster.
+func (f *proxyFlags) checkSource() error {
+	hasNode := f.Policy != ""
+	hasCluster := len(f.Nodes) > 0
+	switch {
+	case hasNode == hasCluster:
+		return errors.New("give either --policy FILE for a node inside this process, or --nodes with the addresses of a cluster")
+	case hasNode && f.WhenAway+f.TokenFile+f.CA != "":
+		return errors.New("--when-away, --token-file and --ca are for --nodes; leave them out with --policy")
+	case hasCluster && f.Snapshot != "":
+		return errors.New("--snapshot: with --nodes, the cluster keeps the counts; give the flag to its nodes")
+	case hasCluster && f.ShowAccounts:
+		return errors.New("--show-accounts: with --nodes, the cluster knows the accounts; give the flag to its nodes")
+	case isDirectory(f.Snapshot):
+		return fmt.Errorf("--snapshot: %s is a directory; name a file in it", f.Snapshot)
+	}
+	return nil
+}
+
+func (f *proxyFlags) checkAddresses() error {
+	if _, err := hostOf("listen", f.Listen); err != nil || f.Admin == "" {
+		return err
+	}
+	if _, err := hostOf("admin", f.Admin); err != nil {
+		return err
+	}
+	if f.Policy != "" && reachable(f.Admin) {
+		return errors.New("--admin: with --policy it can change limits and has no tokens; keep it on loopback, or run nodes and use --nodes")
+	}
+	return nil
+}
+
+// clusterConfig returns the configuration of a client for --nodes.
+func (f *proxyFlags) clusterConfig() (c weir.Config, err error) {
+	if c.WhenAway, c.Fallback, err = parseWhenAway(f.WhenAway); err != nil {
+		return c, err
+	}
+	if f.TokenFile != "" {
+		tokens, err := credentials.ReadTokens(f.TokenFile)
+		if err != nil { // the proxy faces visitors, so it should not run as root or as the user of a node
+			return c, credentials.IfDenied(err, "give a file that this user may read, with only a token of the role decide")
+		}
+		if c.Token, err = tokens.Choose([]string{"decide"}, ""); err != nil {
+			return c, err
+		}
+	}
+	scheme := "http://"
+	if f.CA != "" {
+		scheme = "https://"
+		c.TLS = new(tls.Config)
+		if c.TLS.RootCAs, err = credentials.Authorities(f.CA); err != nil {
+			return c, credentials.IfDenied(err, "give a copy that this user may read")
+		}
+	}
+	for _, address := range f.Nodes {
+		if !strings.Contains(address, "://") {
+			if _, err := hostOf("nodes", address); err != nil {
+				return c, err
+			}
+			address = scheme + address
+		}
+		if u, err := url.Parse(address); err == nil && f.CA != "" && u.Scheme == "http" {
+			return c, fmt.Errorf("--nodes: %s would not use --ca; begin it with https://", u.Redacted())
+		}
+		c.Nodes = append(c.Nodes, address)
+	}
+	return c, nil
+}
+
+func parseWhenAway(text string) (weir.WhenAway, weir.Fallback, error) {
+	switch text {
+	case "open":
+		return weir.Open, weir.Fallback{}, nil
+	case "closed":
+		return weir.Closed, weir.Fallback{}, nil
+	}
+	count, duration, _ := strings.Cut(text, "/")
+	limit, badLimit := strconv.Atoi(count)
+	window, badWindow := policy.ParseWindow(duration)
+	if errors.Join(badLimit, badWindow) != nil || limit < 1 {
+		return 0, weir.Fallback{}, errors.New("--when-away: say what happens while no node answers: open, closed, or a limit such as 100/1m")
+	}
+	return weir.Open, weir.Fallback{Limit: limit, Window: window}, nil
+}

@@ -1,0 +1,267 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/big"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/cli/internal/ask"
+	"weir/cli/internal/replay"
+	"weir/policy"
+)
+
+type replayFlags struct {
+	Log []string `arg:"" optional:"" help:"Access logs, plain or gzip. Standard input for - or none."`
+
+	Policy     string  `help:"Policy file to try; required." placeholder:"FILE"`
+	Compare    string  `help:"Older policy file: show who is newly refused, and who no longer is." placeholder:"FILE" env:"-"`
+	Overrides  string  `help:"Overrides to apply, as weir override list --csv prints them." placeholder:"FILE" env:"-"`
+	MaxRefused *string `help:"Exit with status 1 if more requests are refused, such as 0.1%." placeholder:"PERCENT" env:"-"`
+
+	Reorder        time.Duration `help:"How far lines may be out of order." default:"1m" env:"-"`
+	MaxKeys        int           `help:"Stop at more keys in all buckets together. Each takes about 100 bytes." default:"10000000" placeholder:"N" env:"-"`
+	ForwardedFor   bool          `help:"Take the client from the logged X-Forwarded-For, not from the peer's address." env:"-"`
+	IgnoreAccounts bool          `help:"Know callers only by address, even if the log names a user." env:"-"`
+
+	Path        []string `help:"Replay only these paths and those below, such as /api." group:"Filters, in which * stands for any text:" placeholder:"PATH" env:"-"`
+	ExcludePath []string `help:"Leave out these paths, such as '*.css,*.png'." group:"Filters, in which * stands for any text:" placeholder:"PATH" env:"-"`
+	Host        []string `help:"Replay only these hosts." group:"Filters, in which * stands for any text:" placeholder:"HOST" env:"-"`
+	ExcludeHost []string `help:"Leave out these hosts." group:"Filters, in which * stands for any text:" placeholder:"HOST" env:"-"`
+
+	TimeField     string   `help:"Time." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	MethodField   string   `help:"Method, or the request line." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	PathField     string   `help:"Path or URL, or the request line." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	AddressField  string   `help:"Client address." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	AccountField  string   `help:"Account." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	HostField     string   `help:"Host." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"FIELD" env:"-"`
+	DurationField string   `help:"Duration, if the time is that of the end. UNIT is s (the default), ms, us or ns." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"[UNIT=]FIELD" env:"-"`
+	ParamField    []string `help:"Value of params.NAME." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"NAME=FIELD" env:"-"`
+	CostField     []string `help:"Cost, or costs.NAME." group:"Fields of JSON or #Fields, instead of the detected ones:" placeholder:"[NAME=]FIELD" env:"-"`
+
+	JSON bool `help:"Print the report as JSON." group:"Output:" env:"-"`
+}
+
+// Help implements kong.HelpProvider.
+func (*replayFlags) Help() string {
+	return `It shows whom the policy would have refused, and needs no node. It detects the logs of nginx, Apache, Caddy, Traefik, HAProxy,
+Envoy, Istio, AWS load balancers, CloudFront, IIS, Cloudflare and Google Cloud, also as Docker, kubectl and syslog print them.
+
+Examples:
+
+	# Try a policy on two logs
+	weir replay --policy limits.yaml access.log access.log.2.gz
+
+	# Compare it with the old one, and fail if it refuses more than 0.1%
+	weir replay --policy limits.yaml --compare old.yaml --max-refused 0.1% \
+	    access.log
+
+	# Replay the requests below /api from standard input
+	kubectl logs deploy/proxy | weir replay --policy limits.yaml --path /api
+
+Notes:
+
+Exit status: 0, or 1 above --max-refused, or 2 after an error. With --max-refused it is also 2 if no bucket counted a unit, or if most lines could not be decided. Buckets that were not examined do not change it.
+
+These fields give the address and the account:
+
+	common or combined format  the first field, and the user
+	Traefik                    ClientHost, ClientUsername
+	Caddy                      request.client_ip, user_id
+	HAProxy (option httplog)   the client
+	AWS load balancers         the client
+	Envoy and Istio            X-Forwarded-For, or Istio's peer address
+	CloudFront, IIS            c-ip, cs-username
+	Cloudflare's Logpush       ClientIP
+	Google Cloud               httpRequest.remoteIp
+
+Convert a log that is neither JSON nor has #Fields to lines like this one:
+
+	{"ts":"2026-03-02T09:00:01Z","request":{"client_ip":"192.0.2.1",
+	 "method":"GET","uri":"/orders/7"}}
+
+nginx, Caddy and CloudFront log the end of a request, so weir subtracts its duration. Set --reorder above that of the slowest request. A request without a caller or a valid path counts as undecided. Refusals in shadow mode are listed only for their bucket.
+
+Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without an offset, as in HAProxy's log, they count as UTC. Up to 64 MiB of lines may be out of order; lines that come too late for their place are left out and counted. So sort a larger log that has the newest line first, as with gcloud logging read --order=asc.
+
+An override applies from the start of the log to its end, also with the policy of --compare. --overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
+}
+
+// run prints the report, and returns the exit status.
+func (f *replayFlags) run(stdout, stderr io.Writer) (status int, err error) {
+	tolerated, err := f.tolerated()
+	if err != nil {
+		return exitUsage, err
+	}
+	report, err := f.replay(stderr)
+	if err != nil {
+		return exitUsage, err
+	}
+	if f.JSON {
+		err = json.MarshalWrite(stdout, report)
+		fmt.Fprintln(stdout)
+	} else {
+		_, err = fmt.Fprint(stdout, report)
+	}
+	lines, untested := report.Skipped+report.Late+report.Requests, report.Skipped+report.Late+report.Undecided
+	switch {
+	case err != nil:
+		return exitUsage, err
+	case tolerated == nil:
+	case report.Counted == 0:
+		return exitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
+	case big.NewRat(100*report.Refused, report.Decided()).Cmp(tolerated) > 0:
+		return exitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *f.MaxRefused)
+	case 2*untested > lines:
+		return exitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
+	}
+	return exitOK, nil
+}
+
+var percentage = regexp.MustCompile(`^(0|\d*\.?\d+ ?%)$`)
+
+// tolerated returns the percentage of --max-refused, or nil. A bare 1 could be one request, 1% or all.
+func (f *replayFlags) tolerated() (*big.Rat, error) {
+	if f.MaxRefused == nil {
+		return nil, nil
+	}
+	if text := strings.TrimSpace(*f.MaxRefused); percentage.MatchString(text) {
+		if p, ok := new(big.Rat).SetString(strings.TrimRight(text, " %")); ok && p.Cmp(big.NewRat(100, 1)) <= 0 {
+			return p, nil
+		}
+	}
+	return nil, fmt.Errorf("--max-refused: %q is not between 0%% and 100%%; write for example 0.1%%", *f.MaxRefused)
+}
+
+func (f *replayFlags) replay(stderr io.Writer) (*replay.Report, error) {
+	opts, err := f.options(stderr)
+	if err != nil {
+		return nil, err
+	}
+	if len(f.Log) == 0 {
+		if isTerminal(os.Stdin) {
+			return nil, errors.New("name an access log, or pipe one in; see weir help replay")
+		}
+		f.Log = []string{"-"}
+	}
+	var logs []replay.Log
+	var opened []os.FileInfo
+	for _, name := range f.Log {
+		file := os.Stdin
+		if name == "-" {
+			name = "standard input"
+		} else {
+			if file, err = os.Open(name); err != nil {
+				return nil, err
+			}
+			defer file.Close()
+		}
+		info, err := file.Stat()
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(opened, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
+			return nil, fmt.Errorf("%s is given twice, which would double its requests", name)
+		}
+		logs, opened = append(logs, replay.Log{Name: name, Reader: file}), append(opened, info)
+	}
+	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
+		opts.Progress = func(requests int64, at time.Time) {
+			fmt.Fprintf(stderr, "\r%.2f million requests, at %s UTC", float64(requests)/1e6, at.Format(time.DateTime))
+		}
+		defer fmt.Fprintf(stderr, "\r%60s\r", "")
+	}
+	return replay.Run(logs, opts)
+}
+
+func isTerminal(f *os.File) bool {
+	info, err := f.Stat()
+	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+func (f *replayFlags) options(stderr io.Writer) (replay.Options, error) {
+	var errs []error
+	load := func(flag, path string) *policy.Policy {
+		if path == "" {
+			return nil
+		}
+		p, warnings, err := loadPolicy(path)
+		if err != nil {
+			errs = append(errs, fmt.Errorf("%s: %w", flag, err))
+		}
+		for _, w := range warnings {
+			fmt.Fprintln(stderr, "weir: warning:", w)
+		}
+		return p
+	}
+	if f.Policy == "" {
+		errs = append(errs, errors.New("--policy is missing; weir policy init prints one to start from"))
+	}
+	if f.Reorder < 0 {
+		errs = append(errs, fmt.Errorf("--reorder: %s is negative", f.Reorder))
+	}
+	if f.MaxKeys < 1 {
+		errs = append(errs, fmt.Errorf("--max-keys: %d is less than 1", f.MaxKeys))
+	}
+	params, paramsErr := fieldsByName("param", f.ParamField)
+	costs, costsErr := fieldsByName("cost", f.CostField)
+	duration, unit, durationErr := durationField(f.DurationField)
+	opts := replay.Options{
+		Policy: load("--policy", f.Policy), Compare: load("--compare", f.Compare), Reorder: f.Reorder, MaxKeys: f.MaxKeys,
+		Format: replay.Format{
+			Time: f.TimeField, Method: f.MethodField, Path: f.PathField, Address: f.AddressField, Account: f.AccountField,
+			Host: f.HostField, Duration: duration, DurationUnit: unit,
+			Params: params, Costs: costs, ForwardedFor: f.ForwardedFor, IgnoreAccounts: f.IgnoreAccounts,
+		},
+		Filter: replay.Filter{Paths: f.Path, ExcludePaths: f.ExcludePath, Hosts: f.Host, ExcludeHosts: f.ExcludeHost},
+	}
+	if f.Overrides == "-" && (len(f.Log) == 0 || slices.Contains(f.Log, "-")) {
+		errs = append(errs, errors.New("--overrides and the log cannot both be standard input"))
+	} else if f.Overrides != "" && opts.Policy != nil {
+		overrides, warnings, err := ask.ReadOverrides(f.Overrides, opts.Policy)
+		if opts.Overrides = overrides; err != nil {
+			errs = append(errs, fmt.Errorf("--overrides: %w", err))
+		}
+		for _, w := range warnings {
+			fmt.Fprintln(stderr, "weir: warning:", w)
+		}
+	}
+	return opts, errors.Join(append(errs, paramsErr, costsErr, durationErr)...)
+}
+
+// durationField reads the value of --duration-field.
+func durationField(value string) (field string, unit time.Duration, err error) {
+	name, field, ok := strings.Cut(value, "=")
+	if !ok {
+		return value, time.Second, nil
+	}
+	unit = map[string]time.Duration{"s": time.Second, "ms": time.Millisecond, "us": time.Microsecond, "ns": time.Nanosecond}[name]
+	if unit == 0 || field == "" {
+		return "", 0, fmt.Errorf("--duration-field %q: write FIELD for seconds, or ms=FIELD, us=FIELD or ns=FIELD", value)
+	}
+	return field, unit, nil
+}
+
+// fieldsByName reads the values of --param-field or --cost-field. Only a cost may lack its name.
+func fieldsByName(kind string, values []string) (map[string]string, error) {
+	fields := make(map[string]string)
+	for _, value := range values {
+		name, field, named := strings.Cut(value, "=")
+		if !named {
+			name, field = "", value
+		}
+		name = strings.TrimPrefix(strings.TrimSpace(name), kind+"s.") // as the policy spells it
+		if field = strings.TrimSpace(field); field == "" || name == "" && kind != "cost" || fields[name] != "" {
+			return nil, fmt.Errorf("--%s-field %q: write NAME=FIELD, once for each name", kind, value)
+		}
+		fields[name] = field
+	}
+	return fields, nil
+}

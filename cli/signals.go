@@ -1,0 +1,84 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"weir/node"
+)
+
+// untilSignal returns a context that ends with the first SIGINT or SIGTERM. A later one ends the
+// process at once, with the message. After release, signals have their usual effect again.
+func untilSignal(out output, message string) (running context.Context, release func()) {
+	running, stop := context.WithCancel(context.Background())
+	signals := make(chan os.Signal, 2)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	go obey(signals, stop, func() {
+		fmt.Fprintln(out.stderr, "weir:", message)
+		out.flush(context.Background())
+		os.Exit(exitFailed)
+	})
+	return running, func() {
+		signal.Stop(signals) // nothing is sent after that
+		close(signals)
+		stop()
+	}
+}
+
+// sameStop is how long further signals belong to the first: service managers, containers and
+// terminals may send one to the process and another to its group.
+const sameStop = time.Second
+
+// obey calls stop at the first signal, and abort at one that comes later than sameStop. It returns
+// after abort, or when the channel is closed.
+func obey(signals <-chan os.Signal, stop, abort func()) {
+	<-signals
+	stop()
+	first := time.Now()
+	for range signals {
+		if time.Since(first) > sameStop {
+			abort()
+			return
+		}
+	}
+}
+
+// reloadAtSignals calls reload after each signal, until the context ends.
+func reloadAtSignals(running context.Context, signals <-chan os.Signal, reload func()) {
+	for {
+		select {
+		case <-signals:
+			reload()
+		case <-running.Done():
+			return
+		}
+	}
+}
+
+var errStartHangs = errors.New("the node was still starting at the end of --drain-timeout; check the disks and mounts of its files")
+
+// awaitStart returns the result of open. A file may hang, so once the context has ended, it waits only for the timeout.
+func awaitStart(running context.Context, timeout time.Duration, open func() (*node.Node, error)) (*node.Node, error) {
+	var n *node.Node
+	var err error
+	opened := make(chan struct{})
+	go func() {
+		defer close(opened)
+		n, err = open()
+	}()
+	select {
+	case <-opened:
+	case <-running.Done():
+	}
+	select {
+	case <-opened:
+		return n, err
+	case <-time.After(timeout):
+		return nil, errStartHangs
+	}
+}

@@ -1,0 +1,196 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"weir/cluster/txn"
+	"weir/policy"
+)
+
+// routeCost says what the slowest usual request of a route waits for.
+type routeCost struct {
+	groups  [][]*policy.Bucket // neighbours that share a partition
+	apart   [2]*policy.Bucket  // share a partition without being neighbours; may be nil
+	carries bool               // a further round reads the counts of other plans
+	all     bool               // the groups are taken in mode all
+}
+
+// beginAlike begins the advice that puts many counts into one partition.
+const beginAlike = "begin the key of"
+
+// writeRoundTrips lists the round trips of each route, and how to save one.
+func writeRoundTrips(w io.Writer, p *policy.Policy) error {
+	routes := p.Routes
+	if p.Fallback != nil {
+		routes = append(slices.Clip(routes), p.Fallback)
+	}
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ROUTE\tROUND TRIPS\tBUCKETS, BY PARTITION\tTO SAVE ONE")
+	joinsKeys := false
+	for _, route := range routes {
+		cost := costOf(p, route)
+		advice := cost.advice(routes)
+		joinsKeys = joinsKeys || strings.HasPrefix(advice, beginAlike)
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", route.Name, cost.roundTrips(), cost.partitions(), advice)
+	}
+	table.Flush()
+	if joinsKeys {
+		text.WriteString("\nKeep the counts whose keys begin alike below 100,000; see docs/routes.md#large-tenants\n")
+	}
+	for line := range strings.Lines(text.String()) {
+		if _, err := fmt.Fprintln(w, strings.TrimRight(line, " \n")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// costOf plans requests that meet all conditions of a route, with and without an account, and returns the cost of the slower.
+func costOf(p *policy.Policy, route *policy.Route) (slowest routeCost) {
+	keys := policy.NewKeys([16]byte{}, math.MaxInt32) // so many partitions that only equal keys share one
+	for _, account := range []string{"1", ""} {
+		req := fullRequest(p, route)
+		req.Caller.Account = account
+		var plan policy.Plan
+		if p.Plan(&plan, keys, req) != nil { // the route needs an account
+			continue
+		}
+		if cost := costOfPlan(&plan); len(cost.groups) > len(slowest.groups) {
+			slowest = cost
+		}
+	}
+	slowest.all = p.TakeAll
+	return slowest
+}
+
+// fullRequest returns a request with everything that the route's buckets can count by, except an account.
+func fullRequest(p *policy.Policy, route *policy.Route) *policy.Request {
+	req := &policy.Request{
+		Route: route.Name, Params: make(map[string]string), Email: "a@example.com", CanWait: true,
+		Caller: policy.Caller{Application: "1", IP: "2001:db8:ffff::1"},
+	}
+	if p.TestMode {
+		req.Test = &policy.Test{Enforce: true}
+	}
+	for _, b := range route.Buckets {
+		if b.Condition != "" {
+			req.When = append(req.When, b.Condition)
+		}
+		for _, name := range slices.Concat(b.Bucket.KeyParams, b.Bucket.Placeholders) {
+			req.Params[name] = "1"
+		}
+	}
+	return req
+}
+
+func costOfPlan(plan *policy.Plan) (cost routeCost) {
+	latest := make(map[uint32]*policy.Bucket) // by partition
+	for i, b := range plan.Buckets {
+		partition := plan.Checks[i].Partition
+		if i == 0 || partition != plan.Checks[i-1].Partition {
+			cost.groups = append(cost.groups, nil)
+			if earlier := latest[partition]; earlier != nil {
+				cost.apart = [2]*policy.Bucket{earlier, b}
+			}
+		}
+		last := &cost.groups[len(cost.groups)-1]
+		*last = append(*last, b)
+		latest[partition] = b
+	}
+	for _, c := range plan.Carriers {
+		cost.carries = cost.carries || c.Partition != plan.Checks[0].Partition
+	}
+	return cost
+}
+
+// roundTrips counts that of the client, which asks the owner of the first group.
+func (c routeCost) roundTrips() string {
+	least, most := max(len(c.groups), 1), max(len(c.groups), 1)
+	if c.all && len(c.groups) > 1 {
+		least, most = 2, 1+min(1+len(c.groups), txn.MaxRounds)
+	}
+	if c.carries {
+		least++
+		most++
+	}
+	if least == most {
+		return fmt.Sprint(least)
+	}
+	return fmt.Sprint(least, " to ", most)
+}
+
+func (c routeCost) partitions() string {
+	var groups []string
+	for _, group := range c.groups {
+		groups = append(groups, namesOf(group))
+	}
+	return strings.Join(groups, " | ")
+}
+
+func namesOf(buckets []*policy.Bucket) string {
+	var names []string
+	for _, b := range buckets {
+		names = append(names, b.Name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// advice returns an edit that joins two groups, or "" if there is no sensible one. It never divides a limit of addresses,
+// or the global one, because they guard against callers who choose their parameters.
+func (c routeCost) advice(routes []*policy.Route) string {
+	if c.all && len(c.groups) > 2 { // their groups share rounds
+		return ""
+	}
+	if c.apart[0] != nil && !slices.ContainsFunc(c.apart[:], hasFixedPlace) {
+		return fmt.Sprintf("list %s right after %s", c.apart[1].Name, c.apart[0].Name)
+	}
+	for i := 1; i < len(c.groups); i++ {
+		for _, pair := range [][2]int{{i - 1, i}, {i, i - 1}} {
+			moved, host := c.groups[pair[0]], c.groups[pair[1]][0]
+			if !beginsWith(host, policy.KeyParam) || !isOfAccounts(moved) {
+				continue
+			}
+			param := host.KeyParams[0]
+			advice := fmt.Sprintf("%s %s with params.%s", beginAlike, namesOf(moved), param)
+			if anyLacks(routes, moved, param) {
+				advice += ", in a copy for routes with :" + param
+			}
+			return advice
+		}
+	}
+	return ""
+}
+
+// hasFixedPlace reports whether a bucket is taken first or last, wherever a route lists it.
+func hasFixedPlace(b *policy.Bucket) bool {
+	return b.Name == policy.GlobalBucket || b.KeyedBy == policy.ByEmail || b.Wait > 0
+}
+
+// beginsWith reports whether one of the parts begins the bucket's key, and so chooses its partition.
+func beginsWith(b *policy.Bucket, parts ...policy.KeyPart) bool {
+	return len(b.Parts()) > 0 && slices.Contains(parts, b.Parts()[0])
+}
+
+// isOfAccounts reports whether a group has only buckets that a route can count for each organisation instead.
+func isOfAccounts(group []*policy.Bucket) bool {
+	for _, b := range group {
+		if b.Name == policy.GlobalBucket || !beginsWith(b, policy.KeyCaller, policy.KeyAccount, policy.KeyApplication) {
+			return false
+		}
+	}
+	return true
+}
+
+// anyLacks reports whether a route with one of the buckets lacks the parameter.
+func anyLacks(routes []*policy.Route, buckets []*policy.Bucket, param string) bool {
+	return slices.ContainsFunc(routes, func(r *policy.Route) bool {
+		uses := slices.ContainsFunc(r.Buckets, func(b policy.RouteBucket) bool { return slices.Contains(buckets, b.Bucket) })
+		return uses && !r.HasParam(param)
+	})
+}

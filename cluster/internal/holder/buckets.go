@@ -1,0 +1,154 @@
+package holder
+
+import (
+	"math"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+	"weir/shard"
+)
+
+// Apply applies an action to a bucket, and marks what changes for the backup, the disk and the history. Route must
+// have returned [Decide] for the check, or Decides true.
+//
+// Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
+// of such an action waits until the backup has the change, see BackupHas.
+func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	return p.apply(action, check, at, false)
+}
+
+// apply is Apply, which the compiler inlines, so that an undisturbed take needs no further call. noting says that
+// applyAndNote is the caller.
+func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, noting bool) leaky.Result {
+	unusual := action.GivesBack() || p.disturbed()
+	if unusual && !noting && p.journals(action, check, at) {
+		return p.applyAndNote(action, check, at)
+	}
+	if action.GivesBack() {
+		return p.giveBack(action, check, at)
+	}
+	changed := false
+	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
+		var units int64
+		if !changed {
+			units = min(check.Cost, math.MaxUint32) // so that the sum cannot overflow
+		}
+		changed = true
+		p.changing.Lock()
+		p.change(fingerprint, units, p.logged && p.mustSave(action, check, fingerprint, at))
+		p.changing.Unlock()
+	})
+	if changed && check.Ticket != 0 {
+		p.lease.uncopied.note(action, check)
+	}
+	if changed && begins(check, res) {
+		p.changing.Lock()
+		p.noteNewcomer(check, at)
+		p.dropEarlier(check, at)
+		p.changing.Unlock()
+	}
+	if full(check, res) && !check.Queues() {
+		return p.withExcess(action, check, res)
+	}
+	return res
+}
+
+// giveBack applies a refund, a reset or a release.
+func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	if action == leaky.Reset {
+		p.noteLostReset(check, at)
+	}
+	changed := false
+	res := p.table.Apply(action, check, at, func(fingerprint uint64) {
+		changed = true
+		p.change(fingerprint, 0, p.logged && p.mustSave(action, check, fingerprint, at))
+	})
+	if changed && check.NeedsPartition() && !p.lease.uncopied.release(action, check) {
+		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
+	}
+	if full(check, res) && !check.Queues() {
+		return p.withExcess(action, check, res)
+	}
+	return res
+}
+
+// begins reports whether a take or a charge with this result is the first of a count.
+func begins(check *leaky.Check, res leaky.Result) bool {
+	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
+}
+
+// full reports whether a bucket with this result holds at least its whole limit.
+func full(check *leaky.Check, res leaky.Result) bool {
+	return res.Remaining == 0 && int64(res.ResetAfter) >= check.Rule.Limit()*int64(check.Rule.Interval())
+}
+
+// withExcess adds a debt that a former rule has left to the delays of a result. It reads the clock
+// again, because at an earlier instant a concurrent take looks like such a debt.
+func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leaky.Result) leaky.Result {
+	word, now := p.table.Get(check.Fingerprint), p.clock()
+	excess := check.Rule.Excess(word, now)
+	res.ResetAfter += excess
+	if excess == 0 || res.RetryAfter == 0 {
+		return res
+	}
+	own := check.Rule.Peek(word, now, check.Cost) // the result's wait may be that of a block
+	if action.Adjusts() {
+		own = check.Rule.Balance(word, now)
+	}
+	if own.RetryAfter > 0 {
+		res.RetryAfter = max(res.RetryAfter, own.RetryAfter+excess)
+	}
+	return res
+}
+
+// empty removes a bucket, if there is one.
+func (p *Partition) empty(fingerprint uint64, at int64) {
+	if p.table.Get(fingerprint) != 0 {
+		p.table.Set(fingerprint, 0, at)
+		p.change(fingerprint, 0, true)
+	}
+}
+
+// NeedsFormer reports whether the check's bucket is empty, and the bucket under its former
+// window is not.
+func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
+	return check.Former.Window != 0 && kinds.Of(check.Rule.Kind()).Carries &&
+		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
+}
+
+// MoveFormer moves the used share of the former bucket to the check's bucket, if NeedsFormer. A
+// mere copy would return each time the new bucket has drained.
+func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
+	if !p.NeedsFormer(check, at) {
+		return
+	}
+	former := check.Former
+	p.table.Set(check.Fingerprint, check.Rule.Carry(p.table.Get(former.Fingerprint), former.Window, at), at)
+	p.change(check.Fingerprint, 0, true)
+	p.empty(former.Fingerprint, at)
+}
+
+// change marks a changed bucket for sending to the backup, and if save is set also to the disk.
+func (p *Partition) change(fingerprint uint64, units int64, save bool) {
+	p.history.Head.Number++
+	if save && p.logged {
+		p.unsaved.add(fingerprint)
+	}
+	now := p.peers.lastTick.Load() // up to a beat late, which matters only to Status.Lag
+	p.lease.backup.change(fingerprint, units, now)
+	if p.lease.next.exists() {
+		p.lease.next.change(fingerprint, units, now)
+	}
+}
+
+// Table returns the buckets that this node has, for reading.
+func (p *Partition) Table() *shard.Table { return p.table }
+
+// Tables returns Table and, if there is one, the local table. The caller may read them, and may
+// free the memory of drained buckets while others decide.
+func (p *Partition) Tables() []*shard.Table {
+	if p.local == nil {
+		return []*shard.Table{p.table}
+	}
+	return []*shard.Table{p.table, p.local}
+}

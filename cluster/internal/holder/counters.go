@@ -1,0 +1,76 @@
+package holder
+
+import (
+	"slices"
+	"time"
+
+	"weir/leaky"
+)
+
+// NeedsZone reports whether the counter of a period in a zone is missing under the check's fingerprint, or
+// could expire before the period ends for a node with another zone database.
+func (p *Partition) NeedsZone(check *leaky.Check, at int64) bool {
+	return check.Zoned.End != 0 && !check.Rule.Brief() && leaky.TallyExpiry(p.table.Get(check.Fingerprint)) < zonedExpiry(check, at)
+}
+
+// zonedSlack saves prolonging a counter again for each node whose clock differs a little.
+const zonedSlack = int64(time.Minute)
+
+func zonedExpiry(check *leaky.Check, at int64) int64 {
+	return at + int64(check.Rule.Interval()+leaky.ZoneError)
+}
+
+// Locate returns the checks, directed to the counters that were begun under other zone databases, if there
+// are any. It does not change its argument.
+func (p *Partition) Locate(checks []leaky.Check, at int64) []leaky.Check {
+	counts := func(fingerprint uint64) bool { return !leaky.Expired(p.table.Get(fingerprint), at) }
+	located := checks
+	for i := range checks {
+		if c := &checks[i]; c.Zoned.End == 0 || c.Rule.Brief() || counts(c.Fingerprint) {
+			continue
+		}
+		aliases := checks[i].Zoned.Aliases()
+		if found := slices.IndexFunc(aliases[:], counts); found >= 0 {
+			located = slices.Clone(located)
+			located[i].Fingerprint = aliases[found]
+		}
+	}
+	return located
+}
+
+// KeepZoned makes the counter of a located check outlast its period under any zone database. No decision
+// may run at the same time.
+func (p *Partition) KeepZoned(check *leaky.Check, at int64) {
+	if w := p.table.Get(check.Fingerprint); leaky.IsTally(w) && p.NeedsZone(check, at) {
+		p.table.Set(check.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyCount(w), zonedExpiry(check, at)+zonedSlack)), at)
+		p.change(check.Fingerprint, 0, true)
+	}
+}
+
+// Prolong makes the counters that expire between two instants last until the second. It applies to any copy.
+func (p *Partition) Prolong(first, until, at int64) {
+	for _, table := range p.Tables() {
+		for _, w := range words(table, min(at, first), func(_ uint64, w leaky.Word) bool {
+			return leaky.IsTally(w) && first <= leaky.TallyExpiry(w) && leaky.TallyExpiry(w) < until
+		}) {
+			table.Set(w.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyCount(w.Word), until)), at)
+			if p.role == roleHolder {
+				p.change(w.Fingerprint, 0, true)
+			} else if p.logged {
+				p.unsaved.add(w.Fingerprint)
+			}
+		}
+	}
+}
+
+// dropEarlier drops the old counters of a brief period whose counter a decision has just begun. It leaves two, for
+// nodes whose clocks are behind. The caller must hold changing.
+func (p *Partition) dropEarlier(check *leaky.Check, at int64) {
+	const kept, searched = 2, 12 // a caller with longer pauses leaves few counters
+	if check.Zoned.End == 0 || !check.Rule.Brief() {
+		return
+	}
+	for earlier := int64(kept + 1); earlier <= searched; earlier++ {
+		p.empty(check.Earlier(earlier), at)
+	}
+}

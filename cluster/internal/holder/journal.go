@@ -1,0 +1,188 @@
+package holder
+
+import (
+	"sync"
+	"time"
+
+	"weir/cluster/internal/merge"
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
+// keeps the [merge.Journal] open then. It goes to the backup and the disk with the whole history: at once after a
+// correction that found too few units, and otherwise at a bounded rate.
+
+const (
+	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
+	minJournalPause = 4 * Beat             // a new backup is complete only in such a pause
+	journalTrips    = 3                    // round trips to a slow copy in that pause
+
+	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
+	// just when a node is missing, and make the others seem to fail too. So the partitions of a node also take turns.
+	entryTurn    = 200 * time.Microsecond
+	wordTurn     = entryTurn / 8
+	shortestTurn = 10 * entryTurn
+)
+
+// turns lines up the copies of all journals of a node.
+type turns struct {
+	mu  sync.Mutex
+	end int64 // of the last turn
+}
+
+// take returns the end of a turn of that length, which follows all earlier ones.
+func (t *turns) take(now int64, length time.Duration) int64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.end = max(t.end, now) + int64(length)
+	return t.end
+}
+
+// journaling is what the holder keeps about the journal.
+type journaling struct {
+	unshared bool  // it has entries that the backup and the disk lack
+	dueAt    int64 // when they may get these
+	turnEnd  int64 // of its last copy that was not urgent
+	missedAt int64 // when a member was last missing
+}
+
+// journals reports whether the journal may need the action. Undisturbed counters must get through it quickly.
+func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) bool {
+	switch {
+	case p.disturbed(), action == leaky.Reset:
+		return changesCount(action, check)
+	case action == leaky.Refund:
+		return changesCount(action, check) && !merge.FindsUnits(p.table, check, at)
+	}
+	return false
+}
+
+func changesCount(action leaky.Action, check *leaky.Check) bool {
+	if action == leaky.Peek || !kinds.Of(check.Rule.Kind()).Counts {
+		return false
+	}
+	return action == leaky.Reset || !check.Rule.Bans()
+}
+
+func (p *Partition) disturbed() bool { return p.history.Journal.IsOpen() || p.peers.missesMembers() }
+
+// applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only
+// corrections that find too few units: it may have been replaced a moment ago.
+func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
+	p.noting.Lock()
+	defer p.noting.Unlock()
+	before := merge.Before(p.table, check, at)
+	res := p.apply(action, check, at, true)
+	overdraws, disturbed := before.Overdraws(action, check.Cost), p.disturbed()
+	if !overdraws && !disturbed {
+		return res
+	}
+	p.changing.Lock()
+	defer p.changing.Unlock()
+	next := merge.Version{ID: p.history.Head.ID, Number: p.history.Head.Number + 1}
+	if !p.history.Journal.Note(next, p.table, &before, action, check.Cost, at) {
+		return res
+	}
+	p.history.Head = next
+	// The caller repeats a reset if this node fails now. Short windows are left out, because some programs reset them
+	// with every login.
+	repeatable := action == leaky.Reset && before.Units() > 0 && check.Rule.Window() >= 24*time.Hour
+	if urgent := overdraws && disturbed; urgent || repeatable {
+		p.shareJournal()
+	} else {
+		p.journaling.unshared = true
+	}
+	return res
+}
+
+// noteLostReset notes a reset of a bucket whose units may be lost, unless its window is short.
+func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
+	if b := check.Block; b != nil { // it may be long whatever the window is
+		ended := p.history.ResetLost(b.End(), false)
+		forgotten := p.history.ResetLost(b.Repeats(), false)
+		if ended || forgotten {
+			p.shareJournal()
+		}
+	}
+	window := check.Rule.Window()
+	if window < time.Hour || at-p.history.Loss.At >= int64(window) {
+		return
+	}
+	if p.history.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts) {
+		p.shareJournal()
+	}
+}
+
+// shareJournal has the copies and the disk get the history. Unlike revised, it does not postpone the fold.
+func (p *Partition) shareJournal() {
+	j := &p.journaling
+	p.unsaved.revised = true
+	if p.sendsLongHistory() {
+		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a history of several chunks would never arrive
+		return
+	}
+	p.history.Revise()
+	p.lease.backup.revise()
+	p.lease.next.revise()
+	pause := max(time.Duration(p.history.Words()+p.history.Journal.Entries())*journalPace, minJournalPause)
+	pause = max(pause, journalTrips*max(p.lease.backup.trip, p.lease.next.trip))
+	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
+}
+
+func (p *Partition) sendsLongHistory() bool {
+	return p.lease.backup.annex.split || p.lease.next.annex.split
+}
+
+// backupIsCrowded reports whether a history would have to wait for the link, and all later changes with it.
+func (p *Partition) backupIsCrowded() bool {
+	b := &p.lease.backup
+	return b.exists() && p.peers.flows.isFull(p.now, b.to)
+}
+
+// maintainJournal opens the journal while members are missing, and shares it when that is due.
+func (p *Partition) maintainJournal() {
+	j, missing := &p.journaling, p.peers.missesMembers()
+	if missing {
+		p.openJournal()
+	}
+	switch {
+	case !j.unshared, p.sendsLongHistory():
+	case j.dueAt == 0 && p.disturbed(): // it was urgent
+		p.shareJournal()
+	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.backupIsCrowded():
+		p.shareJournal()
+		entries, words := time.Duration(p.history.Journal.Entries()), time.Duration(p.history.Words())
+		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)
+	}
+}
+
+// outdateCopies makes the history newer than that of the backup, which may lack entries of the journal. Otherwise a
+// holder that has merged the backup's copy would not want this one.
+func (p *Partition) outdateCopies() {
+	if p.role == roleHolder && p.history.Journal.Entries() > 0 {
+		p.history.Head.Number++
+	}
+}
+
+func (p *Partition) openJournal() {
+	p.journaling.missedAt = p.now
+	missing, at := p.peers.missingMembers(), p.clock()
+	if j := &p.history.Journal; j.Until <= at+int64(foldAfter) || !j.Awaits(missing) {
+		j.Open(missing, p.countsEnd(at))
+	}
+}
+
+// tidyJournal closes the journal once no copy can turn up that it would concern.
+func (p *Partition) tidyJournal(calm bool, at int64) {
+	p.maintainJournal()
+	j := &p.history.Journal
+	switch {
+	case !calm || p.now-p.journaling.missedAt < int64(foldAfter) || p.confirmedAtPause != p.peers.CountPauses(p.now):
+	case !j.IsOpen():
+		j.Forget(at - int64(foldAfter))
+	case at >= j.Until, !p.history.Lost() && p.peers.reachesAll(j.Members):
+		p.history.CloseJournal()
+		p.shareJournal()
+	}
+}

@@ -1,0 +1,90 @@
+package holder
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"weir/leaky"
+	"weir/shard"
+)
+
+// newcomer is a counter that has begun while the node was filling up.
+type newcomer struct{ cost, at int64 }
+
+// Suspect is a counter that may be junk.
+type Suspect struct {
+	Fingerprint uint64
+	Age         time.Duration // the longest possible unless it is a newcomer
+}
+
+// noteNewcomer notes a counter that a decision has just begun, if the node is filling up. The caller must hold
+// changing.
+func (p *Partition) noteNewcomer(check *leaky.Check, at int64) {
+	if !p.room.Watches(check) {
+		return
+	}
+	if p.newcomers == nil {
+		p.newcomers = make(map[uint64]newcomer)
+	}
+	p.newcomers[check.Fingerprint] = newcomer{check.Cost, at}
+}
+
+// reviewNewcomers forgets those that have counted more than their first request, or are gone.
+func (p *Partition) reviewNewcomers(at int64) {
+	maps.DeleteFunc(p.newcomers, func(fingerprint uint64, n newcomer) bool {
+		w := p.table.Get(fingerprint)
+		return leaky.Expired(w, at) || leaky.TallyCount(w) > n.cost
+	})
+	if len(p.newcomers) == 0 {
+		p.newcomers = nil
+	}
+}
+
+// brief is the longest life of the counters of minutes and of the usual slots, which are never junk by their count.
+const brief = int64(3 * time.Minute)
+
+// Junk returns the counters that a flood has probably left, among all whose keys callers can invent, and the number
+// of those. It returns none unless this node holds the partition.
+//
+// Junk are the newcomers: counters that have begun here while the node was filling up, and have counted no more
+// than their first request. Any counter with a count of at most upTo is junk as well.
+func (p *Partition) Junk(upTo, at int64) (junk []Suspect, counters int) {
+	if p.role != roleHolder {
+		return nil, 0
+	}
+	p.table.Range(at, func(fingerprint uint64, w leaky.Word) bool {
+		if !leaky.IsTally(w) || !leaky.Anonymous(fingerprint) {
+			return true
+		}
+		counters++
+		if n, isNew := p.newcomers[fingerprint]; isNew && leaky.TallyCount(w) <= n.cost {
+			junk = append(junk, Suspect{fingerprint, time.Duration(at - n.at)})
+		} else if leaky.TallyCount(w) <= upTo && leaky.TallyExpiry(w)-at > brief {
+			junk = append(junk, Suspect{fingerprint, math.MaxInt64})
+		}
+		return true
+	})
+	return junk, counters
+}
+
+// Drop empties a counter that Junk has returned.
+func (p *Partition) Drop(fingerprint uint64, at int64) {
+	delete(p.newcomers, fingerprint)
+	p.empty(fingerprint, at)
+}
+
+// inherit calls store, which adds buckets to the table that are not new to the cluster, and so are no sign of a flood.
+func (p *Partition) inherit(table *shard.Table, store func()) {
+	gauge := p.room.Inflow()
+	gauge.Expect()
+	before := table.Len()
+	store()
+	gauge.Move(int64(max(table.Len()-before, 0))) // the table may also have dropped expired buckets
+}
+
+// clearTable empties a table whose buckets live on elsewhere.
+func (p *Partition) clearTable(table *shard.Table) {
+	p.room.Inflow().Move(-int64(table.Len()))
+	table.Clear()
+}

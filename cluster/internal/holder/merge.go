@@ -1,0 +1,278 @@
+package holder
+
+import (
+	"slices"
+	"time"
+
+	"weir/cluster/internal/merge"
+	"weir/leaky"
+	"weir/rpc"
+	"weir/shard"
+)
+
+// A node may have changes that the holder lacks: as the holder before it, as the backup of another holder, from
+// its disk, or because it could reach no holder. It offers the version of its copy. Unless the holder has that
+// already, the node sends the copy as a sealed history, which the holder merges, see package merge.
+//
+// If its copy has no history, the node sends plain words, and the holder keeps the higher of each.
+
+// offer is a stream to a holder that merges.
+type offer struct {
+	stream
+	head     merge.Version // of the copy; zero if plain words are sent
+	accepted bool          // the holder wants the copy
+}
+
+// next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
+func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64, bytes int, now, at int64) rpc.Message {
+	m := rpc.Message{Kind: mergeBuckets, Number: number}
+	if o.head.ID == 0 {
+		m.Words = o.collect(from, number, now, min(bytes/wordBytes, rpc.MaxWords))
+		return m
+	}
+	o.send(number, now)
+	if o.accepted && o.annex.data == nil && bytes > 0 {
+		sealed := seal()
+		o.head, o.annex = sealed.Head, newAnnex(&sealed, at)
+	}
+	if o.annex.data != nil {
+		o.annex.attach(&m.Stamp, bytes)
+	}
+	m.Stamp.History, m.Stamp.Number = o.head.ID, o.head.Number
+	return m
+}
+
+// answered handles the answer to the message in flight, and reports whether the holder has everything.
+func (o *offer) answered(m *rpc.Message) (done bool) {
+	if o.head.ID == 0 {
+		return o.carriesAll
+	}
+	o.accepted, o.annex.offset = true, min(int(m.Stamp.Offset), len(o.annex.data))
+	return m.Flags&flagLast != 0
+}
+
+// mustOffer reports whether the holder that has sent the message must merge this copy before it may replace it.
+func (p *Partition) mustOffer(m *rpc.Message) bool {
+	holder := m.Stamp.History
+	return p.history.Known() && holder != p.history.Head.ID && holder != p.copy.mergedInto
+}
+
+// mergeInto starts to offer this copy to a holder that may lack some of it.
+func (p *Partition) mergeInto(to claim) {
+	p.demote()
+	p.discardPartialCounts()
+	p.epoch, p.holder, p.learnedAt, p.received = max(p.epoch, to.epoch), to.node, p.now, 0
+	p.copy.merging = offer{stream: newStream(to.node), head: p.history.Head}
+	if !p.history.Known() {
+		p.markAll(&p.copy.merging.stream)
+	}
+	p.sendMerge()
+}
+
+// discardPartialCounts removes the counts of an incomplete copy. They belong to no version, so they would
+// count again when a complete copy turns up.
+func (p *Partition) discardPartialCounts() {
+	if p.copy.partial {
+		at := p.clock()
+		for _, w := range words(p.table, at, func(_ uint64, w leaky.Word) bool { return leaky.IsTally(w) }) {
+			p.table.Set(w.Fingerprint, 0, at)
+		}
+	}
+}
+
+// remindAfter is how often an offer that waits for its turn says so. The holder would otherwise stop expecting it.
+const remindAfter = arrivalTimeout / 3
+
+// admitOffer reports whether an offer may send a message now, and with how many bytes. An empty one asks the holder how
+// much it has, and never waits.
+func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
+	if !p.isReady(&o.stream) {
+		return 0, false
+	}
+	// The holder answers the last chunk only when its backup has the result, so a missing answer seldom means a loss.
+	isInDoubt := o.inFlight != 0 && len(o.annex.data) > minWindow/4
+	if isNew := o.head.ID != 0 && !o.accepted; isNew || isInDoubt {
+		return 0, true
+	}
+	bytes = p.admit(&o.stream, bulk, o.annex.offset > 0)
+	return bytes, bytes > 0 || p.now-o.sentAt >= int64(remindAfter)
+}
+
+// sendMerge sends the next part of this copy.
+func (p *Partition) sendMerge() {
+	o := &p.copy.merging
+	bytes, ok := p.admitOffer(o)
+	if !ok {
+		return
+	}
+	at := p.clock()
+	seal := func() merge.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }
+	m := o.next(p.table, seal, p.nextNumber(), bytes, p.now, at)
+	switch m.Epoch = p.epoch; {
+	case o.head.ID != 0:
+		m.Flags = flagCopy
+		p.stampAge(&m.Stamp, at)
+	case o.carriesAll:
+		m.Flags = flagLast
+	}
+	p.sendBatch(&o.stream, m, bulk)
+}
+
+func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
+	if o := &p.localStream; o.to == from && p.acknowledge(&o.stream, m.Number) {
+		p.onLocalReceived(m)
+		return
+	}
+	o := &p.copy.merging
+	if o.to != from || !p.acknowledge(&o.stream, m.Number) {
+		return
+	}
+	p.copy.checkedAt = p.now
+	if o.answered(m) {
+		// The buckets stay until the holder drops this copy: the holder may fail before it
+		// has a backup.
+		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.History
+		return
+	}
+	p.sendMerge()
+}
+
+// markAll marks every bucket of the table for sending.
+func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
+
+// arrival is an offer as the holder sees it.
+type arrival struct {
+	from    rpc.Node
+	history uint64
+	annex   assembly
+	number  uint64 // of the latest message
+	heardAt int64
+	merged  bool // but the sender does not know yet
+}
+
+// arrivalTimeout is how long a holder keeps the chunks of a node that has fallen silent.
+const arrivalTimeout = 2*longestWait + time.Second
+
+func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
+	switch {
+	case p.role == roleGranting, p.role == roleHolder && len(p.waiting) > 0: // the words may include the waiting calls
+		return // the sender repeats it
+	case !p.hasLease():
+		if p.holder != from && !p.holder.IsZero() {
+			p.nameHolder(from, currentHolder)
+		}
+		return
+	}
+	complete := m.Flags&flagLast != 0
+	if m.Stamp.History == 0 {
+		p.mergeWords(m)
+		p.send(from, mergeReceived, m.Number)
+	} else {
+		complete = p.receiveOffer(from, m) && m.Flags&flagCopy != 0
+		p.answerMerged()
+		p.flush(current)
+	}
+	if complete && from == p.takeover.from {
+		p.contested = false
+	}
+	if p.role == roleRecovering && complete {
+		delete(p.recovery.awaited, from)
+		p.maintain()
+	}
+}
+
+// mergeWords merges words that have no history.
+func (p *Partition) mergeWords(m *rpc.Message) {
+	at, counts := p.clock(), false
+	p.inherit(p.table, func() {
+		for _, w := range m.Words {
+			p.table.Merge(w.Fingerprint, w.Word, at)
+			p.change(w.Fingerprint, 0, lasts(w.Word, at))
+			counts = counts || leaky.IsTally(w.Word)
+		}
+	})
+	if counts {
+		p.history.Adopt(at)
+		p.history.Dismiss() // nothing tells whether these are the lost counts, and they usually are
+		p.revised()
+	}
+}
+
+// receiveOffer handles one message of an offer, and reports whether the holder has the copy now.
+func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
+	a := p.lease.arrival(from, m.Stamp.History)
+	if m.Number <= a.number {
+		return false
+	}
+	a.number, a.heardAt = m.Number, p.now
+	if a.merged = !p.needs(&m.Stamp); !a.merged {
+		if !a.annex.add(&m.Stamp) {
+			a.annex = nil
+		} else if len(a.annex) == int(m.Stamp.Size) {
+			sealed, err := a.annex.decode(&m.Stamp)
+			if a.annex, a.merged = nil, err == nil && len(sealed.Parts) > 0; a.merged {
+				p.mergeOffered(&sealed)
+			}
+		}
+	}
+	if !a.merged {
+		p.answer(a)
+	}
+	return a.merged
+}
+
+// arrival returns the offer of a history by a node, which it adds if necessary.
+func (l *lease) arrival(from rpc.Node, id uint64) *arrival {
+	for _, a := range l.arrivals {
+		if a.from == from && a.history == id {
+			return a
+		}
+	}
+	a := &arrival{from: from, history: id}
+	l.arrivals = append(l.arrivals, a)
+	return a
+}
+
+// isOfferedBy reports whether a copy of that node is arriving.
+func (l *lease) isOfferedBy(n rpc.Node) bool {
+	return slices.ContainsFunc(l.arrivals, func(a *arrival) bool { return a.from == n })
+}
+
+func (p *Partition) answer(a *arrival) {
+	m := rpc.Message{Kind: mergeReceived, Epoch: p.epoch, Number: a.number, Stamp: p.stamp()}
+	if m.Stamp.Offset = uint32(len(a.annex)); a.merged {
+		m.Flags = flagLast
+	}
+	p.sendMessage(a.from, m)
+}
+
+// answerMerged confirms merges once the backup has their result, because the senders may then lose their
+// copies. A backup that is the sender takes no updates before.
+func (p *Partition) answerMerged() {
+	b, waiting := &p.lease.backup, p.lease.arrivals[:0]
+	for _, a := range p.lease.arrivals {
+		switch {
+		case a.merged && (!b.stale || b.revocation != 0 || b.to == a.from):
+			p.answer(a)
+			if next := &p.lease.next; next.to == a.from && !next.begun {
+				next.inFlight = 0 // it has ignored the first batch, which the next tick repeats
+			}
+		case p.now-a.heardAt < int64(arrivalTimeout):
+			waiting = append(waiting, a)
+		}
+	}
+	clear(p.lease.arrivals[len(waiting):])
+	p.lease.arrivals = waiting
+}
+
+// merge merges a sealed history into the partition.
+func (p *Partition) merge(sealed *merge.History) {
+	lost := p.history.Lost()
+	p.inherit(p.table, func() {
+		p.history.Merge(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) })
+	})
+	if lost && !p.history.Lost() {
+		p.lostAt = 0
+	}
+	p.revised()
+}

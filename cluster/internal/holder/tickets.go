@@ -1,0 +1,44 @@
+package holder
+
+import (
+	"slices"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// A release waits for the backup, because a slot that returned after a failure would stay occupied until its hold ends.
+// But a slot that was taken and released between two batches has never left this node. Nothing can bring it back, so its
+// release need not wait.
+
+// maxUncopied bounds the tickets that a partition remembers. The releases of further ones wait.
+const maxUncopied = 64
+
+type ticket struct{ bucket, number uint64 }
+
+// uncopied has tickets whose slots were taken since words last went to a copy or the disk.
+type uncopied []ticket
+
+// note notes an action that has changed words, if it was the take of a slot. A repeated take changes none, unless its
+// bucket can block.
+func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
+	if !action.Takes() || check.Block != nil || !kinds.Of(check.Rule.Kind()).Tickets {
+		return
+	}
+	if len(*u) < maxUncopied {
+		*u = append(*u, ticket{check.Fingerprint, check.Ticket})
+	}
+}
+
+// release forgets the ticket of a release, and reports whether it was known.
+func (u *uncopied) release(action leaky.Action, check *leaky.Check) bool {
+	i := slices.Index(*u, ticket{check.Fingerprint, check.Ticket})
+	if action != leaky.Release || i < 0 {
+		return false
+	}
+	*u = slices.Delete(*u, i, i+1)
+	return true
+}
+
+// copied must be called whenever words go to a copy or the disk.
+func (u *uncopied) copied() { *u = (*u)[:0] }

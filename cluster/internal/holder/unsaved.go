@@ -1,0 +1,205 @@
+package holder
+
+import (
+	"slices"
+	"time"
+
+	"weir/cluster/internal/merge"
+	"weir/internal/kinds"
+	"weir/leaky"
+	"weir/rpc"
+	"weir/shard"
+)
+
+// unsaved is what the disk lacks. It need not have a rise of a word that soon expires. It must have all counts,
+// or they would not fit their version, and every lowered word, or an older one would return.
+//
+// While there is a backup, takes and charges mark nothing here, which would cost each of them a cache miss. Their
+// buckets are marked when they leave the backup's stream.
+type unsaved struct {
+	marks
+	revised   bool  // the history
+	replaces  bool  // everything
+	clearedAt int64 // when this node deleted the copy that the disk has, or 0
+}
+
+// KeepCleared is how long an obsolete copy stays in memory, and then on the disk. The nodes with the newer copies
+// have saved those by then.
+const KeepCleared = time.Second
+
+// lasts reports whether a rise to this word must reach the disk.
+func lasts(w leaky.Word, at int64) bool {
+	return leaky.IsTally(w) || int64(w)-at >= int64(merge.Lasting)
+}
+
+// mustSave reports whether an action that has changed a word of the check's bucket must mark it for the disk.
+func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
+	switch kind := kinds.Of(check.Rule.Kind()); {
+	case check.Block != nil && check.Block.Has(fingerprint):
+		return true
+	case kind.Tickets: // even a release raises the words of a seat
+		return check.Rule.Window() >= merge.Lasting
+	case action.GivesBack():
+		return true
+	case kind.Cells > 0: // its counts mean nothing without its instants, however soon those expire
+		return true
+	case p.lease.backup.exists():
+		return false
+	}
+	return lasts(p.table.Get(fingerprint), at)
+}
+
+// markLasting marks the words that must reach the disk.
+func (p *Partition) markLasting(words []rpc.Word) {
+	if !p.logged {
+		return
+	}
+	at := p.clock()
+	for _, w := range words {
+		if lasts(w.Word, at) {
+			p.unsaved.add(w.Fingerprint)
+		}
+	}
+}
+
+// markUnsent is markLasting for the buckets that wait in the backup's stream.
+func (p *Partition) markUnsent() {
+	if !p.logged || p.lease.backup.dirty.empty() {
+		return
+	}
+	at := p.clock()
+	for _, fingerprint := range p.lease.backup.dirty.unseen() {
+		if lasts(p.table.Get(fingerprint), at) {
+			p.unsaved.add(fingerprint)
+		}
+	}
+}
+
+// replaceBackup replaces the stream to the backup.
+func (p *Partition) replaceBackup(s stream) {
+	p.markUnsent()
+	p.lease.backup = s
+}
+
+// bound keeps the list from growing for ever while the disk hangs.
+func (u *unsaved) bound(t *shard.Table) {
+	if len(u.list) > 4*t.Len()+batchWords {
+		*u = unsaved{replaces: true}
+	}
+}
+
+// KeepChangeLog makes the partition note its changes for [Partition.Unsaved]. If the disk does not have the
+// present state, whole must be true.
+func (p *Partition) KeepChangeLog(whole bool) { p.logged, p.unsaved = true, unsaved{replaces: whole} }
+
+// Unsaved returns what has changed since its last call, and false if nothing has. It says nothing about an
+// incomplete copy, because the old one on the disk is of more use.
+func (p *Partition) Unsaved(at int64) (merge.Record, bool) {
+	u := &p.unsaved
+	if p.role == roleNone && u.clearedAt != 0 && at-u.clearedAt >= int64(KeepCleared) {
+		*u = unsaved{}
+		return merge.Record{Partition: p.id, Replaces: true, Revises: true}, true
+	}
+	p.markUnsent()
+	if !p.hasCopy() || len(u.list) == 0 && !u.revised && !u.replaces {
+		return merge.Record{}, false
+	}
+	p.lease.uncopied.copied()
+	r := merge.Record{Partition: p.id, Revises: u.revised, History: merge.History{Head: p.history.Head}}
+	if u.revised {
+		r.History = p.storedHistory()
+	}
+	if u.replaces {
+		r, _ = p.Whole(at)
+	} else {
+		fingerprints := u.distinct()
+		r.Words = make([]merge.Word, len(fingerprints))
+		for _, fingerprint := range fingerprints {
+			p.table.Prefetch(fingerprint)
+		}
+		for i, fingerprint := range fingerprints {
+			r.Words[i] = merge.Word{Fingerprint: fingerprint, Word: p.table.Get(fingerprint)}
+		}
+	}
+	*u = unsaved{marks: u.emptied()}
+	return r, true
+}
+
+// Whole returns the table with its history, and false if this node has no complete copy.
+func (p *Partition) Whole(at int64) (merge.Record, bool) {
+	if !p.hasCopy() {
+		return merge.Record{}, false
+	}
+	p.lease.uncopied.copied()
+	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
+	return merge.Record{Partition: p.id, Replaces: true, Revises: true, History: p.storedHistory(), Words: all}, true
+}
+
+// storedHistory returns the history for the disk. Each start freezes all words in a part. A single node stores such
+// parts folded, as they soon will be, so that its files do not grow while it keeps crashing. In a cluster, the
+// parts leave out what they repeat.
+func (p *Partition) storedHistory() merge.History {
+	h := p.history.Clone()
+	h.Fold(p.peers.isOnlySelf)
+	h.DropRepeats(p.clock())
+	h.Head = p.history.Head
+	h.Revised = p.history.Revised
+	return h
+}
+
+func (p *Partition) hasCopy() bool { return p.role != roleNone && !p.copy.partial }
+
+// words returns the live words that are wanted.
+func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Word) bool) []merge.Word {
+	found := make([]merge.Word, 0, t.Len())
+	t.Range(at, func(fingerprint uint64, w leaky.Word) bool {
+		if wanted(fingerprint, w) {
+			found = append(found, merge.Word{Fingerprint: fingerprint, Word: w})
+		}
+		return true
+	})
+	return found
+}
+
+// Restore stores a bucket of a snapshot. Call it before this node knows anything else of the
+// partition.
+func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
+	p.table.Merge(fingerprint, word, at)
+	p.become(roleCopy)
+	p.copy.restored = true
+}
+
+// Replay applies a record from the disk, after all calls of Restore.
+func (p *Partition) Replay(r *merge.Record, at int64) {
+	if r.Alone {
+		p.restoreLocal(&r.History, at)
+		return
+	}
+	if r.Replaces {
+		p.table.Clear()
+		p.table.Reserve(len(r.Words), at)
+	} else if p.role == roleNone && r.History.Head.Number != 0 && (len(r.Words) > 0 || !r.Revises) {
+		return // changes of a copy that was deleted before the snapshot got to it
+	}
+	for _, w := range r.Words {
+		p.table.Set(w.Fingerprint, w.Word, at)
+	}
+	if r.Revises {
+		p.history = r.History
+		p.history.RestoreRepeats(at)
+	} else if p.history.Known() {
+		p.history.Head.Number = r.History.Head.Number
+	}
+	if p.copy.restored = p.history.Known() || p.table.Len() > 0; p.copy.restored {
+		p.become(roleCopy)
+	} else {
+		p.become(roleNone)
+	}
+}
+
+// EndReplay says when the disk was last written, and what the [Detector.Roster] was then.
+func (p *Partition) EndReplay(saved int64, roster []uint32) {
+	if h := &p.history; h.Known() && h.Saved == 0 {
+		h.Saved, h.Folded.Members = saved, slices.Clone(roster)
+	}
+}

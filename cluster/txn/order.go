@@ -1,0 +1,199 @@
+package txn
+
+// The executor works on all transactions of a batch at once, but must admit the same ones, and start the same blocks, as
+// if they had come one after another. So in each round it goes through them in order, and notes what each may still do.
+// A transaction waits for the next round if it could get in the way of an earlier one.
+
+import (
+	"math"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// claim is what the earlier transactions of a round may still take from one bucket. Both fields are weights.
+type claim struct {
+	taken int64
+	room  int64 // the least that any of them has found left. They can have different limits
+}
+
+// weight returns how much of a bucket so many units take. In a bucket that drains, that depends on the check's limit.
+func weight(c *leaky.Check, units int64) int64 {
+	if !kinds.Of(c.Rule.Kind()).Drains {
+		return units
+	}
+	return min(units, c.Rule.Limit()+1) * int64(c.Rule.Interval())
+}
+
+// with returns the claim after a further check, which has found so many units left.
+func (earlier claim) with(c *leaky.Check, remaining int64) claim {
+	next := claim{taken: weight(c, c.Cost), room: weight(c, remaining)}
+	if earlier.taken > 0 {
+		next.taken = min(next.taken+earlier.taken, math.MaxInt64/2)
+		next.room = min(next.room, earlier.room)
+	}
+	return next
+}
+
+func (c claim) fits() bool { return c.taken <= c.room }
+
+// blockUse is what the earlier transactions of a round may still do with a key that has block_for.
+type blockUse struct {
+	passes bool // one may get past its block, so the block must not start yet
+	starts bool // one may start its block, so no later one must get past
+}
+
+// reserve keeps later transactions from taking these checks' buckets in this round.
+func (e *Executor) reserve(checks []leaky.Check) {
+	for i := range checks {
+		c := &checks[i]
+		e.claims[c.Fingerprint] = claim{}
+		if c.Block != nil { // the counts of several billing days have one block
+			e.claims[c.Block.Fingerprint] = claim{}
+		}
+	}
+}
+
+func (e *Executor) isReserved(c leaky.Check) bool {
+	_, reserved := e.claims[c.Fingerprint]
+	if !reserved && c.Block != nil {
+		_, reserved = e.claims[c.Block.Fingerprint]
+	}
+	return reserved
+}
+
+// mayPass reports whether the transaction may still get past the bucket at that index, as far as peeks have shown.
+func (t *Txn) mayPass(i int) bool { return !t.refused && !t.Outcomes[i].ShadowRefused }
+
+// allowAttempts lets the next peeks start blocks, except those that an earlier transaction may still get past.
+func (e *Executor) allowAttempts() {
+	clear(e.blocks)
+	for _, t := range e.open {
+		for i := range t.Checks {
+			if c := &t.Checks[i]; c.Block != nil {
+				c.Attempt = !e.blocks[c.Block.Fingerprint].passes
+			}
+		}
+		for i := range t.Checks {
+			if c := &t.Checks[i]; c.Block != nil && t.mayPass(i) {
+				e.blocks[c.Block.Fingerprint] = blockUse{passes: true}
+			}
+		}
+	}
+}
+
+// choose advances the transactions whose peek has settled their fate: those that are refused, and those that fit even
+// if all earlier ones are taken. The others wait for the next round. The first one never waits, so takeAll ends.
+func (e *Executor) choose() {
+	clear(e.claims)
+	clear(e.blocks)
+	for _, t := range e.open {
+		waits := e.waitsForBlocks(t)
+		e.noteBlocks(t)
+		if t.refused && !waits {
+			t.state = undoing
+			continue
+		}
+		if !waits && e.fits(t) {
+			t.setAttempt(true)
+			t.state = taking
+		}
+		e.claimUnits(t)
+	}
+}
+
+// claimWith returns the claim on a bucket after a peeked check. It reports false if the check will spend nothing.
+func (e *Executor) claimWith(t *Txn, i int) (_ claim, spends bool) {
+	c, o := &t.Checks[i], &t.Outcomes[i]
+	if c.Cost == 0 || o.ShadowRefused || t.parts[i].taken || !o.Computed() {
+		return claim{}, false
+	}
+	remaining, _ := o.Counted()
+	return e.claims[c.Fingerprint].with(c, remaining), true
+}
+
+// fits reports whether the order of takes cannot matter, because each bucket has enough for the transaction and for all
+// earlier ones.
+func (e *Executor) fits(t *Txn) bool {
+	var sharesLine, isDelayed bool
+	for i := range t.Checks {
+		isClaimed := e.claims[t.Checks[i].Fingerprint].taken > 0
+		all, spends := e.claimWith(t, i)
+		if !spends {
+			continue
+		}
+		if isClaimed && !all.fits() {
+			return false
+		}
+		if t.Checks[i].Wait > 0 {
+			sharesLine = sharesLine || isClaimed
+			isDelayed = isDelayed || !all.fits()
+		}
+	}
+	return !sharesLine || !isDelayed // a delay in one line takes a late turn in all, which would hold up earlier transactions
+}
+
+// claimUnits adds the peeked checks of a transaction to the claims.
+func (e *Executor) claimUnits(t *Txn) {
+	linesUp := false
+	for i := range t.Checks {
+		if all, spends := e.claimWith(t, i); spends {
+			e.claims[t.Checks[i].Fingerprint] = all
+			isDelayed := t.Checks[i].Wait > 0 && !all.fits()
+			linesUp = linesUp || isDelayed
+		}
+	}
+	if !linesUp {
+		return
+	}
+	// Each line gives the transaction its turn after the longest delay, however much it has left now.
+	for i := range t.Checks {
+		if c := &t.Checks[i]; c.Wait > 0 && c.Cost > 0 {
+			e.claims[c.Fingerprint] = claim{taken: 1}
+		}
+	}
+}
+
+// waitsForBlocks reports whether a peeked transaction must wait, so that a block starts between the right ones.
+func (e *Executor) waitsForBlocks(t *Txn) bool {
+	for i := range t.Checks {
+		c := &t.Checks[i]
+		if c.Block == nil {
+			continue
+		}
+		earlier := e.blocks[c.Block.Fingerprint]
+		switch {
+		case earlier.starts && t.mayPass(i):
+			return true
+		case !e.mayStartBlock(t, i):
+		case earlier.passes:
+			return true
+		case t.refused: // it takes nothing, so only another peek can start the block
+			return true
+		}
+	}
+	return false
+}
+
+// noteBlocks notes what a peeked transaction may still do with blocks.
+func (e *Executor) noteBlocks(t *Txn) {
+	for i := range t.Checks {
+		if b := t.Checks[i].Block; b != nil {
+			use := e.blocks[b.Fingerprint]
+			use.starts = use.starts || e.mayStartBlock(t, i)
+			use.passes = use.passes || t.mayPass(i)
+			e.blocks[b.Fingerprint] = use
+		}
+	}
+}
+
+// mayStartBlock reports whether a check whose peek could start no block may find too few units after the earlier transactions.
+func (e *Executor) mayStartBlock(t *Txn, i int) bool {
+	c, o := &t.Checks[i], &t.Outcomes[i]
+	canRunOut := 0 < c.Cost && c.Cost <= c.Rule.Limit()
+	if c.Attempt || !canRunOut || !o.Computed() {
+		return false
+	}
+	remaining, _ := o.Counted()
+	return !e.claims[c.Fingerprint].with(c, remaining).fits()
+}

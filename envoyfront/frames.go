@@ -1,0 +1,62 @@
+package envoyfront
+
+import "golang.org/x/net/http2"
+
+// This file follows the frames of an HTTP/2 connection without keeping them. gRPC does not reveal how much of an
+// unfinished head it has buffered, but the frames do.
+
+const frameHeaderSize = 9
+
+// frameScanner follows what a client sends.
+type frameScanner struct {
+	preface string // what is left of it
+	isOther bool   // the connection began with something else
+	header  [frameHeaderSize]byte
+	filled  int // bytes in header
+	skip    int // bytes before the next frame
+
+	head     int  // see Head
+	endsHead bool // the present frame is the last of its block
+}
+
+// newFrameScanner returns a scanner that expects a client's preface first.
+func newFrameScanner() frameScanner { return frameScanner{preface: http2.ClientPreface} }
+
+// Head returns the bytes of a block of headers that has begun, but not ended.
+func (s *frameScanner) Head() int { return s.head }
+
+// Scan takes the next bytes.
+func (s *frameScanner) Scan(p []byte) {
+	n := min(len(p), len(s.preface))
+	if s.isOther || string(p[:n]) != s.preface[:n] {
+		s.isOther = true
+		return
+	}
+	s.preface = s.preface[n:]
+	for p = p[n:]; len(p) > 0; p = p[n:] {
+		if s.skip > 0 {
+			n = min(len(p), s.skip)
+			s.skip -= n
+		} else {
+			n = copy(s.header[s.filled:], p)
+			s.filled += n
+		}
+		if s.filled == frameHeaderSize {
+			s.beginFrame()
+		}
+		if s.endsHead && s.skip == 0 {
+			s.head = 0
+			s.endsHead = false
+		}
+	}
+}
+
+func (s *frameScanner) beginFrame() {
+	length := int(s.header[0])<<16 | int(s.header[1])<<8 | int(s.header[2])
+	s.skip = length
+	s.filled = 0
+	if kind := http2.FrameType(s.header[3]); kind == http2.FrameHeaders || kind == http2.FrameContinuation {
+		s.head += length
+		s.endsHead = http2.Flags(s.header[4]).Has(http2.FlagHeadersEndHeaders)
+	}
+}

@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"weir/httpfront/activity"
+	"weir/httpfront/internal/server"
+	"weir/limiter"
+	"weir/ring"
+)
+
+// activitySubject is the subject of queries between nodes for their history.
+const activitySubject = "activity"
+
+func (a *Admin) answerActivity(_ context.Context, request string) (string, error) {
+	a.Activity.Update()
+	return a.Activity.Reply(request, a.replication())
+}
+
+// WatchActivity records this node's history, and fetches that of the others, soon after
+// each step begins. It returns when the context is done.
+func (a *Admin) WatchActivity(ctx context.Context) {
+	var learning sync.WaitGroup
+	defer learning.Wait()
+	learning.Go(func() { a.learnPolicyAge(ctx) })
+	for {
+		now := a.Now()
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(now.Truncate(activity.Step).Add(activity.Step).Sub(now)):
+			a.fetchActivity(ctx)
+			a.warnOfBrokenBuckets()
+		}
+	}
+}
+
+// fetchActivity updates the history of all nodes. It returns the names of the other nodes
+// that have answered, and of those that have not.
+func (a *Admin) fetchActivity(ctx context.Context) (answered, missing []string) {
+	a.Activity.Update()
+	replies := a.Cluster.QueryAll(ctx, activitySubject, a.Activity.Request())
+	for _, m := range a.Cluster.View().Members() {
+		if m.Name == a.Cluster.Self() || m.State == ring.Failed {
+			continue
+		}
+		if reply, ok := replies[m.Name]; !ok {
+			missing = append(missing, m.Name)
+		} else if err := a.Activity.Merge(m.Name, reply); err != nil {
+			a.Log.Warn("the status page lacks the history of a node; run the same version on all nodes", "node", m.Name, "error", err)
+			missing = append(missing, m.Name)
+		} else {
+			answered = append(answered, m.Name)
+		}
+	}
+	return answered, missing
+}
+
+// refusals returns the number of refusals by each bucket that has any.
+func (a *Admin) refusals() map[string]uint64 {
+	all := make(map[string]uint64)
+	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+		if refused := o.Refused.Load(); refused > 0 {
+			all[name] = refused
+		}
+	})
+	return all
+}
+
+// shadowRefusals returns how many refusals shadow mode has left out, for each bucket that has any.
+func (a *Admin) shadowRefusals() map[string]uint64 {
+	all := make(map[string]uint64)
+	a.Limiter.EachOutcome(func(name string, _ bool, o *limiter.Outcomes) {
+		if refused := o.ShadowRefused.Load(); refused > 0 {
+			all[name] = refused
+		}
+	})
+	return all
+}
+
+func (a *Admin) droppedTakes() uint64 {
+	if a.Queue == nil {
+		return 0
+	}
+	return uint64(a.Queue.Dropped.Load())
+}
+
+func (a *Admin) replication() activity.State {
+	now := a.Cluster.Replication()
+	return activity.State{Lag: now.Lag.Seconds(), Moving: now.Moving}
+}
+
+// showActivity serves GET /v1/activity.
+func (a *Admin) showActivity(r *server.Request) server.Answer {
+	answered, missing := a.fetchActivity(r.Context)
+	all := a.Activity.Activity(a.replication(), answered)
+	all.Missing = append(all.Missing, missing...)
+	return answer(all)
+}
+
+// showTop serves GET /v1/top.
+func (a *Admin) showTop(r *server.Request) server.Answer {
+	answered, missing := a.fetchActivity(r.Context)
+	top := a.Activity.Top()
+	if r.Query("busiest") == "true" {
+		a.Activity.AddBusiest(top, answered)
+		top.Busiest.Missing = append(top.Busiest.Missing, missing...)
+	}
+	for i, c := range top.Callers {
+		hash, _ := parseHash(c.Hash) // the recorder has written it
+		top.Callers[i].Account = a.Limiter.History().Blocked(hash).Account
+	}
+	return answer(struct {
+		*activity.Top
+		Missing []string `json:"missing,omitempty"` // living members that did not answer
+	}{top, missing})
+}

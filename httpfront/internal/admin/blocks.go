@@ -1,0 +1,194 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/cluster"
+	"weir/httpfront/internal/server"
+	"weir/internal/records/blocks"
+	"weir/internal/records/history"
+	"weir/limiter"
+	"weir/policy"
+	"weir/policy/fastjson"
+)
+
+// callerRef names a caller: as in a request for a decision, or by its hash.
+type callerRef struct {
+	Caller *policy.Caller `json:"caller"`
+	Hash   string         `json:"caller_hash"`
+	Params policy.Params  `json:"params"` // instead of a caller
+}
+
+// blockInfo describes a block.
+type blockInfo struct {
+	Caller     string  `json:"caller_hash"`
+	RetryAfter float64 `json:"retry_after"` // seconds
+	EndsAt     string  `json:"ends_at"`
+	Reason     string  `json:"reason"`
+	By         string  `json:"by"`                // the operator; empty if that is not recorded
+	Verified   bool    `json:"verified,omitzero"` // By is the name of a token
+
+	Params policy.Params `json:"params,omitzero"` // if the block is about a param's value
+}
+
+// namedBlock describes a block, with the account of its caller if weir knows that.
+type namedBlock struct {
+	blockInfo
+	history.Blocked
+}
+
+func (a *Admin) describeBlock(b cluster.Block) blockInfo {
+	rest := (b.Rest + time.Millisecond - 1).Truncate(time.Millisecond)
+	verified := b.By != "" && b.By == a.Limiter.History().Blocked(b.Caller).VerifiedBy
+	return blockInfo{hashText(b.Caller), rest.Seconds(), a.Limiter.Instant(rest), b.Reason, b.By, verified, nil}
+}
+
+const maxBy = 64 // bytes of an operator's name
+
+// block serves POST /v1/block.
+func (a *Admin) block(r *server.Request) server.Answer {
+	var req struct {
+		callerRef
+		For    string `json:"for"`
+		Reason string `json:"reason"`
+		By     string `json:"by"`
+	}
+	if err := fastjson.Decode(r.Body, &req); err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	caller, subject, err := a.target(&req.callerRef)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	duration, err := policy.ParseWindow(req.For)
+	switch {
+	case req.For == "":
+		return badRequest("for", "missing; say for how long, such as 1h").Answer()
+	case err != nil || duration > blocks.MaxDuration:
+		return badRequest("for", fmt.Sprintf("%q is no duration between 1ms and 30d, such as 1h", req.For)).Answer()
+	case len(req.Reason) > blocks.MaxNote:
+		return badRequest("reason", fmt.Sprintf("%d bytes, at most %d", len(req.Reason), blocks.MaxNote)).Answer()
+	case strings.ContainsRune(req.Reason, 0):
+		return badRequest("reason", "it contains the character 0").Answer()
+	case len(req.By) > maxBy:
+		return badRequest("by", fmt.Sprintf("%d bytes, at most %d", len(req.By), maxBy)).Answer()
+	}
+	origin, _ := r.Origin() // the reason is in the body
+	origin.Reason = req.Reason
+	if !origin.Verified {
+		origin.By = cmp.Or(req.By, origin.By)
+	}
+	if subject.Param != "" {
+		return a.blockParam(r, origin, subject, duration)
+	}
+	name := a.nameOf(&req.callerRef, caller)
+	if origin.Support && name.Account == "" {
+		return notForSupport("name an account or a param").Answer()
+	}
+	room := max(0, blocks.MaxNote-len(req.Reason)-1)
+	req.By = strings.ToValidUTF8(origin.By[:min(len(origin.By), room)], "")
+	name.VerifiedBy = ""
+	if origin.Verified {
+		name.VerifiedBy = req.By
+	}
+	before := a.Cluster.Blocked(caller)
+	block := cluster.Block{Caller: caller, Rest: duration, Reason: req.Reason, By: req.By}
+	unreached, err := a.Cluster.Block(r.Context, block)
+	if err != nil {
+		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
+	}
+	a.recordBlock(r.Context, origin, name, caller, before, duration)
+	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, origin.Attr(), "unreached", unreached)
+	return answer(struct {
+		blockInfo
+		Unreached int `json:"unreached"` // nodes that do not know of it yet
+	}{a.describeBlock(block), unreached})
+}
+
+// unblock serves POST /v1/unblock. It also succeeds if the caller was not blocked.
+func (a *Admin) unblock(r *server.Request) server.Answer {
+	var req callerRef
+	if err := fastjson.Decode(r.Body, &req); err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	caller, subject, err := a.target(&req)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	origin, p := r.Origin()
+	switch {
+	case p != nil:
+		return p.Answer()
+	case subject.Param != "":
+		return a.unblockParam(r, origin, subject)
+	}
+	name := a.nameOf(&req, caller)
+	if origin.Support && name.Account == "" {
+		return notForSupport("name an account or a param").Answer()
+	}
+	before := a.Cluster.Blocked(caller)
+	was, unreached := a.Cluster.Unblock(r.Context, caller)
+	a.recordBlock(r.Context, origin, name, caller, before, 0)
+	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, origin.Attr(), "unreached", unreached)
+	return answer(struct {
+		Caller    string `json:"caller_hash"`
+		Was       bool   `json:"was_blocked"`
+		Unreached int    `json:"unreached"`
+	}{hashText(caller), was, unreached})
+}
+
+// listBlocks serves GET /v1/blocks.
+func (a *Admin) listBlocks(*server.Request) server.Answer {
+	list := struct {
+		Blocks []namedBlock `json:"blocks"`
+	}{[]namedBlock{}}
+	for _, b := range a.Cluster.Blocks() {
+		name := a.Limiter.History().Blocked(b.Caller)
+		name.VerifiedBy = "" // the answer has by and verified
+		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), name})
+	}
+	for _, o := range a.Limiter.BlockedParams() {
+		list.Blocks = append(list.Blocks, namedBlock{blockInfo: a.describeParamBlock(&o)})
+	}
+	return answer(list)
+}
+
+// target returns the hash of the caller that a request names, or else a param's value.
+func (a *Admin) target(ref *callerRef) (caller uint64, subject limiter.Subject, err error) {
+	if subject, err = a.blockedSubject(ref); err == nil && subject.Param == "" {
+		caller, err = a.caller(ref)
+	}
+	return caller, subject, err
+}
+
+// caller returns the hash of a caller or a network.
+func (a *Admin) caller(ref *callerRef) (uint64, error) {
+	switch {
+	case ref.Caller != nil && ref.Hash != "":
+		return 0, badRequest("caller_hash", "give caller or caller_hash, not both")
+	case ref.namesNetwork():
+		return a.networkHash("caller", ref.Caller.IP)
+	case ref.Caller != nil:
+		return a.Limiter.Caller(ref.Caller)
+	case ref.Hash == "":
+		return 0, badRequest("caller", "give a caller, or caller_hash")
+	}
+	return parseHash(ref.Hash)
+}
+
+// parseHash reads the member caller_hash of a request.
+func parseHash(text string) (uint64, error) {
+	caller, err := strconv.ParseUint(text, 16, 64)
+	if err != nil || len(text) != 16 || caller == 0 {
+		return 0, badRequest("caller_hash", "write 16 hex digits, as in the answer of /v1/top")
+	}
+	return caller, nil
+}
+
+// hashText returns the hash of a caller as answers show it.
+func hashText(caller uint64) string { return fmt.Sprintf("%016x", caller) }

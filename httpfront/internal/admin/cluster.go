@@ -1,0 +1,66 @@
+package admin
+
+import (
+	"fmt"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/httpfront/internal/server"
+	"weir/internal/features"
+	"weir/internal/overview"
+)
+
+// describeCluster serves GET /v1/cluster: the cluster as this node sees it.
+func (a *Admin) describeCluster(r *server.Request) server.Answer {
+	view := a.Cluster.View()
+	status := a.Cluster.StatusOfAll(r.Context)
+	now, stats := a.Cluster.Replication(), a.Cluster.Stats()
+	info := overview.Cluster{
+		Name: a.Self().Name, Label: a.Label, Epoch: fmt.Sprintf("%016x", view.Digest()), Lag: now.Lag.Seconds(),
+		Transfers: overview.Transfers{
+			Moving: now.Moving, Given: stats.HandedOver.Load(),
+			Taken: stats.TakenOver.Load(), Keys: stats.BucketsCopied.Load(),
+		},
+		Faults:  a.faults(status),
+		Members: []overview.Member{},
+	}
+	for _, m := range view.Members() {
+		member := overview.Member{
+			Name: m.Name, State: m.State.String(), Zone: m.Zone,
+			HTTP: m.HTTP, Admin: m.Admin, RPC: m.RPC,
+			Version: m.Version, Policy: m.Policy,
+			Owned: view.Owned(m.Name), Backed: a.backed(m.Name),
+			Circuit: "closed",
+		}
+		if a.Cluster.Circuit(m.Name) {
+			member.Circuit = "open"
+		}
+		if s, ok := status[m.Name]; ok {
+			member.LiveBuckets = &s.LiveBuckets
+		}
+		info.Members = append(info.Members, member)
+	}
+	_, expect := a.Cluster.Expected()
+	info.Notes = overview.ZoneNotes(info.Members, a.Cluster.Replicas(), expect)
+	info.Notes = append(info.Notes, a.primaryNotes(view)...)
+	info.Notes = append(info.Notes, headroomNotes(status)...)
+	info.Notes = append(info.Notes, largePartitionNotes(status)...)
+	info.Primary = view.Primary()
+	info.Rollback = rollback()
+	if r.Query("refusals") == "true" {
+		info.Refusals = a.countRefusals(r.Context)
+	}
+	return answer(info, jsontext.WithIndent("  "))
+}
+
+// backed returns the number of partitions that the member should have copies of.
+func (a *Admin) backed(name string) int {
+	return a.Cluster.View().Backed(name) * a.Cluster.Replicas()
+}
+
+// rollback names the latest release, to which every cluster can go back.
+func rollback() *overview.Rollback {
+	latest := len(features.Commits) - 1
+	text := "Can go back to release " + features.Numbers[latest] + ", with the flags and policy fields that it knows"
+	return &overview.Rollback{Release: features.Commits[latest], Text: text}
+}

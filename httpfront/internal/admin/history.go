@@ -1,0 +1,112 @@
+package admin
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"weir/httpfront/internal/server"
+	"weir/internal/records/history"
+	"weir/limiter"
+	"weir/policy"
+)
+
+// listHistory serves GET /v1/history. Like the list of overrides, it shows this node's records and asks no other node.
+func (a *Admin) listHistory(r *server.Request) server.Answer {
+	if p := r.CheckQuery("account", "param"); p != nil {
+		return p.Answer()
+	}
+	subject, p := querySubject(r)
+	switch {
+	case p != nil:
+		return p.Answer()
+	case subject.Value == "":
+		return badRequest("", "name the customer in the query, as in ?param=org=acme or ?account=1001").Answer()
+	}
+	return answer(struct {
+		Changes []history.Change `json:"changes"`
+	}{a.Limiter.History().Of(a.Limiter.SubjectHash(subject))})
+}
+
+// describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
+func (a *Admin) describeSession(r *server.Request) server.Answer {
+	session := struct {
+		Support bool      `json:"support"`
+		Author  string    `json:"author,omitzero"` // the name of the token
+		Label   string    `json:"label"`
+		Node    string    `json:"node"`
+		Policy  string    `json:"policy"`
+		Time    time.Time `json:"time"`
+	}{Support: r.IsFromSupport(), Label: a.Label, Node: a.Cluster.Self(), Policy: a.Limiter.Policy().Hash(), Time: a.Now().UTC()}
+	if origin, _ := r.Origin(); origin.Verified {
+		session.Author = origin.By
+	}
+	return answer(session)
+}
+
+// logAuthor returns the author of a request, for the log.
+func logAuthor(r *server.Request) slog.Attr {
+	origin, _ := r.Origin() // only its reason can be invalid
+	return origin.Attr()
+}
+
+// notForSupport returns the problem for a request that the role support may not make, although it may call the endpoint.
+func notForSupport(instead string) *server.Problem {
+	return &server.Problem{Status: http.StatusForbidden, Detail: "the role support works on one customer at a time; " + instead}
+}
+
+// nameOf returns the account or the network behind a block. It is zero for an address, and for an unknown hash.
+func (a *Admin) nameOf(ref *callerRef, hash uint64) history.Blocked {
+	if ref.namesNetwork() {
+		return history.Blocked{Network: subnetOf(ref.Caller.IP).String()}
+	}
+	c := ref.Caller
+	if c == nil {
+		if name := a.Limiter.History().Blocked(hash); name.Account != "" || name.Network != "" {
+			return name
+		}
+		known, _ := a.Limiter.CallerOf(hash)
+		c = &known
+	}
+	if c.Account == "" {
+		return history.Blocked{}
+	}
+	name := history.Blocked{Account: c.Account, Credential: c.Kind()}
+	if name.Credential == policy.CredentialBearer {
+		name.Application = c.Application
+	}
+	return name
+}
+
+// recordBlock adds to an account's history that the block of one of its callers has changed. A duration of 0 is no block.
+// Of other callers it only notes the network, and whether the author is verified.
+func (a *Admin) recordBlock(ctx context.Context, origin history.Origin, name history.Blocked, caller uint64, before, after time.Duration) {
+	if before+after == 0 {
+		return
+	}
+	now := a.Now()
+	describe := func(rest time.Duration) string {
+		if rest == 0 {
+			return ""
+		}
+		return "blocked, " + history.Until(now.Add(rest))
+	}
+	action, record := history.Block, name.Record(caller, now.Add(after))
+	if after == 0 {
+		action, record = history.Unblock, history.Unblocked(caller)
+	}
+	if name.Account == "" {
+		wasVerified := a.Limiter.History().Blocked(caller).VerifiedBy != ""
+		if wasVerified || name.VerifiedBy != "" || name.Network != "" {
+			a.Limiter.History().Add(ctx, nil, record)
+		}
+		return
+	}
+	c := origin.Change(a.Limiter.SubjectHash(limiter.Subject{Value: name.Account}), action, name.Credential)
+	if name.Application != "" {
+		c.Name += " " + name.Application
+	}
+	c.Before, c.After = describe(before), describe(after)
+	a.Limiter.History().Add(ctx, []history.Change{c}, record)
+}

@@ -1,0 +1,151 @@
+package admin
+
+// Whatever makes a list of counts incomplete is also a fault. Both come from the same reports of the members.
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cluster"
+	"weir/internal/english"
+	"weir/internal/faults"
+	"weir/internal/overview"
+	"weir/internal/records"
+	"weir/internal/storage/roster"
+	"weir/internal/timing"
+	"weir/ring"
+)
+
+// reports returns the status of the members, and the names of the living ones that have sent none. It asks again
+// until its patience is over, because such a member may be about to leave or to be found failed.
+func (a *Admin) reports(ctx context.Context, patience time.Duration) (reported map[string]cluster.MemberStatus, silent []string) {
+	reported = make(map[string]cluster.MemberStatus)
+	members := a.Cluster.View().Members()
+	deadline := time.Now().Add(patience)
+	for {
+		maps.Copy(reported, a.Cluster.StatusOfAll(ctx))
+		silent = nil
+		for _, m := range members {
+			now, _ := a.Cluster.View().Member(m.Name)
+			lives := now.Boot == m.Boot && now.State != ring.Failed
+			if _, hasAnswered := reported[m.Name]; lives && !hasAnswered {
+				silent = append(silent, m.Name)
+			}
+		}
+		if silent == nil || !pause(ctx, deadline) {
+			return reported, silent
+		}
+	}
+}
+
+// awaitMerges waits a while for the counts that members are sending to their holders, and says which are still missing.
+// Call it before reading counts, because a merge may end meanwhile. addLosses names the members that do not answer.
+func (a *Admin) awaitMerges(ctx context.Context) (reasons []string) {
+	deadline := time.Now().Add(timing.Evidence)
+	for {
+		reasons = nil
+		reported := a.Cluster.StatusOfAll(ctx)
+		for _, name := range slices.Sorted(maps.Keys(reported)) {
+			if reported[name].Unmerged > 0 {
+				reasons = append(reasons, name+" is still sending counts to their holders; try again in a moment")
+			}
+		}
+		if reasons == nil || !pause(ctx, deadline) {
+			return reasons
+		}
+	}
+}
+
+// pause waits a moment, and reports whether there is time to ask again.
+func pause(ctx context.Context, deadline time.Time) bool {
+	if !time.Now().Before(deadline) {
+		return false
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(100 * time.Millisecond):
+		return true
+	}
+}
+
+// addLosses adds to the reasons for which an answer is incomplete why counts may be too low. Only a member itself knows
+// what it has lost. For patience, see reports; an answer that is incomplete anyway does not wait.
+func (a *Admin) addLosses(ctx context.Context, reasons []string, patience time.Duration) []string {
+	if len(reasons) > 0 {
+		patience = 0
+	}
+	reported, silent := a.reports(ctx, patience)
+	for _, reason := range records.DescribeUnconfirmed(silent) {
+		if !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	for _, f := range losses(reported) {
+		reasons = append(reasons, "the cluster "+f.Text)
+	}
+	if absent := absentMembers(reported); len(absent) > 0 {
+		reasons = append(reasons, "the cluster "+describeRestart(absent))
+	}
+	return append(reasons, describeDamage(reported)...)
+}
+
+// absentMembers returns the members that have not returned since the cluster stopped, see [roster.Absent].
+func absentMembers(reported map[string]cluster.MemberStatus) []string {
+	var all []roster.Attendance
+	for _, s := range reported {
+		all = append(all, s.Attendance)
+	}
+	return roster.Absent(all)
+}
+
+func describeRestart(absent []string) string {
+	text := "has restarted without " + english.Plural(int64(len(absent)), "node") + " that may have later counts"
+	if !slices.Contains(absent, "") {
+		text += " (" + strings.Join(absent, ", ") + ")"
+	}
+	return text + "; start all nodes with their snapshots, or run weir dismiss"
+}
+
+// notReturned returns a fault for each member that has not returned since the cluster stopped. Those whose names are
+// unknown have one fault together, under the name of this node.
+func (a *Admin) notReturned(reported map[string]cluster.MemberStatus) (list []overview.Fault) {
+	add := func(member, text string) {
+		list = append(list, overview.Fault{Member: member, Fault: faults.Fault{Kind: faults.Absent, Text: text}})
+	}
+	var unnamed []string
+	for _, name := range absentMembers(reported) {
+		if name == "" {
+			unnamed = append(unnamed, name)
+			continue
+		}
+		add(name, "has not returned since the cluster stopped, and may have later counts, so lists of usage and backups are incomplete. "+
+			"Start it with its snapshot. If it is gone for good, run weir dismiss")
+	}
+	if len(unnamed) > 0 {
+		add(a.Cluster.Self(), "reports that the cluster "+describeRestart(unnamed))
+	}
+	return list
+}
+
+// damages has the words by which a fault says that a node could not load all that it had stored. The kind does not
+// tell, because it also stands for a full disk, which loses nothing while nodes run.
+var damages = []string{"found damage in its changes", "found damage in its records", "cannot use its records in"}
+
+// describeDamage says which members may lack counts or names because of a bad file.
+func describeDamage(all map[string]cluster.MemberStatus) (reasons []string) {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if slices.ContainsFunc(all[name].Faults, isDamage) {
+			reasons = append(reasons, name+" could not load all of its files; see weir status")
+		}
+	}
+	return reasons
+}
+
+func isDamage(f faults.Fault) bool {
+	stored := f.Kind == faults.Snapshot || f.Kind == faults.Records
+	return stored && slices.ContainsFunc(damages, func(words string) bool { return strings.Contains(f.Text, words) })
+}

@@ -1,0 +1,40 @@
+package admin
+
+import (
+	"maps"
+	"slices"
+
+	"weir/cluster"
+	"weir/internal/faults"
+	"weir/ring"
+)
+
+// isUnreached reports whether a member says that no other can call it.
+func isUnreached(name string, reported map[string]cluster.MemberStatus) bool {
+	return slices.Contains(reported[name].OneWay, name)
+}
+
+// saysAlone reports whether a member has the fault of a node that is alone.
+func saysAlone(status cluster.MemberStatus) bool {
+	return slices.ContainsFunc(status.Faults, func(f faults.Fault) bool { return f.Kind == faults.Alone })
+}
+
+// describeOneWay returns the fault of a member that calls out but cannot be called, unless it has that fault itself.
+func describeOneWay(m ring.Member, reported map[string]cluster.MemberStatus) string {
+	describe := func(callers string) string {
+		return "calls out, but " + callers + " cannot reach it, so limits may be too high. Open " + m.Gossip + " and " + m.RPC +
+			" to all nodes. If its address has changed, restart it with the right --advertise"
+	}
+	if isUnreached(m.Name, reported) {
+		if saysAlone(reported[m.Name]) {
+			return ""
+		}
+		return describe("the other nodes")
+	}
+	for _, caller := range slices.Sorted(maps.Keys(reported)) {
+		if slices.Contains(reported[caller].OneWay, m.Name) {
+			return describe(caller)
+		}
+	}
+	return ""
+}

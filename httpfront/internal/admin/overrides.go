@@ -1,0 +1,272 @@
+package admin
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/cluster"
+	"weir/httpfront/internal/server"
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/history"
+	"weir/internal/records/override"
+	"weir/limiter"
+	"weir/limiter/customers/preview"
+	"weir/policy"
+	"weir/policy/fastjson"
+)
+
+const (
+	defaultPage  = 1000    // overrides
+	maxPageBytes = 2 << 20 // after which a page ends early
+)
+
+// written says how safe a write is.
+type written struct {
+	Storage   cluster.Storage `json:"storage,omitzero"` // absent after a dry run
+	Unreached int             `json:"unreached"`
+}
+
+// setOverrides serves POST /v1/overrides.
+func (a *Admin) setOverrides(r *server.Request) server.Answer {
+	if p := r.CheckQuery("dry_run", "effect", "by"); p != nil {
+		return p.Answer()
+	}
+	dryRun, p := queryBool(r, "dry_run")
+	if p != nil {
+		return p.Answer()
+	}
+	showsEffect, p := queryBool(r, "effect")
+	if p != nil {
+		return p.Answer()
+	}
+	origin, _ := r.Origin() // the query has no reason
+	origin.Import = fastjson.IsArray(r.Body)
+	if origin.Support && origin.Import {
+		return notForSupport("send one override, not a list").Answer()
+	}
+	list, err := readOverrides(r.Body, a.Now())
+	for i := 0; origin.Verified && i < len(list); i++ {
+		list[i].By = origin.By
+	}
+	ctx := history.WithOrigin(r.Context, origin)
+	var foreseen *preview.Effect
+	if err == nil && showsEffect {
+		foreseen, err = a.effectOfSetting(ctx, list)
+	}
+	var set limiter.OverridesSet
+	if err == nil && dryRun {
+		set, err = a.Limiter.CheckOverrides(ctx, list...)
+	} else if err == nil {
+		set, err = a.Limiter.SetOverrides(ctx, origin.By, list...)
+	}
+	isList := fastjson.IsArray(r.Body)
+	if err != nil {
+		p := server.BadRequest(err)
+		if wrong, ok := errors.AsType[*limiter.OverrideError](err); ok && isList {
+			p.Field = strings.TrimSuffix(fmt.Sprintf("[%d].%s", wrong.Index, p.Field), ".")
+		}
+		return p.Answer()
+	}
+	result := struct {
+		Added     int  `json:"added"`
+		Changed   int  `json:"changed"`
+		Unchanged int  `json:"unchanged"`
+		Capacity  int  `json:"capacity"`
+		DryRun    bool `json:"dry_run"`
+		written
+		Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
+		Effect    *preview.Effect `json:"effect,omitzero"`
+	}{set.Added, set.Changed, set.Unchanged, set.Capacity, dryRun, written(set.Written), nil, foreseen}
+	if !isList {
+		result.Overrides = a.newDescriber(showsEffect).describe(a.Limiter.Overrides(list[0].Subject))
+	}
+	return answer(result, json.Deterministic(true))
+}
+
+// readOverrides reads one override or a list.
+func readOverrides(body []byte, now time.Time) ([]limiter.Override, error) {
+	elements := []jsontext.Value{body}
+	if fastjson.IsArray(body) {
+		var list overrideList
+		if err := fastjson.Decode(body, &list); list.tooLong {
+			return nil, &server.Problem{Status: http.StatusRequestEntityTooLarge, Detail: fmt.Sprintf("more than %d overrides; send several lists", override.MaxList)}
+		} else if err != nil {
+			return nil, err
+		}
+		elements = list.elements
+	}
+	list := make([]limiter.Override, len(elements))
+	var pacer fair.Pacer
+	for i, element := range elements {
+		pacer.Rest()
+		j, err := fastjson.DecodeElement[override.JSON](element)
+		if err == nil {
+			list[i], err = limiter.OverrideOf(&j, now)
+		}
+		if wrong, ok := errors.AsType[*policy.FieldError](err); ok {
+			return nil, &limiter.OverrideError{Index: i, Err: wrong}
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+// overrideList is a JSON array that stops reading at the first element too many.
+type overrideList struct {
+	elements []jsontext.Value
+	tooLong  bool
+}
+
+// UnmarshalJSONFrom implements json.UnmarshalerFrom.
+func (l *overrideList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
+	_, err := dec.ReadToken()
+	var pacer fair.Pacer
+	for err == nil && dec.PeekKind() != ']' {
+		pacer.Rest()
+		if l.tooLong = len(l.elements) == override.MaxList; l.tooLong {
+			return fastjson.ErrTooMany
+		}
+		var element jsontext.Value
+		element, err = dec.ReadValue()
+		l.elements = append(l.elements, element.Clone())
+	}
+	if err == nil {
+		_, err = dec.ReadToken()
+	}
+	return err
+}
+
+// querySubject reads the query parameter account, or param as in param=org=acme. Without either, the
+// subject is zero.
+func querySubject(r *server.Request) (limiter.Subject, *server.Problem) {
+	account, param := r.Query("account"), r.Query("param")
+	name, value, _ := strings.Cut(param, "=")
+	switch {
+	case param == "":
+		return limiter.Subject{Value: account}, nil
+	case account != "":
+		return limiter.Subject{}, badRequest("param", "give account or param, not both")
+	case name == "" || value == "":
+		return limiter.Subject{}, badRequest("param", "write a name and a value, as in org=acme")
+	}
+	return limiter.Subject{Param: name, Value: value}, nil
+}
+
+// listOverrides serves GET /v1/overrides. A page ends between two subjects. It shows what this node applies, and asks
+// no other node: a write that has not reached a member says so in its own answer.
+func (a *Admin) listOverrides(r *server.Request) server.Answer {
+	if p := r.CheckQuery("account", "param", "limit", "after"); p != nil {
+		return p.Answer()
+	}
+	subject, p := querySubject(r)
+	if p != nil {
+		return p.Answer()
+	}
+	if subject.Value == "" && r.IsFromSupport() {
+		return notForSupport("name an account or a param").Answer()
+	}
+	limit, after, p := queryPage(r)
+	if p != nil {
+		return p.Answer()
+	}
+	var page struct {
+		Overrides []jsontext.Value `json:"overrides"`
+		Next      string           `json:"next,omitzero"`
+		Warnings  []string         `json:"warnings,omitzero"`
+	}
+	if subject.Value == "" && r.Query("after") == "" {
+		page.Warnings = a.gatherOverrides(r.Context)
+	}
+	size, describer := 0, a.newDescriber(true)
+	add := func(list []limiter.Override) {
+		for _, j := range describer.describe(list) {
+			text, _ := json.Marshal(&j, json.Deterministic(true), jsontext.AllowInvalidUTF8(true)) // it cannot fail
+			page.Overrides, size = append(page.Overrides, text), size+len(text)
+		}
+	}
+	if subject.Value != "" {
+		add(a.Limiter.Overrides(subject))
+		return answer(page)
+	}
+	var pacer fair.Pacer
+	for s, list := range a.Limiter.OverridesAfter(after) {
+		pacer.Rest()
+		if size > maxPageBytes || size > 0 && len(page.Overrides)+len(list) > limit {
+			page.Next = base64.RawURLEncoding.EncodeToString([]byte(override.Key(after, "")))
+			break
+		}
+		add(list)
+		after = s
+	}
+	return answer(page)
+}
+
+// gatherOverrides waits a moment for the changes that only other members have, and says whose have not arrived.
+func (a *Admin) gatherOverrides(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout())
+	defer cancel()
+	return records.DescribeUnconfirmed(a.Cluster.Records().Members().Gather(ctx).Unconfirmed)
+}
+
+// queryPage reads the query parameters limit and after.
+func queryPage(r *server.Request) (limit int, after limiter.Subject, _ *server.Problem) {
+	limit, p := queryLimit(r, override.MaxList)
+	if p != nil {
+		return 0, after, p
+	}
+	key, err := base64.RawURLEncoding.DecodeString(r.Query("after"))
+	after, _, ok := override.ParseKey(string(key))
+	if err != nil || len(key) > 0 && !ok {
+		return 0, after, badRequest("after", "give the field next of the previous page")
+	}
+	return limit, after, nil
+}
+
+// removeOverride serves DELETE /v1/overrides. It also succeeds if there is no such override.
+func (a *Admin) removeOverride(r *server.Request) server.Answer {
+	if !a.Ready() {
+		return server.NotReady().Answer()
+	}
+	if p := r.CheckQuery("account", "param", "name", "effect", "by", "reason"); p != nil {
+		return p.Answer()
+	}
+	subject, p := querySubject(r)
+	switch {
+	case p != nil:
+		return p.Answer()
+	case subject.Value == "" || len(r.Body) > 0:
+		return badRequest("", "name the override in the query, as in ?param=org=acme&name=launch, and send no body").Answer()
+	}
+	origin, p := r.Origin()
+	if p != nil {
+		return p.Answer()
+	}
+	showsEffect, p := queryBool(r, "effect")
+	if p != nil {
+		return p.Answer()
+	}
+	var foreseen *preview.Effect
+	if showsEffect {
+		foreseen = a.effectOfRemoving(r.Context, subject, r.Query("name"))
+	}
+	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, subject, r.Query("name"))
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	return answer(struct {
+		Was bool `json:"was_set"`
+		written
+		Overrides []override.JSON `json:"overrides"` // that the subject still has
+		Effect    *preview.Effect `json:"effect,omitzero"`
+	}{was, written(w), a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject)), foreseen}, json.Deterministic(true))
+}

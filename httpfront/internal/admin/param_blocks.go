@@ -1,0 +1,70 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"weir/cluster"
+	"weir/httpfront/internal/server"
+	"weir/internal/records/history"
+	"weir/internal/records/override"
+	"weir/limiter"
+)
+
+// The block of a param's value is an override, because only the planner knows the params of a request.
+
+// describeParamBlock describes an override that blocks.
+func (a *Admin) describeParamBlock(o *limiter.Override) blockInfo {
+	info := a.describeBlock(cluster.Block{Caller: a.Limiter.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
+	info.Verified = o.Verified
+	info.Params = o.JSON().Params
+	return info
+}
+
+// blockedSubject returns the subject that a request to block or unblock names by params, or by the hash of
+// a blocked one. It is zero if the request names a caller.
+func (a *Admin) blockedSubject(ref *callerRef) (limiter.Subject, error) {
+	if ref.Params == nil {
+		if ref.Hash == "" || ref.Caller != nil {
+			return limiter.Subject{}, nil
+		}
+		blocks := a.Limiter.BlockedParams()
+		if i := slices.IndexFunc(blocks, func(o limiter.Override) bool {
+			return strings.EqualFold(ref.Hash, hashText(a.Limiter.SubjectHash(o.Subject)))
+		}); i >= 0 {
+			return blocks[i].Subject, nil
+		}
+		return limiter.Subject{}, nil
+	}
+	subject, ok := (&override.JSON{Params: ref.Params}).Subject()
+	if !ok || ref.Caller != nil || ref.Hash != "" {
+		return limiter.Subject{}, badRequest("params", "give one entry, and neither caller nor caller_hash")
+	}
+	return subject, nil
+}
+
+func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.Subject, duration time.Duration) server.Answer {
+	o := limiter.Override{Subject: s, Name: limiter.BlockName, Blocked: true, Until: a.Now().Add(duration), Reason: origin.Reason, By: origin.By}
+	o.Verified = origin.Verified // for the answer
+	set, err := a.Limiter.SetOverrides(history.WithOrigin(r.Context, origin), origin.By, o)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	return answer(struct {
+		blockInfo
+		written
+	}{a.describeParamBlock(&o), written(set.Written)})
+}
+
+func (a *Admin) unblockParam(r *server.Request, origin history.Origin, s limiter.Subject) server.Answer {
+	was, w, err := a.Limiter.RemoveOverride(history.WithOrigin(r.Context, origin), origin.By, s, limiter.BlockName)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	return answer(struct {
+		Caller string `json:"caller_hash"`
+		Was    bool   `json:"was_blocked"`
+		written
+	}{hashText(a.Limiter.SubjectHash(s)), was, written(w)})
+}

@@ -1,0 +1,171 @@
+package admin
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/httpfront/internal/server"
+	"weir/internal/kinds"
+	"weir/policy"
+)
+
+// showPolicy serves GET /v1/policy: the text of the policy in force.
+func (a *Admin) showPolicy(w http.ResponseWriter, r *http.Request) {
+	p := a.Limiter.Policy()
+	w.Header().Set("Content-Type", "application/yaml")
+	w.Header().Set("ETag", `"`+p.Hash()+`"`)
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.Source()))
+}
+
+// route describes a route of the policy, so that a person can fill in a request for it.
+type route struct {
+	Name    string   `json:"route"`
+	Params  []string `json:"params"`  // of the path
+	Buckets []string `json:"buckets"` // that requests can count in
+	When    []string `json:"when"`    // conditions of the buckets
+
+	Costs map[string]int64 `json:"costs,omitzero"` // by bucket
+}
+
+// bucket describes a bucket of the policy.
+type bucket struct {
+	Name   string   `json:"bucket"`
+	Params []string `json:"params"` // placeholders of the name
+	Window float64  `json:"window"` // in seconds
+	Counts string   `json:"counts"`
+
+	// Limit applies unless a plan, an override or the request brings another one.
+	Limit int64   `json:"limit"`
+	Burst int64   `json:"burst,omitzero"` // only if it differs from Limit
+	Per   float64 `json:"per,omitzero"`   // seconds in which Limit returns; only with Burst, which drains in Window
+	traits
+}
+
+// traits are the settings in which a bucket differs from a leaky one for each caller.
+type traits struct {
+	Key      []string `json:"key,omitzero"` // empty: one bucket for everybody
+	Optional bool     `json:"optional,omitzero"`
+	Period   string   `json:"period,omitzero"`
+	Zone     string   `json:"zone,omitzero"`
+	Starts   string   `json:"starts,omitzero"`
+	Hold     float64  `json:"hold,omitzero"` // in seconds
+	Report   bool     `json:"report,omitzero"`
+	Notify   []int    `json:"notify,omitzero"` // percent
+	Kind     string   `json:"kind,omitzero"`   // fixed or rolling
+	Wait     float64  `json:"wait,omitzero"`   // in seconds
+}
+
+func traitsOf(b *policy.Bucket) traits {
+	t, params := traits{Optional: b.Optional, Report: b.Report, Notify: b.Notify, Wait: b.Wait.Seconds()}, b.KeyParams
+	if b.Key != nil {
+		t.Key = make([]string, len(b.Key))
+	}
+	for i, part := range b.Key {
+		if t.Key[i] = part.String(); part == policy.KeyParam {
+			t.Key[i], params = "params."+params[0], params[1:]
+		}
+	}
+	switch kind := kinds.Of(b.Rule.Kind()); {
+	case kind.Calendar:
+		t.Period, t.Zone, t.Starts = b.Period.String(), b.Period.Zone(), b.Period.Starts()
+	case kind.Tickets:
+		t.Hold = b.Window().Seconds()
+	case !kind.Drains:
+		t.Kind = kind.Name
+	}
+	return t
+}
+
+func describeBucket(b *policy.Bucket) bucket {
+	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", traits: traitsOf(b)}
+	described.Limit = b.Limit()
+	if pace := b.Pace; pace.Burst != pace.Limit {
+		described.Limit, described.Burst, described.Per = pace.Limit, pace.Burst, pace.Window.Seconds()
+	}
+	if b.Cost != "" {
+		described.Counts = "costs." + b.Cost
+	} else if b.CountsCost() {
+		described.Counts = "cost"
+	}
+	return described
+}
+
+// listRoutes serves GET /v1/routes: the routes and buckets of the policy in force.
+func (a *Admin) listRoutes(*server.Request) server.Answer {
+	var list struct {
+		Routes      []route  `json:"routes"`
+		Buckets     []bucket `json:"buckets"`
+		Credentials []string `json:"credentials,omitempty"` // besides the built-in ones
+	}
+	p := a.Limiter.Policy()
+	list.Credentials = p.Credentials
+	routes := p.Routes
+	if p.Fallback != nil {
+		routes = append(slices.Clip(routes), p.Fallback)
+	}
+	for _, r := range routes {
+		described := route{Name: r.Name, Params: r.Params, Costs: r.Costs}
+		if r.Rest != "" {
+			described.Params = append(slices.Clip(r.Params), r.Rest)
+		}
+		for _, b := range r.Buckets {
+			described.Buckets = append(described.Buckets, b.Bucket.Name)
+			if b.Condition != "" && !slices.Contains(described.When, b.Condition) {
+				described.When = append(described.When, b.Condition)
+			}
+		}
+		list.Routes = append(list.Routes, described)
+	}
+	for _, b := range p.Buckets {
+		list.Buckets = append(list.Buckets, describeBucket(b))
+	}
+	if p.Global != nil {
+		list.Buckets = append(list.Buckets, describeBucket(p.Global))
+	}
+	return answer(list, json.Deterministic(true))
+}
+
+// listDomains serves GET /rlconfig: a line for each limit of the domains in force.
+func (a *Admin) listDomains(*server.Request) server.Answer {
+	units := map[policy.Unit]string{
+		policy.Second: "SECOND", policy.Minute: "MINUTE", policy.Hour: "HOUR", policy.Day: "DAY",
+		policy.Week: "WEEK", policy.Month: "MONTH", policy.Year: "YEAR",
+	}
+	var lines []string
+	for domain, r := range a.Limiter.Policy().DescriptorRules() {
+		limit := "unlimited"
+		if rule := r.Limit.Rule; !r.Limit.Unlimited {
+			limit = fmt.Sprintf("unit=%s requests_per_unit=%d", units[policy.Unit(rule.Window())], rule.Limit())
+		}
+		if domain.FixedWindows {
+			limit += ", fixed_windows: true"
+		}
+		name := fmt.Sprintf("%q", domain.Name+"."+r.Label) // escapes control characters
+		lines = append(lines, fmt.Sprintf("%s: %s, shadow_mode: %t, quota_mode: %t\n", name[1:len(name)-1], limit, r.Shadow, r.Quota))
+	}
+	slices.Sort(lines)
+	return server.Answer{Status: http.StatusOK, ContentType: server.TypeText, Body: []byte(strings.Join(lines, ""))}
+}
+
+// reloadPolicy serves POST /v1/policy/reload.
+func (a *Admin) reloadPolicy(r *server.Request) server.Answer {
+	warnings, err := a.ReloadPolicy()
+	if err != nil {
+		return badRequest("", err.Error()).Answer()
+	}
+	a.Log.Info("the policy file is in force, as an operator asked", "policy", a.Limiter.Policy().Hash(), logAuthor(r))
+	reloaded := struct {
+		Policy   string   `json:"policy"` // hash of the policy in force
+		Warnings []string `json:"warnings"`
+	}{a.Limiter.Policy().Hash(), []string{}}
+	for _, w := range warnings {
+		reloaded.Warnings = append(reloaded.Warnings, w.String())
+	}
+	return withoutNewline(answer(reloaded))
+}

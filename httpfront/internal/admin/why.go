@@ -1,0 +1,444 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"slices"
+	"sync"
+
+	"github.com/go-json-experiment/json"
+
+	"weir/httpfront/internal/server"
+	"weir/internal/clientip"
+	"weir/internal/english"
+	"weir/internal/kinds"
+	"weir/internal/records/override"
+	"weir/limiter"
+	"weir/limiter/customers"
+	"weir/policy"
+	"weir/policy/fastjson"
+)
+
+const (
+	// refusalsSubject is the subject of queries between nodes for their latest refusals. The text is the
+	// hash of a caller or an owner.
+	refusalsSubject = "refusals"
+	// searchSubject is the same for a [limiter.Search] in JSON.
+	searchSubject = "refusals by key"
+	// maxParams is the number of params in a search.
+	maxParams = 64
+)
+
+func (a *Admin) answerRefusals(ctx context.Context, text string) (string, error) {
+	hash, err := parseHash(text)
+	if err != nil {
+		return "", err
+	}
+	refusals, err := json.Marshal(a.Limiter.Refusals(ctx, hash), anyBytes)
+	return string(refusals), err
+}
+
+func (a *Admin) answerSearch(ctx context.Context, text string) (string, error) {
+	var search limiter.Search
+	if err := json.Unmarshal([]byte(text), &search); err != nil {
+		return "", err
+	}
+	refusals, err := json.Marshal(a.Limiter.Search(ctx, search), anyBytes)
+	return string(refusals), err
+}
+
+// explanation is the answer of POST /v1/why.
+type explanation struct {
+	Verdict     customers.Verdict `json:"verdict"`
+	NotExamined []string          `json:"not_examined"` // buckets and rules, of which the verdict knows only recent refusals
+
+	NeedAccount []string `json:"need_account,omitempty"` // those of NotExamined that count each account, if only params are given
+
+	Blocks   []callerBlock     `json:"blocks"`
+	Refusals []limiter.Refusal `json:"refusals"`
+	Missing  []string          `json:"missing"` // members that did not answer
+
+	Shadow []limiter.Refusal `json:"shadow,omitempty"` // what limits in shadow mode would have refused
+
+	Account string `json:"account,omitzero"` // behind a hash, if a node shows accounts
+
+	Support bool `json:"support,omitzero"` // the question came with a token that may not reset
+
+	// Of an account, an address or params.
+	Limits     []standing      `json:"limits,omitzero"`
+	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list
+	Overrides  []override.JSON `json:"overrides,omitzero"`
+	Incomplete []string        `json:"incomplete,omitzero"` // why counts may be too low
+}
+
+// answer returns the explanation, unless the end of the request may have cut it short.
+func (e *explanation) answer(ctx context.Context) server.Answer {
+	if ctx.Err() != nil {
+		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the request ended before the node had read all counts"}).Answer()
+	}
+	return answer(e, json.Deterministic(true))
+}
+
+// standing is a limit of a customer, with the unit of its rate.
+type standing struct {
+	limiter.Standing
+	Window float64 `json:"window,omitzero"` // seconds
+}
+
+// withWindows keeps a nil list nil, so that the answer leaves it out.
+func withWindows(limits []limiter.Standing) []standing {
+	if limits == nil {
+		return nil
+	}
+	list := make([]standing, len(limits))
+	for i := range limits {
+		list[i] = standing{limits[i], customers.WindowOf(&limits[i]).Seconds()}
+	}
+	return list
+}
+
+// examine adds the overrides and the limits of a customer to its blocks and refusals, and then the verdict.
+func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question, wantsLimits bool) {
+	p := a.Limiter.Policy()
+	describer := a.newDescriber(true)
+	for _, s := range q.Subjects {
+		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
+	}
+	found, _ := a.Limiter.Examine(ctx, q) // [explanation.answer] reports an ended context
+	e.Refusals = slices.DeleteFunc(e.Refusals, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
+	e.Shadow = slices.DeleteFunc(e.Shadow, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
+	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
+	isOff := p.Switches.DisableRateLimits || p.TestMode
+	e.Verdict = customers.Judge(isBlocked && !isOff, found.Limits, e.Refusals)
+	e.NotExamined = found.Unexamined
+	e.Missing = append(e.Missing, found.Unconfirmed...)
+	slices.Sort(e.Missing)
+	e.Missing = slices.Compact(e.Missing)
+
+	hasReports := slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return b.Report })
+	mayBeReported := len(q.Subjects) > 0 && hasReports
+	if !wantsLimits && !mayBeReported && e.Overrides == nil {
+		return
+	}
+	e.Limits = withWindows(found.Limits)
+	e.Omitted = found.Omitted
+	if e.Limits == nil && q.Bucket != "" {
+		e.Limits = []standing{}
+	}
+	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
+		e.Incomplete = a.addLosses(ctx, nil, 0)
+	}
+}
+
+// isOfNeighbour reports whether a bucket that counts whole addresses has refused another one. Nodes find the refusals of
+// an IPv6 address by its network.
+func isOfNeighbour(p *policy.Policy, r *limiter.Refusal, ip string) bool {
+	b, ok := p.Bucket(r.Bucket)
+	if !ok || !slices.Contains(b.Key, policy.KeyIP) {
+		return false
+	}
+	asked, _ := clientip.Parse(ip)
+	refused, _ := netip.ParseAddr(r.IP)
+	return asked.IsValid() && asked.Unmap() != refused.Unmap()
+}
+
+// callerBlock is the block of one credential, or of a network.
+type callerBlock struct {
+	blockInfo
+	Credential  string `json:"credential"`
+	Application string `json:"application"`
+	Network     string `json:"network,omitzero"`
+}
+
+// why serves POST /v1/why. It returns what refuses a caller now, and what has refused it in the last ten
+// minutes, whichever credential and node it used.
+func (a *Admin) why(r *server.Request) server.Answer {
+	var req struct {
+		person
+		selector
+	}
+	if err := fastjson.Decode(r.Body, &req); err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	who := req.person
+	e := &explanation{Support: r.IsFromSupport()}
+	namesLimit := req.Bucket != "" || req.Key != ""
+	switch hasCaller := who != (person{}); {
+	case hasCaller && namesLimit:
+		return badRequest("", "give either a caller, or a key or bucket").Answer()
+	case namesLimit, !hasCaller && len(req.Params) > 0:
+		return a.search(r.Context, e, &req.selector)
+	}
+	subjects, err := a.subjectsIn(req.Params)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	hash, err := a.hashOf(&who)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	var shadows sync.WaitGroup // so that a silent node delays the answer only once
+	// The hash 0 would select all callers.
+	if hash != 0 {
+		shadows.Go(func() { e.Shadow = a.collectShadows(r.Context, limiter.Search{Caller: hash}) })
+	}
+	e.Refusals, e.Missing = a.collectRefusals(r.Context, refusalsSubject, hashText(hash), a.Limiter.Refusals(r.Context, hash))
+	shadows.Wait()
+	e.Blocks = a.blocksOf(who.callers(e.Refusals, a.Limiter.Policy().Credentials), hash, who.subnet(e.Refusals))
+	if who.Hash != "" {
+		e.Account = a.accountOf(hash, e)
+	}
+	isOfOthers := func(r limiter.Refusal) bool { return hasOtherParams(&r, req.Params) }
+	e.Refusals = slices.DeleteFunc(e.Refusals, isOfOthers)
+	e.Shadow = slices.DeleteFunc(e.Shadow, isOfOthers)
+	q := limiter.Question{IP: who.IP, Subjects: subjects}
+	if clientip.IsNetwork(who.IP) {
+		q.IP = "" // each of its addresses has its own counts
+	}
+	if who.Account != "" {
+		q.Subjects = append(q.Subjects, limiter.Subject{Value: who.Account})
+	}
+	a.examine(r.Context, e, q, req.Limits)
+	return e.answer(r.Context)
+}
+
+// subjectsIn returns the params of a question. A limit must count by each.
+func (a *Admin) subjectsIn(params map[string]string) (subjects []limiter.Subject, _ error) {
+	if len(params) > maxParams {
+		return nil, badRequest("params", fmt.Sprintf("%d values, at most %d", len(params), maxParams))
+	}
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		if err := a.Limiter.CheckParam(name); err != nil {
+			return nil, err
+		}
+		subjects = append(subjects, limiter.Subject{Param: name, Value: params[name]})
+	}
+	return subjects, nil
+}
+
+// hasOtherParams reports whether the key of a refusal has another value for one of the params.
+func hasOtherParams(r *limiter.Refusal, params map[string]string) bool {
+	refused, _ := url.ParseQuery(r.Params) // a node has encoded it
+	for name, value := range params {
+		if refused.Has(name) && refused.Get(name) != value {
+			return true
+		}
+	}
+	return false
+}
+
+// selector selects refusals by their bucket, whoever the caller is.
+type selector struct {
+	Bucket string            `json:"bucket"`
+	Key    string            `json:"key"`    // of a check
+	Params map[string]string `json:"params"` // or entries of a descriptor
+	Limits bool              `json:"limits"` // list them, even if the customer has neither overrides nor reported buckets
+}
+
+func (a *Admin) search(ctx context.Context, e *explanation, s *selector) server.Answer {
+	var known []string
+	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = append(known, name) })
+	switch {
+	case s.Bucket != "" && !slices.Contains(known, s.Bucket):
+		return badRequest("bucket", fmt.Sprintf("unknown bucket %.120q%s", s.Bucket, english.DidYouMean(s.Bucket, known))).Answer()
+	case s.Key != "" && (s.Bucket != "" || len(s.Params) > 0):
+		return badRequest("key", "a check has neither params nor a bucket; give its key alone").Answer()
+	}
+	subjects, err := a.subjectsIn(s.Params)
+	if err != nil {
+		return server.BadRequest(err).Answer()
+	}
+	search := limiter.Search{Bucket: s.Bucket}
+	for _, subject := range subjects {
+		search.Values = append(search.Values, a.Limiter.Value(subject.Param, subject.Value))
+	}
+	if s.Key != "" {
+		search.Values = []uint64{a.Limiter.Value("", s.Key)}
+	}
+	text, _ := json.Marshal(search) // it cannot fail
+	var shadows sync.WaitGroup
+	shadows.Go(func() { e.Shadow = a.collectShadows(ctx, search) })
+	e.Refusals, e.Missing = a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
+	shadows.Wait()
+	if s.Key != "" { // a check counts in no bucket of the policy
+		e.Verdict = customers.Judge(false, nil, e.Refusals)
+	} else {
+		a.examine(ctx, e, limiter.Question{Subjects: subjects, Bucket: s.Bucket}, s.Limits)
+	}
+	if len(subjects) > 0 {
+		e.NeedAccount = countingAccounts(a.Limiter.Policy(), e.NotExamined)
+	}
+	return e.answer(ctx)
+}
+
+// countingAccounts returns those of the named buckets whose key has the account.
+func countingAccounts(p *policy.Policy, names []string) (found []string) {
+	hasAccount := func(part policy.KeyPart) bool { return part == policy.KeyCaller || part == policy.KeyAccount }
+	for _, name := range names {
+		if b, ok := p.BucketOrGlobal(name); ok && slices.ContainsFunc(b.Parts(), hasAccount) {
+			found = append(found, name)
+		}
+	}
+	return found
+}
+
+// person names an account with all its credentials, an address, a network, or one caller by its hash.
+type person struct {
+	Account string `json:"account"`
+	IP      string `json:"ip"`
+	Hash    string `json:"caller_hash"`
+}
+
+// hashOf returns the hash by which nodes find the refusals of a person.
+func (a *Admin) hashOf(who *person) (uint64, error) {
+	const onlyOne = "give only one of account, ip and caller_hash"
+	switch {
+	case who.Hash != "" && (who.Account != "" || who.IP != ""):
+		return 0, badRequest("caller_hash", onlyOne)
+	case who.Account != "" && who.IP != "":
+		return 0, badRequest("ip", onlyOne)
+	case who.Hash != "":
+		return parseHash(who.Hash)
+	case who.Account != "":
+		return a.Limiter.Owner(&policy.Caller{Account: who.Account}), nil
+	case who.IP == "":
+		return 0, badRequest("account", "missing; give an account, an ip or a caller_hash")
+	case clientip.IsNetwork(who.IP):
+		return a.networkHash("ip", who.IP)
+	}
+	hash, err := a.Limiter.Caller(&policy.Caller{IP: who.IP})
+	if err != nil {
+		return 0, badRequest("ip", "not an IP address")
+	}
+	return hash, nil
+}
+
+// callers returns the person with each credential. Refusals show the applications of its bearer tokens.
+func (p *person) callers(refusals []limiter.Refusal, declared []string) []policy.Caller {
+	if p.Account == "" {
+		return []policy.Caller{{IP: p.IP}}
+	}
+	var all []policy.Caller
+	for _, credential := range append([]string{policy.CredentialSession, policy.CredentialBot, policy.CredentialAdminKey, policy.CredentialBearer}, declared...) {
+		all = append(all, policy.Caller{Account: p.Account, Credential: &credential})
+	}
+	for _, r := range refusals {
+		known := slices.ContainsFunc(all, func(c policy.Caller) bool { return c.Application == r.Application })
+		if r.Credential == policy.CredentialBearer && !known {
+			all = append(all, policy.Caller{Account: p.Account, Credential: &r.Credential, Application: r.Application})
+		}
+	}
+	return all
+}
+
+// subnet returns the network whose block would cover the person. For a hash, only its refusals can tell.
+func (p *person) subnet(refusals []limiter.Refusal) netip.Prefix {
+	i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Reason == limiter.ReasonBlocked && r.Credential == "" })
+	if p.Hash != "" && i >= 0 {
+		return subnetOf(refusals[i].IP)
+	}
+	return subnetOf(p.IP)
+}
+
+// accountOf returns the account of a caller, if its refusals or the lists of /v1/top have it.
+func (a *Admin) accountOf(hash uint64, e *explanation) string {
+	for _, r := range slices.Concat(e.Refusals, e.Shadow) {
+		// The refusals of an address include those of accounts that come from there.
+		caller, _ := a.Limiter.Caller(&policy.Caller{Account: r.Account, Credential: &r.Credential, Application: r.Application})
+		if caller == hash {
+			return r.Account
+		}
+	}
+	return a.Activity.Account(hash)
+}
+
+// blocksOf returns the blocks of callers, of a hash, and of a network, which may be invalid.
+func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Prefix) []callerBlock {
+	found := []callerBlock{}
+	for _, b := range a.Cluster.Blocks() {
+		i := slices.IndexFunc(callers, func(c policy.Caller) bool {
+			caller, err := a.Limiter.Caller(&c)
+			return err == nil && caller == b.Caller
+		})
+		switch {
+		case i >= 0:
+			found = append(found, callerBlock{a.describeBlock(b), callers[i].Kind(), callers[i].Application, ""})
+		case network.IsValid() && b.Caller == a.Limiter.Subnet(network.Addr()):
+			found = append(found, callerBlock{blockInfo: a.describeBlock(b), Network: network.String()})
+		case b.Caller == hash:
+			found = append(found, callerBlock{blockInfo: a.describeBlock(b), Network: a.Limiter.History().Blocked(hash).Network})
+		}
+	}
+	return found
+}
+
+// collectRefusals returns the refusals of all members, the latest first, and the members that did not
+// answer.
+func (a *Admin) collectRefusals(ctx context.Context, subject, query string, own []limiter.Refusal) (all []limiter.Refusal, missing []string) {
+	limited, cancel := context.WithTimeout(ctx, a.Cluster.QueryTimeout()) // each node looks at buckets of others
+	defer cancel()
+	replies := a.Cluster.QueryAll(limited, subject, query)
+	found := own
+	for _, m := range a.Cluster.View().Members() {
+		if m.Name == a.Cluster.Self() {
+			continue
+		}
+		var more []limiter.Refusal
+		if err := json.Unmarshal([]byte(replies[m.Name]), &more); err != nil {
+			missing = append(missing, m.Name)
+			continue
+		}
+		found = append(found, more...)
+	}
+	for _, r := range found {
+		all = addRefusal(all, r)
+	}
+	slices.SortStableFunc(all, func(a, b limiter.Refusal) int { return b.Last.Compare(a.Last) })
+	return all, missing
+}
+
+// collectShadows returns what limits in shadow mode would have refused on all members, if the policy has such limits.
+func (a *Admin) collectShadows(ctx context.Context, search limiter.Search) []limiter.Refusal {
+	hasShadows := false
+	a.Limiter.EachOutcome(func(_ string, isShadow bool, _ *limiter.Outcomes) { hasShadows = hasShadows || isShadow })
+	if !hasShadows {
+		return nil
+	}
+	search.Shadow = true
+	text, _ := json.Marshal(search) // it cannot fail
+	// Shadows change no verdict, and the answer names the members that miss the query for real refusals.
+	shadows, _ := a.collectRefusals(ctx, searchSubject, string(text), a.Limiter.Search(ctx, search))
+	return shadows
+}
+
+// addRefusal adds a refusal to the list, or to an entry that looks the same.
+func addRefusal(all []limiter.Refusal, r limiter.Refusal) []limiter.Refusal {
+	i := slices.IndexFunc(all, func(k limiter.Refusal) bool {
+		return k.Reason == r.Reason && k.Bucket == r.Bucket && k.Credential == r.Credential &&
+			k.Application == r.Application && k.Route == r.Route && k.IP == r.IP && k.Params == r.Params &&
+			k.Shadow == r.Shadow && k.CallerHash == r.CallerHash && k.Account == r.Account
+	})
+	if i < 0 {
+		return append(all, r)
+	}
+	older, newer := all[i], r
+	if newer.Last.Before(older.Last) {
+		older, newer = newer, older
+	}
+	newer.Count += older.Count
+	if older.First.Before(newer.First) {
+		newer.First = older.First
+	}
+	// The same entry can stand for several keys, such as e-mail addresses, so the longest wait counts.
+	if older.RetryAfter > newer.RetryAfter {
+		newer.RetryAfter = older.RetryAfter
+		newer.BlockedUntil = older.BlockedUntil
+		newer.Oversized = older.Oversized
+	}
+	all[i] = newer
+	return all
+}

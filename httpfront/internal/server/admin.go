@@ -1,0 +1,113 @@
+package server
+
+import (
+	"errors"
+	"log/slog"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"time"
+
+	"weir/internal/tokens"
+)
+
+const maxAdminConnections = 1024
+
+func (s *Server) newAdminServer() *http.Server {
+	return &http.Server{
+		Handler:           http.HandlerFunc(s.serveAdmin),
+		ReadHeaderTimeout: readTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      2 * time.Minute, // long enough for a CPU profile
+		IdleTimeout:       s.config.IdleTimeout,
+		MaxHeaderBytes:    MaxHeaderBytes,
+		ErrorLog:          slog.NewLogLogger(s.config.Log.Handler(), slog.LevelDebug),
+	}
+}
+
+func (s *Server) serveAdmin(w http.ResponseWriter, r *http.Request) {
+	if s.draining.Load() {
+		w.Header().Set("Connection", "close")
+	}
+	endpoint, param, p := s.adminRoutes.find(r.Method, []byte(r.URL.Path), s.apiRoutes)
+	if p == nil && endpoint.Role != RoleNone {
+		p = s.browserProblem(endpoint, r)
+	}
+	var holder tokens.Holder
+	if p == nil {
+		holder, p = s.authorize(endpoint, OnAdmin, []byte(r.Header.Get("Authorization")), peer(r.RemoteAddr))
+	}
+	if p == nil && endpoint.Raw != nil {
+		recorder := &statusRecorder{ResponseWriter: w, status: http.StatusOK}
+		endpoint.Raw.ServeHTTP(recorder, withHolder(r, holder))
+		s.count(endpoint, recorder.status)
+		return
+	}
+	var a Answer
+	if p != nil {
+		a = p.Answer()
+	} else {
+		a = s.handleAdmin(endpoint, param, holder, r)
+	}
+	s.count(endpoint, a.Status)
+	h := w.Header()
+	h.Set("Content-Type", a.ContentType)
+	h.Set("Content-Length", strconv.Itoa(len(a.Body)))
+	for _, extra := range a.Headers {
+		h.Add(extra.Name, extra.Value)
+	}
+	w.WriteHeader(a.Status)
+	if r.Method != http.MethodHead {
+		w.Write(a.Body) // an error means that the client has left
+	}
+}
+
+func (s *Server) handleAdmin(e *Endpoint, param string, holder tokens.Holder, r *http.Request) Answer {
+	var body bodyBuffer
+	if e.Method != http.MethodGet { // bodies of GET are ignored: some of these need no token
+		defer body.release(&s.bodies)
+		if err := body.read(r.Body, int(min(r.ContentLength, MaxBodyBytes+1)), &s.bodies); err != nil {
+			p := &Problem{Status: http.StatusBadRequest, Detail: "the request could not be read"}
+			errors.As(err, &p)
+			return p.Answer()
+		}
+	}
+	return e.Handle(&Request{
+		Method:          r.Method,
+		Head:            (*adminHead)(r),
+		Context:         r.Context(),
+		Received:        time.Now(),
+		ContentType:     r.Header.Get("Content-Type"),
+		ContentEncoding: r.Header.Get("Content-Encoding"),
+		Body:            body.bytes,
+		Param:           param,
+		holder:          holder,
+	})
+}
+
+// adminHead implements Head for the admin listener.
+type adminHead http.Request
+
+func (h *adminHead) Headers(name string) []string { return h.Header.Values(name) }
+
+func (h *adminHead) Query(name string) string { return h.URL.Query().Get(name) }
+
+func (h *adminHead) Peer() netip.Addr {
+	at, _ := netip.ParseAddrPort(h.RemoteAddr)
+	return at.Addr().Unmap()
+}
+
+// statusRecorder remembers the status that a library writes.
+type statusRecorder struct {
+	http.ResponseWriter
+	status int
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (r *statusRecorder) WriteHeader(status int) {
+	r.status = status
+	r.ResponseWriter.WriteHeader(status)
+}
+
+// Unwrap lets http.ResponseController reach the connection.
+func (r *statusRecorder) Unwrap() http.ResponseWriter { return r.ResponseWriter }

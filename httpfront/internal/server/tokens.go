@@ -1,0 +1,43 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"weir/internal/tokens"
+)
+
+// SetTokens replaces the tokens by those of a file, whose lines have a role (decide,
+// metrics, overrides, support or admin), a token, and optionally a name. From then on callers need a
+// token. After an error the previous tokens stay valid.
+func (s *Server) SetTokens(file []byte) error { return s.config.Tokens.Load(file) }
+
+// authorize returns the holder of the caller's token, or a problem if that does not allow the endpoint.
+func (s *Server) authorize(e *Endpoint, on Listener, authorization []byte, peer fmt.Stringer) (tokens.Holder, *Problem) {
+	holder, err := s.config.Tokens.Identify(authorization, e.Role.String())
+	if err == nil {
+		return holder, nil
+	}
+	isSupport := holder.Role == tokens.Support
+	acceptsSupport := e.Support && on == OnAdmin
+	switch {
+	case isSupport && acceptsSupport:
+		return holder, nil
+	case isSupport && e.Support:
+		err = fmt.Errorf("%w; the role support works only on the admin port", err)
+	case acceptsSupport && errors.Is(err, tokens.ErrRole):
+		err = tokens.RoleError(e.Role.String(), tokens.Support)
+	}
+	s.config.Log.Warn("refused a call without a valid token", "peer", peer.String(), "endpoint", e.Path, "problem", err.Error(),
+		"hint", "if the host is yours, give it a token of the right role")
+	if errors.Is(err, tokens.ErrRole) {
+		return holder, &Problem{Status: http.StatusForbidden, Detail: err.Error()}
+	}
+	return holder, &Problem{Status: http.StatusUnauthorized, Detail: err.Error(), Headers: []Header{{"WWW-Authenticate", `Bearer realm="weir"`}}}
+}
+
+// peer is a remote address as net/http has it.
+type peer string
+
+func (p peer) String() string { return string(p) }

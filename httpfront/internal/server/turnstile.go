@@ -1,0 +1,71 @@
+package server
+
+import (
+	"crypto/tls"
+	"hash/crc32"
+	"runtime"
+	"time"
+
+	"weir/internal/socket"
+)
+
+// turnstile lets a crowd of goroutines go on in groups, with a pause after each.
+//
+// Opening a connection, closing it and dropping a call wait for no peer. When thousands do so at once, Go's
+// scheduler puts heartbeats and the answers of peers behind all of them, and the node seems to hang.
+type turnstile struct {
+	group int
+	lines [64]chan struct{} // by a hash of the host; each is full while its first goroutine waits for its turn
+
+	turn   chan struct{} // full while a goroutine passes; it guards the fields below
+	passed int           // of this group
+	began  time.Time     // of this group
+}
+
+const (
+	groupPerCPU = 8
+	groupPause  = time.Millisecond
+	crowdTime   = 50 * time.Millisecond // a group that took longer is no crowd
+
+	handshakeWeight = 8 // a TLS handshake takes about as long as so many plain connections
+)
+
+func newTurnstile() *turnstile {
+	t := &turnstile{group: groupPerCPU * runtime.GOMAXPROCS(0), turn: make(chan struct{}, 1)}
+	for i := range t.lines {
+		t.lines[i] = make(chan struct{}, 1)
+	}
+	return t
+}
+
+// pass returns when work that counts for so many goroutines may go on. Hosts take turns. A nil turnstile is open.
+func (t *turnstile) pass(host string, weight int) {
+	if t == nil {
+		return
+	}
+	line := t.lines[crc32.ChecksumIEEE([]byte(host))%uint32(len(t.lines))]
+	line <- struct{}{}
+	defer func() { <-line }()
+	t.turn <- struct{}{}
+	defer func() { <-t.turn }()
+	if t.passed >= t.group {
+		if time.Since(t.began) < crowdTime {
+			time.Sleep(groupPause)
+		}
+		t.passed = 0
+	}
+	if t.passed == 0 {
+		t.began = time.Now()
+	}
+	t.passed += weight
+}
+
+// begin waits for the first bytes of the connection, and then for its turn.
+func (c *limitedConn) begin() {
+	weight := 1
+	if _, secured := c.Conn.(*tls.Conn); secured {
+		weight = handshakeWeight
+	}
+	socket.AwaitData(c.Conn)
+	c.listener.arrivals.pass(c.host, weight)
+}

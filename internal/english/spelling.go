@@ -1,0 +1,72 @@
+package english
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+)
+
+// This file finds the name that a misspelt one stands for.
+
+// Closest returns the known name that was probably meant, or "" if none resembles the name.
+func Closest(name string, known []string) (found string) {
+	found, _ = nearestBelow(name, known, min(3, len(name)/3)+1)
+	return found
+}
+
+// DidYouMean returns the end of a message about an unknown name: the known one that was probably meant, or "".
+func DidYouMean(name string, known []string) string {
+	meant := Closest(name, known)
+	if i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); i >= 0 {
+		meant = known[i]
+	}
+	if meant == "" {
+		return ""
+	}
+	return fmt.Sprintf("; did you mean %q?", meant)
+}
+
+// Nearest returns the known name that differs from the name in the fewest bytes, and their number.
+func Nearest(name string, known []string) (found string, differences int) {
+	return nearestBelow(name, known, math.MaxInt)
+}
+
+func nearestBelow(name string, known []string, best int) (found string, _ int) {
+	for _, k := range known {
+		if d := distance(name, k, best); d < best {
+			best, found = d, k
+		}
+	}
+	return found, best
+}
+
+// distance returns how many bytes must be inserted, removed or replaced to turn a into b. It may
+// return bound for any larger number.
+func distance(a, b string, bound int) int {
+	if max(len(a)-len(b), len(b)-len(a)) >= bound {
+		return bound
+	}
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	row := make([]int, len(b)+1)
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			d := diagonal
+			if a[i] != b[j] {
+				d = 1 + min(diagonal, row[j], row[j+1])
+			}
+			diagonal, row[j+1] = row[j+1], d
+		}
+		if slices.Min(row) >= bound {
+			return bound
+		}
+	}
+	return row[len(b)]
+}

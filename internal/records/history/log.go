@@ -1,0 +1,268 @@
+package history
+
+import (
+	"context"
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"weir/internal/fair"
+	"weir/internal/records"
+)
+
+// weir reads a count just before it changes it. So for a busy customer, before and after also differ by the requests in
+// between.
+//
+// A dropped change leaves a marker for a minute. A node that was away for longer can bring it back, until a later
+// change drops it again.
+
+// The bounds of the history. Those in number apply to imports and to all other changes separately, so that an import
+// displaces only older imports.
+const (
+	MaxAge         = 400 * 24 * time.Hour
+	MaxPerCustomer = 100     // of imports, the log only hides the others
+	MaxChanges     = 100_000 // beyond it, the log drops the oldest tenth, or the oldest records of imports
+
+	maxText = 512 // bytes of Name, Before and After
+)
+
+// The byte after [records.HistoryPrefix] is the kind of a record. The hash of a customer or a caller follows, and for a
+// change its time and a random number. An import has the number of its rows for a hash. Numbers are big-endian, and have 8 bytes.
+const (
+	kindChange  = 'c'
+	kindImport  = 'r' // see [imports]
+	kindBlocked = 'b' // see [Blocked]
+
+	atKind     = len(records.HistoryPrefix)
+	atCustomer = atKind + 1
+	atTime     = atCustomer + 8
+	keySize    = atTime + 16
+)
+
+func newKey(kind byte, numbers ...uint64) string {
+	key := append(append(make([]byte, 0, keySize), records.HistoryPrefix...), kind)
+	for _, n := range numbers {
+		key = binary.BigEndian.AppendUint64(key, n)
+	}
+	return string(key)
+}
+
+func customerOf(key string) uint64 { return binary.BigEndian.Uint64([]byte(key[atCustomer:atTime])) }
+
+func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[atTime : atTime+8]))) }
+
+func byTime(a, b string) int { return strings.Compare(a[atTime:], b[atTime:]) }
+
+// Log is an index of the history in a set of records. It is safe for concurrent use.
+type Log struct {
+	set   *records.Set
+	now   func() time.Time
+	write func(context.Context, []records.Record)
+
+	mu      sync.Mutex
+	changes pool
+	imports imports
+	last    int64 // the time of the last change that this node has made
+}
+
+// pool has the changes that are no imports.
+type pool struct {
+	keys  map[uint64][]string // by customer, the oldest first
+	count int
+	most  int
+}
+
+// New returns the log in a set. now is the wall clock, and write writes records on all nodes.
+func New(set *records.Set, now func() time.Time, write func(context.Context, []records.Record)) *Log {
+	l := &Log{set: set, now: now, write: write}
+	l.changes = pool{keys: make(map[uint64][]string), most: MaxChanges}
+	l.imports.most = MaxChanges
+	set.Watch(records.History, l.apply)
+	return l
+}
+
+func (l *Log) apply(batch []records.Record) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range batch {
+		switch {
+		case len(r.Key) != keySize:
+		case r.Key[atKind] == kindChange:
+			l.changes.apply(r.Key, r.Removed)
+		case r.Key[atKind] == kindImport:
+			l.imports.apply(r)
+		}
+	}
+}
+
+func (p *pool) apply(key string, removed bool) {
+	customer := customerOf(key)
+	keys := p.keys[customer]
+	at, known := slices.BinarySearch(keys, key)
+	switch {
+	case removed && known:
+		keys = slices.Delete(keys, at, at+1)
+		p.count--
+	case !removed && !known:
+		keys = slices.Insert(keys, at, key)
+		p.count++
+	}
+	p.keys[customer] = keys
+	if len(keys) == 0 {
+		delete(p.keys, customer)
+	}
+}
+
+// Add writes changes to the history, together with further records.
+func (l *Log) Add(ctx context.Context, changes []Change, more ...records.Record) {
+	if batch := append(l.Records(changes...), more...); len(batch) > 0 {
+		l.write(ctx, batch)
+	}
+}
+
+// Records returns the records that add the changes to the history, and those that keep it within its bounds. It is for
+// changes that are records themselves, so that one write has both.
+func (l *Log) Records(changes ...Change) []records.Record {
+	var single []row
+	imported := make([]row, 0, len(changes))
+	var pacer fair.Pacer
+	var c Change // one for all, because it escapes
+	for _, c = range changes {
+		pacer.Rest()
+		c.Name, c.Before, c.After = shorten(c.Name), shorten(c.Before), shorten(c.After)
+		value, _ := json.Marshal(&c, jsontext.AllowInvalidUTF8(true)) // it cannot fail
+		if c.Action == Import {
+			imported = append(imported, row{c.Customer, string(value)})
+		} else {
+			single = append(single, row{c.Customer, string(value)})
+		}
+	}
+	now := l.now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last = max(l.last, now.UnixNano()-1)
+	ahead := l.imports.after(l.last)
+	var batch []records.Record
+	// add adds a record after all others of its customers. The nodes that made those may have clocks that are ahead.
+	add := func(kind byte, number uint64, value string, rows ...row) (key string) {
+		l.last++
+		at := l.last
+		for _, r := range rows {
+			at = max(at, l.changes.latest(r.customer)+1, ahead[r.customer]+1)
+		}
+		key = newKey(kind, number, uint64(at), rand.Uint64())
+		batch = append(batch, records.Record{Table: records.History, Key: key, Value: value, Expires: now.Add(MaxAge)})
+		return key
+	}
+	var added []string
+	for _, r := range single {
+		added = append(added, add(kindChange, r.customer, r.change, r))
+	}
+	for rows, value := range pack(imported) {
+		add(kindImport, uint64(len(rows)), value, rows...)
+	}
+	for _, key := range append(l.changes.displaced(added), l.imports.displaced(len(imported))...) {
+		batch = append(batch, drop(key))
+	}
+	return batch
+}
+
+// drop returns the removal of a record. A node that was away may bring a change back, and a later write drops it again.
+func drop(key string) records.Record {
+	return records.Record{Table: records.History, Key: key, Removed: true}
+}
+
+func shorten(text string) string {
+	if len(text) <= maxText {
+		return text
+	}
+	return strings.ToValidUTF8(text[:maxText-len("…")], "") + "…"
+}
+
+// latest returns the time of a customer's last change, or 0.
+func (p *pool) latest(customer uint64) int64 {
+	if keys := p.keys[customer]; len(keys) > 0 {
+		return timeOf(keys[len(keys)-1])
+	}
+	return 0
+}
+
+// displaced returns the keys that must go when others are added.
+func (p *pool) displaced(added []string) (dropped []string) {
+	if len(added) == 0 {
+		return nil
+	}
+	grown := make(map[uint64][]string, len(added))
+	for _, key := range added {
+		customer := customerOf(key)
+		if grown[customer] == nil {
+			grown[customer] = slices.Clone(p.keys[customer])
+		}
+		grown[customer] = append(grown[customer], key)
+	}
+	for customer, keys := range grown {
+		excess := max(0, len(keys)-MaxPerCustomer)
+		dropped = append(dropped, keys[:excess]...)
+		grown[customer] = keys[excess:]
+	}
+	count := p.count + len(added) - len(dropped)
+	if count <= p.most {
+		return dropped
+	}
+	all := make([]string, 0, count)
+	for _, keys := range grown {
+		all = append(all, keys...)
+	}
+	for customer, keys := range p.keys {
+		if grown[customer] == nil {
+			all = append(all, keys...)
+		}
+	}
+	slices.SortFunc(all, byTime)
+	return append(dropped, all[:count-p.most*9/10]...)
+}
+
+// Of returns the changes of a customer, the latest first.
+func (l *Log) Of(customer uint64) (changes []Change) {
+	l.mu.Lock()
+	found := l.imports.of(customer)
+	keys := slices.Clone(l.changes.keys[customer])
+	l.mu.Unlock()
+	for _, key := range keys {
+		r, _ := l.set.Get(records.History, key)
+		found = append(found, stored{key, r.Value})
+	}
+	slices.SortStableFunc(found, func(a, b stored) int { return byTime(a.key, b.key) })
+	for _, s := range found {
+		var c Change
+		if _, inForce := l.set.Get(records.History, s.key); !inForce || json.Unmarshal([]byte(s.value), &c) != nil {
+			continue
+		}
+		c.At = time.Unix(0, timeOf(s.key)).UTC().Truncate(time.Millisecond)
+		if n := len(changes); n > 0 && changes[n-1].continuesWith(&c) {
+			changes[n-1].Name += ", " + c.Name
+		} else {
+			changes = append(changes, c)
+		}
+	}
+	slices.Reverse(changes)
+	return changes
+}
+
+// continuesWith reports whether next blocks or unblocks a further credential in the same command. Each takes a call.
+func (c *Change) continuesWith(next *Change) bool {
+	const oneCommand = 10 * time.Second
+	if c.Action != Block && c.Action != Unblock {
+		return false
+	}
+	alike := *next
+	alike.At, alike.Name = c.At, c.Name
+	isFurther := !slices.Contains(strings.Split(c.Name, ", "), next.Name)
+	return alike == *c && isFurther && next.At.Sub(c.At) < oneCommand
+}

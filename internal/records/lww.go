@@ -1,0 +1,27 @@
+package records
+
+import "cmp"
+
+// This file has the rules by which replicated sets order writes: the last writer wins.
+//
+// Clocks decide which of two writes is later, and they may differ. But a write is always later than
+// the one that it replaces on its node.
+
+// Change identifies one write to an entry.
+type Change struct {
+	At int64  // Unix time in nanoseconds, see After
+	By uint64 // boot number of the writing node
+}
+
+// Compare returns a positive number if c wins over other, a negative one if it loses, and 0 if they
+// are the same change.
+func (c Change) Compare(other Change) int {
+	return cmp.Or(cmp.Compare(c.At, other.At), cmp.Compare(c.By, other.By))
+}
+
+// After returns c, delayed as far as needed to win over previous. It returns no instant beyond latest,
+// the last one that the set's decoder accepts.
+func (c Change) After(previous Change, latest int64) Change {
+	c.At = min(max(c.At, previous.At+1), latest)
+	return c
+}

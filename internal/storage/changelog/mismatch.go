@@ -1,0 +1,28 @@
+package changelog
+
+import "errors"
+
+// This file has the errors for a file that may be intact, but was written under another secret or by another release.
+// Callers choose their advice by them.
+
+// The errors of [HashKeyError].
+var (
+	ErrNoSecret = errors.New("it was written without a secret")
+	ErrHashKey  = errors.New("its keys are hashed with another hash key")
+)
+
+// zeroKeyMark is policy.Keys.Mark of the hash key of zeroes, which a node without a secret has.
+const zeroKeyMark = 0x8940c1d68d603bc2
+
+// HashKeyError returns the error for a file whose hash key has this mark, and is not the node's.
+func HashKeyError(mark uint64) error {
+	if mark == zeroKeyMark {
+		return ErrNoSecret
+	}
+	return ErrHashKey
+}
+
+// FormatError is the error for a file in a format that this release cannot read.
+type FormatError string
+
+func (f FormatError) Error() string { return string(f) }

@@ -1,0 +1,52 @@
+package leaky
+
+import "time"
+
+// This file implements the words that hold a number rather than an instant.
+//
+//	bit 62      1; no instant before the year 2116 has it
+//	bits 61-26  the count
+//	bits 25-0   the expiry, in minutes since the Unix epoch (until 2097)
+//
+// The count is above the expiry, so the greater of two copies has the higher count, whatever clocks
+// wrote them. The expiry only says when a table may drop the word.
+
+const (
+	tallyTag   = 1 << 62
+	expiryBits = 26
+	lastMinute = 1<<expiryBits - 1
+	minute     = int64(time.Minute)
+
+	// MaxTallyCount is the highest count.
+	MaxTallyCount = 1<<36 - 1
+	// MaxUntagged is the highest word that is no tally.
+	MaxUntagged = tallyTag - 1
+)
+
+// IsTally reports whether the word is a tally.
+func IsTally[W ~int64](w W) bool { return w >= tallyTag }
+
+// NewTally returns a tally of 0 to MaxTallyCount that lives at least until an instant in Unix nanoseconds.
+func NewTally(count, until int64) int64 {
+	return tallyTag | count<<expiryBits | min(max(until+minute-1, 0)/minute, lastMinute)
+}
+
+// TallyCount returns the count of a tally, or 0 for the zero word.
+func TallyCount[W ~int64](w W) int64 { return int64(w) >> expiryBits & MaxTallyCount }
+
+// TallyExpiry returns the instant at which a tally expires, or 0 for the zero word.
+func TallyExpiry[W ~int64](w W) int64 { return int64(w) & lastMinute * minute }
+
+// ShiftTally converts a tally to a clock that is ahead by some nanoseconds. Its count stays, and it
+// expires no sooner.
+func ShiftTally[W ~int64](w W, by int64) W {
+	return W(NewTally(TallyCount(w), TallyExpiry(w)+min(by, tallyTag)))
+}
+
+// Derive returns the fingerprint of the nth word that belongs to a bucket. It keeps the lowest bit,
+// which marks anonymous callers. Snapshots hold these fingerprints, so the function must not change.
+func Derive(fingerprint, n uint64) uint64 {
+	const odd = 0x9E3779B97F4A7C15
+	x := (fingerprint ^ (n+1)*odd) * odd
+	return max((x^x>>32)&^1, 2) | fingerprint&1
+}

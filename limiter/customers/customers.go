@@ -1,0 +1,65 @@
+// Package customers has what operators ask about customers, and what they change: overrides, usage, the reasons for
+// refusals, the history of changes, previews and restores.
+//
+// It reads and writes the cluster's records and blocks itself, but reaches counters only through package engine.
+// A decision calls nothing here but [Service.NoteRefusal].
+package customers
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"weir/internal/records"
+	"weir/internal/records/blocks"
+	"weir/internal/records/bounds"
+	"weir/internal/records/history"
+	"weir/limiter/customers/preview"
+	"weir/limiter/engine"
+)
+
+// Service answers the operators of one node. It is safe for concurrent use. Package limiter forwards to most of its
+// methods, and documents them for programs.
+type Service struct {
+	History   *history.Log // names customers by [Service.SubjectHash]
+	Previewer *preview.Previewer
+
+	ShowsAccounts atomic.Bool // refusals keep their accounts in clear text
+
+	engine        *engine.Engine
+	refusals      *refusalLog
+	shadows       *refusalLog // of limits in shadow mode, which must not displace real refusals
+	blockedParams sync.Map    // the subjects that have an override with BlockName
+}
+
+// New returns the service of an engine.
+func New(e *engine.Engine) *Service {
+	sv := &Service{engine: e, refusals: newRefusalLog(), shadows: newRefusalLog()}
+	sv.History = history.New(e.Cluster.Records(), e.Now, sv.writeHistory)
+	sv.Previewer = preview.New(e, Misfits)
+	e.Cluster.Records().Watch(records.Overrides, sv.noteParamBlocks)
+	return sv
+}
+
+// Bounds returns how full the sets are that all nodes share.
+func (sv *Service) Bounds() []bounds.Use {
+	set := sv.engine.Cluster.Records()
+	count := func(b bounds.Bound, t records.Table) bounds.Use {
+		return bounds.Use{Bound: b, Held: set.Size(t).Records, Most: set.Bound(t).Records}
+	}
+	bytes := func(b bounds.Bound, t records.Table) bounds.Use {
+		return bounds.Use{Bound: b, Held: set.Size(t).Bytes, Most: set.Bound(t).Bytes}
+	}
+	customers, nameBytes := bounds.Customers, bounds.NameBytes
+	if sv.engine.MostNameBytes() < records.MaxBytes {
+		customers, nameBytes = customers.OfMemory(), nameBytes.OfMemory()
+	}
+	return []bounds.Use{
+		count(bounds.Overrides, records.Overrides),
+		bytes(bounds.OverrideBytes, records.Overrides),
+		{Bound: customers, Held: sv.engine.Names.Len(), Most: sv.engine.CustomersNow()},
+		count(bounds.Names, records.Names),
+		{Bound: nameBytes, Held: set.Size(records.Names).Bytes, Most: sv.engine.MostNameBytes()},
+		bytes(bounds.HistoryBytes, records.History),
+		{Bound: bounds.Blocks, Held: len(sv.engine.Cluster.Blocks()), Most: blocks.MaxEntries},
+	}
+}

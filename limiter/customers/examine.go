@@ -1,0 +1,220 @@
+package customers
+
+import (
+	"cmp"
+	"context"
+	"iter"
+	"slices"
+
+	"weir/internal/kinds"
+	"weir/internal/records/names"
+	"weir/limiter/customers/preview"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// Usage, why and previews all read counts through one stream, engine.Read. It peeks at 512 counters at a time, and
+// stops when its context ends. Each caller keeps only what it needs: why the 200 fullest limits, usage 48 bytes for
+// each count, and a preview its totals and a few examples.
+//
+// To explain why a customer is limited, the node reads the count in each bucket and each operation's rule whose key you
+// have named, and applies the current policy, exemptions and overrides.
+//
+// A restarted node has forgotten its refusals. why still finds a spent limit if its key consists of the account, the
+// address or the params that you name, or if it is reported and contains them. The output names nodes that did not
+// answer.
+
+// Question has what an operator knows about a customer's requests.
+type Question struct {
+	Subjects []Subject
+	IP       string // of a caller without an account
+	Bucket   string // if it is not empty, only this one is of interest
+}
+
+// Findings are the limits of a customer.
+type Findings struct {
+	Limits  []Standing // the fullest first
+	Omitted int        // limits that follow those in the list
+	// Unexamined has the enforced buckets and rules in which the customer may count under a key that weir cannot know.
+	// It begins with "bearer tokens of applications" if an account has a counter for each of those.
+	Unexamined []string
+	// Unconfirmed has the living members whose names and overrides have not arrived in time.
+	Unconfirmed []string
+}
+
+// examiner reads the counters of one question.
+type examiner struct {
+	Question
+	*engine.Reader
+	engine *engine.Engine
+	routes map[*policy.Bucket][]RouteCost // the cheapest first
+}
+
+// Standings returns the limits that [Service.Examine] finds in buckets. Each subject must be in the key of a bucket.
+func (sv *Service) Standings(ctx context.Context, subjects []Subject) ([]Standing, error) {
+	if err := checkSubjects(preview.BucketsOf(sv.engine.Policy()), subjects, "bucket"); err != nil {
+		return nil, err
+	}
+	found, err := sv.Examine(ctx, Question{Subjects: subjects})
+	return slices.DeleteFunc(found.Limits, func(s Standing) bool { return s.Rule != "" }), err
+}
+
+// Examine plans the checks of a customer's requests, as far as their keys are known, and peeks. It ignores subjects
+// that no request can have. The error is that of the context.
+func (sv *Service) Examine(ctx context.Context, q Question) (Findings, error) {
+	isIgnored := func(s Subject) bool {
+		isUnused := s.Param != "" && !sv.engine.Policy().CountsBy(s.Param)
+		return isUnused || checkKey(s, "") != nil
+	}
+	r := &examiner{Question: q, Reader: paced(sv.engine.NewReader(ctx)), engine: sv.engine}
+	r.WithPenalties = true
+	r.routes = routeCosts(r.Policy.Policy)
+	ofOperations, unknownRules := r.examineOperations(ctx)
+	r.Subjects = slices.DeleteFunc(slices.Clone(q.Subjects), isIgnored)
+	planned, unknown := r.Policy.CountersFor(sv.engine.Keys, r.Subjects, r.IP, sv.engine.Arrival("", ""))
+	reported := slices.Values([]engine.Count(nil))
+	if slices.ContainsFunc(r.Policy.Buckets, r.searches) {
+		reported = sv.named(r.Reader, engine.Selection{Buckets: r.searches, Subjects: r.Subjects})
+	}
+	hasCount := make(map[*policy.Bucket]bool)
+	counts := engine.Only(withUnnamed(reported, planned, isSameCounter), func(c *engine.Count) bool {
+		hasCount[c.Bucket] = true
+		return r.asks(c.Bucket.Name) && !r.Policy.Exempts(c.Bucket, r.IP)
+	})
+
+	found := Findings{Unconfirmed: r.Lacks.Unconfirmed}
+	found.Limits, found.Omitted = r.fullest(r.Read(counts))
+	found.Limits = append(ofOperations, found.Limits...)
+	if excess := len(found.Limits) - maxStandings; excess > 0 {
+		found.Limits = found.Limits[:maxStandings]
+		found.Omitted += excess
+	}
+	if err := r.Err(); err != nil {
+		return Findings{}, err
+	}
+	// The names show all counters of a customer only while there is room for them. A ban leaves none, so a bucket
+	// without any may still refuse.
+	if !sv.engine.NamesAreFull() && sv.engine.Gaps(false) == nil {
+		unknown = slices.DeleteFunc(unknown, func(b *policy.Bucket) bool { return hasCount[b] })
+	}
+	found.Unexamined = r.unexamined(unknown, unknownRules)
+	if slices.ContainsFunc(planned, r.hidesApplications) {
+		found.Unexamined = slices.Insert(found.Unexamined, 0, "bearer tokens of applications")
+	}
+	return found, nil
+}
+
+func (q *Question) asks(bucket string) bool { return q.Bucket == "" || q.Bucket == bucket }
+
+// searches reports whether the names of a bucket show counters of the subjects, whatever else its key has.
+func (q *Question) searches(b *policy.Bucket) bool {
+	isForeign := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
+	hasSubjects := len(q.Subjects) > 0 && !slices.ContainsFunc(q.Subjects, isForeign)
+	isVisitor := q.IP != "" && !slices.ContainsFunc(q.Subjects, func(s Subject) bool { return s.Param == "" })
+	listsOthers := isVisitor && slices.Contains(b.Subjects(), "") // its names are those of accounts
+	return b.Report && hasSubjects && !listsOthers && q.asks(b.Name)
+}
+
+// hidesApplications reports whether an account has further counters beside this one, which weir cannot list.
+func (r *examiner) hidesApplications(c policy.Counter) bool {
+	isBearer := c.Key.Value(names.Credential) == policy.CredentialBearer
+	listsAll := r.searches(c.Bucket) && c.Bucket.BlockFor == nil // a penalty can outlast the period that has a name
+	return isBearer && !listsAll && engine.Enforces(r.Policy.Policy, c.Bucket)
+}
+
+// unexamined returns [Findings].Unexamined, given the buckets and the rules of operations whose keys are unknown.
+func (r *examiner) unexamined(unknown []*policy.Bucket, rules []string) (list []string) {
+	for _, b := range unknown {
+		if engine.Enforces(r.Policy.Policy, b) {
+			list = append(list, b.Name)
+		}
+	}
+	list = append(list, rules...)
+	for _, rule := range r.Policy.DescriptorRules() {
+		if !rule.Shadow && !rule.Limit.Unlimited {
+			list = append(list, rule.Bucket)
+		}
+	}
+	return slices.DeleteFunc(list, func(name string) bool { return !r.asks(name) })
+}
+
+// maxStandings bounds the limits of one customer, who may have one for each value of another param.
+const maxStandings = 200
+
+// fullest returns the first limits that are worth showing, and how many more there are.
+func (r *examiner) fullest(counts iter.Seq[*engine.Count]) (limits []Standing, omitted int) {
+	var kept []ranked
+	keep := func(c ranked) {
+		kept = append(kept, c)
+		if len(kept) == 2*maxStandings {
+			kept = heaviest(kept)
+			omitted += maxStandings
+		}
+	}
+	inUse := make(map[*policy.Bucket]bool)
+	unused := make(map[*policy.Bucket]ranked) // a bucket without any use shows one of its counters
+	number := 0
+	for c := range counts {
+		number++
+		next := ranked{*c, r.weigh(c), number}
+		_, shown := unused[c.Bucket]
+		if isInUse(c) {
+			inUse[c.Bucket] = true
+			keep(next)
+		} else if !shown && r.isNotable(c) {
+			unused[c.Bucket] = next
+		}
+	}
+	for b, first := range unused {
+		if !inUse[b] {
+			keep(first)
+		}
+	}
+	for _, c := range heaviest(kept) {
+		limits = append(limits, r.standing(&c.Count))
+	}
+	return limits, omitted + len(kept) - len(limits)
+}
+
+type ranked struct {
+	engine.Count
+	weight float64
+	number int // in the stream
+}
+
+// weigh returns the spent share of a counter, plus the seconds for which it refuses.
+func (r *examiner) weigh(c *engine.Count) float64 {
+	share := float64(c.Used()) / float64(max(c.Check.Rule.Limit(), 1))
+	if r.refuses(c) {
+		return max(share, 1) + r.waitOf(c)
+	}
+	return share
+}
+
+// heaviest returns the first [maxStandings] counts by weight.
+func heaviest(list []ranked) []ranked {
+	slices.SortFunc(list, func(a, b ranked) int { return cmp.Or(cmp.Compare(b.weight, a.weight), cmp.Compare(a.number, b.number)) })
+	return list[:min(len(list), maxStandings)]
+}
+
+// isInUse reports whether the customer may have used a counter. The count of a bucket that all share does not say that.
+func isInUse(c *engine.Count) bool {
+	isShared := len(c.Bucket.Parts()) == 0 && len(c.Bucket.Subjects()) == 0
+	isSpent := c.Used() > 0 && !isShared
+	return isSpent || isUnread(c) || !c.PenaltyEnd.IsZero()
+}
+
+// isNotable reports whether a counter is worth showing although it is not in use.
+func (r *examiner) isNotable(c *engine.Count) bool {
+	const fewBuckets = 20 // a policy with many more would list hundreds of empty counters
+	switch {
+	case r.refuses(c):
+		return true
+	case c.Key == "": // it is no customer's
+		return false
+	case len(r.Policy.Buckets) <= fewBuckets, kinds.Of(c.Check.Rule.Kind()).Calendar:
+		return true
+	}
+	source := r.sourceOf(c)
+	return source.Override != nil || source.Extras != nil
+}

@@ -1,0 +1,58 @@
+package customers
+
+// Logs, the history and the refusal log name a customer by a keyed hash, because the value of a param may be a secret.
+
+import (
+	"weir/internal/fair"
+	"weir/policy"
+)
+
+// Owner returns the hash of an account or an address, for [Service.Refusals].
+func (sv *Service) Owner(c *policy.Caller) uint64 { return sv.engine.Policy().Owner(sv.engine.Keys, c) }
+
+// Value returns the hash of a param or a descriptor's entry, for a [Search].
+func (sv *Service) Value(name, value string) uint64 {
+	return sv.engine.Keys.Values(policy.Entry{Key: name, Value: value})
+}
+
+// SubjectHash returns the hash of an account or a param.
+func (sv *Service) SubjectHash(s Subject) uint64 {
+	if s.Param == "" {
+		return sv.Owner(&policy.Caller{Account: s.Value})
+	}
+	return sv.Value(s.Param, s.Value)
+}
+
+// CallerOf returns the caller with a hash, if its account has a name or an override. It reads all of them.
+func (sv *Service) CallerOf(hash uint64) (_ policy.Caller, known bool) {
+	p := sv.engine.Policy()
+	n := 0
+	credentials := append([]string{policy.CredentialSession, policy.CredentialBot, policy.CredentialBearer, policy.CredentialAdminKey}, p.Credentials...)
+	var c policy.Caller
+	matches := func(account, application string) bool {
+		n++
+		fair.Yield(n)
+		for i := 0; account != "" && i < len(credentials); i++ {
+			c = policy.Caller{Account: account, Credential: &credentials[i], Application: application}
+			if caller, _ := p.Caller(sv.engine.Keys, &c); caller == hash {
+				return true
+			}
+		}
+		return false
+	}
+	for s := range sv.engine.Overrides.After(Subject{}, sv.engine.Now().UnixNano()) {
+		if s.Param != "" { // accounts come first
+			break
+		}
+		if matches(s.Value, "") {
+			return c, true
+		}
+	}
+	for periods := range sv.engine.Names.All() {
+		key := periods[0].Fields().Key
+		if matches(key.Value("account"), key.Value("application")) {
+			return c, true
+		}
+	}
+	return policy.Caller{}, false
+}

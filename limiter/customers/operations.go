@@ -1,0 +1,77 @@
+package customers
+
+import (
+	"context"
+	"slices"
+
+	"weir/cluster/txn"
+	"weir/internal/kinds"
+	"weir/internal/records/names"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// examineOperations peeks at each rule of an operation whose key the question gives. It returns the rules that refuse or
+// are unread, and the labels of those whose keys are unknown.
+func (r *examiner) examineOperations(ctx context.Context) (limits []Standing, unknown []string) {
+	req := r.operationRequest()
+	var rules []*policy.OperationRule
+	var peeks []*txn.Txn
+	for _, rule := range r.Policy.OperationRules {
+		if r.Policy.Switches.TurnOff(rule) || !r.asks(rule.Label) {
+			continue
+		}
+		alone := &policy.Operation{Name: rule.Operation, Rules: []*policy.OperationRule{rule}}
+		plan, err := r.Policy.PlanOperation(r.engine.Keys, alone, req)
+		if err != nil || len(plan.Checks) == 0 {
+			unknown = append(unknown, rule.Label)
+			continue
+		}
+		rules = append(rules, rule)
+		peeks = append(peeks, &txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{plan.Checks[0].Check}})
+	}
+	r.engine.Run(ctx, r.Policy, txn.Options{}, peeks...)
+	for i, peek := range peeks {
+		if s := r.standingIn(rules[i], req, &peek.Outcomes[0]); s.RetryAfter > 0 || s.Unread {
+			limits = append(limits, s)
+		}
+	}
+	return limits, unknown
+}
+
+func (q *Question) operationRequest() *policy.OperationRequest {
+	params := policy.Params{}
+	req := &policy.OperationRequest{Action: policy.Peek.String(), Subject: policy.Subject{IP: q.IP}, Params: &params}
+	for _, s := range q.Subjects {
+		if s.Param == "" {
+			req.Subject.Account = s.Value
+		} else {
+			params[s.Param] = s.Value
+		}
+	}
+	return req
+}
+
+func (r *examiner) standingIn(rule *policy.OperationRule, req *policy.OperationRequest, o *txn.Outcome) Standing {
+	s := Standing{
+		Usage:    Usage{Bucket: rule.Label, Key: make(map[string]string), Limit: rule.Limit()},
+		Kind:     kinds.Of(rule.Kind.Leaky()).Label(),
+		Rule:     rule.Kind.String(),
+		Enforced: true,
+		Source:   Source{From: "policy", Base: rule.Limit()},
+		Unread:   o.Cause != txn.Decided,
+	}
+	if slices.Contains(rule.Key, policy.KeyAccount) {
+		s.Key[names.Account] = req.Subject.Account
+	}
+	for _, name := range rule.KeyParams {
+		s.Key[policy.PartOf(name)] = (*req.Params)[name]
+	}
+	if o.Exhausted() {
+		s.Used = s.Limit
+		s.RetryAfter = seconds(o.RetryAfter)
+		s.FreeAt = r.after(o.RetryAfter)
+		s.Ends = r.after(o.ResetAfter)
+	}
+	return s
+}

@@ -1,0 +1,105 @@
+package customers
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"weir/internal/calendar"
+	"weir/policy"
+)
+
+// Bounds of overrides. Each decision for a subject reads all its overrides, so they are few and small.
+const (
+	maxPerSubject = 16
+	maxTerms      = 64   // flags, limits or extras of one override
+	maxSubject    = 256  // bytes of a param's name or value, as in requests
+	maxName       = 64   // bytes of an override's name, and of its author
+	maxReason     = 256  // bytes
+	lastYear      = 2200 // of an end; Unix nanoseconds overflow in 2262
+)
+
+func fieldError(field, format string, args ...any) *policy.FieldError {
+	return &policy.FieldError{Field: field, Detail: fmt.Sprintf(format, args...)}
+}
+
+// subjectField returns the field of the API that has the subject's value.
+func subjectField(s Subject) string {
+	if s.Param == "" {
+		return "account"
+	}
+	return "params." + s.Param
+}
+
+func checkText(field, text string, longest int) *policy.FieldError {
+	switch {
+	case len(text) > longest:
+		return fieldError(field, "%d bytes, at most %d", len(text), longest)
+	case !utf8.ValidString(text) || strings.ContainsRune(text, 0):
+		return fieldError(field, "it is not UTF-8, or contains the character 0")
+	}
+	return nil
+}
+
+// checkKey returns an error if no override can have the subject and the name.
+func checkKey(s Subject, name string) *policy.FieldError {
+	err := checkText("params", s.Param, maxSubject)
+	if err == nil && s.Value == "" {
+		return fieldError(subjectField(s), "an empty value")
+	}
+	return cmp.Or(err, checkText(subjectField(s), s.Value, maxSubject), checkText("name", name, maxName))
+}
+
+// isUntidy reports whether a name has characters that come from copying it, and that nobody sees.
+func isUntidy(name string) bool {
+	invisible := func(c rune) bool { return unicode.IsSpace(c) || unicode.Is(unicode.Cf, c) }
+	return strings.TrimFunc(name, invisible) != name || strings.ContainsFunc(name, unicode.IsControl)
+}
+
+// checkOverride returns the first error that does not depend on the policy.
+func checkOverride(o *Override, now time.Time) *policy.FieldError {
+	if err := cmp.Or(checkKey(o.Subject, o.Name), checkText("reason", o.Reason, maxReason), checkText("by", o.By, maxName)); err != nil {
+		return err
+	}
+	const untidy = "it has a space or an invisible character at one end, or a control character"
+	hasTerms := o.Flags != nil || len(o.Limits) > 0 || len(o.Extra) > 0 || o.BillingDay != 0 || o.Zone != ""
+	isPlainBlock := !hasTerms && !o.Until.IsZero() && o.Subject.Param != ""
+	switch {
+	case o.Blocked != (o.Name == BlockName):
+		return fieldError("name", "a block has the name %q, and no other override does", BlockName)
+	case o.Blocked && !isPlainBlock:
+		return fieldError("blocked", "a block has a param and an end, and changes nothing else")
+	case !o.Blocked && !hasTerms:
+		return fieldError("", "the override changes nothing; give flags, limits, extra, a billing day or a zone")
+	case !o.Blocked && isUntidy(o.Subject.Value):
+		return fieldError(subjectField(o.Subject), untidy)
+	case isUntidy(o.Name):
+		return fieldError("name", untidy)
+	case len(o.Flags) > maxTerms:
+		return fieldError("flags", "%d flags, at most %d", len(o.Flags), maxTerms)
+	case o.BillingDay < 0 || o.BillingDay > 31:
+		return fieldError("billing_day", "%d is not between 1 and 31", o.BillingDay)
+	case !o.Until.IsZero() && !o.Until.After(now):
+		return fieldError("until", "%s is in the past; it is %s now", o.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339))
+	case o.Until.Year() > lastYear:
+		return fieldError("until", "after the year %d; leave it out if the override never ends", lastYear)
+	}
+	if o.Zone != "" {
+		_, err := calendar.Parse("day", o.Zone, "")
+		if wrong, ok := errors.AsType[*calendar.Error](err); ok {
+			return fieldError("zone", "%s", wrong.Text)
+		}
+	}
+	return cmp.Or(checkCount("limits", o.Limits), checkCount("extra", o.Extra))
+}
+
+func checkCount(field string, amounts map[string]int64) *policy.FieldError {
+	if len(amounts) > maxTerms {
+		return fieldError(field, "%d buckets, at most %d", len(amounts), maxTerms)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package customers
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/english"
+	"weir/limiter/customers/preview"
+	"weir/policy"
+)
+
+// OverrideChecker returns a function that checks an override without a node, and accepts an end in the past.
+func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
+	misfits := Misfits(p)
+	return func(o *Override) ([]*policy.FieldError, error) {
+		if err := checkOverride(o, time.Unix(0, 0)); err != nil {
+			return nil, err
+		}
+		return misfits(o), nil
+	}
+}
+
+// scope is what the overrides of one param, or of accounts, can change in a policy.
+type scope struct {
+	buckets, flags    []string
+	hasMonth, hasZone bool // a bucket has a period that a billing day moves, or a zone
+}
+
+// scopes compares overrides with a policy.
+type scopes struct {
+	policy  *policy.Policy
+	byParam map[string]*scope // "" for accounts
+}
+
+// Misfits returns a function that says which parts of an override have no effect under a policy, and why.
+func Misfits(p *policy.Policy) func(*Override) []*policy.FieldError {
+	all := scopes{p, make(map[string]*scope)}
+	for _, b := range preview.BucketsOf(p) {
+		for _, param := range b.Subjects() {
+			s := cmp.Or(all.byParam[param], new(scope))
+			all.byParam[param] = s
+			s.buckets = append(s.buckets, b.Name)
+			for _, f := range b.Flags {
+				if !slices.Contains(s.flags, f.Flag) {
+					s.flags = append(s.flags, f.Flag)
+				}
+			}
+			s.hasMonth = s.hasMonth || b.Period.IsMonth()
+			s.hasZone = s.hasZone || b.Period.HasZone()
+		}
+	}
+	return all.misfits
+}
+
+// misfits returns an error for each part of the override that the policy cannot apply.
+func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
+	part, s := subjectField(o.Subject), all.byParam[o.Subject.Param]
+	if s == nil {
+		var known []string
+		for _, param := range slices.Sorted(maps.Keys(all.byParam)) {
+			known = append(known, subjectField(Subject{Param: param}))
+		}
+		return append(errs, fieldError(part, "no bucket counts by %s%s", part, suggest(part, known)))
+	}
+	for _, flag := range o.Flags {
+		switch {
+		case slices.Contains(s.flags, flag):
+		case flag != "" && flag == all.policy.BypassFlag:
+			errs = append(errs, fieldError("flags", "%q is the bypass flag, which only a request can bring; set high limits instead", flag))
+		default:
+			errs = append(errs, fieldError("flags", "no bucket with %s in its key has the plan %.64q%s", part, flag, suggest(flag, s.flags)))
+		}
+	}
+	checkAmounts := func(field string, amounts map[string]int64) {
+		first := len(errs)
+		for name, amount := range amounts {
+			if detail := all.amountMisfit(s, part, name, amount); detail != "" {
+				errs = append(errs, &policy.FieldError{Field: fmt.Sprintf("%s.%.256s", field, name), Detail: detail})
+			}
+		}
+		slices.SortFunc(errs[first:], func(a, b *policy.FieldError) int { return strings.Compare(a.Field, b.Field) })
+	}
+	checkAmounts("limits", o.Limits)
+	checkAmounts("extra", o.Extra)
+	if o.BillingDay != 0 && !s.hasMonth {
+		errs = append(errs, fieldError("billing_day", "no bucket with %s in its key has the period month", part))
+	}
+	if o.Zone != "" && !s.hasZone {
+		errs = append(errs, fieldError("zone", "no bucket with %s in its key has a period with a zone", part))
+	}
+	return errs
+}
+
+// amountMisfit says why a bucket cannot have a limit or an extra for the key part, or returns "".
+func (all scopes) amountMisfit(s *scope, part, bucket string, amount int64) string {
+	b, ok := all.policy.BucketOrGlobal(bucket)
+	if !ok {
+		return fmt.Sprintf("unknown bucket %.120q%s", bucket, suggest(bucket, s.buckets))
+	}
+	highest := b.MaxLimit()
+	switch {
+	case !slices.Contains(s.buckets, bucket):
+		return fmt.Sprintf("the bucket %q does not count by %s%s", bucket, part, suggestSubject(b, s))
+	case amount < 0 || amount > highest:
+		return fmt.Sprintf("%d is not between 0 and %d", amount, highest)
+	}
+	return ""
+}
+
+// suggestSubject returns the end of a message: how to name a customer of the bucket, or else which buckets to use.
+func suggestSubject(b *policy.Bucket, s *scope) string {
+	subjects := b.Subjects()
+	switch {
+	case len(subjects) == 0:
+		return suggest("", s.buckets)
+	case subjects[0] == "":
+		return "; name the customer by account, as in --account ID"
+	}
+	return fmt.Sprintf("; name the customer by params.%s, as in --param %[1]s=VALUE", subjects[0])
+}
+
+// suggest returns the end of a message: the known name that was probably meant, or else all if they are few.
+func suggest(name string, known []string) string {
+	switch hint := english.DidYouMean(name, known); {
+	case hint != "":
+		return hint
+	case len(known) > 0 && len(known) <= 8:
+		return "; use " + strings.Join(known, " or ")
+	}
+	return ""
+}

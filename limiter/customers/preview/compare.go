@@ -1,0 +1,282 @@
+package preview
+
+import (
+	"cmp"
+	"hash/maphash"
+	"iter"
+	"maps"
+	"slices"
+
+	"weir/internal/english"
+	"weir/internal/records"
+	"weir/internal/records/override"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// comparison adds up what becomes of counters in another world.
+type comparison struct {
+	*reader
+	next world
+	// single means that the change concerns one customer, all of whose limits are of interest.
+	single bool
+
+	effect           Effect
+	buckets          map[string]*totals
+	lockedOut, freed headcount
+	examples         [ranks][]example
+	continues        map[*policy.Bucket]bool // whether the next world keeps a bucket's counts
+	unread           int
+	searched         bool // weir could have found a count of the customer
+	seen             bool // it has
+	refused          bool // a limit refuses in the next world
+	unknown          bool // one may, but its count is unknown
+	bansRest         bool // a partial counter of the customer is locked out
+}
+
+// totals has the customers of one bucket whose limit changes.
+type totals struct{ lower, higher, lockedOut, freed headcount }
+
+// The ranks of examples.
+const (
+	locksOut = iota
+	frees
+	differs
+	refusesStill
+	ranks
+)
+
+// example is a counter with its states.
+type example struct {
+	counter
+	was, is State
+}
+
+func (v *Previewer) newComparison(r *engine.Reader) *comparison {
+	c := &comparison{reader: v.newReader(r), buckets: make(map[string]*totals), continues: make(map[*policy.Bucket]bool)}
+	c.WithPenalties = true
+	return c
+}
+
+// successor returns the bucket of the next world that has the same name, or nil.
+func (c *comparison) successor(b *policy.Bucket) *policy.Bucket {
+	next, _ := c.next.policy.BucketOrGlobal(b.Name)
+	return next
+}
+
+func (c *comparison) keepsCounts(b *policy.Bucket) bool {
+	keeps, known := c.continues[b]
+	if !known {
+		next := c.successor(b)
+		keeps = next != nil && next.KeepsCountsOf(b)
+		c.continues[b] = keeps
+	}
+	return keeps
+}
+
+// compare reads and adds up the counters that the change concerns.
+func (c *comparison) compare(counters iter.Seq[counter]) {
+	c.read(engine.Only(counters, c.matters), c.tally)
+}
+
+// matters sets both limits of a counter, and reports whether its count is of interest.
+func (c *comparison) matters(k *counter) bool {
+	k.before, k.after = c.limitsOf(k.Bucket, k.claim(), k.subjects)
+	if c.single || k.before != k.after || !c.keepsCounts(k.Bucket) {
+		return true
+	}
+	return !k.Bucket.Report && c.mayDiffer(k.Bucket, k.subjects)
+}
+
+func (c *comparison) limitsOf(b *policy.Bucket, claim policy.Claim, subjects []override.Subject) (before, after limit) {
+	return c.world.limitOf(b, claim, subjects), c.next.limitOf(c.successor(b), claim, subjects)
+}
+
+// mayDiffer reports whether a customer's limit changes for requests without flags, or with any one.
+func (c *comparison) mayDiffer(b *policy.Bucket, subjects []override.Subject) bool {
+	differs := func(flags ...string) bool {
+		before, after := c.limitsOf(b, claimOf(b, flags...), subjects)
+		return before != after
+	}
+	return differs() || slices.ContainsFunc(b.Flags, func(f policy.FlagLimit) bool { return differs(f.Flag) })
+}
+
+// guessFlag reconsiders a counter that is not reported. A count above its limit suggests that the requests bring a flag.
+// If the change locks out such requests, the counter gets their limits.
+func (c *comparison) guessFlag(k *counter) {
+	if k.Bucket.Report || k.content.units <= k.before.Limit || !c.keepsCounts(k.Bucket) {
+		return
+	}
+	for _, f := range k.Bucket.Flags {
+		before, after := c.limitsOf(k.Bucket, claimOf(k.Bucket, f.Flag), k.subjects)
+		if !before.refuses(k.content) && after.refuses(k.content) {
+			k.before, k.after = before, after
+			return
+		}
+	}
+}
+
+// tally adds a counter that has been read.
+func (c *comparison) tally(k *counter) {
+	c.guessFlag(k)
+	left := k.content
+	if !c.keepsCounts(k.Bucket) {
+		left = content{}
+	}
+	e := example{*k, k.before.state(k.content), k.after.state(left)}
+	if k.isUnread() {
+		c.unread++
+	}
+	if k.partial && !k.Bucket.Report && k.after.isStricter(&k.before) && !k.after.bans() {
+		c.leaveUnchecked(k.Bucket.Name, "a limit is lowered, and weir cannot list the other parts of the key")
+	}
+	c.searched = c.searched || !k.partial || k.Bucket.Report
+	c.seen = c.seen || k.isUnread() || k.isHidden || k.hasBegun() || c.hasEarlierPeriod(k)
+	c.refused = c.refused || e.is.Refuses
+	if k.isUnknown() && k.after.canRefuse() {
+		c.unknown = true
+	}
+
+	b := c.totalsOf(k.Bucket.Name)
+	switch {
+	case k.after.isLower(&k.before):
+		b.lower.add(k)
+	case k.before.isLower(&k.after):
+		b.higher.add(k)
+	}
+	switch {
+	case e.is.Refuses && !e.was.Refuses:
+		b.lockedOut.add(k)
+		if k.partial && c.single { // it is no further customer beside those that it stands for
+			c.bansRest = true
+		} else {
+			c.lockedOut.add(k)
+		}
+		c.keep(locksOut, &e)
+	case e.was.Refuses && !e.is.Refuses:
+		b.freed.add(k)
+		c.freed.add(k)
+		c.keep(frees, &e)
+	case !c.single:
+	case e.was != e.is, k.changesCalendar():
+		c.keep(differs, &e)
+	case e.is.Refuses:
+		c.keep(refusesStill, &e)
+	}
+}
+
+func (c *comparison) hasEarlierPeriod(k *counter) bool {
+	return k.Name != "" && len(c.engine.Names.Periods(k.Name.Fingerprint())) > 0
+}
+
+func (c *counter) changesCalendar() bool {
+	return c.before.BillingDay != c.after.BillingDay || c.before.Zone != c.after.Zone
+}
+
+func (c *comparison) totalsOf(bucket string) *totals {
+	if c.buckets[bucket] == nil {
+		c.buckets[bucket] = new(totals)
+	}
+	return c.buckets[bucket]
+}
+
+// keep keeps an example if it is among the fullest of its rank.
+func (c *comparison) keep(rank int, e *example) {
+	const ofOneCustomer = 20
+	most := few
+	if c.single {
+		most = ofOneCustomer
+	}
+	// An account has a counter for each kind of credential. One of the empty ones stands for all.
+	isTwin := func(other example) bool {
+		return other.Bucket == e.Bucket && other.content.isEmpty() && slices.Equal(other.subjects, e.subjects)
+	}
+	if e.content.isEmpty() && slices.ContainsFunc(c.examples[rank], isTwin) {
+		return
+	}
+	c.examples[rank] = insert(c.examples[rank], *e, most, func(a, b example) int {
+		return cmp.Or(cmp.Compare(b.content.units, a.content.units), cmp.Compare(a.Bucket.Index, b.Bucket.Index), cmp.Compare(a.Key, b.Key))
+	})
+}
+
+// finish returns the effect.
+func (c *comparison) finish() *Effect {
+	stopped := c.Err() != nil
+	e := &c.effect
+	e.LockedOut = c.lockedOut.count()
+	if c.bansRest {
+		e.LockedOut = max(e.LockedOut, 1)
+	}
+	e.Freed = c.freed.count()
+	for _, name := range slices.Sorted(maps.Keys(c.buckets)) {
+		t := c.buckets[name]
+		if b := (Bucket{name, t.lower.count(), t.higher.count(), t.lockedOut.count(), t.freed.count()}); b != (Bucket{Name: name}) {
+			e.Buckets = append(e.Buckets, b)
+		}
+	}
+	for _, examples := range c.examples {
+		for i := range examples {
+			e.Changes = append(e.Changes, c.describe(&examples[i]))
+		}
+	}
+	if c.single {
+		e.Customer = &Customer{Refused: c.refused, Unknown: c.unknown || stopped, Unseen: c.searched && !c.seen && !stopped}
+	}
+	if c.unread > 0 {
+		e.Incomplete = append(e.Incomplete, english.Plural(int64(c.unread), "count")+" could not be read, because a node did not answer; see weir status")
+	}
+	if stopped {
+		e.Incomplete = append(e.Incomplete, "the node ran out of time before it had read all counts")
+		return e
+	}
+	e.Incomplete = append(e.Incomplete, records.DescribeUnconfirmed(c.Lacks.Unconfirmed)...)
+	e.Incomplete = append(e.Incomplete, records.DescribePending(c.Lacks.Pending)...)
+	return e
+}
+
+func (c *comparison) describe(e *example) Change {
+	isKnown := e.Bucket.Report || e.after.Overridden
+	change := Change{
+		Bucket: e.Bucket.Name, Key: maps.Collect(e.Key.All()), Before: e.was, After: e.is, Assumed: !isKnown,
+		Unknown: e.isUnknown(),
+	}
+	if !change.Unknown && !e.before.drains() {
+		change.Used = new(e.content.units)
+	}
+	if e.is.Refuses && e.after.isPenalized(e.content) {
+		change.BlockedUntil = e.content.penaltyEnd
+	}
+	if !e.Bucket.Period.IsZero() {
+		change.Ends = c.periodEnd(&e.counter)
+	}
+	if c.single && e.changesCalendar() {
+		change.Calendar = &Calendar{BillingDay: e.after.BillingDay, Zone: e.after.Zone}
+		if e.hasBegun() {
+			change.Calendar.From = change.Ends
+		}
+	}
+	return change
+}
+
+// headcount counts the customers of counters, at eight bytes each.
+type headcount struct{ hashes []uint64 }
+
+var seed = maphash.MakeSeed()
+
+// add adds the customer of a counter: the subjects in its key, whatever their order.
+func (c *headcount) add(k *counter) {
+	var sum uint64
+	for _, s := range k.subjects {
+		sum += maphash.Comparable(seed, s)
+	}
+	if len(k.subjects) == 0 {
+		sum = maphash.String(seed, string(k.Key))
+	}
+	c.hashes = append(c.hashes, sum)
+}
+
+func (c *headcount) count() int {
+	slices.Sort(c.hashes)
+	c.hashes = slices.Compact(c.hashes)
+	return len(c.hashes)
+}

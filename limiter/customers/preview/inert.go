@@ -1,0 +1,96 @@
+package preview
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/override"
+	"weir/policy"
+)
+
+// findInert counts the overrides with a part that a policy cannot apply. Unless the earlier policy is nil, it
+// ignores parts that were inert under that one, too.
+func (v *Previewer) findInert(now time.Time, p, earlier *policy.Policy) (found Finding) {
+	misfits := v.Misfits(p)
+	known := func(*override.Override) []*policy.FieldError { return nil }
+	if earlier != nil {
+		known = v.Misfits(earlier)
+	}
+	subjects := 0
+	for s, terms := range v.Overrides.All(now.UnixNano()) {
+		subjects++
+		fair.Yield(subjects)
+		for _, o := range terms.Overrides() {
+			for _, part := range misfits(&o) {
+				if !slices.ContainsFunc(known(&o), func(old *policy.FieldError) bool { return isSamePart(old, part) }) {
+					found.Add(1, Flaw{Describe(s, o.Name), part.Error()})
+					break
+				}
+			}
+		}
+	}
+	return found
+}
+
+// isSamePart compares two misfits without their suggestions, which depend on the policy.
+func isSamePart(a, b *policy.FieldError) bool {
+	first, _, _ := strings.Cut(a.Detail, ";")
+	second, _, _ := strings.Cut(b.Detail, ";")
+	return a.Field == b.Field && first == second
+}
+
+// inertCache spares a node the pass over all overrides while the result cannot have changed.
+type inertCache struct {
+	changed atomic.Bool // an override has, since the last pass began
+	allFit  atomic.Bool // those that were set since then fit the policy; false before the first pass
+
+	mu      sync.Mutex
+	policy  *policy.Policy // of the last pass
+	found   Finding
+	restsTo time.Time // before which only a new policy causes another pass
+}
+
+// Notice learns of changes to overrides, after the index has them.
+func (v *Previewer) Notice(batch []records.Record) {
+	v.inert.changed.Store(true)
+	if !v.inert.allFit.Load() {
+		return
+	}
+	misfits := v.Misfits(v.Policy())
+	for _, r := range batch {
+		if r.Removed {
+			continue
+		}
+		if o, err := override.Decode(r.Key, r.Value); err == nil && len(misfits(&o)) > 0 {
+			v.inert.allFit.Store(false)
+			return
+		}
+	}
+}
+
+// Inert counts the overrides with a part that the policy in force cannot apply. After a change of overrides the
+// result can be old, so that counting takes at most a tenth of the time.
+func (v *Previewer) Inert() Finding {
+	c := &v.inert
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p := v.Policy()
+	mayHaveShrunk := c.found.Count > 0 && c.changed.Load()
+	isStale := mayHaveShrunk || !c.allFit.Load()
+	isDue := isStale && !time.Now().Before(c.restsTo)
+	if p == c.policy && !isDue {
+		return c.found
+	}
+	c.changed.Store(false)
+	c.allFit.Store(true)
+	began := time.Now()
+	c.policy = p
+	c.found = v.findInert(v.Now(), p, nil)
+	c.restsTo = time.Now().Add(9 * time.Since(began))
+	return c.found
+}

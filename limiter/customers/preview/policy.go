@@ -1,0 +1,177 @@
+package preview
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weir/internal/english"
+	"weir/internal/fair"
+	"weir/internal/records/override"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// OfPolicy returns what loading a policy would do now. It changes nothing.
+func (v *Previewer) OfPolicy(ctx context.Context, p *policy.Policy) *Effect {
+	c := v.newComparison(v.engine.NewListReader(ctx, v.engine.Backlogs()...))
+	c.next = world{p.After(c.world.policy), c.world.overrides}
+	for _, r := range c.next.policy.Refills() {
+		c.effect.Anew = append(c.effect.Anew, Anew(r))
+	}
+	if inert := v.findInert(c.Now, p, c.world.policy); inert.Count > 0 {
+		c.effect.Inert = &inert
+	}
+	edited := c.comparePlans()
+	c.listEdits()
+	c.compareCalendars()
+	if len(edited) > 0 {
+		c.compare(c.named(func(b *policy.Bucket) bool { return slices.Contains(edited, b) }))
+		c.compare(engine.Only(c.unnamed(edited), c.hasAnswer))
+	}
+	return c.finish()
+}
+
+// hasAnswer reports whether a counter shows if the next world refuses. One without a count does so only under a ban.
+func (c *comparison) hasAnswer(k *counter) bool {
+	if !k.partial {
+		return true
+	}
+	_, after := c.limitsOf(k.Bucket, k.claim(), k.subjects)
+	return after.bans()
+}
+
+// comparePlans returns the buckets of the world in force that the next policy edits. It notes those that become
+// stricter for customers whom weir cannot list.
+func (c *comparison) comparePlans() (edited []*policy.Bucket) {
+	for _, b := range BucketsOf(c.world.policy) {
+		if c.comparePlansOf(b, c.successor(b)) {
+			edited = append(edited, b)
+		}
+	}
+	return edited
+}
+
+// comparePlansOf compares the ordinary limit of a bucket and that of each flag, and reports whether anything differs.
+func (c *comparison) comparePlansOf(b, next *policy.Bucket) (isEdited bool) {
+	if next == nil {
+		return true
+	}
+	flags := []string{""}
+	for _, f := range slices.Concat(b.Flags, next.Flags) {
+		flags = append(flags, f.Flag)
+	}
+	cause := ""
+	for _, flag := range flags {
+		before := c.world.limitOf(b, claimOf(b, flag), nil)
+		after := c.next.limitOf(next, claimOf(next, flag), nil)
+		isEdited = isEdited || before != after || hasFlag(b, flag) != hasFlag(next, flag)
+		if cause == "" && after.isStricter(&before) {
+			cause = c.whyUnknown(b, flag, &before, &after)
+		}
+	}
+	if cause == "" && isEdited && !c.listsAll(b) {
+		cause = c.describeStricterOverrides(b, flags)
+	}
+	if cause != "" {
+		c.leaveUnchecked(b.Name, cause)
+	}
+	return isEdited || !c.keepsCounts(b)
+}
+
+// describeStricterOverrides returns "" unless an edit tightens the limit of a customer with an override. Even a higher
+// limit can, because an override takes its window and the ratio of its burst from the policy.
+func (c *comparison) describeStricterOverrides(b *policy.Bucket, flags []string) string {
+	var found Finding
+	subjects := 0
+	for s := range c.engine.Overrides.All(c.Now.UnixNano()) {
+		subjects++
+		fair.Yield(subjects)
+		if c.Err() != nil {
+			break
+		}
+		if !countsBy(b, s.Param) {
+			continue
+		}
+		for _, flag := range flags {
+			before := c.world.limitOf(b, claimOf(b, flag), []override.Subject{s})
+			next := c.successor(b)
+			after := c.next.limitOf(next, claimOf(next, flag), []override.Subject{s})
+			if after.isStricter(&before) {
+				found.Add(1, Flaw{s.String(), describeTightening(flag, &before, &after)})
+				break
+			}
+		}
+	}
+	if found.Count == 0 {
+		return ""
+	}
+	first := found.First[0]
+	return fmt.Sprintf("it becomes stricter for %s with an override; for %s, %s", english.Plural(int64(found.Count), "customer"), first.Override, first.Cause)
+}
+
+// whyUnknown describes a stricter limit, and says why weir cannot find all whom it refuses. It returns "" if weir can.
+func (c *comparison) whyUnknown(b *policy.Bucket, flag string, before, after *limit) string {
+	change := describeTightening(flag, before, after)
+	asksMore := func(r *policy.Route) bool { return costOf(r, b.Name) > 1 }
+	switch {
+	case !b.Report:
+		return change + ", and the bucket is not reported"
+	case !c.listsAll(b):
+		from := utc(c.engine.UnlistedUntil(b, c.Now))
+		return change + ", and customers without a request since report was added are not listed; it can be checked from " + from
+	case flag != "" && !hasFlag(b, flag):
+		return change + ", and weir has not noted which requests bring that plan"
+	case flag == "" && slices.Contains(b.Parts(), policy.KeyCaller):
+		return change + ", and callers without an account are not reported"
+	case after.bans():
+		return change + ", which also refuses customers without a count"
+	case slices.ContainsFunc(RoutesOf(c.next.policy), asksMore):
+		return change + ", and routes ask it for more than one unit"
+	}
+	return ""
+}
+
+func describeTightening(flag string, before, after *limit) string {
+	if !before.enforced {
+		return "it becomes enforced"
+	}
+	whose := "the limit"
+	if flag != "" {
+		whose += " of " + flag
+	}
+	was, is := before.state(content{}), after.state(content{})
+	if was == is {
+		return fmt.Sprintf("the burst of %s falls from %d to %d", whose, before.Rule.Limit(), after.Rule.Limit())
+	}
+	return fmt.Sprintf("%s goes from %s to %s", whose, was, is)
+}
+
+// compareCalendars warns of each running period whose end an edit of its calendar would move.
+func (c *comparison) compareCalendars() {
+	next := c.next.policy
+	next = next.WithCalendars(next.Calendars().Adopt(next.Periods(), nil, false, c.Now))
+	for _, b := range c.world.policy.Buckets {
+		if b.Period.IsZero() || !c.keepsCounts(b) {
+			continue
+		}
+		was, is := c.world.policy.PeriodEnd(b, 0, c.Now), next.PeriodEnd(c.successor(b), 0, c.Now)
+		when := "early"
+		if is.After(was) {
+			when = "later"
+		}
+		if !is.Equal(was) {
+			c.effect.Warnings = append(c.effect.Warnings, fmt.Sprintf("%s: the running period would end %s, at %s instead of %s", b.Name, when, utc(is), utc(was)))
+		}
+	}
+}
+
+// invalidates is leaveUnchecked for an edit after which requests may be invalid, so that the API fails them.
+func (c *comparison) invalidates(name, cause string) {
+	c.leaveUnchecked(name, cause)
+	c.effect.Invalid = appendNew(c.effect.Invalid, name+": "+cause)
+}
+
+func (c *comparison) leaveUnchecked(bucket, cause string) {
+	c.effect.Unchecked = appendNew(c.effect.Unchecked, bucket+": "+cause)
+}

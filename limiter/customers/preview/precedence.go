@@ -1,0 +1,258 @@
+package preview
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/english"
+	"weir/internal/fair"
+	"weir/internal/records/override"
+	"weir/policy"
+)
+
+// field is a part of an override of which only one can apply.
+type field struct {
+	name   string // as in the API
+	bucket string // of limits
+}
+
+var flagsField, dayField, zoneField = field{name: "flags"}, field{name: "billing_day"}, field{name: "zone"}
+
+func limitField(bucket string) field { return field{"limits", bucket} }
+
+func (f field) String() string { return strings.TrimSuffix(f.name+"."+f.bucket, ".") }
+
+// appliesIn reports whether the field has a meaning in a bucket.
+func (f field) appliesIn(b *policy.Bucket) bool {
+	switch f {
+	case flagsField:
+		return len(b.Flags) > 0
+	case dayField:
+		return b.Period.IsMonth()
+	case zoneField:
+		return b.Period.HasZone()
+	}
+	return f.bucket == b.Name
+}
+
+// setting is the value that an override gives a field.
+type setting struct {
+	field
+	value string
+	by    *override.Override
+}
+
+const ban = "0" // the value of a limit
+
+func settingsOf(o *override.Override) (list []setting) {
+	if o.Flags != nil {
+		list = append(list, setting{flagsField, strings.Join(slices.Sorted(slices.Values(o.Flags)), " "), o})
+	}
+	for _, bucket := range slices.Sorted(maps.Keys(o.Limits)) {
+		list = append(list, setting{limitField(bucket), strconv.FormatInt(o.Limits[bucket], 10), o})
+	}
+	if o.BillingDay != 0 {
+		list = append(list, setting{dayField, strconv.Itoa(o.BillingDay), o})
+	}
+	if o.Zone != "" {
+		list = append(list, setting{zoneField, o.Zone, o})
+	}
+	return list
+}
+
+// winners returns the settings that apply among the overrides of one subject, the latest last.
+func winners(overrides []override.Override) map[field]setting {
+	won := make(map[field]setting)
+	for i := range overrides {
+		for _, s := range settingsOf(&overrides[i]) {
+			won[s.field] = s
+		}
+	}
+	return won
+}
+
+// rivals are the settings of one field by all subjects of a param. Two suffice to find the latest that differs from
+// any value.
+type rivals struct {
+	latest, other setting // other has another value; either may be zero
+}
+
+func (r *rivals) add(s setting) {
+	switch {
+	case r.latest.by == nil:
+		r.latest = s
+	case isLater(s.by, r.latest.by):
+		if s.value != r.latest.value {
+			r.other = r.latest
+		}
+		r.latest = s
+	case s.value == r.latest.value:
+	case r.other.by == nil, isLater(s.by, r.other.by):
+		r.other = s
+	}
+}
+
+// isLater orders overrides by their times, and those of one import by their subjects.
+func isLater(a, b *override.Override) bool {
+	if a.At.Equal(b.At) {
+		return a.Subject.Value < b.Subject.Value
+	}
+	return a.At.After(b.At)
+}
+
+// unlike returns the latest override with another value, or nil.
+func (r rivals) unlike(value string) *override.Override {
+	if r.latest.value != value {
+		return r.latest.by
+	}
+	return r.other.by
+}
+
+// Precedence says which parts of overrides do not apply because others take precedence. It is not safe for concurrent use.
+type Precedence struct {
+	world  world
+	shared []*policy.Bucket            // whose keys have several subjects; empty if these are ignored
+	rivals map[string]map[field]rivals // by param, as far as they were needed
+}
+
+// Marks returns the precedence of the overrides in force. Where a bucket's key has several subjects, acrossSubjects also
+// compares theirs, which costs a pass over the overrides of each further param.
+func (v *Previewer) Marks(acrossSubjects bool) *Precedence {
+	return newPrecedence(world{v.Policy(), v.Overrides.Draft(v.Now().UnixNano())}, acrossSubjects)
+}
+
+func newPrecedence(w world, acrossSubjects bool) *Precedence {
+	p := &Precedence{world: w, rivals: make(map[string]map[field]rivals)}
+	for _, b := range w.policy.Buckets {
+		if acrossSubjects && len(b.Subjects()) > 1 {
+			p.shared = append(p.shared, b)
+		}
+	}
+	return p
+}
+
+func (p *Precedence) rivalsOf(param string) map[field]rivals {
+	if known, ok := p.rivals[param]; ok {
+		return known
+	}
+	all := make(map[field]rivals)
+	subjects := 0
+	for terms := range p.world.overrides.OfParam(param) {
+		subjects++
+		fair.Yield(subjects)
+		for f, s := range winners(terms.Overrides()) {
+			r := all[f]
+			r.add(s)
+			all[f] = r
+		}
+	}
+	p.rivals[param] = all
+	return all
+}
+
+// eachNeighbour calls f with each other param that shares the key of a bucket with the override's.
+func (p *Precedence) eachNeighbour(o *override.Override, f func(b *policy.Bucket, param string, theirs map[field]rivals)) {
+	for _, b := range p.shared {
+		for _, param := range b.Subjects() {
+			if param != o.Subject.Param && countsBy(b, o.Subject.Param) {
+				f(b, param, p.rivalsOf(param))
+			}
+		}
+	}
+}
+
+// Overruled names each part of an override that another one overrules, as in `flags, by the override "plan"`.
+func (p *Precedence) Overruled(o *override.Override) []string {
+	if o.Blocked {
+		return nil
+	}
+	siblings := p.world.overrides.Terms(o.Subject).Overrides()
+	if i := slices.IndexFunc(siblings, func(s override.Override) bool { return s.Blocked }); i >= 0 {
+		return []string{"all limits, by the block" + untilOf(&siblings[i])}
+	}
+	if len(siblings) == 1 && len(p.shared) == 0 {
+		return nil
+	}
+	causes, standing := p.overruledBySiblings(o, winners(siblings))
+	p.eachNeighbour(o, func(b *policy.Bucket, _ string, theirs map[field]rivals) {
+		note := func(part, what string, by *override.Override) {
+			causes = append(causes, fmt.Sprintf("%s in %s, by %sthe %s%s, where a request has both", part, b.Name, what, Describe(by.Subject, by.Name), untilOf(by)))
+		}
+		limits := theirs[limitField(b.Name)]
+		for _, s := range standing {
+			rival := theirs[s.field].unlike(s.value)
+			switch {
+			case !s.appliesIn(b):
+			case rival != nil && !rival.At.Before(o.At):
+				note(s.name, "", rival)
+			case s.field == flagsField && limits.latest.by != nil && hasFlag(b, o.Flags...):
+				note(s.name, "the limit of ", limits.latest.by)
+			}
+		}
+	})
+	return causes
+}
+
+// overruledBySiblings says what the overrides of the same subject overrule, and returns the settings that still stand.
+func (p *Precedence) overruledBySiblings(o *override.Override, won map[field]setting) (causes []string, standing []setting) {
+	for _, s := range settingsOf(o) {
+		winner := won[s.field]
+		if winner.by != nil && winner.value != s.value {
+			causes = append(causes, fmt.Sprintf("%s, by %s", s.field, describeSibling(winner.by)))
+			continue
+		}
+		standing = append(standing, s)
+		if s.field != flagsField {
+			continue
+		}
+		for _, b := range BucketsOf(p.world.policy) {
+			if by := won[limitField(b.Name)].by; by != nil && by.Name != o.Name && hasFlag(b, o.Flags...) {
+				causes = append(causes, fmt.Sprintf("flags in %s, by the limit of %s", b.Name, describeSibling(by)))
+			}
+		}
+	}
+	for _, bucket := range slices.Sorted(maps.Keys(o.Extra)) {
+		if winner := won[limitField(bucket)]; winner.value == ban {
+			causes = append(causes, fmt.Sprintf("extra.%s, by the ban of %s", bucket, describeSibling(winner.by)))
+		}
+	}
+	return causes, standing
+}
+
+func describeSibling(o *override.Override) string {
+	if o.Name == "" {
+		return "the override without a name" + untilOf(o)
+	}
+	return fmt.Sprintf("the override %q%s", o.Name, untilOf(o))
+}
+
+func untilOf(o *override.Override) string {
+	if o.Until.IsZero() {
+		return ""
+	}
+	return " until " + utc(o.Until)
+}
+
+// warn reports each way in which an override competes with those of another part of a key. The texts name no
+// subject, so those of a list repeat each other.
+func (p *Precedence) warn(o *override.Override, report func(string)) {
+	p.eachNeighbour(o, func(b *policy.Bucket, param string, theirs map[field]rivals) {
+		own, other := policy.PartOf(o.Subject.Param), policy.PartOf(param)
+		for _, s := range settingsOf(o) {
+			if !s.appliesIn(b) {
+				continue
+			}
+			if theirs[s.field].unlike(s.value) != nil {
+				both := english.List([]string{min(own, other), max(own, other)}, "and")
+				report(fmt.Sprintf("overrides of %s both set %s in %s. The later one wins, so equal customers can get different limits; "+
+					"set them for one part of the key only", both, s.name, b.Name))
+			}
+			if s.field == limitField(b.Name) && flagsField.appliesIn(b) && theirs[flagsField].latest.by != nil {
+				report(fmt.Sprintf("in %s, a limit for %s overrules the plans that overrides of %s set", b.Name, own, other))
+			}
+		}
+	})
+}

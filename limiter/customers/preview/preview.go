@@ -1,0 +1,81 @@
+// Package preview shows what a change of limits does to customers, before it is made.
+//
+// Every change leads from one [world], a policy with its overrides, to another. A [comparison] streams the counters that
+// weir can name: those of reported buckets, and those whose key is the subject of an override. It finds the limit of
+// each in both worlds. Where they differ, it reads the count and works out whether each limit admits one more unit.
+//
+// Counts are only ever read by the rules in force. A peek by another rule could move a count to the key of another
+// window, and so refill the customer.
+package preview
+
+import (
+	"context"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/internal/records/override"
+	"weir/leaky"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// Previewer answers questions about the customers of one node. It is safe for concurrent use.
+type Previewer struct {
+	Source
+	engine *engine.Engine
+	inert  inertCache
+	census censusCache
+}
+
+// Source has the fields of a [Previewer] that programs can reach through Limiter.Effects, so all of them must stay.
+type Source struct {
+	Policy    func() *policy.Policy // in force
+	Now       func() time.Time
+	Keys      policy.Keys
+	Overrides *override.Index
+	Names     *names.Index
+
+	// Misfits returns a function that lists the parts of an override which a policy cannot apply.
+	Misfits func(*policy.Policy) func(*override.Override) []*policy.FieldError
+
+	// weir itself does not use the other fields. It reads with [engine.Read].
+
+	// Flush waits until the node has the names that others have just noted.
+	Flush func(context.Context)
+	// Find replaces each proposed name by that of the period in which its customer has counted, if there is one.
+	Find func(context.Context, []names.Name)
+	// Peek returns the outcome of a peek at each check.
+	Peek func(context.Context, []leaky.Check) []txn.Outcome
+	// BlockEnds is [engine.Engine.PenaltyEnds].
+	BlockEnds func(context.Context, []leaky.Check) []time.Time
+}
+
+// New returns the previewer of an engine. For misfits, see [Source].
+func New(e *engine.Engine, misfits func(*policy.Policy) func(*override.Override) []*policy.FieldError) *Previewer {
+	v := &Previewer{engine: e, Source: Source{
+		Policy: e.Policy, Now: e.Now, Keys: e.Keys, Overrides: &e.Overrides, Names: &e.Names, Misfits: misfits,
+	}}
+	v.Flush = func(ctx context.Context) { e.Cluster.FlushNotes(ctx) }
+	v.Find = func(ctx context.Context, proposed []names.Name) {
+		list := make([]engine.Proposal, len(proposed))
+		for i, n := range proposed {
+			list[i].Name = n
+		}
+		e.Choose(ctx, e.InForce(), list)
+		for i := range list {
+			proposed[i] = list[i].Name
+		}
+	}
+	v.Peek = func(ctx context.Context, checks []leaky.Check) []txn.Outcome {
+		t := txn.Txn{Action: leaky.Peek, Each: true, Checks: checks}
+		e.Run(ctx, e.InForce(), txn.Options{}, &t)
+		return t.Outcomes
+	}
+	v.BlockEnds = func(ctx context.Context, checks []leaky.Check) []time.Time {
+		return e.PenaltyEnds(ctx, e.InForce(), checks)
+	}
+	e.Cluster.Records().Watch(records.Overrides, v.Notice)
+	return v
+}

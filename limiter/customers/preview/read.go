@@ -1,0 +1,131 @@
+package preview
+
+import (
+	"iter"
+	"time"
+
+	"weir/internal/records/override"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// counter is one count of one customer, with its limits before and after a change.
+type counter struct {
+	engine.Count
+	subjects []override.Subject // in its key
+	recorded bool               // its Name is that of a record
+	// partial means that it stands for all counters of a subject in a bucket whose key has further parts.
+	// It has no count.
+	partial bool
+
+	before, after limit
+	content       content
+	isHidden      bool // its share may lie in another window, where the check of a ban does not look
+}
+
+// isUnread reports whether no holder has answered.
+func (c *counter) isUnread() bool { return !c.partial && c.Unread() }
+
+func (c *counter) claim() policy.Claim {
+	if c.Name == "" {
+		return claimOf(c.Bucket)
+	}
+	return policy.ClaimOf(c.Name)
+}
+
+// isUnknown reports whether the counter may hold more than its count. A partial counter of a reported bucket stands
+// for customers who have not counted.
+func (c *counter) isUnknown() bool {
+	if c.partial {
+		return !c.Bucket.Report
+	}
+	return c.Unread() || c.isHidden
+}
+
+// hasBegun reports whether the customer's period is running, so that a new calendar must wait for its end.
+func (c *counter) hasBegun() bool { return c.recorded || !c.content.isEmpty() }
+
+// reader finds and reads the counters of the world in force.
+type reader struct {
+	*engine.Reader
+	engine *engine.Engine
+	world  world
+
+	// thorough also searches reported buckets for counts from before they were reported, at 33 peeks for each month.
+	thorough bool
+}
+
+func (v *Previewer) newReader(r *engine.Reader) *reader {
+	return &reader{Reader: r, engine: v.engine, world: world{r.Policy.Policy, v.Overrides.Draft(r.Now.UnixNano())}}
+}
+
+// read calls visit with each counter and its count. Its limit before the change must be set. visit must not keep it.
+func (r *reader) read(counters iter.Seq[counter], visit func(*counter)) {
+	whole := engine.Only(counters, func(c *counter) bool {
+		if c.partial { // it has no count to read
+			visit(c)
+		}
+		return !c.partial
+	})
+	for c := range engine.Read(r.Reader, whole, func(c *counter) *engine.Count { return &c.Count }, (*counter).uncover) {
+		c.setContent()
+		c.isHidden = c.before.Rule.Bans() && c.content.isEmpty() && r.hasOtherWindows(c)
+		visit(c)
+	}
+}
+
+func (r *reader) hasOtherWindows(c *counter) bool {
+	return c.before.drains() && r.world.policy.HasOtherWindows(c.Bucket)
+}
+
+// uncover makes the check read the bare count. A ban hides the count and the penalty, and an unlimited plan has no rule of its
+// own, so their checks get the limit 1.
+func (c *counter) uncover() {
+	check := &c.Check
+	check.Shadow = false
+	check.Block = nil // it would hide the count
+	hasOwnRule := !check.Rule.Bans() && !c.before.Unlimited
+	switch {
+	case hasOwnRule:
+	case c.before.drains():
+		check.Rule, _ = policy.NewBucketRule(c.Bucket.CountsCost(), 1, c.before.KeyWindow)
+	default:
+		rule, _ := c.Bucket.WithLimit(1)
+		check.Rule = rule.EndingIn(check.Rule.Interval())
+	}
+}
+
+func (c *counter) setContent() {
+	o := &c.Outcome
+	switch {
+	case c.Unread():
+	case c.before.drains():
+		c.content = content{drains: o.ResetAfter, window: c.before.KeyWindow}
+	default:
+		c.content = content{units: c.Check.Rule.Limit() - o.Remaining + o.Excess}
+	}
+	if c.Moved {
+		c.content.window = c.Check.Rule.Window()
+	}
+	c.content.penaltyEnd = c.PenaltyEnd
+}
+
+// periodEnd returns the end of the period in which a counter that has been read counts after the change.
+func (r *reader) periodEnd(c *counter) time.Time {
+	p := r.world.policy
+	if c.hasBegun() {
+		return time.Unix(p.Ends(c.Bucket, c.Name), 0).UTC()
+	}
+	day := c.after.BillingDay
+	if day == 0 && c.Name != "" {
+		day = c.Name.Fields().AskedDay
+	}
+	return endOfNewPeriod(p, c.Bucket, r.Now, day, c.after.Zone)
+}
+
+// endOfNewPeriod returns the end of the period that a customer without a count would begin now.
+func endOfNewPeriod(p *policy.Policy, b *policy.Bucket, now time.Time, day int, zone string) time.Time {
+	record, _ := p.Calendar(b)
+	_, end := record.History.Finder(b.Period).PeriodIn(now, day, zone)
+	return end.UTC()
+}

@@ -1,0 +1,201 @@
+package preview
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/internal/english"
+	"weir/policy"
+)
+
+// listRouteEdits notes the edits of routes that could refuse a request, or make it invalid. weir does not know which
+// customers use a route, so it evaluates none.
+func (c *comparison) listRouteEdits() {
+	for _, r := range RoutesOf(c.world.policy) {
+		switch next, kept := c.next.policy.Route(r.Name); {
+		case kept:
+			c.compareRoute(r, next)
+		case c.next.policy.Fallback == nil:
+			c.invalidates(r.Name, "the route is removed")
+		default:
+			c.leaveUnchecked(r.Name, "the route is removed")
+			c.checkFallback(r)
+		}
+	}
+	for _, r := range RoutesOf(c.next.policy) {
+		_, existed := c.world.policy.Route(r.Name)
+		counts := len(r.Buckets) > 0 || r.Global
+		if counts && !existed {
+			c.compareNewRoute(r)
+		}
+	}
+}
+
+// checkFallback notes what the requests of a removed route may lack for the buckets of "*".
+func (c *comparison) checkFallback(removed *policy.Route) {
+	fallen := policy.Route{Name: removed.Name} // its path supplies no params any more
+	for _, b := range certainBuckets(c.next.policy.Fallback) {
+		c.checkKey(removed, &fallen, b)
+	}
+}
+
+func (c *comparison) compareRoute(before, after *policy.Route) {
+	c.compareFields(after.Name, before, after, harmless{"Buckets": true, "Costs": true, "Global": true}) // see below
+	c.compareBuckets(before, after)
+}
+
+// compareBuckets compares what a request counts in, if it has these routes in the two policies.
+func (c *comparison) compareBuckets(before, after *policy.Route) {
+	for _, listed := range after.Buckets {
+		b := listed.Bucket
+		switch {
+		case c.isNew(b): // if it is enforced, it has a line of its own
+			c.checkKey(before, after, b)
+		case !lists(before, listed):
+			c.checkKey(before, after, b)
+			c.leaveUnchecked(after.Name, "it now counts in "+b.Name)
+		default:
+			c.compareCost(before, after, b.Name)
+			if was, _ := c.world.policy.Bucket(b.Name); was.Shadow || !containsAll(neededParts(was), neededParts(b)) {
+				c.checkKey(before, after, b)
+			}
+		}
+	}
+	for _, listed := range before.Buckets {
+		if listed.Condition != "" && !lists(after, listed) {
+			c.invalidates(after.Name, "its condition "+listed.Condition+" is removed")
+		}
+	}
+	if c.next.policy.Global == nil || c.world.policy.Global == nil {
+		return
+	}
+	c.compareCost(before, after, policy.GlobalBucket)
+	sameList := before.Global == after.Global && slices.EqualFunc(before.Buckets, after.Buckets, isSameEntry)
+	if !sameList && !alwaysInGlobal(before) && !neverInGlobal(after) {
+		c.leaveUnchecked(after.Name, "it may now count in global")
+	}
+}
+
+func isSameEntry(a, b policy.RouteBucket) bool {
+	return a.Bucket.Name == b.Bucket.Name && a.Condition == b.Condition
+}
+
+// lists reports whether a route has an entry of another policy's route.
+func lists(r *policy.Route, entry policy.RouteBucket) bool {
+	return slices.ContainsFunc(r.Buckets, func(own policy.RouteBucket) bool { return isSameEntry(own, entry) })
+}
+
+func (c *comparison) compareCost(before, after *policy.Route, bucket string) {
+	if was, is := costOf(before, bucket), costOf(after, bucket); is > was {
+		c.leaveUnchecked(after.Name, fmt.Sprintf("its cost in %s rises from %s to %s", bucket, english.Number(was), english.Number(is)))
+	}
+}
+
+// costOf returns the units that a route's requests spend in a bucket, unless they bring a cost.
+func costOf(r *policy.Route, bucket string) int64 {
+	if cost, ok := r.Costs[bucket]; ok {
+		return cost
+	}
+	return 1
+}
+
+// certainBuckets returns the buckets of a route that have no condition.
+func certainBuckets(r *policy.Route) (buckets []*policy.Bucket) {
+	for _, listed := range r.Buckets {
+		if listed.Condition == "" {
+			buckets = append(buckets, listed.Bucket)
+		}
+	}
+	return buckets
+}
+
+// alwaysInGlobal reports whether all requests of a route count in the global bucket, whatever their conditions are.
+func alwaysInGlobal(r *policy.Route) bool {
+	return r.Global || slices.ContainsFunc(certainBuckets(r), func(b *policy.Bucket) bool { return !b.ExemptFromGlobal })
+}
+
+// neverInGlobal reports whether none do.
+func neverInGlobal(r *policy.Route) bool {
+	if r.Global || slices.ContainsFunc(r.Buckets, func(l policy.RouteBucket) bool { return !l.Bucket.ExemptFromGlobal }) {
+		return false
+	}
+	return len(r.Buckets) == 0 || len(certainBuckets(r)) > 0
+}
+
+// checkKey notes the parts of a bucket's key that valid requests of a route may lack today.
+func (c *comparison) checkKey(before, r *policy.Route, b *policy.Bucket) {
+	if b.Shadow { // it skips requests that lack its key
+		return
+	}
+	required := c.requiredParts(before)
+	needed := neededParts(b)
+	for _, name := range b.Placeholders { // even an optional bucket needs those of the path
+		if r.HasParam(name) {
+			needed = append(needed, "params."+name)
+		}
+	}
+	for _, part := range needed {
+		name, isParam := strings.CutPrefix(part, "params.")
+		isInPath := r.HasParam(name) || name == r.Rest
+		leavesPath := isParam && !isInPath && segmentOf(before, name) >= 0
+		switch {
+		case slices.Contains(required, part) && !leavesPath:
+		case isParam && isInPath:
+			warning := fmt.Sprintf("%s: requests that name this route instead of a path must send %s for %s", r.Name, part, b.Name)
+			c.effect.Warnings = appendNew(c.effect.Warnings, warning)
+		default:
+			c.invalidates(r.Name, fmt.Sprintf("its requests now need %s for %s, unless that is optional", part, b.Name))
+			return
+		}
+	}
+}
+
+// requiredParts returns what each valid request of a route has, under the policy in force.
+func (c *comparison) requiredParts(r *policy.Route) (parts []string) {
+	buckets := certainBuckets(r)
+	if global := c.world.policy.Global; global != nil && alwaysInGlobal(r) {
+		buckets = append(buckets, global)
+	}
+	for _, other := range buckets {
+		if other.Shadow {
+			continue
+		}
+		skipsAccounts := slices.Contains(other.Key, policy.KeyAnonymous)
+		for _, part := range neededParts(other) {
+			if part == aCaller || !skipsAccounts {
+				parts = append(parts, part)
+			}
+		}
+	}
+	return parts
+}
+
+const aCaller = "a caller"
+
+// neededParts returns what a request of a route must have, or else the bucket makes it invalid.
+func neededParts(b *policy.Bucket) (parts []string) {
+	if b.Key == nil {
+		return []string{aCaller}
+	}
+	if b.Optional {
+		return nil
+	}
+	for _, part := range b.Key {
+		switch part {
+		case policy.KeyRoute, policy.KeyParam:
+		case policy.KeyCaller, policy.KeyAnonymous:
+			parts = append(parts, aCaller)
+		case policy.KeyIP, policy.KeyIP64, policy.KeySubnet:
+			parts = append(parts, "caller.ip", aCaller)
+		case policy.KeyAccount:
+			parts = append(parts, "caller.account", aCaller)
+		default:
+			parts = append(parts, part.String())
+		}
+	}
+	for _, name := range b.KeyParams {
+		parts = append(parts, "params."+name)
+	}
+	return parts
+}

@@ -1,0 +1,148 @@
+package preview
+
+import (
+	"slices"
+	"time"
+
+	"weir/internal/kinds"
+	"weir/internal/records/override"
+	"weir/leaky"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// world is a policy with overrides.
+type world struct {
+	policy    *policy.Policy
+	overrides *override.Draft
+}
+
+// BucketsOf returns all buckets of a policy, with the global one.
+func BucketsOf(p *policy.Policy) []*policy.Bucket {
+	if p.Global == nil {
+		return p.Buckets
+	}
+	return append(slices.Clip(p.Buckets), p.Global)
+}
+
+// RoutesOf returns all routes of a policy, with "*".
+func RoutesOf(p *policy.Policy) []*policy.Route {
+	if p.Fallback == nil {
+		return p.Routes
+	}
+	return append(slices.Clip(p.Routes), p.Fallback)
+}
+
+// countsBy reports whether a bucket's key has the param, or the account if the param is "".
+func countsBy(b *policy.Bucket, param string) bool { return slices.Contains(b.Subjects(), param) }
+
+// hasFlag reports whether a bucket has a limit for one of the flags.
+func hasFlag(b *policy.Bucket, flags ...string) bool {
+	return slices.ContainsFunc(b.Flags, func(f policy.FlagLimit) bool { return slices.Contains(flags, f.Flag) })
+}
+
+// claimOf returns the claim of an account's request with these flags.
+func claimOf(b *policy.Bucket, flags ...string) policy.Claim {
+	request := policy.Request{Caller: policy.Caller{Account: "any", Flags: flags}}
+	return request.Claim(b)
+}
+
+// limit is the limit of a customer in one world.
+type limit struct {
+	policy.CustomerLimit
+	enforced   bool
+	hasPenalty bool // its bucket has block_for
+}
+
+// limitOf returns the limit of some subjects in a bucket of the world. A nil bucket has none.
+func (w world) limitOf(b *policy.Bucket, claim policy.Claim, subjects []override.Subject) limit {
+	if b == nil {
+		return limit{CustomerLimit: policy.CustomerLimit{Unlimited: true}}
+	}
+	terms := make([]*override.Terms, 0, 4)
+	for _, s := range subjects {
+		if t := w.overrides.Terms(s); t != nil && countsBy(b, s.Param) {
+			terms = append(terms, t)
+		}
+	}
+	return limit{CustomerLimit: b.LimitFor(claim, terms), enforced: engine.Enforces(w.policy, b), hasPenalty: b.BlockFor != nil}
+}
+
+// limitOfRule returns the limit of an operation's rule in the world.
+func (w world) limitOfRule(r *policy.OperationRule) limit {
+	own := policy.CustomerLimit{Rule: r.Rule, Limit: r.Rule.Limit(), Window: r.Window()}
+	return limit{CustomerLimit: own, enforced: !w.policy.Switches.TurnOff(r) && !w.policy.TestMode}
+}
+
+// canRefuse reports whether the limit ever refuses a request.
+func (l *limit) canRefuse() bool { return l.enforced && !l.Unlimited }
+
+func (l *limit) bans() bool { return l.canRefuse() && l.Rule.Bans() }
+
+func (l *limit) kind() *kinds.Traits { return kinds.Of(l.Rule.Kind()) }
+
+func (l *limit) drains() bool { return l.kind().Drains }
+
+// isLower reports whether the limit allows less than another one, at once or in the long run. It ignores shadow mode.
+func (l *limit) isLower(other *limit) bool {
+	if l.Unlimited || other.Unlimited {
+		return !l.Unlimited
+	}
+	if l.Rule.Limit() < other.Rule.Limit() {
+		return true
+	}
+	if l.kind().Tickets { // its window is a timeout
+		return false
+	}
+	return float64(l.Limit)*float64(other.Window) < float64(other.Limit)*float64(l.Window)
+}
+
+// isStricter reports whether the limit can refuse a request that another one admits.
+func (l *limit) isStricter(other *limit) bool {
+	if !l.canRefuse() {
+		return false
+	}
+	return !other.canRefuse() || l.isLower(other)
+}
+
+// content is what a counter holds. The zero content is empty.
+type content struct {
+	units  int64         // unless the bucket drains
+	drains time.Duration // until it is empty, if it does
+	window time.Duration // to which drains refers
+
+	penaltyEnd time.Time // of block_for; zero if no penalty lasts
+}
+
+func (c content) isEmpty() bool { return c.units == 0 && c.drains == 0 }
+
+// isPenalized reports whether a penalty refuses, whatever the limit is.
+func (l *limit) isPenalized(c content) bool {
+	return l.canRefuse() && l.hasPenalty && !c.penaltyEnd.IsZero()
+}
+
+// refuses reports whether the limit refuses a request of one unit at that count.
+func (l *limit) refuses(c content) bool {
+	if !l.canRefuse() {
+		return false
+	}
+	if l.isPenalized(c) {
+		return true
+	}
+	if !l.drains() {
+		return c.units >= l.Rule.Limit()
+	}
+	word := leaky.Word(c.drains)
+	if c.drains > 0 && c.window != l.KeyWindow {
+		word = l.Rule.Carry(word, c.window, 0)
+	}
+	return !l.Rule.Peek(word, 0, 1).Allowed
+}
+
+func (l *limit) state(c content) State {
+	s := State{Limit: l.Limit, Unlimited: l.Unlimited, Enforced: l.enforced, Refuses: l.refuses(c)}
+	if !l.Unlimited && !l.kind().Calendar && !l.kind().Tickets {
+		s.Window = l.Window.Seconds()
+	}
+	return s
+}

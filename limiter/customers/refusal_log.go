@@ -1,0 +1,226 @@
+package customers
+
+import (
+	"cmp"
+	"hash/maphash"
+	"iter"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/clientip"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// refusalLog remembers which requests this node has refused, so that an operator can see why a caller is
+// limited. It is safe for concurrent use.
+//
+// It has two halves, one for callers with an account and one for addresses. So a flood of new addresses
+// displaces no record of an account. A caller belongs to one page of its half. In a full page, a new
+// record replaces the one whose latest refusal is oldest. A full log takes 10 to 20 MB.
+//
+// It is only in memory, and leaves a node only for other nodes and the admin port. It has a hash of the account, and in
+// clear text the visitor's address, the application, the route, the bucket and the values of its params, up to 128
+// bytes and none with an @. Keys of /v1/check, descriptor values and e-mail addresses stay hashes. Of a path that falls
+// to "*" it keeps the first word, as in GET /v1/users/*; of an unlisted route name, the words and placeholders. With
+// --show-accounts it also has the accounts, including those that shadow mode would refuse.
+type refusalLog struct {
+	seed                maphash.Seed
+	accounts, addresses [logPages]logPage
+}
+
+const (
+	logPages    = 1024
+	pageRecords = 16
+	remembered  = 10 * time.Minute // after the latest refusal
+	maxListed   = 100              // refusals in one answer
+	maxValues   = 8                // by which a record can be found
+	maxParams   = 128              // bytes of Refusal.Params
+	maxAddress  = 64               // bytes; a longer text is no address
+)
+
+// logPage keeps the tallies apart from the records, so that it finds one quickly: an attack causes
+// many refusals of known callers.
+type logPage struct {
+	mu      sync.Mutex
+	tallies []repeats
+	records []record // with the same indexes
+}
+
+// repeats identifies a record and counts its refusals.
+type repeats struct {
+	id    uint64 // hash of the reason, the bucket, the caller, the route and the address
+	count uint64
+	last  int64 // Unix nanoseconds
+}
+
+// record describes equal refusals.
+type record struct {
+	Refusal
+	caller    uint64
+	owner     uint64         // hash of the account, whatever the credential is; otherwise the caller
+	address   uint64         // hash of the client's address, if the bucket counts by it
+	network   uint64         // hash of the client's subnet, if it has no account
+	values    []uint64       // hashes of each value of the bucket's key
+	blockedBy uint64         // hash of the blocked param, if that has refused
+	bucket    *policy.Bucket // as it was then; nil for operations, checks and descriptors
+	check     leaky.Check    // of the latest refusal; zero without a bucket
+	chosen    PeriodChoice   // what has chosen the period and the limit of that check
+	ownLimit  bool           // the check has no bucket in the policy, and its request has brought the limit
+}
+
+func newRefusalLog() *refusalLog { return &refusalLog{seed: maphash.MakeSeed()} }
+
+// add records a refused request, and returns the Params of its record.
+func (l *refusalLog) add(r *Refused, at time.Time, rules *policy.Policy, keys policy.Keys) string {
+	hasCaller := r.From.Account != "" || r.From.IP != ""
+	if r.Caller == 0 && hasCaller {
+		r.Caller, _ = rules.Caller(keys, r.From)
+	}
+	subject := r.Caller
+	if r.Check != nil {
+		subject = cmp.Or(subject, bucketOf(r.Check)>>1)
+	}
+	if subject == 0 {
+		return "" // no operator could ask for it
+	}
+	half := &l.accounts
+	if r.From.Account == "" {
+		half = &l.addresses
+	}
+	id := subject
+	if len(r.Values) > 0 {
+		id += bucketOf(r.Check)
+	}
+	for _, text := range [...]string{string(r.Reason), r.Bucket, r.Route, clientip.Canonical(r.From.IP)} {
+		id = id*0x9e3779b97f4a7c15 ^ maphash.String(l.seed, text)
+	}
+	if len(r.Unlisted) > 0 {
+		id += maphash.Bytes(l.seed, r.Unlisted)
+	}
+	now := at.UnixNano()
+	p := &half[subject%logPages]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	i := slices.IndexFunc(p.tallies, func(t repeats) bool { return t.id == id })
+	if i < 0 || now-p.tallies[i].last >= int64(remembered) {
+		i = p.begin(i, id)
+		p.records[i] = r.record(at, rules, keys)
+	}
+	if known := &p.records[i]; known.isOfOtherCount(r.Check) {
+		*known = r.record(known.First, rules, keys) // an edit may have changed the parts of the key
+	}
+	t := &p.tallies[i]
+	t.count++
+	t.last = now
+	p.records[i].blockedBy = r.blockedBy
+	if r.Check != nil {
+		p.records[i].bucket = r.OfPolicy
+		p.records[i].check = *r.Check
+		p.records[i].chosen = r.Chosen
+		p.records[i].ownLimit = r.OwnLimit
+	}
+	return p.records[i].Params
+}
+
+// isOfOtherCount reports whether the record is about another count of a policy's bucket than a check, which may be nil.
+func (r *record) isOfOtherCount(c *leaky.Check) bool {
+	return c != nil && r.bucket != nil && bucketOf(c) != bucketOf(&r.check)
+}
+
+// bucketOf returns the fingerprint of a check, and the same for all its periods if they are brief. One busy key would
+// otherwise fill the log with a record for each second.
+func bucketOf(c *leaky.Check) uint64 {
+	if c.Rule.Brief() {
+		return cmp.Or(c.Zoned.Fingerprint, c.Fingerprint)
+	}
+	return c.Fingerprint
+}
+
+// begin returns the index for a new record: the given one, a free one, or that of the oldest record.
+func (p *logPage) begin(i int, id uint64) int {
+	switch {
+	case i >= 0:
+	case len(p.tallies) < pageRecords:
+		i = len(p.tallies)
+		p.tallies = append(p.tallies, repeats{})
+		p.records = append(p.records, record{})
+	default:
+		i = 0
+		for n := range p.tallies {
+			if p.tallies[n].last < p.tallies[i].last {
+				i = n
+			}
+		}
+	}
+	p.tallies[i] = repeats{id: id}
+	return i
+}
+
+// pages returns all pages.
+func (l *refusalLog) pages() iter.Seq[*logPage] {
+	return func(yield func(*logPage) bool) {
+		for i := range logPages {
+			if !yield(&l.accounts[i]) || !yield(&l.addresses[i]) {
+				return
+			}
+		}
+	}
+}
+
+// erase erases the records that are too old, because they contain private data.
+func (l *refusalLog) erase(now time.Time) {
+	for p := range l.pages() {
+		p.mu.Lock()
+		for i := range p.tallies {
+			if now.UnixNano()-p.tallies[i].last >= int64(remembered) {
+				p.tallies[i], p.records[i] = repeats{}, record{}
+			}
+		}
+		p.mu.Unlock()
+	}
+}
+
+// of returns the records of a caller, an owner, an address or a network, the latest first.
+func (l *refusalLog) of(hash uint64, now time.Time) []record {
+	return l.latest(now, func(r *record) bool { return r.isOf(hash) })
+}
+
+func (r *record) isOf(hash uint64) bool {
+	return r.owner == hash || r.caller == hash || r.address == hash || r.network == hash
+}
+
+// accountOf returns the Account in the records of a caller.
+func (l *refusalLog) accountOf(caller uint64) string {
+	p := &l.accounts[caller%logPages]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := range p.records {
+		if p.records[i].caller == caller {
+			return p.records[i].Account
+		}
+	}
+	return ""
+}
+
+// latest returns the records that match, the latest first.
+func (l *refusalLog) latest(now time.Time, match func(*record) bool) []record {
+	order := func(a, b record) int { return cmp.Or(b.Last.Compare(a.Last), cmp.Compare(a.Bucket, b.Bucket), -1) }
+	var found []record
+	for p := range l.pages() {
+		p.mu.Lock()
+		for i, t := range p.tallies {
+			if now.UnixNano()-t.last >= int64(remembered) || !match(&p.records[i]) {
+				continue
+			}
+			r := p.records[i]
+			r.Last = time.Unix(0, t.last)
+			r.Count = t.count
+			at, _ := slices.BinarySearchFunc(found, r, order)
+			found = slices.Insert(found, at, r)[:min(len(found)+1, maxListed)]
+		}
+		p.mu.Unlock()
+	}
+	return found
+}

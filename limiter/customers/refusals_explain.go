@@ -1,0 +1,251 @@
+package customers
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/internal/fair"
+	"weir/internal/kinds"
+	"weir/internal/records/override"
+	"weir/leaky"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// explain returns the refusals of records, each with the wait that it would get now.
+func (sv *Service) explain(ctx context.Context, records []record) []Refusal {
+	p := sv.engine.InForce()
+	overridden := sv.overridden(records)
+	txns := make([]*txn.Txn, len(records))
+	checks := make([]leaky.Check, len(records))
+	for i := range records {
+		txns[i] = &txn.Txn{Action: leaky.Peek}
+		if check, ok := sv.presentCheck(p, &records[i], overridden); ok {
+			checks[i] = check
+			txns[i].Checks = checks[i : i+1]
+		}
+	}
+	sv.engine.Run(ctx, p, txn.Options{}, txns...)
+	penaltyEnds := sv.engine.PenaltyEnds(ctx, p, checks)
+	refusals := make([]Refusal, len(records))
+	for i, t := range txns {
+		r := &records[i]
+		var wait time.Duration
+		if r.Reason == engine.ReasonBlocked {
+			wait = sv.blockedFor(p, r, overridden)
+		} else if t.Refused() {
+			wait = engine.RetryAfter(t.Checks[0].Rule, t.Outcomes[0].Stated())
+			r.BlockedUntil = penaltyEnds[i]
+			if o := &t.Outcomes[0]; o.Computed() && hasUnitLeft(o) && r.BlockedUntil.IsZero() {
+				r.Oversized = t.Checks[0].Cost
+			}
+		}
+		r.RetryAfter = seconds(wait)
+		r.Plain = r.bringsNothing()
+		r.First = r.First.UTC().Truncate(time.Second)
+		r.Last = r.Last.UTC().Truncate(time.Second)
+		refusals[i] = r.Refusal
+	}
+	return refusals
+}
+
+// blockedFor returns how long operators still block the caller, the network or the param of a record.
+func (sv *Service) blockedFor(p *engine.InForce, r *record, overridden map[uint64]Subject) time.Duration {
+	if p.Switches.DisableRateLimits {
+		return 0
+	}
+	wait := max(sv.engine.Cluster.Blocked(r.caller), sv.engine.Cluster.Blocked(r.network))
+	if s, ok := overridden[r.blockedBy]; ok {
+		wait = max(wait, sv.blockedUntil(s).Sub(sv.engine.Now()))
+	}
+	return wait
+}
+
+func hasUnitLeft(o *txn.Outcome) bool {
+	remaining, _ := o.Counted()
+	return remaining > 0
+}
+
+func (r *record) bringsNothing() bool {
+	if r.bucket == nil || r.chosen.BillingDay != 0 {
+		return false
+	}
+	return r.chosen.Claim == new(policy.Request).Claim(r.bucket)
+}
+
+// seconds rounds a wait up to milliseconds, as decisions do.
+func seconds(wait time.Duration) float64 {
+	return (wait + time.Millisecond - 1).Truncate(time.Millisecond).Seconds()
+}
+
+// presentCheck returns the check that the request of a record would meet now. There is none if its limit is gone, or if
+// its period has ended.
+func (sv *Service) presentCheck(p *engine.InForce, r *record, overridden map[uint64]Subject) (_ leaky.Check, ok bool) {
+	var check leaky.Check
+	if r.bucket != nil {
+		check, ok = sv.bucketCheck(p, r, overridden)
+	} else {
+		check, ok = r.ruleCheck(p.Policy)
+	}
+	left := r.periodEnd(p.Policy).Sub(sv.engine.Now())
+	hasEnded := left <= 0 && endsWithPeriod(&check)
+	if !ok || hasEnded {
+		return check, false
+	}
+	check.Rule = check.Rule.EndingIn(left)
+	check.Ticket = 0
+	check.Former = leaky.Former{} // the customer may have changed plans since
+	return check, true
+}
+
+// endsWithPeriod reports whether the check refuses nothing once its period has ended.
+func endsWithPeriod(check *leaky.Check) bool {
+	return kinds.Of(check.Rule.Kind()).Calendar && check.Block == nil
+}
+
+// periodEnd returns the end of the period in which a request was refused. An edit may have moved it since.
+func (r *record) periodEnd(p *policy.Policy) time.Time {
+	if r.chosen.Ends != 0 {
+		return time.Unix(r.chosen.Ends, 0)
+	}
+	if b, ok := p.Bucket(r.Bucket); ok && !b.Period.IsZero() {
+		return p.PeriodEnd(b, r.chosen.BillingDay, time.Unix(r.chosen.At, 0))
+	}
+	return r.Last.Add(r.check.Rule.Interval())
+}
+
+// ruleCheck returns the check that an operation, a descriptor or a generic check meets in a policy. There is none if no
+// limit refused, or if the policy has changed since and the limit is gone.
+func (r *record) ruleCheck(p *policy.Policy) (check leaky.Check, ok bool) {
+	check = r.check
+	if r.Bucket == "" {
+		return check, r.ownLimit
+	}
+	for domain, rule := range p.DescriptorRules() {
+		if rule.Bucket == r.Bucket {
+			return descriptorCheck(check, domain, rule)
+		}
+	}
+	for _, rule := range p.OperationRules {
+		if rule.Label == r.Bucket {
+			if rule.Window() == check.Rule.Window() {
+				check.Rule = rule.Rule
+			}
+			return check, !p.Switches.TurnOff(rule)
+		}
+	}
+	return check, false
+}
+
+// descriptorCheck returns the check of a descriptor under today's rule. There is none if the rule is unlimited, or if its
+// counts have begun anew.
+func descriptorCheck(check leaky.Check, domain *policy.Domain, rule *policy.DescriptorRule) (_ leaky.Check, ok bool) {
+	if rule.Limit.Unlimited {
+		return check, false
+	}
+	before := check.Rule
+	check.Rule = rule.Limit.Rule
+	check.Shadow = rule.Shadow
+	if !domain.FixedWindows {
+		return check, check.Rule.Kind() == before.Kind()
+	}
+	check.Rule = policy.FixedWindowRule(check.Rule)
+	return check, check.Rule.Kind() == before.Kind() && check.Rule.Window() == before.Window()
+}
+
+// bucketCheck returns the check that a request meets in a bucket, under today's policy and overrides. There is none if the
+// bucket has begun anew, or if the request now skips it.
+func (sv *Service) bucketCheck(p *engine.InForce, r *record, overridden map[uint64]Subject) (check leaky.Check, ok bool) {
+	check = r.check
+	b, ok := p.BucketOrGlobal(r.Bucket)
+	if !ok || !b.KeepsCountsOf(r.bucket) {
+		return check, false
+	}
+	if p.Switches.DisableRateLimits || p.Exempts(b, r.IP) {
+		return check, false
+	}
+	if r.Route != "" && isUnlisted(p.Policy, b) {
+		return check, false
+	}
+	if hasAccount := r.Credential != ""; hasAccount && slices.Contains(b.Key, policy.KeyAnonymous) {
+		return check, false
+	}
+	limit := sv.customerLimit(p, b, r, overridden)
+	if check.Rule, ok = inWindowOf(r.check.Rule, limit.Rule, b); !ok {
+		return check, false
+	}
+	check.Shadow = b.Shadow
+	if b.BlockFor == nil {
+		check.Block = nil
+	}
+	return check, !limit.Unlimited
+}
+
+// inWindowOf returns today's rule for the count of a refusal. The spent share of a rate limit stays in its earlier window
+// until the next request, and would look larger or smaller in today's. A ban does not say which window that is, so its
+// refusal ends with it.
+func inWindowOf(earlier, today leaky.Rule, b *policy.Bucket) (_ leaky.Rule, ok bool) {
+	if !kinds.Of(today.Kind()).Drains || today.Bans() {
+		return today, true
+	}
+	if earlier.Bans() {
+		return today, false
+	}
+	rule, err := policy.NewBucketRule(b.CountsCost(), today.Limit(), earlier.Window())
+	return rule, err == nil
+}
+
+// overridden returns the subjects of records that have overrides now, by their hashes. The log keeps only hashes,
+// so it has to look at all overrides.
+func (sv *Service) overridden(records []record) map[uint64]Subject {
+	if len(records) == 0 {
+		return nil
+	}
+	wanted, found := make(map[uint64]bool), make(map[uint64]Subject)
+	for i := range records {
+		wanted[records[i].owner] = true
+		wanted[records[i].blockedBy] = true
+		for _, hash := range records[i].values {
+			wanted[hash] = true
+		}
+	}
+	n := 0
+	for s := range sv.engine.Overrides.After(Subject{}, sv.engine.Now().UnixNano()) {
+		n++
+		fair.Yield(n)
+		if hash := sv.SubjectHash(s); wanted[hash] {
+			found[hash] = s
+		}
+	}
+	return found
+}
+
+// customerLimit returns the limit that the request of a record would have now.
+func (sv *Service) customerLimit(p *engine.InForce, b *policy.Bucket, r *record, overridden map[uint64]Subject) policy.CustomerLimit {
+	var subjects []Subject
+	for _, hash := range append([]uint64{r.owner}, r.values...) {
+		if s, ok := overridden[hash]; ok && slices.Contains(b.Subjects(), s.Param) {
+			subjects = append(subjects, s)
+		}
+	}
+	now := sv.engine.Now()
+	claim := r.chosen.Claim
+	if b.Report {
+		known := sv.engine.Names.Periods(r.chosen.Key)
+		if name := p.Covering(b, known, now); name != "" {
+			claim = policy.ClaimOf(name)
+			if key := name.Key(); key != "" { // the name of an address has none
+				subjects = policy.SubjectsOf(key)
+			}
+		}
+	}
+	var terms []*override.Terms
+	for _, s := range subjects {
+		if t := sv.engine.Overrides.Terms(s, now.UnixNano()); t != nil {
+			terms = append(terms, t)
+		}
+	}
+	return b.LimitFor(claim, terms)
+}

@@ -1,0 +1,147 @@
+package customers
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/internal/clientip"
+	"weir/leaky"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// Refused is a request that has just been refused. Its texts may change after [Service.NoteRefusal].
+type Refused struct {
+	Reason     engine.Reason
+	Route      string
+	Unlisted   []byte // the shape of a route that falls to "*"; it replaces Route unless it is empty
+	Credential string
+	From       *policy.Caller
+	Caller     uint64 // its hash, which covers account, credential and application; the log computes it if it is 0
+
+	// Only if a bucket has refused.
+	Bucket   string
+	OfPolicy *policy.Bucket // nil for operations, checks and descriptors
+	Check    *leaky.Check
+	Chosen   PeriodChoice
+	OwnLimit bool           // the bucket is not in the policy, and the request has brought its limit
+	Values   []policy.Entry // of its key, besides the caller
+
+	// Params has the values of the placeholders in the name of OfPolicy. They may be secrets, so they stay hashes.
+	Params policy.Params
+
+	// BlockedAmong has the params of the request if an operator has blocked one of them.
+	BlockedAmong policy.Params
+
+	showsAccount bool             // the record keeps it
+	blockedBy    uint64           // the hash of that param
+	parts        []policy.KeyPart // of the key; nil for checks and descriptors
+}
+
+// PeriodChoice is what has chosen the period and the limit of a request.
+type PeriodChoice struct {
+	At         int64 // Unix seconds
+	BillingDay int
+	Claim      policy.Claim
+
+	// Only if the period has a name.
+	Key  uint64 // the fingerprint of its counter
+	Ends int64  // Unix seconds
+}
+
+// SetKey notes the key of a bucket or an operation's rule, and the params that it names.
+func (r *Refused) SetKey(parts []policy.KeyPart, names []string, params policy.Params) {
+	r.parts = parts
+	for _, name := range names {
+		r.Values = append(r.Values, policy.Entry{Key: name, Value: params[name]})
+	}
+}
+
+// NoteRefusal adds a request to the refusal log, and returns the Params of its [Refusal].
+func (sv *Service) NoteRefusal(r *Refused) string {
+	if r.BlockedAmong != nil {
+		r.blockedBy = sv.blockingParam(r.BlockedAmong)
+	}
+	r.showsAccount = sv.ShowsAccounts.Load()
+	r.dropNeedless(sv.engine.Policy())
+	return sv.refusals.add(r, sv.engine.Now(), sv.engine.Policy(), sv.engine.Keys)
+}
+
+// dropNeedless removes the placeholders from Params that must not become values of the record. The count does not have those
+// that the route's path lacks, and overrides would apply twice to those that are also in the key.
+func (r *Refused) dropNeedless(p *policy.Policy) {
+	if r.OfPolicy == nil {
+		return
+	}
+	for _, name := range r.OfPolicy.Placeholders {
+		if !r.fills(p, name) || slices.Contains(r.OfPolicy.KeyParams, name) {
+			r.Params = maps.Clone(r.Params) // it is the request's
+			delete(r.Params, name)
+		}
+	}
+}
+
+// fills reports whether the request names its buckets, or has the placeholder in the path of its route.
+func (r *Refused) fills(p *policy.Policy, placeholder string) bool {
+	if r.Route == "" {
+		return true
+	}
+	route, ok := p.Route(r.Route)
+	return ok && route.HasParam(placeholder)
+}
+
+// params returns the values that may be kept as text, see [Refusal].
+func (r *Refused) params() string {
+	var pairs []string
+	for _, v := range r.Values {
+		if r.parts == nil || strings.Contains(v.Value, "@") {
+			return ""
+		}
+		pairs = append(pairs, url.QueryEscape(v.Key)+"="+url.QueryEscape(v.Value))
+	}
+	if text := strings.ReplaceAll(strings.Join(pairs, "&"), "+", "%20"); len(text) <= maxParams {
+		return text
+	}
+	return ""
+}
+
+// record returns the record that begins with this request.
+func (r *Refused) record(at time.Time, rules *policy.Policy, keys policy.Keys) record {
+	ip := clientip.Canonical(r.From.IP)
+	if len(ip) > maxAddress {
+		ip = ""
+	}
+	var values []uint64
+	for _, v := range r.Values[:min(len(r.Values), maxValues)] {
+		values = append(values, keys.Values(v))
+	}
+	if r.OfPolicy != nil {
+		for _, name := range r.OfPolicy.Placeholders {
+			if value := r.Params[name]; value != "" {
+				values = append(values, keys.Values(policy.Entry{Key: name, Value: value}))
+			}
+		}
+	}
+	var address uint64
+	if slices.ContainsFunc(r.parts, func(p policy.KeyPart) bool { return p == policy.KeyIP || p == policy.KeyIP64 || p == policy.KeySubnet }) {
+		address = rules.Owner(keys, &policy.Caller{IP: ip})
+	}
+	var network uint64
+	if r.From.Account == "" {
+		if addr, ok := clientip.Parse(r.From.IP); ok {
+			network = keys.Subnet(addr)
+		}
+	}
+	var account string
+	if r.showsAccount {
+		account = strings.Clone(strings.ToValidUTF8(r.From.Account, "\ufffd"))
+	}
+	return record{caller: r.Caller, address: address, network: network, values: values, owner: rules.Owner(keys, r.From), Refusal: Refusal{
+		Reason: r.Reason, Bucket: r.Bucket, Route: strings.Clone(cmp.Or(string(r.Unlisted), r.Route)), IP: strings.Clone(ip), First: at,
+		Credential: strings.Clone(r.Credential), Application: strings.Clone(r.From.Application), Params: r.params(), Account: account,
+	}}
+}

@@ -1,0 +1,141 @@
+package customers
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/leaky"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// ServeRestores makes the cluster hand over the note of a backup, which has its calendars and former windows,
+// and the names that a restore brings. Call it before the cluster is opened.
+func (sv *Service) ServeRestores() { sv.engine.Cluster.SetRestorer(restorer{sv}) }
+
+// restorer implements [weir/cluster.Restorer].
+type restorer struct{ *Service }
+
+func (sv restorer) MergeNote(note string) string {
+	sv.engine.AdoptSaved(note)
+	return sv.engine.Policy().EncodeWindows(0)
+}
+
+// Backlogs returns what a backup must wait for.
+func (sv restorer) Backlogs() []records.Backlog { return sv.engine.Backlogs() }
+
+// CheckNote returns a warning for each bucket with a period whose counts a restore cannot add up.
+func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []string) {
+	own, now := sv.engine.Policy(), sv.engine.Now()
+	saved, merged := own.AfterWindows(note), own.WithSaved(note, now)
+	counting := sync.OnceValue(func() bool { return sv.hasBuckets(ctx) })
+	for _, r := range saved.Refills() {
+		warnings = append(warnings, fmt.Sprintf("the backup's counts do not apply to %q: %s", r.Bucket, r.Reason))
+	}
+	for _, b := range own.Buckets {
+		if r, _ := saved.Calendar(b); len(r.History) == 0 {
+			continue
+		}
+		if !sameCounters(saved, merged, b, now) {
+			warnings = append(warnings, fmt.Sprintf("the backup's counts of the running period may not apply to %q, because this cluster had another calendar first", b.Name))
+		}
+		if !b.Report && !sameCounters(own, merged, b, now) && counting() { // for reported buckets, see JoinCounters
+			warnings = append(warnings, fmt.Sprintf("%q continues the running period of the backup's edited calendar, without the units that this cluster has counted in it so far", b.Name))
+		}
+	}
+	return warnings
+}
+
+// hasBuckets reports whether the cluster may have counts, as it may if a member does not answer.
+func (sv *Service) hasBuckets(ctx context.Context) bool {
+	all := sv.engine.Cluster.StatusOfAll(ctx)
+	for _, status := range all {
+		if status.LiveBuckets > 0 {
+			return true
+		}
+	}
+	return len(all) < len(sv.engine.Cluster.View().Members())
+}
+
+// sameCounters reports whether two policies count the bucket's running period under the same name, with any billing day.
+func sameCounters(p, q *policy.Policy, b *policy.Bucket, now time.Time) bool {
+	first, _ := p.Calendar(b)
+	second, _ := q.Calendar(b)
+	one, other := first.History.Finder(b.Period), second.History.Finder(b.Period)
+	for day := range 32 {
+		name, _ := one.Period(now, day)
+		if otherName, _ := other.Period(now, day); !name.Equal(otherName) {
+			return false
+		}
+	}
+	return true
+}
+
+// JoinCounters moves units to the periods of restored names. Without the backup's billing days, zones and edited
+// calendars, this cluster may have counted a customer in another period. The backup's own counts arrive later, so
+// none of them moves in the first restore.
+func (sv restorer) JoinCounters(ctx context.Context, chunk string) (apart int, unfinished []string, err error) {
+	entries, err := records.Split(chunk)
+	if err != nil {
+		return 0, nil, err
+	}
+	p, now := sv.engine.InForce(), sv.engine.Now()
+	var moves []*move
+	for _, e := range entries {
+		r := e.Record()
+		n := names.Name(r.Value)
+		if r.Table != records.Names || !n.Valid() {
+			continue
+		}
+		b, known := p.BucketOf(n), sv.engine.Names.Periods(n.Fingerprint())
+		own := slices.IndexFunc(known, func(k names.Name) bool { return k.Label() == n.Label() }) // requests may have updated n
+		switch {
+		case b == nil || own < 0:
+		case !isRunning(p, b, known[own], now):
+		case p.Covering(b, known, now) != known[own]:
+			apart++
+		default:
+			moves = append(moves, displacedBy(p, b, known[own], known, now)...)
+		}
+	}
+	sv.move(ctx, moves)
+	for _, m := range moves {
+		if m.failure != "" {
+			unfinished = append(unfinished, m.describe())
+		}
+	}
+	return apart, unfinished, nil
+}
+
+func isRunning(p *engine.InForce, b *policy.Bucket, n names.Name, now time.Time) bool {
+	return p.Covering(b, []names.Name{n}, now) != ""
+}
+
+// displacedBy returns the other counters of a name's running period: those of the other known names, or else the
+// one that requests count in without a name.
+func displacedBy(p *engine.InForce, b *policy.Bucket, n names.Name, known []names.Name, now time.Time) (moves []*move) {
+	checks := func(n names.Name) []leaky.Check {
+		f := n.Fields()
+		f.First = now.Unix()
+		f.Ends = p.Ends(b, n)
+		return p.Alternatives(b, f.Encode())
+	}
+	for _, other := range known {
+		if other != n && isRunning(p, b, other, now) {
+			moves = append(moves, &move{bucket: b.Name, from: checks(other)[0], to: checks(n)[0], name: other})
+		}
+	}
+	if b.Report || len(moves) > 0 {
+		return moves
+	}
+	all := checks(n)
+	if unnamed := all[min(1+n.Fields().AskedDay, len(all)-1)]; unnamed.Fingerprint != all[0].Fingerprint {
+		return []*move{{bucket: b.Name, from: unnamed, to: all[0]}}
+	}
+	return nil
+}

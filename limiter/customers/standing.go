@@ -1,0 +1,179 @@
+package customers
+
+import (
+	"maps"
+	"time"
+
+	"weir/internal/kinds"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// Standing describes one limit of a customer, as far as weir knows it.
+type Standing struct {
+	Usage
+	Kind       string  `json:"kind"`        // window, period, fixed, rolling or slots
+	Remaining  int64   `json:"remaining"`   // 0 if the bucket refuses now
+	RetryAfter float64 `json:"retry_after"` // seconds for which it refuses a request of one unit; 0 if it admits it
+	Enforced   bool    `json:"enforced"`    // false in shadow mode, and while the policy turns its limits off
+	Source     Source  `json:"source"`
+
+	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
+	BlockedUntil time.Time `json:"blocked_until,omitzero"`
+
+	// Assumed means that requests may bring flags or limits along, which weir remembers only in reported buckets.
+	Assumed bool `json:"assumed"`
+	// Unread means that no holder has answered, so the count may be wrong.
+	Unread bool `json:"unread"`
+	// Exempts means that requests from some networks skip the bucket, and that the customer's address is unknown.
+	Exempts bool `json:"exempts,omitzero"`
+	// Unlisted means that no route lists the bucket, so it refuses only requests that name it.
+	Unlisted bool `json:"unlisted,omitzero"`
+
+	// TooCostly is the cheapest route that costs more than is left, if one unit would pass.
+	TooCostly RouteCost `json:"too_costly,omitzero"`
+	// Needs has the plans that open a bucket whose own limit is 0, if the customer has none of them.
+	Needs []string `json:"needs,omitzero"`
+	// Rule is the kind of an operation's rule, such as lockout. It is empty for a bucket.
+	Rule string `json:"rule,omitzero"`
+	// FreeAt is when such a rule admits the customer again, or when the end of an override frees it.
+	FreeAt time.Time `json:"free_at,omitzero"`
+
+	window time.Duration
+}
+
+// WindowOf returns the time in which a limit admits its units, or 0 for periods and slots. A plan or a burst can make
+// it differ from the bucket's window.
+func WindowOf(s *Standing) time.Duration { return s.window }
+
+// Source says where a limit comes from.
+type Source struct {
+	From     string       `json:"from"`              // policy, flag, request or override
+	Flag     string       `json:"flag,omitzero"`     // if From is flag
+	Base     int64        `json:"base"`              // the limit without the extras
+	Override *SourcePart  `json:"override,omitzero"` // that has set the limit, or the customer's flags
+	Extras   []SourcePart `json:"extras"`
+}
+
+// SourcePart identifies an override in a [Source].
+type SourcePart struct {
+	Name  string    `json:"name"`
+	Extra int64     `json:"extra,omitzero"`
+	Until time.Time `json:"until,omitzero"`
+}
+
+func partOf(o policy.Override) SourcePart {
+	part := SourcePart{Name: o.Name, Extra: o.Extra}
+	if o.Until != 0 {
+		part.Until = time.Unix(0, o.Until).UTC()
+	}
+	return part
+}
+
+// isUnread reports whether the count could make a difference, but is unknown.
+func isUnread(c *engine.Count) bool { return c.Unread() && !c.Check.Rule.Bans() }
+
+// waitOf returns the seconds for which a counter refuses a request of one unit. If all routes ask its bucket at a cost of 0,
+// only a ban or a penalty does, or a full node that has no room for the penalty.
+func (r *examiner) waitOf(c *engine.Count) float64 {
+	wait := c.UnstoredPenalty
+	needsUnit := !r.costsNothing(c.Bucket) || c.Check.Rule.Bans()
+	if o := &c.Outcome; o.Exhausted() && needsUnit {
+		wait = engine.RetryAfter(c.Check.Rule, o.Result)
+	}
+	if !c.PenaltyEnd.IsZero() {
+		wait = max(wait, c.PenaltyEnd.Sub(r.Now))
+	}
+	return seconds(wait)
+}
+
+// refuses reports whether a counter refuses a request of one unit, or a route that its unused limit would admit.
+func (r *examiner) refuses(c *engine.Count) bool {
+	isSpent := r.waitOf(c) > 0 || r.tooCostly(c).fits(c.Check.Rule.Limit())
+	return isSpent && engine.Enforces(r.Policy.Policy, c.Bucket)
+}
+
+func (r *examiner) standing(c *engine.Count) Standing {
+	b, kind := c.Bucket, kinds.Of(c.Check.Rule.Kind())
+	s := Standing{
+		Usage:        Usage{Bucket: b.Name, Key: maps.Collect(c.Key.All()), Used: c.Used(), Limit: c.Check.Rule.Limit(), Unlimited: c.Check.Shadow},
+		Kind:         kind.Label(),
+		RetryAfter:   r.waitOf(c),
+		Enforced:     engine.Enforces(r.Policy.Policy, b),
+		Source:       r.sourceOf(c),
+		BlockedUntil: c.PenaltyEnd,
+		Unread:       isUnread(c),
+		Exempts:      r.IP == "" && len(b.Exempt)+len(r.Policy.ExemptNetworks) > 0,
+		TooCostly:    r.tooCostly(c),
+	}
+	if s.RetryAfter > 0 {
+		s.Unlisted = isUnlisted(r.Policy.Policy, b)
+		s.Needs = neededPlans(b, &s)
+		r.shortenWait(c, &s)
+	}
+	isReported := b.Report && hasReadableKey(c)
+	s.Assumed = !isReported && s.Source.From != "override"
+	if !kind.Calendar && !kind.Tickets {
+		s.window = c.Check.Rule.Window()
+	}
+	if c.PenaltyEnd.IsZero() {
+		s.Remaining = c.Outcome.Remaining
+	}
+	switch {
+	case c.Name != "":
+		s.Starts = time.Unix(c.Name.Starts(), 0).UTC()
+		s.Ends = time.Unix(r.Policy.Ends(b, c.Name), 0).UTC()
+	case s.Used > 0 && !kind.Tickets:
+		s.Ends = r.after(c.Outcome.ResetAfter)
+	}
+	return s
+}
+
+// after returns the end of a wait, rounded up to seconds.
+func (r *examiner) after(wait time.Duration) time.Time {
+	return r.Now.Add(wait + time.Second - 1).Truncate(time.Second).UTC()
+}
+
+// neededPlans returns [Standing].Needs.
+func neededPlans(b *policy.Bucket, s *Standing) (plans []string) {
+	followsPlan := s.Source.From == "policy" || s.Source.From == "flag"
+	if s.Limit > 0 || !b.Rule.Bans() || !followsPlan {
+		return nil
+	}
+	for _, f := range b.Flags {
+		if f.Unlimited || !f.Rule.Bans() {
+			plans = append(plans, f.Flag)
+		}
+	}
+	return plans
+}
+
+// shortenWait corrects the wait of a limit, as a decision does, if the end of an override frees the customer earlier.
+func (r *examiner) shortenWait(c *engine.Count, s *Standing) {
+	if s.Source.Override == nil || !c.PenaltyEnd.IsZero() {
+		return
+	}
+	from := engine.LimitSource{Bucket: c.Bucket, Claim: new(policy.Request).Claim(c.Bucket), Subjects: policy.SubjectsOf(c.Key)}
+	if c.Name != "" {
+		from.Claim = policy.ClaimOf(c.Name)
+	}
+	shortened := *c
+	r.engine.ShortenWait(from, &shortened.Check, &shortened.Outcome, r.Now)
+	if wait := r.waitOf(&shortened); wait < s.RetryAfter {
+		s.RetryAfter = wait
+		s.FreeAt = r.after(shortened.Outcome.RetryAfter)
+	}
+}
+
+func (r *examiner) sourceOf(c *engine.Count) Source {
+	var found policy.Source
+	r.Policy.Peek(&c.Counter, &r.engine.Overrides, r.Now, &found)
+	source := Source{From: found.From, Flag: found.Flag, Base: found.Base}
+	if found.Override != nil {
+		source.Override = new(partOf(*found.Override))
+	}
+	for _, extra := range found.Extras {
+		source.Extras = append(source.Extras, partOf(extra))
+	}
+	return source
+}

@@ -1,0 +1,214 @@
+package customers
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"weir/internal/calendar"
+	"weir/internal/english"
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/internal/records/override"
+	"weir/limiter/engine"
+	"weir/policy"
+)
+
+// Usage is the count of one customer in one bucket.
+type Usage struct {
+	Bucket string            `json:"bucket"`
+	Key    map[string]string `json:"key"`
+	Used   int64             `json:"used"`
+	Limit  int64             `json:"limit"`
+	Starts time.Time         `json:"starts,omitzero"` // of its period
+	Ends   time.Time         `json:"ends,omitzero"`   // when the whole limit is back
+
+	// Unlimited means that the customer's plan is unlimited. Limit is then the highest that the bucket can have.
+	Unlimited bool `json:"unlimited,omitzero"`
+	// Plan is the customer's flag in this bucket, see [policy.Policy.FlagOf]. Only a [UsageList] sets it.
+	Plan string `json:"plan,omitzero"`
+}
+
+// UsageQuery selects counts of reported buckets. The zero query selects all running periods.
+type UsageQuery struct {
+	Bucket   string
+	Subjects []Subject // the key has all of them
+	Previous bool      // the period before the running one
+	Above    float64   // at least so many percent of the limit
+
+	Top    int        // if positive, the list keeps only so many counts, which bounds its memory
+	Except *UsageList // leaves out the counters of this list, to read those that it has omitted
+}
+
+// Usage lists the counts of reported buckets. It reads each count from its holder.
+func (sv *Service) Usage(ctx context.Context, q UsageQuery) (*UsageList, error) {
+	if err := checkUsage(sv.engine.Policy(), q); err != nil {
+		return nil, err
+	}
+	sv.engine.Cluster.AwaitGreetings(ctx)
+	backlogs := []records.Backlog{sv.engine.DropsBacklog()}
+	if q.needsNames(sv.engine.Policy()) {
+		backlogs = sv.engine.Backlogs()
+	}
+	r := paced(sv.engine.NewListReader(ctx, backlogs...))
+	counts := sv.named(r, engine.Selection{Buckets: q.selects, Subjects: q.Subjects, Previous: q.Previous})
+	if len(q.Subjects) > 0 && !q.Previous { // a customer that has not counted yet has a limit, too
+		counts = withUnnamed(counts, r.Policy.CountersOf(sv.engine.Keys, q.Subjects, sv.engine.Arrival("", "")), looksSame)
+	}
+	except := q.Except.fingerprints()
+	counts = engine.Only(counts, func(c *engine.Count) bool {
+		if !q.selects(c.Bucket) {
+			return false
+		}
+		_, listed := slices.BinarySearch(except, c.Name.Fingerprint())
+		return !listed
+	})
+	list := &UsageList{policy: r.Policy.Policy, overrides: &sv.engine.Overrides, read: r.Now}
+	list.rows = make([]usageRow, 0, q.room(sv.engine.Names.Len()))
+	for c := range r.Read(counts) {
+		if c.Name.Key() != c.Key { // the name is from before the bucket was reported
+			f := c.Name.Fields()
+			f.Key = c.Key
+			c.Name = f.Encode()
+		}
+		row := usageRow{c.Name, c.Name.Fingerprint(), c.Used(), c.Check.Rule.Limit(), c.Check.Shadow}
+		if c.Unread() {
+			list.Unread++
+		} else if float64(row.used)*100 >= q.Above*float64(row.limit) {
+			list.add(row, q.Top)
+		}
+	}
+	if err := r.Err(); err != nil {
+		return nil, err
+	}
+	list.mayLack(r.Lacks)
+	if list.Waiting == 0 {
+		list.mayLack(sv.engine.LearnGaps(ctx))
+	}
+	list.rank(q.Top)
+	if list.Len() == 0 {
+		list.parts = q.parts(r.Policy.Policy)
+	}
+	if len(list.rows) < cap(list.rows)*3/4 {
+		list.rows = slices.Clone(list.rows)
+	}
+	if q.Previous && list.Len() > 0 {
+		list.ended = sv.endedOverrides(r.Policy.Policy, r.Now)
+	}
+	return list, nil
+}
+
+// endedOverrides returns the records of the overrides that may have ended with or after a reported bucket's previous period.
+func (sv *Service) endedOverrides(p *policy.Policy, now time.Time) map[Subject][]records.Record {
+	var longest time.Duration
+	for _, b := range p.Buckets {
+		if b.Report {
+			longest = max(longest, b.Period.Length()+calendar.LongestShift)
+		}
+	}
+	ended := make(map[Subject][]records.Record)
+	var pacer fair.Pacer
+	for r := range sv.engine.Cluster.Records().Expired(records.Overrides, now.Add(-longest)) {
+		pacer.Step()
+		s, _, _ := override.ParseKey(r.Key)
+		ended[s] = append(ended[s], r)
+	}
+	return ended
+}
+
+// selects reports whether the query is about a bucket.
+func (q *UsageQuery) selects(b *policy.Bucket) bool {
+	isNamed := q.Bucket == "" || q.Bucket == b.Name
+	return isNamed && b.Report
+}
+
+// parts returns the sorted names of the parts that the keys of the selected counts would have.
+func (q *UsageQuery) parts(p *policy.Policy) (parts []string) {
+	others := map[policy.KeyPart]string{
+		policy.KeyCaller: names.Credential, policy.KeyApplication: names.Application, policy.KeyRoute: names.Route,
+	}
+	for _, b := range p.Buckets {
+		isMissing := func(s Subject) bool { return !slices.Contains(b.Subjects(), s.Param) }
+		if !q.selects(b) || slices.ContainsFunc(q.Subjects, isMissing) {
+			continue
+		}
+		for _, param := range b.Subjects() {
+			parts = append(parts, policy.PartOf(param))
+		}
+		for _, part := range b.Parts() {
+			if name, ok := others[part]; ok {
+				parts = append(parts, name)
+			}
+		}
+	}
+	slices.Sort(parts)
+	return slices.Compact(parts)
+}
+
+// needsNames reports whether the query may select a counter that only its name leads to.
+func (q *UsageQuery) needsNames(p *policy.Policy) bool {
+	if len(q.Subjects) == 0 || q.Previous {
+		return true
+	}
+	return slices.ContainsFunc(p.Buckets, func(b *policy.Bucket) bool { return q.selects(b) && !engine.HasPlainKey(b) })
+}
+
+// room returns for how many rows a list should have room, if so many counters have names. A list that grew
+// would leave four times its size as garbage.
+func (q *UsageQuery) room(counters int) int {
+	if len(q.Subjects) > 0 || q.Above > 0 {
+		return 0
+	}
+	counters += counters / 64 // further ones may arrive
+	if q.Top > 0 && q.Top < counters/2 {
+		return 2 * q.Top
+	}
+	return counters
+}
+
+func checkUsage(p *policy.Policy, q UsageQuery) error {
+	var all, reported []string
+	var buckets []*policy.Bucket
+	for _, b := range p.Buckets {
+		all = append(all, b.Name)
+		if b.Report {
+			reported = append(reported, b.Name)
+		}
+		if q.selects(b) {
+			buckets = append(buckets, b)
+		}
+	}
+	switch _, known := p.BucketOrGlobal(q.Bucket); {
+	case q.Bucket != "" && !known:
+		hint := cmp.Or(english.DidYouMean(q.Bucket, all), suggest(q.Bucket, reported), "; only buckets with report: true have a usage list")
+		return fieldError("bucket", "unknown bucket %.120q%s", q.Bucket, hint)
+	case q.Bucket != "" && len(buckets) == 0:
+		return fieldError("bucket", "the bucket %q is not reported; that needs a period and report: true", q.Bucket)
+	case len(buckets) == 0:
+		return fieldError("bucket", "the policy reports no bucket; add report: true to one with a period")
+	}
+	return checkSubjects(buckets, q.Subjects, "reported bucket")
+}
+
+// checkSubjects returns an error if one of the subjects is in the key of no bucket.
+func checkSubjects(buckets []*policy.Bucket, subjects []Subject, noun string) error {
+	var known []string
+	for _, b := range buckets {
+		for _, param := range b.Subjects() {
+			if field := subjectField(Subject{Param: param}); !slices.Contains(known, field) {
+				known = append(known, field)
+			}
+		}
+	}
+	for _, s := range subjects {
+		if err := checkKey(s, ""); err != nil {
+			return err
+		}
+		if field := subjectField(s); !slices.Contains(known, field) {
+			return fieldError(field, "no %s counts by %s%s", noun, field, suggest(field, known))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package customers
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/internal/records/override"
+	"weir/policy"
+)
+
+// A list is complete only if every living member has confirmed that this node has the names that it had when the list
+// began. The list waits up to 30 seconds for those names, but gives up on a member after five seconds without an
+// answer. A member that fails while the others run makes no list incomplete, because its replicas have its counts.
+//
+// A running period shows the limit that applies now, with the overrides in force. A period that has ended shows the
+// limit of its last take, and a late charge or refund has that limit, too, unless it was a ban.
+
+// UsageList has counts, the fullest first. It takes 48 bytes for each.
+type UsageList struct {
+	Unread  int // counts that no holder has answered for; the list lacks them
+	Waiting int // names that have no record yet, and dropped counts that may have had one; the list may lack them
+	Omitted int // counts after the [UsageQuery].Top fullest
+
+	// Unconfirmed has the living members whose names have not arrived in time. Each adds one to Waiting.
+	Unconfirmed []string
+
+	policy    *policy.Policy
+	overrides *override.Index
+	ended     map[Subject][]records.Record // of overrides that previous periods may have had
+	read      time.Time
+	rows      []usageRow
+	parts     []string // sorted
+}
+
+type usageRow struct {
+	name        names.Name
+	fingerprint uint64 // of the name, which sorting need not load
+	used, limit int64
+	unlimited   bool
+}
+
+// UsagePosition is a place in a [UsageList]. It also has a meaning in a later list.
+type UsagePosition struct {
+	Share float64 // of the limit
+	Key   uint64
+}
+
+func (r *usageRow) share() float64 {
+	if r.limit == 0 { // a ban is full
+		return 1
+	}
+	return float64(r.used) / float64(r.limit)
+}
+
+func (r *usageRow) position() UsagePosition { return UsagePosition{r.share(), r.fingerprint} }
+
+func (p UsagePosition) compare(other UsagePosition) int {
+	return cmp.Or(cmp.Compare(other.Share, p.Share), cmp.Compare(p.Key, other.Key))
+}
+
+// Len returns the number of counts.
+func (u *UsageList) Len() int { return len(u.rows) }
+
+// At returns a count and its position.
+func (u *UsageList) At(i int) (Usage, UsagePosition) {
+	r := &u.rows[i]
+	b := u.policy.BucketOf(r.name)
+	return Usage{
+		Bucket: b.Name, Key: maps.Collect(r.name.Key().All()), Used: r.used, Limit: r.limit, Unlimited: r.unlimited,
+		Starts: time.Unix(r.name.Starts(), 0).UTC(), Ends: time.Unix(u.policy.Ends(b, r.name), 0).UTC(),
+		Plan: u.policy.FlagOf(r.name, u.overridesOf(r.name), u.read),
+	}, r.position()
+}
+
+// overridesOf returns an index that has the overrides of a counter's subjects, with those that have ended.
+func (u *UsageList) overridesOf(n names.Name) *override.Index {
+	subjects := policy.SubjectsOf(n.Key())
+	if !slices.ContainsFunc(subjects, func(s Subject) bool { return u.ended[s] != nil }) {
+		return u.overrides
+	}
+	all := new(override.Index)
+	for _, s := range subjects {
+		for _, r := range u.ended[s] {
+			_ = all.Set(r.Key, r.Value) // the node has ignored an invalid one, too
+		}
+		for _, o := range u.overrides.Terms(s, 0).Overrides() {
+			_ = all.Set(o.Encode()) // it was just decoded
+		}
+	}
+	return all
+}
+
+// After returns the index of the first count after a position.
+func (u *UsageList) After(p UsagePosition) int {
+	i, found := slices.BinarySearchFunc(u.rows, p, func(r usageRow, p UsagePosition) int { return r.position().compare(p) })
+	if found {
+		i++
+	}
+	return i
+}
+
+// KeysUpTo returns the sum of the keys of all counts up to a position. It is the same in two lists if these have the
+// same counters there, in whatever order.
+func KeysUpTo(u *UsageList, p UsagePosition) (sum uint64) {
+	for i := range u.After(p) {
+		sum += u.rows[i].fingerprint
+	}
+	return sum
+}
+
+// Parts returns the sorted names of the parts that the keys have, omitted ones included. An empty list has those that
+// the policy gives to its buckets. The caller must not change them.
+func (u *UsageList) Parts() []string { return u.parts }
+
+func (u *UsageList) mayLack(g records.Gathered) {
+	u.Unconfirmed = g.Unconfirmed
+	u.Waiting = g.Pending + len(g.Unconfirmed)
+}
+
+// add adds a row. A positive top bounds the list's memory: it then holds at most twice as many rows.
+func (u *UsageList) add(r usageRow, top int) {
+	for part := range r.name.Key().All() {
+		if at, known := slices.BinarySearch(u.parts, part); !known {
+			u.parts = slices.Insert(u.parts, at, part)
+		}
+	}
+	if u.Omitted > 0 && r.position().compare(u.rows[top-1].position()) > 0 {
+		u.Omitted++
+		return
+	}
+	u.rows = append(u.rows, r)
+	if len(u.rows) == 2*top {
+		u.rank(top)
+	}
+}
+
+// rank sorts the rows, and omits those after a positive top.
+func (u *UsageList) rank(top int) {
+	var pacer fair.Pacer
+	slices.SortFunc(u.rows, func(a, b usageRow) int {
+		pacer.Step()
+		return a.position().compare(b.position())
+	})
+	if top > 0 && len(u.rows) > top {
+		u.Omitted += len(u.rows) - top
+		u.rows = u.rows[:top]
+	}
+}
+
+// fingerprints returns those of the list's counters, sorted. A nil list has none.
+func (u *UsageList) fingerprints() []uint64 {
+	if u == nil {
+		return nil
+	}
+	all := make([]uint64, len(u.rows))
+	for i := range u.rows {
+		all[i] = u.rows[i].fingerprint
+	}
+	slices.Sort(all)
+	return all
+}

@@ -1,0 +1,140 @@
+package engine
+
+import (
+	"context"
+	"crypto/sha256"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/internal/calendar"
+	"weir/policy"
+	"weir/ring"
+	"weir/rpc"
+)
+
+// Nodes must agree on the edits of calendars, because these name the counters of running periods, see
+// [calendar.Book]. A node asks the others before it decides by a new policy, and tells them of an edit
+// at once. Nodes that have missed each other find out by comparing digests.
+const (
+	subjectCalendars = "calendars"        // the query is a book, and the answer is the merged book
+	subjectDigest    = "calendars-digest" // the answer is the digest of the book
+
+	calendarsTimeout = time.Second
+	learnAttempts    = 3
+)
+
+// ServeCalendars makes the cluster answer other nodes' queries about calendars. Call it before the
+// cluster is opened.
+func (e *Engine) ServeCalendars() {
+	e.Cluster.HandleQueries(subjectCalendars, e.answerCalendars)
+	e.Cluster.HandleQueries(subjectDigest, func(context.Context, string) (string, error) { return e.InForce().digest(), nil })
+}
+
+func (f *InForce) digest() string {
+	sum := sha256.Sum256([]byte(f.book))
+	return string(sum[:16])
+}
+
+func (e *Engine) answerCalendars(_ context.Context, text string) (string, error) {
+	book, err := calendar.DecodeBook(text)
+	if err != nil {
+		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: err.Error()}
+	}
+	e.change(false, func(p *policy.Policy) *policy.Policy { return p.WithCalendars(p.Calendars().Merge(book, e.Now())) })
+	return e.InForce().book, nil
+}
+
+// LearnCalendars asks the other nodes how calendars were edited, and makes the edits that this node's
+// policy brings along. Call it once, after the node has joined and before it decides.
+func (e *Engine) LearnCalendars(ctx context.Context) {
+	peers := e.exchangeCalendars(ctx)
+	for attempt := 1; attempt < learnAttempts && len(peers.books) == 0; attempt++ {
+		peers = e.exchangeCalendars(ctx)
+	}
+	if ctx.Err() != nil {
+		return // the node stops; its peers may have edits that it has not heard of
+	}
+	e.adopt(ctx, peers, true, nil)
+	e.changing.Lock()
+	defer e.changing.Unlock()
+	e.compared = e.Now()
+}
+
+// CompareCalendars catches up with edits that this node or another one has missed. Call it every few
+// seconds. It sends nothing while no calendar was edited and all members have the same policy.
+func (e *Engine) CompareCalendars(ctx context.Context) {
+	if e.prolongAgain() && e.mayDiffer(ctx) {
+		e.adopt(ctx, e.exchangeCalendars(ctx), false, nil)
+	}
+}
+
+// mayDiffer reports whether an exchange of calendars could change those of any node.
+func (e *Engine) mayDiffer(ctx context.Context) bool {
+	f := e.InForce()
+	records := slices.Collect(maps.Values(f.Calendars()))
+	if slices.ContainsFunc(records, calendar.Record.Overruled) {
+		return true // the node that overrules this one may have left
+	}
+	edited := slices.ContainsFunc(records, func(r calendar.Record) bool { return r.History.Edited() })
+	policiesDiffer := len(records) > 0 && len(e.dissenters()) > 0
+	if !edited && !policiesDiffer {
+		return false // the calendars cannot differ, so send nothing
+	}
+	return e.digestsDiffer(ctx, f)
+}
+
+func (e *Engine) digestsDiffer(ctx context.Context, f *InForce) bool {
+	ctx, cancel := context.WithTimeout(ctx, calendarsTimeout)
+	defer cancel()
+	own := f.digest()
+	for _, digest := range e.Cluster.QueryAll(ctx, subjectDigest, "") {
+		if digest != own {
+			return true
+		}
+	}
+	return false
+}
+
+// dissenters returns the members that announce another policy than this node. Failed ones count,
+// because they may only be cut off.
+func (e *Engine) dissenters() []ring.Member {
+	view := e.Cluster.View()
+	self, _ := view.Member(e.Cluster.Self())
+	return slices.DeleteFunc(slices.Clone(view.Members()), func(m ring.Member) bool { return m.Policy == self.Policy })
+}
+
+// peerCalendars are the answers of other nodes.
+type peerCalendars struct {
+	books    []calendar.Book
+	complete bool // every member with another policy has answered
+}
+
+// exchangeCalendars sends this node's book to all others, and returns theirs.
+func (e *Engine) exchangeCalendars(ctx context.Context) (peers peerCalendars) {
+	ctx, cancel := context.WithTimeout(ctx, calendarsTimeout)
+	defer cancel()
+	answered := make(map[string]bool)
+	for name, text := range e.Cluster.QueryAll(ctx, subjectCalendars, e.InForce().book) {
+		if book, err := calendar.DecodeBook(text); err == nil {
+			peers.books = append(peers.books, book)
+			answered[name] = true
+		}
+	}
+	peers.complete = !slices.ContainsFunc(e.dissenters(), func(m ring.Member) bool { return !answered[m.Name] })
+	return peers
+}
+
+// adopt reconciles the policy with the calendars of other nodes, and tells these if it has edited one.
+// next returns a policy to replace the one in force; it may be nil. loaded is as in [Engine.change].
+func (e *Engine) adopt(ctx context.Context, peers peerCalendars, loaded bool, next func(*policy.Policy) *policy.Policy) {
+	edited := e.change(loaded, func(p *policy.Policy) *policy.Policy {
+		if next != nil {
+			p = next(p)
+		}
+		return p.WithCalendars(p.Calendars().Adopt(p.Periods(), peers.books, peers.complete, e.Now()))
+	})
+	if edited {
+		e.exchangeCalendars(ctx)
+	}
+}

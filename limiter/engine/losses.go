@@ -1,0 +1,77 @@
+package engine
+
+// A loss of counts, and the wait for a member that has not returned, end with the running periods. But lists of usage go on
+// showing those periods, so counts that are still missing at that end leave gaps. No gap is noted earlier, because it
+// would stay if the counts returned. So a loss leaves none if all nodes are down at its end.
+
+import (
+	"context"
+	"time"
+
+	"weir/cluster"
+	"weir/internal/faults"
+	"weir/internal/storage/roster"
+	"weir/policy"
+)
+
+const gapLead = 10 * time.Second // so that an export at the stroke of midnight finds the gaps
+
+// CountsEnd returns until when the counts of a policy's buckets matter if they are lost at an instant: until their periods
+// end. Buckets that drain make up for a loss by themselves, so they count for an hour at most.
+func CountsEnd(p *policy.Policy, at time.Time) time.Time {
+	var longest time.Duration
+	for _, b := range p.Buckets {
+		if b.Period.IsZero() {
+			longest = max(longest, min(b.Window(), time.Hour))
+		} else {
+			longest = max(longest, b.Period.End(at).Sub(at))
+		}
+	}
+	return at.Add(longest)
+}
+
+// lossWatch is the state of [Engine.watchLosses].
+type lossWatch struct {
+	absence cluster.Loss // the wait for members, which can begin only when the node starts
+	missing cluster.Loss // at the last call
+	noted   time.Time    // the end of the last loss that has left its gaps
+}
+
+func newLossWatch(p *policy.Policy, now time.Time) lossWatch {
+	wait := max(roster.AwaitAtLeast, CountsEnd(p, now).Sub(now))
+	return lossWatch{absence: cluster.Loss{Partitions: 1, At: now, Until: now.Add(wait)}}
+}
+
+// watchLosses notes the gaps of a loss that is about to end, or has ended by itself since the last call.
+func (e *Engine) watchLosses(ctx context.Context) {
+	w := &e.losses
+	isEnding := w.missing.Partitions > 0 && e.Now().Add(gapLead).After(w.missing.Until)
+	if isEnding && w.missing.Until.Sub(w.noted) > gapLead {
+		w.noted = w.missing.Until
+		e.noteGapsAt(ctx, w.missing.At)
+	}
+	w.missing = cluster.Loss{}
+	if w.absence.Partitions == 0 && !e.Cluster.Faults().Has(faults.Lost) {
+		return
+	}
+	status := e.Cluster.Status()
+	if len(roster.Absent([]roster.Attendance{status.Attendance})) == 0 {
+		w.absence = cluster.Loss{}
+	}
+	w.missing = status.Loss.Add(w.absence)
+}
+
+// noteGapsAt notes a gap in each reported period that contains an instant.
+func (e *Engine) noteGapsAt(ctx context.Context, at time.Time) {
+	r := e.NewReader(ctx)
+	r.Now = at
+	r.Paced = true
+	for _, b := range r.Policy.Buckets { // the names may be lost, too
+		if b.Report {
+			e.noteGap(r.Policy.Policy, b, r.Policy.PeriodEnd(b, 0, at).Unix(), 0)
+		}
+	}
+	for c := range r.Reported(Selection{}) { // customers may have billing days and zones
+		e.NoteGap(c.Name)
+	}
+}

@@ -1,0 +1,131 @@
+package engine
+
+// A stranger can invent keys whose requests are all refunded. Each leaves a name, but must keep no customer out of the
+// usage list:
+//
+//   - Near the bound (names_bounds.go), a node removes the names whose counts are 0 (names_unused.go).
+//   - A name that finds no capacity waits at its node, which looks at its count later. So does a removed name, at
+//     every node, because a take may have raced with the removal (names_waiting.go).
+//   - If a name with a count waits in vain, a record says that the list of its period is incomplete (names_gaps.go).
+//     So it does if a full node drops a reported count (names_drops.go), or has no capacity for one.
+//
+// A count can read 0 although it is not, as during a split. One function says when that may be so (names_doubt.go).
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"weir/internal/calendar"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/policy"
+)
+
+func (e *Engine) watchNames() {
+	e.Cluster.Records().Watch(records.Names, func(batch []records.Record) {
+		for _, r := range batch {
+			switch {
+			case strings.HasPrefix(r.Key, unlistedPrefix):
+				e.watchUnlisted(r)
+			case strings.HasPrefix(r.Key, gapPrefix):
+				e.watchGap(r)
+			case !r.Removed:
+				e.Names.Set(r.Key, names.Name(r.Value))
+				e.waiting.noteRecord(r.Key)
+			default:
+				removed := e.Names.Delete(r.Key)
+				if hasExpired := r.Value != ""; removed != "" && !hasExpired {
+					e.wait(names.Name(strings.Clone(string(removed))), wasRemoved) // the original would keep its whole block
+				}
+			}
+		}
+	})
+	e.Cluster.Records().WatchRefused(func(r records.Record) {
+		if r.Table == records.Names && r.Value != "" {
+			e.NoteGap(names.Name(r.Value))
+		}
+	})
+}
+
+// RecordName records the name of a period in which a request has counted. It asks no other node.
+func (e *Engine) RecordName(s *policy.PeriodStep, n names.Name, expires, now time.Time) {
+	if !s.Recorded && e.mustWait(s) {
+		e.wait(n, isNew)
+		return
+	}
+	if e.Names.MayWrite(n, now.Unix()) && !e.noteName(n, expires) {
+		e.wait(n, isNew)
+	}
+}
+
+// wait lets a name wait for its record. If too many wait, it leaves a gap.
+func (e *Engine) wait(n names.Name, why cause) {
+	if !e.waiting.add(n, why, e.mostWaiting(why)) {
+		e.NoteGap(n)
+	}
+}
+
+// mustWait reports whether a period without a record gets none for now.
+func (e *Engine) mustWait(s *policy.PeriodStep) bool {
+	if isKnown := s.HasOverride() || len(e.Names.Periods(s.Key)) > 0; isKnown {
+		return e.tableIsFull()
+	}
+	e.sweeps.wanted.Store(true)
+	return e.newNamesWait()
+}
+
+// newNamesWait reports whether the names of new customers wait, at this node and so probably at all.
+func (e *Engine) newNamesWait() bool {
+	isFlooded := e.Cluster.Records().Size(records.Names).Markers >= e.MostCustomers() // each further name might leave another
+	return isFlooded || e.NamesAreFull()
+}
+
+func (e *Engine) noteName(n names.Name, expires time.Time) bool {
+	return e.Cluster.NoteRecord(records.Record{Table: records.Names, Key: n.RecordKey(), Value: string(n), Expires: expires})
+}
+
+// expiryOf returns when the record of a name expires: after one further period.
+func expiryOf(b *policy.Bucket, n names.Name) time.Time {
+	return n.Expiry(b.Period.Length() + calendar.LongestShift)
+}
+
+// TidyNames looks up dropped and lost counts, removes unused names if that is due, and records those that wait. With last,
+// none waits any longer, and none is removed. Calls must not overlap.
+func (e *Engine) TidyNames(ctx context.Context, last bool) {
+	e.lookUpDrops(ctx)
+	if last {
+		e.admitNames(ctx, e.waiting.list())
+		e.endWaiting()
+		if e.reports() {
+			e.Cluster.FlushNotes(ctx) // the node then hands over what has not arrived
+		}
+		return
+	}
+	e.watchLosses(ctx)
+	e.sweepNames(ctx)
+	began := time.Now()
+	if began.Before(e.waiting.restsUntil) {
+		return
+	}
+	e.admitNames(ctx, e.waiting.list())
+	if e.isUnsettled() { // the same names may wait for hours, so a node rests between long looks
+		e.waiting.restsUntil = began.Add(min(20*time.Since(began), mergeTime))
+	}
+}
+
+// endWaiting records the names that still wait, or else gaps. While counts of 0 are in doubt, a stranger's name looks
+// like a customer's, and no sweep frees capacity. So the names then exceed their bound, until the next sweep.
+func (e *Engine) endWaiting() {
+	mayExceed := e.isUnsettled() && !e.tableIsFull()
+	for _, w := range e.waiting.list() {
+		b := e.Policy().BucketOf(w.name)
+		if b == nil || w.cause == wasRemoved { // the other nodes look at a removed one, too
+			continue
+		}
+		if !mayExceed || !e.noteName(w.name, expiryOf(b, w.name)) {
+			e.NoteGap(w.name)
+		}
+		e.waiting.remove(w)
+	}
+}

@@ -1,0 +1,116 @@
+package engine
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/cluster"
+	"weir/internal/faults"
+	"weir/ring"
+)
+
+// mergeTime is how long the counts of a member that is back may take to arrive.
+const mergeTime = 10 * time.Second
+
+// asker says who wants to rely on counts of 0.
+type asker bool
+
+const (
+	byNode     asker = false // a sweep, or the waiting names
+	byOperator asker = true  // a purge, which also works while members are away
+)
+
+// doubts remembers when a count of 0 could last be false.
+type doubts struct {
+	mu   sync.Mutex
+	view *ring.View // at the last look
+	last time.Time
+}
+
+func (d *doubts) raise() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.last = time.Now()
+}
+
+func (d *doubts) latest() time.Time {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.last
+}
+
+// viewHasChanged reports whether the last call had another view, or there was none.
+func (d *doubts) viewHasChanged(view *ring.View) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	before := d.view
+	d.view = view
+	return view != before
+}
+
+// doubtZeros returns why a count of 0 may be false, or "" if it can be trusted. Ask it before and after reading counts.
+//
+// A node trusts a 0 only if no member has given cause for doubt for mergeTime. An operator is held back only by counts
+// that are known to be missing. That is safe, because a removed name waits at each node until that node trusts its 0.
+func (e *Engine) doubtZeros(ctx context.Context, who asker) (why string) {
+	if who == byOperator {
+		return missingCounts(e.Cluster.StatusOfAll(ctx))
+	}
+	if e.isUnsettled() {
+		return "counts may still be on their way"
+	}
+	why = e.askForDoubts(ctx)
+	if why != "" && ctx.Err() == nil { // a caller's haste says nothing about the members
+		e.doubts.raise()
+	}
+	return why
+}
+
+// isUnsettled reports whether members come or go, or there was another doubt within mergeTime. It asks no other node.
+func (e *Engine) isUnsettled() bool {
+	view := e.Cluster.View()
+	isAway := func(m ring.Member) bool { return m.State != ring.Active || e.Cluster.Circuit(m.Name) }
+	isMoving := e.doubts.viewHasChanged(view) || slices.ContainsFunc(view.Members(), isAway)
+	if hasOthers := len(view.Members()) > 1; hasOthers && isMoving {
+		e.doubts.raise()
+	}
+	if e.Cluster.Alone() {
+		e.doubts.raise()
+	}
+	return time.Since(e.doubts.latest()) < mergeTime
+}
+
+func (e *Engine) askForDoubts(ctx context.Context) (why string) {
+	if pending, silent := e.settleDrops(ctx); pending+silent > 0 {
+		return "a count may have been dropped"
+	}
+	all := e.Cluster.StatusOfAll(ctx)
+	if len(all) < len(e.Cluster.View().Members()) {
+		return "a member did not answer"
+	}
+	for name, s := range all {
+		hasBadFile := slices.ContainsFunc(s.Faults, func(f faults.Fault) bool { return f.Kind == faults.Snapshot })
+		if hasBadFile || len(s.Slow) > 0 {
+			return name + " has a bad file, or finds another member slow"
+		}
+	}
+	return missingCounts(all)
+}
+
+// missingCounts says which counts a member knows to be missing, or returns "". They may return.
+func missingCounts(all map[string]cluster.MemberStatus) string {
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		switch s := all[name]; {
+		case s.Restoring:
+			return "a restore is running, and its counts arrive after their names; try again when it has ended"
+		case s.Loss.Partitions > 0:
+			return "counts are lost, and may return; start the missing nodes with their snapshots, or run weir dismiss"
+		case len(s.Attendance.Awaited) > 0:
+			return "a node has not returned since the cluster stopped; start it with its snapshot, or run weir dismiss"
+		}
+	}
+	return ""
+}

@@ -1,0 +1,196 @@
+package engine
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"slices"
+	"strconv"
+	"sync"
+
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/internal/timing"
+	"weir/leaky"
+	"weir/policy"
+	"weir/ring"
+	"weir/rpc"
+)
+
+// A holder that drops a count knows only its fingerprint. It looks that up among the recorded names, and has the other
+// members look it up among their waiting ones. Whoever finds a name records a gap.
+const (
+	subjectDropped = "names.dropped" // the query has fingerprints, as big-endian numbers in base64
+	subjectSettle  = "names.settle"  // the answer is the number of drops that the member has yet to look up
+
+	dropsInQuery = 1 << 16
+	maxDrops     = 1 << 20
+)
+
+// drops has the fingerprints of the counts that this node has dropped, and has yet to look up.
+type drops struct {
+	turn chan struct{} // holds a value during a look-up
+
+	mu      sync.Mutex
+	pending []uint64
+}
+
+func (d *drops) add(fingerprint uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pending = append(d.pending, fingerprint)
+}
+
+// list returns the pending drops. The caller must not change them.
+func (d *drops) list() []uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.pending
+}
+
+// forget removes the first n drops.
+func (d *drops) forget(n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.pending = slices.Clone(d.pending[n:])
+}
+
+func (e *Engine) watchDrops() {
+	e.drops.turn = make(chan struct{}, 1)
+	e.Cluster.WatchDrops(func(fingerprint uint64) {
+		if e.reports() {
+			e.drops.add(fingerprint)
+		}
+	})
+}
+
+// reports says whether the policy has a reported bucket.
+func (e *Engine) reports() bool {
+	return slices.ContainsFunc(e.Policy().Buckets, func(b *policy.Bucket) bool { return b.Report })
+}
+
+// lookUpDrops records the gaps that this node's drops have left. It returns the number of drops for which it has to try
+// again. It gives up on the names of a living member that does not answer only beyond maxDrops.
+func (e *Engine) lookUpDrops(ctx context.Context) (pending int) {
+	d := &e.drops
+	if len(d.list()) == 0 {
+		return 0
+	}
+	select {
+	case d.turn <- struct{}{}:
+		defer func() { <-d.turn }()
+	case <-ctx.Done():
+		return len(d.list())
+	}
+	dropped := slices.Sorted(slices.Values(d.list()))
+	if len(dropped) == 0 {
+		return 0
+	}
+	allAnswered := e.spreadDrops(ctx, dropped)
+	e.noteGapsOfWaiting(dropped)
+	lacks := e.gather(ctx, timing.Gathering) // for the names that have just stopped waiting, or never did
+	e.noteGapsOfRecorded(dropped)
+	e.noteGapsOfWaiting(dropped) // for those that were removed meanwhile
+	isDone := allAnswered && lacks.Unconfirmed == nil && ctx.Err() == nil
+	if !isDone && len(dropped) <= maxDrops {
+		return len(dropped)
+	}
+	d.forget(len(dropped))
+	return 0
+}
+
+// spreadDrops sends sorted fingerprints to the other members, and reports whether all have answered.
+func (e *Engine) spreadDrops(ctx context.Context, dropped []uint64) bool {
+	allAnswered := true
+	for part := range slices.Chunk(dropped, dropsInQuery) {
+		var data []byte
+		for _, fingerprint := range part {
+			data = binary.BigEndian.AppendUint64(data, fingerprint)
+		}
+		_, silent := e.sumOfOthers(ctx, subjectDropped, base64.StdEncoding.EncodeToString(data))
+		allAnswered = allAnswered && silent == 0
+	}
+	return allAnswered
+}
+
+func (e *Engine) answerDropped(_ context.Context, text string) (string, error) {
+	data, err := base64.StdEncoding.DecodeString(text)
+	if err != nil || len(data)%8 != 0 {
+		return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed fingerprints"}
+	}
+	var dropped []uint64
+	for number := range slices.Chunk(data, 8) {
+		dropped = append(dropped, binary.BigEndian.Uint64(number))
+	}
+	e.noteGapsOfWaiting(dropped)
+	return "", nil
+}
+
+func (e *Engine) noteGapsOfWaiting(dropped []uint64) {
+	for _, w := range e.waiting.list() {
+		e.noteGapIfAmong(dropped, w.name)
+	}
+}
+
+func (e *Engine) noteGapsOfRecorded(dropped []uint64) {
+	var pacer fair.Pacer
+	for known := range e.Names.All() {
+		pacer.Step()
+		for _, n := range known {
+			e.noteGapIfAmong(dropped, n)
+		}
+	}
+}
+
+func (e *Engine) noteGapIfAmong(dropped []uint64, n names.Name) {
+	if _, found := slices.BinarySearch(dropped, leaky.Derive(n.Fingerprint(), uint64(n.Label()))); found {
+		e.NoteGap(n)
+	}
+}
+
+// settleDrops has all members look up their drops. It returns how many are still pending, and how many members did not answer.
+func (e *Engine) settleDrops(ctx context.Context) (pending, silent int) {
+	pending, silent = e.sumOfOthers(ctx, subjectSettle, "")
+	return pending + e.lookUpDrops(ctx), silent
+}
+
+func (e *Engine) answerSettle(ctx context.Context, _ string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout()/2) // so that the answer arrives
+	defer cancel()
+	return strconv.Itoa(e.lookUpDrops(ctx)), nil
+}
+
+// DropsBacklog returns the one of [Engine.Backlogs] that leaves gaps.
+func (e *Engine) DropsBacklog() records.Backlog {
+	return records.Backlog{Subject: subjectSettle, Answer: e.answerSettle}
+}
+
+// LearnGaps brings the gaps of the counts that were dropped a moment ago to this node. Gaps lie among the names, and a
+// list must not wait for names that are newer than itself. So LearnGaps insists on answers only while tables fill up,
+// because only then do nodes drop counts of their own accord.
+func (e *Engine) LearnGaps(ctx context.Context) records.Gathered {
+	if e.Cluster.Room().Filling() {
+		return e.NewListReader(ctx, e.DropsBacklog()).Lacks
+	}
+	return records.Gathered{Pending: e.gather(ctx, e.Cluster.QueryTimeout(), e.DropsBacklog()).Pending}
+}
+
+// sumOfOthers sends a query to the other living members, and adds up their answers. silent is the number of those that
+// did not answer.
+func (e *Engine) sumOfOthers(ctx context.Context, subject, text string) (sum, silent int) {
+	ctx, cancel := context.WithTimeout(ctx, e.Cluster.QueryTimeout())
+	defer cancel()
+	answers := e.Cluster.QueryAll(ctx, subject, text)
+	for _, answer := range answers {
+		n, _ := strconv.Atoi(answer)
+		sum += n
+	}
+	for _, m := range e.Cluster.View().Members() {
+		_, hasAnswered := answers[m.Name]
+		if m.Name != e.Cluster.Self() && m.State != ring.Failed && !hasAnswered {
+			silent++
+		}
+	}
+	return sum, silent
+}

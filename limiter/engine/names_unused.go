@@ -1,0 +1,176 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/fair"
+	"weir/internal/records"
+	"weir/internal/records/names"
+	"weir/internal/records/override"
+	"weir/policy"
+)
+
+// markerLasts must outlast the pushes and pulls that are under way. A name that comes back later does no harm.
+const markerLasts = time.Minute
+
+// removalPart is how many names a node removes at a time.
+const removalPart = 1 << 14
+
+// sweeps says when a node looks for unused names by itself.
+type sweeps struct {
+	wanted    atomic.Bool // a new customer or a doubt has come since the last sweep
+	notBefore time.Time
+}
+
+// sweepNames removes the unused names from seven eighths of the bound on, so before the fault near_bound begins.
+func (e *Engine) sweepNames(ctx context.Context) {
+	s, began := &e.sweeps, time.Now()
+	if e.isUnsettled() {
+		s.wanted.Store(true) // the node that has met the strangers may be gone by the end of it
+		return
+	}
+	held := e.Names.Len()
+	isCrowded := held >= e.MostCustomers()/8*7 || e.NamesAreFull()
+	if !isCrowded || began.Before(s.notBefore) || !s.wanted.Swap(false) {
+		return
+	}
+	found := e.findUnused(ctx, byNode)
+	if found.doubt != "" || found.unread > 0 || e.removeNames(ctx, byNode, found.keys) != nil {
+		s.wanted.Store(true)
+		return
+	}
+	if len(found.keys) < held/100 { // the customers are real, so searches may take only a twentieth of the time
+		s.notBefore = began.Add(20 * time.Since(began))
+	}
+}
+
+// PurgeNames removes the unused names for an operator, or only counts them. If there are names but it finds none to remove,
+// it says why.
+func (e *Engine) PurgeNames(ctx context.Context, dryRun bool) (removed int, whyNone string, err error) {
+	e.settleDrops(ctx) // a purge has just dropped counts, and their gaps must outlast a crash
+	found := e.findUnused(ctx, byOperator)
+	if !dryRun {
+		if err := e.removeNames(ctx, byOperator, found.keys); err != nil {
+			return 0, "", err
+		}
+	}
+	switch {
+	case len(found.keys) > 0 || e.Names.Len() == 0:
+		return len(found.keys), "", nil
+	case found.doubt != "":
+		return 0, found.doubt, nil
+	case found.unread > 0:
+		return 0, "their counts could not be read, because a node did not answer or is full; see weir status", nil
+	}
+	return 0, "each has usage or an override, or its bucket is not reported", nil
+}
+
+// unusedNames are the names of the reported customers that have no override, and no usage in any period.
+type unusedNames struct {
+	keys   []string // of their records, because a name would keep its whole block; none if there is a doubt
+	unread int      // counts for which no holder has answered
+	doubt  string   // why a count of 0 may be false
+}
+
+func (e *Engine) findUnused(ctx context.Context, who asker) (found unusedNames) {
+	if why := e.doubtZeros(ctx, who); why != "" {
+		return unusedNames{doubt: why}
+	}
+	r := e.NewReader(ctx) // a name that it lacks merely stays
+	var unused []string
+	var counter uint64 // the fingerprint of the present one
+	var inUse bool     // it has a count
+	var before int     // the length of unused without it
+	for c := range r.Read(r.withoutOverrides) {
+		if c.Unread() {
+			found.unread++
+		}
+		if c.Name.Fingerprint() != counter {
+			counter = c.Name.Fingerprint()
+			inUse = false
+			before = len(unused)
+		}
+		inUse = inUse || !c.isEmpty()
+		if inUse {
+			unused = unused[:before]
+		} else {
+			unused = append(unused, c.Name.RecordKey())
+		}
+	}
+	found.doubt = e.doubtZeros(ctx, who)
+	if r.Err() != nil {
+		found.doubt = "the node ran out of time"
+	}
+	if found.doubt == "" {
+		found.keys = unused
+	}
+	return found
+}
+
+// withoutOverrides yields all periods of the reported customers without an override, customer by customer.
+func (r *Reader) withoutOverrides(yield func(Count) bool) {
+	hasOverride := func(s override.Subject) bool { return r.engine.Overrides.Terms(s, r.Now.UnixNano()) != nil }
+	isNeeded := func(n names.Name) bool { // one without a key keeps the calendar of an override
+		return n.Key() == "" || slices.ContainsFunc(policy.SubjectsOf(n.Key()), hasOverride)
+	}
+	var pacer fair.Pacer
+	for known := range r.engine.Names.All() {
+		pacer.Step()
+		b := r.Policy.BucketOf(known[0])
+		if b == nil || !b.Report || slices.ContainsFunc(known, isNeeded) {
+			continue
+		}
+		for _, n := range known {
+			if !yield(countOf(b, n)) {
+				return
+			}
+		}
+	}
+}
+
+func countOf(b *policy.Bucket, n names.Name) Count {
+	return Count{Counter: policy.Counter{Bucket: b, Name: n, Key: n.Key()}}
+}
+
+func (c *Count) isEmpty() bool { return !c.Unread() && c.Used() == 0 }
+
+var errUnsettled = errors.New("counts may be on their way")
+
+// removeNames removes names on all nodes. Each brings back those whose counts are not 0 by then.
+//
+// A removed name takes more memory than a recorded one until a node has looked at its count. So all nodes look at one
+// part before the next is removed. During a doubt that would not help: a sweep then ends, and a purge goes on.
+func (e *Engine) removeNames(ctx context.Context, who asker, keys []string) error {
+	for len(keys) > removalPart {
+		if err := e.removePart(ctx, keys[:removalPart]); err != nil {
+			return err
+		}
+		keys = keys[removalPart:]
+		if !e.isUnsettled() {
+			e.sumOfOthers(ctx, subjectAdmit, "")
+			e.admitNames(ctx, e.waiting.list())
+		} else if who == byNode {
+			return errUnsettled
+		}
+	}
+	return e.removePart(ctx, keys)
+}
+
+func (e *Engine) removePart(ctx context.Context, keys []string) error {
+	var batch []records.Record
+	for _, key := range keys {
+		if _, exists := e.Cluster.Records().Get(records.Names, key); exists { // other nodes may sweep at the same time
+			batch = append(batch, records.Record{Table: records.Names, Key: key, Removed: true, Expires: e.Now().Add(markerLasts)})
+		}
+	}
+	if len(batch) > 0 {
+		if _, err := e.Cluster.WriteRecords(ctx, batch); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,71 @@
+package engine
+
+import (
+	"slices"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/internal/kinds"
+	"weir/internal/records/override"
+	"weir/leaky"
+	"weir/policy"
+)
+
+// LimitSource is what chooses the limit of a check, at any time.
+type LimitSource struct {
+	Bucket   *policy.Bucket
+	Claim    policy.Claim
+	Subjects []override.Subject
+}
+
+// ShortenWait corrects a refusal if the check would pass earlier, because an override ends. The holder knows only the
+// present limit.
+func (e *Engine) ShortenWait(from LimitSource, c *leaky.Check, o *txn.Outcome, now time.Time) {
+	if c.Block != nil { // the outcome does not say how much of its wait is a penalty
+		return
+	}
+	ends := make([]int64, 0, 8)
+	for _, s := range from.Subjects {
+		ends = override.AppendEnds(ends, e.Overrides.Terms(s, now.UnixNano()))
+	}
+	stated := now.Add(RetryAfter(c.Rule, o.Result)).UnixNano()
+	ends = append(ends, stated)
+	slices.Sort(ends)
+	for i := 0; ends[i] < stated; i++ {
+		wait, known := waitUnder(e.limitAt(from, ends[i]), c, o)
+		passes := max(ends[i], now.Add(wait).UnixNano())
+		if known && passes < ends[i+1] {
+			o.RetryAfter = time.Duration(passes - now.UnixNano())
+			o.Never = false
+			return
+		}
+	}
+}
+
+func (e *Engine) limitAt(from LimitSource, instant int64) policy.CustomerLimit {
+	terms := make([]*override.Terms, 0, 4)
+	for _, s := range from.Subjects {
+		if t := e.Overrides.Terms(s, instant); t != nil {
+			terms = append(terms, t)
+		}
+	}
+	return from.Bucket.LimitFor(from.Claim, terms)
+}
+
+// waitUnder returns the wait of a refused check under a later limit, if its outcome shows that.
+func waitUnder(later policy.CustomerLimit, c *leaky.Check, o *txn.Outcome) (wait time.Duration, known bool) {
+	switch {
+	case later.Unlimited:
+		return 0, true
+	case later.Rule.Bans(), c.Cost > later.Rule.Limit():
+		return 0, false
+	case !kinds.Of(c.Rule.Kind()).Drains:
+		return 0, c.Cost == 0 || Used(&c.Rule, o)+c.Cost <= later.Rule.Limit()
+	case c.Rule.Bans(): // it hides the spent share, so the next request must find out
+		return 0, true
+	}
+	// A new limit keeps the spent share, which drains in the present window until the next request.
+	limit := later.Rule.Limit()
+	interval := c.Rule.Window() / time.Duration(limit)
+	return o.ResetAfter - time.Duration(limit-c.Cost)*interval, true
+}

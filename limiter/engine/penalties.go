@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/leaky"
+)
+
+// PenaltyEnds returns when the penalty of each check's key ends, or the zero time if none lasts. A penalty is the block
+// that a bucket's block_for starts, as opposed to that of an operator.
+func (e *Engine) PenaltyEnds(ctx context.Context, p *InForce, checks []leaky.Check) []time.Time {
+	ends := make([]time.Time, len(checks))
+	e.readPenalties(ctx, p, checks, func(i int, end time.Time) { ends[i] = end })
+	return ends
+}
+
+// readPenalties calls found with the index of each check whose penalty lasts, and with its end.
+func (e *Engine) readPenalties(ctx context.Context, p *InForce, checks []leaky.Check, found func(i int, end time.Time)) {
+	const needsRoom = false // so that only a penalty refuses, even on a full node
+	e.peekAtCostZero(ctx, p, checks, needsRoom, func(i int, wait time.Duration) {
+		found(i, e.Now().Add(wait+time.Second-1).Truncate(time.Second).UTC())
+	})
+}
+
+// peekAtCostZero calls refused with the index of each check with block_for that refuses a cost of 0, and with its wait.
+func (e *Engine) peekAtCostZero(ctx context.Context, p *InForce, checks []leaky.Check, needsRoom bool, refused func(int, time.Duration)) {
+	t := txn.Txn{Action: leaky.Peek}
+	var at []int
+	for i, check := range checks {
+		if check.Block != nil && !check.Rule.Bans() {
+			check.Cost = 0
+			check.PeekOnly = !needsRoom
+			t.Checks = append(t.Checks, check)
+			at = append(at, i)
+		}
+	}
+	e.Run(ctx, p, txn.Options{}, &t)
+	for n, o := range t.Outcomes {
+		if o.Computed() && o.RetryAfter > 0 {
+			refused(at[n], o.RetryAfter)
+		}
+	}
+}

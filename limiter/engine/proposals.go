@@ -1,0 +1,183 @@
+package engine
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/cluster/txn"
+	"weir/internal/records/names"
+	"weir/leaky"
+	"weir/rpc"
+)
+
+// subjectPropose is the query by which nodes agree on a customer's period, see limiter/periods.go. The query and
+// its answer are lists of proposals.
+const subjectPropose = "names.propose"
+
+// Proposal is a name for a new period.
+type Proposal struct {
+	Name   names.Name
+	Counts bool // the request may count; otherwise it binds nobody
+}
+
+// ServeNames makes the cluster answer other nodes' queries about names. Call it before the cluster is opened.
+func (e *Engine) ServeNames() {
+	e.Cluster.HandleQueries(subjectAdmit, e.answerAdmit)
+	e.Cluster.HandleQueries(subjectDropped, e.answerDropped)
+	e.Cluster.HandleQueries(subjectSettle, e.answerSettle)
+	e.Cluster.HandleQueries(subjectPropose, func(ctx context.Context, text string) (string, error) {
+		list, ok := decodeProposals(text)
+		if !ok {
+			return "", &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed proposals"}
+		}
+		e.Choose(ctx, e.InForce(), list)
+		return encodeProposals(list), nil
+	})
+}
+
+// Propose replaces each name by the choice of its owner. This node chooses for owners that do not answer.
+func (e *Engine) Propose(ctx context.Context, p *InForce, list []Proposal) {
+	if deadline, ok := ctx.Deadline(); ok { // leave time for the decision
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	view := e.Cluster.View()
+	byOwner := make(map[string][]int)
+	for i := range list {
+		name := ""
+		if owner, ok := view.Owner(list[i].Name.Fields().Partition); ok {
+			name = view.Members()[owner].Name
+		}
+		byOwner[name] = append(byOwner[name], i)
+	}
+	settle := func(owner string) {
+		indexes := byOwner[owner]
+		own := make([]Proposal, len(indexes))
+		for n, i := range indexes {
+			own[n] = list[i]
+		}
+		if !e.askOwner(ctx, owner, own) {
+			e.Choose(ctx, p, own)
+		}
+		for n, i := range indexes {
+			list[i] = own[n]
+		}
+	}
+	var calls sync.WaitGroup
+	left := len(byOwner)
+	for owner := range byOwner {
+		left--
+		if left == 0 { // so a single request starts no goroutine
+			settle(owner)
+		} else {
+			calls.Go(func() { settle(owner) })
+		}
+	}
+	calls.Wait()
+}
+
+// askOwner has another node choose, and reports whether it did.
+func (e *Engine) askOwner(ctx context.Context, owner string, list []Proposal) bool {
+	if owner == e.Cluster.Self() {
+		return false
+	}
+	text := encodeProposals(list)
+	answer, err := e.Cluster.Query(ctx, owner, subjectPropose, text)
+	if err != nil {
+		return false
+	}
+	chosen, ok := list, true // as nearly always
+	if answer != text {
+		chosen, ok = decodeProposals(answer)
+	}
+	if !ok || len(chosen) != len(list) {
+		return false
+	}
+	for i, c := range chosen {
+		n := c.Name
+		if !n.Valid() || n.Fingerprint() != list[i].Name.Fingerprint() {
+			continue
+		}
+		list[i].Name = c.Name
+		if list[i].Counts {
+			e.Names.Draft(n, e.Now().Unix())
+		}
+	}
+	return true
+}
+
+// Choose replaces each name by that of a running period. If there is none, requests may have counted while weir
+// kept no name, under any billing day: before the bucket was reported, for example. Then the fullest of these counters goes on.
+func (e *Engine) Choose(ctx context.Context, p *InForce, list []Proposal) {
+	now := e.Now().Unix()
+	var searches []*txn.Txn
+	var searched []*Proposal          // of each search
+	counters := make([]uint64, 0, 33) // the alternatives of a month
+	for i := range list {
+		proposed := &list[i]
+		n := proposed.Name
+		if !n.Valid() || p.BucketOf(n) == nil {
+			continue
+		}
+		b, f := p.BucketOf(n), n.Fields()
+		known, draft := e.Names.WithDraft(f.Fingerprint, now)
+		if draft != "" {
+			known = append(slices.Clip(known), draft)
+		}
+		if running := p.Covering(b, known, time.Unix(f.First, 0)); running != "" {
+			proposed.Name = running
+			continue
+		}
+		counters = p.AppendAlternatives(counters[:0], b, &f)
+		if e.store.Lacks(f.Partition, counters) {
+			e.accept(proposed, n, now)
+			continue
+		}
+		searches = append(searches, &txn.Txn{Action: leaky.Peek, Checks: p.Alternatives(b, n)})
+		searched = append(searched, proposed)
+	}
+	e.Run(ctx, p, txn.Options{}, searches...)
+	for i, proposed := range searched {
+		e.accept(proposed, e.fullest(p, proposed.Name, searches[i]), now)
+	}
+}
+
+// accept answers a proposal with a name, unless a concurrent one has won.
+func (e *Engine) accept(proposed *Proposal, n names.Name, now int64) {
+	if proposed.Counts {
+		n = e.Names.Draft(n, now)
+	}
+	proposed.Name = n
+}
+
+// fullest returns the alternative of a proposed name in which the search has found the highest count. It skips counters
+// that have had a name: their periods have ended, although an edited calendar may still use their labels.
+func (e *Engine) fullest(p *InForce, proposed names.Name, search *txn.Txn) names.Name {
+	ended := e.Names.Periods(proposed.Fingerprint())
+	chosen, highest := proposed, Used(&search.Checks[0].Rule, &search.Outcomes[0])
+	for i := 1; i < len(search.Checks); i++ {
+		count := Used(&search.Checks[i].Rule, &search.Outcomes[i])
+		if !search.Outcomes[i].Computed() || count <= highest {
+			continue
+		}
+		other := p.Alternative(proposed, i)
+		if !slices.ContainsFunc(ended, func(n names.Name) bool { return n.Label() == other.Label() }) {
+			chosen, highest = other, count
+		}
+	}
+	return beginningAfter(ended, p, chosen)
+}
+
+// beginningAfter returns the name with a start that lies in none of the earlier periods.
+func beginningAfter(earlier []names.Name, p *InForce, n names.Name) names.Name {
+	f := n.Fields()
+	for _, other := range earlier {
+		if ends := p.Ends(p.BucketOf(n), other); ends <= f.First {
+			f.Starts = max(f.Starts, ends)
+		}
+	}
+	return f.Encode()
+}

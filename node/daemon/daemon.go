@@ -1,0 +1,150 @@
+// Package daemon assembles what the command weir runs: a node and its fronts.
+package daemon
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"weir/envoyfront"
+	"weir/httpfront"
+	"weir/internal/admission"
+	"weir/internal/memory"
+	"weir/internal/socket"
+	"weir/internal/tokens"
+	"weir/node"
+	"weir/policy"
+)
+
+// Config configures a node and its fronts.
+type Config struct {
+	node.Config
+	AdminHosts  []string      // host names for the admin listener, in addition to its address
+	ForwardAuth bool          // serve /v1/forward-auth for proxies
+	IdleTimeout time.Duration // of HTTP connections
+
+	ForwardAuthNoToken bool // /v1/forward-auth needs no token
+	ShowAccounts       bool // operators see the accounts of refused and busy callers
+
+	EnvoyHeaders bool // send weir's headers in Envoy's protocol
+	EnvoyNoToken bool // calls of that protocol need no token
+
+	DroppedLogLines func() uint64 // for the metric; default: none are dropped
+
+	Metrics []prometheus.Collector // of the process's other parts, for /metrics
+
+	CheckPolicy func(*policy.Policy) error // refuses a policy at the start or at a reload; may be nil
+}
+
+// Open starts a node that answers over HTTP, and in Envoy's protocol if it has an address for that.
+func Open(ctx context.Context, c Config) (*node.Node, error) {
+	c.Collector = withUploader(c.Collector)
+	c.Front = func(n *node.Node) node.Front {
+		if c.ShowAccounts {
+			n.Limiter().ShowAccounts()
+		}
+		all := &fronts{queue: admission.New(), checkPolicy: c.CheckPolicy}
+		all.queue.Memory = memory.Limit()
+		if c.Primary != "" {
+			all.queue.ReadAhead()
+		}
+		ofAPI, ofEnvoy := connectionsOfFronts(socket.MaxFiles(), all.queue.Memory, c.Envoy != "")
+		web := httpfront.New(httpfront.Config{
+			Limiter:      n.Limiter(),
+			Cluster:      n.Cluster(),
+			Label:        c.Cluster,
+			Self:         n.Self,
+			Now:          c.Now,
+			Log:          n.Log(),
+			Traces:       n.Traces(),
+			ReloadPolicy: n.ReloadPolicy,
+			AdminHosts:   c.AdminHosts,
+			ForwardAuth:  c.ForwardAuth,
+			IdleTimeout:  c.IdleTimeout,
+			Tokens:       &all.tokens,
+			Queue:        all.queue,
+
+			MaxConnections:     ofAPI,
+			ForwardAuthNoToken: c.ForwardAuthNoToken,
+
+			CertificateExpiry: n.CertificateExpiry,
+			WebhookStats:      n.WebhookStats,
+		})
+		web.AddMetrics(c.logMetric())
+		for _, metric := range c.Metrics {
+			web.AddMetrics(metric)
+		}
+		if c.Envoy != "" {
+			config := envoyfront.Config{Limiter: n.Limiter(), Headers: c.EnvoyHeaders, Log: n.Log(), Queue: all.queue}
+			config.MaxConnections = ofEnvoy
+			config.Record = func(_, _ bool, took time.Duration) { n.Limiter().RecordCall(took) }
+			if !c.EnvoyNoToken {
+				config.Authorize = func(header string) error { return all.tokens.Check([]byte(header), "decide") }
+			}
+			envoy := envoyfront.New(config)
+			web.AddMetrics(envoy.Metrics())
+			all.list = append(all.list, front{
+				func(l node.Listeners) { envoy.Serve(l.Envoy) }, envoy.SetReady, envoy.Drain,
+				func(ctx context.Context) error { envoy.Close(ctx); return nil },
+			})
+		}
+		// HTTP comes last, because its /readyz speaks for all fronts.
+		all.list = append(all.list, front{func(l node.Listeners) { web.Serve(l.HTTP, l.Admin) }, web.SetReady, web.Drain, web.Close})
+		return all
+	}
+	return node.Open(ctx, c.Config)
+}
+
+// logMetric returns the counter of dropped log lines.
+func (c Config) logMetric() prometheus.Collector {
+	options := prometheus.CounterOpts{Name: "weir_log_lines_dropped_total", Help: "Log lines that standard error did not accept in time, or refused."}
+	return prometheus.NewCounterFunc(options, func() float64 {
+		if c.DroppedLogLines == nil {
+			return 0
+		}
+		return float64(c.DroppedLogLines())
+	})
+}
+
+// front is the life cycle of one protocol's server.
+type front struct {
+	serve           func(node.Listeners)
+	setReady, drain func()
+	close           func(context.Context) error
+}
+
+// fronts implements node.Front for a list of fronts with common tokens and one queue.
+type fronts struct {
+	list   []front
+	tokens tokens.Set
+	queue  *admission.Queue
+
+	checkPolicy func(*policy.Policy) error
+}
+
+func (all *fronts) CheckPolicy(p *policy.Policy) error {
+	if all.checkPolicy == nil {
+		return nil
+	}
+	return all.checkPolicy(p)
+}
+
+func (all *fronts) Overloaded(within time.Duration) bool { return all.queue.Overloaded(within) }
+
+func (all *fronts) SetTokens(file []byte) error { return all.tokens.Load(file) }
+func (all *fronts) Serve(l node.Listeners)      { all.each(func(f front) { f.serve(l) }) }
+func (all *fronts) SetReady()                   { all.each(func(f front) { f.setReady() }) }
+func (all *fronts) Drain()                      { all.each(func(f front) { f.drain() }) }
+
+func (all *fronts) Close(ctx context.Context) (err error) {
+	all.each(func(f front) { err = errors.Join(err, f.close(ctx)) })
+	return err
+}
+
+func (all *fronts) each(do func(front)) {
+	for _, f := range all.list {
+		do(f)
+	}
+}

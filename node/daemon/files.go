@@ -1,0 +1,15 @@
+package daemon
+
+import "weir/internal/memory"
+
+// connectionsOfFronts returns how many connections each front may accept if the process has so many files and bytes.
+// The rest of the files is for other nodes, the admin listener and snapshots.
+func connectionsOfFronts(files int, bytes int64, withEnvoy bool) (ofAPI, ofEnvoy int) {
+	const most, mostKept = 16384, 2048
+	share := files - min(files/8*3, mostKept)
+	if withEnvoy {
+		share /= 2
+	}
+	ofAPI = min(share, most, memory.Scale(2*most, bytes)) // one takes about half the memory of a gateway's
+	return ofAPI, min(share, memory.Scale(most, bytes))
+}

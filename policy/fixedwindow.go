@@ -1,0 +1,29 @@
+package policy
+
+import (
+	"time"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// This file counts the descriptors of a domain with fixed_windows as envoyproxy/ratelimit does: each count starts
+// again from 0 at every multiple of its unit since 1970. Such a count is a period, so holders need nothing new for it.
+
+// FixedWindowRule returns the rule of a period with the limit and the unit of a descriptor's rule.
+func FixedWindowRule(r leaky.Rule) leaky.Rule {
+	kind, _ := kinds.Choose(kinds.Period)
+	rule, _ := leaky.NewRule(leaky.Kind(kind.Number), r.Limit(), r.Window()) // the kind accepts all units and limits
+	return rule
+}
+
+// InFixedWindow points the check of a descriptor at the count of the window that contains now.
+func InFixedWindow(c *leaky.Check, now time.Time) {
+	c.Rule = FixedWindowRule(c.Rule)
+	seconds := int64(c.Rule.Window() / time.Second)
+	end := time.Unix((now.Unix()/seconds+1)*seconds, 0)
+	if c.Rule.Brief() {
+		c.InZone(end)
+	}
+	c.InPeriod(end, now)
+}

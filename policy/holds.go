@@ -1,0 +1,99 @@
+package policy
+
+import (
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"slices"
+	"time"
+
+	"weir/internal/kinds"
+	"weir/leaky"
+)
+
+// This file is the asking node's part of concurrency limits: tickets, and the holds that carry them to a
+// release. Package shard has their words, and package txn frees those of refused takes.
+
+// A hold is, in hex, the ticket of a take and a tag for each of its buckets of slots.
+const (
+	ticketBytes = 8
+	tagBytes    = 4
+	maxHold     = 16 << 10 // more than a call has checks for
+)
+
+// isSlots reports whether the rule is that of slots.
+func isSlots(rule leaky.Rule) bool { return kinds.Of(rule.Kind()).Tickets }
+
+// Holds makes and reads holds. It is a keyed hash that all nodes share.
+type Holds func(text string) uint64
+
+// Hold returns the hold of an allowed take, and the time until its first slot frees itself. It is empty if
+// the take occupies none.
+func (h Holds) Hold(checks []leaky.Check) (hold string, lasts time.Duration) {
+	b := make([]byte, ticketBytes, 32)
+	for i := range checks {
+		if c := &checks[i]; isSlots(c.Rule) {
+			binary.BigEndian.PutUint64(b, c.Ticket)
+			if b = binary.BigEndian.AppendUint32(b, h.tag(c.Ticket, c)); c.Cost > 0 && (lasts == 0 || c.Rule.Window() < lasts) {
+				lasts = c.Rule.Window()
+			}
+		}
+	}
+	if lasts == 0 {
+		return "", 0
+	}
+	return hex.EncodeToString(b), lasts
+}
+
+// tag ties a ticket to a bucket, without revealing the fingerprint.
+func (h Holds) tag(ticket uint64, c *leaky.Check) uint32 {
+	var b [16]byte
+	binary.BigEndian.PutUint64(b[:], ticket)
+	binary.BigEndian.PutUint64(b[8:], c.Fingerprint)
+	return uint32(h(string(b[:])))
+}
+
+// SetTickets gives the slots among the checks a new ticket, or for a release or a renewal that of the hold.
+// An error describes the hold.
+func (h Holds) SetTickets(checks []leaky.Check, action leaky.Action, hold string) error {
+	switch {
+	case action == leaky.Release || action == leaky.Renew:
+		return h.redeem(checks, hold)
+	case hold != "":
+		return errors.New("only the actions release and renew have one")
+	case action.Takes():
+		ticket := leaky.NewTicket()
+		for i := range checks {
+			if isSlots(checks[i].Rule) {
+				checks[i].Ticket = ticket
+			}
+		}
+	}
+	return nil
+}
+
+// redeem gives the ticket of a hold to the checks that it has a tag for. A new policy may have added
+// buckets to the route since the take, or removed some. If both seem so, the hold is another request's.
+func (h Holds) redeem(checks []leaky.Check, hold string) error {
+	b, err := hex.DecodeString(hold)
+	if err != nil || len(b) <= ticketBytes || len(b)%tagBytes != 0 || len(hold) > maxHold {
+		return errors.New("missing or malformed; send the hold that the take has answered")
+	}
+	ticket, tags := binary.BigEndian.Uint64(b), make([]uint32, 0, 8)
+	for tag := range slices.Chunk(b[ticketBytes:], tagBytes) {
+		tags = append(tags, binary.BigEndian.Uint32(tag))
+	}
+	slots, held := 0, 0
+	for i := range checks {
+		if c := &checks[i]; isSlots(c.Rule) {
+			if slots++; slices.Contains(tags, h.tag(ticket, c)) {
+				c.Ticket = ticket
+				held++
+			}
+		}
+	}
+	if held == 0 || held < min(slots, len(tags)) {
+		return errors.New("it belongs to other buckets; send it with the request that has taken it")
+	}
+	return nil
+}

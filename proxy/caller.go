@@ -1,0 +1,185 @@
+package proxy
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"unicode"
+
+	"golang.org/x/net/http/httpguts"
+
+	weir "weir/clients/go"
+	"weir/internal/clientip"
+	"weir/policy/fastjson"
+)
+
+// A node hangs up on a very long call, which would look like an outage. Limit bounds the other fields.
+const (
+	maxAddress = 100
+	maxFlags   = 8 << 10 // a list of groups may be long
+)
+
+// Headers has the header of each field of a request to weir: ip, account, flags, key or params.NAME.
+type Headers map[string]string
+
+// ParseHeaders reads pairs such as key=Authorization.
+func ParseHeaders(pairs []string, trustedHops int) (Headers, error) {
+	h := make(Headers)
+	for _, pair := range pairs {
+		field, name, _ := strings.Cut(pair, "=")
+		field = strings.TrimSpace(field)
+		name = http.CanonicalHeaderKey(strings.TrimSpace(name))
+		if err := checkField(field, trustedHops); err != nil {
+			return nil, err
+		}
+		switch {
+		case !httpguts.ValidHeaderFieldName(name):
+			return nil, fmt.Errorf("%q names no header; write FIELD=HEADER, such as key=Authorization", pair)
+		case name == "Host":
+			return nil, fmt.Errorf("%s: a host has many spellings, each with a limit of its own; let your proxy set another header", field)
+		case h[field] != "":
+			return nil, fmt.Errorf("%s has two headers; give one", field)
+		}
+		h[field] = name
+	}
+	if h["key"] != "" && h["params.key"] != "" {
+		return nil, errors.New("key is sent as params.key; give one of them")
+	}
+	return h, nil
+}
+
+func checkField(field string, trustedHops int) error {
+	param, isParam := strings.CutPrefix(field, "params.")
+	switch {
+	case field == "key", isParam && param != "":
+		return nil
+	case field != "ip" && field != "account" && field != "flags":
+		return fmt.Errorf("unknown field %q; use ip, account, flags, key or params.NAME", field)
+	case trustedHops == 0:
+		return fmt.Errorf("%s: with --trusted-hops 0, visitors could write anything there; for an API key, use --header key=NAME", field)
+	}
+	return nil
+}
+
+// areAmbiguousIn reports whether the application could read another value than weir, and so serve a caller whom weir
+// has not counted.
+func (h Headers) areAmbiguousIn(sent http.Header) bool {
+	for field, name := range h {
+		if field == "ip" { // a list, whose end the trusted proxies write
+			continue
+		}
+		if len(sent[name]) > 1 {
+			return true
+		}
+		for other := range sent {
+			if other != name && isSameVariable(other, name) {
+				return true
+			}
+		}
+	}
+	// To some applications, "Bearer KEY junk" is KEY. Others split at white space outside ASCII, and Rails at , and ;.
+	key := sent.Get(h["key"])
+	isNotASCII := func(r rune) bool { return r > unicode.MaxASCII }
+	return len(strings.Fields(key)) > 2 || strings.ContainsAny(key, ",;") || strings.ContainsFunc(key, isNotASCII)
+}
+
+// isSameVariable reports whether CGI, PHP and WSGI take two headers for one, as they do X-Key and X_Key.
+func isSameVariable(a, b string) bool {
+	return len(a) == len(b) && variableOf(a) == variableOf(b)
+}
+
+func variableOf(header string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToUpper(r)
+		}
+		return '_'
+	}, header)
+}
+
+// describe completes the request to weir.
+func (p *Proxy) describe(r *http.Request, to *weir.Request) (limited bool) {
+	v := visitOf(r)
+	to.Method = v.request.Method
+	to.Path = v.path // Limit would escape it anew
+	if p.config.TrustedHops > 0 {
+		to.Caller.IP = cmp.Or(p.forwardedAddress(r), to.Caller.IP, "127.0.0.1") // the peer of a Unix socket has no address
+	} else if r.Header["X-Forwarded-For"] != nil && isNearby(to.Caller.IP) {
+		p.warnings.log("a proxy seems to be in front, so all its visitors share one count; give --trusted-hops 1", "peer", r.RemoteAddr)
+	}
+	for field, name := range p.config.Headers {
+		value := r.Header.Get(name)
+		switch field {
+		case "ip":
+		case "account":
+			to.Caller.Account = value
+		case "flags":
+			to.Caller.Flags = p.flagsOf(value)
+		case "key": // nobody has verified it, so it is no account: each invented one would get a fresh limit
+			to.Params["key"] = keyOf(value, to.Caller.IP)
+		default:
+			to.Params[strings.TrimPrefix(field, "params.")] = value
+		}
+	}
+	return true
+}
+
+// flagsOf returns the plans in a header. A long list loses whole names, because the start of one may name another plan.
+func (p *Proxy) flagsOf(list string) []string {
+	end := len(list)
+	if end > maxFlags {
+		end = strings.LastIndexAny(list[:maxFlags+1], ", \t") + 1
+	}
+	flags := splitList(list[:end])
+	if len(list) > maxFlags || len(flags) > fastjson.MaxStrings {
+		p.warnings.log("the header of --header flags has more than 8 KB or 1,024 names, so its last ones are ignored; "+
+			"let your proxy send only plans", "bytes", len(list))
+	}
+	return flags[:min(len(flags), fastjson.MaxStrings)]
+}
+
+// WarnsOfProxies turns off the warning of Limit about a proxy in front, whose remedy is for programs. describe has its own.
+func (*visit) WarnsOfProxies() {}
+
+// isNearby reports whether an address is on this machine or in a private network, as that of a site's own proxy is.
+func isNearby(address string) bool {
+	ip, _ := clientip.Parse(address)
+	return ip.IsLoopback() || ip.IsPrivate()
+}
+
+// forwardedAddress returns the visitor's address according to the trusted proxies, or "".
+func (p *Proxy) forwardedAddress(r *http.Request) string {
+	name := cmp.Or(p.config.Headers["ip"], "X-Forwarded-For")
+	list := strings.Join(r.Header[name], ",")
+	address := clientip.FromList(list, p.config.TrustedHops)
+	switch {
+	case address != "":
+	case name != "X-Forwarded-For" && clientip.FromList(list, 1) != "":
+		p.warnings.log("the header of --header ip has fewer addresses than --trusted-hops, so a request counts for its connection; "+
+			"give --trusted-hops 1 for a header with one address", "header", name, "peer", r.RemoteAddr)
+	default:
+		p.warnings.log("a request has fewer addresses than --trusted-hops, so it counts for its connection; let your proxy send the header",
+			"header", name, "peer", r.RemoteAddr)
+	}
+	return address[:min(len(address), maxAddress)]
+}
+
+// keyOf returns the hash of the header's last word, which leaves out a scheme such as Bearer in any spelling.
+// A request without a key, such as a preflight, gets one for its address, so that the application can answer it.
+func keyOf(header, address string) string {
+	key := header[strings.LastIndexAny(header, " \t")+1:]
+	key = strings.Trim(strings.TrimPrefix(key, "token="), `"`) // as Rails does
+	if key == "" {
+		ip, _ := clientip.Parse(address)
+		network, _ := ip.Prefix(min(ip.BitLen(), 64))
+		key = "without a key, " + network.String() // no key has a space
+	}
+	hash := sha256.Sum256([]byte(key))
+	return hex.EncodeToString(hash[:16])
+}
+
+func splitList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }

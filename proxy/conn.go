@@ -1,0 +1,167 @@
+package proxy
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/socket"
+)
+
+// defaultLingerTime is how long a peer may go on sending after its last answer.
+const defaultLingerTime = 5 * time.Second
+
+// A conn is a visitor's connection.
+//
+// It counts its requests itself. To net/http, a connection is still active while it waits for the body of a refused request.
+type conn struct {
+	net.Conn
+	listener     *listener
+	host         string
+	requests     atomic.Int32
+	state        atomic.Int32 // an http.ConnState
+	quietSince   atomic.Int64 // the end of the last request
+	waitingSince atomic.Int64 // 0 outside Read
+	isHTTP1      atomic.Bool  // it has had a request of HTTP/1
+	isAllowed    atomic.Bool  // a request has been allowed since the connection was idle
+	hasGoAway    atomic.Bool
+	isClosing    atomic.Bool
+
+	// These are for [lanes], whose lock protects them.
+	lane  *lane
+	calls int
+
+	// These are for [longHeads].
+	awaitsHead   atomic.Bool // what the server reads next begins or continues a head of HTTP/1
+	head         headMeter   // only for the goroutine that reads heads
+	charge       atomic.Int64
+	isTurnedAway atomic.Bool
+}
+
+type connKey struct{}
+
+func withConn(ctx context.Context, c net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, c)
+}
+
+func connOf(r *http.Request) *conn { return r.Context().Value(connKey{}).(*conn) }
+
+func noteState(accepted net.Conn, state http.ConnState) {
+	c := accepted.(*conn)
+	c.state.Store(int32(state))
+	switch state {
+	case http.StateNew:
+		c.awaitsHead.Store(true)
+	case http.StateActive:
+		c.awaitsHead.Store(false)
+		c.head = headMeter{}
+	case http.StateIdle:
+		c.isAllowed.Store(false)
+		c.listener.heads.release(c)
+		c.awaitsHead.Store(c.isHTTP1.Load())
+	}
+}
+
+// Read implements [net.Conn]. It charges a head before the server parses it, which is what takes the memory.
+func (c *conn) Read(p []byte) (int, error) {
+	isHead := c.awaitsHead.Load()
+	c.waitingSince.Store(now())
+	n, err := c.Conn.Read(p)
+	c.waitingSince.Store(0)
+	if !isHead {
+		return n, err
+	}
+	c.head.add(p[:n])
+	if !c.listener.heads.charge(c, c.head.size, false) {
+		return 0, net.ErrClosed
+	}
+	return n, err
+}
+
+// isSilentFor reports whether the server has waited that long for the next byte.
+func (c *conn) isSilentFor(d time.Duration) bool {
+	since := c.waitingSince.Load()
+	waited := now() - max(since, c.quietSince.Load()) // the server also reads during requests
+	if since == 0 || waited < int64(d) {
+		return false
+	}
+	if socket.HasData(c.Conn) { // on a busy machine, Read learns of it late
+		return false
+	}
+	return c.waitingSince.Load() == since // or Read has just taken the data
+}
+
+// beginRequest reports whether the request may begin. If not, the connection is closed.
+func (c *conn) beginRequest(r *http.Request, isHTTP1 bool) bool {
+	if isHTTP1 {
+		c.isHTTP1.Store(true)
+		if !c.listener.heads.charge(c, sizeOfHead(r), true) {
+			return false
+		}
+	}
+	c.requests.Add(1)
+	return true
+}
+
+func (c *conn) endRequest() {
+	c.quietSince.Store(now())
+	c.requests.Add(-1)
+}
+
+// isActive reports whether the server has a request's head, and has not yet sent the whole response.
+func (c *conn) isActive() bool { return http.ConnState(c.state.Load()) == http.StateActive }
+
+// isIdleHTTP2 reports whether the connection speaks HTTP/2, and has no stream. One of HTTP/1 is idle only after a request.
+func (c *conn) isIdleHTTP2() bool {
+	return http.ConnState(c.state.Load()) == http.StateIdle && !c.isHTTP1.Load()
+}
+
+// CloseWrite lets net/http send its last answer before it closes, and ends one direction of a WebSocket. The other
+// direction ends after the time of lingering, or a silent peer would keep its place and its slots for ever.
+func (c *conn) CloseWrite() error {
+	return errors.Join(closeWrite(c.Conn), c.SetReadDeadline(time.Now().Add(c.listener.lingerTime)))
+}
+
+// interruptRead ends a read of a request's body, but not the lingering.
+func (c *conn) interruptRead() {
+	if !c.isClosing.Load() {
+		c.SetReadDeadline(time.Now())
+	}
+}
+
+// Close ends the sending side, and discards what still arrives until the peer has closed, too. A close with unread data
+// resets the connection. The peer could then lose its answer, and nginx would send a refused upload to its backup server.
+func (c *conn) Close() error {
+	if !c.isClosing.Swap(true) {
+		c.awaitsHead.Store(false)
+		c.listener.heads.release(c)
+		go func() { // abort ends it
+			defer c.abort()
+			if c.CloseWrite() == nil {
+				io.Copy(io.Discard, c)
+			}
+		}()
+	}
+	return nil
+}
+
+// abort closes the connection at once, and frees its place.
+func (c *conn) abort() {
+	c.Conn.Close()
+	c.listener.forget(c)
+}
+
+// abortSoon bounds the time for which net/http waits for the rest of a body, after the last answer.
+func (c *conn) abortSoon() {
+	c.state.Store(int32(http.StateIdle))
+	time.AfterFunc(c.listener.lingerTime, c.abort)
+}
+
+var start = time.Now()
+
+// now reads a monotonic clock, in nanoseconds.
+func now() int64 { return int64(time.Since(start)) }

@@ -1,0 +1,127 @@
+package proxy
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/internal/fair"
+)
+
+// grace is how long a new connection has for its request, and an old one for the end of its response, while others wait.
+// During a stop, an idle connection may be silent for as long.
+const grace = 100 * time.Millisecond
+
+// A listener bounds the number of connections. Without that, a flood would take the memory, or the files that allowed
+// requests need to reach the application. Further connections wait in the system's queue.
+type listener struct {
+	net.Listener
+	isBehindProxy bool
+	warnings      *warnings
+	places        chan struct{} // has a value for each connection
+	closed        context.Context
+	stop          context.CancelFunc
+
+	lingerTime time.Duration
+	silence    time.Duration
+	patience   time.Duration // of a new connection, before a silent one makes room
+	wantsRoom  atomic.Bool   // the next response should close its connection
+	heads      longHeads
+
+	mu     sync.Mutex
+	conns  map[*conn]struct{}
+	byHost map[string]int
+}
+
+func newListener(inner net.Listener, c Config, w *warnings) *listener {
+	l := &listener{
+		Listener:      inner,
+		isBehindProxy: c.TrustedHops > 0,
+		warnings:      w,
+		places:        make(chan struct{}, c.MaxConnections),
+		lingerTime:    cmp.Or(c.lingerTime, defaultLingerTime),
+		silence:       cmp.Or(c.silence, defaultSilence),
+		patience:      cmp.Or(c.patience, grace),
+		heads:         longHeads{warnings: w, left: c.Memory / 8, reserve: c.Memory / 8, arriving: make(map[*conn]struct{})},
+		conns:         make(map[*conn]struct{}),
+		byHost:        make(map[string]int),
+	}
+	l.closed, l.stop = context.WithCancel(context.Background())
+	return l
+}
+
+// Accept implements [net.Listener].
+func (l *listener) Accept() (net.Conn, error) {
+	accepted, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	if !l.awaitPlace() {
+		accepted.Close()
+		return nil, net.ErrClosed
+	}
+	c := &conn{Conn: accepted, listener: l, host: fair.Host(accepted)}
+	c.quietSince.Store(now())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conns[c] = struct{}{}
+	l.byHost[c.host]++
+	return c, nil
+}
+
+// awaitPlace takes a place for a connection. It returns false if the listener is closed first.
+func (l *listener) awaitPlace() bool {
+	defer l.wantsRoom.Store(false)
+	began := time.Now()
+	for len(l.places) == cap(l.places) { // only Accept adds to it
+		l.warnings.log("too many connections; raise the limit of open files or of memory, or add a proxy", "connections", cap(l.places))
+		l.makeRoom(time.Since(began))
+		select {
+		case l.places <- struct{}{}:
+			return true
+		case <-l.closed.Done():
+			return false
+		case <-time.After(grace / 4):
+		}
+	}
+	l.places <- struct{}{}
+	return true
+}
+
+// Close implements [net.Listener].
+func (l *listener) Close() error {
+	l.stop()
+	return l.Listener.Close()
+}
+
+// closeAll closes all connections, also those that the server has given up to WebSockets.
+func (l *listener) closeAll() {
+	for _, c := range l.all() {
+		c.abort()
+	}
+}
+
+func (l *listener) all() []*conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Collect(maps.Keys(l.conns))
+}
+
+func (l *listener) forget(c *conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if _, isOpen := l.conns[c]; !isOpen {
+		return
+	}
+	delete(l.conns, c)
+	l.byHost[c.host]--
+	if l.byHost[c.host] == 0 {
+		delete(l.byHost, c.host)
+	}
+	<-l.places
+}

@@ -1,0 +1,107 @@
+package proxy
+
+import (
+	"math"
+	"time"
+
+	"golang.org/x/net/http2"
+
+	"weir/internal/socket"
+)
+
+// A proxy in front loses a POST that crosses the close of an idle connection of HTTP/1. The shorter a connection has
+// rested, the likelier that is. So the next response makes room instead, with Connection: close. A silent connection
+// does only if no response comes within the grace, or if it is out of use.
+const (
+	defaultSilence = time.Second // the least before a proxy's connection is closed
+	outOfUse       = 10          // times that silence
+)
+
+// makeRoom ends a connection that can be spared, for a new one that has waited so long.
+func (l *listener) makeRoom(waited time.Duration) {
+	if !l.isBehindProxy {
+		if c := l.findQuiet(); c != nil {
+			c.abort()
+		}
+		return
+	}
+	c := l.findSilent()
+	switch {
+	case c == nil:
+		l.wantsRoom.Store(true)
+	case c.hasGoAway.Load():
+		c.Close() // gently, because the peer may still be reading a response, and sending pings
+	case c.isIdleHTTP2():
+		c.goAway()
+	case c.isSilentFor(outOfUse * l.silence):
+		c.abort()
+	case waited < l.patience:
+		l.wantsRoom.Store(true)
+	case c.isSilentFor(l.silence): // or a request has arrived during the search
+		c.abort()
+	}
+}
+
+// makesRoom reports whether the connection of a request should end with its response.
+func (v *visit) makesRoom() bool {
+	wantsRoom := &v.proxy.listener.wantsRoom
+	return v.request.ProtoMajor == 1 && wantsRoom.Load() && wantsRoom.Swap(false)
+}
+
+// findQuiet returns a visitor's connection to close, or nil. Of those without a request, it takes the host with the most
+// connections, and then the one that has been quiet longest. It awaits no silence, which a visitor could break for ever.
+func (l *listener) findQuiet() (found *conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var most int
+	var oldest int64
+	for c := range l.conns {
+		sendsAllowedResponse := c.isAllowed.Load() && c.isActive() // its end may outlast the handler
+		if c.requests.Load() > 0 || sendsAllowedResponse {
+			continue
+		}
+		n := l.byHost[c.host]
+		since := c.quietSince.Load()
+		winsTie := n == most && since < oldest
+		isBetter := n > most || winsTie
+		if isBetter && !c.flushesHTTP2() {
+			found, most, oldest = c, n, since
+		}
+	}
+	if now()-oldest < int64(grace) {
+		return nil
+	}
+	return found
+}
+
+// findSilent returns a proxy's connection to close, or nil. Of the silent ones, it takes the one that has been idle
+// longest, because a proxy reuses the others first.
+func (l *listener) findSilent() (found *conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for c := range l.conns {
+		if c.requests.Load() > 0 || c.isActive() {
+			continue
+		}
+		if c.isClosing.Load() { // it ends soon by itself
+			continue
+		}
+		isIdler := found == nil || c.quietSince.Load() < found.quietSince.Load()
+		if isIdler && c.isSilentFor(l.silence) && !c.flushesHTTP2() {
+			found = c
+		}
+	}
+	return found
+}
+
+// flushesHTTP2 reports whether the system still sends a response of an idle connection of HTTP/2. After a close, the
+// peer's next frame would cause a reset, which destroys the rest.
+func (c *conn) flushesHTTP2() bool { return c.isIdleHTTP2() && socket.HasUnsent(c.Conn) }
+
+// goAway asks the peer of an idle connection of HTTP/2 to close it. The frame names the highest possible stream, so a
+// call that crosses it is still served. net/http can send it only on all connections at once.
+func (c *conn) goAway() {
+	c.hasGoAway.Store(true)
+	c.waitingSince.Store(now())                                                      // the peer has the time of a further silence for that
+	go http2.NewFramer(c.Conn, nil).WriteGoAway(math.MaxInt32, http2.ErrCodeNo, nil) // abort ends it
+}

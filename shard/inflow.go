@@ -1,0 +1,102 @@
+package shard
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// This file tells the new keys of a node from its copies.
+//
+// A hand-over, a merge or a snapshot can fill a node as a flood of invented keys does, but only a flood goes on. So both
+// defences against floods go by the growth beyond what the node has inherited:
+//
+//   - It drops junk only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
+//   - Invented keys may exceed their shares by an allowance of up to 2/16, see [Inflow.Allows].
+//
+// Neither a hand-over nor a restart renews the allowance, or each would give a flood more memory. A node earns it only
+// with free room in its own partitions, see [Inflow.Review].
+
+// measured is a *shard.Room.
+type measured interface {
+	Capacity() int64
+	Held() int64
+	Anonymous() int64
+	Counters() int64
+	Crowded() bool
+	TurnedAway() (admitted, refused int64)
+}
+
+// Inflow measures the growth of a room. It is safe for concurrent use.
+type Inflow struct {
+	room     measured
+	capacity int64 // of the room; a copy, so that the compiler inlines Allows
+
+	mu        sync.Mutex   // serializes writers; decisions only read
+	inherited atomic.Int64 // the value of Held from which growth counts
+	ceiling   atomic.Int64 // the value of Held at which the allowance is spent
+	forgiven  atomic.Int64 // decisions that had found no room before growth began to count
+	hadRoom   atomic.Bool  // see StartedCrowded
+}
+
+// newInflow returns the gauge of an empty room. It has no allowance yet.
+func newInflow(room measured) *Inflow { return &Inflow{room: room, capacity: room.Capacity()} }
+
+// Expect announces copies. Growth counts anew, unless the room is crowded already: a flood could otherwise hide
+// behind a series of hand-overs.
+func (g *Inflow) Expect() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.room.Crowded() {
+		g.inherited.Store(g.room.Held())
+		g.forgiven.Store(g.turnedAway())
+	}
+}
+
+// Move keeps that many copies out of the growth. Call it after they have arrived, or with a negative number before they
+// leave. In that order, concurrent calls cannot turn them into lasting growth.
+func (g *Inflow) Move(buckets int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.inherited.Add(buckets)
+	g.ceiling.Add(buckets)
+}
+
+// Review notes that buckets have expired, and renews the allowance. own is the number of buckets in the partitions and
+// replicas that the membership assigns to this node. The allowance lets their invented keys reach the shares of short
+// windows, and no more.
+func (g *Inflow) Review(own int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	c, held := g.capacity, g.room.Held()
+	g.inherited.Store(min(g.inherited.Load(), held))
+
+	scale := float64(own) / float64(max(held, 1))
+	counters := int64(scale * float64(g.room.Counters()))
+	others := int64(scale*float64(g.room.Anonymous())) - counters
+	free := min(c/2+c/8-counters, c/2-others)
+	unspent := min(g.ceiling.Load()-held, c/8)
+	g.ceiling.Store(held + max(unspent, free))
+
+	if counters < c/2 && !g.room.Crowded() {
+		g.hadRoom.Store(true)
+	}
+}
+
+// Allows reports whether an invented key may exceed its share, given the number of buckets with it.
+func (g *Inflow) Allows(held int64) bool {
+	return held <= g.ceiling.Load() && held-g.inherited.Load() <= g.capacity/8
+}
+
+// Overrun reports whether new keys have asked for a sixteenth of the capacity beyond what the room has inherited.
+func (g *Inflow) Overrun() bool {
+	grown := g.room.Held() - g.inherited.Load()
+	return grown+g.turnedAway()-g.forgiven.Load() >= g.capacity/16
+}
+
+// StartedCrowded reports whether every review since the node's start has found it crowded.
+func (g *Inflow) StartedCrowded() bool { return !g.hadRoom.Load() }
+
+func (g *Inflow) turnedAway() int64 {
+	admitted, refused := g.room.TurnedAway()
+	return admitted + refused
+}
