@@ -120,7 +120,7 @@
 // The package does no I/O and starts no goroutines, so that tests can simulate thousands of
 // clusters. A [Partition] is one node's part in one partition: calls, messages and ticks go in,
 // and an [Out] with messages and routed calls comes out. Its methods are grouped by the role of
-// the node: see lease.go for the holder, grant.go for the handover, replica.go for copies and
+// the node: see lease.go for the holder, grant.go for the handover, copy.go for copies and
 // backups, confirm.go for paused nodes, and survey.go and recovery.go for lost partitions.
 // flow.go paces the batches to each peer.
 // update.go keeps copies in step with their history, merge.go and local.go merge them, journal.go notes

@@ -84,7 +84,7 @@ func (p *Partition) grantedTo(from rpc.Node, m *rpc.Message) bool {
 // endGrant makes this node the backup of the node that has accepted its grant.
 func (p *Partition) endGrant() {
 	p.become(roleBackup)
-	p.copy = replica{follows: true, checkedAt: p.now}
+	p.copy = copyState{follows: true, checkedAt: p.now}
 	p.received, p.learnedAt = 0, p.now
 	p.out.HandedOver++
 	p.reroute = true

@@ -61,10 +61,10 @@ type Partition struct {
 	received  uint64   // the highest number received from the holder
 	number    uint64   // the last number sent; it never decreases
 
-	lease    lease    // as the holder, and while granting
-	grant    grant    // while granting
-	recovery recovery // while recovering
-	copy     replica  // as a copy or backup
+	lease    lease     // as the holder, and while granting
+	grant    grant     // while granting
+	recovery recovery  // while recovering
+	copy     copyState // as a copy or backup
 
 	ableSince int64    // when this node became able to take over; earlier failures are no evidence
 	takeover  takeover // the last one by this node
@@ -222,7 +222,7 @@ func (p *Partition) stepDown(to claim) {
 	p.become(roleCopy)
 	p.survey = survey{}
 	p.epoch, p.holder, p.learnedAt, p.received = to.epoch, to.node, p.now, 0
-	p.copy = replica{checkedAt: p.now, merging: merging}
+	p.copy = copyState{checkedAt: p.now, merging: merging}
 	p.sendMerge()
 	p.reroute = true
 }

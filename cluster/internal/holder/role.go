@@ -68,7 +68,7 @@ func (p *Partition) become(next role) {
 		p.lease, p.inquiry = lease{}, inquiry{}
 	}
 	if next == roleNone || p.hasLease() {
-		p.copy = replica{}
+		p.copy = copyState{}
 	}
 	if p.canTakeOver() {
 		p.ableSince = p.now

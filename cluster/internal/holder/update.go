@@ -68,7 +68,7 @@ func (p *Partition) stamp() rpc.Stamp {
 func (p *Partition) beginCopy() {
 	p.clear()
 	p.become(roleCopy)
-	p.copy = replica{follows: true, partial: true}
+	p.copy = copyState{follows: true, partial: true}
 }
 
 // clear deletes the table and its history.

@@ -9,7 +9,7 @@ import (
 )
 
 // load returns the copy as a node has it after loading its disk with a clock that is ahead.
-func (r *replica) load(ahead int64) *replica {
+func (r *tableCopy) load(ahead int64) *tableCopy {
 	saved := Record{Revises: true, History: r.History, Words: r.Seal(r.table, nil, *r.now).Parts[len(r.Parts)].Words}
 	records, err := DecodeRecords(saved.Append(nil), -ahead)
 	if err != nil {
@@ -24,7 +24,7 @@ func (r *replica) load(ahead int64) *replica {
 }
 
 // mergeByAnyClock is merge as a holder does it.
-func (r *replica) mergeByAnyClock(other *replica) *replica {
+func (r *tableCopy) mergeByAnyClock(other *tableCopy) *tableCopy {
 	sealed := other.Seal(other.table, nil, *r.now)
 	r.CorrectClocks(r.table, &sealed, *r.now, func(uint64) {})
 	r.Merge(r.table, &sealed, *r.now, func(uint64) {})
@@ -36,7 +36,7 @@ func TestYoungerCopyRevivesOnlyWhatAgeingHasCost(t *testing.T) {
 	young := open(new(t0)).add(400)
 	young.set(2, leaky.NewTally(7, t0+day)).set(3, t0+day).set(4, t0+9*day).set(5, t0+9*day)
 	aged := young.clone().add(-400).set(5, t0+4*day).load(2 * day)
-	show := func(r *replica) string {
+	show := func(r *tableCopy) string {
 		days := func(fingerprint uint64) int64 { return (int64(r.table.Get(fingerprint)) - t0) / day }
 		return fmt.Sprint("counts ", r.count(), leaky.TallyCount(r.table.Get(2)), ", days ", days(3), days(4), days(5))
 	}

@@ -19,27 +19,27 @@ const (
 	hour  = int64(time.Hour)
 )
 
-// replica is a table with its history.
-type replica struct {
+// tableCopy is a table with its history.
+type tableCopy struct {
 	History
 	table *shard.Table
 	now   *int64 // shared
 }
 
-func open(now *int64) *replica {
-	r := &replica{table: shard.NewTable(shard.NewRoom(0)), now: now}
+func open(now *int64) *tableCopy {
+	r := &tableCopy{table: shard.NewTable(shard.NewRoom(0)), now: now}
 	return r.fork()
 }
 
 // fork begins a history a minute after the last one.
-func (r *replica) fork() *replica {
+func (r *tableCopy) fork() *tableCopy {
 	*r.now += int64(time.Minute)
 	r.Fork(NewID(*r.now, 1), r.table, nil, *r.now)
 	return r
 }
 
-func (r *replica) clone() *replica {
-	c := &replica{r.Clone(), shard.NewTable(shard.NewRoom(0)), r.now}
+func (r *tableCopy) clone() *tableCopy {
+	c := &tableCopy{r.Clone(), shard.NewTable(shard.NewRoom(0)), r.now}
 	c.table.Reserve(r.table.Len(), *r.now)
 	r.table.Range(*r.now, func(fingerprint uint64, w leaky.Word) bool {
 		c.table.Set(fingerprint, w, *r.now)
@@ -48,18 +48,20 @@ func (r *replica) clone() *replica {
 	return c
 }
 
-func (r *replica) set(fingerprint uint64, w int64) *replica {
+func (r *tableCopy) set(fingerprint uint64, w int64) *tableCopy {
 	r.table.Set(fingerprint, leaky.Word(w), *r.now)
 	r.Head.Number++
 	return r
 }
 
-func (r *replica) count() int64 { return leaky.TallyCount(r.table.Get(1)) }
+func (r *tableCopy) count() int64 { return leaky.TallyCount(r.table.Get(1)) }
 
-func (r *replica) add(units int64) *replica { return r.set(1, leaky.NewTally(r.count()+units, month)) }
+func (r *tableCopy) add(units int64) *tableCopy {
+	return r.set(1, leaky.NewTally(r.count()+units, month))
+}
 
 // merge merges another copy as it would arrive.
-func (r *replica) merge(other *replica) *replica {
+func (r *tableCopy) merge(other *tableCopy) *tableCopy {
 	sealed := other.Seal(other.table, nil, *r.now)
 	decoded, err := Decode(sealed.Append(nil, *r.now), *r.now)
 	if err != nil {
@@ -69,7 +71,7 @@ func (r *replica) merge(other *replica) *replica {
 	return r
 }
 
-func (r *replica) fold() *replica {
+func (r *tableCopy) fold() *tableCopy {
 	r.Fold(func([]uint32) bool { return true })
 	return r
 }
@@ -163,8 +165,8 @@ func TestInstantsKeepWhatOneSideHasLowered(t *testing.T) {
 func TestAnyOrderOfForksAndMergesGivesTheSum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		total := int64(1_000_000)
-		writers := []*replica{open(new(t0)).add(total)}
-		copies := []*replica{writers[0].clone()}
+		writers := []*tableCopy{open(new(t0)).add(total)}
+		copies := []*tableCopy{writers[0].clone()}
 		for range 20 {
 			w, c := rapid.SampledFrom(writers).Draw(t, "writer"), rapid.SampledFrom(copies).Draw(t, "copy")
 			switch rapid.IntRange(0, 2).Draw(t, "step") {

@@ -19,11 +19,11 @@ func checkOf(kind leaky.Kind, cost int64) *leaky.Check {
 }
 
 // do applies an action two seconds after the last one, and enters it in the journal.
-func (r *replica) do(action leaky.Action, kind leaky.Kind, cost int64) *replica {
+func (r *tableCopy) do(action leaky.Action, kind leaky.Kind, cost int64) *tableCopy {
 	return r.doIn(1, action, kind, cost)
 }
 
-func (r *replica) doIn(fingerprint uint64, action leaky.Action, kind leaky.Kind, cost int64) *replica {
+func (r *tableCopy) doIn(fingerprint uint64, action leaky.Action, kind leaky.Kind, cost int64) *tableCopy {
 	*r.now += 2 * int64(time.Second)
 	c := checkOf(kind, cost)
 	c.Fingerprint = fingerprint
@@ -34,7 +34,7 @@ func (r *replica) doIn(fingerprint uint64, action leaky.Action, kind leaky.Kind,
 	return r
 }
 
-func (r *replica) used(kind leaky.Kind) int64 {
+func (r *tableCopy) used(kind leaky.Kind) int64 {
 	c := checkOf(kind, 0)
 	return c.Rule.Used(r.table.Apply(leaky.Peek, c, *r.now, nil))
 }
@@ -45,8 +45,8 @@ var countingKinds = []leaky.Kind{leaky.Period, leaky.Fixed, leaky.Rolling}
 func TestAnyOrderOfMergesGivesTheCountOfOneNode(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		kind, now := rapid.SampledFrom(countingKinds).Draw(t, "kind"), new(t0)
-		single, writers := open(now), []*replica{open(now), open(now)}
-		copies := []*replica{writers[0].clone()}
+		single, writers := open(now), []*tableCopy{open(now), open(now)}
+		copies := []*tableCopy{writers[0].clone()}
 		for range 15 {
 			w, c := rapid.SampledFrom(writers).Draw(t, "writer"), rapid.SampledFrom(copies).Draw(t, "copy")
 			switch rapid.IntRange(0, 4).Draw(t, "step") {

@@ -18,8 +18,8 @@ func (h *History) resetsAsErasures() map[uint64]erasure {
 	return erasures
 }
 
-// withOnly returns the replica with the old tables in place of its journal.
-func (r *replica) withOnly(old oldTables) *replica {
+// withOnly returns the copy with the old tables in place of its journal.
+func (r *tableCopy) withOnly(old oldTables) *tableCopy {
 	c := r.clone()
 	c.Journal = Journal{}
 	c.adoptOldTables(old)
@@ -27,7 +27,7 @@ func (r *replica) withOnly(old oldTables) *replica {
 }
 
 // refundLostUnits returns a copy with 600 units, and a holder that lacks it, has refunded 499, and has taken 7.
-func refundLostUnits() (lost, holder *replica) {
+func refundLostUnits() (lost, holder *tableCopy) {
 	lost = open(new(t0)).add(600)
 	holder = open(lost.now)
 	holder.Loss = Loss{At: *holder.now, Since: *holder.now, Until: month}

@@ -11,7 +11,7 @@ func TestRefundsSurviveWithoutRepeatedInstants(t *testing.T) {
 	for forksBefore := range 4 {
 		now := t0
 		ours := open(&now).set(2, month).set(3, month).set(4, month).set(5, month)
-		var theirs *replica
+		var theirs *tableCopy
 		for i := range 4 {
 			if i == forksBefore {
 				theirs = ours.clone()

@@ -6,7 +6,7 @@ import (
 )
 
 // backup returns the history as a backup file has it.
-func (r *replica) backup() *History {
+func (r *tableCopy) backup() *History {
 	archived := Record{Revises: true, History: r.Archive(r.table, *r.now)}
 	decoded, err := DecodeRecords(archived.Append(nil), 0)
 	if err != nil {
@@ -16,7 +16,7 @@ func (r *replica) backup() *History {
 }
 
 // restore merges a backup if that is exact, and then folds all that a calm cluster would.
-func (r *replica) restore(backup *History) Overlap {
+func (r *tableCopy) restore(backup *History) Overlap {
 	overlap := r.Overlap(r.table, backup, *r.now)
 	if overlap == Adds {
 		r.Merge(r.table, backup, *r.now, func(uint64) {})

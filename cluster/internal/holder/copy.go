@@ -12,8 +12,8 @@ const (
 	newsLifetime = 300 * time.Millisecond // age at which news about the holder is ignored; a holder that is not the owner makes offers more often
 )
 
-// replica is what a node keeps while it has a copy of another holder's partition.
-type replica struct {
+// copyState is what a node keeps while it has a copy of another holder's partition.
+type copyState struct {
 	follows   bool   // it stores the updates of the holder; otherwise it is left over
 	backupBy  uint64 // number of the update that made it the backup
 	checkedAt int64  // when it was last written, or the holder was asked about it
