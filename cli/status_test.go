@@ -41,7 +41,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 			live = fmt.Sprint(node.Cluster().LiveBuckets())
 		}
 		return strings.TrimRight(fmt.Sprintf("%-6s  %-6s  %5d  %8d  %6s  %-18s  %s%s",
-			name, state, view.Owned(name), view.Backed(name), live, version, policy[:8], rest), " ") + "\n"
+			name, state, view.Owned(name), view.ReplicasAt(name), live, version, policy[:8], rest), " ") + "\n"
 	}
 	table := func(t *testing.T, status int, note string, rows func() string) {
 		t.Helper()

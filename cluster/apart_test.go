@@ -8,8 +8,8 @@ import (
 )
 
 // A firewall closes the port for calls between two nodes, but gossip passes. For three seconds
-// both may decide a partition that one owns and the other backs up. Then a third node becomes the
-// backup, only one of the two decides, and the other one reaches it through the third.
+// both may decide a partition that one owns and the other replicates. Then a third node becomes the
+// replica, only one of the two decides, and the other one reaches it through the third.
 func TestClosedPortBetweenTwoNodes(t *testing.T) {
 	const limit = 9
 	long(t, func(t *testing.T, w *world) {

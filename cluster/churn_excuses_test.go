@@ -7,7 +7,7 @@ import (
 
 // The bounds of docs/consistency.md. The functions below quote its headings.
 const (
-	unsent      = 50*time.Millisecond + hop // until a change has reached the backup
+	unsent      = 50*time.Millisecond + hop // until a change has reached the replica
 	knownDead   = 3 * time.Second           // until a side opens the partitions that it lacks
 	slowProbe   = 2 * time.Second           // more for each node beyond three, if the side is a single node
 	agreeing    = 5 * time.Second           // until all nodes see each other again
@@ -60,22 +60,22 @@ func (all selections) have(t churnTake) bool {
 }
 
 // where selects partitions by the nodes that have them now.
-func (c *churn) where(fits func(owner, backup string) bool) func(uint32) bool {
+func (c *churn) where(fits func(owner, replica string) bool) func(uint32) bool {
 	v := c.nodes[0].View()
 	return func(p uint32) bool {
 		owner, _ := v.Owner(p)
-		backup, _ := v.Backup(p)
-		return fits(v.Members()[owner].Name, v.Members()[backup].Name)
+		replica, _ := v.Replica(p)
+		return fits(v.Members()[owner].Name, v.Members()[replica].Name)
 	}
 }
 
-// unsentBy selects the takes of a holder that its backups may lack.
+// unsentBy selects the takes of a holder that its replicas may lack.
 func (c *churn) unsentBy(name string) selection {
 	return selection{span: around(unsent, 0), partitions: c.where(func(owner, _ string) bool { return owner == name })}
 }
 
 // "A node is killed": it loses what it allowed in its last 50 ms. The test cuts its connections before it stops the node, so
-// in that instant the node can also allow a call as a backup.
+// in that instant the node can also allow a call as a replica.
 func (c *churn) excuseKill(name string) {
 	c.excuses.degraded = true
 	c.excuses.lost.add(c.unsentBy(name))
@@ -93,14 +93,14 @@ func (c *churn) excuseSilence(name string) {
 // "The network splits": the lone node counts by itself. For the partitions that it lacks, "a holder and its replica
 // are lost". After three seconds its replicas are out of date, so it lacks those too.
 func (c *churn) excuseSplit(name string, length time.Duration) {
-	lacking := c.where(func(owner, backup string) bool { return owner != name && backup != name })
+	lacking := c.where(func(owner, replica string) bool { return owner != name && replica != name })
 	c.excuses.degraded = true
 	c.excuses.apart.add(c.unsentBy(name))
 	c.excuses.apart.add(selection{span: around(0, length), node: name})
 	unsure := min(length, knownDead+time.Duration(len(c.nodes)-3)*slowProbe)
 	c.excuses.undecided.add(selection{span: around(0, unsure), node: name, partitions: lacking})
 	if unsure > knownDead {
-		copied := c.where(func(_, backup string) bool { return backup == name })
+		copied := c.where(func(_, replica string) bool { return replica == name })
 		c.excuses.undecided.add(selection{span: around(-knownDead, unsure), node: name, partitions: copied})
 	}
 }
@@ -117,10 +117,12 @@ func (c *churn) excuseReunion() {
 	c.excuses.healing.add(reunion)
 }
 
-// "Two nodes cannot reach each other": both may decide the partitions of which one is the holder and the other the backup.
+// "Two nodes cannot reach each other": both may decide the partitions of which one is the holder and the other the replica.
 func (c *churn) excuseCut(a, b string, length time.Duration) {
 	pair := []string{a, b}
-	shared := c.where(func(owner, backup string) bool { return slices.Contains(pair, owner) && slices.Contains(pair, backup) })
+	shared := c.where(func(owner, replica string) bool {
+		return slices.Contains(pair, owner) && slices.Contains(pair, replica)
+	})
 	c.excuses.degraded = true
 	c.excuses.apart.add(selection{span: around(unsent, length+merging), partitions: shared})
 }

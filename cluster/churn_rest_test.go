@@ -8,7 +8,7 @@ import (
 	"weir/ring"
 )
 
-// rest waits until all partitions are at their owners, with a current backup.
+// rest waits until all partitions are at their owners, with a current replica.
 func (c *churn) rest() {
 	c.t.Helper()
 	var clusters []*Cluster
@@ -78,7 +78,7 @@ func misplaced(nodes []*Cluster) string {
 	return ""
 }
 
-// lagging returns whose copies are older than usual, or "". After a cut, a backup can take
+// lagging returns whose copies are older than usual, or "". After a cut, a replica can take
 // a second to catch up.
 func lagging(nodes []*Cluster) string {
 	const unreplicated = 150 * time.Millisecond // a beat, and the time until a batch is acknowledged

@@ -200,7 +200,7 @@ func TestConnectionsFollowTheView(t *testing.T) {
 		again.Boot = 2
 		d.set(ring.NewView([]ring.Member{member("n1", ring.Active), again}))
 		time.Sleep(time.Second)
-		// The first run still has this address, but the View says that it is gone. So its backup,
+		// The first run still has this address, but the View says that it is gone. So its replica,
 		// this node, has taken over with all words.
 		same(t, "of another boot", ask(both), "+6")
 		same(t, "degraded", degraded(a), "")

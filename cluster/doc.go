@@ -10,10 +10,10 @@
 //  2. It sends all other groups to the owners of their partitions, with one call to each node.
 //  3. The owner is nearly always the holder, and decides. Otherwise it returns the name of the
 //     holder, and this node calls that one.
-//  4. If a node does not answer, this node calls the backup. If the owner had named the silent
+//  4. If a node does not answer, this node calls the replica. If the owner had named the silent
 //     node, it calls the owner again instead. The call says which node has failed. If it reaches
-//     the backup, and the backup agrees, the backup takes over.
-//  5. If owner and backup answer, but do not know the holder, this node asks all others for it. That
+//     the replica, and the replica agrees, the replica takes over.
+//  5. If owner and replica answer, but do not know the holder, this node asks all others for it. That
 //     happens when both have just joined.
 //  6. If no node decides the group, its result says so, and the [Options] determine what happens.
 //

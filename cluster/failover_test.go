@@ -20,7 +20,7 @@ func within(t *testing.T, what string, got, least, most time.Duration) {
 	}
 }
 
-// The backup takes over with all acknowledged words. Only the first result is degraded.
+// The replica takes over with all acknowledged words. Only the first result is degraded.
 func TestBackupTakesOverAfterCrash(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -33,16 +33,16 @@ func TestBackupTakesOverAfterCrash(t *testing.T) {
 	}{
 		{"through the backup", []string{"n1", "n2"}, both, 70 * time.Millisecond, "+6 degraded", "+5", 0},
 		{"through a third node", []string{"n1", "n2", "n3"}, three, 70 * time.Millisecond, "+6 degraded", "+5", 2 * hop},
-		// The backup does not know of units taken since the last beat.
+		// The replica does not know of units taken since the last beat.
 		{"at once", []string{"n1", "n2"}, both, 0, "+8 degraded", "+7", 0},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			virtually(t, func(t *testing.T, w *world) {
 				nodes := w.together(c.sees, c.nodes...)
-				a, backup := nodes[0], nodes[len(nodes)-1]
+				a, replica := nodes[0], nodes[len(nodes)-1]
 				p := owned(t, both, "n2")
 				if len(nodes) == 2 {
-					backup = a
+					replica = a
 				} else {
 					p = owned(t, three, "n2 n3")
 				}
@@ -60,15 +60,15 @@ func TestBackupTakesOverAfterCrash(t *testing.T) {
 				same(t, "the next", show(a.Decide(t.Context(), far, takeAlone)), c.next)
 				same(t, "time of it", time.Since(began), c.took)
 				same(t, "why", degraded(a), "failover=1")
-				same(t, "decided by a backup", a.Stats().Backup.Load(), 2)
-				same(t, "taken over", backup.Stats().TakenOver.Load(), 1)
+				same(t, "decided by a backup", a.Stats().Replica.Load(), 2)
+				same(t, "taken over", replica.Stats().TakenOver.Load(), 1)
 				same(t, "the circuit is open", a.Circuit("n2"), true)
 			})
 		})
 	}
 }
 
-// When the View shows the crash, the backup takes over all partitions without a call. No result is
+// When the View shows the crash, the replica takes over all partitions without a call. No result is
 // degraded then.
 func TestBackupTakesOverWhenViewShowsCrash(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -87,7 +87,7 @@ func TestBackupTakesOverWhenViewShowsCrash(t *testing.T) {
 		same(t, "taken over", a.Stats().TakenOver.Load(), int64(view(both).Owned("n2")))
 		same(t, "after", show(a.Decide(t.Context(), far, take)), "+7")
 		same(t, "degraded", degraded(a), "")
-		same(t, "backups", a.Stats().Backup.Load(), 0)
+		same(t, "backups", a.Stats().Replica.Load(), 0)
 	})
 }
 
@@ -182,7 +182,7 @@ func TestTwoHoldersMergeAfterCut(t *testing.T) {
 	}
 }
 
-// Without owner and backup the options say whether this node decides. Other groups of the call are
+// Without owner and replica the options say whether this node decides. Other groups of the call are
 // not affected.
 func TestOptionsApplyWithoutOwnerAndBackup(t *testing.T) {
 	const (
@@ -232,7 +232,7 @@ func TestOptionsApplyWithoutOwnerAndBackup(t *testing.T) {
 	}
 }
 
-// An isolated node takes over the partitions that it backs up, and decides the others alone. When it
+// An isolated node takes over the partitions that it replicates, and decides the others alone. When it
 // is back, there is one holder again.
 func TestIsolatedNodeTakesOverItsBackups(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -301,7 +301,7 @@ func TestCrashKeepsWords(t *testing.T) {
 			return degraded
 		}
 		same(t, "degraded before", ask(n1, "+8", "none"), 0)
-		time.Sleep(3 * holder.Beat) // the backups get the words
+		time.Sleep(3 * holder.Beat) // the replicas get the words
 		lost := n1.View().Owned("n3")
 		w.crash(n3)
 		same(t, "degraded first", ask(n1, "+7", "+7 degraded"), lost)

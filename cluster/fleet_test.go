@@ -76,7 +76,7 @@ func (f *fleet) save(name string) {
 	}
 }
 
-// saveChanges lets the backups catch up, and has all nodes write their changes.
+// saveChanges lets the replicas catch up, and has all nodes write their changes.
 func (f *fleet) saveChanges() {
 	f.t.Helper()
 	time.Sleep(2 * holder.Beat)

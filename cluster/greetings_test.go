@@ -23,7 +23,7 @@ func TestMemberThatCannotBeReachedGetsNoPartitionsUntilItCan(t *testing.T) {
 		}
 		time.Sleep(greetingTimeout + time.Second)
 		for _, n := range nodes {
-			same(t, n.Self()+": the partitions of n3", n.View().Owned("n3")+n.View().Backed("n3"), 0)
+			same(t, n.Self()+": the partitions of n3", n.View().Owned("n3")+n.View().ReplicasAt("n3"), 0)
 		}
 		same(t, "the partitions of the others", nodes[0].Replication().Held+nodes[1].Replication().Held, ring.Partitions)
 		same(t, "without n3", show(nodes[1].Decide(t.Context(), c, take)), "+3")

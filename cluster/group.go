@@ -24,7 +24,7 @@ type group struct {
 	// On a node that looks for the holder. While the group waits, its partition refers to it.
 	call   holder.Call
 	ready  chan holder.Route // receives the route of a group that has waited
-	copied chan struct{}     // closed when the backup knows of a refund; nil if it does already
+	copied chan struct{}     // closed when the replica knows of a refund; nil if it does already
 
 	// maybeApplied says that a node has failed after it may have applied a charge or a refund.
 	// A retry could apply it twice.

@@ -63,7 +63,7 @@ func TestGrowth(t *testing.T) {
 		dead, before, given := g.nodes[size/3], g.nodes[0].View(), g.handedOver()
 		g.event("one crashes", size-1, func() { w.crash(g.remove(size / 3)) })
 		g.take()
-		// The backups become the owners of the dead node's partitions, and already have all words.
+		// The replicas become the owners of the dead node's partitions, and already have all words.
 		// Only partitions that move between living nodes are handed over: 8 with 7 nodes.
 		lost := before.Owned(dead.self.Name)
 		taken := 0
@@ -95,7 +95,7 @@ func (g *growth) take() {
 		}
 	}
 	g.units++
-	time.Sleep(100 * time.Millisecond) // the backups get the words
+	time.Sleep(100 * time.Millisecond) // the replicas get the words
 }
 
 // remove moves a node from nodes to gone.

@@ -96,7 +96,7 @@ func TestLeavingNodeWaitsOnlyAWhileForAnHeirThatDies(t *testing.T) {
 	}
 }
 
-// One of two nodes leaves. It must not wait for a new backup, because there is no third node.
+// One of two nodes leaves. It must not wait for a new replica, because there is no third node.
 func TestOneOfTwoLeaves(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a, seenByA := w.node("n1", both)

@@ -242,7 +242,7 @@ func unsettled(nodes []*Cluster) string {
 			}
 		}
 		want := 0
-		if _, ok := nodes[0].View().Backup(p); ok {
+		if _, ok := nodes[0].View().Replica(p); ok {
 			want = nodes[0].config.Replicas
 		}
 		if holders != 1 || copies != want {
@@ -265,7 +265,7 @@ func (w *world) awaitHolder(n *Cluster, p uint32) {
 }
 
 // owned returns a partition for pairs of a View and its owner. "n1 n2" means the owner n1 with the
-// backup n2.
+// replica n2.
 func owned(t *testing.T, pairs ...string) uint32 {
 	t.Helper()
 	views := make([]*ring.View, 0, len(pairs)/2)
@@ -275,12 +275,12 @@ func owned(t *testing.T, pairs ...string) uint32 {
 	for p := range uint32(ring.Partitions) {
 		fits := true
 		for i, v := range views {
-			owner, backup, named := strings.Cut(pairs[2*i+1], " ")
+			owner, replica, named := strings.Cut(pairs[2*i+1], " ")
 			o, ok := v.Owner(p)
 			fits = fits && ok && v.Members()[o].Name == owner
 			if named {
-				b, ok := v.Backup(p)
-				fits = fits && ok && v.Members()[b].Name == backup
+				b, ok := v.Replica(p)
+				fits = fits && ok && v.Members()[b].Name == replica
 			}
 		}
 		if fits {

@@ -22,7 +22,7 @@ func (f *fleet) loseTwo() int {
 	f.saveChanges()
 	view := f.nodes["n1"].View()
 	f.kill("n2", "n3")
-	return ring.Partitions - view.Owned("n1") - view.Backed("n1")
+	return ring.Partitions - view.Owned("n1") - view.ReplicasAt("n1")
 }
 
 func TestLossLastsUntilCountsReturn(t *testing.T) {

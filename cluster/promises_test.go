@@ -9,8 +9,8 @@ import (
 
 // These tests check bounds of docs/consistency.md that no other test covers.
 
-// Holder and backup crash. No node decides until gossip has noticed both. Then the bucket begins empty,
-// and admits its limit once more. If the backup crashed earlier, there is a new one, and nothing is lost.
+// Holder and replica crash. No node decides until gossip has noticed both. Then the bucket begins empty,
+// and admits its limit once more. If the replica crashed earlier, there is a new one, and nothing is lost.
 func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 	const limit = 9
 	for _, c := range []struct {
@@ -32,7 +32,7 @@ func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 				for range limit {
 					nodes[0].Decide(t.Context(), bucket, take)
 				}
-				time.Sleep(100 * time.Millisecond) // the backup gets the words
+				time.Sleep(100 * time.Millisecond) // the replica gets the words
 				w.crash(nodes[2])
 				time.Sleep(c.earlier)
 				w.crash(nodes[3])
@@ -57,7 +57,7 @@ func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 	}
 }
 
-// Without backups a moving partition keeps its words, but a crash loses them.
+// Without replicas a moving partition keeps its words, but a crash loses them.
 func TestWithoutReplicasCrashLosesWords(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		alone := func(c *Config) { c.Replicas = 0 }

@@ -149,7 +149,7 @@ func TestRedirectsOnlyMovedGroups(t *testing.T) {
 	})
 }
 
-// Owner and backup have just joined, and know no other node. The calling node must find the holder
+// Owner and replica have just joined, and know no other node. The calling node must find the holder
 // itself.
 func TestFindsHolderWhenOwnerAndBackupHaveJustJoined(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -159,8 +159,8 @@ func TestFindsHolderWhenOwnerAndBackupHaveJustJoined(t *testing.T) {
 		for ; ; p++ {
 			v := view(four)
 			owner, _ := v.Owner(p)
-			backup, _ := v.Backup(p)
-			if now, _ := view(both).Owner(p); now == 1 && owner >= 2 && backup >= 2 {
+			replica, _ := v.Replica(p)
+			if now, _ := view(both).Owner(p); now == 1 && owner >= 2 && replica >= 2 {
 				break // n2 owns it now, then n3 or n4
 			}
 		}

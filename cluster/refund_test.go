@@ -15,7 +15,7 @@ import (
 
 var refund = Options{Action: leaky.Refund}
 
-// The holder answers a refund only when its backup has it. So a crash right after the answer does not
+// The holder answers a refund only when its replica has it. So a crash right after the answer does not
 // undo the refund.
 func TestRefundSurvivesCrash(t *testing.T) {
 	for _, c := range []struct {
@@ -67,7 +67,7 @@ func TestRefundsAllChecks(t *testing.T) {
 	})
 }
 
-// A silent backup delays the answer for a bounded time. Then the result is degraded, because a failure
+// A silent replica delays the answer for a bounded time. Then the result is degraded, because a failure
 // now would undo the refund.
 func TestRefundWithSilentBackupIsDegraded(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -100,7 +100,7 @@ func TestAwaitPrefersDecisionToEndOfContext(t *testing.T) {
 	})
 }
 
-// A call waits only once for the backups of all its buckets, and leaves nothing behind.
+// A call waits only once for the replicas of all its buckets, and leaves nothing behind.
 func TestManyRefundsWaitForSilentBackupOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a := w.together(both, "n1", "n2")[0]
@@ -122,7 +122,7 @@ func TestManyRefundsWaitForSilentBackupOnce(t *testing.T) {
 	})
 }
 
-// The refund changes nothing, so it need not wait for the backup.
+// The refund changes nothing, so it need not wait for the replica.
 func TestRefundOfEmptyBucketIsQuick(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a := w.together(both, "n1", "n2")[0]
@@ -147,8 +147,8 @@ func TestRefundWithoutReplicasIsQuick(t *testing.T) {
 	})
 }
 
-// The owner dies after its backup got the refund, but before it answers. If the calling node repeated
-// the refund at the backup, it would refund units of other callers.
+// The owner dies after its replica got the refund, but before it answers. If the calling node repeated
+// the refund at the replica, it would refund units of other callers.
 func TestRefundIsNotRepeatedAfterCrash(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -197,7 +197,7 @@ func TestRefundIsNotRepeatedAfterLostAnswer(t *testing.T) {
 	})
 }
 
-// The calling node is the backup, and has taken over from the silent owner when the call ends. It must
+// The calling node is the replica, and has taken over from the silent owner when the call ends. It must
 // not repeat the refund with its own table.
 func TestRefundIsNotRepeatedByBackup(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -210,7 +210,7 @@ func TestRefundIsNotRepeatedByBackup(t *testing.T) {
 		time.Sleep(70 * time.Millisecond)
 		time.AfterFunc(5*hop/2, func() {
 			w.net.Cut(hostOf("n3"), hostOf("n2"))
-			views[2].set(view("n1:active n2:failed n3:active")) // makes the backup take over
+			views[2].set(view("n1:active n2:failed n3:active")) // makes the replica take over
 		})
 		defer w.net.Heal(hostOf("n3"), hostOf("n2"))
 		same(t, "refunded", show(nodes[2].Decide(t.Context(), one(given), Options{Action: leaky.Refund, Unreachable: DecideAlone})), "degraded")
@@ -219,7 +219,7 @@ func TestRefundIsNotRepeatedByBackup(t *testing.T) {
 	})
 }
 
-// So many refunds wait for the backup that the owner answers with an overload. It has carried them out
+// So many refunds wait for the replica that the owner answers with an overload. It has carried them out
 // all the same.
 func TestRefundIsNotRepeatedAfterOverload(t *testing.T) {
 	const callers = 5000
@@ -260,14 +260,14 @@ func TestRefundIsNotRepeatedWhenPassedOn(t *testing.T) {
 		same(t, "taken", show(a.Decide(t.Context(), one(taken), take)), "+4")
 		time.Sleep(70 * time.Millisecond)
 		// n1 calls n2, which names n4. n1 calls n2 again, which passes the group on to n4. n4 waits for
-		// its backup.
+		// its replica.
 		time.AfterFunc(11*hop/2, func() { w.net.Crash(hostOf("n4")) })
 		same(t, "refunded", show(a.Decide(t.Context(), one(given), refund)), "degraded")
 		same(t, "left", show(a.Decide(t.Context(), one(taken), peek)), "+7 degraded")
 	})
 }
 
-// Callers change the bucket all the time, so its backup is never up to date. A refund must wait only
+// Callers change the bucket all the time, so its replica is never up to date. A refund must wait only
 // for the next batch.
 func TestRefundOfBusyBucketIsQuick(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {

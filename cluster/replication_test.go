@@ -8,7 +8,7 @@ import (
 	"weir/ring"
 )
 
-// The lag grows from the first unreplicated change until the backup acknowledges it.
+// The lag grows from the first unreplicated change until the replica acknowledges it.
 func TestReplicationReportsLag(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(both, "n1", "n2")
@@ -52,7 +52,7 @@ func TestReplicationReportsLag(t *testing.T) {
 	})
 }
 
-// After the crash of a backup its partitions count as unreplicated, until another node has a complete copy.
+// After the crash of a replica its partitions count as unreplicated, until another node has a complete copy.
 func TestReplicationReportsLostBackup(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a, seenByA := w.node("n1", both)

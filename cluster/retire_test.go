@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// A retired node decides nothing more, and its backup has every word. So the backup takes over without
+// A retired node decides nothing more, and its replica has every word. So the replica takes over without
 // loss.
 func TestBackupTakesOverFromRetiredNode(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -21,7 +21,7 @@ func TestBackupTakesOverFromRetiredNode(t *testing.T) {
 		if err := b.Retire(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		// The backup gets the words at once, but Retire checks only with every beat.
+		// The replica gets the words at once, but Retire checks only with every beat.
 		within(t, "time of it", time.Since(began), 2*hop, 60*time.Millisecond)
 		same(t, "through the retired node", show(b.Decide(t.Context(), far, take)), "+6 degraded")
 		same(t, "partitions taken over", a.Stats().TakenOver.Load(), 1)
@@ -29,7 +29,7 @@ func TestBackupTakesOverFromRetiredNode(t *testing.T) {
 	})
 }
 
-// The backup is silent.
+// The replica is silent.
 func TestRetireEndsWithContext(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		b := w.together(both, "n1", "n2")[1]

@@ -101,7 +101,7 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 	}
 }
 
-// awaitCopies waits until the backups know of all refunds. If a backup does not confirm in time,
+// awaitCopies waits until the replicas know of all refunds. If a replica does not confirm in time,
 // the result is degraded: a failure now would undo the refund.
 func (c *Cluster) awaitCopies(ctx context.Context, groups []*group) {
 	ctx, cancel := context.WithTimeout(ctx, c.peers.RelayTimeout()) // nodes that have passed groups on wait longer

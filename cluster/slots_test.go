@@ -58,7 +58,7 @@ func TestSlotBelongsToItsTicket(t *testing.T) {
 	})
 }
 
-// No slot returns after its release, whether or not the backup has learnt of it.
+// No slot returns after its release, whether or not the replica has learnt of it.
 func TestReleaseWaitsOnlyIfItsSlotWasCopied(t *testing.T) {
 	repeat := func(t *testing.T, holder *Cluster, s leaky.Check) {
 		time.Sleep(100 * time.Millisecond)

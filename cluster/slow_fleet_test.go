@@ -192,7 +192,7 @@ func (f *slowFleet) unfinished() string {
 				return fmt.Sprintf("%s copies partition %d", n.Self(), p)
 			case s.Holds:
 				holders++
-			case s.Backup:
+			case s.Replica:
 				replicas++
 			case !s.Empty:
 				return fmt.Sprintf("%s has a spare copy of partition %d", n.Self(), p)

@@ -93,7 +93,7 @@ func TestSplitAdmitsTheLimitOnceMore(t *testing.T) {
 }
 
 // The clocks of the nodes differ by minutes. The wait of a bucket must stay the same when its partition
-// moves, and when its backup takes over.
+// moves, and when its replica takes over.
 func TestWaitSurvivesMoveBetweenClocks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		ahead := func(by time.Duration) func(*Config) {

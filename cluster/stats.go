@@ -9,11 +9,11 @@ import (
 type Stats struct {
 	Local         atomic.Int64 // groups of this node's callers that it tried to decide itself first
 	Forwarded     atomic.Int64 // groups of this node's callers that it sent to another node first
-	Backup        atomic.Int64 // local and forwarded groups that another node than the owner decided after a failure
+	Replica       atomic.Int64 // local and forwarded groups that another node than the owner decided after a failure
 	Cached        atomic.Int64 // groups refused because of a recent refusal, without a call
 	Undone        atomic.Int64 // checks taken and refunded, because another check of their call was refused
 	Degraded      [reasons]atomic.Int64
-	BucketsCopied atomic.Int64 // buckets sent to build copies, before partitions are handed over or backed up
+	BucketsCopied atomic.Int64 // buckets sent to build copies, before partitions are handed over or replicated
 	HandedOver    atomic.Int64 // partitions handed over to their owner
 	TakenOver     atomic.Int64 // partitions taken from a holder that failed
 	Opened        atomic.Int64 // partitions opened because no node held them, as at the first start
@@ -32,7 +32,7 @@ const (
 	ReasonTimeout                   // no answer within the forward timeout
 	ReasonOverloaded                // too many calls to one node at the same time
 	ReasonNoHolder                  // no node that answered knows the holder
-	ReasonFailover                  // a backup has taken over, and may lack the holder's last changes
+	ReasonFailover                  // a replica has taken over, and may lack the holder's last changes
 	ReasonAlone                     // this node sees no other member, which may still decide
 	reasons
 )

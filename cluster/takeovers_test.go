@@ -10,7 +10,7 @@ import (
 
 func TestDeathRightAfterTheFirstStartLogsOnlyRealLosses(t *testing.T) {
 	const hint = ` hint="restart the missing nodes with their snapshots, or restore a backup"`
-	lost := backedUp("n2", "n3") + backedUp("n3", "n2")
+	lost := replicated("n2", "n3") + replicated("n3", "n2")
 	for _, c := range []struct {
 		dead       []string
 		sees, want string

@@ -9,7 +9,7 @@ import (
 )
 
 // A bucket keeps its spent share when the window changes. The former bucket is emptied, so that it does
-// not fill this one again later. The backup has both words.
+// not fill this one again later. The replica has both words.
 func TestChangedWindow(t *testing.T) {
 	for _, c := range []struct {
 		name        string
@@ -23,13 +23,13 @@ func TestChangedWindow(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			long(t, func(t *testing.T, w *world) {
 				nodes := w.together(both, "n1", "n2")
-				backup, owner := nodes[0], nodes[1]
+				replica, owner := nodes[0], nodes[1]
 				p := owned(t, both, "n2 n1")
 				before, now := one(check(p, 2, rule(t, 2, c.before))), one(check(p, 4, rule(t, 2, c.now)))
 				now[0][0].Former = leaky.Former{Fingerprint: 2, Window: c.before}
 				same(t, "before", show(owner.Decide(t.Context(), before, take)), "+1")
 				same(t, "before", show(owner.Decide(t.Context(), before, take)), "+0")
-				same(t, "through the backup", show(backup.Decide(t.Context(), now, peek)), "-0")
+				same(t, "through the backup", show(replica.Decide(t.Context(), now, peek)), "-0")
 				same(t, "through the owner", show(owner.Decide(t.Context(), now, take)), "-0")
 				same(t, "the former bucket", show(owner.Decide(t.Context(), before, peek)), "+2")
 				asked := owner
@@ -37,7 +37,7 @@ func TestChangedWindow(t *testing.T) {
 					time.Sleep(70 * time.Millisecond)
 					w.net.Crash(hostOf("n2"))
 					synctest.Wait()
-					asked = backup
+					asked = replica
 					same(t, "after the crash", show(asked.Decide(t.Context(), now, take)), "-0 degraded")
 				}
 				time.Sleep(c.now)

@@ -85,7 +85,7 @@ func TestQuotasSurviveTheLossOfAZone(t *testing.T) {
 	}
 }
 
-// While n1 hands partitions over to n2, these two are holder and backup. The revoked copies remain.
+// While n1 hands partitions over to n2, these two are holder and replica. The revoked copies remain.
 func TestQuotasSurviveTheLossOfAZoneDuringAHandover(t *testing.T) {
 	effort.Repetition(t)
 	for _, after := range []time.Duration{4 * hop, 8 * hop, 12 * hop} {
@@ -110,17 +110,17 @@ func TestQuotasSurviveTheLossOfAZoneDuringAHandover(t *testing.T) {
 	}
 }
 
-// copiesIn returns the number of partitions that the holder holds and the other node backs up.
+// copiesIn returns the number of partitions that the holder holds and the other node replicates.
 func copiesIn(holding, other *Cluster) (n int) {
 	for p := range ring.Partitions {
-		if holding.partitions[p].status(holding.now()).Holds && other.partitions[p].status(other.now()).Backup {
+		if holding.partitions[p].status(holding.now()).Holds && other.partitions[p].status(other.now()).Replica {
 			n++
 		}
 	}
 	return n
 }
 
-// Gossip reaches n3, but calls do not. So others stand in as backups.
+// Gossip reaches n3, but calls do not. So others stand in as replicas.
 func TestSubstituteIsInAnotherZone(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {
 		w.inZones("aabb")

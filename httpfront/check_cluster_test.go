@@ -37,7 +37,7 @@ func (n *node) keyAt(owner, backup string) string {
 		check, err := n.keys.Check(&policy.Limit{Key: name, Limit: 1, Window: "1s"})
 		view := n.cluster.View()
 		first, _ := view.Owner(check.Partition)
-		second, _ := view.Backup(check.Partition)
+		second, _ := view.Replica(check.Partition)
 		return err == nil && view.Members()[first].Name == owner && view.Members()[second].Name == backup
 	})
 }

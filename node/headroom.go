@@ -80,7 +80,7 @@ func (n *Node) checkHeadroom(view *ring.View) {
 // growthWithoutOne returns the greatest factor by which the stop of one member multiplies the partitions of the named
 // one, replicas included. It is 1 for a member without partitions, which has no counts to estimate from.
 func growthWithoutOne(view *ring.View, name string, replicas int) float64 {
-	share := func(v *ring.View) int { return v.Owned(name) + replicas*v.Backed(name) }
+	share := func(v *ring.View) int { return v.Owned(name) + replicas*v.ReplicasAt(name) }
 	most := share(view)
 	if most == 0 {
 		return 1

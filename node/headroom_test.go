@@ -51,7 +51,7 @@ func TestGrowthFollowsTheLayout(t *testing.T) {
 		view := viewOf(c.members).WithPrimary(c.primary)
 		var got []string
 		for _, m := range view.Members() {
-			share := float64(view.Owned(m.Name) + c.replicas*view.Backed(m.Name))
+			share := float64(view.Owned(m.Name) + c.replicas*view.ReplicasAt(m.Name))
 			got = append(got, fmt.Sprintf("%.0f>%.0f", share, share*growthWithoutOne(view, m.Name, c.replicas)))
 		}
 		same(t, fmt.Sprint(c), strings.Join(got, " "), c.want)

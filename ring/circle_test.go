@@ -41,7 +41,7 @@ func TestPlacementEqualsThatOfEarlierReleases(t *testing.T) {
 				members = append(members, m)
 			}
 			v := NewView(members)
-			fmt.Fprintln(sum, v.owners, v.backups, v.digest)
+			fmt.Fprintln(sum, v.owners, v.replicas, v.digest)
 		}
 	}
 	for zones, sum := range sums {

@@ -1,9 +1,9 @@
 // Package ring implements membership and placement: which nodes there are, and which of them
 // owns each partition.
 //
-// A [View] is the membership at one moment, with the owner of each partition and its backup,
+// A [View] is the membership at one moment, with the owner of each partition and its replica,
 // the member that would own the partition if the owner were gone. If both are in one availability
-// zone, a member outside it is the backup instead. A View is a pure function of the members, so
+// zone, a member outside it is the replica instead. A View is a pure function of the members, so
 // nodes that know the same members agree without asking each other.
 //
 // A [Ring] is one node's part in the gossip. It announces this node, and builds a new View a

@@ -32,7 +32,7 @@ type hasher struct{}
 
 func (hasher) Sum64(b []byte) uint64 { return siphash.Hash(0x77656972, 1, b) }
 
-// noOwner marks a partition without an owner or backup.
+// noOwner marks a partition without an owner or replica.
 const noOwner = -1
 
 // A placement has the owner and the successor of every partition, as indexes into a list of members. The

@@ -6,7 +6,7 @@ import (
 	"github.com/dchest/siphash"
 )
 
-// WithPrimary returns a view in which the named member owns every partition. Each backup is the partition's owner in the
+// WithPrimary returns a view in which the named member owns every partition. Each replica is the partition's owner in the
 // ring of the other members, with the usual rule for zones. If no active member has the name, the result is v.
 //
 // Call it after [View.WithZones], and before [View.Without].
@@ -22,7 +22,7 @@ func (v *View) WithPrimary(name string) *View {
 	others := slices.Clone(v.members)
 	others[primary].State = Leaving
 	with.successors, _ = place(others)
-	with.placeBackups()
+	with.placeReplicas()
 	return with
 }
 

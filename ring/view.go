@@ -43,7 +43,7 @@ type View struct {
 	primary    string   // see WithPrimary
 	owners     [Partitions]int16
 	successors [Partitions]int16 // the next owner if the owner fails
-	backups    [Partitions]int16
+	replicas   [Partitions]int16
 }
 
 // NewView returns the view of the members, in any order. If two have the same name, the higher boot
@@ -56,7 +56,7 @@ func NewView(members []Member) *View {
 	v.members = slices.CompactFunc(v.members, func(a, b Member) bool { return a.Name == b.Name })
 	v.digest = digest(v.members)
 	v.owners, v.successors = place(v.members)
-	v.placeBackups()
+	v.placeReplicas()
 	return v
 }
 
@@ -77,7 +77,7 @@ func digest(members []Member) uint64 {
 	return siphash.Hash(0, 0, active)
 }
 
-// Without returns a view with the same members, in which the named ones own and back up nothing.
+// Without returns a view with the same members, in which the named ones own and replicate nothing.
 func (v *View) Without(names []string) *View {
 	if len(names) == 0 {
 		return v
@@ -104,7 +104,7 @@ func (v *View) WithOtherPolicy(name string) (others []Member) {
 	return others
 }
 
-// Digest identifies the placement: nodes with the same digest agree on all owners and backups.
+// Digest identifies the placement: nodes with the same digest agree on all owners and replicas.
 func (v *View) Digest() uint64 { return v.digest }
 
 // Members returns all members, by name. The caller must not change them.
@@ -126,18 +126,18 @@ func (v *View) Owner(partition uint32) (i int, ok bool) {
 	return i, i != noOwner
 }
 
-// Backup returns the index in Members of the partition's backup. ok is false if fewer than two
+// Replica returns the index in Members of the partition's replica. ok is false if fewer than two
 // members are active.
-func (v *View) Backup(partition uint32) (i int, ok bool) {
-	i = int(v.backups[partition])
+func (v *View) Replica(partition uint32) (i int, ok bool) {
+	i = int(v.replicas[partition])
 	return i, i != noOwner
 }
 
 // Owned returns how many partitions the member owns.
 func (v *View) Owned(name string) int { return v.count(&v.owners, name) }
 
-// Backed returns how many partitions the member is the backup of.
-func (v *View) Backed(name string) int { return v.count(&v.backups, name) }
+// ReplicasAt returns how many partitions the member is the replica of.
+func (v *View) ReplicasAt(name string) int { return v.count(&v.replicas, name) }
 
 func (v *View) count(assigned *[Partitions]int16, name string) int {
 	n := 0

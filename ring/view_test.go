@@ -35,13 +35,13 @@ func names(n int) []string {
 	return out
 }
 
-// holders returns the names of the owner and the backup of every partition.
+// holders returns the names of the owner and the replica of every partition.
 func holders(v *ring.View) (out [ring.Partitions][2]string) {
 	for p := range uint32(ring.Partitions) {
 		if i, ok := v.Owner(p); ok {
 			out[p][0] = v.Members()[i].Name
 		}
-		if i, ok := v.Backup(p); ok {
+		if i, ok := v.Replica(p); ok {
 			out[p][1] = v.Members()[i].Name
 		}
 	}
@@ -121,7 +121,7 @@ func TestSpreadsPartitionsEvenly(t *testing.T) {
 	}
 }
 
-// The backup would own the partition if the owner were gone.
+// The replica would own the partition if the owner were gone.
 func TestBackupIsNextOwner(t *testing.T) {
 	for _, n := range []int{2, 3, 5, 8, 16} {
 		all := names(n)
@@ -165,8 +165,8 @@ func TestViewsOfOneMemberAndNone(t *testing.T) {
 		t.Error("nobody owns something")
 	}
 	one := ring.NewView(active("a"))
-	if _, ok := one.Backup(0); ok || one.Owned("a") != ring.Partitions || one.Backed("a") != 0 {
-		t.Errorf("alone: owns %d, backs %d", one.Owned("a"), one.Backed("a"))
+	if _, ok := one.Replica(0); ok || one.Owned("a") != ring.Partitions || one.ReplicasAt("a") != 0 {
+		t.Errorf("alone: owns %d, backs %d", one.Owned("a"), one.ReplicasAt("a"))
 	}
 	if m, ok := one.Member("a"); !ok || m.Name != "a" {
 		t.Errorf("%+v", m)

@@ -18,7 +18,7 @@ func CheckZone(name string) error {
 }
 
 // WithZones returns a view in which each member is in the zone that zoneOf returns for it. Only
-// backups can differ from those of v, which must not be a result of [View.Without].
+// replicas can differ from those of v, which must not be a result of [View.Without].
 func (v *View) WithZones(zoneOf func(Member) string) *View {
 	members := slices.Clone(v.members)
 	for i, m := range members {
@@ -28,18 +28,18 @@ func (v *View) WithZones(zoneOf func(Member) string) *View {
 		return v
 	}
 	zoned := &View{digest: digest(members), members: members, owners: v.owners, successors: v.successors}
-	zoned.placeBackups()
+	zoned.placeReplicas()
 	return zoned
 }
 
-// placeBackups makes each partition's successor its backup, unless that is in the owner's zone. Then
-// the backup is the next member on the hash ring outside the zone, if there is one. That member
+// placeReplicas makes each partition's successor its replica, unless that is in the owner's zone. Then
+// the replica is the next member on the hash ring outside the zone, if there is one. That member
 // usually owns the partition once the zone has failed, so the partition need not move again.
 //
-// A member without a zone shares it with no other. So it keeps its backups where releases without
+// A member without a zone shares it with no other. So it keeps its replicas where releases without
 // zones expect them.
-func (v *View) placeBackups() {
-	v.backups = v.successors
+func (v *View) placeReplicas() {
+	v.replicas = v.successors
 	var ring *circle
 	for p, successor := range v.successors {
 		if successor == noOwner {
@@ -53,7 +53,7 @@ func (v *View) placeBackups() {
 			ring = newCircle(v.members)
 		}
 		if next := ring.next(p, func(m int16) bool { return v.members[m].Zone != zone }); next != noOwner {
-			v.backups[p] = next
+			v.replicas[p] = next
 		}
 	}
 }

@@ -41,10 +41,10 @@ func TestZonesMoveOnlyBackupsInTheOwnersZone(t *testing.T) {
 		zoneOf := func(name string) byte { return letters[name[1]-'1'] }
 		before, after := holders(plain), holders(zoned)
 		for p := range before {
-			owner, backup := before[p][0], before[p][1]
+			owner, replica := before[p][0], before[p][1]
 			zone := zoneOf(owner)
-			stays := zone == '-' || strings.Trim(letters, string(zone)) == "" || zoneOf(backup) != zone
-			if after[p][0] != owner || stays && after[p][1] != backup || !stays && zoneOf(after[p][1]) == zone {
+			stays := zone == '-' || strings.Trim(letters, string(zone)) == "" || zoneOf(replica) != zone
+			if after[p][0] != owner || stays && after[p][1] != replica || !stays && zoneOf(after[p][1]) == zone {
 				t.Fatalf("partition %d is at %v without zones, and at %v with them", p, before[p], after[p])
 			}
 		}
@@ -66,11 +66,11 @@ func TestZonesSpreadBackups(t *testing.T) {
 		"abcabcabc": "[91 136 101 146 104 93 110 112 128]",
 	} {
 		v := inZones(numbered(len(letters)), letters)
-		var backed []int
+		var replicated []int
 		for _, m := range v.Members() {
-			backed = append(backed, v.Backed(m.Name))
+			replicated = append(replicated, v.ReplicasAt(m.Name))
 		}
-		if got := fmt.Sprint(backed); got != want {
+		if got := fmt.Sprint(replicated); got != want {
 			t.Errorf("%s: the members back up %s partitions, want %s", letters, got, want)
 		}
 		if w := ring.NewView(v.Members()); holders(w) != holders(v) || w.Digest() != v.Digest() {

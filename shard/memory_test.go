@@ -84,7 +84,7 @@ func heap() int64 {
 	return int64(m.HeapAlloc)
 }
 
-// A backup only sets words. Each further generation would slow down every later one.
+// A replica only sets words. Each further generation would slow down every later one.
 func TestSetCompletesRebuilds(t *testing.T) {
 	table := shard.NewTable(shard.NewRoom(0))
 	for i := range int64(10_000) {

@@ -186,7 +186,7 @@ func (t *Txn) supply(from int) (n int64, takes bool) {
 // transaction begins again if its refund is certain, because its part may have caused others to fail.
 //
 // It refunds only what a holder has reported as taken, and only once. If that holder dies first, its
-// backup may refund units of other callers. But the crash has then lost the take as well, so both together
+// replica may refund units of other callers. But the crash has then lost the take as well, so both together
 // stay within what any crash may lose. Units that a silent node may have taken, and those that this node
 // decided alone, stay spent.
 //

@@ -15,7 +15,7 @@ import (
 type absence struct {
 	broken   bool  // some member has
 	brokenAt int64 // the last time
-	ended    bool  // a run of a member has ended for certain, or this node has loaded a disk or a backup
+	ended    bool  // a run of a member has ended for certain, or this node has loaded a disk or a replica
 	deserted bool  // a member has left in good order, and no other has been active since
 
 	awaited    []uint32 // members from before this node's start that it has not seen since

@@ -3,11 +3,11 @@ package holder
 import "weir/cluster/internal/merge"
 
 // Archive returns the partition for a backup file, or false if this node cannot be sure to have its present
-// state. orCopy also accepts the copy of the backup, which may lack the last changes.
+// state. orCopy also accepts the copy of the replica, which may lack the last changes.
 func (p *Partition) Archive(now int64, orCopy bool, out *Out) (merge.History, bool) {
 	p.beginStep(now, out)
 	defer p.endStep(out)
-	usable := p.settled() || orCopy && p.role == roleBackup
+	usable := p.settled() || orCopy && p.role == roleReplica
 	if !usable || !p.history.Known() {
 		return merge.History{}, false
 	}

@@ -8,11 +8,11 @@ import (
 	"weir/shard"
 )
 
-// Apply applies an action to a bucket, and marks what changes for the backup, the disk and the history. Route must
+// Apply applies an action to a bucket, and marks what changes for the replica, the disk and the history. Route must
 // have returned [Decide] for the check, or Decides true.
 //
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
-// of such an action waits until the backup has the change, see BackupHas.
+// of such an action waits until the replica has the change, see ReplicaHas.
 func (p *Partition) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	return p.apply(action, check, at, false)
 }
@@ -64,7 +64,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 		p.change(fingerprint, 0, p.logged && p.mustSave(action, check, fingerprint, at))
 	})
 	if changed && check.NeedsPartition() && !p.lease.uncopied.release(action, check) {
-		p.change(check.Fingerprint, 0, false) // it stands for the other words in BackupHas
+		p.change(check.Fingerprint, 0, false) // it stands for the other words in ReplicaHas
 	}
 	if full(check, res) && !check.Queues() {
 		return p.withExcess(action, check, res)
@@ -128,14 +128,14 @@ func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	p.empty(former.Fingerprint, at)
 }
 
-// change marks a changed bucket for sending to the backup, and if save is set also to the disk.
+// change marks a changed bucket for sending to the replica, and if save is set also to the disk.
 func (p *Partition) change(fingerprint uint64, units int64, save bool) {
 	p.history.Head.Number++
 	if save && p.logged {
 		p.unsaved.add(fingerprint)
 	}
 	now := p.peers.lastTick.Load() // up to a beat late, which matters only to Status.Lag
-	p.lease.backup.change(fingerprint, units, now)
+	p.lease.replica.change(fingerprint, units, now)
 	if p.lease.next.exists() {
 		p.lease.next.change(fingerprint, units, now)
 	}

@@ -244,7 +244,7 @@ func (w *world) call(n *node, k key) {
 	try()
 }
 
-// spendIdle takes five units of a key in each partition. No one uses the key again, so the backup has
+// spendIdle takes five units of a key in each partition. No one uses the key again, so the replica has
 // the units before anything fails.
 func (w *world) spendIdle() {
 	for p := range uint32(partitions) {

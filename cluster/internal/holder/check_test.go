@@ -34,14 +34,14 @@ func (w *world) check(n *node) {
 		return
 	}
 	for i := range n.parts {
-		backups := 0
+		replicas := 0
 		for _, other := range w.nodes {
-			if q := other.parts[i]; other.up && q.role == roleBackup {
-				backups++
+			if q := other.parts[i]; other.up && q.role == roleReplica {
+				replicas++
 			}
 		}
-		if backups > 1 {
-			w.fault("partition %d has %d backups", i, backups)
+		if replicas > 1 {
+			w.fault("partition %d has %d backups", i, replicas)
 		}
 	}
 }
@@ -103,7 +103,7 @@ func (w *world) settle() {
 			}
 		}
 		for _, n := range w.nodes {
-			if p := n.parts[k.partition]; n.up && (p.role == roleCopy || p.role == roleBackup) && p.table.Get(k.fingerprint) != word {
+			if p := n.parts[k.partition]; n.up && (p.role == roleCopy || p.role == roleReplica) && p.table.Get(k.fingerprint) != word {
 				w.fault("%s's copy of partition %d, key %d differs", n.id.Name, k.partition, k.fingerprint)
 			}
 		}
@@ -171,30 +171,30 @@ func (w *world) unrest() string {
 		}
 	}
 	for i := range uint32(partitions) {
-		holders, backups := 0, 0
+		holders, replicas := 0, 0
 		for _, n := range w.nodes {
 			if !n.up {
 				continue
 			}
 			p := n.parts[i]
-			owner, backup := n.peers.Placement().assigned(i)
+			owner, replica := n.peers.Placement().assigned(i)
 			switch {
 			case p.role == roleHolder:
 				holders++
 				if owner != n.id {
 					return fmt.Sprintf("%s holds partition %d, but %s is the owner", n.id.Name, i, owner.Name)
 				}
-			case p.role == roleBackup:
-				backups++
-				if backup != n.id {
-					return fmt.Sprintf("%s is the backup of partition %d, but %s should be", n.id.Name, i, backup.Name)
+			case p.role == roleReplica:
+				replicas++
+				if replica != n.id {
+					return fmt.Sprintf("%s is the backup of partition %d, but %s should be", n.id.Name, i, replica.Name)
 				}
 			case p.role != roleNone:
 				return fmt.Sprintf("%s has role %d for partition %d (merging %v), whose holder is %v", n.id.Name, p.role, i, p.copy.merging.exists(), p.holder)
 			}
 		}
-		if holders != 1 || backups != min(1, alive-1) {
-			return fmt.Sprintf("partition %d has %d holders and %d backups", i, holders, backups)
+		if holders != 1 || replicas != min(1, alive-1) {
+			return fmt.Sprintf("partition %d has %d holders and %d backups", i, holders, replicas)
 		}
 	}
 	return ""

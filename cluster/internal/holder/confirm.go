@@ -2,9 +2,9 @@ package holder
 
 import "weir/rpc"
 
-// inquiry is the question whether this node still is the holder or the backup. After a pause it
-// does not know: another node may have taken over. So a holder asks its backup before it decides
-// anything, and a backup asks its holder before it takes over. If they get no answer, they ask
+// inquiry is the question whether this node still is the holder or the replica. After a pause it
+// does not know: another node may have taken over. So a holder asks its replica before it decides
+// anything, and a replica asks its holder before it takes over. If they get no answer, they ask
 // all nodes.
 type inquiry struct {
 	number uint64 // 0 if there is no question
@@ -53,9 +53,9 @@ func (p *Partition) confirmLease() {
 	p.reroute = true
 }
 
-// confirmBackup asks the holder whether this node still is the backup, if it was paused since
+// confirmReplica asks the holder whether this node still is the replica, if it was paused since
 // it knew.
-func (p *Partition) confirmBackup() {
+func (p *Partition) confirmReplica() {
 	if p.confirmedAtPause != p.peers.CountPauses(p.now) {
 		p.inquire(p.holder, askCopyNeeded)
 	}
@@ -71,7 +71,7 @@ func (p *Partition) onAskStillHolder(from rpc.Node, m *rpc.Message) {
 	p.onGrantAccepted(from, m) // the question shows that the sender has accepted a grant
 	sender := claim{m.Epoch, from}
 	switch {
-	case p.role == roleBackup && p.confirmedAtPause != 0 && p.confirmedAtPause != p.peers.CountPauses(p.now):
+	case p.role == roleReplica && p.confirmedAtPause != 0 && p.confirmedAtPause != p.peers.CountPauses(p.now):
 		// This node was paused as well and does not know. The holder will ask the others.
 	case p.copy.follows && p.holder == from && p.epoch <= m.Epoch:
 		p.sendMessage(from, rpc.Message{Kind: stillHolder, Epoch: m.Epoch, Number: m.Number})
@@ -91,11 +91,11 @@ func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	case !f.holder.node.IsZero() && f.holder.beats(p.claim()):
 		p.stepDown(f.holder)
 		return
-	case f.backup.epoch > p.epoch && f.backup.epoch >= f.latest.epoch:
-		// The node that took over has not answered, but its backup has. If that node is gone,
-		// its backup takes over.
+	case f.replica.epoch > p.epoch && f.replica.epoch >= f.latest.epoch:
+		// The node that took over has not answered, but its replica has. If that node is gone,
+		// its replica takes over.
 		p.suggest(f, s)
-		p.stepDown(f.backup)
+		p.stepDown(f.replica)
 		return
 	case f.latest.epoch > p.epoch && p.isPeer(f.latest.node):
 		p.stepDown(f.latest)
@@ -112,21 +112,21 @@ func (p *Partition) endSurveyAsHolder(s *survey, f *findings) {
 	p.confirmLease()
 }
 
-// endSurveyAsBackup ends the survey of a backup that was paused. It takes over only if its
-// holder is out of reach, all others have answered, and none of them is the holder or a backup
+// endSurveyAsReplica ends the survey of a replica that was paused. It takes over only if its
+// holder is out of reach, all others have answered, and none of them is the holder or a replica
 // as new as this one.
-func (p *Partition) endSurveyAsBackup(s *survey, f *findings) {
+func (p *Partition) endSurveyAsReplica(s *survey, f *findings) {
 	holderFound := !f.holder.node.IsZero() && (f.holder.node == p.holder || f.holder.beats(p.claim()))
-	backupFound := !f.backup.node.IsZero() && f.backup.epoch >= p.epoch
-	if holderFound || backupFound {
+	replicaFound := !f.replica.node.IsZero() && f.replica.epoch >= p.epoch
+	if holderFound || replicaFound {
 		if p.role == roleGranting {
 			p.endGrant()
 		}
 		if holderFound {
 			p.learnHolder(claim{max(p.epoch, f.holder.epoch), f.holder.node})
 		} else {
-			p.demote() // so a holder that returns learns that it has no backup
-			p.suggested, p.suggestedAt = f.backup.node, p.now
+			p.demote() // so a holder that returns learns that it has no replica
+			p.suggested, p.suggestedAt = f.replica.node, p.now
 			p.suggest(f, s)
 		}
 		p.reroute = true

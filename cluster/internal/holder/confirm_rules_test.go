@@ -6,21 +6,21 @@ import (
 	"weir/rpc"
 )
 
-// surveyingA was paused, and asks all nodes because its backup has not answered.
+// surveyingA was paused, and asks all nodes because its replica has not answered.
 func surveyingA(t *testing.T) *probe { return holderA(t).pauses().isCalled().waits(Beat) }
 
 // surveyingB was paused, and asks all nodes before it takes over from A, which is silent.
 func surveyingB(t *testing.T) *probe {
-	return backupB(t).pauses().misses("A").hears("C", suggestTakeover, 1, "A")
+	return replicaB(t).pauses().misses("A").hears("C", suggestTakeover, 1, "A")
 }
 
 func TestNewBackupDistrustsAMessageThatMayBeOld(t *testing.T) {
 	a := grantingA(t).gets("B", grantAccepted, 2, 0)
-	a.misses("B").hears("C", suggestTakeover, 2, "B").is(roleBackup, 2, "B").sends("askStatus to C, askStatus to D")
+	a.misses("B").hears("C", suggestTakeover, 2, "B").is(roleReplica, 2, "B").sends("askStatus to C, askStatus to D")
 
 	b := revokedB(t)
-	b.receives("A", rpc.Message{Kind: update, Flags: flagBackup, Epoch: 1, Number: fresh + 1, Stamp: b.p.stamp()})
-	b.misses("A").hears("C", suggestTakeover, 1, "A").is(roleBackup, 1, "A").sends("askStatus to C, askStatus to D")
+	b.receives("A", rpc.Message{Kind: update, Flags: flagReplica, Epoch: 1, Number: fresh + 1, Stamp: b.p.stamp()})
+	b.misses("A").hears("C", suggestTakeover, 1, "A").is(roleReplica, 1, "A").sends("askStatus to C, askStatus to D")
 }
 
 func TestOnlyTheAnswerToTheLatestQuestionConfirmsAHolder(t *testing.T) {
@@ -33,13 +33,13 @@ func TestOnlyTheAnswerToTheLatestQuestionConfirmsAHolder(t *testing.T) {
 }
 
 func TestOnlyACopyThatFollowsTheHolderConfirmsIt(t *testing.T) {
-	backupB(t).gets("C", askStillHolder, 1, 1).sends("copyMissing to C")
-	backupB(t).gets("A", askStillHolder, 0, 1).sends("notHolder to A")
-	backupB(t).hears("C", currentHolder, 3, "C").gets("C", askStillHolder, 3, 1).sends("copyMissing to C")
+	replicaB(t).gets("C", askStillHolder, 1, 1).sends("copyMissing to C")
+	replicaB(t).gets("A", askStillHolder, 0, 1).sends("notHolder to A")
+	replicaB(t).hears("C", currentHolder, 3, "C").gets("C", askStillHolder, 3, 1).sends("copyMissing to C")
 }
 
 func TestBackupConfirmsItsHolderUnlessItWasPausedItself(t *testing.T) {
-	backupB(t).gets("A", askStillHolder, 1, 1).sends("stillHolder to A").pauses().gets("A", askStillHolder, 1, 2).sends("")
+	replicaB(t).gets("A", askStillHolder, 1, 1).sends("stillHolder to A").pauses().gets("A", askStillHolder, 1, 2).sends("")
 }
 
 func TestPausedHolderAsksAllIfItsBackupHasNoCopy(t *testing.T) {
@@ -49,12 +49,12 @@ func TestPausedHolderAsksAllIfItsBackupHasNoCopy(t *testing.T) {
 }
 
 func TestPausedHolderYieldsToANewerBackup(t *testing.T) {
-	a := surveyingA(t).findsNothingAt("B", "D").finds("C", roleBackup, 3, "B")
+	a := surveyingA(t).findsNothingAt("B", "D").finds("C", roleReplica, 3, "B")
 	a.is(roleCopy, 3, "C").sends("suggestTakeover to C, currentHolder to B, mergeBuckets to C")
 }
 
 func TestPausedHolderYieldsToANewerHolderThatOthersName(t *testing.T) {
-	surveyingA(t).findsNothingAt("B").finds("C", roleBackup, 3, "B").finds("D", roleNone, 5, "B").is(roleCopy, 5, "B")
+	surveyingA(t).findsNothingAt("B").finds("C", roleReplica, 3, "B").finds("D", roleNone, 5, "B").is(roleCopy, 5, "B")
 }
 
 func TestPausedHolderStaysIfNoNodeHasABetterClaim(t *testing.T) {
@@ -68,27 +68,27 @@ func TestPausedHolderWaitsForEveryNodeThatIsNotSilent(t *testing.T) {
 
 func TestPausedBackupYieldsToAnotherHolderOrBackup(t *testing.T) {
 	surveyingB(t).finds("C", roleHolder, 3, "C").is(roleCopy, 3, "C")
-	surveyingB(t).findsNothingAt("D").finds("C", roleBackup, 1, "A").waits(Beat).is(roleCopy, 1, "A").sends("suggestTakeover to C")
+	surveyingB(t).findsNothingAt("D").finds("C", roleReplica, 1, "A").waits(Beat).is(roleCopy, 1, "A").sends("suggestTakeover to C")
 }
 
 func TestPausedBackupTakesOverWhenAllOthersHaveAnswered(t *testing.T) {
-	b := backupB(t).pauses().misses("A").waits(unreachableAfter).hears("C", suggestTakeover, 1, "A")
-	b.finds("C", roleBackup, 0, "A").waits(Beat).is(roleBackup, 1, "A")
+	b := replicaB(t).pauses().misses("A").waits(unreachableAfter).hears("C", suggestTakeover, 1, "A")
+	b.finds("C", roleReplica, 0, "A").waits(Beat).is(roleReplica, 1, "A")
 	b.findsNothingAt("D").waits(Beat).is(roleHolder, 3, "B")
 }
 
 func TestPausedBackupThatIsCutOffDoesNotTakeOver(t *testing.T) {
-	b := backupB(t).pauses().misses("A").misses("C").misses("D").waits(unreachableAfter)
-	b.hears("C", suggestTakeover, 1, "A").waits(Beat).is(roleBackup, 1, "A")
+	b := replicaB(t).pauses().misses("A").misses("C").misses("D").waits(unreachableAfter)
+	b.hears("C", suggestTakeover, 1, "A").waits(Beat).is(roleReplica, 1, "A")
 }
 
 func TestBackupThatItsHolderDisownsIsAMereCopy(t *testing.T) {
-	b := backupB(t).pauses().ticks().hears("A", currentHolder, 1, "A").is(roleBackup, 1, "A")
+	b := replicaB(t).pauses().ticks().hears("A", currentHolder, 1, "A").is(roleReplica, 1, "A")
 	b.receives("A", rpc.Message{Kind: currentHolder, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number}).is(roleCopy, 1, "A")
 }
 
 func TestPausedBackupStopsAskingWhenItsHolderAnswers(t *testing.T) {
-	b := surveyingB(t).finds("A", roleHolder, 1, "A").is(roleBackup, 1, "A")
+	b := surveyingB(t).finds("A", roleHolder, 1, "A").is(roleReplica, 1, "A")
 	expect(t, "survey", b.p.survey.number, 0)
 }
 
@@ -97,7 +97,7 @@ func TestPausedHolderGoesOnAskingAfterAWorseClaim(t *testing.T) {
 }
 
 func TestCallThatWaitedForAPausedBackupIsDegraded(t *testing.T) {
-	b := backupB(t).pauses().misses("A").misses("D").waits(unreachableAfter)
+	b := replicaB(t).pauses().misses("A").misses("D").waits(unreachableAfter)
 	call := &Call{Hop: 1, Failed: id("A")}
 	b.h.route("B", call)
 	b.findsNothingAt("C").waits(Beat)
@@ -107,7 +107,7 @@ func TestCallThatWaitedForAPausedBackupIsDegraded(t *testing.T) {
 func TestEarlierSurveyDoesNotConfirmANewBackup(t *testing.T) {
 	b := revokedB(t).waits(newsLifetime).misses("A").sees("B", "A").ticks().waits(surveyPause)
 	b.h.nodes["A"].down = false
-	b.receives("A", rpc.Message{Kind: update, Flags: flagBackup, Epoch: 1, Number: fresh + 1, Stamp: b.p.stamp()})
-	b.findsNothingAt("A", "C", "D").is(roleBackup, 1, "A").sends("askStatus to A")
+	b.receives("A", rpc.Message{Kind: update, Flags: flagReplica, Epoch: 1, Number: fresh + 1, Stamp: b.p.stamp()})
+	b.findsNothingAt("A", "C", "D").is(roleReplica, 1, "A").sends("askStatus to A")
 	expect(t, "confirmed", b.p.confirmedAtPause, 0)
 }

@@ -22,9 +22,9 @@ type conversation struct {
 	text  strings.Builder
 }
 
-// recordCluster records a cluster in which A is the holder, and B its backup.
+// recordCluster records a cluster in which A is the holder, and B its replica.
 func recordCluster(t *testing.T, others ...string) *conversation {
-	c := &conversation{harness: newCluster(t, others...), roles: map[string]role{"A": roleHolder, "B": roleBackup}}
+	c := &conversation{harness: newCluster(t, others...), roles: map[string]role{"A": roleHolder, "B": roleReplica}}
 	c.began = c.now
 	c.text.WriteString("# A is the holder in epoch 1, and B its backup. Heartbeats and messages to stopped nodes are left out.\n")
 	c.lose = func(m packet) bool {
@@ -50,7 +50,7 @@ func details(m *rpc.Message) string {
 	add(!m.Node.IsZero(), "the holder is "+m.Node.Name)
 	add(len(m.Words) > 0, fmt.Sprint("words: ", len(m.Words)))
 	add(has(update, flagNewCopy), "begin a new copy")
-	add(has(update, flagBackup) || has(currentHolder, flagBackup), "you are the backup")
+	add(has(update, flagReplica) || has(currentHolder, flagReplica), "you are the backup")
 	add(has(updateReceived, flagWantsLease), "I am the owner")
 	add(has(mergeReceived, flagLast), "merged")
 	if m.Kind == statusReply {

@@ -7,7 +7,7 @@ import (
 )
 
 const (
-	checkBackup  = 5 * time.Second        // how often a backup asks whether it is still needed
+	checkReplica = 5 * time.Second        // how often a replica asks whether it is still needed
 	checkCopy    = 600 * time.Millisecond // the same for any other copy, which should not last
 	newsLifetime = 300 * time.Millisecond // age at which news about the holder is ignored; a holder that is not the owner makes offers more often
 )
@@ -15,7 +15,7 @@ const (
 // copyState is what a node keeps while it has a copy of another holder's partition.
 type copyState struct {
 	follows   bool   // it stores the updates of the holder; otherwise it is left over
-	backupBy  uint64 // number of the update that made it the backup
+	replicaBy uint64 // number of the update that made it the replica
 	checkedAt int64  // when it was last written, or the holder was asked about it
 	merging   offer  // to the holder, which may lack changes
 	restored  bool   // it has buckets of a snapshot that the holder must get
@@ -30,15 +30,15 @@ type copyState struct {
 func (p *Partition) maintainCopy() {
 	c := &p.copy
 	holderGone := !p.holder.IsZero() && p.gone(p.holder)
-	if p.role == roleBackup {
+	if p.role == roleReplica {
 		if p.peers.unreachable(p.holder) {
-			p.confirmedAtPause = 0 // the holder has another backup by now
+			p.confirmedAtPause = 0 // the holder has another replica by now
 		}
 		if holderGone {
 			p.takeOver()
 			return
 		}
-		p.confirmBackup()
+		p.confirmReplica()
 	}
 	if c.restored && !c.merging.exists() && !p.holder.IsZero() && !holderGone {
 		p.mergeInto(p.claim())
@@ -50,15 +50,15 @@ func (p *Partition) maintainCopy() {
 		return
 	}
 	owner := p.isOwner()
-	if owner && p.role != roleBackup && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
+	if owner && p.role != roleReplica && (p.holder.IsZero() || holderGone || p.now-p.learnedAt > int64(newsLifetime)) {
 		p.search()
 		return
 	}
 	if p.role == roleNone {
 		return
 	}
-	interval := checkBackup
-	if p.role != roleBackup || owner {
+	interval := checkReplica
+	if p.role != roleReplica || owner {
 		interval = checkCopy
 	}
 	if p.now-c.checkedAt >= int64(interval) {
@@ -76,7 +76,7 @@ func (p *Partition) waitsInLine() bool {
 	if !isCopied && !isMerged {
 		return false
 	}
-	return p.now-c.checkedAt < int64(checkBackup) && !p.peers.Silent(p.now, p.holder)
+	return p.now-c.checkedAt < int64(checkReplica) && !p.peers.Silent(p.now, p.holder)
 }
 
 // askNeeded asks the holder, or the owner if that should know better, whether this copy is
@@ -135,9 +135,9 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 	if p.copy.merging.exists() {
 		return // the holder repeats the update after the merge
 	}
-	before, wasBackup := p.holder, p.role == roleBackup
+	before, wasReplica := p.holder, p.role == roleReplica
 	p.setHolder(claim{m.Epoch, from})
-	if wasBackup && before != from {
+	if wasReplica && before != from {
 		p.nameHolder(before, notHolder) // otherwise it would notice only at its next update
 	}
 	switch {
@@ -157,11 +157,11 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 		p.send(from, copyMissing, m.Number)
 		return
 	}
-	if m.Flags&flagBackup != 0 {
-		if p.role != roleBackup {
-			p.become(roleBackup)
+	if m.Flags&flagReplica != 0 {
+		if p.role != roleReplica {
+			p.become(roleReplica)
 		}
-		p.copy.backupBy = m.Number
+		p.copy.replicaBy = m.Number
 	}
 	reply := rpc.Message{Kind: updateReceived, Epoch: p.epoch, Number: m.Number}
 	if p.isOwner() {
@@ -170,19 +170,19 @@ func (p *Partition) onUpdate(from rpc.Node, m *rpc.Message) {
 	p.sendMessage(from, reply)
 }
 
-func (p *Partition) onRevokeBackup(from rpc.Node, m *rpc.Message) {
+func (p *Partition) onRevokeReplica(from rpc.Node, m *rpc.Message) {
 	if p.hasLease() {
 		p.nameHolder(from, notHolder)
 		return
 	}
 	if p.role != roleNone && p.holder == from {
-		if m.Epoch < p.epoch || m.Number <= p.copy.backupBy { // it was made the backup again since
+		if m.Epoch < p.epoch || m.Number <= p.copy.replicaBy { // it was made the replica again since
 			return
 		}
 		p.become(roleCopy)
 		p.received = max(p.received, m.Number)
 	}
-	p.sendMessage(from, rpc.Message{Kind: backupRevoked, Epoch: m.Epoch, Number: m.Number})
+	p.sendMessage(from, rpc.Message{Kind: replicaRevoked, Epoch: m.Epoch, Number: m.Number})
 }
 
 func (p *Partition) onDropCopy(from rpc.Node, m *rpc.Message) {
@@ -231,9 +231,9 @@ func (p *Partition) onCurrentHolder(from rpc.Node, m *rpc.Message) {
 	named := claim{m.Epoch, m.Node}
 	switch {
 	case p.hasLease() || m.Node == p.peers.self || m.Epoch < p.epoch:
-	case p.role == roleBackup && p.inquiry.answeredBy(m) && m.Node == p.holder:
+	case p.role == roleReplica && p.inquiry.answeredBy(m) && m.Node == p.holder:
 		p.copy.checkedAt, p.learnedAt, p.inquiry.number = p.now, p.now, 0
-		if m.Flags&flagBackup != 0 {
+		if m.Flags&flagReplica != 0 {
 			p.confirmedAtPause = p.inquiry.pauses
 		} else {
 			p.become(roleCopy)

@@ -7,7 +7,7 @@ import (
 )
 
 func TestBackupOfANewHolderCorrectsTheOldOneAndStoresNothing(t *testing.T) {
-	backupB(t).gets("C", update, 3, fresh).is(roleCopy, 3, "C").sends("notHolder to A, copyMissing to C")
+	replicaB(t).gets("C", update, 3, fresh).is(roleCopy, 3, "C").sends("notHolder to A, copyMissing to C")
 }
 
 func TestUpdateOfAWorseClaimIsRefused(t *testing.T) {
@@ -16,28 +16,28 @@ func TestUpdateOfAWorseClaimIsRefused(t *testing.T) {
 
 func TestUpdateThatDoesNotFitTheCopyIsNotAcknowledged(t *testing.T) {
 	m := rpc.Message{Kind: update, Epoch: 1, Number: fresh, Stamp: rpc.Stamp{History: 7, Number: 1}}
-	backupB(t).receives("A", m).sends("copyMissing to A")
+	replicaB(t).receives("A", m).sends("copyMissing to A")
 }
 
 func TestLateUpdateDoesNotUndoARevocation(t *testing.T) {
 	b := revokedB(t)
-	b.receives("A", rpc.Message{Kind: update, Flags: flagBackup, Epoch: 1, Number: fresh - 1, Stamp: b.p.stamp()}).is(roleCopy, 1, "A")
+	b.receives("A", rpc.Message{Kind: update, Flags: flagReplica, Epoch: 1, Number: fresh - 1, Stamp: b.p.stamp()}).is(roleCopy, 1, "A")
 }
 
 func TestLateUpdateDoesNotBringADroppedCopyBack(t *testing.T) {
-	b := backupB(t).gets("C", dropCopy, 3, fresh).sends("copyDropped to C")
+	b := replicaB(t).gets("C", dropCopy, 3, fresh).sends("copyDropped to C")
 	expect(t, "B has a history", b.p.history.Known(), false)
 	b.receives("C", rpc.Message{Kind: update, Flags: flagNewCopy, Epoch: 3, Number: fresh - 1}).is(roleNone, 3, "C")
 }
 
 func TestDroppedCopyNeitherConfirmsItsHolderNorReturnsByARevocation(t *testing.T) {
-	b := backupB(t).gets("A", dropCopy, 1, fresh)
+	b := replicaB(t).gets("A", dropCopy, 1, fresh)
 	b.gets("A", askStillHolder, 1, 1).sends("copyMissing to A")
-	b.gets("A", revokeBackup, 1, fresh+1).is(roleNone, 1, "A")
+	b.gets("A", revokeReplica, 1, fresh+1).is(roleNone, 1, "A")
 }
 
 func TestFormerHolderCannotRevokeOrDropABackup(t *testing.T) {
-	backupB(t).gets("C", revokeBackup, 1, fresh).gets("C", dropCopy, 0, fresh).is(roleBackup, 1, "A")
+	replicaB(t).gets("C", revokeReplica, 1, fresh).gets("C", dropCopy, 0, fresh).is(roleReplica, 1, "A")
 }
 
 func TestHolderNeverDropsItsCopy(t *testing.T) {
@@ -47,7 +47,7 @@ func TestHolderNeverDropsItsCopy(t *testing.T) {
 func TestCopyIsNeitherDroppedNorReplacedBeforeItIsMerged(t *testing.T) {
 	mergingA(t).gets("B", dropCopy, 3, fresh).is(roleCopy, 3, "B")
 	mergingA(t).receives("B", rpc.Message{Kind: update, Flags: flagNewCopy, Epoch: 3, Number: fresh}).sends("")
-	backupB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{History: 7}}).sends("mergeBuckets to C")
+	replicaB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{History: 7}}).sends("mergeBuckets to C")
 }
 
 func TestUnmergedCopyFollowsTheLease(t *testing.T) {

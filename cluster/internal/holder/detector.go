@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// Beat is the time between two heartbeats, and between two batches to a backup.
+	// Beat is the time between two heartbeats, and between two batches to a replica.
 	Beat = timing.Beat
 	// MinBeat is the least time between two ticks that both send a batch. Timers are not exact.
 	MinBeat = Beat - 5*time.Millisecond

@@ -3,7 +3,7 @@
 // Nodes can disagree about the membership for a moment, so the view alone must not determine
 // which node serves a partition. Instead, each partition has a lease. The node with the lease
 // (the holder) decides, and all others forward calls to it. The holder sends its changes to one
-// backup every 50 ms.
+// replica every 50 ms.
 //
 // Unlike most leases, this one never expires, and the holder does not renew it. The holder keeps
 // it until it grants it to another node, or learns of a better claim.
@@ -13,27 +13,27 @@
 // When the view assigns a partition to another node, the owner, the holder passes the lease on:
 //
 //  1. It copies the partition to the owner, and keeps deciding.
-//  2. When the copy is complete, it revokes the old backup. Then the owner becomes the backup. So
-//     there are never two backups.
+//  2. When the copy is complete, it revokes the old replica. Then the owner becomes the replica. So
+//     there are never two replicas.
 //  3. When the owner's own view agrees, the holder stops deciding, and sends the lease together with
-//     the last changes. Calls wait for this one round trip. The old holder becomes the backup.
+//     the last changes. Calls wait for this one round trip. The old holder becomes the replica.
 //     If calls overtake the grant for longer than the forward timeout, it takes the lease back.
-//  4. The new holder builds a backup where the view wants it, and then lets the others delete
+//  4. The new holder builds a replica where the view wants it, and then lets the others delete
 //     their copies.
 //
 // # Failures
 //
-// If the holder fails, only its backup may take the lease. It does so when the holder is silent and
-// gossip reports it as failed, or when a call to the holder has failed and the backup cannot reach it
-// either. The backup increases the epoch of the lease, so the old holder notices when it returns: it
+// If the holder fails, only its replica may take the lease. It does so when the holder is silent and
+// gossip reports it as failed, or when a call to the holder has failed and the replica cannot reach it
+// either. The replica increases the epoch of the lease, so the old holder notices when it returns: it
 // steps down and offers its copy, which the new holder merges, see package merge. After a network split there may be two
 // holders: the lower epoch steps down in the same way.
 //
 // A node that was paused cannot know whether another one has taken over. Before it decides
-// anything, it asks its backup, and if necessary all nodes. It goes on alone only if all others
+// anything, it asks its replica, and if necessary all nodes. It goes on alone only if all others
 // are dead or have been silent for three seconds.
 //
-// If neither the holder nor the backup is known, the owner asks all nodes. It opens the partition
+// If neither the holder nor the replica is known, the owner asks all nodes. It opens the partition
 // only when all of them have answered or are dead, with the copies that are left. Calls do not
 // wait for slow nodes, but the survey does, and every repeated question backs off. Without a call,
 // the owner first gives joining members a moment, because they may become the owner.
@@ -46,18 +46,18 @@
 //	verdict       threshold                                     consequence
 //	late          4 heartbeats in a row took 40 ms*, over       it is reported, but keeps its partitions
 //	              at least 300 ms*
-//	silent        no frame for 150 ms*                          its backup takes over if a survey suggests it
+//	silent        no frame for 150 ms*                          its replica takes over if a survey suggests it
 //	slow          late, and 4 heartbeats took 100 ms*. Or late  calls stop waiting for it; lasts until it has
 //	              for 10 s, unless it is overloaded             not been late for a second
 //	deaf          no answer to a heartbeat for 700 ms           calls stop waiting for it
 //	unresponsive  silent, or slow unless it finds this node     it gets no lease; see verdict.go for details
 //	              slow too, or this node leaves
-//	circuit open  silent or slow, or its connection broke       calls go to its backup first, unless both are slow
-//	failed        a call failed, and it is unresponsive or      its backup takes over
-//	              has failed the backup's own call
+//	circuit open  silent or slow, or its connection broke       calls go to its replica first, unless both are slow
+//	failed        a call failed, and it is unresponsive or      its replica takes over
+//	              has failed the replica's own call
 //	unreachable   active, but no answer to a heartbeat for 3 s  another node gets its copies
 //	replaced      the view shows a later run of it              it is gone, and surveys say so
-//	gone          not alive in the view, and no frame for       its backup takes over without a call, and
+//	gone          not alive in the view, and no frame for       its replica takes over without a call, and
 //	              100 ms*, or 3 s if it was never in a view     partitions open without its answer
 //	missing       Failed by gossip, awaited after a restart,    holders keep a journal for a later merge
 //	              slow, or no frame for 100 ms*
@@ -71,18 +71,18 @@
 //
 // # A slow node
 //
-// The backups of a slow node decide until it has not been late for a second. They mark their answers as degraded
+// The replicas of a slow node decide until it has not been late for a second. They mark their answers as degraded
 // until its counts have arrived or it falls silent, or for about half a second if it offers none. In the first half
-// second, on_unreachable may decide a few calls. A slow node also sends its own callers' requests to its backups.
+// second, on_unreachable may decide a few calls. A slow node also sends its own callers' requests to its replicas.
 //
-// If most nodes are slow, no backup takes over. A start, join, leave or merge then either finishes or causes a fault,
+// If most nodes are slow, no replica takes over. A start, join, leave or merge then either finishes or causes a fault,
 // and from three times the timeout on there is always a fault. From round trips of about a second on, gossip keeps
 // reporting nodes as failed. A partition without a holder for five seconds causes the fault "unheld". /readyz ignores
 // that fault, so that a rolling restart cannot stall.
 //
 // If all nodes hang and resume seconds apart, many of the charges of that time may be lost. A resumed holder's first
 // answer is degraded if no other node has replied. A node discards calls that a split has held back for two seconds.
-// Nodes look for missing nodes every one to two seconds. The release of a slot that the backup has not heard of yet is
+// Nodes look for missing nodes every one to two seconds. The release of a slot that the replica has not heard of yet is
 // answered at once.
 //
 // # Invariants
@@ -92,16 +92,16 @@
 //
 //  1. The epoch that a running node knows never falls (TestRefusalNeitherLowersAnEpochNorChangesALease).
 //  2. While no node or link fails, there is at most one holder (TestRefusedGrantIsNeverAcceptedLater) and at most
-//     one backup (TestOldBackupIsRevokedBeforeTheGrant), however nodes join, leave and restart.
+//     one replica (TestOldBackupIsRevokedBeforeTheGrant), however nodes join, leave and restart.
 //  3. A crash never makes two nodes decide at the same time (TestNoCallFailsIfOneNodeFails). A split or a
 //     slow node can.
 //  4. A holder that was replaced during its pause decides nothing more, unless it is also cut off
 //     (TestResumedHolderStepsDownBeforeItDecides).
-//  5. A handover loses no unit (TestGrantIncludesUpdatesInFlight). A takeover loses none that the backup has
+//  5. A handover loses no unit (TestGrantIncludesUpdatesInFlight). A takeover loses none that the replica has
 //     acknowledged (TestNoCallFailsIfOneNodeFails).
 //  6. A bucket exceeds its limit, or lacks admitted units, only by what the next section explains
 //     (TestCountsEqualTheLedger).
-//  7. Once failures end and views agree, the owner is the only holder, the backup is where the view wants it and has
+//  7. Once failures end and views agree, the owner is the only holder, the replica is where the view wants it and has
 //     the same words, and no other node has a copy (TestLeaseFollowsTheOwner, TestTwoHoldersMergeAfterASplit).
 //  8. However slow the answers to a survey are, no node opens a partition whose lease a reachable node has
 //     (TestSlowSurveysGiveNoPartitionASecondHolder).
@@ -110,9 +110,9 @@
 //
 // # What cannot be guaranteed
 //
-// If the holder fails, the backup does not know what the holder admitted since the last update
+// If the holder fails, the replica does not know what the holder admitted since the last update
 // ([Status].Admitted), so buckets may admit that much again. During a network split, each side
-// may admit the whole limit. If the holder and the backup are lost together, buckets start empty
+// may admit the whole limit. If the holder and the replica are lost together, buckets start empty
 // until one of them returns with its disk.
 //
 // # Reading the code
@@ -121,7 +121,7 @@
 // clusters. A [Partition] is one node's part in one partition: calls, messages and ticks go in,
 // and an [Out] with messages and routed calls comes out. Its methods are grouped by the role of
 // the node: see lease.go for the holder, grant.go for the handover, copy.go for copies and
-// backups, confirm.go for paused nodes, and survey.go and recovery.go for lost partitions.
+// replicas, confirm.go for paused nodes, and survey.go and recovery.go for lost partitions.
 // flow.go paces the batches to each peer.
 // update.go keeps copies in step with their history, merge.go and local.go merge them, journal.go notes
 // corrections for that, and unsaved.go feeds the disk.

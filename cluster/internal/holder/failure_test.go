@@ -7,7 +7,7 @@ import (
 	"weir/rpc"
 )
 
-// A caller could not reach the holder, but the backup can.
+// A caller could not reach the holder, but the replica can.
 func TestBackupTakesOverFromASilentHolderOnly(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}), Route{Action: Forward, To: id("A")})
@@ -60,13 +60,13 @@ func TestTwoHoldersMergeAfterASplit(t *testing.T) {
 	expect(t, "units that only B knew", h.units("A", 3), 2)
 }
 
-// C is the new backup, but its answer is lost, and the holder fails.
+// C is the new replica, but its answer is lost, and the holder fails.
 func TestOnlyTheNewBackupTakesOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 5)
 	h.run(100 * time.Millisecond)
 	h.lose = func(m packet) bool {
-		return m.Kind == updateReceived && m.from == "C" && h.nodes["C"].p.role == roleBackup
+		return m.Kind == updateReceived && m.from == "C" && h.nodes["C"].p.role == roleReplica
 	}
 	h.views("A", "C", "B")
 	h.run(60 * time.Millisecond)
@@ -81,7 +81,7 @@ func TestOnlyTheNewBackupTakesOver(t *testing.T) {
 	expect(t, "units known", h.units("C", 1), 5)
 }
 
-// The holder and its backup cannot reach each other, so both decide. When the holder learns of the
+// The holder and its replica cannot reach each other, so both decide. When the holder learns of the
 // other one, it steps down.
 func TestReplacedHolderSendsWhatTheNewOneLacks(t *testing.T) {
 	h := newCluster(t, "B", "C")
@@ -127,7 +127,7 @@ func TestLeavingBackupTakesOver(t *testing.T) {
 	expect(t, "partitions opened", h.sum.Opened, 1)
 }
 
-// C could not reach the holder, and becomes its backup while a call waits for a survey.
+// C could not reach the holder, and becomes its replica while a call waits for a survey.
 func TestNewBackupIgnoresEarlierFailures(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.run(200 * time.Millisecond) // all have exchanged heartbeats
@@ -140,8 +140,8 @@ func TestNewBackupIgnoresEarlierFailures(t *testing.T) {
 	h.expectRoles("C is the backup of A", "A", 1, "C")
 }
 
-// A node that is about to stop leaves its partitions to its backups. It sends nothing without need,
-// and does not wait for a backup that is lost.
+// A node that is about to stop leaves its partitions to its replicas. It sends nothing without need,
+// and does not wait for a replica that is lost.
 func TestRetiredHolderIsSoonDone(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)

@@ -115,7 +115,7 @@ func (n *node) updateView() {
 	slices.Sort(names)
 	slices.SortFunc(pl.Others, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
 	for p := range uint32(partitions) {
-		var owner, backup rpc.Node
+		var owner, replica rpc.Node
 		if len(names) > 0 {
 			name := place(p, names)
 			if slices.Contains(names, n.w.primary) {
@@ -123,10 +123,10 @@ func (n *node) updateView() {
 			}
 			owner = ids[name]
 			if rest := slices.DeleteFunc(slices.Clone(names), func(s string) bool { return s == name }); len(rest) > 0 {
-				backup = ids[place(p, rest)]
+				replica = ids[place(p, rest)]
 			}
 		}
-		pl.Owners, pl.Backups = append(pl.Owners, owner), append(pl.Backups, backup)
+		pl.Owners, pl.Replicas = append(pl.Owners, owner), append(pl.Replicas, replica)
 	}
 	n.peers.SetPlacement(n.w.now, pl)
 	if n.roll != nil {

@@ -29,7 +29,7 @@ func (p *Partition) grantDue(c *Call) int64 {
 // maxJournalsSent bounds how often a handover waits for the journal, or a busy partition would never move.
 const maxJournalsSent = 4
 
-// handOver gives the lease to the owner, which is the backup by now, as soon as the owner's own
+// handOver gives the lease to the owner, which is the replica by now, as soon as the owner's own
 // view agrees.
 func (p *Partition) handOver(owner rpc.Node) {
 	l := &p.lease
@@ -50,7 +50,7 @@ func (p *Partition) handOver(owner rpc.Node) {
 		l.journalsSent++
 		p.shareJournal()
 	}
-	s := &l.backup
+	s := &l.replica
 	if s.stale || s.dirty.exceeds(rpc.MaxWords) {
 		p.sendUpdate(s, current)
 		return
@@ -66,7 +66,7 @@ func (p *Partition) handOver(owner rpc.Node) {
 }
 
 // maintainGrant repeats the grant until it is answered. If the new holder is gone, this node is
-// its backup.
+// its replica.
 func (p *Partition) maintainGrant() {
 	switch {
 	case p.gone(p.holder):
@@ -81,9 +81,9 @@ func (p *Partition) grantedTo(from rpc.Node, m *rpc.Message) bool {
 	return p.role == roleGranting && from == p.holder && m.Epoch == p.epoch
 }
 
-// endGrant makes this node the backup of the node that has accepted its grant.
+// endGrant makes this node the replica of the node that has accepted its grant.
 func (p *Partition) endGrant() {
-	p.become(roleBackup)
+	p.become(roleReplica)
 	p.copy = copyState{follows: true, checkedAt: p.now}
 	p.received, p.learnedAt = 0, p.now
 	p.out.HandedOver++
@@ -113,13 +113,13 @@ func (p *Partition) onOfferLease(from rpc.Node, m *rpc.Message) {
 		return
 	}
 	p.setHolder(claim{m.Epoch, from})
-	if p.role == roleBackup && p.isOwner() {
+	if p.role == roleReplica && p.isOwner() {
 		p.send(from, offerAccepted, 0)
 	}
 }
 
 func (p *Partition) onOfferAccepted(from rpc.Node, m *rpc.Message) {
-	if p.role == roleHolder && p.lease.backup.to == from && m.Epoch == p.epoch {
+	if p.role == roleHolder && p.lease.replica.to == from && m.Epoch == p.epoch {
 		p.lease.wanted = true
 		p.maintain()
 	}
@@ -130,11 +130,11 @@ func (p *Partition) onGrantLease(from rpc.Node, m *rpc.Message) {
 	switch {
 	case sender == p.accepted:
 		p.sendMessage(from, rpc.Message{Kind: grantAccepted, Epoch: m.Epoch})
-	case p.role == roleBackup && p.holder == from && m.Epoch == p.epoch+1 && m.Number > p.received && p.isOwner() && p.store(m):
+	case p.role == roleReplica && p.holder == from && m.Epoch == p.epoch+1 && m.Number > p.received && p.isOwner() && p.store(m):
 		p.becomeHolder(m.Epoch)
 		p.inheritLoss()
-		p.lease.backup = newStream(from)
-		p.lease.backup.begun = true
+		p.lease.replica = newStream(from)
+		p.lease.replica.begun = true
 		p.mergeLocal()
 		p.accepted = sender
 		p.send(from, grantAccepted, 0)

@@ -14,28 +14,28 @@ func TestPausedHolderConfirmsBeforeItGrants(t *testing.T) {
 }
 
 func TestRefusedGrantIsNeverAcceptedLater(t *testing.T) {
-	b := backupB(t).gets("A", grantLease, 2, fresh).sends("grantRefused to A")
-	b.sees("B", "A").gets("A", grantLease, 2, fresh).sends("grantRefused to A").is(roleBackup, 2, "A")
+	b := replicaB(t).gets("A", grantLease, 2, fresh).sends("grantRefused to A")
+	b.sees("B", "A").gets("A", grantLease, 2, fresh).sends("grantRefused to A").is(roleReplica, 2, "A")
 }
 
 func TestRefusalNeitherLowersAnEpochNorChangesALease(t *testing.T) {
-	backupB(t).gets("A", grantLease, 0, fresh).is(roleBackup, 1, "A")
+	replicaB(t).gets("A", grantLease, 0, fresh).is(roleReplica, 1, "A")
 	holderA(t).gets("B", grantLease, 2, fresh).is(roleHolder, 1, "A")
 }
 
 func TestOnlyTheBackupAcceptsAGrantAndOnlyFromItsHolder(t *testing.T) {
 	revokedB(t).sees("B", "A").gets("A", grantLease, 2, fresh+1).sends("grantRefused to A")
 	revokedB(t).sees("B", "A").gets("A", offerLease, 1, 0).sends("")
-	backupB(t).sees("B", "A").gets("C", grantLease, 2, fresh).sends("grantRefused to C")
+	replicaB(t).sees("B", "A").gets("C", grantLease, 2, fresh).sends("grantRefused to C")
 }
 
 func TestGrantThatDoesNotFitTheCopyIsRefused(t *testing.T) {
 	m := rpc.Message{Kind: grantLease, Epoch: 2, Number: fresh, Stamp: rpc.Stamp{History: 7, Number: 1}}
-	backupB(t).sees("B", "A").receives("A", m).sends("grantRefused to A")
+	replicaB(t).sees("B", "A").receives("A", m).sends("grantRefused to A")
 }
 
 func TestAnswersAboutLostCountsStayDegradedAfterAGrant(t *testing.T) {
-	b := backupB(t).sees("B", "A")
+	b := replicaB(t).sees("B", "A")
 	b.p.peers.Resume(b.h.now, []uint32{nameHash(id("E"))}, 0)
 	b.p.history.Loss.At, b.p.history.Loss.Until = b.h.now, b.h.now+1000*ms
 	b.gets("A", grantLease, 2, fresh)
@@ -51,8 +51,8 @@ func TestOnlyTheAnswerToThisGrantEndsIt(t *testing.T) {
 }
 
 func TestMessagesOfTheNewHolderEndAGrant(t *testing.T) {
-	grantingA(t).gets("B", askStillHolder, 2, 1).is(roleBackup, 2, "B").sends("stillHolder to B")
-	grantingA(t).gets("B", update, 2, 1).is(roleBackup, 2, "B").sends("updateReceived to B")
+	grantingA(t).gets("B", askStillHolder, 2, 1).is(roleReplica, 2, "B").sends("stillHolder to B")
+	grantingA(t).gets("B", update, 2, 1).is(roleReplica, 2, "B").sends("updateReceived to B")
 }
 
 func TestUnansweredOffersAndGrantsAreRepeated(t *testing.T) {
@@ -93,7 +93,7 @@ func TestSilentOwnerGetsNoGrant(t *testing.T) {
 }
 
 func TestFormerHolderAcceptsTheFirstUpdateOfItsSuccessor(t *testing.T) {
-	b := backupB(t).sees("B", "A").gets("A", grantLease, 2, fresh)
+	b := replicaB(t).sees("B", "A").gets("A", grantLease, 2, fresh)
 	b.gets("A", stillHolder, 2, b.p.inquiry.number).sees("C", "B").ticks().completesCopyAt("C", "A")
 	b.gets("C", offerAccepted, 2, 0).gets("C", update, 3, 1).sends("updateReceived to C")
 }
@@ -102,7 +102,7 @@ func TestLocalDecisionsCountAsSoonAsAGrantIsRefusedOrAccepted(t *testing.T) {
 	a := grantingA(t)
 	a.h.takeLocally("A", 1, 3)
 	expect(t, "units after a refusal", a.gets("B", grantRefused, 2, 0).h.units("A", 1), 3)
-	b := backupB(t).sees("B", "A")
+	b := replicaB(t).sees("B", "A")
 	b.h.takeLocally("B", 1, 3)
 	expect(t, "units at the new holder", b.gets("A", grantLease, 2, fresh).h.units("B", 1), 3)
 }

@@ -14,7 +14,7 @@ func TestHolderKeepsThePartitionOfAnUnreachableOwner(t *testing.T) {
 	h.take("A", 1, 5)
 	h.run(3500 * time.Millisecond)
 	expect(t, "A is the holder", h.holds("A"), true)
-	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, id("C"))
+	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
 	h.lose = nil
 	h.run(time.Second)
 	expect(t, "B is the holder", h.holds("B"), true)
@@ -110,7 +110,7 @@ func TestLeaseFollowsTheOwner(t *testing.T) {
 	expect(t, "partitions opened", h.sum.Opened, 1)
 }
 
-// A is the backup of J, which is not in A's view yet. A's view makes A the owner.
+// A is the replica of J, which is not in A's view yet. A's view makes A the owner.
 func TestBackupFollowsAnUnseenHolder(t *testing.T) {
 	h := newHarness(t, "B")
 	h.views("B", "")
@@ -212,7 +212,7 @@ func TestLeavingNodeRefusesTheGrant(t *testing.T) {
 	expect(t, "call at B", h.call("B", Call{}), Route{Action: Forward, To: id("A")})
 }
 
-// A node that leaves waits until the new holder has another backup, and no longer.
+// A node that leaves waits until the new holder has another replica, and no longer.
 func TestLeavingNodeIsSoonEmpty(t *testing.T) {
 	for _, lost := range []rpc.MessageKind{0, dropCopy, copyDropped} {
 		h := newCluster(t, "B", "C")
@@ -244,17 +244,17 @@ func TestOneGrantForEachMove(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	orders := []string{"ABC", "BCA", "CAB", "CBA"}
 	owners := []string{"B", "A"}
-	backup := map[string]string{"A": "B", "B": "A"}
+	replica := map[string]string{"A": "B", "B": "A"}
 	epoch := uint64(1)
 	for i, order := range orders {
 		owner := owners[i%2]
 		for _, name := range order {
-			h.view(string(name), owner, backup[owner], "C")
+			h.view(string(name), owner, replica[owner], "C")
 			h.run(150 * time.Millisecond)
 		}
 		h.run(300 * time.Millisecond)
 		epoch++
-		h.expectRoles("after the handover", owner, epoch, backup[owner])
+		h.expectRoles("after the handover", owner, epoch, replica[owner])
 		expect(t, "grants", h.sum.HandedOver, i+1)
 	}
 	expect(t, "takeovers", len(h.sum.TakenFrom), 0)

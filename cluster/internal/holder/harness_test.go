@@ -47,7 +47,7 @@ func newHarness(t *testing.T, names ...string) *harness {
 	return h
 }
 
-// newCluster returns a harness in which A is the holder, the first other node is the backup, and
+// newCluster returns a harness in which A is the holder, the first other node is the replica, and
 // the view wants it that way.
 func newCluster(t *testing.T, others ...string) *harness {
 	h := newHarness(t, "A")
@@ -72,7 +72,7 @@ func (h *harness) add(name string) *member {
 }
 
 // view gives one node a new view. All nodes in it are active.
-func (h *harness) view(at string, owner, backup string, others ...string) {
+func (h *harness) view(at string, owner, replica string, others ...string) {
 	n := h.nodes[at]
 	pl := &Placement{}
 	node := func(name string) rpc.Node {
@@ -82,20 +82,20 @@ func (h *harness) view(at string, owner, backup string, others ...string) {
 		return rpc.Node{Name: name, Boot: 1}
 	}
 	seen := map[string]bool{at: true}
-	for _, name := range append([]string{owner, backup}, others...) {
+	for _, name := range append([]string{owner, replica}, others...) {
 		if name != "" && !seen[name] {
 			seen[name] = true
 			pl.Others = append(pl.Others, Member{node(name), Active})
 		}
 	}
-	pl.Owners, pl.Backups = []rpc.Node{node(owner)}, []rpc.Node{node(backup)}
+	pl.Owners, pl.Replicas = []rpc.Node{node(owner)}, []rpc.Node{node(replica)}
 	n.peers.SetPlacement(h.now, pl)
 }
 
 // views gives all nodes the same view.
-func (h *harness) views(owner, backup string, others ...string) {
+func (h *harness) views(owner, replica string, others ...string) {
 	for _, name := range h.order {
-		h.view(name, owner, backup, others...)
+		h.view(name, owner, replica, others...)
 	}
 }
 
@@ -215,12 +215,12 @@ func (h *harness) call(at string, c Call) Route {
 	return first
 }
 
-// failOver stops the holder and lets its backup take over, for a call that the holder has failed.
-func (h *harness) failOver(holder, backup string) {
+// failOver stops the holder and lets its replica take over, for a call that the holder has failed.
+func (h *harness) failOver(holder, replica string) {
 	h.t.Helper()
 	h.nodes[holder].down = true
 	h.run(150 * time.Millisecond)
-	expect(h.t, "call at "+backup+" after its holder failed", h.call(backup, Call{Hop: 1, Failed: id(holder)}).Action, Decide)
+	expect(h.t, "call at "+replica+" after its holder failed", h.call(replica, Call{Hop: 1, Failed: id(holder)}).Action, Decide)
 }
 
 // take takes units of a key at the holder.
@@ -248,8 +248,8 @@ func (h *harness) units(at string, fingerprint uint64) int64 {
 
 func (h *harness) holds(at string) bool { return h.nodes[at].p.role == roleHolder }
 
-// expectRoles checks that these nodes are the only holder and the only backup.
-func (h *harness) expectRoles(what, holder string, epoch uint64, backup string) {
+// expectRoles checks that these nodes are the only holder and the only replica.
+func (h *harness) expectRoles(what, holder string, epoch uint64, replica string) {
 	h.t.Helper()
 	for _, name := range h.order {
 		n := h.nodes[name]
@@ -262,8 +262,8 @@ func (h *harness) expectRoles(what, holder string, epoch uint64, backup string) 
 		if name == holder && n.p.epoch != epoch {
 			h.t.Errorf("%s: epoch %d, want %d", what, n.p.epoch, epoch)
 		}
-		if isBackup := n.p.role == roleBackup; isBackup != (name == backup) {
-			h.t.Errorf("%s: %s is the backup: %v, want only %s", what, name, isBackup, backup)
+		if isReplica := n.p.role == roleReplica; isReplica != (name == replica) {
+			h.t.Errorf("%s: %s is the backup: %v, want only %s", what, name, isReplica, replica)
 		}
 	}
 }

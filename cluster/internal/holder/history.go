@@ -35,7 +35,7 @@ func (p *Partition) newHistoryID(at int64) uint64 {
 
 // revised has the copies and the disk get the history after a change.
 func (p *Partition) revised() {
-	p.lease.backup.revise()
+	p.lease.replica.revise()
 	p.lease.next.revise()
 	p.unsaved.revised, p.calmSince = true, p.now
 }
@@ -114,5 +114,5 @@ func (p *Partition) Tidy(now int64) bool {
 		p.revised()
 	}
 	p.tidyJournal(calm, at)
-	return p.lease.backup.stale
+	return p.lease.replica.stale
 }

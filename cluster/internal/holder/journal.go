@@ -10,12 +10,12 @@ import (
 )
 
 // Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
-// keeps the [merge.Journal] open then. It goes to the backup and the disk with the whole history: at once after a
+// keeps the [merge.Journal] open then. It goes to the replica and the disk with the whole history: at once after a
 // correction that found too few units, and otherwise at a bounded rate.
 
 const (
 	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
-	minJournalPause = 4 * Beat             // a new backup is complete only in such a pause
+	minJournalPause = 4 * Beat             // a new replica is complete only in such a pause
 	journalTrips    = 3                    // round trips to a slow copy in that pause
 
 	// A copy costs its nodes about 10 µs for each entry. At journalPace, a thousand busy partitions would take several cores
@@ -41,7 +41,7 @@ func (t *turns) take(now int64, length time.Duration) int64 {
 
 // journaling is what the holder keeps about the journal.
 type journaling struct {
-	unshared bool  // it has entries that the backup and the disk lack
+	unshared bool  // it has entries that the replica and the disk lack
 	dueAt    int64 // when they may get these
 	turnEnd  int64 // of its last copy that was not urgent
 	missedAt int64 // when a member was last missing
@@ -123,20 +123,20 @@ func (p *Partition) shareJournal() {
 		return
 	}
 	p.history.Revise()
-	p.lease.backup.revise()
+	p.lease.replica.revise()
 	p.lease.next.revise()
 	pause := max(time.Duration(p.history.Words()+p.history.Journal.Entries())*journalPace, minJournalPause)
-	pause = max(pause, journalTrips*max(p.lease.backup.trip, p.lease.next.trip))
+	pause = max(pause, journalTrips*max(p.lease.replica.trip, p.lease.next.trip))
 	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 
 func (p *Partition) sendsLongHistory() bool {
-	return p.lease.backup.annex.split || p.lease.next.annex.split
+	return p.lease.replica.annex.split || p.lease.next.annex.split
 }
 
-// backupIsCrowded reports whether a history would have to wait for the link, and all later changes with it.
-func (p *Partition) backupIsCrowded() bool {
-	b := &p.lease.backup
+// replicaIsCrowded reports whether a history would have to wait for the link, and all later changes with it.
+func (p *Partition) replicaIsCrowded() bool {
+	b := &p.lease.replica
 	return b.exists() && p.peers.flows.isFull(p.now, b.to)
 }
 
@@ -150,15 +150,15 @@ func (p *Partition) maintainJournal() {
 	case !j.unshared, p.sendsLongHistory():
 	case j.dueAt == 0 && p.disturbed(): // it was urgent
 		p.shareJournal()
-	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.backupIsCrowded():
+	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.replicaIsCrowded():
 		p.shareJournal()
 		entries, words := time.Duration(p.history.Journal.Entries()), time.Duration(p.history.Words())
 		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)
 	}
 }
 
-// outdateCopies makes the history newer than that of the backup, which may lack entries of the journal. Otherwise a
-// holder that has merged the backup's copy would not want this one.
+// outdateCopies makes the history newer than that of the replica, which may lack entries of the journal. Otherwise a
+// holder that has merged the replica's copy would not want this one.
 func (p *Partition) outdateCopies() {
 	if p.role == roleHolder && p.history.Journal.Entries() > 0 {
 		p.history.Head.Number++

@@ -160,7 +160,7 @@ func (d *Detector) countsAsTimeout(now int64, c *contact, timedOut bool) bool {
 		return true
 	case d.replicas == 0: // no node could take over
 		return false
-	case c.activity == overloaded: // the load would follow the partitions to the backups, and return with them
+	case c.activity == overloaded: // the load would follow the partitions to the replicas, and return with them
 		return false
 	}
 	return l.since != 0 && now-l.since >= int64(timing.Chronic)

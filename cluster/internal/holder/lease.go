@@ -10,10 +10,10 @@ import (
 // retryAfter is the time of the first attempt at most things, see [backOff]. It is also the time between two offers.
 const retryAfter = 100 * time.Millisecond
 
-// lease is what the holder keeps: its backup, and other copies of the partition.
+// lease is what the holder keeps: its replica, and other copies of the partition.
 type lease struct {
-	backup       stream               // to the backup
-	next         stream               // to a new copy that will replace the backup
+	replica      stream               // to the replica
+	next         stream               // to a new copy that will replace the replica
 	obsolete     map[rpc.Node]backOff // other copies, with the requests to drop them
 	askedAt      int64                // when the last offer was sent; the answer to any counts
 	wanted       bool                 // the owner has accepted the offer
@@ -22,11 +22,11 @@ type lease struct {
 	arrivals     []*arrival // copies that other nodes offer for merging
 }
 
-// maintainLease keeps a backup where the view wants it. If this node is not the owner, the
-// owner becomes the backup first, and then the holder.
+// maintainLease keeps a replica where the view wants it. If this node is not the owner, the
+// owner becomes the replica first, and then the holder.
 func (p *Partition) maintainLease() {
 	l := &p.lease
-	want, owns := p.backupPlace()
+	want, owns := p.replicaPlace()
 	p.forgetLost()
 	p.maintainJournal()
 	if p.inquiry.number != 0 && p.now-p.inquiry.sentAt >= int64(p.peers.RelayTimeout()) {
@@ -35,48 +35,48 @@ func (p *Partition) maintainLease() {
 			return
 		}
 	}
-	if l.next.exists() && !l.next.completing && (l.next.to != want || l.backup.to == want && l.backup.revocation == 0) {
+	if l.next.exists() && !l.next.completing && (l.next.to != want || l.replica.to == want && l.replica.revocation == 0) {
 		l.obsolete[l.next.to] = backOff{}
 		l.next = stream{}
 	}
 	switch {
 	case l.next.exists():
-		p.buildBackup()
+		p.buildReplica()
 	case want.IsZero():
-		if owns && p.peers.replicas == 0 && l.backup.exists() {
-			p.removeBackup()
+		if owns && p.peers.replicas == 0 && l.replica.exists() {
+			p.removeReplica()
 		}
 		p.dropObsolete()
-	case l.backup.to != want || l.backup.revocation != 0: // a revoked backup is built anew
+	case l.replica.to != want || l.replica.revocation != 0: // a revoked replica is built anew
 		l.next = newCopy(want)
 		p.markAll(&l.next)
-		p.buildBackup()
+		p.buildReplica()
 	case owns, p.peers.verdictOn(p.now, want).withholdsLease():
 		p.dropObsolete()
 	default:
 		p.handOver(want)
 	}
-	if s := &l.backup; p.role == roleHolder && s.exists() && !s.revoked && s.to != l.next.to {
+	if s := &l.replica; p.role == roleHolder && s.exists() && !s.revoked && s.to != l.next.to {
 		if s.isDue(p.now) {
 			p.sendUpdate(s, current)
 		}
 	}
 }
 
-// backupPlace returns the node that should be the backup, or zero if none should, and whether
+// replicaPlace returns the node that should be the replica, or zero if none should, and whether
 // this node is to keep the lease. An unreachable node gets neither the lease nor a copy.
-func (p *Partition) backupPlace() (want rpc.Node, owns bool) {
-	owner, backup := p.peers.Placement().assigned(p.id)
+func (p *Partition) replicaPlace() (want rpc.Node, owns bool) {
+	owner, replica := p.peers.Placement().assigned(p.id)
 	switch {
 	case !owner.IsZero() && owner != p.peers.self && !p.peers.unreachable(owner):
 		return owner, false
 	case p.peers.replicas == 0:
 		return rpc.Node{}, true
-	case backup == p.peers.self || p.peers.unreachable(backup),
-		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, backup): // it suits only the owner
-		return p.peers.substitute(p.id, p.lease.backup.to), true
+	case replica == p.peers.self || p.peers.unreachable(replica),
+		owner != p.peers.self && slices.Contains(p.peers.Placement().SameZone, replica): // it suits only the owner
+		return p.peers.substitute(p.id, p.lease.replica.to), true
 	}
-	return backup, true
+	return replica, true
 }
 
 // forgetLost gives up copies on members that are gone or unreachable. An unreachable member
@@ -84,8 +84,8 @@ func (p *Partition) backupPlace() (want rpc.Node, owns bool) {
 func (p *Partition) forgetLost() {
 	l := &p.lease
 	lost := func(n rpc.Node) bool { return p.gone(n) || p.peers.unreachable(n) }
-	if l.backup.exists() && lost(l.backup.to) {
-		p.replaceBackup(l.backup.lost())
+	if l.replica.exists() && lost(l.replica.to) {
+		p.replaceReplica(l.replica.lost())
 	}
 	if l.next.exists() && lost(l.next.to) {
 		l.next = stream{}
@@ -97,10 +97,10 @@ func (p *Partition) forgetLost() {
 	}
 }
 
-// buildBackup copies the partition to the next backup. When that has caught up, the old backup
-// is revoked, and only then the last update makes the new one the backup. So there are never
+// buildReplica copies the partition to the next replica. When that has caught up, the old replica
+// is revoked, and only then the last update makes the new one the replica. So there are never
 // two that may take over.
-func (p *Partition) buildBackup() {
+func (p *Partition) buildReplica() {
 	l := &p.lease
 	s := &l.next
 	delete(l.obsolete, s.to)
@@ -115,7 +115,7 @@ func (p *Partition) buildBackup() {
 		p.continueCopy()
 		return
 	}
-	if l.backup.exists() && l.backup.to != s.to && !l.backup.revoked {
+	if l.replica.exists() && l.replica.to != s.to && !l.replica.revoked {
 		p.revoke()
 		if !s.dirty.empty() && p.now-s.sentAt >= int64(Beat) {
 			p.sendUpdate(s, current)
@@ -124,11 +124,11 @@ func (p *Partition) buildBackup() {
 	}
 	s.completing = true
 	m := p.nextUpdate(s, update, fullBatch)
-	m.Flags, s.makesBackup = flagBackup, true
+	m.Flags, s.makesReplica = flagReplica, true
 	p.sendBatch(s, m, urgent)
 }
 
-// startCopy sends the first batch to the next backup. It seldom repeats that while the node offers its own copy.
+// startCopy sends the first batch to the next replica. It seldom repeats that while the node offers its own copy.
 func (p *Partition) startCopy() {
 	s := &p.lease.next
 	if p.lease.isOfferedBy(s.to) && s.inFlight != 0 && p.now-s.sentAt < int64(remindAfter) {
@@ -139,34 +139,34 @@ func (p *Partition) startCopy() {
 	p.sendBatch(s, m, urgent)
 }
 
-// continueCopy sends the next batch to the next backup.
+// continueCopy sends the next batch to the next replica.
 func (p *Partition) continueCopy() {
 	s := &p.lease.next
 	switch {
-	case p.lease.backup.revocation != 0: // the copy was complete once, and no other may take over
+	case p.lease.replica.revocation != 0: // the copy was complete once, and no other may take over
 		p.sendUpdate(s, current)
 	case p.peers.copying.allows(p.now) && p.sendUpdate(s, bulk):
 		p.peers.copying.count(p.now, s.dirty.sent())
 	}
 }
 
-// removeBackup revokes the backup and gives it up, because the cluster keeps no backups.
-func (p *Partition) removeBackup() {
+// removeReplica revokes the replica and gives it up, because the cluster keeps no replicas.
+func (p *Partition) removeReplica() {
 	l := &p.lease
-	if !l.backup.revoked {
+	if !l.replica.revoked {
 		p.revoke()
 		return
 	}
-	l.obsolete[l.backup.to] = backOff{}
-	p.replaceBackup(l.backup.lost())
+	l.obsolete[l.replica.to] = backOff{}
+	p.replaceReplica(l.replica.lost())
 }
 
-// revoke orders the backup not to take over any more, and repeats that until it confirms.
+// revoke orders the replica not to take over any more, and repeats that until it confirms.
 func (p *Partition) revoke() {
 	l := &p.lease
-	if l.backup.revoking.try(p.now) {
-		l.backup.revocation = p.nextNumber()
-		p.send(l.backup.to, revokeBackup, l.backup.revocation)
+	if l.replica.revoking.try(p.now) {
+		l.replica.revocation = p.nextNumber()
+		p.send(l.replica.to, revokeReplica, l.replica.revocation)
 	}
 }
 
@@ -185,13 +185,13 @@ func (p *Partition) sendUpdate(s *stream, pri priority) bool {
 		s.turnEnd = p.now + int64(longestTurn)
 	}
 	m := p.nextUpdate(s, update, bytes)
-	s.makesBackup = false
+	s.makesReplica = false
 	p.sendBatch(s, m, pri)
 	return true
 }
 
 // dropObsolete asks the nodes with copies that are not needed any more to drop them. It must be
-// called only while the lease and the backup stay where they are.
+// called only while the lease and the replica stay where they are.
 func (p *Partition) dropObsolete() {
 	obsolete := p.lease.obsolete
 	if len(obsolete) == 0 {
@@ -199,7 +199,7 @@ func (p *Partition) dropObsolete() {
 	}
 	for _, n := range inOrder(obsolete) {
 		switch asking := obsolete[n]; {
-		case n == p.lease.backup.to:
+		case n == p.lease.replica.to:
 			delete(obsolete, n)
 		case p.logged && p.now-p.calmSince < int64(KeepCleared): // no other disk may have it yet
 		case asking.try(p.now):
@@ -216,14 +216,14 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	l := &p.lease
 	sent := l.next.dirty.sent()
 	switch {
-	case from == l.backup.to && p.acknowledge(&l.backup, m.Number):
+	case from == l.replica.to && p.acknowledge(&l.replica, m.Number):
 	case from == l.next.to && p.acknowledge(&l.next, m.Number):
 		p.out.Copied += sent
-		if l.next.makesBackup {
-			if l.backup.exists() && l.backup.to != from {
-				l.obsolete[l.backup.to] = backOff{}
+		if l.next.makesReplica {
+			if l.replica.exists() && l.replica.to != from {
+				l.obsolete[l.replica.to] = backOff{}
 			}
-			p.replaceBackup(l.next)
+			p.replaceReplica(l.next)
 			l.next, p.calmSince = stream{}, p.now
 			l.wanted = m.Flags&flagWantsLease != 0
 		}
@@ -233,7 +233,7 @@ func (p *Partition) onUpdateReceived(from rpc.Node, m *rpc.Message) {
 	p.maintain()
 	if p.retired {
 		p.flush(urgent)
-		p.reroute = p.reroute || !l.backup.lags() // a call waits only once
+		p.reroute = p.reroute || !l.replica.lags() // a call waits only once
 	}
 }
 
@@ -246,8 +246,8 @@ func (p *Partition) onCopyMissing(from rpc.Node, m *rpc.Message) {
 	case p.inquiry.answeredBy(m):
 		p.inquiry.number = 0
 		p.startSurvey()
-	case from == l.backup.to && l.backup.awaits(m.Number):
-		p.replaceBackup(l.backup.lost())
+	case from == l.replica.to && l.replica.awaits(m.Number):
+		p.replaceReplica(l.replica.lost())
 	case from == l.next.to && l.next.awaits(m.Number):
 		l.next = stream{}
 	default:
@@ -256,8 +256,8 @@ func (p *Partition) onCopyMissing(from rpc.Node, m *rpc.Message) {
 	p.maintain()
 }
 
-func (p *Partition) onBackupRevoked(_ rpc.Node, m *rpc.Message) {
-	if b := &p.lease.backup; p.role == roleHolder && m.Number == b.revocation && b.revocation != 0 {
+func (p *Partition) onReplicaRevoked(_ rpc.Node, m *rpc.Message) {
+	if b := &p.lease.replica; p.role == roleHolder && m.Number == b.revocation && b.revocation != 0 {
 		b.revoked = true
 		p.maintain()
 	}
@@ -270,11 +270,11 @@ func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 	case p.role == roleHolder:
 		reply := rpc.Message{Kind: currentHolder, Epoch: p.epoch, Number: m.Number, Node: p.holder}
 		if from == p.successor() {
-			reply.Flags |= flagBackup
+			reply.Flags |= flagReplica
 		}
 		p.sendMessage(from, reply)
 		l := &p.lease
-		if _, known := l.obsolete[from]; from != l.backup.to && from != l.next.to && !known {
+		if _, known := l.obsolete[from]; from != l.replica.to && from != l.next.to && !known {
 			l.obsolete[from] = backOff{}
 			p.maintain()
 		}
@@ -289,7 +289,7 @@ func (p *Partition) onAskCopyNeeded(from rpc.Node, m *rpc.Message) {
 // successor returns the node that may take over from this holder, if there is one.
 func (p *Partition) successor() rpc.Node {
 	if p.lease.next.completing {
-		return p.lease.next.to // the old backup is revoked
+		return p.lease.next.to // the old replica is revoked
 	}
-	return p.lease.backup.to
+	return p.lease.replica.to
 }

@@ -6,7 +6,7 @@ import (
 	"weir/rpc"
 )
 
-// copyingA has sent the first update to C, which is to replace the backup B.
+// copyingA has sent the first update to C, which is to replace the replica B.
 func copyingA(t *testing.T) *probe { return holderA(t).sees("A", "C").ticks() }
 
 // isAnswered answers the node's last numbered message.
@@ -14,19 +14,19 @@ func (n *probe) isAnswered(from string, kind rpc.MessageKind) *probe {
 	return n.gets(from, kind, n.p.epoch, n.p.number)
 }
 
-// completesCopyAt answers the first update to the next backup, the revocation of the old one, and the last update.
+// completesCopyAt answers the first update to the next replica, the revocation of the old one, and the last update.
 func (n *probe) completesCopyAt(next, old string) *probe {
-	return n.isAnswered(next, updateReceived).isAnswered(old, backupRevoked).isAnswered(next, updateReceived)
+	return n.isAnswered(next, updateReceived).isAnswered(old, replicaRevoked).isAnswered(next, updateReceived)
 }
 
 func TestOnlyTheAnswerToTheLatestRevocationAllowsANewBackup(t *testing.T) {
-	a := copyingA(t).gets("B", backupRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeBackup to B")
-	a.gets("B", backupRevoked, 1, a.p.number-1).sends("")
-	a.isAnswered("B", backupRevoked).sends("update to C")
+	a := copyingA(t).gets("B", replicaRevoked, 1, 0).isAnswered("C", updateReceived).sends("revokeBackup to B")
+	a.gets("B", replicaRevoked, 1, a.p.number-1).sends("")
+	a.isAnswered("B", replicaRevoked).sends("update to C")
 }
 
 func TestCopyThatMayBeTheBackupIsNotAbandoned(t *testing.T) {
-	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.sees("A", "D").ticks().sends("")
 }
 
@@ -49,7 +49,7 @@ func TestMissingCopyIsBuiltAnew(t *testing.T) {
 }
 
 func TestUnreachableNodeDoesNotHoldUpTheNextBackup(t *testing.T) {
-	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.misses("C").waits(unreachableAfter)
 	expect(t, "the next backup", a.p.lease.next.to, id("B"))
 }
@@ -70,7 +70,7 @@ func TestBackupInTheHoldersZoneIsReplacedWhileTheOwnerIsUnreachable(t *testing.T
 }
 
 func TestOnlyTheAnswerToTheLastUpdateCompletesABackup(t *testing.T) {
-	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", backupRevoked)
+	a := copyingA(t).isAnswered("C", updateReceived).isAnswered("B", replicaRevoked)
 	a.gets("C", updateReceived, 1, a.p.number-2)
 	expect(t, "unreplicated", a.p.Status(a.h.now).Unreplicated, true)
 }
@@ -80,7 +80,7 @@ func TestBackupIsNotRevokedUntilTheNextHasCaughtUp(t *testing.T) {
 	for key := range uint64(rpc.MaxWords + 1) {
 		a.h.take("A", key+1, 1)
 	}
-	expect(t, "revocation", a.isAnswered("C", updateReceived).p.lease.backup.revocation, 0)
+	expect(t, "revocation", a.isAnswered("C", updateReceived).p.lease.replica.revocation, 0)
 }
 
 func TestRetiredHolderSendsItsLastChangesAtOnceWhileCallsWait(t *testing.T) {
@@ -102,7 +102,7 @@ func TestCallWaitsAtARetiredHolderUntilTheBackupHasTheLastBatch(t *testing.T) {
 }
 
 func TestBackupNeverNamesItsFormerHolderToItself(t *testing.T) {
-	b := backupB(t)
+	b := replicaB(t)
 	var out Out
 	b.p.Receive(b.h.now, id("A"), &rpc.Message{Kind: askCopyNeeded, Epoch: 1}, &out)
 	expect(t, "the holder that B names", out.Messages[0].Node, rpc.Node{})

@@ -28,7 +28,7 @@ func (l *ledger) excused(e entry) bool {
 		}
 		lost := c.at-e.at <= int64(time.Second) // the partition may have just moved to that node
 		if others == 2 && c.spare && !c.node.sendsHistory(e.key.partition) {
-			// Nothing else happens, so there is a backup. A tick may be late, and the batch before under way.
+			// Nothing else happens, so there is a replica. A tick may be late, and the batch before under way.
 			lost = c.node == e.node && c.at-e.at <= int64(Beat)+10*ms+2*12*ms
 		}
 		if !c.spare && c.leftOver[e.key.partition] { // that copy stands in; its node asks the old holder, and then the new one
@@ -53,10 +53,10 @@ func (l *ledger) leftOverCopies() (has [partitions]bool) {
 	return has
 }
 
-// isJustMerged reports whether the entry was counted apart, and its new holder has crashed before a backup or a disk had it.
+// isJustMerged reports whether the entry was counted apart, and its new holder has crashed before a replica or a disk had it.
 func (l *ledger) isJustMerged(e entry, c crash) bool {
 	held := c.node.parts[e.key.partition]
-	if e.node == c.node || held.role != roleHolder || held.lease.backup.exists() {
+	if e.node == c.node || held.role != roleHolder || held.lease.replica.exists() {
 		return false
 	}
 	return slices.ContainsFunc(l.apart, func(p pause) bool {
@@ -81,10 +81,10 @@ func (l *ledger) apartSince(at int64) int64 {
 }
 
 // sendsHistory reports whether changes of the partition wait behind a history, which may take several round trips. All
-// partitions with the same backup share one window.
+// partitions with the same replica share one window.
 func (n *node) sendsHistory(partition uint32) bool {
-	to := n.parts[partition].lease.backup.to
-	return slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.lease.backup.to == to && p.lease.backup.stale })
+	to := n.parts[partition].lease.replica.to
+	return slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.lease.replica.to == to && p.lease.replica.stale })
 }
 
 // reliesOnOldCopy reports whether an old snapshot may stand in for the partition's holder and replica, which have both
@@ -92,7 +92,7 @@ func (n *node) sendsHistory(partition uint32) bool {
 func (l *ledger) reliesOnOldCopy(partition uint32) bool {
 	var crashed []crash
 	for _, c := range l.crashes {
-		if c.node.parts[partition].role >= roleBackup {
+		if c.node.parts[partition].role >= roleReplica {
 			crashed = append(crashed, c)
 		}
 	}

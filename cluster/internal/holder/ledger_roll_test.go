@@ -66,7 +66,7 @@ func (l *ledger) replace(c change) {
 	}
 	old := able[c.who%len(able)]
 	isOnlyCopy := func(p *Partition) bool {
-		b := &p.lease.backup
+		b := &p.lease.replica
 		lags := b.changedAt != 0 && w.now-b.changedAt > int64(time.Second)
 		return p.role == roleHolder && (!b.exists() || lags)
 	}

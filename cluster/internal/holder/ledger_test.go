@@ -321,7 +321,7 @@ func (l *ledger) boot(n *node) {
 	l.disks[name].load(n)
 	last := l.w.current(name)
 	for i, p := range n.parts {
-		if last != nil && last.parts[i].role < roleBackup && p.history.Known() {
+		if last != nil && last.parts[i].role < roleReplica && p.history.Known() {
 			l.hasOldCopy[i] = true
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"weir/shard"
 )
 
-// A node may have changes that the holder lacks: as the holder before it, as the backup of another holder, from
+// A node may have changes that the holder lacks: as the holder before it, as the replica of another holder, from
 // its disk, or because it could reach no holder. It offers the version of its copy. Unless the holder has that
 // already, the node sends the copy as a sealed history, which the holder merges, see package merge.
 //
@@ -89,7 +89,7 @@ func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
 	if !p.isReady(&o.stream) {
 		return 0, false
 	}
-	// The holder answers the last chunk only when its backup has the result, so a missing answer seldom means a loss.
+	// The holder answers the last chunk only when its replica has the result, so a missing answer seldom means a loss.
 	isInDoubt := o.inFlight != 0 && len(o.annex.data) > minWindow/4
 	if isNew := o.head.ID != 0 && !o.accepted; isNew || isInDoubt {
 		return 0, true
@@ -130,7 +130,7 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 	p.copy.checkedAt = p.now
 	if o.answered(m) {
 		// The buckets stay until the holder drops this copy: the holder may fail before it
-		// has a backup.
+		// has a replica.
 		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.History
 		return
 	}
@@ -246,10 +246,10 @@ func (p *Partition) answer(a *arrival) {
 	p.sendMessage(a.from, m)
 }
 
-// answerMerged confirms merges once the backup has their result, because the senders may then lose their
-// copies. A backup that is the sender takes no updates before.
+// answerMerged confirms merges once the replica has their result, because the senders may then lose their
+// copies. A replica that is the sender takes no updates before.
 func (p *Partition) answerMerged() {
-	b, waiting := &p.lease.backup, p.lease.arrivals[:0]
+	b, waiting := &p.lease.replica, p.lease.arrivals[:0]
 	for _, a := range p.lease.arrivals {
 		switch {
 		case a.merged && (!b.stale || b.revocation != 0 || b.to == a.from):

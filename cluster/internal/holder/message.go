@@ -11,7 +11,7 @@ const (
 
 	// From the holder to a copy.
 	update         // store these buckets; Number, Words; Stamp: see update.go
-	revokeBackup   // you must not take over any more; Number
+	revokeReplica  // you must not take over any more; Number
 	dropCopy       // your copy is not needed any more; Number; Stamp: the holder's history
 	offerLease     // do you want the partition?
 	grantLease     // you are the holder from now on; Epoch: the new one; Number; Words: the last changes
@@ -20,7 +20,7 @@ const (
 	// From a copy to the holder.
 	updateReceived // Number: of the update
 	copyMissing    // there is no copy that the update belongs to; Number: of the update
-	backupRevoked  // Number: of the revokeBackup
+	replicaRevoked // Number: of the revokeReplica
 	copyDropped
 	offerAccepted
 	grantAccepted // Epoch: of the grant
@@ -49,7 +49,7 @@ const (
 const (
 	flagNewCopy    = 1  // update: discard the copy that there was
 	flagMayOpen    = 1  // askStatus: the sender opens the partition if no node has it
-	flagBackup     = 2  // update, currentHolder: the receiver is the backup
+	flagReplica    = 2  // update, currentHolder: the receiver is the replica
 	flagWantsLease = 4  // updateReceived: the sender's view makes it the owner
 	flagLast       = 8  // mergeBuckets: there are no more words; mergeReceived: the holder has the copy
 	flagCopy       = 64 // mergeBuckets: the stamp is that of a copy, not of a local table

@@ -38,7 +38,7 @@ func TestLateUpdateDoesNotUndoARefund(t *testing.T) {
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
 	h.hold = nil
 	h.run(200 * time.Millisecond)
-	expect(t, "the backup has the refund", a.BackupHas(1), true)
+	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
 	h.deliverHeld()
 	expect(t, "units at B", h.units("B", 1), 0)
 	h.take("A", 2, 9)
@@ -66,7 +66,7 @@ func TestIgnoresMessagesOfAnEarlierLease(t *testing.T) {
 	h.views("A", "B", "C")
 	h.run(300 * time.Millisecond)
 	h.expectRoles("A is the holder again", "A", 3, "B")
-	for _, kind := range []rpc.MessageKind{revokeBackup, dropCopy} {
+	for _, kind := range []rpc.MessageKind{revokeReplica, dropCopy} {
 		h.receive(packet{"A", "B", rpc.Message{Kind: kind, Epoch: 1, Number: h.nodes["A"].p.number}})
 		h.deliver()
 		h.expectRoles("unchanged", "A", 3, "B")
@@ -81,7 +81,7 @@ func TestIgnoresLateMessages(t *testing.T) {
 		{Kind: update, Epoch: 1, Number: 1, Flags: flagNewCopy},
 		{Kind: update, Epoch: 0, Number: 1000, Flags: flagNewCopy},
 		{Kind: dropCopy, Epoch: 1, Number: 1},
-		{Kind: revokeBackup, Epoch: 1, Number: 1},
+		{Kind: revokeReplica, Epoch: 1, Number: 1},
 		{Kind: grantLease, Epoch: 1, Number: 1},
 		{Kind: currentHolder, Epoch: 0, Node: id("C")},
 		{Kind: statusReply, Number: 77},
@@ -94,7 +94,7 @@ func TestIgnoresLateMessages(t *testing.T) {
 	for _, m := range []rpc.Message{
 		{Kind: updateReceived, Epoch: 1, Number: 1},
 		{Kind: copyMissing, Epoch: 1, Number: 1},
-		{Kind: backupRevoked, Epoch: 1, Number: 1},
+		{Kind: replicaRevoked, Epoch: 1, Number: 1},
 		{Kind: grantAccepted, Epoch: 1},
 		{Kind: grantRefused, Epoch: 1},
 		{Kind: stillHolder, Number: 1},
@@ -123,7 +123,7 @@ func TestNewHolderCorrectsTheReplacedOne(t *testing.T) {
 	}{
 		{rpc.Message{Kind: update, Epoch: 1, Number: 900, Flags: flagNewCopy}, notHolder},
 		{rpc.Message{Kind: update, Epoch: 1, Number: 901, Words: []rpc.Word{{Fingerprint: 1}}}, notHolder},
-		{rpc.Message{Kind: revokeBackup, Epoch: 1, Number: 902}, notHolder},
+		{rpc.Message{Kind: revokeReplica, Epoch: 1, Number: 902}, notHolder},
 		{rpc.Message{Kind: dropCopy, Epoch: 1, Number: 903}, notHolder},
 		{rpc.Message{Kind: offerLease, Epoch: 1}, notHolder},
 		{rpc.Message{Kind: askStillHolder, Epoch: 1, Number: 904}, notHolder},
@@ -169,7 +169,7 @@ func TestAcknowledgementCountsForOneUpdate(t *testing.T) {
 	h.hold = nil
 	h.receive(m)
 	expect(t, "admitted, after the acknowledgement", a.Status(h.now).Admitted, 2)
-	expect(t, "the backup has all changes", a.BackupHas(1), false)
+	expect(t, "the backup has all changes", a.ReplicaHas(1), false)
 	h.run(100 * time.Millisecond)
 	expect(t, "admitted", a.Status(h.now).Admitted, 0)
 	h.receive(m) // twice

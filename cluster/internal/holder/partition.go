@@ -64,7 +64,7 @@ type Partition struct {
 	lease    lease     // as the holder, and while granting
 	grant    grant     // while granting
 	recovery recovery  // while recovering
-	copy     copyState // as a copy or backup
+	copy     copyState // as a copy or replica
 
 	ableSince int64    // when this node became able to take over; earlier failures are no evidence
 	takeover  takeover // the last one by this node
@@ -154,7 +154,7 @@ func (p *Partition) learnHolder(c claim) {
 	if c.node.IsZero() || c.epoch < p.epoch || p.hasLease() {
 		return
 	}
-	if p.role == roleBackup && c.node != p.holder && !c.beats(p.claim()) {
+	if p.role == roleReplica && c.node != p.holder && !c.beats(p.claim()) {
 		return
 	}
 	p.setHolder(c)
@@ -171,8 +171,8 @@ func (p *Partition) open(epoch uint64) {
 	p.begin()
 }
 
-// takeOver makes the backup the holder, and reports whether it did. If this node was paused,
-// another one may be the backup or the holder by now, so takeOver first starts a survey.
+// takeOver makes the replica the holder, and reports whether it did. If this node was paused,
+// another one may be the replica or the holder by now, so takeOver first starts a survey.
 func (p *Partition) takeOver() bool {
 	if p.confirmedAtPause != p.peers.CountPauses(p.now) {
 		p.startSurvey()
@@ -214,7 +214,7 @@ func (p *Partition) stepDown(to claim) {
 	p.markUnsent()
 	p.outdateCopies()
 	merging := offer{stream: newStream(to.node), head: p.history.Head}
-	for _, s := range []*stream{&p.lease.backup, &p.lease.next} {
+	for _, s := range []*stream{&p.lease.replica, &p.lease.next} {
 		if s.exists() && s.to != to.node {
 			p.sendMessage(s.to, rpc.Message{Kind: currentHolder, Epoch: to.epoch, Node: to.node})
 		}

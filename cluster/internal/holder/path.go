@@ -15,7 +15,7 @@ type Path struct {
 	Failed rpc.Node // the node that failed this call or knew no holder, if any
 
 	owner      rpc.Node
-	backup     rpc.Node
+	replica    rpc.Node
 	redirector rpc.Node // the node that named To
 	failedOver bool
 	skipped    rpc.Node // the owner, if its circuit was open
@@ -23,15 +23,15 @@ type Path struct {
 }
 
 // Path returns the way of a call to the partition. It skips the owner if its circuit is open, or if this node
-// is the owner and [Peers.Bypassed]. It skips no slow owner for a slow backup.
+// is the owner and [Peers.Bypassed]. It skips no slow owner for a slow replica.
 func (p *Peers) Path(partition uint32) Path {
-	owner, backup := p.Placement().assigned(partition)
+	owner, replica := p.Placement().assigned(partition)
 	if owner.IsZero() {
 		owner = p.self // the last node of a cluster goes on alone
 	}
-	path := Path{To: owner, owner: owner, backup: backup}
+	path := Path{To: owner, owner: owner, replica: replica}
 	skip := p.CircuitOpen(owner)
-	if p.onlySlow(owner) && p.onlySlow(backup) { // the backup would pass the call on too late, and it would count twice
+	if p.onlySlow(owner) && p.onlySlow(replica) { // the replica would pass the call on too late, and it would count twice
 		skip = false
 	}
 	if owner == p.self {
@@ -43,15 +43,15 @@ func (p *Peers) Path(partition uint32) Path {
 	return path
 }
 
-// Bypassed reports whether the backup of a partition finds this node slow. It then takes over with the first call, and
+// Bypassed reports whether the replica of a partition finds this node slow. It then takes over with the first call, and
 // this node learns of that only later. So this node sends its own calls there too, or both would decide meanwhile.
 func (p *Peers) Bypassed(partition uint32) bool {
 	complainers := p.complainers.Load()
 	if complainers == nil {
 		return false
 	}
-	_, backup := p.Placement().assigned(partition)
-	return slices.Contains(*complainers, backup)
+	_, replica := p.Placement().assigned(partition)
+	return slices.Contains(*complainers, replica)
 }
 
 // Redirect moves on to the node that the last one has named. It returns false if there is no
@@ -65,14 +65,14 @@ func (p *Path) Redirect(to rpc.Node) bool {
 }
 
 // Fail moves on after the last node has failed or does not know the holder: to the node that
-// redirected the call, or else to the backup. It returns false if there is no node left to ask.
+// redirected the call, or else to the replica. It returns false if there is no node left to ask.
 func (p *Path) Fail() bool {
 	if !p.skipped.IsZero() { // it has not been tried yet
 		p.Failed, p.To, p.Hop = p.To, p.skipped, 1
 		p.skipped = rpc.Node{}
 		return true
 	}
-	next := p.backup
+	next := p.replica
 	if !p.redirector.IsZero() {
 		next = p.redirector
 	}
@@ -85,14 +85,14 @@ func (p *Path) Fail() bool {
 }
 
 // LastResort moves on once more after no node has known the holder: to this node itself, because
-// owner and backup may both have joined just now. If this node is the owner, it moves on to the
-// backup, which had the partition before the owner joined.
+// owner and replica may both have joined just now. If this node is the owner, it moves on to the
+// replica, which had the partition before the owner joined.
 func (p *Path) LastResort(self rpc.Node) bool {
 	last := self
 	if p.owner == self {
-		last = p.backup
+		last = p.replica
 	}
-	if p.lastResort || last.IsZero() || last == p.To || p.failedOver && p.backup == self {
+	if p.lastResort || last.IsZero() || last == p.To || p.failedOver && p.replica == self {
 		return false
 	}
 	p.lastResort, p.failedOver = true, true

@@ -10,12 +10,12 @@ import (
 
 func TestPathTriesOtherNodesAfterAFailure(t *testing.T) {
 	for _, c := range []struct {
-		what          string
-		owner, backup string
-		lost          string // nodes whose circuit is open
-		answers       string // one for each send: a name is a redirect, "-" a failure
-		sends         string // receiver and hop, and after a "!" the node that failed
-		failedOver    bool
+		what           string
+		owner, replica string
+		lost           string // nodes whose circuit is open
+		answers        string // one for each send: a name is a redirect, "-" a failure
+		sends          string // receiver and hop, and after a "!" the node that failed
+		failedOver     bool
 	}{
 		{"decided at once", "A", "B", "", "", "A0", false},
 		{"redirected", "A", "B", "", "C", "A0 C1", false},
@@ -43,7 +43,7 @@ func TestPathTriesOtherNodesAfterAFailure(t *testing.T) {
 				return id(name)
 			}
 			peers := NewPeers(id("self"), 1, SilenceLimit, firstTime)
-			peers.SetPlacement(firstTime, &Placement{Others: []Member{{named("A"), Active}, {named("B"), Active}}, Owners: []rpc.Node{named(c.owner)}, Backups: []rpc.Node{named(c.backup)}})
+			peers.SetPlacement(firstTime, &Placement{Others: []Member{{named("A"), Active}, {named("B"), Active}}, Owners: []rpc.Node{named(c.owner)}, Replicas: []rpc.Node{named(c.replica)}})
 			for _, name := range []string{"self", "A", "B"} {
 				if strings.Contains(c.lost, name) {
 					peers.MarkDisconnected(firstTime, id(name))

@@ -25,19 +25,19 @@ func TestResumedHolderAsksBeforeItDecides(t *testing.T) {
 	h.deliver()
 	expect(t, "the waiting call", h.ready[c], Route{Action: Forward, To: id("B")})
 	expect(t, "A is the holder", h.holds("A"), false)
-	// If the backup has not taken over, the holder goes on.
+	// If the replica has not taken over, the holder goes on.
 	h = newCluster(t, "B", "C")
 	h.now += 300 * ms
 	expect(t, "call after a short pause", h.call("A", Call{}).Action, Decide)
 	h.expectRoles("unchanged", "A", 1, "B")
 }
 
-// C is the new backup, but its answer is late, and the holder is paused. The old backup does not
+// C is the new replica, but its answer is late, and the holder is paused. The old replica does not
 // know that C has taken over, so the holder must ask C.
 func TestResumedHolderAsksTheNewBackup(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.hold = func(m packet) bool {
-		return m.Kind == updateReceived && m.from == "C" && h.nodes["C"].p.role == roleBackup
+		return m.Kind == updateReceived && m.from == "C" && h.nodes["C"].p.role == roleReplica
 	}
 	h.views("A", "C", "B")
 	h.run(60 * time.Millisecond)
@@ -115,7 +115,7 @@ func TestResumedSingleNodeGoesOnAtOnce(t *testing.T) {
 	expect(t, "call at A", h.call("A", Call{}), Route{Action: Decide})
 }
 
-// B took over while A was paused, and has failed since. Its backup C has newer buckets than A.
+// B took over while A was paused, and has failed since. Its replica C has newer buckets than A.
 func TestResumedHolderStepsDownForANewerBackup(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
@@ -139,7 +139,7 @@ func TestResumedHolderStepsDownForANewerBackup(t *testing.T) {
 	expect(t, "units at A", h.units("A", 1), 93)
 }
 
-// The backup B is paused. The holder A replaces it, hands over to C and leaves. When B resumes, its
+// The replica B is paused. The holder A replaces it, hands over to C and leaves. When B resumes, its
 // holder is gone, but its copy is old.
 func TestOutdatedBackupDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
@@ -169,7 +169,7 @@ func between(a, b string) func(packet) bool {
 	return func(m packet) bool { return m.from == a && m.to == b || m.from == b && m.to == a }
 }
 
-// A cannot reach its backup B for three seconds, so C becomes the backup. Then A fails.
+// A cannot reach its replica B for three seconds, so C becomes the replica. Then A fails.
 func TestReplacedBackupDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)
@@ -178,7 +178,7 @@ func TestReplacedBackupDoesNotTakeOver(t *testing.T) {
 	h.run(3500 * time.Millisecond)
 	h.take("A", 1, 90)
 	h.run(time.Second)
-	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, id("C"))
+	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	h.view("C", "B", "C")
@@ -205,7 +205,7 @@ func TestResumedBackupWaitsForItsHolder(t *testing.T) {
 	expect(t, "takeovers", len(h.sum.TakenFrom), 0)
 }
 
-// The backup is paused and the holder fails meanwhile. A fourth node is unreachable.
+// The replica is paused and the holder fails meanwhile. A fourth node is unreachable.
 func TestResumedBackupDoesNotWaitForAnUnreachableNode(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.add("D")
@@ -257,7 +257,7 @@ func TestNodePausedDuringAGrantFindsTheHolder(t *testing.T) {
 	}
 }
 
-// Holder and backup are paused together, and C opens the partition. The two must not confirm each
+// Holder and replica are paused together, and C opens the partition. The two must not confirm each
 // other.
 func TestResumedHolderAndBackupAskAThirdNode(t *testing.T) {
 	h := newCluster(t, "B", "C")
@@ -266,7 +266,7 @@ func TestResumedHolderAndBackupAskAThirdNode(t *testing.T) {
 	h.nodes["A"].down, h.nodes["B"].down = true, true
 	h.run(150 * time.Millisecond)
 	h.nodes["C"].peers.SetPlacement(h.now, &Placement{
-		Owners: []rpc.Node{id("C")}, Backups: []rpc.Node{{}}, Others: []Member{{id("A"), Failed}, {id("B"), Failed}},
+		Owners: []rpc.Node{id("C")}, Replicas: []rpc.Node{{}}, Others: []Member{{id("A"), Failed}, {id("B"), Failed}},
 	})
 	h.run(4 * time.Second)
 	expect(t, "C is the holder", h.holds("C"), true)

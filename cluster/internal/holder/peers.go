@@ -38,18 +38,18 @@ func (m Member) mayHold() bool { return m.State == Active || m.State == Leaving 
 
 // Placement is the part of a view that the protocol needs. It is immutable.
 type Placement struct {
-	Others  []Member   // all members except this node
-	Owners  []rpc.Node // by partition; zero if no member is active
-	Backups []rpc.Node // by partition; zero if there is none. With zones it need not be the next owner
-	Leaving bool       // this node leaves
+	Others   []Member   // all members except this node
+	Owners   []rpc.Node // by partition; zero if no member is active
+	Replicas []rpc.Node // by partition; zero if there is none. With zones it need not be the next owner
+	Leaving  bool       // this node leaves
 
 	SameZone []rpc.Node // the other members in this node's availability zone
 }
 
 // assigned returns the nodes that the view assigns the partition to.
-func (p *Placement) assigned(partition uint32) (owner, backup rpc.Node) {
+func (p *Placement) assigned(partition uint32) (owner, replica rpc.Node) {
 	if int(partition) < len(p.Owners) {
-		return p.Owners[partition], p.Backups[partition]
+		return p.Owners[partition], p.Replicas[partition]
 	}
 	return rpc.Node{}, rpc.Node{}
 }
@@ -89,7 +89,7 @@ type Peers struct {
 }
 
 // NewPeers returns the Peers of a node that knows no other node yet. Each partition gets 0 or 1
-// backups. forward is how long a call to another node may take.
+// replicas. forward is how long a call to another node may take.
 func NewPeers(self rpc.Node, replicas int, forward time.Duration, now int64) *Peers {
 	p := new(Peers)
 	p.replicas = replicas
@@ -125,7 +125,7 @@ func (p *Peers) possibleHolders(now int64) (holders []rpc.Node) {
 	return holders
 }
 
-// substitute returns the node that keeps the copy of a partition while its backup is
+// substitute returns the node that keeps the copy of a partition while its replica is
 // unreachable. It prefers nodes in other zones, and among equals the current one. It returns zero
 // if no node is reachable.
 func (p *Peers) substitute(partition uint32, current rpc.Node) rpc.Node {

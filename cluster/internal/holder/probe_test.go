@@ -10,7 +10,7 @@ import (
 )
 
 // probe tests one node of the cluster A, B, C and D. Heartbeats arrive, but the node's other messages do not: the
-// test reads them, and writes the answers. At first A is the holder in epoch 1, and B its backup.
+// test reads them, and writes the answers. At first A is the holder in epoch 1, and B its replica.
 type probe struct {
 	h    *harness
 	name string
@@ -38,7 +38,7 @@ func probeOf(h *harness, name string) *probe {
 }
 
 func holderA(t *testing.T) *probe    { return probeOf(newCluster(t, "B", "C", "D"), "A") }
-func backupB(t *testing.T) *probe    { return probeOf(newCluster(t, "B", "C", "D"), "B") }
+func replicaB(t *testing.T) *probe   { return probeOf(newCluster(t, "B", "C", "D"), "B") }
 func bystanderC(t *testing.T) *probe { return probeOf(newCluster(t, "B", "C", "D"), "C") }
 
 // offeringA has offered the lease to B.
@@ -51,7 +51,7 @@ func grantingA(t *testing.T) *probe { return offeringA(t).gets("B", offerAccepte
 func mergingA(t *testing.T) *probe { return holderA(t).hears("B", notHolder, 3, "B") }
 
 // revokedB has a copy that must not take over.
-func revokedB(t *testing.T) *probe { return backupB(t).gets("A", revokeBackup, 1, fresh) }
+func revokedB(t *testing.T) *probe { return replicaB(t).gets("A", revokeReplica, 1, fresh) }
 
 // acts runs an action, and collects the node's messages.
 func (n *probe) acts(action func()) *probe {
@@ -106,8 +106,8 @@ func (n *probe) isCalled() *probe { return n.acts(func() { n.h.route(n.name, &Ca
 func (n *probe) pauses() *probe { return n.acts(n.p.peers.RecordPause) }
 
 // sees gives the node another view.
-func (n *probe) sees(owner, backup string) *probe {
-	n.h.view(n.name, owner, backup, n.h.order...)
+func (n *probe) sees(owner, replica string) *probe {
+	n.h.view(n.name, owner, replica, n.h.order...)
 	return n
 }
 

@@ -10,7 +10,7 @@ import (
 const recoveryTimeout = time.Second
 
 // recovery is what a node keeps while it collects the remaining copies of a partition whose
-// holder and backup are lost.
+// holder and replica are lost.
 type recovery struct {
 	awaited   map[rpc.Node]bool // nodes that have not sent their whole copy
 	startedAt int64
@@ -55,7 +55,7 @@ func (p *Partition) maintainRecovery() {
 
 func (p *Partition) onAskBuckets(from rpc.Node, m *rpc.Message) {
 	switch {
-	case p.hasLease() || p.role == roleBackup && !p.gone(p.holder):
+	case p.hasLease() || p.role == roleReplica && !p.gone(p.holder):
 	case m.Epoch < p.epoch && p.holder != from && !p.gone(p.holder):
 		p.nameHolder(from, notHolder)
 	case p.copy.merging.to == from:

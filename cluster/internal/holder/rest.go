@@ -5,7 +5,7 @@ import "time"
 // A cluster without requests rests: its nodes leave out most heartbeats. They still tick with every beat, so each
 // notices its own pauses as always.
 //
-// A backup may replace a silent holder, and the holder must then know that it was paused. So silence must mean that a
+// A replica may replace a silent holder, and the holder must then know that it was paused. So silence must mean that a
 // node has not run for the whole limit. A node therefore announces its rest, and begins it when all others have
 // answered. From then on it is silent only once a heartbeat to it has gone unanswered for that long.
 

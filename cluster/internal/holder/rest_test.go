@@ -42,7 +42,7 @@ func TestNodeRestsOnlyBesideRestingOnes(t *testing.T) {
 	}
 }
 
-// A backup may replace a silent holder, so by then the holder must have stood still long enough to know it.
+// A replica may replace a silent holder, so by then the holder must have stood still long enough to know it.
 func TestRestingPeerIsSilentOnlyAfterAnUnansweredHeartbeat(t *testing.T) {
 	b, beat := restBeside(resting)
 	for beat(false) == 0 {

@@ -13,8 +13,8 @@ type role uint8
 const (
 	roleNone       role = iota // it has no copy, but may know the holder
 	roleCopy                   // it has a copy that must not take over: incomplete, revoked or left over
-	roleBackup                 // it has the only copy that may take over
-	roleRecovering             // holder and backup are lost: it collects other copies before it opens the partition
+	roleReplica                // it has the only copy that may take over
+	roleRecovering             // holder and replica are lost: it collects other copies before it opens the partition
 	roleGranting               // it has granted the lease, and waits for the answer
 	roleHolder                 // it has the lease, and decides
 )
@@ -30,13 +30,13 @@ var nextRoles = [...][]role{
 	roleCopy: {
 		roleNone,       // the holder drops the copy
 		roleCopy,       // the holder begins the copy anew
-		roleBackup,     // the copy is complete, and the old backup is revoked
+		roleReplica,    // the copy is complete, and the old replica is revoked
 		roleRecovering, // a survey has found only copies
 		roleHolder,     // a survey has found nothing
 	},
-	roleBackup: {
+	roleReplica: {
 		roleNone,   // the holder drops the copy
-		roleCopy,   // it is revoked, or learns of another holder or backup
+		roleCopy,   // it is revoked, or learns of another holder or replica
 		roleHolder, // it accepts a grant, or takes over
 	},
 	roleRecovering: {
@@ -44,9 +44,9 @@ var nextRoles = [...][]role{
 		roleHolder, // the copies have arrived, or time is up
 	},
 	roleGranting: {
-		roleCopy,   // it learns of a better claim
-		roleBackup, // the owner has accepted the grant
-		roleHolder, // the owner has refused the grant, or has failed
+		roleCopy,    // it learns of a better claim
+		roleReplica, // the owner has accepted the grant
+		roleHolder,  // the owner has refused the grant, or has failed
 	},
 	roleHolder: {
 		roleCopy,     // it learns of a better claim
@@ -73,7 +73,7 @@ func (p *Partition) become(next role) {
 	if p.canTakeOver() {
 		p.ableSince = p.now
 	}
-	if next == roleBackup { // the message that says so may have been under way for long
+	if next == roleReplica { // the message that says so may have been under way for long
 		p.confirmedAtPause, p.inquiry = 0, inquiry{}
 	}
 }
@@ -92,9 +92,9 @@ func (p *Partition) resetLease(epoch uint64) {
 	p.inquiry, p.survey, p.doubt = inquiry{}, survey{}, 0
 }
 
-// demote makes a backup a mere copy that follows no holder.
+// demote makes a replica a mere copy that follows no holder.
 func (p *Partition) demote() {
-	if p.role == roleBackup {
+	if p.role == roleReplica {
 		p.become(roleCopy)
 	}
 	p.copy.follows = false
@@ -104,4 +104,4 @@ func (p *Partition) demote() {
 func (p *Partition) hasLease() bool { return p.role >= roleRecovering }
 
 // canTakeOver reports whether this node has the copy that replaces a failed holder.
-func (p *Partition) canTakeOver() bool { return p.role == roleBackup || p.role == roleGranting }
+func (p *Partition) canTakeOver() bool { return p.role == roleReplica || p.role == roleGranting }

@@ -4,16 +4,16 @@ import "testing"
 
 func TestFormerHolderKeepsNothingOfItsLease(t *testing.T) {
 	a := surveyingA(t).hears("B", notHolder, 3, "B")
-	expect(t, "A has a backup", a.p.lease.backup.exists(), false)
+	expect(t, "A has a backup", a.p.lease.replica.exists(), false)
 	expect(t, "A's question", a.p.inquiry, inquiry{})
 }
 
 func TestNewHolderKeepsNothingOfItsTimeAsACopy(t *testing.T) {
-	b := backupB(t).misses("A").hears("C", suggestTakeover, 1, "A")
+	b := replicaB(t).misses("A").hears("C", suggestTakeover, 1, "A")
 	expect(t, "B follows a holder", b.p.copy.follows, false)
 }
 
 func TestIllegalChangeOfRolePanicsOnlyWithTheTagInvariants(t *testing.T) {
 	defer func() { expect(t, "panic", recover() != nil, invariants) }()
-	bystanderC(t).p.become(roleBackup)
+	bystanderC(t).p.become(roleReplica)
 }

@@ -100,7 +100,7 @@ func (p *Partition) route(c *Call) Route {
 	case p.role == roleRecovering, p.role == roleGranting && !c.waited && p.now < p.grantDue(c):
 		return Route{Action: Wait}
 	case p.canTakeOver():
-		return p.routeBackup(c)
+		return p.routeReplica(c)
 	}
 	owner, _ := p.peers.Placement().assigned(p.id)
 	switch {
@@ -117,9 +117,9 @@ func (p *Partition) route(c *Call) Route {
 	return p.routeBySurvey(c)
 }
 
-// routeBackup routes a call at the backup. It takes over if the holder has failed the call and
+// routeReplica routes a call at the replica. It takes over if the holder has failed the call and
 // does not answer this node either.
-func (p *Partition) routeBackup(c *Call) Route {
+func (p *Partition) routeReplica(c *Call) Route {
 	gone := p.gone(p.holder)
 	// If a call failed here at its last hop, the owner would take over without the changes in the grant. This node has them.
 	takesBack := p.role == roleGranting && c.Hop >= maxHop
@@ -163,18 +163,18 @@ func (p *Partition) worthAsking(c *Call, n rpc.Node) bool {
 	return !sameNode(c.Failed, n) || !c.tried && !p.peers.unresponsive(p.now, n)
 }
 
-// Retire makes this node decide nothing more, because it is about to stop. The backup takes
-// over without loss once [Status].BackupLags is false.
+// Retire makes this node decide nothing more, because it is about to stop. The replica takes
+// over without loss once [Status].ReplicaLags is false.
 func (p *Partition) Retire(now int64, out *Out) {
 	p.retired = true
 	p.Flush(now, out)
 }
 
-// routeRetired routes a call at a node that is about to stop. While the backup lacks changes,
-// the call waits, so that the backup does not take over without them.
+// routeRetired routes a call at a node that is about to stop. While the replica lacks changes,
+// the call waits, so that the replica does not take over without them.
 func (p *Partition) routeRetired() Route {
 	switch {
-	case p.role == roleHolder && p.lease.backup.exists() && p.lease.backup.lags():
+	case p.role == roleHolder && p.lease.replica.exists() && p.lease.replica.lags():
 		return Route{Action: Wait}
 	case !p.hasLease() && p.isPeer(p.holder):
 		return Route{Action: Forward, To: p.holder}

@@ -9,7 +9,7 @@ import (
 
 // seeJoining gives a node a view in which it alone is active.
 func (h *harness) seeJoining(at string, others ...string) {
-	pl := &Placement{Owners: []rpc.Node{id(at)}, Backups: make([]rpc.Node, 1)}
+	pl := &Placement{Owners: []rpc.Node{id(at)}, Replicas: make([]rpc.Node, 1)}
 	for _, name := range others {
 		pl.Others = append(pl.Others, Member{id(name), Joining})
 	}

@@ -9,7 +9,7 @@ import (
 // A node needs 20 to 120 ms for each message, for three seconds. Others take its partitions over
 // once, and return them when it has been quick for a second. It takes nothing from the others. No
 // call fails after the first half second. Until the slow node suspects itself, one of its own calls
-// may time out at both the holder and the backup, as with the seeds 55 and 92.
+// may time out at both the holder and the replica, as with the seeds 55 and 92.
 func TestSlowNodeLosesItsPartitionsOnce(t *testing.T) {
 	taken, held := 0, 0
 	for _, seed := range []uint64{0, 1, 2, 3, 4, 5, 6, 7, 55, 92} {

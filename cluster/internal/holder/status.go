@@ -6,14 +6,14 @@ import "time"
 type Status struct {
 	Holds        bool          // this node has the lease, even if it must confirm that before it decides
 	Empty        bool          // this node has no data of it
-	Backup       bool          // this node is the backup, and has no other data of it
+	Replica      bool          // this node is the replica, and has no other data of it
 	Moving       bool          // a copy is being built, or the partition is being handed over
 	Unmerged     bool          // this node is sending the holder counts that it lacks
-	BackupLags   bool          // this node has the lease, and the backup lacks changes
-	Unreplicated bool          // this node has the lease, and there is no backup
-	Lag          time.Duration // age of the oldest change that the backup lacks, or 0
+	ReplicaLags  bool          // this node has the lease, and the replica lacks changes
+	Unreplicated bool          // this node has the lease, and there is no replica
+	Lag          time.Duration // age of the oldest change that the replica lacks, or 0
 	Unheld       time.Duration // for which this node has looked in vain for a holder, or 0
-	Admitted     int64         // units admitted that the backup may not know of
+	Admitted     int64         // units admitted that the replica may not know of
 	LostAt       int64         // since when it lacks counts, if this node has the lease; or 0
 	LostUntil    int64         // when those will have expired
 	Inherited    int           // words that its history keeps besides those of the table
@@ -23,10 +23,10 @@ type Status struct {
 func (p *Partition) Status(now int64) Status {
 	merging := p.copy.merging.exists()
 	s := Status{
-		Holds:  p.role == roleHolder,
-		Empty:  p.role == roleNone && p.local == nil,
-		Backup: p.role == roleBackup && p.local == nil && !merging && !p.copy.restored,
-		Moving: p.role == roleGranting || p.lease.next.exists() || merging,
+		Holds:   p.role == roleHolder,
+		Empty:   p.role == roleNone && p.local == nil,
+		Replica: p.role == roleReplica && p.local == nil && !merging && !p.copy.restored,
+		Moving:  p.role == roleGranting || p.lease.next.exists() || merging,
 
 		Unmerged:  p.copy.merging.accepted || p.localStream.exists(),
 		Inherited: p.history.Words(),
@@ -35,20 +35,20 @@ func (p *Partition) Status(now int64) Status {
 		s.Unheld = time.Duration(now - p.unheldSince)
 	}
 	if p.role == roleHolder {
-		b := &p.lease.backup
+		b := &p.lease.replica
 		s.Unreplicated = !b.exists() || b.revoked
-		s.BackupLags = b.exists() && b.lags()
+		s.ReplicaLags = b.exists() && b.lags()
 		s.Admitted, s.LostAt, s.LostUntil = b.admitted, p.history.Loss.At, p.history.Loss.Until
-		if b.changedAt != 0 && (b.exists() || p.deservesBackup()) {
+		if b.changedAt != 0 && (b.exists() || p.deservesReplica()) {
 			s.Lag = time.Duration(now - b.changedAt)
 		}
 	}
 	return s
 }
 
-// deservesBackup reports whether another node should have a copy, even if none can be reached.
-func (p *Partition) deservesBackup() bool {
-	want, _ := p.backupPlace()
+// deservesReplica reports whether another node should have a copy, even if none can be reached.
+func (p *Partition) deservesReplica() bool {
+	want, _ := p.replicaPlace()
 	_, assigned := p.peers.Placement().assigned(p.id)
 	return !want.IsZero() || p.peers.replicas > 0 && !assigned.IsZero()
 }
@@ -75,24 +75,24 @@ func (p *Partition) reviewUnheld() {
 	}
 }
 
-// BackupHas reports whether the backup has the present state of the bucket. It is also true if
-// there is no backup.
-func (p *Partition) BackupHas(fingerprint uint64) bool {
-	return !p.lease.backup.stale && !p.lease.backup.dirty.has(fingerprint)
+// ReplicaHas reports whether the replica has the present state of the bucket. It is also true if
+// there is no replica.
+func (p *Partition) ReplicaHas(fingerprint uint64) bool {
+	return !p.lease.replica.stale && !p.lease.replica.dirty.has(fingerprint)
 }
 
 // BatchNumber returns the number of the last message to a copy, for [Partition.Replicated].
 func (p *Partition) BatchNumber() uint64 { return p.number }
 
-// Replicated reports whether the backup has every change made before BatchNumber returned that
-// number. It is also true if there is no backup. Unlike BackupHas, it becomes true even if the
+// Replicated reports whether the replica has every change made before BatchNumber returned that
+// number. It is also true if there is no replica. Unlike ReplicaHas, it becomes true even if the
 // bucket changes all the time.
 func (p *Partition) Replicated(number uint64) bool {
-	b := &p.lease.backup
+	b := &p.lease.replica
 	return !b.exists() || b.acknowledged > number || !b.lags()
 }
 
-// Flush sends changes to the backup without waiting for the next beat, or for the window.
+// Flush sends changes to the replica without waiting for the next beat, or for the window.
 func (p *Partition) Flush(now int64, out *Out) {
 	p.beginStep(now, out)
 	p.flush(urgent)
@@ -100,7 +100,7 @@ func (p *Partition) Flush(now int64, out *Out) {
 }
 
 func (p *Partition) flush(pri priority) {
-	if b := &p.lease.backup; p.role == roleHolder && b.exists() && b.lags() {
+	if b := &p.lease.replica; p.role == roleHolder && b.exists() && b.lags() {
 		p.sendUpdate(b, pri)
 	}
 }

@@ -28,14 +28,14 @@ func (p *Partition) endStep(out *Out) {
 // handlers has the method that handles each kind of message.
 var handlers = [lastKind]func(p *Partition, from rpc.Node, m *rpc.Message){
 	update:          (*Partition).onUpdate,
-	revokeBackup:    (*Partition).onRevokeBackup,
+	revokeReplica:   (*Partition).onRevokeReplica,
 	dropCopy:        (*Partition).onDropCopy,
 	offerLease:      (*Partition).onOfferLease,
 	grantLease:      (*Partition).onGrantLease,
 	askStillHolder:  (*Partition).onAskStillHolder,
 	updateReceived:  (*Partition).onUpdateReceived,
 	copyMissing:     (*Partition).onCopyMissing,
-	backupRevoked:   (*Partition).onBackupRevoked,
+	replicaRevoked:  (*Partition).onReplicaRevoked,
 	copyDropped:     (*Partition).onCopyDropped,
 	offerAccepted:   (*Partition).onOfferAccepted,
 	grantAccepted:   (*Partition).onGrantAccepted,
@@ -90,16 +90,16 @@ func (p *Partition) IdleUntil() int64 {
 	switch p.role {
 	case roleNone:
 		return math.MaxInt64
-	case roleBackup:
+	case roleReplica:
 		if p.peers.unreachable(p.holder) { // each tick withdraws the holder's confirmation
 			return 0
 		}
 		if p.confirmedAtPause == p.peers.pauses.Load() && p.peers.inView(p.holder) {
-			return p.copy.checkedAt + int64(checkBackup)
+			return p.copy.checkedAt + int64(checkReplica)
 		}
 	case roleHolder:
-		want, owns := p.backupPlace()
-		b := &p.lease.backup
+		want, owns := p.replicaPlace()
+		b := &p.lease.replica
 		sent := want.IsZero() || !b.lags() && b.inFlight == 0 && p.peers.inView(want)
 		if p.contested {
 			return 0
@@ -122,7 +122,7 @@ func (p *Partition) maintain() {
 	if s := p.peers.situationWithoutPauses(); s != p.situation {
 		p.situation, p.calmSince = s, p.now
 		p.searching = backOff{}
-		for _, s := range []*stream{&p.lease.backup, &p.lease.next, &p.copy.merging.stream, &p.localStream.stream} {
+		for _, s := range []*stream{&p.lease.replica, &p.lease.next, &p.copy.merging.stream, &p.localStream.stream} {
 			s.hurry()
 		}
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 func TestContestedPartitionIsNotIdle(t *testing.T) {
-	b := backupB(t).sees("B", "C")
+	b := replicaB(t).sees("B", "C")
 	call := Call{Hop: 1}
 	call.RecordFailure(id("A"), b.h.now)
 	b.h.route("B", &call)
@@ -34,7 +34,7 @@ func TestHolderIsNotIdleWhileItsJournalIsDue(t *testing.T) {
 
 func TestNewViewPauseOrLocalDecisionEndsIdleness(t *testing.T) {
 	bystanderC(t).isIdle(true).sees("A", "D").isIdle(false)
-	backupB(t).isIdle(true).pauses().isIdle(false)
+	replicaB(t).isIdle(true).pauses().isIdle(false)
 	holderA(t).pauses().isCalled().isIdle(false)
 	c := bystanderC(t)
 	c.h.takeLocally("C", 1, 1)
@@ -54,25 +54,25 @@ func TestHolderIsNotIdleWhileACopyArrives(t *testing.T) {
 }
 
 func TestOwnerWithoutTheLeaseIsNotIdle(t *testing.T) {
-	b := backupB(t).sees("B", "A")
+	b := replicaB(t).sees("B", "A")
 	b.p.learnedAt = b.h.now // so that it starts no survey
 	b.ticks().isIdle(false)
 }
 
 func TestHolderIsNotIdleWhileItsBackupIsRevokedOrOwesAnAnswer(t *testing.T) {
 	revoked, owing := holderA(t), holderA(t)
-	revoked.p.lease.backup.revocation = fresh
+	revoked.p.lease.replica.revocation = fresh
 	revoked.isIdle(false)
-	owing.p.lease.backup.inFlight = fresh
+	owing.p.lease.replica.inFlight = fresh
 	owing.isIdle(false)
 }
 
-// A's messages arrive, but it answers no heartbeat. So it may soon choose another backup, whatever it has just said.
+// A's messages arrive, but it answers no heartbeat. So it may soon choose another replica, whatever it has just said.
 func TestBackupIsNotIdleWhileItsHolderIsUnreachable(t *testing.T) {
-	b := backupB(t)
+	b := replicaB(t)
 	b.h.hold = func(m packet) bool { return m.from == "A" && m.Kind == pong }
-	b.waits(unreachableAfter+Beat).is(roleBackup, 1, "A")
-	b.receives("A", rpc.Message{Kind: currentHolder, Flags: flagBackup, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number})
+	b.waits(unreachableAfter+Beat).is(roleReplica, 1, "A")
+	b.receives("A", rpc.Message{Kind: currentHolder, Flags: flagReplica, Epoch: 1, Node: id("A"), Number: b.p.inquiry.number})
 	expect(t, "confirmation after the answer", b.p.confirmedAtPause, uint64(1))
 	b.isIdle(false).ticks()
 	expect(t, "confirmation after a tick", b.p.confirmedAtPause, uint64(0))

@@ -34,11 +34,11 @@ type stream struct {
 	dueAt   int64 // when that beat was
 	turnEnd int64 // see longestTurn
 
-	makesBackup bool   // the batch in flight makes its receiver the backup
-	completing  bool   // such a batch was sent to a future backup, which may have it
-	revocation  uint64 // number of the message that revokes the backup at this end, 0 if there is none
-	revoked     bool   // the backup has confirmed that
-	revoking    backOff
+	makesReplica bool   // the batch in flight makes its receiver the replica
+	completing   bool   // such a batch was sent to a future replica, which may have it
+	revocation   uint64 // number of the message that revokes the replica at this end, 0 if there is none
+	revoked      bool   // the replica has confirmed that
+	revoking     backOff
 
 	changedAt    int64  // when the oldest unacknowledged change was made, 0 if there is none
 	admitted     int64  // units admitted in unacknowledged changes

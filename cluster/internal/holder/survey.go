@@ -208,7 +208,7 @@ func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 // findings sums up the answers to a survey.
 type findings struct {
 	holder  claim // the best one
-	backup  claim // the best one
+	replica claim // the best one
 	latest  claim // to the partition, by any node's knowledge
 	copies  bool  // there are copies that must not take over
 	granted bool  // a node is granting the lease to this one
@@ -229,8 +229,8 @@ func (s *survey) sumUp(self rpc.Node, epoch uint64) *findings {
 			f.granted = true
 		case a.role >= roleRecovering:
 			f.holder = f.holder.orBetter(claim{a.epoch, a.holder})
-		case a.role == roleBackup:
-			f.backup = f.backup.orBetter(claim{a.epoch, n})
+		case a.role == roleReplica:
+			f.replica = f.replica.orBetter(claim{a.epoch, n})
 		case a.role == roleCopy:
 			f.copies = true
 		}
@@ -256,8 +256,8 @@ func (p *Partition) endSurvey() {
 	case p.role == roleHolder:
 		p.endSurveyAsHolder(&s, f)
 		return
-	case p.canTakeOver() && p.confirmedAtPause != s.pauses && s.startedAt >= p.ableSince: // else it began before this node was the backup
-		p.endSurveyAsBackup(&s, f)
+	case p.canTakeOver() && p.confirmedAtPause != s.pauses && s.startedAt >= p.ableSince: // else it began before this node was the replica
+		p.endSurveyAsReplica(&s, f)
 		return
 	}
 	if len(s.awaited) == 0 && f.holder.node.IsZero() && !f.granted {
@@ -277,10 +277,10 @@ func (p *Partition) endSurvey() {
 		// This node knows a better claim, which has not reached that holder yet. The holder can
 		// decide calls until then.
 		p.suggested, p.suggestedAt = f.holder.node, p.now
-	case p.canTakeOver() && p.epoch >= f.backup.epoch:
+	case p.canTakeOver() && p.epoch >= f.replica.epoch:
 		p.askHolder()
-	case !f.backup.node.IsZero():
-		p.suggested, p.suggestedAt = f.backup.node, p.now
+	case !f.replica.node.IsZero():
+		p.suggested, p.suggestedAt = f.replica.node, p.now
 		p.suggest(f, &s)
 	case !complete && p.peers.hasRoute(f.latest.node) && p.isPeer(f.latest.node):
 		// The holder that others named has not answered. If it does not know this node yet, it
@@ -323,10 +323,10 @@ func (p *Partition) leavesLast() bool {
 	return p.peers.Placement().Leaving && len(p.peers.possibleHolders(p.now)) == 0
 }
 
-// suggest asks the best backup that a survey has found to take over.
+// suggest asks the best replica that a survey has found to take over.
 func (p *Partition) suggest(f *findings, s *survey) {
-	to := f.backup.node
-	p.sendMessage(to, rpc.Message{Kind: suggestTakeover, Epoch: f.backup.epoch, Node: s.found[to].holder})
+	to := f.replica.node
+	p.sendMessage(to, rpc.Message{Kind: suggestTakeover, Epoch: f.replica.epoch, Node: s.found[to].holder})
 }
 
 func (p *Partition) onSuggestTakeover(_ rpc.Node, m *rpc.Message) {
@@ -339,7 +339,7 @@ func (p *Partition) onSuggestTakeover(_ rpc.Node, m *rpc.Message) {
 	}
 }
 
-// askHolder asks the holder of this backup whether it really is the holder.
+// askHolder asks the holder of this replica whether it really is the holder.
 func (p *Partition) askHolder() {
 	if p.doubt == 0 {
 		p.doubting = backOff{}
@@ -352,7 +352,7 @@ func (p *Partition) askHolder() {
 }
 
 // resolveDoubt handles the answer to askHolder. If that node is not the holder and knows no
-// other, this backup takes over.
+// other, this replica takes over.
 func (p *Partition) resolveDoubt(from rpc.Node, f finding) {
 	switch {
 	case !p.canTakeOver() || from != p.holder || f.role >= roleRecovering:

@@ -10,7 +10,7 @@ import (
 func searchingC(t *testing.T) *probe { return bystanderC(t).sees("C", "D").ticks() }
 
 // doubtingB has asked A whether that is the holder.
-func doubtingB(t *testing.T) *probe { return backupB(t).hears("C", suggestTakeover, 1, "A") }
+func doubtingB(t *testing.T) *probe { return replicaB(t).hears("C", suggestTakeover, 1, "A") }
 
 func TestNothingOpensWhileANamedHolderHasNoRoute(t *testing.T) {
 	searchingC(t).findsNothingAt("A", "B").finds("D", roleNone, 1, "E").is(roleNone, 0, "")
@@ -19,7 +19,7 @@ func TestNothingOpensWhileANamedHolderHasNoRoute(t *testing.T) {
 func TestSurveyAwaitsANamedHolderThatSeemsToBeJoining(t *testing.T) {
 	c := bystanderC(t)
 	others := []Member{{id("A"), Joining}, {id("B"), Active}}
-	c.p.peers.SetPlacement(c.h.now, &Placement{Others: others, Owners: []rpc.Node{id("C")}, Backups: []rpc.Node{id("B")}})
+	c.p.peers.SetPlacement(c.h.now, &Placement{Others: others, Owners: []rpc.Node{id("C")}, Replicas: []rpc.Node{id("B")}})
 	c.isCalled().finds("B", roleNone, 1, "A").sends("askStatus to A")
 	c.waits(Beat).is(roleNone, 1, "A")
 }
@@ -62,7 +62,7 @@ func TestOwnerCollectsCopiesBeforeItOpens(t *testing.T) {
 }
 
 func TestOwnerAsksTheNewestBackupToTakeOver(t *testing.T) {
-	c := searchingC(t).findsNothingAt("A").finds("B", roleBackup, 3, "A").finds("D", roleBackup, 1, "A")
+	c := searchingC(t).findsNothingAt("A").finds("B", roleReplica, 3, "A").finds("D", roleReplica, 1, "A")
 	c.sends("suggestTakeover to B").forwardsTo("B")
 }
 
@@ -86,25 +86,25 @@ func TestSurveyTellsTheOwnerThatMembersWereLost(t *testing.T) {
 
 func TestOnlyTheBackupOfTheNamedHolderFollowsASuggestion(t *testing.T) {
 	revokedB(t).misses("A").hears("C", suggestTakeover, 1, "A").is(roleCopy, 1, "A")
-	b := backupB(t).misses("A")
-	b.hears("C", suggestTakeover, 0, "A").hears("C", suggestTakeover, 1, "D").is(roleBackup, 1, "A")
+	b := replicaB(t).misses("A")
+	b.hears("C", suggestTakeover, 0, "A").hears("C", suggestTakeover, 1, "D").is(roleReplica, 1, "A")
 	b.hears("C", suggestTakeover, 1, "A").is(roleHolder, 3, "B")
 }
 
 func TestBackupTakesOverFromALivingNodeOnlyIfThatKnowsNoHolder(t *testing.T) {
 	doubtingB(t).sends("askStatus to A").hears("C", suggestTakeover, 1, "A").sends("")
-	doubtingB(t).finds("A", roleHolder, 1, "A").is(roleBackup, 1, "A")
+	doubtingB(t).finds("A", roleHolder, 1, "A").is(roleReplica, 1, "A")
 	doubtingB(t).finds("A", roleNone, 2, "C").is(roleCopy, 2, "C")
 	doubtingB(t).finds("A", roleNone, 2, "").is(roleHolder, 4, "B")
 }
 
 func TestOutdatedAnswerOfTheHolderCausesNoTakeover(t *testing.T) {
-	doubtingB(t).gets("A", statusReply, 0, fresh).finds("C", roleNone, 0, "").is(roleBackup, 1, "A")
-	doubtingB(t).gets("A", revokeBackup, 1, fresh).finds("A", roleNone, 1, "").is(roleCopy, 1, "A")
+	doubtingB(t).gets("A", statusReply, 0, fresh).finds("C", roleNone, 0, "").is(roleReplica, 1, "A")
+	doubtingB(t).gets("A", revokeReplica, 1, fresh).finds("A", roleNone, 1, "").is(roleCopy, 1, "A")
 }
 
 func TestBackupAsksAHolderThatDeniesBeingOne(t *testing.T) {
-	backupB(t).hears("C", currentHolder, 1, "").sends("").hears("A", currentHolder, 1, "").sends("askStatus to A")
+	replicaB(t).hears("C", currentHolder, 1, "").sends("").hears("A", currentHolder, 1, "").sends("askStatus to A")
 }
 
 func TestBestClaimWinsInAnyOrderOfAnswers(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"weir/leaky"
 )
 
-// A release waits for the backup, because a slot that returned after a failure would stay occupied until its hold ends.
+// A release waits for the replica, because a slot that returned after a failure would stay occupied until its hold ends.
 // But a slot that was taken and released between two batches has never left this node. Nothing can bring it back, so its
 // release need not wait.
 

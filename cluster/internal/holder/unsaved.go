@@ -14,8 +14,8 @@ import (
 // unsaved is what the disk lacks. It need not have a rise of a word that soon expires. It must have all counts,
 // or they would not fit their version, and every lowered word, or an older one would return.
 //
-// While there is a backup, takes and charges mark nothing here, which would cost each of them a cache miss. Their
-// buckets are marked when they leave the backup's stream.
+// While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their
+// buckets are marked when they leave the replica's stream.
 type unsaved struct {
 	marks
 	revised   bool  // the history
@@ -43,7 +43,7 @@ func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprin
 		return true
 	case kind.Cells > 0: // its counts mean nothing without its instants, however soon those expire
 		return true
-	case p.lease.backup.exists():
+	case p.lease.replica.exists():
 		return false
 	}
 	return lasts(p.table.Get(fingerprint), at)
@@ -62,23 +62,23 @@ func (p *Partition) markLasting(words []rpc.Word) {
 	}
 }
 
-// markUnsent is markLasting for the buckets that wait in the backup's stream.
+// markUnsent is markLasting for the buckets that wait in the replica's stream.
 func (p *Partition) markUnsent() {
-	if !p.logged || p.lease.backup.dirty.empty() {
+	if !p.logged || p.lease.replica.dirty.empty() {
 		return
 	}
 	at := p.clock()
-	for _, fingerprint := range p.lease.backup.dirty.unseen() {
+	for _, fingerprint := range p.lease.replica.dirty.unseen() {
 		if lasts(p.table.Get(fingerprint), at) {
 			p.unsaved.add(fingerprint)
 		}
 	}
 }
 
-// replaceBackup replaces the stream to the backup.
-func (p *Partition) replaceBackup(s stream) {
+// replaceReplica replaces the stream to the replica.
+func (p *Partition) replaceReplica(s stream) {
 	p.markUnsent()
-	p.lease.backup = s
+	p.lease.replica = s
 }
 
 // bound keeps the list from growing for ever while the disk hangs.

@@ -28,7 +28,7 @@ func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.M
 	}
 	m.Words = s.collect(p.table, m.Number, p.now, min((bytes-len(m.Stamp.Chunk))/wordBytes, rpc.MaxWords))
 	p.lease.uncopied.copied()
-	if s == &p.lease.backup {
+	if s == &p.lease.replica {
 		p.markLasting(m.Words)
 	}
 	s.carriesAll = s.carriesAll && hasHistory
@@ -128,9 +128,9 @@ func (p *Partition) lacksMerge(h *merge.History) bool {
 	return slices.ContainsFunc(versions, func(v merge.Version) bool { return !p.history.Covers(v) })
 }
 
-// storeBatch stores the words of an update. They are new keys only for a backup, and not if they result from a merge.
+// storeBatch stores the words of an update. They are new keys only for a replica, and not if they result from a merge.
 func (p *Partition) storeBatch(words []rpc.Word, merged bool) {
-	if p.role == roleBackup && !merged {
+	if p.role == roleReplica && !merged {
 		p.storeWords(words)
 		return
 	}

@@ -30,7 +30,7 @@ type verdict struct {
 	leaving       bool // this node leaves the cluster
 }
 
-// opensCircuit reports whether calls go to the peer's backups first, as they also do if it is silent.
+// opensCircuit reports whether calls go to the peer's replicas first, as they also do if it is silent.
 func (v verdict) opensCircuit() bool {
 	if v.silent {
 		return true

@@ -95,7 +95,7 @@ type world struct {
 	graceful  bool // no node fails
 	oneSide   bool // no message is lost, so all nodes see the same nodes fail
 	oneHolder bool // no two nodes may decide a partition at the same time
-	keeps     bool // holder and backup do not fail together, so no partition may be lost
+	keeps     bool // holder and replica do not fail together, so no partition may be lost
 
 	admitted  map[key]int64
 	allowance map[key]int64 // units that failures may admit above the limit
@@ -251,7 +251,7 @@ func (n *node) step(f func(*Out)) {
 		if p.role == roleHolder && !n.was[i] {
 			n.w.note("%s opens partition %d with epoch %d", n.id.Name, p.id, p.epoch)
 			n.took[i] = n.w.now
-			if out.Opened > 0 { // holder and backup were lost
+			if out.Opened > 0 { // holder and replica were lost
 				n.took[i] = math.MaxInt64
 				n.w.checkOpening(n, p)
 				if l := n.w.ledger; l != nil && len(l.entries) > 0 {
@@ -294,8 +294,8 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 			}
 			spent := w.spent(k, q.table.Get(k.fingerprint))
 			most = max(most, spent)
-			dirty := q.lease.backup.dirty.has(k.fingerprint)
-			acknowledged := w.oneSide && q.role == roleHolder && q.lease.backup.to == n.id && !dirty && n.followed[p.id] == other.id
+			dirty := q.lease.replica.dirty.has(k.fingerprint)
+			acknowledged := w.oneSide && q.role == roleHolder && q.lease.replica.to == n.id && !dirty && n.followed[p.id] == other.id
 			if spent > mine && (w.graceful || acknowledged) {
 				w.fault("%s opens partition %d: it knows %d units of key %d, but %s knows %d", n.id.Name, p.id, mine, k.fingerprint, other.id.Name, spent)
 			}
@@ -378,14 +378,14 @@ type partitionState struct {
 	role                                  role
 	epoch, number, confirmed, asked, sent uint64
 	checkedAt                             int64
-	holder, backup, next, merging         rpc.Node
+	holder, replica, next, merging        rpc.Node
 	revoked                               bool
 	obsolete, messages, ready             int
 }
 
 func stateOf(p *Partition, out *Out) partitionState {
 	return partitionState{
-		p.role, p.epoch, p.number, p.confirmedAtPause, p.inquiry.number, p.lease.backup.inFlight, p.copy.checkedAt, p.holder, p.lease.backup.to, p.lease.next.to, p.copy.merging.to,
-		p.lease.backup.revoked, len(p.lease.obsolete), len(out.Messages), len(out.Ready),
+		p.role, p.epoch, p.number, p.confirmedAtPause, p.inquiry.number, p.lease.replica.inFlight, p.copy.checkedAt, p.holder, p.lease.replica.to, p.lease.next.to, p.copy.merging.to,
+		p.lease.replica.revoked, len(p.lease.obsolete), len(out.Messages), len(out.Ready),
 	}
 }

@@ -77,7 +77,7 @@ func (h *History) reviveTable(t *shard.Table, other *History, by, now int64, cha
 	for fingerprint, w := range instants(parts[frozen]) {
 		m.set(fingerprint, w)
 	}
-	if revised { // else a repeated offer would keep the backup behind for ever
+	if revised { // else a repeated offer would keep the replica behind for ever
 		h.Parts = parts[:frozen]
 		h.Journal.trackTable(t, now) // these units are no new takes
 		h.Revise()

@@ -29,7 +29,7 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 			Name: m.Name, State: m.State.String(), Zone: m.Zone,
 			HTTP: m.HTTP, Admin: m.Admin, RPC: m.RPC,
 			Version: m.Version, Policy: m.Policy,
-			Owned: view.Owned(m.Name), Backed: a.backed(m.Name),
+			Owned: view.Owned(m.Name), Backed: a.replicasAt(m.Name),
 			Circuit: "closed",
 		}
 		if a.Cluster.Circuit(m.Name) {
@@ -54,8 +54,8 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 }
 
 // backed returns the number of partitions that the member should have copies of.
-func (a *Admin) backed(name string) int {
-	return a.Cluster.View().Backed(name) * a.Cluster.Replicas()
+func (a *Admin) replicasAt(name string) int {
+	return a.Cluster.View().ReplicasAt(name) * a.Cluster.Replicas()
 }
 
 // rollback names the latest release, to which every cluster can go back.

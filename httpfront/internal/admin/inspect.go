@@ -23,7 +23,7 @@ type place struct {
 	Bucket    string `json:"bucket"`
 	Partition uint32 `json:"partition"`
 	Owner     string `json:"owner"`  // in this node's view; another node may hold the partition while it moves
-	Backup    string `json:"backup"` // empty if there is none
+	Replica   string `json:"backup"` // empty if there is none
 	traits
 }
 
@@ -44,8 +44,8 @@ func (a *Admin) inspect(r *server.Request) server.Answer {
 		if at, ok := view.Owner(check.Partition); ok {
 			p.Owner = view.Members()[at].Name
 		}
-		if at, ok := view.Backup(check.Partition); ok {
-			p.Backup = view.Members()[at].Name
+		if at, ok := view.Replica(check.Partition); ok {
+			p.Replica = view.Members()[at].Name
 		}
 		i.Keys = append(i.Keys, p)
 	}

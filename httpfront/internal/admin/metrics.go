@@ -155,7 +155,7 @@ func (c collector) collectCluster(m metrics) {
 		"Those that a replica answered also count as backup.", "path")
 	calls(float64(stats.Local.Load()), "local")
 	calls(float64(stats.Forwarded.Load()), "forwarded")
-	calls(float64(stats.Backup.Load()), "backup")
+	calls(float64(stats.Replica.Load()), "backup")
 	m.counter("weir_cached_refusals_total",
 		"Refusals repeated from a cache of 0.1 seconds, without asking the holder.")(float64(stats.Cached.Load()))
 	m.counter("weir_undone_checks_total", "Checks that were refunded because another check of the same call refused. "+
@@ -233,7 +233,7 @@ func (c collector) collectReplication(m metrics) {
 	partitions := m.gauge("weir_partitions", "Partitions assigned to this node as holder (owner) or as replica (backup). "+
 		"unreplicated: those without a replica, whose counts a crash would lose.", "role")
 	partitions(float64(c.Cluster.View().Owned(c.Self().Name)), "owner")
-	partitions(float64(c.backed(c.Self().Name)), "backup")
+	partitions(float64(c.replicasAt(c.Self().Name)), "backup")
 	partitions(float64(now.Unreplicated), "unreplicated")
 	m.gauge("weir_lost_partitions",
 		"Partitions on this node whose counts were lost. The cluster has 1021.")(float64(c.Cluster.Loss().Partitions))

@@ -10,7 +10,7 @@ import (
 
 func TestIncompleteCopyDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
-	h.hold = func(m packet) bool { return m.Kind == revokeBackup }
+	h.hold = func(m packet) bool { return m.Kind == revokeReplica }
 	h.views("A", "C", "B")
 	h.run(60 * time.Millisecond)
 	h.expectRoles("C is incomplete", "A", 1, "B")
@@ -18,12 +18,12 @@ func TestIncompleteCopyDoesNotTakeOver(t *testing.T) {
 	h.expectRoles("unchanged", "A", 1, "B")
 }
 
-// The holder fails after the old backup was revoked and before the new one was complete.
+// The holder fails after the old replica was revoked and before the new one was complete.
 func TestRecoveryMergesTheRemainingCopies(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 5)
 	h.run(100 * time.Millisecond)
-	lost := revokeBackup // so B is the backup at first, and C gets only the first update
+	lost := revokeReplica // so B is the replica at first, and C gets only the first update
 	h.lose = func(m packet) bool {
 		return m.Kind == lost || m.Kind == update && m.to == "C" && m.Flags&flagNewCopy == 0
 	}
@@ -56,10 +56,10 @@ func TestRefundReachesTheBackup(t *testing.T) {
 	expect(t, "units at B", h.units("B", 1), 9)
 	a := h.nodes["A"].p
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
-	expect(t, "the backup has the refund", a.BackupHas(1), false)
+	expect(t, "the backup has the refund", a.ReplicaHas(1), false)
 	h.step("A", func(n *member, out *Out) { n.p.Flush(h.now, out) })
 	h.deliver()
-	expect(t, "the backup has the refund", a.BackupHas(1), true)
+	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	h.call("B", Call{Hop: 1, Failed: id("A")})
@@ -74,14 +74,14 @@ func TestRefundNeedsTheAnswerOfTheBackup(t *testing.T) {
 	h.lose = func(m packet) bool { return m.Kind == updateReceived }
 	a.Apply(leaky.Refund, checkOf(1, 9), h.now)
 	h.run(time.Second)
-	expect(t, "the backup has the refund", a.BackupHas(1), false)
+	expect(t, "the backup has the refund", a.ReplicaHas(1), false)
 	expect(t, "units at B", h.units("B", 1), 0) // only the answer is missing
 	h.lose = nil
 	h.run(time.Second)
-	expect(t, "the backup has the refund", a.BackupHas(1), true)
+	expect(t, "the backup has the refund", a.ReplicaHas(1), true)
 }
 
-// A firewall blocks messages to the backup but not gossip. The holder must not collect changes for
+// A firewall blocks messages to the replica but not gossip. The holder must not collect changes for
 // it for ever.
 func TestUnreachableBackupIsReplaced(t *testing.T) {
 	h := newCluster(t, "B", "C")
@@ -90,10 +90,10 @@ func TestUnreachableBackupIsReplaced(t *testing.T) {
 	h.lose = func(m packet) bool { return m.from == "A" && m.to == "B" }
 	h.take("A", 2, 5)
 	h.run(2900 * time.Millisecond)
-	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.backup.dirty.count(), 1)
+	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.replica.dirty.count(), 1)
 	h.run(500 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, id("C"))
-	expect(t, "changes that A keeps for C", h.nodes["A"].p.lease.backup.dirty.count(), 0)
+	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("C"))
+	expect(t, "changes that A keeps for C", h.nodes["A"].p.lease.replica.dirty.count(), 0)
 	expect(t, "units at C", h.units("C", 1)+h.units("C", 2), 8)
 	h.lose = nil
 	h.run(time.Second)
@@ -102,13 +102,13 @@ func TestUnreachableBackupIsReplaced(t *testing.T) {
 	expect(t, "role of C", h.nodes["C"].p.role, roleNone)
 }
 
-// Of two nodes, none can replace the backup.
+// Of two nodes, none can replace the replica.
 func TestHolderCollectsNothingForAnUnreachableBackup(t *testing.T) {
 	h := newCluster(t, "B")
 	h.lose = func(m packet) bool { return m.to == "B" }
 	h.run(3200 * time.Millisecond)
 	h.take("A", 1, 5)
-	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.backup.dirty.count(), 0)
+	expect(t, "changes that A keeps for B", h.nodes["A"].p.lease.replica.dirty.count(), 0)
 	expect(t, "no backup", h.nodes["A"].p.Status(h.now).Unreplicated, true)
 	h.lose = nil
 	h.run(time.Second)
@@ -116,15 +116,15 @@ func TestHolderCollectsNothingForAnUnreachableBackup(t *testing.T) {
 	expect(t, "units at B", h.units("B", 1), 5)
 }
 
-// B's own view still makes it the backup.
+// B's own view still makes it the replica.
 func TestRevokedBackupForwardsToTheNewOne(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 4)
 	h.view("A", "A", "C", "B")
 	h.run(300 * time.Millisecond)
 	h.expectRoles("C is the new backup", "A", 1, "C")
-	expect(t, "backup in B's view", h.nodes["B"].peers.Placement().Backups[0], id("B"))
-	expect(t, "backup in C's view", h.nodes["C"].peers.Placement().Backups[0], id("B"))
+	expect(t, "backup in B's view", h.nodes["B"].peers.Placement().Replicas[0], id("B"))
+	expect(t, "backup in C's view", h.nodes["C"].peers.Placement().Replicas[0], id("B"))
 	h.nodes["A"].down = true
 	h.run(150 * time.Millisecond)
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}), Route{Action: Forward, To: id("C")})
@@ -134,7 +134,7 @@ func TestRevokedBackupForwardsToTheNewOne(t *testing.T) {
 	expect(t, "partitions opened", h.sum.Opened, 1) // by A, at the start
 }
 
-// A hands over to J and fails before B, its old backup, drops its copy.
+// A hands over to J and fails before B, its old replica, drops its copy.
 func TestRevokedBackupDoesNotTakeOver(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 8)
@@ -158,30 +158,30 @@ func TestRevokedBackupDoesNotTakeOver(t *testing.T) {
 	expect(t, "units known", h.units("J", 1), 8)
 }
 
-// In a cluster without backups the old holder has a copy after a handover. The holder forgets that
+// In a cluster without replicas the old holder has a copy after a handover. The holder forgets that
 // copy only when it cannot take over any more.
 func TestUnwantedBackupIsRevoked(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	for _, n := range h.nodes {
 		n.peers.replicas = 0
 	}
-	h.lose = func(m packet) bool { return m.Kind == revokeBackup }
+	h.lose = func(m packet) bool { return m.Kind == revokeReplica }
 	h.run(300 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, id("B"))
+	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, id("B"))
 	h.expectRoles("B is not revoked yet", "A", 1, "B")
 	h.lose = nil
 	h.run(300 * time.Millisecond)
-	expect(t, "backup of A", h.nodes["A"].p.lease.backup.to, rpc.Node{})
+	expect(t, "backup of A", h.nodes["A"].p.lease.replica.to, rpc.Node{})
 	h.expectRoles("B is revoked", "A", 1, "")
 	expect(t, "B has no data", h.nodes["B"].p.Status(h.now).Empty, true)
 }
 
-// The new holder fails before it has built a backup. The old holder still has the copy.
+// The new holder fails before it has built a replica. The old holder still has the copy.
 func TestOldHolderIsTheBackupAtFirst(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 7)
 	h.add("J")
-	h.hold = func(m packet) bool { return m.from == "J" && m.to == "C" } // J cannot build its backup
+	h.hold = func(m packet) bool { return m.from == "J" && m.to == "C" } // J cannot build its replica
 	h.views("J", "C", "A", "B")
 	h.run(500 * time.Millisecond)
 	h.expectRoles("J is the holder", "J", 2, "A")
@@ -201,17 +201,17 @@ func TestOldHolderIsTheBackupAtFirst(t *testing.T) {
 func TestOldBackupIsRevokedBeforeTheGrant(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.add("J")
-	var wasBackup []bool
+	var wasReplica []bool
 	h.lose = func(m packet) bool {
 		if m.Kind == grantLease {
-			wasBackup = append(wasBackup, h.nodes["B"].p.role == roleBackup)
+			wasReplica = append(wasReplica, h.nodes["B"].p.role == roleReplica)
 		}
 		return false
 	}
 	h.views("J", "C", "A", "B")
 	h.run(500 * time.Millisecond)
-	expect(t, "grants", len(wasBackup), 1)
-	expect(t, "B is the backup at the grant", wasBackup[0], false)
+	expect(t, "grants", len(wasReplica), 1)
+	expect(t, "B is the backup at the grant", wasReplica[0], false)
 	h.expectRoles("J is the holder", "J", 2, "C")
 }
 
