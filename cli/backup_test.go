@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/tests/kit/effort"
 	"weir/tests/kit/nodetest"
 	"weir/tests/kit/testclock"
@@ -120,7 +120,7 @@ history         0            10           0        0
 // emptyBackup returns a file without contents.
 func emptyBackup(t *testing.T, incomplete ...string) string {
 	var file strings.Builder
-	if err := backup.NewWriter(&file, backup.Head{ID: "ID"}).Close(backup.End{Incomplete: incomplete}); err != nil {
+	if err := backupfile.NewWriter(&file, backupfile.Head{ID: "ID"}).Close(backupfile.End{Incomplete: incomplete}); err != nil {
 		t.Fatal(err)
 	}
 	return file.String()

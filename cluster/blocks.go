@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cluster/internal/mesh"
+	"weir/cluster/internal/membership"
 	"weir/internal/records/blocks"
 	"weir/rpc"
 )
@@ -111,7 +111,7 @@ const _ = uint(rpc.MaxQuery - blocks.MaxText) // compiles only if one query can 
 // exchange the missing entries.
 func (c *Cluster) exchangeBlocksWith(ctx context.Context, p *peer, changes []blocks.Entry) error {
 	return c.exchangeBlocksBy(changes, func(query string) (string, error) {
-		return mesh.QueryPatiently(ctx, meshPeer{c, p}, subjectBlocks, query)
+		return membership.QueryPatiently(ctx, memberPeer{c, p}, subjectBlocks, query)
 	})
 }
 

@@ -145,7 +145,7 @@ func TestMergedCountsAreNoFlood(t *testing.T) {
 	})
 }
 
-// A node joins with the counts of a history of its own.
+// A node joins with the counts of a lineage of its own.
 func TestReplicasOfMergedCountsAreNoFlood(t *testing.T) {
 	withSmallFleet(t, "---", 1, func(_ *testing.T, f *smallFleet) {
 		f.down("n3")

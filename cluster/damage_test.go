@@ -62,7 +62,7 @@ func TestOtherDisksFillAGapInTheChanges(t *testing.T) {
 			f.ask("n1", leaky.Refund, days, 40)
 			f.ask("n1", leaky.Refund, months, 100)
 			gap := f.spendAndSave(later, 1)
-			if forks { // most copies have all of their history, but the words after the gap belong to the next
+			if forks { // most copies have all of their lineage, but the words after the gap belong to the next
 				gap = f.spendAndSave(f.orgs(leaky.Lockout, 10)[:10], 1)
 				f.kill("n2")
 			}

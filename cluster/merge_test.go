@@ -147,7 +147,7 @@ func TestFixedAndRollingCountsAddUp(t *testing.T) {
 	})
 }
 
-// Its words take many batches, and its history several chunks.
+// Its words take many batches, and its lineage several chunks.
 func TestLargePartitionAddsUpAndIsFolded(t *testing.T) {
 	withFleet(t, 2, func(t *testing.T, f *fleet) {
 		var orgs []leaky.Check

@@ -10,11 +10,11 @@ import (
 
 // What the packages under internal/ show to other nodes.
 const (
-	subjectPush    = "records.push"
-	subjectPull    = "records.pull"
-	subjectArchive = "archive"
-	subjectSave    = "restore.save"
-	archiveCompare = '?'
+	subjectPush   = "records.push"
+	subjectPull   = "records.pull"
+	subjectBackup = "archive"
+	subjectSave   = "restore.save"
+	backupCompare = '?'
 
 	pullEvery       = time.Second
 	catchUpPatience = 3 * time.Second
@@ -26,7 +26,7 @@ const (
 		"counted itself, so the sums would be wrong; restore the backup into a new cluster"
 )
 
-var errArchiveQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query about a backup"}
+var errBackupQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query about a backup"}
 
 func changeLogOf(path string) string { return path + ".changes" }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/internal/timing"
 	"weir/leaky"
 	"weir/ring"
@@ -155,12 +155,12 @@ func (c cell) prepare(f *slowFleet, old []leaky.Check) (file []byte) {
 
 // onlyPartitionsOf removes the other partitions from a backup.
 func onlyPartitionsOf(t *testing.T, file []byte, checks []leaky.Check) []byte {
-	from, err := backup.NewReader(bytes.NewReader(file))
+	from, err := backupfile.NewReader(bytes.NewReader(file))
 	if err != nil {
 		t.Fatal(err)
 	}
 	var smaller bytes.Buffer
-	to := backup.NewWriter(&smaller, from.Head)
+	to := backupfile.NewWriter(&smaller, from.Head)
 	for partition := uint32(0); ; {
 		kind, frame, err := from.Next()
 		if err == io.EOF {
@@ -171,7 +171,7 @@ func onlyPartitionsOf(t *testing.T, file []byte, checks []leaky.Check) []byte {
 			t.Fatal(err)
 		}
 		wanted := true
-		if kind == backup.PartitionFrame {
+		if kind == backupfile.PartitionFrame {
 			wanted = slices.ContainsFunc(checks, func(c leaky.Check) bool { return c.Partition == partition })
 			partition++
 		}

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/tests/kit/apitest"
 )
 
@@ -72,7 +72,7 @@ func (n *node) watchBackup() (longest time.Duration) {
 		longest = max(longest, time.Since(last))
 		last = time.Now()
 	}
-	_, _, err = backup.Verify(&file, nil)
+	_, _, err = backupfile.Verify(&file, nil)
 	same(n.t, "the file", err, nil)
 	return longest
 }

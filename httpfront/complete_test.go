@@ -12,7 +12,7 @@ import (
 
 	"weir/httpfront/internal/server"
 	"weir/internal/records"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/limiter"
 	"weir/policy"
 	"weir/ring"
@@ -80,7 +80,7 @@ func TestBackupNamesTheMemberWhoseNamesDoNotArrive(t *testing.T) {
 		same(t, "the start", n1.cluster.AwaitRecords(t.Context()), nil)
 		n3.welcome(0, 10)
 		w.net.Crash("n3") // but gossip does not say so
-		_, end, err := backup.Verify(strings.NewReader(n1.send("GET", n1.admin+"/v1/backup", "").Body), func(int, int) {})
+		_, end, err := backupfile.Verify(strings.NewReader(n1.send("GET", n1.admin+"/v1/backup", "").Body), func(int, int) {})
 		same(t, "the file", err, nil)
 		same(t, "why it is incomplete", strings.Join(end.Incomplete, "|"), "n3"+unconfirmed)
 	})

@@ -12,7 +12,7 @@ import (
 
 	"weir/cluster/snapshot"
 	"weir/internal/records/recordfile"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/internal/storage/changelog"
 )
 
@@ -36,8 +36,8 @@ func isBackup(path string) bool {
 		return false
 	}
 	defer f.Close()
-	_, err = backup.NewReader(f)
-	return err == nil || errors.Is(err, backup.ErrVersion)
+	_, err = backupfile.NewReader(f)
+	return err == nil || errors.Is(err, backupfile.ErrVersion)
 }
 
 // snapshotRemedy says what to do about a snapshot that could not be loaded.

@@ -12,7 +12,7 @@ import (
 
 	"weir/internal/faults"
 	"weir/internal/records"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/tests/kit/effort"
 )
 
@@ -76,7 +76,7 @@ func TestFaultNamesFirstTheRemedyThatKeepsTheData(t *testing.T) {
 		"a backup": {
 			edit("", func([]byte) []byte {
 				var file bytes.Buffer
-				_ = backup.NewWriter(&file, backup.Head{}).Close(backup.End{}) // a buffer takes everything
+				_ = backupfile.NewWriter(&file, backupfile.Head{}).Close(backupfile.End{}) // a buffer takes everything
 				return file.Bytes()
 			}),
 			faults.Snapshot, "it is a backup, not a snapshot",

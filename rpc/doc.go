@@ -25,7 +25,7 @@
 //	result          [1 allowed + 2 never + 4 no room + 8 shadow + 16 negative, remaining, retry after, reset after]
 //	message         [kind, flags, partition, epoch, number, name, boot, [fingerprint, word, ...]]
 //	                or with [..., stamp]
-//	stamp           [history, revised, number]
+//	stamp           [lineage, revised, number]
 //	                or with [..., clock, size, offset, chunk]
 //
 // Times are nanoseconds. Every length is compared with the bytes that are left before

@@ -12,11 +12,10 @@ const MaxChunk = 64 << 10
 
 const mostStamp = 50 // bytes, without the chunk
 
-// Stamp says which state of a partition a message is about, and may carry a piece of its encoded history.
-// A peer without [Histories] gets the message without it.
+// Stamp says which state of a partition a message is about, and may carry a piece of its encoded lineage.
 type Stamp struct {
-	History uint64 // its ID; 0 if there is no stamp
-	Revised uint64 // number of the last change of the history itself
+	Lineage uint64 // its ID; 0 if there is no stamp
+	Revised uint64 // number of the last change of the lineage itself
 	Number  uint64 // of the last change
 
 	Clock  leaky.Word    // the instant of the encoding; converted like a word
@@ -27,7 +26,7 @@ type Stamp struct {
 }
 
 func (s *Stamp) size() int {
-	if s.History == 0 {
+	if s.Lineage == 0 {
 		return 0
 	}
 	return mostStamp + len(s.Chunk)
@@ -45,7 +44,7 @@ func (e *encoder) stamp(s *Stamp, shift int64) {
 		size = shortStamp
 	}
 	e.array(size)
-	e.uint(s.History)
+	e.uint(s.Lineage)
 	e.uint(s.Revised)
 	e.uint(s.Number)
 	if size == longStamp {
@@ -59,8 +58,8 @@ func (e *encoder) stamp(s *Stamp, shift int64) {
 
 func (d *decoder) stamp(shift int64) Stamp {
 	size := d.array("stamp", shortStamp, longStamp, 1)
-	s := Stamp{History: d.uint("history", maxUint64), Revised: d.uint("revised", maxUint64), Number: d.uint("change", maxUint64)}
-	if s.History == 0 {
+	s := Stamp{Lineage: d.uint("history", maxUint64), Revised: d.uint("revised", maxUint64), Number: d.uint("change", maxUint64)}
+	if s.Lineage == 0 {
 		d.fail("history", errZero)
 	}
 	if size > shortStamp {

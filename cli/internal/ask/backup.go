@@ -14,7 +14,7 @@ import (
 
 	"weir/internal/english"
 	"weir/internal/storage/atomicfile"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 )
 
 // Backup writes the state of a cluster to a file.
@@ -50,7 +50,7 @@ type backupFile struct {
 	File string `json:"file"`
 	Size int64  `json:"size"`
 	ID   string `json:"id"`
-	backup.End
+	backupfile.End
 }
 
 // Run writes the backup, and reports whether it is complete. stderr gets the progress.
@@ -77,7 +77,7 @@ func (b *Backup) download(to, stderr io.Writer) (backupFile, error) {
 	out, shown := bufio.NewWriterSize(to, 256<<10), progress{to: stderr}
 	err := b.stream(b.sign("/v1/backup", nil), nil, func(body io.Reader) error {
 		counted := watchedReader{body, func(n int) { w.Size += int64(n) }}
-		head, end, err := backup.Verify(io.TeeReader(counted, out), func(partitions, of int) {
+		head, end, err := backupfile.Verify(io.TeeReader(counted, out), func(partitions, of int) {
 			shown.show(func() string {
 				return fmt.Sprintf("Writing: %d of %d partitions, %s", partitions, of, byteSize(w.Size))
 			})

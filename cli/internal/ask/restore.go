@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/internal/english"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 )
 
 // Restore merges a backup into a cluster.
@@ -75,12 +75,12 @@ func (r *Restore) Run(stdout, stderr io.Writer) (complete bool, err error) {
 
 // verifyBackup reads a whole backup. Its error says what to do.
 func verifyBackup(from io.Reader) error {
-	_, _, err := backup.Verify(from, nil)
+	_, _, err := backupfile.Verify(from, nil)
 	if access, ok := errors.AsType[*fs.PathError](err); ok {
 		return fmt.Errorf("%w; nothing has changed", access.Err)
 	}
 	switch {
-	case errors.Is(err, backup.ErrVersion):
+	case errors.Is(err, backupfile.ErrVersion):
 		return fmt.Errorf("%w; nothing has changed. Use the release that wrote it, for this command and for the nodes", err)
 	case err != nil:
 		return fmt.Errorf("%w; nothing has changed. Restore an intact copy, or else an earlier backup", err)
@@ -89,7 +89,7 @@ func verifyBackup(from io.Reader) error {
 }
 
 // upload sends the whole file.
-func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values, stderr io.Writer) (report backup.Report, err error) {
+func (r *Restore) upload(file *io.SectionReader, doing string, query url.Values, stderr io.Writer) (report backupfile.Report, err error) {
 	var sent int64
 	shown := progress{to: stderr}
 	body := watchedReader{fromStart(file), func(n int) {
@@ -140,7 +140,7 @@ func openTwice(path string) (_ *io.SectionReader, release func(), err error) {
 	return io.NewSectionReader(spool, 0, size), release, nil
 }
 
-func describeRestore(r *backup.Report) string {
+func describeRestore(r *backupfile.Report) string {
 	var text strings.Builder
 	if r.Restored {
 		fmt.Fprintf(&text, "Restored the backup of %s\n", minute(r.Created))

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 )
 
 // streamTimeout is the least time for which a node may pause during a backup or a restore.
@@ -45,8 +45,8 @@ func (p *AdminPort) stream(path string, body io.Reader, read func(io.Reader) err
 		return err
 	}
 	if body != nil {
-		req.Header.Set("Content-Type", backup.MediaType)
-		req.Header.Set("Prefer", backup.PreferProgress)
+		req.Header.Set("Content-Type", backupfile.MediaType)
+		req.Header.Set("Prefer", backupfile.PreferProgress)
 		req.Header.Set("Expect", "100-continue") // otherwise a refusal could get lost in the upload
 		client.Transport.(*http.Transport).ExpectContinueTimeout = time.Second
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
-	"weir/cluster/internal/mesh"
+	"weir/cluster/internal/membership"
 	"weir/internal/records/blocks"
 	"weir/internal/storage/roster"
 	"weir/tests/kit/testclock"
@@ -27,7 +27,7 @@ func (slowNode) Roster() []uint32 { return nil }
 
 func TestSavedIsWhenTheWriteBegan(t *testing.T) {
 	clock := testclock.New()
-	local := mesh.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
+	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
 	d := New(local, slowNode{clock: clock}, roster.NewRoll("n1"))
 	d.KeepChangeLog(filepath.Join(t.TempDir(), "snapshot"))
 	defer d.CloseChangeLog()
@@ -43,7 +43,7 @@ func TestSavedIsWhenTheWriteBegan(t *testing.T) {
 
 func TestClosedChangeLogStaysClosed(t *testing.T) {
 	clock := testclock.New()
-	local := mesh.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
+	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
 	d := New(local, slowNode{clock: clock}, roster.NewRoll("n1"))
 	path := filepath.Join(t.TempDir(), "snapshot")
 	saveAndClose := func(note string) []byte {

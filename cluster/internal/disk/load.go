@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/merge"
-	"weir/cluster/internal/mesh"
 	"weir/cluster/snapshot"
 	"weir/internal/records/blocks"
 	"weir/internal/storage/changelog"
@@ -77,7 +77,7 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	}
 	repeated := 0
 	s.visit = func(r *merge.Record) {
-		repeated += r.History.Words() + len(r.History.Folded.Versions) // each start adds a version, of about a word's size
+		repeated += r.Lineage.Words() + len(r.Lineage.Folded.Versions) // each start adds a version, of about a word's size
 		if r.Replaces {
 			repeated += len(r.Words)
 		}
@@ -190,7 +190,7 @@ func (s *stored) parseText() (blocked []blocks.Entry, note string, err error) {
 	if s.textAt == (snapshot.Clock{}) { // there is only a change log
 		return nil, "", nil
 	}
-	return mesh.ParseText(s.text, s.textAt, s.now)
+	return membership.ParseText(s.text, s.textAt, s.now)
 }
 
 // loader fills the partitions from files that have been checked.
@@ -223,12 +223,12 @@ func (l *loader) loadSnapshot(path string, annex []merge.Record) error {
 func (l *loader) loadChanges(path string) error {
 	s := stored{now: l.stored.now, begun: l.stored.begun}
 	at, passed := s.now.Deciding, l.passed
-	var atGap map[uint32]merge.History // of the partitions that may lack records
+	var atGap map[uint32]merge.Lineage // of the partitions that may lack records
 	gaps := 0
 	s.visit = func(r *merge.Record) {
 		if s.gaps > gaps {
 			gaps = s.gaps
-			atGap = l.histories(at)
+			atGap = l.lineages(at)
 		}
 		if r.Replaces {
 			delete(atGap, r.Partition)
@@ -272,13 +272,13 @@ func (l *loader) finish() (words int) {
 	return words
 }
 
-// histories returns the history of every partition. It is unknown for those without a copy.
-func (d *Disk) histories(at int64) map[uint32]merge.History {
-	all := make(map[uint32]merge.History, ring.Partitions)
+// lineages returns the lineage of every partition. It is unknown for those without a copy.
+func (d *Disk) lineages(at int64) map[uint32]merge.Lineage {
+	all := make(map[uint32]merge.Lineage, ring.Partitions)
 	for i := range uint32(ring.Partitions) {
 		d.node.With(i, func(p *holder.Partition) {
 			r, _ := p.Whole(at)
-			all[i] = r.History
+			all[i] = r.Lineage
 		})
 	}
 	return all

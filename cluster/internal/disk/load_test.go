@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/merge"
-	"weir/cluster/internal/mesh"
 	"weir/internal/records/blocks"
 	"weir/internal/storage/roster"
 	"weir/leaky"
@@ -32,7 +32,7 @@ func newIdleDisk(clock *testclock.Clock) (*Disk, idleNode) {
 	for i := range uint32(ring.Partitions) {
 		n = append(n, holder.New(i, peers, clock.Nanoseconds, room))
 	}
-	local := mesh.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
+	local := membership.Local{Clock: clock.Nanoseconds, Wall: clock.Now, Blocks: new(blocks.Set)}
 	return New(local, n, roster.NewRoll("n1")), n
 }
 
@@ -72,7 +72,7 @@ func TestTablesDoNotGrowWhileTheyLoad(t *testing.T) {
 			return replaying(merge.Record{Replaces: true, Words: words(n)})
 		},
 		"decisions that were made alone": func(n int) func() int {
-			return replaying(merge.Record{Alone: true, History: merge.History{Parts: []merge.Part{{Words: words(n)}}}})
+			return replaying(merge.Record{Alone: true, Lineage: merge.Lineage{Parts: []merge.Part{{Words: words(n)}}}})
 		},
 	} {
 		allocations := func(n int) float64 {

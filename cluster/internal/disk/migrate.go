@@ -2,7 +2,7 @@ package disk
 
 import "weir/cluster/snapshot"
 
-// The snapshots of releases up to 0.3 have only words: no annex, and so no ID, roster or histories.
+// The snapshots of releases up to 0.3 have only words: no annex, and so no ID, roster or lineages.
 
 // idWithoutAnnex returns the ID by which a change log continues such a snapshot.
 func idWithoutAnnex(saved snapshot.Clock) uint64 {

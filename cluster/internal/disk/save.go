@@ -16,7 +16,7 @@ import (
 	"weir/ring"
 )
 
-// The annex of a snapshot has its ID in 8 bytes, the roster, and records with the history of each partition and
+// The annex of a snapshot has its ID in 8 bytes, the roster, and records with the lineage of each partition and
 // with its local decisions.
 
 // Save writes a snapshot with a note, which [Disk.Load] returns. It returns the number of words.
@@ -65,7 +65,7 @@ type annexRecords struct {
 func (a *annexRecords) add(r merge.Record) {
 	a.encoded = append(a.encoded, bytes.Clone(r.Append(nil))) // without spare capacity
 	if r.Alone {
-		a.aloneWords += r.History.Words()
+		a.aloneWords += r.Lineage.Words()
 	}
 }
 
@@ -86,8 +86,8 @@ func (d *Disk) entries(at int64, records *annexRecords) iter.Seq[snapshot.Entry]
 				r, ok = p.Whole(at) // a copy, so that no decision waits for the disk
 				alone, decidedAlone = p.Alone()
 			})
-			if ok && r.History.Known() {
-				records.add(merge.Record{Partition: r.Partition, Revises: true, History: r.History})
+			if ok && r.Lineage.Known() {
+				records.add(merge.Record{Partition: r.Partition, Revises: true, Lineage: r.Lineage})
 			}
 			if decidedAlone {
 				records.add(alone)

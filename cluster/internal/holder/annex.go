@@ -6,7 +6,7 @@ import (
 	"weir/rpc"
 )
 
-// annex is an encoded history on its way to another node. Each batch of a stream carries one chunk.
+// annex is an encoded lineage on its way to another node. Each batch of a stream carries one chunk.
 type annex struct {
 	data   []byte // nil until the first chunk leaves
 	at     int64  // when it was encoded
@@ -15,7 +15,7 @@ type annex struct {
 	split  bool   // it takes several batches, with the words that go with it
 }
 
-func newAnnex(h *merge.History, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
+func newAnnex(h *merge.Lineage, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
 
 // attach puts the next chunk of at most so many bytes into the stamp, and reports whether no other follows. The chunk is
 // empty once the receiver has all.
@@ -37,9 +37,9 @@ func (a *assembly) add(s *rpc.Stamp) bool {
 	return true
 }
 
-// decode returns the history, given the stamp of the last chunk. A late frame makes counts last longer, which is safe. But
+// decode returns the lineage, given the stamp of the last chunk. A late frame makes counts last longer, which is safe. But
 // its takes and corrections happened when they did, and a merge orders them by those times.
-func (a assembly) decode(s *rpc.Stamp) (merge.History, error) {
+func (a assembly) decode(s *rpc.Stamp) (merge.Lineage, error) {
 	h, err := merge.Decode(a, int64(s.Clock))
 	h.Journal.Backdate(s.Late)
 	return h, err

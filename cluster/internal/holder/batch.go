@@ -12,7 +12,7 @@ const (
 	wordBytes    = 18 // in a message
 	messageBytes = 32 // without words and chunk, roughly
 
-	// longestTurn is how long a copy or a history goes on before those of other partitions. A half is of no use.
+	// longestTurn is how long a copy or a lineage goes on before those of other partitions. A half is of no use.
 	longestTurn = time.Second
 
 	// inexactAfter is the delay from which package rpc makes the words of a batch fuller, to be safe.

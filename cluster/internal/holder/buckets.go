@@ -8,7 +8,7 @@ import (
 	"weir/shard"
 )
 
-// Apply applies an action to a bucket, and marks what changes for the replica, the disk and the history. Route must
+// Apply applies an action to a bucket, and marks what changes for the replica, the disk and the lineage. Route must
 // have returned [Decide] for the check, or Decides true.
 //
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
@@ -130,7 +130,7 @@ func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 
 // change marks a changed bucket for sending to the replica, and if save is set also to the disk.
 func (p *Partition) change(fingerprint uint64, units int64, save bool) {
-	p.history.Head.Number++
+	p.lineage.Head.Number++
 	if save && p.logged {
 		p.unsaved.add(fingerprint)
 	}

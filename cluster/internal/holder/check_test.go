@@ -16,7 +16,7 @@ func (w *world) check(n *node) {
 			w.fault("the epoch that %s knows falls from %d to %d for partition %d", n.id.Name, n.epochs[i], p.epoch, i)
 		}
 		n.epochs[i] = p.epoch
-		if p.hasLease() && !p.history.Known() {
+		if p.hasLease() && !p.lineage.Known() {
 			w.fault("%s has the lease of partition %d, but no history", n.id.Name, i)
 		}
 		if p.role != roleHolder {
@@ -46,10 +46,10 @@ func (w *world) check(n *node) {
 	}
 }
 
-// checkStamp checks that a holder's message names its history. Its receiver relies on that.
+// checkStamp checks that a holder's message names its lineage. Its receiver relies on that.
 func (w *world) checkStamp(from *node, m *rpc.Message) {
-	needsHistory := slices.Contains([]rpc.MessageKind{update, grantLease, dropCopy}, m.Kind)
-	if needsHistory && m.Stamp.History == 0 {
+	needsLineage := slices.Contains([]rpc.MessageKind{update, grantLease, dropCopy}, m.Kind)
+	if needsLineage && m.Stamp.Lineage == 0 {
 		w.fault("%s sends %s for partition %d without a history", from.id.Name, messageNames[m.Kind], m.Partition)
 	}
 }

@@ -20,9 +20,9 @@ type copyState struct {
 	merging   offer  // to the holder, which may lack changes
 	restored  bool   // it has buckets of a snapshot that the holder must get
 
-	mergedInto uint64     // the history of the last holder that has merged it
-	partial    bool       // it is new, and lacks words and its history
-	annex      assembly   // of a revised history
+	mergedInto uint64     // the lineage of the last holder that has merged it
+	partial    bool       // it is new, and lacks words and its lineage
+	annex      assembly   // of a revised lineage
 	staged     []rpc.Word // the words that go with that
 }
 

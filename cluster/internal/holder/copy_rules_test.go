@@ -15,7 +15,7 @@ func TestUpdateOfAWorseClaimIsRefused(t *testing.T) {
 }
 
 func TestUpdateThatDoesNotFitTheCopyIsNotAcknowledged(t *testing.T) {
-	m := rpc.Message{Kind: update, Epoch: 1, Number: fresh, Stamp: rpc.Stamp{History: 7, Number: 1}}
+	m := rpc.Message{Kind: update, Epoch: 1, Number: fresh, Stamp: rpc.Stamp{Lineage: 7, Number: 1}}
 	replicaB(t).receives("A", m).sends("copyMissing to A")
 }
 
@@ -26,7 +26,7 @@ func TestLateUpdateDoesNotUndoARevocation(t *testing.T) {
 
 func TestLateUpdateDoesNotBringADroppedCopyBack(t *testing.T) {
 	b := replicaB(t).gets("C", dropCopy, 3, fresh).sends("copyDropped to C")
-	expect(t, "B has a history", b.p.history.Known(), false)
+	expect(t, "B has a history", b.p.lineage.Known(), false)
 	b.receives("C", rpc.Message{Kind: update, Flags: flagNewCopy, Epoch: 3, Number: fresh - 1}).is(roleNone, 3, "C")
 }
 
@@ -47,7 +47,7 @@ func TestHolderNeverDropsItsCopy(t *testing.T) {
 func TestCopyIsNeitherDroppedNorReplacedBeforeItIsMerged(t *testing.T) {
 	mergingA(t).gets("B", dropCopy, 3, fresh).is(roleCopy, 3, "B")
 	mergingA(t).receives("B", rpc.Message{Kind: update, Flags: flagNewCopy, Epoch: 3, Number: fresh}).sends("")
-	replicaB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{History: 7}}).sends("mergeBuckets to C")
+	replicaB(t).receives("C", rpc.Message{Kind: dropCopy, Epoch: 3, Number: 1, Stamp: rpc.Stamp{Lineage: 7}}).sends("mergeBuckets to C")
 }
 
 func TestUnmergedCopyFollowsTheLease(t *testing.T) {

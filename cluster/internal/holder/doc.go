@@ -123,7 +123,7 @@
 // the node: see lease.go for the holder, grant.go for the handover, copy.go for copies and
 // replicas, confirm.go for paused nodes, and survey.go and recovery.go for lost partitions.
 // flow.go paces the batches to each peer.
-// update.go keeps copies in step with their history, merge.go and local.go merge them, journal.go notes
+// update.go keeps copies in step with their lineage, merge.go and local.go merge them, journal.go notes
 // corrections for that, and unsaved.go feeds the disk.
 // [Peers] has what all partitions share: the view and the failure [Detector].
 //

@@ -20,7 +20,7 @@ import (
 type priority uint8
 
 const (
-	current priority = iota // changes for the replica, with the history that it needs to store them
+	current priority = iota // changes for the replica, with the lineage that it needs to store them
 	bulk                    // new copies and merges
 	urgent                  // never waits, because a call or a change of role waits for it
 )

@@ -30,14 +30,14 @@ func TestOnlyTheBackupAcceptsAGrantAndOnlyFromItsHolder(t *testing.T) {
 }
 
 func TestGrantThatDoesNotFitTheCopyIsRefused(t *testing.T) {
-	m := rpc.Message{Kind: grantLease, Epoch: 2, Number: fresh, Stamp: rpc.Stamp{History: 7, Number: 1}}
+	m := rpc.Message{Kind: grantLease, Epoch: 2, Number: fresh, Stamp: rpc.Stamp{Lineage: 7, Number: 1}}
 	replicaB(t).sees("B", "A").receives("A", m).sends("grantRefused to A")
 }
 
 func TestAnswersAboutLostCountsStayDegradedAfterAGrant(t *testing.T) {
 	b := replicaB(t).sees("B", "A")
 	b.p.peers.Resume(b.h.now, []uint32{nameHash(id("E"))}, 0)
-	b.p.history.Loss.At, b.p.history.Loss.Until = b.h.now, b.h.now+1000*ms
+	b.p.lineage.Loss.At, b.p.lineage.Loss.Until = b.h.now, b.h.now+1000*ms
 	b.gets("A", grantLease, 2, fresh)
 	expect(t, "degraded", b.p.Lost(checkOf(1, 1), b.h.now), true)
 }

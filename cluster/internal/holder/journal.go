@@ -10,11 +10,11 @@ import (
 )
 
 // Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
-// keeps the [merge.Journal] open then. It goes to the replica and the disk with the whole history: at once after a
+// keeps the [merge.Journal] open then. It goes to the replica and the disk with the whole lineage: at once after a
 // correction that found too few units, and otherwise at a bounded rate.
 
 const (
-	journalPace     = 2 * time.Millisecond // between two copies of a history, for each of its words and entries
+	journalPace     = 2 * time.Millisecond // between two copies of a lineage, for each of its words and entries
 	minJournalPause = 4 * Beat             // a new replica is complete only in such a pause
 	journalTrips    = 3                    // round trips to a slow copy in that pause
 
@@ -65,7 +65,7 @@ func changesCount(action leaky.Action, check *leaky.Check) bool {
 	return action == leaky.Reset || !check.Rule.Bans()
 }
 
-func (p *Partition) disturbed() bool { return p.history.Journal.IsOpen() || p.peers.missesMembers() }
+func (p *Partition) disturbed() bool { return p.lineage.Journal.IsOpen() || p.peers.missesMembers() }
 
 // applyAndNote applies an action to a counter, and enters it in the journal. An undisturbed holder enters only
 // corrections that find too few units: it may have been replaced a moment ago.
@@ -80,11 +80,11 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	}
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	next := merge.Version{ID: p.history.Head.ID, Number: p.history.Head.Number + 1}
-	if !p.history.Journal.Note(next, p.table, &before, action, check.Cost, at) {
+	next := merge.Version{ID: p.lineage.Head.ID, Number: p.lineage.Head.Number + 1}
+	if !p.lineage.Journal.Note(next, p.table, &before, action, check.Cost, at) {
 		return res
 	}
-	p.history.Head = next
+	p.lineage.Head = next
 	// The caller repeats a reset if this node fails now. Short windows are left out, because some programs reset them
 	// with every login.
 	repeatable := action == leaky.Reset && before.Units() > 0 && check.Rule.Window() >= 24*time.Hour
@@ -99,42 +99,42 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 // noteLostReset notes a reset of a bucket whose units may be lost, unless its window is short.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 	if b := check.Block; b != nil { // it may be long whatever the window is
-		ended := p.history.ResetLost(b.End(), false)
-		forgotten := p.history.ResetLost(b.Repeats(), false)
+		ended := p.lineage.ResetLost(b.End(), false)
+		forgotten := p.lineage.ResetLost(b.Repeats(), false)
 		if ended || forgotten {
 			p.shareJournal()
 		}
 	}
 	window := check.Rule.Window()
-	if window < time.Hour || at-p.history.Loss.At >= int64(window) {
+	if window < time.Hour || at-p.lineage.Loss.At >= int64(window) {
 		return
 	}
-	if p.history.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts) {
+	if p.lineage.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts) {
 		p.shareJournal()
 	}
 }
 
-// shareJournal has the copies and the disk get the history. Unlike revised, it does not postpone the fold.
+// shareJournal has the copies and the disk get the lineage. Unlike revised, it does not postpone the fold.
 func (p *Partition) shareJournal() {
 	j := &p.journaling
 	p.unsaved.revised = true
-	if p.sendsLongHistory() {
-		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a history of several chunks would never arrive
+	if p.sendsLongLineage() {
+		j.unshared, j.dueAt = true, 0 // if each correction began it anew, a lineage of several chunks would never arrive
 		return
 	}
-	p.history.Revise()
+	p.lineage.Revise()
 	p.lease.replica.revise()
 	p.lease.next.revise()
-	pause := max(time.Duration(p.history.Words()+p.history.Journal.Entries())*journalPace, minJournalPause)
+	pause := max(time.Duration(p.lineage.Words()+p.lineage.Journal.Entries())*journalPace, minJournalPause)
 	pause = max(pause, journalTrips*max(p.lease.replica.trip, p.lease.next.trip))
 	j.unshared, j.dueAt = false, p.peers.lastTick.Load()+int64(pause)
 }
 
-func (p *Partition) sendsLongHistory() bool {
+func (p *Partition) sendsLongLineage() bool {
 	return p.lease.replica.annex.split || p.lease.next.annex.split
 }
 
-// replicaIsCrowded reports whether a history would have to wait for the link, and all later changes with it.
+// replicaIsCrowded reports whether a lineage would have to wait for the link, and all later changes with it.
 func (p *Partition) replicaIsCrowded() bool {
 	b := &p.lease.replica
 	return b.exists() && p.peers.flows.isFull(p.now, b.to)
@@ -147,28 +147,28 @@ func (p *Partition) maintainJournal() {
 		p.openJournal()
 	}
 	switch {
-	case !j.unshared, p.sendsLongHistory():
+	case !j.unshared, p.sendsLongLineage():
 	case j.dueAt == 0 && p.disturbed(): // it was urgent
 		p.shareJournal()
 	case missing && p.now >= max(j.dueAt, j.turnEnd) && !p.replicaIsCrowded():
 		p.shareJournal()
-		entries, words := time.Duration(p.history.Journal.Entries()), time.Duration(p.history.Words())
+		entries, words := time.Duration(p.lineage.Journal.Entries()), time.Duration(p.lineage.Words())
 		j.turnEnd = p.peers.journals.take(p.now, shortestTurn+entries*entryTurn+words*wordTurn)
 	}
 }
 
-// outdateCopies makes the history newer than that of the replica, which may lack entries of the journal. Otherwise a
+// outdateCopies makes the lineage newer than that of the replica, which may lack entries of the journal. Otherwise a
 // holder that has merged the replica's copy would not want this one.
 func (p *Partition) outdateCopies() {
-	if p.role == roleHolder && p.history.Journal.Entries() > 0 {
-		p.history.Head.Number++
+	if p.role == roleHolder && p.lineage.Journal.Entries() > 0 {
+		p.lineage.Head.Number++
 	}
 }
 
 func (p *Partition) openJournal() {
 	p.journaling.missedAt = p.now
 	missing, at := p.peers.missingMembers(), p.clock()
-	if j := &p.history.Journal; j.Until <= at+int64(foldAfter) || !j.Awaits(missing) {
+	if j := &p.lineage.Journal; j.Until <= at+int64(foldAfter) || !j.Awaits(missing) {
 		j.Open(missing, p.countsEnd(at))
 	}
 }
@@ -176,13 +176,13 @@ func (p *Partition) openJournal() {
 // tidyJournal closes the journal once no copy can turn up that it would concern.
 func (p *Partition) tidyJournal(calm bool, at int64) {
 	p.maintainJournal()
-	j := &p.history.Journal
+	j := &p.lineage.Journal
 	switch {
 	case !calm || p.now-p.journaling.missedAt < int64(foldAfter) || p.confirmedAtPause != p.peers.CountPauses(p.now):
 	case !j.IsOpen():
 		j.Forget(at - int64(foldAfter))
-	case at >= j.Until, !p.history.Lost() && p.peers.reachesAll(j.Members):
-		p.history.CloseJournal()
+	case at >= j.Until, !p.lineage.Lost() && p.peers.reachesAll(j.Members):
+		p.lineage.CloseJournal()
 		p.shareJournal()
 	}
 }

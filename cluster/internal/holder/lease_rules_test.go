@@ -118,7 +118,7 @@ func TestOnlyALeavingHolderGrantsToASlowOwner(t *testing.T) {
 }
 
 func TestHolderOpensItsJournalWhileAMemberIsMissing(t *testing.T) {
-	expect(t, "open", holderA(t).misses("D").p.history.Journal.IsOpen(), true)
+	expect(t, "open", holderA(t).misses("D").p.lineage.Journal.IsOpen(), true)
 }
 
 func TestHolderMergesItsLocalDecisions(t *testing.T) {

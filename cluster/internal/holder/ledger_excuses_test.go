@@ -27,7 +27,7 @@ func (l *ledger) excused(e entry) bool {
 			}
 		}
 		lost := c.at-e.at <= int64(time.Second) // the partition may have just moved to that node
-		if others == 2 && c.spare && !c.node.sendsHistory(e.key.partition) {
+		if others == 2 && c.spare && !c.node.sendsLineage(e.key.partition) {
 			// Nothing else happens, so there is a replica. A tick may be late, and the batch before under way.
 			lost = c.node == e.node && c.at-e.at <= int64(Beat)+10*ms+2*12*ms
 		}
@@ -80,9 +80,9 @@ func (l *ledger) apartSince(at int64) int64 {
 	return at
 }
 
-// sendsHistory reports whether changes of the partition wait behind a history, which may take several round trips. All
+// sendsLineage reports whether changes of the partition wait behind a lineage, which may take several round trips. All
 // partitions with the same replica share one window.
-func (n *node) sendsHistory(partition uint32) bool {
+func (n *node) sendsLineage(partition uint32) bool {
 	to := n.parts[partition].lease.replica.to
 	return slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.lease.replica.to == to && p.lease.replica.stale })
 }
@@ -106,11 +106,11 @@ func (l *ledger) reliesOnOldCopy(partition uint32) bool {
 	})
 }
 
-// isInUnfinishedCopy reports whether a node beside the holder has units of a bucket, but not the history that they are from.
+// isInUnfinishedCopy reports whether a node beside the holder has units of a bucket, but not the lineage that they are from.
 func (l *ledger) isInUnfinishedCopy(k key, holder *node) bool {
 	return slices.ContainsFunc(l.w.nodes, func(n *node) bool {
 		p := n.parts[k.partition]
-		lacksHistory := p.copy.partial || p.history.Lost()
-		return n != holder && n.up && lacksHistory && l.used(p, k) > 0
+		lacksLineage := p.copy.partial || p.lineage.Lost()
+		return n != holder && n.up && lacksLineage && l.used(p, k) > 0
 	})
 }

@@ -107,7 +107,7 @@ func (l *ledger) restartAll() {
 func (l *ledger) incomplete() (absent []string, lost bool) {
 	for _, n := range l.w.stable() {
 		absent = append(absent, roster.Absent(l.attendance(n))...)
-		lost = lost || slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.role == roleHolder && p.history.Lost() })
+		lost = lost || slices.ContainsFunc(n.parts[:], func(p *Partition) bool { return p.role == roleHolder && p.lineage.Lost() })
 	}
 	slices.Sort(absent)
 	return slices.Compact(absent), lost

@@ -147,7 +147,7 @@ func (l *ledger) decide(v *visit) {
 	case leaky.Take:
 		e.units = op.cost
 	case leaky.Refund:
-		e.degraded = drains && v.p.history.Lost()
+		e.degraded = drains && v.p.lineage.Lost()
 	case leaky.Reset:
 		e.resets = !drains
 	}
@@ -321,7 +321,7 @@ func (l *ledger) boot(n *node) {
 	l.disks[name].load(n)
 	last := l.w.current(name)
 	for i, p := range n.parts {
-		if last != nil && last.parts[i].role < roleReplica && p.history.Known() {
+		if last != nil && last.parts[i].role < roleReplica && p.lineage.Known() {
 			l.hasOldCopy[i] = true
 		}
 	}
@@ -357,7 +357,7 @@ func (l *ledger) compare() (exact, all int) {
 			if !n.up || !p.hasCopy() {
 				continue
 			}
-			if p.history.Lost() {
+			if p.lineage.Lost() {
 				l.w.fault("%s reports that partition %d lacks counts", n.id.Name, p.id)
 			}
 			if l.reliesOnOldCopy(p.id) {

@@ -9,15 +9,15 @@ import (
 
 // LocalTable returns a table in which this node decides a bucket while it can reach no holder.
 // The table starts with this node's copy of the bucket, if there is one. Later the holder merges
-// the changes, as a history of their own.
+// the changes, as a lineage of their own.
 func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	if p.local == nil {
 		p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
-		p.localHistory = merge.History{Head: merge.Version{ID: p.newHistoryID(at)}}
-		p.localHistory.Journal.Since = at
-		p.localHistory.Journal.Open(nil, at+int64(foldAfter))
+		p.localLineage = merge.Lineage{Head: merge.Version{ID: p.newLineageID(at)}}
+		p.localLineage.Journal.Since = at
+		p.localLineage.Journal.Open(nil, at+int64(foldAfter))
 	}
-	p.localHistory.Head.Number++
+	p.localLineage.Head.Number++
 	copied, base := p.table.Get(fingerprint), p.localBase[fingerprint]
 	if p.copy.partial && leaky.IsTally(copied) {
 		copied = 0 // its head may be missing; a take would then begin a new span, and the merge erase the old one's units
@@ -46,10 +46,10 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 	if !changesCount(action, check) {
 		return p.local.Apply(action, check, at, func(uint64) {})
 	}
-	before, journal := merge.Before(p.local, check, at), &p.localHistory.Journal
+	before, journal := merge.Before(p.local, check, at), &p.localLineage.Journal
 	res := p.local.Apply(action, check, at, func(uint64) {})
 	journal.Ignore(&before) // the copy may have changed
-	journal.Note(p.localHistory.Head, p.local, &before, action, check.Cost, at)
+	journal.Note(p.localLineage.Head, p.local, &before, action, check.Cost, at)
 	return res
 }
 
@@ -58,8 +58,8 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 // merge after the take counts it once, but a merge before it twice.
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 
-func (p *Partition) sealLocal() merge.History {
-	return merge.Alone(&p.localHistory, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
+func (p *Partition) sealLocal() merge.Lineage {
+	return merge.Alone(&p.localLineage, p.local, p.localBase, p.peers.Roster(p.now), p.clock())
 }
 
 // Alone returns the local decisions that no holder has yet, and false if there are none.
@@ -67,12 +67,12 @@ func (p *Partition) Alone() (merge.Record, bool) {
 	if p.local == nil {
 		return merge.Record{}, false
 	}
-	return merge.Record{Partition: p.id, Revises: true, Alone: true, History: p.sealLocal()}, true
+	return merge.Record{Partition: p.id, Revises: true, Alone: true, Lineage: p.sealLocal()}, true
 }
 
-func (p *Partition) restoreLocal(sealed *merge.History, at int64) {
+func (p *Partition) restoreLocal(sealed *merge.Lineage, at int64) {
 	p.local, p.localBase = shard.NewTable(p.room), make(map[uint64]leaky.Word)
-	p.localHistory = merge.History{Head: sealed.Head, Journal: sealed.Journal}
+	p.localLineage = merge.Lineage{Head: sealed.Head, Journal: sealed.Journal}
 	p.local.Reserve(sealed.Words(), at)
 	for _, part := range sealed.Parts {
 		for _, w := range part.Words {
@@ -90,7 +90,7 @@ func (p *Partition) mergeLocal() {
 	if p.local == nil {
 		return
 	}
-	if !p.history.Covers(p.localHistory.Head) {
+	if !p.lineage.Covers(p.localLineage.Head) {
 		sealed := p.sealLocal()
 		p.merge(&sealed)
 	}
@@ -100,7 +100,7 @@ func (p *Partition) mergeLocal() {
 func (p *Partition) dropLocal() {
 	p.clearTable(p.local) // returns its memory to the room
 	p.local, p.localBase, p.localStream = nil, nil, offer{}
-	p.localHistory = merge.History{}
+	p.localLineage = merge.Lineage{}
 }
 
 // sendLocal offers the local table to the holder.
@@ -117,7 +117,7 @@ func (p *Partition) sendLocal() {
 	case to.IsZero() || to == p.peers.self || p.peers.unresponsive(p.now, to) || !p.peers.hasRead(to, p.localAfter):
 		return
 	case o.to != to:
-		*o = offer{stream: newStream(to), head: p.localHistory.Head, accepted: true}
+		*o = offer{stream: newStream(to), head: p.localLineage.Head, accepted: true}
 	}
 	bytes, ok := p.admitOffer(o)
 	if !ok {
@@ -132,7 +132,7 @@ func (p *Partition) sendLocal() {
 func (p *Partition) onLocalReceived(m *rpc.Message) {
 	o := &p.localStream
 	switch done := o.answered(m); {
-	case done && o.head == p.localHistory.Head:
+	case done && o.head == p.localLineage.Head:
 		p.dropLocal()
 	case done:
 		*o = offer{} // there were further decisions, which the next tick offers

@@ -12,9 +12,9 @@ import (
 
 // A node may have changes that the holder lacks: as the holder before it, as the replica of another holder, from
 // its disk, or because it could reach no holder. It offers the version of its copy. Unless the holder has that
-// already, the node sends the copy as a sealed history, which the holder merges, see package merge.
+// already, the node sends the copy as a sealed lineage, which the holder merges, see package merge.
 //
-// If its copy has no history, the node sends plain words, and the holder keeps the higher of each.
+// If its copy has no lineage, the node sends plain words, and the holder keeps the higher of each.
 
 // offer is a stream to a holder that merges.
 type offer struct {
@@ -24,7 +24,7 @@ type offer struct {
 }
 
 // next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
-func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64, bytes int, now, at int64) rpc.Message {
+func (o *offer) next(from *shard.Table, seal func() merge.Lineage, number uint64, bytes int, now, at int64) rpc.Message {
 	m := rpc.Message{Kind: mergeBuckets, Number: number}
 	if o.head.ID == 0 {
 		m.Words = o.collect(from, number, now, min(bytes/wordBytes, rpc.MaxWords))
@@ -38,7 +38,7 @@ func (o *offer) next(from *shard.Table, seal func() merge.History, number uint64
 	if o.annex.data != nil {
 		o.annex.attach(&m.Stamp, bytes)
 	}
-	m.Stamp.History, m.Stamp.Number = o.head.ID, o.head.Number
+	m.Stamp.Lineage, m.Stamp.Number = o.head.ID, o.head.Number
 	return m
 }
 
@@ -53,8 +53,8 @@ func (o *offer) answered(m *rpc.Message) (done bool) {
 
 // mustOffer reports whether the holder that has sent the message must merge this copy before it may replace it.
 func (p *Partition) mustOffer(m *rpc.Message) bool {
-	holder := m.Stamp.History
-	return p.history.Known() && holder != p.history.Head.ID && holder != p.copy.mergedInto
+	holder := m.Stamp.Lineage
+	return p.lineage.Known() && holder != p.lineage.Head.ID && holder != p.copy.mergedInto
 }
 
 // mergeInto starts to offer this copy to a holder that may lack some of it.
@@ -62,8 +62,8 @@ func (p *Partition) mergeInto(to claim) {
 	p.demote()
 	p.discardPartialCounts()
 	p.epoch, p.holder, p.learnedAt, p.received = max(p.epoch, to.epoch), to.node, p.now, 0
-	p.copy.merging = offer{stream: newStream(to.node), head: p.history.Head}
-	if !p.history.Known() {
+	p.copy.merging = offer{stream: newStream(to.node), head: p.lineage.Head}
+	if !p.lineage.Known() {
 		p.markAll(&p.copy.merging.stream)
 	}
 	p.sendMerge()
@@ -106,7 +106,7 @@ func (p *Partition) sendMerge() {
 		return
 	}
 	at := p.clock()
-	seal := func() merge.History { return p.history.Seal(p.table, p.peers.Roster(p.now), at) }
+	seal := func() merge.Lineage { return p.lineage.Seal(p.table, p.peers.Roster(p.now), at) }
 	m := o.next(p.table, seal, p.nextNumber(), bytes, p.now, at)
 	switch m.Epoch = p.epoch; {
 	case o.head.ID != 0:
@@ -131,7 +131,7 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 	if o.answered(m) {
 		// The buckets stay until the holder drops this copy: the holder may fail before it
 		// has a replica.
-		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.History
+		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.Lineage
 		return
 	}
 	p.sendMerge()
@@ -143,7 +143,7 @@ func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
 // arrival is an offer as the holder sees it.
 type arrival struct {
 	from    rpc.Node
-	history uint64
+	lineage uint64
 	annex   assembly
 	number  uint64 // of the latest message
 	heardAt int64
@@ -164,7 +164,7 @@ func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
 		return
 	}
 	complete := m.Flags&flagLast != 0
-	if m.Stamp.History == 0 {
+	if m.Stamp.Lineage == 0 {
 		p.mergeWords(m)
 		p.send(from, mergeReceived, m.Number)
 	} else {
@@ -181,7 +181,7 @@ func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
 	}
 }
 
-// mergeWords merges words that have no history.
+// mergeWords merges words that have no lineage.
 func (p *Partition) mergeWords(m *rpc.Message) {
 	at, counts := p.clock(), false
 	p.inherit(p.table, func() {
@@ -192,15 +192,15 @@ func (p *Partition) mergeWords(m *rpc.Message) {
 		}
 	})
 	if counts {
-		p.history.Adopt(at)
-		p.history.Dismiss() // nothing tells whether these are the lost counts, and they usually are
+		p.lineage.Adopt(at)
+		p.lineage.Dismiss() // nothing tells whether these are the lost counts, and they usually are
 		p.revised()
 	}
 }
 
 // receiveOffer handles one message of an offer, and reports whether the holder has the copy now.
 func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
-	a := p.lease.arrival(from, m.Stamp.History)
+	a := p.lease.arrival(from, m.Stamp.Lineage)
 	if m.Number <= a.number {
 		return false
 	}
@@ -221,14 +221,14 @@ func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
 	return a.merged
 }
 
-// arrival returns the offer of a history by a node, which it adds if necessary.
+// arrival returns the offer of a lineage by a node, which it adds if necessary.
 func (l *lease) arrival(from rpc.Node, id uint64) *arrival {
 	for _, a := range l.arrivals {
-		if a.from == from && a.history == id {
+		if a.from == from && a.lineage == id {
 			return a
 		}
 	}
-	a := &arrival{from: from, history: id}
+	a := &arrival{from: from, lineage: id}
 	l.arrivals = append(l.arrivals, a)
 	return a
 }
@@ -265,13 +265,13 @@ func (p *Partition) answerMerged() {
 	p.lease.arrivals = waiting
 }
 
-// merge merges a sealed history into the partition.
-func (p *Partition) merge(sealed *merge.History) {
-	lost := p.history.Lost()
+// merge merges a sealed lineage into the partition.
+func (p *Partition) merge(sealed *merge.Lineage) {
+	lost := p.lineage.Lost()
 	p.inherit(p.table, func() {
-		p.history.Merge(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) })
+		p.lineage.Merge(p.table, sealed, p.clock(), func(fingerprint uint64) { p.change(fingerprint, 0, true) })
 	})
-	if lost && !p.history.Lost() {
+	if lost && !p.lineage.Lost() {
 		p.lostAt = 0
 	}
 	p.revised()

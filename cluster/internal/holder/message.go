@@ -12,7 +12,7 @@ const (
 	// From the holder to a copy.
 	update         // store these buckets; Number, Words; Stamp: see update.go
 	revokeReplica  // you must not take over any more; Number
-	dropCopy       // your copy is not needed any more; Number; Stamp: the holder's history
+	dropCopy       // your copy is not needed any more; Number; Stamp: the holder's lineage
 	offerLease     // do you want the partition?
 	grantLease     // you are the holder from now on; Epoch: the new one; Number; Words: the last changes
 	askStillHolder // am I still the holder?; Number

@@ -49,7 +49,7 @@ type Partition struct {
 	lostAt           int64      // when this node opened the partition without its buckets, see Lost; 0 if it has them
 	peers            *Peers
 	table            *shard.Table
-	history          merge.History // of the table
+	lineage          merge.Lineage // of the table
 
 	id    uint32
 	clock func() int64 // returns at
@@ -84,12 +84,12 @@ type Partition struct {
 	unsaved    unsaved
 	noting     sync.Mutex // held by a decision that the journal may need, before changing
 	journaling journaling
-	histories  uint64 // begun by this node
-	calmSince  int64  // when the situation, the history or the place of a copy last changed
+	lineages   uint64 // begun by this node
+	calmSince  int64  // when the situation, the lineage or the place of a copy last changed
 
 	local        *shard.Table          // decisions made while no holder could be reached; nil if there are none
 	localBase    map[uint64]leaky.Word // the words that it has got from table
-	localHistory merge.History         // its head and its journal
+	localLineage merge.Lineage         // its head and its journal
 	localStream  offer                 // of these, to the holder
 	localAfter   int64                 // see DelayLocal
 
@@ -213,7 +213,7 @@ func (p *Partition) begin() {
 func (p *Partition) stepDown(to claim) {
 	p.markUnsent()
 	p.outdateCopies()
-	merging := offer{stream: newStream(to.node), head: p.history.Head}
+	merging := offer{stream: newStream(to.node), head: p.lineage.Head}
 	for _, s := range []*stream{&p.lease.replica, &p.lease.next} {
 		if s.exists() && s.to != to.node {
 			p.sendMessage(s.to, rpc.Message{Kind: currentHolder, Epoch: to.epoch, Node: to.node})

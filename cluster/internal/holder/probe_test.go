@@ -65,7 +65,7 @@ func (n *probe) receives(from string, m rpc.Message) *probe {
 	return n.acts(func() { n.h.receive(packet{from, n.name, m}) })
 }
 
-// gets delivers a message that fits the node's history.
+// gets delivers a message that fits the node's lineage.
 func (n *probe) gets(from string, kind rpc.MessageKind, epoch, number uint64) *probe {
 	return n.receives(from, rpc.Message{Kind: kind, Epoch: epoch, Number: number, Stamp: n.p.stamp()})
 }

@@ -20,12 +20,12 @@ func TestRestartRestoresTheInstantsOfEveryPart(t *testing.T) {
 		before.Restore(100+i, leaky.Word(2*now), now)
 	}
 	for id := range uint64(4) {
-		before.history.Fork(1+id, before.table, []uint32{1, 2}, now)
+		before.lineage.Fork(1+id, before.table, []uint32{1, 2}, now)
 	}
 	stored, _ := before.Whole(now)
 	after := start()
 	after.Replay(&stored, now)
-	got := [3]int{before.history.Words(), stored.History.Words(), after.history.Words()}
+	got := [3]int{before.lineage.Words(), stored.Lineage.Words(), after.lineage.Words()}
 	if want := [3]int{30, 12, 30}; got != want {
 		t.Errorf("words before, on the disk, and after: got %v, want %v", got, want)
 	}

@@ -16,7 +16,7 @@ type Status struct {
 	Admitted     int64         // units admitted that the replica may not know of
 	LostAt       int64         // since when it lacks counts, if this node has the lease; or 0
 	LostUntil    int64         // when those will have expired
-	Inherited    int           // words that its history keeps besides those of the table
+	Inherited    int           // words that its lineage keeps besides those of the table
 }
 
 // Status returns the present status.
@@ -29,7 +29,7 @@ func (p *Partition) Status(now int64) Status {
 		Moving:  p.role == roleGranting || p.lease.next.exists() || merging,
 
 		Unmerged:  p.copy.merging.accepted || p.localStream.exists(),
-		Inherited: p.history.Words(),
+		Inherited: p.lineage.Words(),
 	}
 	if p.unheldSince != 0 {
 		s.Unheld = time.Duration(now - p.unheldSince)
@@ -38,7 +38,7 @@ func (p *Partition) Status(now int64) Status {
 		b := &p.lease.replica
 		s.Unreplicated = !b.exists() || b.revoked
 		s.ReplicaLags = b.exists() && b.lags()
-		s.Admitted, s.LostAt, s.LostUntil = b.admitted, p.history.Loss.At, p.history.Loss.Until
+		s.Admitted, s.LostAt, s.LostUntil = b.admitted, p.lineage.Loss.At, p.lineage.Loss.Until
 		if b.changedAt != 0 && (b.exists() || p.deservesReplica()) {
 			s.Lag = time.Duration(now - b.changedAt)
 		}

@@ -51,8 +51,8 @@ type stream struct {
 	timedAt int64         // when it was sent
 	trip    time.Duration // what the last answer has shown
 
-	stale bool  // the receiver is a copy that lacks the present history
-	annex annex // of the history
+	stale bool  // the receiver is a copy that lacks the present lineage
+	annex annex // of the lineage
 }
 
 func newStream(to rpc.Node) stream {
@@ -66,7 +66,7 @@ func newCopy(to rpc.Node) stream {
 	return s
 }
 
-// revise notes that the history has changed.
+// revise notes that the lineage has changed.
 func (s *stream) revise() { s.stale, s.annex = s.exists(), annex{} }
 
 // lags reports whether the receiver lacks anything.

@@ -169,14 +169,14 @@ func (p *Partition) onAskStatus(from rpc.Node, m *rpc.Message) {
 	}
 	at := p.clock()
 	if since, ok := p.brokenSince(at); ok {
-		reply.Stamp = rpc.Stamp{History: 1, Clock: leaky.Word(since), Number: uint64(p.countsEnd(at) - at)}
+		reply.Stamp = rpc.Stamp{Lineage: 1, Clock: leaky.Word(since), Number: uint64(p.countsEnd(at) - at)}
 	}
 	p.sendMessage(from, reply)
 }
 
 func (p *Partition) onStatusReply(from rpc.Node, m *rpc.Message) {
 	f := finding{role(m.Flags &^ flagReplaced), m.Epoch, m.Node, m.Flags&flagReplaced != 0}
-	if m.Stamp.History != 0 {
+	if m.Stamp.Lineage != 0 {
 		p.peers.learnBreak(p.now-(p.clock()-int64(m.Stamp.Clock)), p.now+int64(min(m.Stamp.Number, uint64(2*leaky.MaxWindow))))
 	}
 	if p.doubt != 0 && m.Number == p.doubt {

@@ -72,8 +72,8 @@ func TestSurveyEndsWithTheHoldersAnswer(t *testing.T) {
 }
 
 func TestOnlyAPartitionThatHadAHolderOpensAsLost(t *testing.T) {
-	expect(t, "lost without one", searchingC(t).findsNothingAt("A", "B", "D").p.history.Lost(), false)
-	expect(t, "lost with one", searchingC(t).findsNothingAt("A", "B").finds("D", roleNone, 1, "").p.history.Lost(), true)
+	expect(t, "lost without one", searchingC(t).findsNothingAt("A", "B", "D").p.lineage.Lost(), false)
+	expect(t, "lost with one", searchingC(t).findsNothingAt("A", "B").finds("D", roleNone, 1, "").p.lineage.Lost(), true)
 }
 
 func TestSurveyTellsTheOwnerThatMembersWereLost(t *testing.T) {
@@ -81,7 +81,7 @@ func TestSurveyTellsTheOwnerThatMembersWereLost(t *testing.T) {
 	h.nodes["B"].peers.learnBreak(h.now, 0)
 	h.views("A", "B")
 	h.run(Beat)
-	expect(t, "lost", h.nodes["A"].p.history.Lost(), true)
+	expect(t, "lost", h.nodes["A"].p.lineage.Lost(), true)
 }
 
 func TestOnlyTheBackupOfTheNamedHolderFollowsASuggestion(t *testing.T) {

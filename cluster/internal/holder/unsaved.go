@@ -18,7 +18,7 @@ import (
 // buckets are marked when they leave the replica's stream.
 type unsaved struct {
 	marks
-	revised   bool  // the history
+	revised   bool  // the lineage
 	replaces  bool  // everything
 	clearedAt int64 // when this node deleted the copy that the disk has, or 0
 }
@@ -105,9 +105,9 @@ func (p *Partition) Unsaved(at int64) (merge.Record, bool) {
 		return merge.Record{}, false
 	}
 	p.lease.uncopied.copied()
-	r := merge.Record{Partition: p.id, Revises: u.revised, History: merge.History{Head: p.history.Head}}
+	r := merge.Record{Partition: p.id, Revises: u.revised, Lineage: merge.Lineage{Head: p.lineage.Head}}
 	if u.revised {
-		r.History = p.storedHistory()
+		r.Lineage = p.storedLineage()
 	}
 	if u.replaces {
 		r, _ = p.Whole(at)
@@ -125,25 +125,25 @@ func (p *Partition) Unsaved(at int64) (merge.Record, bool) {
 	return r, true
 }
 
-// Whole returns the table with its history, and false if this node has no complete copy.
+// Whole returns the table with its lineage, and false if this node has no complete copy.
 func (p *Partition) Whole(at int64) (merge.Record, bool) {
 	if !p.hasCopy() {
 		return merge.Record{}, false
 	}
 	p.lease.uncopied.copied()
 	all := words(p.table, at, func(uint64, leaky.Word) bool { return true })
-	return merge.Record{Partition: p.id, Replaces: true, Revises: true, History: p.storedHistory(), Words: all}, true
+	return merge.Record{Partition: p.id, Replaces: true, Revises: true, Lineage: p.storedLineage(), Words: all}, true
 }
 
-// storedHistory returns the history for the disk. Each start freezes all words in a part. A single node stores such
+// storedLineage returns the lineage for the disk. Each start freezes all words in a part. A single node stores such
 // parts folded, as they soon will be, so that its files do not grow while it keeps crashing. In a cluster, the
 // parts leave out what they repeat.
-func (p *Partition) storedHistory() merge.History {
-	h := p.history.Clone()
+func (p *Partition) storedLineage() merge.Lineage {
+	h := p.lineage.Clone()
 	h.Fold(p.peers.isOnlySelf)
 	h.DropRepeats(p.clock())
-	h.Head = p.history.Head
-	h.Revised = p.history.Revised
+	h.Head = p.lineage.Head
+	h.Revised = p.lineage.Revised
 	return h
 }
 
@@ -172,25 +172,25 @@ func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 // Replay applies a record from the disk, after all calls of Restore.
 func (p *Partition) Replay(r *merge.Record, at int64) {
 	if r.Alone {
-		p.restoreLocal(&r.History, at)
+		p.restoreLocal(&r.Lineage, at)
 		return
 	}
 	if r.Replaces {
 		p.table.Clear()
 		p.table.Reserve(len(r.Words), at)
-	} else if p.role == roleNone && r.History.Head.Number != 0 && (len(r.Words) > 0 || !r.Revises) {
+	} else if p.role == roleNone && r.Lineage.Head.Number != 0 && (len(r.Words) > 0 || !r.Revises) {
 		return // changes of a copy that was deleted before the snapshot got to it
 	}
 	for _, w := range r.Words {
 		p.table.Set(w.Fingerprint, w.Word, at)
 	}
 	if r.Revises {
-		p.history = r.History
-		p.history.RestoreRepeats(at)
-	} else if p.history.Known() {
-		p.history.Head.Number = r.History.Head.Number
+		p.lineage = r.Lineage
+		p.lineage.RestoreRepeats(at)
+	} else if p.lineage.Known() {
+		p.lineage.Head.Number = r.Lineage.Head.Number
 	}
-	if p.copy.restored = p.history.Known() || p.table.Len() > 0; p.copy.restored {
+	if p.copy.restored = p.lineage.Known() || p.table.Len() > 0; p.copy.restored {
 		p.become(roleCopy)
 	} else {
 		p.become(roleNone)
@@ -199,7 +199,7 @@ func (p *Partition) Replay(r *merge.Record, at int64) {
 
 // EndReplay says when the disk was last written, and what the [Detector.Roster] was then.
 func (p *Partition) EndReplay(saved int64, roster []uint32) {
-	if h := &p.history; h.Known() && h.Saved == 0 {
+	if h := &p.lineage; h.Known() && h.Saved == 0 {
 		h.Saved, h.Folded.Members = saved, slices.Clone(roster)
 	}
 }

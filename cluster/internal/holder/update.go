@@ -8,37 +8,37 @@ import (
 	"weir/rpc"
 )
 
-// A copy must always have a history that fits its words, or a merge would count units twice or not at all. So
-// after a revision of the history, a copy sets the batches aside until it has the new history and all changed
+// A copy must always have a lineage that fits its words, or a merge would count units twice or not at all. So
+// after a revision of the lineage, a copy sets the batches aside until it has the new lineage and all changed
 // words. Then it stores them in one step.
 
 // fullBatch is the bytes of the largest batch.
 const fullBatch = rpc.MaxChunk + rpc.MaxWords*wordBytes
 
-// nextUpdate returns the next batch for a copy, with at most that many bytes. The history goes first, because words may
+// nextUpdate returns the next batch for a copy, with at most that many bytes. The lineage goes first, because words may
 // change again.
 func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.Message {
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
-	hasHistory := true
+	hasLineage := true
 	if s.stale {
 		if s.annex.data == nil {
-			s.annex = newAnnex(&p.history, p.clock())
+			s.annex = newAnnex(&p.lineage, p.clock())
 		}
-		hasHistory = s.annex.attach(&m.Stamp, bytes)
+		hasLineage = s.annex.attach(&m.Stamp, bytes)
 	}
 	m.Words = s.collect(p.table, m.Number, p.now, min((bytes-len(m.Stamp.Chunk))/wordBytes, rpc.MaxWords))
 	p.lease.uncopied.copied()
 	if s == &p.lease.replica {
 		p.markLasting(m.Words)
 	}
-	s.carriesAll = s.carriesAll && hasHistory
+	s.carriesAll = s.carriesAll && hasLineage
 	if s.stale && !s.carriesAll {
 		s.annex.split = true
 	}
 	s.becomeDue(p.now)
 	s.due = !s.carriesAll
 	if s.carriesAll {
-		m.Stamp.Number = p.history.Head.Number
+		m.Stamp.Number = p.lineage.Head.Number
 	}
 	return m
 }
@@ -49,19 +49,19 @@ const tinyCopy = 4
 // firstUpdate returns the first batch of a new copy. That tells a former holder to step down, so it must not wait. And
 // a node that has a copy to offer ignores it. So it is empty, unless the partition is tiny.
 func (p *Partition) firstUpdate(s *stream) rpc.Message {
-	if s.dirty.countUpTo(tinyCopy+1)+p.history.Words()+p.history.Journal.Entries() <= tinyCopy {
+	if s.dirty.countUpTo(tinyCopy+1)+p.lineage.Words()+p.lineage.Journal.Entries() <= tinyCopy {
 		return p.nextUpdate(s, update, minWindow)
 	}
 	m := rpc.Message{Kind: update, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
-	m.Stamp.Size = 1 // a history follows; only the size in its last batch matters
+	m.Stamp.Size = 1 // a lineage follows; only the size in its last batch matters
 	s.annex = annex{}
 	s.send(m.Number, p.now)
 	return m
 }
 
-// stamp returns a stamp that names the history.
+// stamp returns a stamp that names the lineage.
 func (p *Partition) stamp() rpc.Stamp {
-	return rpc.Stamp{History: p.history.Head.ID, Revised: p.history.Revised}
+	return rpc.Stamp{Lineage: p.lineage.Head.ID, Revised: p.lineage.Revised}
 }
 
 // beginCopy empties the table for a new copy.
@@ -71,22 +71,22 @@ func (p *Partition) beginCopy() {
 	p.copy = copyState{follows: true, partial: true}
 }
 
-// clear deletes the table and its history.
+// clear deletes the table and its lineage.
 func (p *Partition) clear() {
-	if p.history.Known() {
+	if p.lineage.Known() {
 		p.out.Cleared++
 	}
 	p.clearTable(p.table)
-	p.history, p.unsaved = merge.History{}, unsaved{replaces: true, clearedAt: p.clock()}
+	p.lineage, p.unsaved = merge.Lineage{}, unsaved{replaces: true, clearedAt: p.clock()}
 }
 
 // store stores a batch of the holder. It returns false if the batch does not fit the copy.
 func (p *Partition) store(m *rpc.Message) bool {
 	stamp := &m.Stamp
 	switch {
-	case stamp.History == p.history.Head.ID && stamp.Revised == p.history.Revised:
+	case stamp.Lineage == p.lineage.Head.ID && stamp.Revised == p.lineage.Revised:
 		p.storeBatch(m.Words, false)
-		p.history.Head.Number = max(p.history.Head.Number, stamp.Number)
+		p.lineage.Head.Number = max(p.lineage.Head.Number, stamp.Number)
 	case !p.stage(m):
 		return false
 	}
@@ -94,13 +94,13 @@ func (p *Partition) store(m *rpc.Message) bool {
 	return true
 }
 
-// stage stores a batch that comes with a revised history.
+// stage stores a batch that comes with a revised lineage.
 func (p *Partition) stage(m *rpc.Message) bool {
 	c := &p.copy
 	if !c.annex.add(&m.Stamp) {
 		return false
 	}
-	if c.partial { // there is no history to fit yet
+	if c.partial { // there is no lineage to fit yet
 		p.storeBatch(m.Words, false)
 	} else {
 		c.staged = append(c.staged, m.Words...)
@@ -114,18 +114,18 @@ func (p *Partition) stage(m *rpc.Message) bool {
 	}
 	p.storeBatch(c.staged, p.lacksMerge(&h))
 	h.Head.Number = m.Stamp.Number
-	p.history, p.unsaved.revised = h, true
+	p.lineage, p.unsaved.revised = h, true
 	c.annex, c.staged, c.partial = nil, nil, false
 	return true
 }
 
-// lacksMerge reports whether the holder's history has taken in another one that this copy lacks.
-func (p *Partition) lacksMerge(h *merge.History) bool {
+// lacksMerge reports whether the holder's lineage has taken in another one that this copy lacks.
+func (p *Partition) lacksMerge(h *merge.Lineage) bool {
 	versions := slices.Clone(h.Folded.Versions)
 	for _, part := range h.Parts {
 		versions = append(versions, part.Versions...)
 	}
-	return slices.ContainsFunc(versions, func(v merge.Version) bool { return !p.history.Covers(v) })
+	return slices.ContainsFunc(versions, func(v merge.Version) bool { return !p.lineage.Covers(v) })
 }
 
 // storeBatch stores the words of an update. They are new keys only for a replica, and not if they result from a merge.

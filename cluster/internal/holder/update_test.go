@@ -7,7 +7,7 @@ import (
 	"weir/leaky"
 )
 
-// The result of a merge takes several batches. If the replica took over with some of them and the old history,
+// The result of a merge takes several batches. If the replica took over with some of them and the old lineage,
 // their units would count again when the copy is offered to it.
 func TestBackupKeepsItsOldStateUntilAMergeIsComplete(t *testing.T) {
 	const counters = 3 * batchWords

@@ -20,12 +20,12 @@ type cell struct {
 	units  int64
 }
 
-// entry is a change of a cell by one history.
+// entry is a change of a cell by one lineage.
 type entry struct {
 	Version
 	at      int64
 	units   int64 // that were asked for
-	applied int64 // to the share of the history
+	applied int64 // to the share of the lineage
 	cell    int
 	kind    entryKind
 }
@@ -45,7 +45,7 @@ const (
 // maxUnits keeps sums from overflowing.
 const maxUnits = leaky.MaxTallyCount
 
-// maxEntries bounds an account to which many histories have written.
+// maxEntries bounds an account to which many lineages have written.
 const maxEntries = 256
 
 // add appends an entry. Nothing before a reset matters any more.
@@ -72,7 +72,7 @@ func (a *account) track(number int, units int64) {
 // catchUp enters the changes that the account has missed up to an instant. A rise gets the earliest time at which it
 // may have happened, and a fall the latest, so that corrections remove all that they may have concerned.
 //
-// The end of a span is a reset. It gets the earliest time, because another history may have begun the next one.
+// The end of a span is a reset. It gets the earliest time, because another lineage may have begun the next one.
 func (a *account) catchUp(head Version, lapsed bool, until int64, count func(cell int) (units int64, ok bool)) {
 	a.date(until, count)
 	if lapsed {
@@ -119,7 +119,7 @@ func (a *account) cancelsOut(head uint64) bool {
 	return asked == 0 && applied == 0
 }
 
-// dropReturned forgets the cells that no longer count. Another history may be some cells ahead.
+// dropReturned forgets the cells that no longer count. Another lineage may be some cells ahead.
 func (a *account) dropReturned(present int) {
 	if a.layout != manyCells {
 		return

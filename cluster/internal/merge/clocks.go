@@ -12,26 +12,26 @@ import (
 //
 // A node that loads its disk ages the words by the time that it was down. If its clock is ahead, it drops words that
 // should live, although its copy keeps the version. Begun ages with the words, so another copy reveals the error.
-// [History.CorrectClocks] then gives the words back.
+// [Lineage.CorrectClocks] then gives the words back.
 //
-// An ID has the time at which its history began, by the clock of its node. If that is ahead, the history seems to lie
-// beyond the horizon of counts that include it. [History.Expose] makes the merge ignore such times.
+// An ID has the time at which its lineage began, by the clock of its node. If that is ahead, the lineage seems to lie
+// beyond the horizon of counts that include it. [Lineage.Expose] makes the merge ignore such times.
 
-// Age returns the time since the oldest of its histories began, or 0 if that is unknown.
-func (h *History) Age(now int64) time.Duration {
+// Age returns the time since the oldest of its lineages began, or 0 if that is unknown.
+func (h *Lineage) Age(now int64) time.Duration {
 	if h.Begun == 0 {
 		return 0
 	}
 	return time.Duration(max(now-h.Begun, 0))
 }
 
-// OlderThan reports whether the history has aged more than a copy with that [History.Age].
-func (h *History) OlderThan(age time.Duration, now int64) bool {
+// OlderThan reports whether the lineage has aged more than a copy with that [Lineage.Age].
+func (h *Lineage) OlderThan(age time.Duration, now int64) bool {
 	return age > 0 && h.Age(now)-age > clockError
 }
 
-// CorrectClocks prepares a history and a sealed one for a merge, and reports whether it has revised the first.
-func (h *History) CorrectClocks(t *shard.Table, other *History, now int64, changed func(fingerprint uint64)) (revised bool) {
+// CorrectClocks prepares a lineage and a sealed one for a merge, and reports whether it has revised the first.
+func (h *Lineage) CorrectClocks(t *shard.Table, other *Lineage, now int64, changed func(fingerprint uint64)) (revised bool) {
 	if other.isMisdatedFor(h) {
 		other.Expose()
 	}
@@ -46,7 +46,7 @@ func (h *History) CorrectClocks(t *shard.Table, other *History, now int64, chang
 	case lead < -int64(clockError):
 		other.Parts, other.Begun = revive(other.Parts, h.Parts, -lead, now), h.Begun
 	case other.Saved > h.Head.begunAt()+int64(clockError):
-		// The copy cannot have been current after this history began, so it is its clock that is behind.
+		// The copy cannot have been current after this lineage began, so it is its clock that is behind.
 	case lead > int64(clockError):
 		revised = h.reviveTable(t, other, lead, now, changed) || revised
 	}
@@ -54,7 +54,7 @@ func (h *History) CorrectClocks(t *shard.Table, other *History, now int64, chang
 }
 
 // reviveTable gives the table the words that it has lost by ageing that much more than the other copy.
-func (h *History) reviveTable(t *shard.Table, other *History, by, now int64, changed func(fingerprint uint64)) (revised bool) {
+func (h *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, changed func(fingerprint uint64)) (revised bool) {
 	h.Prune(t, now)
 	aged := h.Seal(t, nil, now).Parts
 	frozen := len(aged) - 1
@@ -142,7 +142,7 @@ func reviveInstants(aged, young map[uint64]leaky.Word, by, now int64) (words []W
 	return words
 }
 
-// indexOf returns the index of the part that has the latest history of another copy's part, or -1.
+// indexOf returns the index of the part that has the latest lineage of another copy's part, or -1.
 func indexOf(parts []Part, other Part) int {
 	return slices.IndexFunc(parts, func(p Part) bool {
 		return slices.ContainsFunc(p.Versions, func(v Version) bool { return v.ID == other.latest().ID })
@@ -152,9 +152,9 @@ func indexOf(parts []Part, other Part) int {
 // exposed is the horizon of a share that has no unknown counts itself, but may be included in any that has.
 const exposed = 1
 
-// Expose notes that counts without a history may include all present shares, whatever their IDs say. It reports
-// whether that has changed the history, which its writer must then revise.
-func (h *History) Expose() bool {
+// Expose notes that counts without a lineage may include all present shares, whatever their IDs say. It reports
+// whether that has changed the lineage, which its writer must then revise.
+func (h *Lineage) Expose() bool {
 	hidden := func(p Part) bool { return p.Horizon == 0 }
 	allExposed := h.Folded.Horizon != 0 && !slices.ContainsFunc(h.Parts, hidden)
 	if !h.Known() || allExposed {
@@ -168,8 +168,8 @@ func (h *History) Expose() bool {
 	return true
 }
 
-// isMisdatedFor reports whether a history lies beyond the other's horizon by its ID, but cannot have begun so late.
-func (h *History) isMisdatedFor(other *History) bool {
+// isMisdatedFor reports whether a lineage lies beyond the other's horizon by its ID, but cannot have begun so late.
+func (h *Lineage) isMisdatedFor(other *Lineage) bool {
 	horizon := other.origin().Horizon
 	if horizon <= exposed || h.Begun == 0 {
 		return false
@@ -182,7 +182,7 @@ func (h *History) isMisdatedFor(other *History) bool {
 }
 
 // origin returns the origin of all shares but the head's.
-func (h *History) origin() Origin {
+func (h *Lineage) origin() Origin {
 	all := h.Folded
 	for _, p := range h.Parts {
 		all = all.join(p.Origin)
@@ -190,8 +190,8 @@ func (h *History) origin() Origin {
 	return all
 }
 
-// oldest returns the ID of the oldest history that h lists.
-func (h *History) oldest() uint64 {
+// oldest returns the ID of the oldest lineage that h lists.
+func (h *Lineage) oldest() uint64 {
 	id := h.Head.ID
 	for _, v := range h.origin().Versions {
 		id = min(id, v.ID)

@@ -10,13 +10,13 @@ import (
 
 // load returns the copy as a node has it after loading its disk with a clock that is ahead.
 func (r *tableCopy) load(ahead int64) *tableCopy {
-	saved := Record{Revises: true, History: r.History, Words: r.Seal(r.table, nil, *r.now).Parts[len(r.Parts)].Words}
+	saved := Record{Revises: true, Lineage: r.Lineage, Words: r.Seal(r.table, nil, *r.now).Parts[len(r.Parts)].Words}
 	records, err := DecodeRecords(saved.Append(nil), -ahead)
 	if err != nil {
 		panic(err)
 	}
 	loaded := r.clone()
-	loaded.History = records[0].History
+	loaded.Lineage = records[0].Lineage
 	for _, w := range records[0].Words {
 		loaded.table.Set(w.Fingerprint, w.Word, *r.now)
 	}
@@ -52,6 +52,6 @@ func TestHistoryThatSeemsLaterThanItsDiskNeverCountsTwice(t *testing.T) {
 	ahead := a.clone()
 	ahead.Fork(NewID(*a.now+int64(10*time.Minute), 1), ahead.table, nil, *a.now)
 	ahead.add(50).Saved = *a.now
-	a.fork().add(50).Adopt(*a.now) // the same 50, from a snapshot without histories
+	a.fork().add(50).Adopt(*a.now) // the same 50, from a snapshot without lineages
 	same(t, "the count", a.mergeByAnyClock(ahead).count(), 450)
 }

@@ -9,10 +9,10 @@ import (
 	"weir/leaky"
 )
 
-// Nodes send and store a history in this form. Fingerprints, words and IDs have 8 bytes, big-endian. All
+// Nodes send and store a lineage in this form. Fingerprints, words and IDs have 8 bytes, big-endian. All
 // other numbers are unsigned varints, and each list begins with its length.
 //
-//	history   clock, head, revised, begun, saved, loss, [fingerprint, version, erased units], folded origin,
+//	lineage   clock, head, revised, begun, saved, loss, [fingerprint, version, erased units], folded origin,
 //	          [origin, [fingerprint, word]]
 //	version   ID, number
 //	loss      at, since, until, [fingerprint, presumed units], [fingerprint, version of its reset]
@@ -20,11 +20,11 @@ import (
 //
 // Presumed and erased units come only from old data, see migrate.go. The journal lies among the latter.
 
-// ErrInvalid means that bytes are no history or record.
+// ErrInvalid means that bytes are no lineage or record.
 var ErrInvalid = errors.New("invalid history")
 
-// Append appends the encoding of the history. now is a reading of the clock that its instants refer to.
-func (h *History) Append(b []byte, now int64) []byte {
+// Append appends the encoding of the lineage. now is a reading of the clock that its instants refer to.
+func (h *Lineage) Append(b []byte, now int64) []byte {
 	b = reserve(b, h.Words())
 	b = appendNumbers(appendVersion(appendNumbers(b, now), h.Head), int64(h.Revised), h.Begun, h.Saved)
 	b = appendNumbers(b, h.Loss.At, h.Loss.Since, h.Loss.Until)
@@ -106,13 +106,13 @@ func appendWords(b []byte, words []Word) []byte {
 	return b
 }
 
-// Decode decodes the result of [History.Append], and converts it to another clock. now is what that
-// clock read when the history was encoded. It must differ from the first reading by whole microseconds.
-func Decode(b []byte, now int64) (History, error) {
+// Decode decodes the result of [Lineage.Append], and converts it to another clock. now is what that
+// clock read when the lineage was encoded. It must differ from the first reading by whole microseconds.
+func Decode(b []byte, now int64) (Lineage, error) {
 	d := decoder{rest: b}
 	clock := decoder{rest: b}
 	d.shift = now - int64(clock.number())
-	h := d.history()
+	h := d.lineage()
 	return h, d.done()
 }
 
@@ -198,7 +198,7 @@ func byFingerprint[V any](d *decoder, value func() V) (m map[uint64]V) {
 
 func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyCount)) }
 
-func (d *decoder) history() (h History) {
+func (d *decoder) lineage() (h Lineage) {
 	d.number() // the clock
 	h.Head, h.Revised, h.Begun, h.Saved = d.version(), d.number(), d.instant(), d.instant()
 	h.Loss = Loss{At: d.instant(), Since: d.instant(), Until: d.instant()}

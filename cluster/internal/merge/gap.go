@@ -1,14 +1,14 @@
 package merge
 
-// FollowGap makes a record safe to apply although earlier ones are missing. h is the history of the partition before
+// FollowGap makes a record safe to apply although earlier ones are missing. h is the lineage of the partition before
 // the gap, and saved is when the disk was last written.
 //
 // The copy gets the words of the record, but stays at the version of h. So any copy that has seen the gap overrules it.
-// The words may include units of histories that h does not list, which must not count again.
-func (r *Record) FollowGap(h History, saved int64) {
+// The words may include units of lineages that h does not list, which must not count again.
+func (r *Record) FollowGap(h Lineage, saved int64) {
 	if h.Known() {
 		h.Adopt(saved)
 	}
 	r.Revises = true
-	r.History = h
+	r.Lineage = h
 }

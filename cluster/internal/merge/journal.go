@@ -24,12 +24,12 @@ import (
 //     260,000 counts in a cluster.
 //   - counts that refunds have brought back to 0, beyond the first 16 of a partition: strangers can invent any number.
 
-// Journal has the recent changes of counters with their times, so that a merge can put those of separate histories
+// Journal has the recent changes of counters with their times, so that a merge can put those of separate lineages
 // in order. It always takes corrections that find too few units. While it is open, it takes all other changes too.
 //
 // It may lack any change: [account.catchUp] finds the difference to the table, and times it in the customer's favor.
 type Journal struct {
-	Since   int64    // when the head's history began; 0 if that is unknown
+	Since   int64    // when the head's lineage began; 0 if that is unknown
 	Until   int64    // when it closes at the latest; 0 if it is closed
 	Members []uint32 // it stays open until these are back, see [Origin]
 
@@ -121,14 +121,14 @@ func (j *Journal) trackTable(t *shard.Table, now int64) {
 }
 
 // CloseJournal closes the journal, and forgets all corrections.
-func (h *History) CloseJournal() {
+func (h *Lineage) CloseJournal() {
 	h.Journal, h.erasures = Journal{}, nil
 	if !h.Lost() {
 		h.Loss = Loss{}
 	}
 }
 
-// Change is a counter just before an action, see [History.Before].
+// Change is a counter just before an action, see [Lineage.Before].
 type Change struct {
 	counter
 	present int          // the number of the present cell
@@ -224,7 +224,7 @@ func (j *Journal) isFlooded(head uint64) bool {
 	return n > calmAccounts
 }
 
-// Ignore says that the counter has changed since its last entry only by units of other histories.
+// Ignore says that the counter has changed since its last entry only by units of other lineages.
 func (j *Journal) Ignore(c *Change) {
 	if a := j.accounts[c.fingerprint]; a != nil {
 		a.cells = nil

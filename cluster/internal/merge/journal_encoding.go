@@ -6,12 +6,12 @@ import (
 	"slices"
 )
 
-// A journal is encoded like a history. Applied units are signed varints.
+// A journal is encoded like a lineage. Applied units are signed varints.
 //
 //	journal   since, until, [member], [account]
 //	account   fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
 //
-// In a history, these bytes lie in erasures with the fingerprint 0, which no bucket has: 16 bytes in each version, and
+// In a lineage, these bytes lie in erasures with the fingerprint 0, which no bucket has: 16 bytes in each version, and
 // then one erasure with their number.
 
 const pieceSize = 16

@@ -24,11 +24,11 @@ const (
 )
 
 // Lost reports whether the partition lacks counts, and no operator has dismissed that.
-func (h *History) Lost() bool { return h.Loss.Until > h.Loss.At }
+func (h *Lineage) Lost() bool { return h.Loss.Until > h.Loss.At }
 
 // ResetLost notes the reset of a bucket whose units may be lost, and reports whether it did. Other kinds leave most of
 // the room to those that count.
-func (h *History) ResetLost(fingerprint uint64, counts bool) bool {
+func (h *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
 	room := maxResets / 8
 	if counts {
 		room = maxResets
@@ -51,20 +51,20 @@ func union[V any](a, b map[uint64]V) map[uint64]V {
 }
 
 // Dismiss ends the loss. Corrections still apply if the counts return.
-func (h *History) Dismiss() {
+func (h *Lineage) Dismiss() {
 	h.Journal.Open(nil, h.Loss.Until)
 	h.Loss.Until = h.Loss.At
 	h.Revise()
 }
 
 // predates reports whether h has counts from before the loss. It may lack those of an earlier one.
-func (h *History) predates(l *Loss) bool {
+func (h *Lineage) predates(l *Loss) bool {
 	earlier := !h.Lost() || h.Loss.At < l.Since-int64(time.Second) // clocks shift the same loss a little
 	return l.At != 0 && earlier && h.Begun != 0 && h.Begun <= l.At
 }
 
-// resetsOf returns the resets that have yet to apply to the counts of the other history.
-func (h *History) resetsOf(other *History) map[uint64]Version {
+// resetsOf returns the resets that have yet to apply to the counts of the other lineage.
+func (h *Lineage) resetsOf(other *Lineage) map[uint64]Version {
 	if !other.predates(&h.Loss) {
 		return nil
 	}
@@ -73,8 +73,8 @@ func (h *History) resetsOf(other *History) map[uint64]Version {
 	return resets
 }
 
-// lossAfter returns what remains of h's loss after a merge with the other history.
-func (h *History) lossAfter(other *History) Loss {
+// lossAfter returns what remains of h's loss after a merge with the other lineage.
+func (h *Lineage) lossAfter(other *Lineage) Loss {
 	l := h.Loss
 	upToDate := other.Saved == 0 || other.Saved >= l.Since-int64(lately)
 	if other.predates(&l) && upToDate {
@@ -83,8 +83,8 @@ func (h *History) lossAfter(other *History) Loss {
 	return l
 }
 
-// mergeLoss returns the loss of the merged history.
-func mergeLoss(a, b *History) Loss {
+// mergeLoss returns the loss of the merged lineage.
+func mergeLoss(a, b *Lineage) Loss {
 	first, second := a.lossAfter(b), b.lossAfter(a)
 	secondIsEarlier := second.At != 0 && second.At < first.At
 	if first.At == 0 || secondIsEarlier {

@@ -17,8 +17,8 @@ type oldTables struct {
 	erasures map[uint64]erasure // resets
 }
 
-// adoptOldTables keeps what a decoded history does not have in its journal.
-func (h *History) adoptOldTables(old oldTables) {
+// adoptOldTables keeps what a decoded lineage does not have in its journal.
+func (h *Lineage) adoptOldTables(old oldTables) {
 	h.Parts = h.partsWith(old.presumed)
 	for fingerprint, units := range old.presumed {
 		if h.Journal.accounts[fingerprint] == nil {
@@ -37,9 +37,9 @@ func (h *History) adoptOldTables(old oldTables) {
 	}
 }
 
-// partsWith returns the parts. If the history is sealed, it adds the presumed units to the head's share, from which
+// partsWith returns the parts. If the lineage is sealed, it adds the presumed units to the head's share, from which
 // the writer has subtracted them.
-func (h *History) partsWith(units map[uint64]int64) []Part {
+func (h *Lineage) partsWith(units map[uint64]int64) []Part {
 	last := len(h.Parts) - 1
 	if len(units) == 0 || last < 0 || !slices.Contains(h.Parts[last].Versions, h.Head) {
 		return h.Parts
@@ -79,11 +79,11 @@ func (m *merger) applyOldResets(total counts) {
 	for _, sides := range [][2]*side{{&m.ours, &m.theirs}, {&m.theirs, &m.ours}} {
 		own, other := sides[0], sides[1]
 		for fingerprint := range own.resets {
-			if c, counted := total[fingerprint]; counted && !own.history.Journal.accounts[fingerprint].hasReset() {
+			if c, counted := total[fingerprint]; counted && !own.lineage.Journal.accounts[fingerprint].hasReset() {
 				total[fingerprint] = count{own.counts[fingerprint].units, c.expiry}
 			}
 		}
-		for fingerprint := range own.history.erasures {
+		for fingerprint := range own.lineage.erasures {
 			if c, counted := total[fingerprint]; counted && own.erasedApart(other, fingerprint) && other.erasedApart(own, fingerprint) {
 				total[fingerprint] = count{own.counts[fingerprint].units + other.counts[fingerprint].units, c.expiry}
 			}
@@ -93,9 +93,9 @@ func (m *merger) applyOldResets(total counts) {
 
 // erasedApart reports whether this side has a reset of the count that the other one lacks.
 func (s *side) erasedApart(other *side, fingerprint uint64) bool {
-	if a := s.history.Journal.accounts[fingerprint]; a.hasReset() {
-		return !other.history.Covers(a.entries[0].Version)
+	if a := s.lineage.Journal.accounts[fingerprint]; a.hasReset() {
+		return !other.lineage.Covers(a.entries[0].Version)
 	}
-	e, erased := s.history.erasures[fingerprint]
-	return erased && !other.history.Covers(e.Version)
+	e, erased := s.lineage.erasures[fingerprint]
+	return erased && !other.lineage.Covers(e.Version)
 }

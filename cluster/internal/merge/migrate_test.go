@@ -8,7 +8,7 @@ import (
 )
 
 // resetsAsErasures returns the erasures, and those that stand for the resets in the journal.
-func (h *History) resetsAsErasures() map[uint64]erasure {
+func (h *Lineage) resetsAsErasures() map[uint64]erasure {
 	erasures := union(h.erasures, nil)
 	for fingerprint, a := range h.Journal.accounts {
 		if a.hasReset() && a.layout != manyCells {
@@ -48,7 +48,7 @@ func TestCorrectionsWithoutAJournalApply(t *testing.T) {
 }
 
 func TestRefundThatIsBothPresumedAndInTheJournalAppliesOnce(t *testing.T) {
-	// The sealed history of the holder, as release 0.21 has encoded it.
+	// The sealed lineage of the holder, as release 0.21 has encoded it.
 	encoded, err := hex.DecodeString("8088e1dbafd2b8fd186b49d27800000001030180e08aa2a8d2b8fd180080e08aa2a8d2b8fd1880e08aa2a8d2b8fd18" +
 		"8080d8d7f9fb858219010000000000000001f303000600000000000000000000000100000000e191828410000000000000000000dbafd2b8fd1880b881" +
 		"b0f4cfbc90f3c8b0010000000000000000000007026b49d27800dbc3a384a820000000000000000000afd2b8fd180100f38080e0939de99a8003000000" +

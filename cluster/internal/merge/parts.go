@@ -18,18 +18,18 @@ type side struct {
 	horizon uint32
 
 	// For a merge.
-	history   *History              // sealed
+	lineage   *Lineage              // sealed
 	counts    counts                // of its table
 	sinceFork counts                // the share of the head, if all of it is later than Journal.Since
 	instants  map[uint64]leaky.Word // its other words
 	resets    map[uint64]Version    // that apply to the buckets of the other side
 }
 
-// sideOf returns the side of a sealed history in a merge with another.
-func sideOf(h, other *History) side {
+// sideOf returns the side of a sealed lineage in a merge with another.
+func sideOf(h, other *Lineage) side {
 	s := newSide(h.Parts)
 	head := h.Parts[len(h.Parts)-1:]
-	s.history = h
+	s.lineage = h
 	s.counts = sum(h.Parts)
 	s.instants = instants(head[0])
 	s.resets = h.resetsOf(other)
@@ -69,7 +69,7 @@ func (s side) coversAll(parts []Part) bool {
 
 // mayInclude reports whether own, a part of this side, may have changes of the other part.
 func (s side) mayInclude(own, other Part) bool {
-	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts without a history
+	if own.Horizon != 0 && other.Horizon != 0 { // both may have the same counts without a lineage
 		return true
 	}
 	return slices.ContainsFunc(other.Versions, func(v Version) bool {
@@ -80,7 +80,7 @@ func (s side) mayInclude(own, other Part) bool {
 	})
 }
 
-// group is the parts of both sides that are about the same histories.
+// group is the parts of both sides that are about the same lineages.
 type group struct {
 	ours, theirs []Part
 	hasHead      bool

@@ -4,15 +4,15 @@ package merge
 type Record struct {
 	Partition uint32
 	Replaces  bool    // Words are the whole table
-	Revises   bool    // History is complete; otherwise it has only the number of its head
-	Alone     bool    // History is the result of [Alone], and the record is not about the table
-	History   History // may be unknown
+	Revises   bool    // Lineage is complete; otherwise it has only the number of its head
+	Alone     bool    // Lineage is the result of [Alone], and the record is not about the table
+	Lineage   Lineage // may be unknown
 	Words     []Word  // 0 for an empty bucket
 }
 
-// A record is encoded like a history:
+// A record is encoded like a lineage:
 //
-//	partition, 1 replaces + 2 revises + 4 alone, history or number of the head, [fingerprint, word]
+//	partition, 1 replaces + 2 revises + 4 alone, lineage or number of the head, [fingerprint, word]
 const (
 	replaces = 1 << iota
 	revises
@@ -21,7 +21,7 @@ const (
 
 // Append appends the encoding of the record.
 func (r *Record) Append(b []byte) []byte {
-	b = reserve(b, r.History.Words()+len(r.Words))
+	b = reserve(b, r.Lineage.Words()+len(r.Words))
 	var flags int64
 	if r.Replaces {
 		flags |= replaces
@@ -30,9 +30,9 @@ func (r *Record) Append(b []byte) []byte {
 		flags |= alone
 	}
 	if r.Revises {
-		return appendWords(r.History.Append(appendNumbers(b, int64(r.Partition), flags|revises), 0), r.Words)
+		return appendWords(r.Lineage.Append(appendNumbers(b, int64(r.Partition), flags|revises), 0), r.Words)
 	}
-	return appendWords(appendNumbers(b, int64(r.Partition), flags, int64(r.History.Head.Number)), r.Words)
+	return appendWords(appendNumbers(b, int64(r.Partition), flags, int64(r.Lineage.Head.Number)), r.Words)
 }
 
 // DecodeRecords decodes a series of records, and converts them to a clock that is ahead by shift.
@@ -43,9 +43,9 @@ func DecodeRecords(b []byte, shift int64) (records []Record, err error) {
 		flags := d.number()
 		r.Replaces, r.Revises, r.Alone = flags&replaces != 0, flags&revises != 0, flags&alone != 0
 		if r.Revises {
-			r.History = d.history()
+			r.Lineage = d.lineage()
 		} else {
-			r.History.Head.Number = d.number()
+			r.Lineage.Head.Number = d.number()
 		}
 		r.Words = d.words()
 		records = append(records, r)

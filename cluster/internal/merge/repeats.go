@@ -17,8 +17,8 @@ func (p Part) reference() Word { return Word{Fingerprint: p.latest().ID} }
 // maxCompared bounds the parts that DropRepeats compares. It runs under the partition's lock after every merge, however small.
 const maxCompared = 1 << 16
 
-// DropRepeats shortens the parts for a disk. The history is not fit for a merge until [History.RestoreRepeats].
-func (h *History) DropRepeats(now int64) {
+// DropRepeats shortens the parts for a disk. The lineage is not fit for a merge until [Lineage.RestoreRepeats].
+func (h *Lineage) DropRepeats(now int64) {
 	if len(h.Parts) < 2 {
 		return
 	}
@@ -37,8 +37,8 @@ func (h *History) DropRepeats(now int64) {
 	}
 }
 
-// RestoreRepeats undoes [History.DropRepeats].
-func (h *History) RestoreRepeats(now int64) {
+// RestoreRepeats undoes [Lineage.DropRepeats].
+func (h *Lineage) RestoreRepeats(now int64) {
 	h.Parts = slices.Clone(h.Parts)
 	for i := 1; i < len(h.Parts); i++ {
 		h.Parts[i] = h.Parts[i].restored(h.Parts[i-1], now)

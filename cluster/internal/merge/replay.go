@@ -21,7 +21,7 @@ import (
 //
 //   - Both sides have corrected the count.
 //   - All its units would have returned within 30 seconds anyway.
-//   - The other side had only an unfinished copy of the partition, which has words but no history.
+//   - The other side had only an unfinished copy of the partition, which has words but no lineage.
 //
 // For a penalty of block_for, after a split:
 //
@@ -34,7 +34,7 @@ import (
 //   - A reset can be undone if the window is shorter than an hour, or if the count's partition has had 128 resets
 //     already.
 
-// sameTime is how much later than a refund another history's take may seem, and still be the one that it settles.
+// sameTime is how much later than a refund another lineage's take may seem, and still be the one that it settles.
 // The clocks of two nodes are not compared exactly.
 const sameTime = int64(time.Second)
 
@@ -100,10 +100,10 @@ func (a *account) unexplained(shares counts) map[int]int64 {
 	return units
 }
 
-// settle replaces the sums of the shares by the results of a replay, and returns the journal of the merged history.
+// settle replaces the sums of the shares by the results of a replay, and returns the journal of the merged lineage.
 // A later replay undoes what this one has settled. So it does no harm if two holders merge the same copies.
 func (m *merger) settle(total counts) Journal {
-	ours, theirs := &m.ours.history.Journal, &m.theirs.history.Journal
+	ours, theirs := &m.ours.lineage.Journal, &m.theirs.lineage.Journal
 	merged := Journal{Since: ours.Since, Until: ours.Until, Members: ours.Members}
 	merged.Open(theirs.Members, theirs.Until)
 	for _, j := range []*Journal{ours, theirs} {
@@ -142,13 +142,13 @@ func (m *merger) settleAccount(a *account, result map[int]int64, total counts) {
 // joinAccounts returns an account with the entries that belong to the merged shares.
 func (m *merger) joinAccounts(c counter, total counts) *account {
 	joined := &account{counter: c}
-	ours, theirs := m.ours.history.Journal.accounts[c.fingerprint], m.theirs.history.Journal.accounts[c.fingerprint]
+	ours, theirs := m.ours.lineage.Journal.accounts[c.fingerprint], m.theirs.lineage.Journal.accounts[c.fingerprint]
 	switch {
 	case theirs == nil:
-		joined.include(ours, ours.usableWith(m.theirs.history))
+		joined.include(ours, ours.usableWith(m.theirs.lineage))
 		joined.includeUnseen(&m.theirs, &m.ours, total, m.now)
 	case ours == nil:
-		joined.include(theirs, theirs.usableWith(m.ours.history))
+		joined.include(theirs, theirs.usableWith(m.ours.lineage))
 		joined.includeUnseen(&m.ours, &m.theirs, total, m.now)
 	default:
 		theirsIsNewer := func(e entry) bool { return m.theirs.numbers[e.ID] > m.ours.numbers[e.ID] }
@@ -167,10 +167,10 @@ func (m *merger) joinAccounts(c counter, total counts) *account {
 	return joined
 }
 
-// usableWith returns a test for the entries that remain after a merge with a history that lacks this account. A
-// correction that this history has seen must not apply again, because nothing tells which of its takes came later.
+// usableWith returns a test for the entries that remain after a merge with a lineage that lacks this account. A
+// correction that this lineage has seen must not apply again, because nothing tells which of its takes came later.
 // What such a correction has settled must then stay.
-func (a *account) usableWith(h *History) func(entry) bool {
+func (a *account) usableWith(h *Lineage) func(entry) bool {
 	knowsCorrection := slices.ContainsFunc(a.entries, func(e entry) bool {
 		foundTooFew := e.kind == refunded && e.units > -e.applied
 		overdrew := foundTooFew || e.kind == reset
@@ -199,8 +199,8 @@ func (a *account) include(other *account, wanted func(entry) bool) {
 // includeUnseen adds entries for the changes of a side without an account, as far as the other side lacks them. Their
 // times follow the rule of [account.catchUp].
 func (a *account) includeUnseen(from, other *side, total counts, now int64) {
-	h := from.history
-	if other.history.Covers(h.Head) {
+	h := from.lineage
+	if other.lineage.Covers(h.Head) {
 		return
 	}
 	for _, c := range a.cells {

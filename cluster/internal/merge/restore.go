@@ -7,26 +7,26 @@ import (
 	"weir/shard"
 )
 
-// A backup holds a sealed history of each partition, and a restore merges it like any other copy. But a later
+// A backup holds a sealed lineage of each partition, and a restore merges it like any other copy. But a later
 // backup may follow at any time, and can replace the shares of the first only while these are parts. So
 // restored parts name a member that never answers, and are never folded. Their words expire as usual.
 
-// archivist stands for backups among [Origin].Members.
-const archivist = 0
+// backupMember stands for backups among [Origin].Members.
+const backupMember = 0
 
-// Archive returns the sealed history for a backup.
-func (h *History) Archive(t *shard.Table, now int64) History {
+// Backup returns the sealed lineage for a backup.
+func (h *Lineage) Backup(t *shard.Table, now int64) Lineage {
 	sealed := h.Seal(t, nil, now)
 	sealed.Saved = now
 	sealed.Parts = slices.Clone(sealed.Parts)
 	sealed.Journal.Until, sealed.Journal.Members = 0, nil // another cluster would await these members in vain
 	for i := range sealed.Parts {
-		sealed.Parts[i].Members = []uint32{archivist}
+		sealed.Parts[i].Members = []uint32{backupMember}
 	}
 	return sealed
 }
 
-// Overlap says how a sealed history relates to a partition.
+// Overlap says how a sealed lineage relates to a partition.
 type Overlap uint8
 
 const (
@@ -35,8 +35,8 @@ const (
 	Entangled                    // the shares cannot be told apart, so a merge would keep the higher counts
 )
 
-// Overlap compares a sealed history with this one and its table.
-func (h *History) Overlap(t *shard.Table, other *History, now int64) Overlap {
+// Overlap compares a sealed lineage with this one and its table.
+func (h *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
 	ours, theirs := newSide(h.Seal(t, nil, now).Parts), newSide(other.Parts)
 	overlap := Covered
 	for _, g := range groups(ours, theirs) {
@@ -51,8 +51,8 @@ func (h *History) Overlap(t *shard.Table, other *History, now int64) Overlap {
 	return overlap
 }
 
-// Buckets returns how many words the table of a sealed history had, by whether they have expired since.
-func (h *History) Buckets(now int64) (live, expired int) {
+// Buckets returns how many words the table of a sealed lineage had, by whether they have expired since.
+func (h *Lineage) Buckets(now int64) (live, expired int) {
 	add := func(w leaky.Word) {
 		if leaky.Expired(w, now) {
 			expired++

@@ -5,23 +5,23 @@ import (
 	"testing"
 )
 
-// backup returns the history as a backup file has it.
-func (r *tableCopy) backup() *History {
-	archived := Record{Revises: true, History: r.Archive(r.table, *r.now)}
-	decoded, err := DecodeRecords(archived.Append(nil), 0)
+// backup returns the lineage as a backup file has it.
+func (r *tableCopy) backup() *Lineage {
+	backedUp := Record{Revises: true, Lineage: r.Backup(r.table, *r.now)}
+	decoded, err := DecodeRecords(backedUp.Append(nil), 0)
 	if err != nil {
 		panic(err)
 	}
-	return &decoded[0].History
+	return &decoded[0].Lineage
 }
 
 // restore merges a backup if that is exact, and then folds all that a calm cluster would.
-func (r *tableCopy) restore(backup *History) Overlap {
+func (r *tableCopy) restore(backup *Lineage) Overlap {
 	overlap := r.Overlap(r.table, backup, *r.now)
 	if overlap == Adds {
 		r.Merge(r.table, backup, *r.now, func(uint64) {})
 	}
-	r.Fold(func(members []uint32) bool { return !slices.Contains(members, archivist) })
+	r.Fold(func(members []uint32) bool { return !slices.Contains(members, backupMember) })
 	return overlap
 }
 

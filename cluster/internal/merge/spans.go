@@ -29,8 +29,8 @@ func (m *merger) mergeSpans(total counts, base map[uint64]leaky.Word) (heads []W
 		lateUnits := late.counts[fingerprint].units
 		switch {
 		case earlyEnd == 0:
-			replayed := early.history.Journal.accounts[fingerprint] != nil || late.erasedApart(early, fingerprint)
-			if alone := early.history.Begun == 0; !alone && !replayed { // a node that was alone sends only new heads
+			replayed := early.lineage.Journal.accounts[fingerprint] != nil || late.erasedApart(early, fingerprint)
+			if alone := early.lineage.Begun == 0; !alone && !replayed { // a node that was alone sends only new heads
 				total[fingerprint] = count{lateUnits, c.expiry} // the other units have returned
 			}
 		case live(base[head], m.now) == 0 && c.units > lateUnits: // the later span began within the earlier one

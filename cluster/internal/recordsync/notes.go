@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/cluster/internal/mesh"
+	"weir/cluster/internal/membership"
 	"weir/internal/records"
 )
 
@@ -101,11 +101,11 @@ func (s *Store) pushToAll(ctx context.Context, entries []records.Entry) {
 }
 
 // turnsOfLiving returns a channel for each living peer, which holds a value while notes are pushed to it.
-func (s *Store) turnsOfLiving() map[mesh.Peer]chan struct{} {
+func (s *Store) turnsOfLiving() map[membership.Peer]chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	turns := make(map[mesh.Peer]chan struct{})
-	for _, p := range mesh.Living(s.members) {
+	turns := make(map[membership.Peer]chan struct{})
+	for _, p := range membership.Living(s.members) {
 		turns[p] = cmp.Or(s.turns[p], make(chan struct{}, 1))
 	}
 	s.turns = turns

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/cluster/internal/mesh"
+	"weir/cluster/internal/membership"
 	"weir/internal/records"
 	"weir/internal/records/recordfile"
 	"weir/rpc"
@@ -30,29 +30,29 @@ const _ = uint(rpc.MaxQuery - records.MaxMessage - rpc.MaxName - 2) // compiles 
 
 // Store is this node's copy of the replicated records. It is safe for concurrent use.
 type Store struct {
-	local         mesh.Local
-	members       mesh.Members
+	local         membership.Local
+	members       membership.Members
 	expectsOthers func() bool
 
 	set   *records.Set
 	file  *recordfile.File // nil without a disk; constant once the cluster is open
 	stats Stats
 
-	caughtUp  atomic.Bool               // Await has succeeded; never false again
-	awaiting  atomic.Int32              // calls of Await; there is no other pull of its own accord meanwhile
-	differing atomic.Pointer[mesh.Peer] // the last peer that asked with other records than this node has
+	caughtUp  atomic.Bool                     // Await has succeeded; never false again
+	awaiting  atomic.Int32                    // calls of Await; there is no other pull of its own accord meanwhile
+	differing atomic.Pointer[membership.Peer] // the last peer that asked with other records than this node has
 
 	unshared unshared
 
 	applying sync.Mutex // held while notes are neither in the queue nor in the set; taken before mu
 
 	mu        sync.Mutex
-	notes     []records.Record   // at most maxNotes
-	noteBytes int                // of their keys and values
-	noted     chan struct{}      // receives when notes is no longer empty
-	keepsFile map[mesh.Peer]bool // what current peers have said about themselves
+	notes     []records.Record         // at most maxNotes
+	noteBytes int                      // of their keys and values
+	noted     chan struct{}            // receives when notes is no longer empty
+	keepsFile map[membership.Peer]bool // what current peers have said about themselves
 
-	turns map[mesh.Peer]chan struct{} // replaced with mu held, never changed
+	turns map[membership.Peer]chan struct{} // replaced with mu held, never changed
 }
 
 // Stats counts what happens to records on one node.
@@ -64,10 +64,10 @@ type Stats struct {
 
 // New returns an empty store that answers the queries of other members. expectsOthers reports whether a node without
 // peers should have some: its disk alone then makes no write durable.
-func New(local mesh.Local, members mesh.Members, expectsOthers func() bool) *Store {
+func New(local membership.Local, members membership.Members, expectsOthers func() bool) *Store {
 	s := &Store{
 		local: local, members: members, expectsOthers: expectsOthers,
-		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[mesh.Peer]bool),
+		set: records.New(local.Wall, local.Origin.HashKey), noted: make(chan struct{}, 1), keepsFile: make(map[membership.Peer]bool),
 	}
 	s.set.SetMembers(s)
 	members.Handle(subjectPush, s.answerPush)
@@ -122,12 +122,12 @@ func (s *Store) InMemory() bool {
 }
 
 // noteFile notes whether a peer keeps its records in a file, and forgets former peers.
-func (s *Store) noteFile(p mesh.Peer, keeps bool) {
+func (s *Store) noteFile(p membership.Peer, keeps bool) {
 	current := s.members.Peers()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.keepsFile[p] = keeps
-	maps.DeleteFunc(s.keepsFile, func(known mesh.Peer, _ bool) bool { return !slices.Contains(current, known) })
+	maps.DeleteFunc(s.keepsFile, func(known membership.Peer, _ bool) bool { return !slices.Contains(current, known) })
 }
 
 // Close saves the last notes and changes, and closes the file.

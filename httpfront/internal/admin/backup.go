@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/httpfront/internal/server"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/internal/timing"
 )
 
@@ -26,7 +26,7 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 		writeAnswer(w, p.Answer())
 		return
 	}
-	w.Header().Set("Content-Type", backup.MediaType)
+	w.Header().Set("Content-Type", backupfile.MediaType)
 	if r.Method == http.MethodHead {
 		return
 	}
@@ -34,7 +34,7 @@ func (a *Admin) writeBackup(w http.ResponseWriter, r *http.Request) {
 	_ = stream.control.SetReadDeadline(time.Time{}) // otherwise it would end the request's context
 	p := a.Limiter.Policy()
 	file := &reserve{to: stream}
-	end, err := a.Cluster.WriteBackup(r.Context(), file, backup.Source{
+	end, err := a.Cluster.WriteBackup(r.Context(), file, backupfile.Source{
 		Policy:     p.Hash(),
 		Note:       p.EncodeWindows(0),
 		Incomplete: func() []string { return a.addLosses(r.Context(), a.awaitMerges(r.Context()), timing.Evidence) },
@@ -58,7 +58,7 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	stream := stream{w, http.NewResponseController(w), r.Body}
-	target := backup.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
+	target := backupfile.Target{Confirm: call.Query("confirm"), Policy: a.Limiter.Policy().Hash()}
 	if wantsProgress(r) {
 		target.Progress = &progress{sign: stream.sendProcessing, last: time.Now()}
 	}
@@ -81,7 +81,7 @@ func (a *Admin) restoreBackup(w http.ResponseWriter, r *http.Request) {
 
 // wantsProgress reports whether the client has asked for interim answers. Some clients would take one for the final answer.
 func wantsProgress(r *http.Request) bool {
-	return r.ProtoAtLeast(1, 1) && r.Header.Get("Prefer") == backup.PreferProgress
+	return r.ProtoAtLeast(1, 1) && r.Header.Get("Prefer") == backupfile.PreferProgress
 }
 
 // streamProblem returns why the node refuses a backup or a restore before it begins, or nil.
@@ -94,10 +94,10 @@ func (a *Admin) streamProblem(call *server.Request, parameters ...string) *serve
 
 func refuseRestore(err error) *server.Problem {
 	p := &server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}
-	if _, damaged := errors.AsType[backup.FileError](err); damaged {
+	if _, damaged := errors.AsType[backupfile.FileError](err); damaged {
 		p.Status = http.StatusBadRequest
 	}
-	if _, refused := errors.AsType[backup.Conflict](err); refused {
+	if _, refused := errors.AsType[backupfile.Conflict](err); refused {
 		p.Status = http.StatusConflict
 	}
 	return p

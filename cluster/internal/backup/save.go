@@ -1,4 +1,4 @@
-package archive
+package backup
 
 import (
 	"cmp"
@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"weir/cluster/internal/mesh"
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/recordsync"
 	"weir/rpc"
 )
@@ -50,10 +50,10 @@ func (r *restoreRun) save(ctx context.Context) {
 		}
 	}
 	var calls sync.WaitGroup
-	for _, p := range mesh.Living(r.members) {
+	for _, p := range membership.Living(r.members) {
 		if p.Greeted() {
 			calls.Go(func() {
-				await(p.Node().Name, func() (string, error) { return mesh.QueryPatiently(ctx, p, subjectSave, query) })
+				await(p.Node().Name, func() (string, error) { return membership.QueryPatiently(ctx, p, subjectSave, query) })
 			})
 		}
 	}
@@ -122,7 +122,7 @@ func isClosed(c <-chan struct{}) bool {
 }
 
 // saveRestored writes buckets, blocks, calendars and records to this node's disk, if it has one.
-func (a *Archive) saveRestored(note string) error {
+func (a *Service) saveRestored(note string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), savePatience)
 	defer cancel()
 	own := a.limiter.MergeNote(note) // again, to prolong the restored counters of edited periods

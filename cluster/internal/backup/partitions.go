@@ -1,4 +1,4 @@
-package archive
+package backup
 
 import (
 	"cmp"
@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/merge"
-	"weir/cluster/internal/mesh"
 	"weir/cluster/internal/pieces"
 	"weir/cluster/snapshot"
 	"weir/ring"
@@ -38,7 +38,7 @@ const (
 
 // askHolder sends a query about a partition to the members until one has an answer. If none has, it returns nil, and
 // an error if one has rejected the query. Asking again would not help then.
-func (a *Archive) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
+func (a *Service) askHolder(ctx context.Context, op byte, partition uint32, frame []byte) ([]byte, error) {
 	query := append(binary.BigEndian.AppendUint32([]byte{op}, partition), frame...)
 	answer, err := a.answerPartition(ctx, query)
 	if len(answer) > 0 {
@@ -51,9 +51,9 @@ func (a *Archive) askHolder(ctx context.Context, op byte, partition uint32, fram
 		}
 	}
 	note(a.local.Self.Name, err)
-	peers := mesh.Living(a.members)
+	peers := membership.Living(a.members)
 	owner := a.node.Owner(partition)
-	if at := slices.IndexFunc(peers, func(p mesh.Peer) bool { return p.Node().Name == owner }); at > 0 {
+	if at := slices.IndexFunc(peers, func(p membership.Peer) bool { return p.Node().Name == owner }); at > 0 {
 		peers[0], peers[at] = peers[at], peers[0]
 	}
 	for _, p := range peers {
@@ -61,7 +61,7 @@ func (a *Archive) askHolder(ctx context.Context, op byte, partition uint32, fram
 			continue
 		}
 		ask := func(piece string) (string, error) { // a piece must not be repeated
-			return p.QueryWithin(ctx, mesh.Patience, subjectPartition, piece)
+			return p.QueryWithin(ctx, membership.Patience, subjectPartition, piece)
 		}
 		answer, err := pieces.Ask(ask, query) // package rpc counts errors
 		if len(answer) > 0 {
@@ -81,7 +81,7 @@ func rejected(err error) (reason string, ok bool) {
 	return failure.Text, true
 }
 
-func (a *Archive) answerPartition(ctx context.Context, query []byte) ([]byte, error) {
+func (a *Service) answerPartition(ctx context.Context, query []byte) ([]byte, error) {
 	if len(query) < queryHead || binary.BigEndian.Uint32(query[1:]) >= ring.Partitions {
 		return nil, errQuery
 	}
@@ -99,7 +99,7 @@ func (a *Archive) answerPartition(ctx context.Context, query []byte) ([]byte, er
 		if r.Partition != partition {
 			break
 		}
-		if overlap := a.node.Unarchive(ctx, &r, op == opMerge); overlap != 0 {
+		if overlap := a.node.RestoreBackup(ctx, &r, op == opMerge); overlap != 0 {
 			return []byte{byte(overlap)}, nil
 		}
 		return nil, nil
@@ -110,12 +110,12 @@ func (a *Archive) answerPartition(ctx context.Context, query []byte) ([]byte, er
 var errQuery = &rpc.Error{Code: rpc.CodeInvalid, Text: "malformed query about a backup"}
 
 // frameOf returns the frame of a partition, or nil.
-func (a *Archive) frameOf(partition uint32, orReplica bool) []byte {
-	history, ok := a.node.Archive(partition, orReplica)
+func (a *Service) frameOf(partition uint32, orReplica bool) []byte {
+	lineage, ok := a.node.Backup(partition, orReplica)
 	if !ok {
 		return nil
 	}
-	r := merge.Record{Partition: partition, Revises: true, History: history}
+	r := merge.Record{Partition: partition, Revises: true, Lineage: lineage}
 	return r.Append(clockBytes(a.local.SavingClock()))
 }
 
@@ -139,14 +139,14 @@ func decodePartition(frame []byte, now snapshot.Clock) (merge.Record, error) {
 		return merge.Record{}, cmp.Or(err, merge.ErrInvalid)
 	}
 	r := records[0]
-	if r.Partition >= ring.Partitions || len(r.History.Parts) == 0 {
+	if r.Partition >= ring.Partitions || len(r.Lineage.Parts) == 0 {
 		return merge.Record{}, merge.ErrInvalid
 	}
 	return r, nil
 }
 
 // pause waits before partitions without a holder are tried again.
-func (a *Archive) pause(ctx context.Context) error {
+func (a *Service) pause(ctx context.Context) error {
 	select {
 	case <-time.After(askHolderEvery):
 		return nil

@@ -1,4 +1,4 @@
-package archive
+package backup
 
 import (
 	"context"
@@ -11,7 +11,7 @@ import (
 
 	"weir/internal/fair"
 	"weir/internal/records"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/internal/timing"
 	"weir/ring"
 )
@@ -27,9 +27,9 @@ const backupChunk = 32 << 10
 
 // Write writes the buckets, blocks and records of the whole cluster as a stream. The backup has every
 // change from before the call, unless the result says that it is incomplete. After an error it has no end.
-func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source) (backup.End, error) {
+func (a *Service) Write(ctx context.Context, to io.Writer, source backupfile.Source) (backupfile.End, error) {
 	origin := a.local.Origin
-	b := backupRun{Archive: a, file: backup.NewWriter(to, backup.Head{
+	b := backupRun{Service: a, file: backupfile.NewWriter(to, backupfile.Head{
 		ID: rand.Text(), Created: a.local.Wall().UTC().Truncate(time.Second), Policy: source.Policy,
 		RingFormat: origin.Format, Partitions: origin.Partitions, HashKey: origin.HashKey,
 	})}
@@ -38,13 +38,13 @@ func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source)
 		b.lacks(source.Incomplete()...)
 	})
 	if err := b.writeText(source.Note); err != nil {
-		return backup.End{}, err
+		return backupfile.End{}, err
 	}
 	if err := b.writeRecords(); err != nil {
-		return backup.End{}, err
+		return backupfile.End{}, err
 	}
 	if err := b.writePartitions(ctx, source.Progress); err != nil {
-		return backup.End{}, err
+		return backupfile.End{}, err
 	}
 	if len(b.end.Incomplete) == 0 {
 		showing(source.Progress, func() { b.lacks(source.Incomplete()...) })
@@ -54,7 +54,7 @@ func (a *Archive) Write(ctx context.Context, to io.Writer, source backup.Source)
 }
 
 // showing shows progress while a function with a deadline waits for other members.
-func showing(progress backup.Progress, wait func()) {
+func showing(progress backupfile.Progress, wait func()) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -73,14 +73,14 @@ func showing(progress backup.Progress, wait func()) {
 
 // backupRun is a backup that is being written.
 type backupRun struct {
-	*Archive
-	file  *backup.Writer
-	end   backup.End
+	*Service
+	file  *backupfile.Writer
+	end   backupfile.End
 	pacer fair.Pacer
 }
 
 func (b *backupRun) has(kind string, count int) {
-	b.end.Contents = append(b.end.Contents, backup.Content{Kind: kind, Count: count})
+	b.end.Contents = append(b.end.Contents, backupfile.Content{Kind: kind, Count: count})
 }
 
 func (b *backupRun) lacks(causes ...string) {
@@ -110,7 +110,7 @@ func (b *backupRun) gather(ctx context.Context) {
 func (b *backupRun) writeText(note string) error {
 	b.has(contentBlocks, b.blocked())
 	clock := b.local.SavingClock()
-	return b.file.Write(backup.TextFrame, append(clockBytes(clock), b.local.Text(note, clock)...))
+	return b.file.Write(backupfile.TextFrame, append(clockBytes(clock), b.local.Text(note, clock)...))
 }
 
 func (b *backupRun) writeRecords() error {
@@ -120,7 +120,7 @@ func (b *backupRun) writeRecords() error {
 		b.has(t.String(), set.Size(t).Records)
 	}
 	for chunk := range records.Chunks(set.Entries(), backupChunk) {
-		if err := b.file.Write(backup.RecordsFrame, chunk); err != nil {
+		if err := b.file.Write(backupfile.RecordsFrame, chunk); err != nil {
 			return err
 		}
 		b.pacer.Rest()
@@ -130,7 +130,7 @@ func (b *backupRun) writeRecords() error {
 
 // writePartitions asks for each partition, and again for those that had no holder. In the end it is content with the
 // replicas.
-func (b *backupRun) writePartitions(ctx context.Context, progress backup.Progress) error {
+func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Progress) error {
 	missing := make([]uint32, ring.Partitions)
 	for i := range missing {
 		missing[i] = uint32(i)
@@ -160,7 +160,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backup.Progres
 			}
 			b.pacer.Rest()
 			buckets += live
-			if err := b.file.Write(backup.PartitionFrame, frame); err != nil {
+			if err := b.file.Write(backupfile.PartitionFrame, frame); err != nil {
 				return err
 			}
 		}
@@ -199,7 +199,7 @@ func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32
 	if err != nil {
 		return nil, 0, fmt.Errorf("the holder's answer cannot be decoded: %w", err)
 	}
-	buckets, _ = r.History.Buckets(b.local.Clock())
+	buckets, _ = r.Lineage.Buckets(b.local.Clock())
 	return frame, buckets, nil
 }
 

@@ -2,27 +2,27 @@ package holder
 
 import "weir/cluster/internal/merge"
 
-// Archive returns the partition for a backup file, or false if this node cannot be sure to have its present
+// Backup returns the partition for a backup file, or false if this node cannot be sure to have its present
 // state. orCopy also accepts the copy of the replica, which may lack the last changes.
-func (p *Partition) Archive(now int64, orCopy bool, out *Out) (merge.History, bool) {
+func (p *Partition) Backup(now int64, orCopy bool, out *Out) (merge.Lineage, bool) {
 	p.beginStep(now, out)
 	defer p.endStep(out)
 	usable := p.settled() || orCopy && p.role == roleReplica
-	if !usable || !p.history.Known() {
-		return merge.History{}, false
+	if !usable || !p.lineage.Known() {
+		return merge.Lineage{}, false
 	}
-	return p.history.Archive(p.table, p.clock()), true
+	return p.lineage.Backup(p.table, p.clock()), true
 }
 
-// Unarchive compares a result of [Partition.Archive] with the partition. If apply is true and the overlap is
+// RestoreBackup compares a result of [Partition.Backup] with the partition. If apply is true and the overlap is
 // [merge.Adds], it merges it. It returns 0 if this node does not hold the partition, or not yet.
-func (p *Partition) Unarchive(now int64, sealed *merge.History, apply bool, out *Out) merge.Overlap {
+func (p *Partition) RestoreBackup(now int64, sealed *merge.Lineage, apply bool, out *Out) merge.Overlap {
 	p.beginStep(now, out)
 	defer p.endStep(out)
 	if !p.settled() {
 		return 0
 	}
-	overlap := p.history.Overlap(p.table, sealed, p.clock())
+	overlap := p.lineage.Overlap(p.table, sealed, p.clock())
 	if apply && overlap == merge.Adds {
 		p.peers.noteRestore()
 		p.merge(sealed)

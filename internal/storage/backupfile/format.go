@@ -1,4 +1,4 @@
-// Package backup reads and writes the file of weir backup, and describes the result of a restore. Package
+// Package backupfile reads and writes the file of weir backup, and describes the result of a restore. Package
 // cluster fills the file and merges it.
 //
 // The file begins with the line "weir backup 1", where 1 is the version. Frames of package changelog follow, in
@@ -12,7 +12,7 @@
 //
 // A clock is a reading of the deciding clock and one of the wall clock, in 8 bytes each. Records come before
 // partitions, so that a restored count never meets a limit that an override would have raised.
-package backup
+package backupfile
 
 import (
 	"bufio"

@@ -1,4 +1,4 @@
-package archive
+package backup
 
 import (
 	"cmp"
@@ -8,39 +8,39 @@ import (
 	"io"
 	"time"
 
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/merge"
-	"weir/cluster/internal/mesh"
 	"weir/internal/english"
 	"weir/internal/fair"
 	"weir/internal/records"
 	"weir/internal/records/blocks"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 	"weir/internal/storage/changelog"
 	"weir/ring"
 )
 
-// Restore merges a stream of [Archive.Write] into the cluster, or only checks it. It adds what the
+// Restore merges a stream of [Backup.Write] into the cluster, or only checks it. It adds what the
 // cluster lacks, so it can be repeated after an error. It returns when the members have saved the result.
 //
-// The error is a [backup.FileError] or a [backup.Conflict] if the backup is refused.
-func (a *Archive) Restore(ctx context.Context, from io.Reader, target backup.Target) (backup.Report, error) {
-	file, err := backup.NewReader(from)
+// The error is a [backupfile.FileError] or a [backupfile.Conflict] if the backup is refused.
+func (a *Service) Restore(ctx context.Context, from io.Reader, target backupfile.Target) (backupfile.Report, error) {
+	file, err := backupfile.NewReader(from)
 	if err != nil {
-		return backup.Report{}, err
+		return backupfile.Report{}, err
 	}
-	r := restoreRun{Archive: a, file: file, merges: target.Confirm != ""}
-	r.report = backup.Report{ID: file.Head.ID, Created: file.Head.Created, Restored: r.merges}
+	r := restoreRun{Service: a, file: file, merges: target.Confirm != ""}
+	r.report = backupfile.Report{ID: file.Head.ID, Created: file.Head.Created, Restored: r.merges}
 	if err := r.checkHead(ctx, target); err != nil {
-		return backup.Report{}, err
+		return backupfile.Report{}, err
 	}
 	if r.merges {
 		if err := a.takeTurn(ctx); err != nil {
-			return backup.Report{}, err
+			return backupfile.Report{}, err
 		}
 		defer a.endTurn()
 	}
 	if err := r.restoreFrames(ctx, target.Progress); err != nil {
-		return backup.Report{}, err
+		return backupfile.Report{}, err
 	}
 	if more := r.unfinished - maxUnfinished; more > 0 {
 		r.report.Incomplete = append(r.report.Incomplete, fmt.Sprintf("the same goes for %s", english.Plural(int64(more), "further move")))
@@ -60,11 +60,11 @@ func (a *Archive) Restore(ctx context.Context, from io.Reader, target backup.Tar
 
 // restoreRun is a restore, or the check before it.
 type restoreRun struct {
-	*Archive
-	file   *backup.Reader
+	*Service
+	file   *backupfile.Reader
 	merges bool // false: it changes nothing
 	note   string
-	report backup.Report
+	report backupfile.Report
 
 	apart      int // see Limiter.JoinCounters
 	unfinished int
@@ -73,16 +73,16 @@ type restoreRun struct {
 // maxUnfinished is the number of unfinished moves that a report names. A command reads only so much.
 const maxUnfinished = 1000
 
-func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error {
+func (r *restoreRun) checkHead(ctx context.Context, target backupfile.Target) error {
 	head, origin := r.file.Head, r.local.Origin
 	switch {
 	case head.HashKey != origin.HashKey:
 		return refuseHashKey(head.HashKey)
 	case head.RingFormat != origin.Format || head.Partitions != origin.Partitions:
-		return backup.Conflict(fmt.Sprintf("the backup has %d partitions of ring format %d, and this cluster has %d of format %d",
+		return backupfile.Conflict(fmt.Sprintf("the backup has %d partitions of ring format %d, and this cluster has %d of format %d",
 			head.Partitions, head.RingFormat, origin.Partitions, origin.Format))
 	case r.merges && head.ID != target.Confirm:
-		return backup.Conflict("confirm is not the ID of this backup; check the backup first, and send the id of that answer")
+		return backupfile.Conflict("confirm is not the ID of this backup; check the backup first, and send the id of that answer")
 	}
 	r.members.AwaitGreetings(ctx)
 	if head.Policy != target.Policy {
@@ -95,14 +95,14 @@ func (r *restoreRun) checkHead(ctx context.Context, target backup.Target) error 
 func refuseHashKey(mark uint64) error {
 	const warning = "Do not change the hash-key of a cluster whose counts matter, because it would lose them"
 	if errors.Is(changelog.HashKeyError(mark), changelog.ErrNoSecret) {
-		return backup.Conflict("the backup was written without a secret. " +
+		return backupfile.Conflict("the backup was written without a secret. " +
 			"Restore it into a new cluster whose --secret-file has a hash-key of 32 zeroes. " + warning)
 	}
-	return backup.Conflict("the backup's keys are hashed with another hash key. " +
+	return backupfile.Conflict("the backup's keys are hashed with another hash key. " +
 		"Restore it into a new cluster that has the old --secret-file. " + warning)
 }
 
-func (r *restoreRun) restoreFrames(ctx context.Context, progress backup.Progress) error {
+func (r *restoreRun) restoreFrames(ctx context.Context, progress backupfile.Progress) error {
 	r.report.Of(contentBuckets)
 	r.report.Of(contentBlocks)
 	for _, t := range records.Tables() {
@@ -116,9 +116,9 @@ func (r *restoreRun) restoreFrames(ctx context.Context, progress backup.Progress
 		case err == io.EOF:
 			return nil
 		case err != nil:
-		case kind == backup.TextFrame:
+		case kind == backupfile.TextFrame:
 			err = r.restoreText(ctx, frame)
-		case kind == backup.RecordsFrame:
+		case kind == backupfile.RecordsFrame:
 			err = r.restoreRecords(ctx, frame)
 		default:
 			err = r.restorePartition(ctx, frame)
@@ -136,7 +136,7 @@ func (r *restoreRun) restoreFrames(ctx context.Context, progress backup.Progress
 func (r *restoreRun) restoreText(ctx context.Context, frame []byte) error {
 	saved, text, ok := cutClock(frame)
 	now := r.local.LoadingClock()
-	entries, note, err := mesh.ParseText(string(text), saved, now)
+	entries, note, err := membership.ParseText(string(text), saved, now)
 	if !ok || err != nil {
 		return r.file.Damaged()
 	}
@@ -151,9 +151,9 @@ func (r *restoreRun) restoreText(ctx context.Context, frame []byte) error {
 	r.local.Blocks.Restore(news, now.Deciding)
 	r.node.SpreadBlocks(ctx, news...) // a member that misses them gets them with its next exchange
 	r.limiter.MergeNote(r.note)
-	for _, p := range mesh.Living(r.members) {
+	for _, p := range membership.Living(r.members) {
 		if p.Greeted() {
-			_, _ = mesh.QueryPatiently(ctx, p, subjectMergeNote, r.note) // save repeats it, and reports errors
+			_, _ = membership.QueryPatiently(ctx, p, subjectMergeNote, r.note) // save repeats it, and reports errors
 		}
 	}
 	return nil
@@ -235,7 +235,7 @@ func (r *restoreRun) mergeRecords(ctx context.Context, news []records.Entry) {
 		news[i] = e.Clone()
 	}
 	r.records.Set().Merge(news)
-	for _, p := range mesh.Living(r.members) {
+	for _, p := range membership.Living(r.members) {
 		if !p.Silent() {
 			r.records.Push(ctx, p, news) // a member that misses them pulls them
 		}
@@ -256,7 +256,7 @@ func (r *restoreRun) joinCounters(ctx context.Context, chunk []byte) error {
 	return err
 }
 
-const errEntangled = backup.Conflict("the cluster has an earlier state of the backup's counts, and can no longer tell it from what it has " +
+const errEntangled = backupfile.Conflict("the cluster has an earlier state of the backup's counts, and can no longer tell it from what it has " +
 	"counted itself, so the sums would be wrong; restore the backup into a new cluster")
 
 func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
@@ -273,7 +273,7 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	live, expired := record.History.Buckets(now.Deciding)
+	live, expired := record.Lineage.Buckets(now.Deciding)
 	outcome := r.report.Of(contentBuckets)
 	outcome.Expired += expired
 	switch overlap {
@@ -294,7 +294,7 @@ func (r *restoreRun) sendPartition(ctx context.Context, op byte, partition uint3
 		answer, err := r.askHolder(ctx, op, partition, frame)
 		switch {
 		case err != nil:
-			return 0, backup.Conflict(fmt.Sprintf("partition %d of %d cannot be restored, because %v", partition, ring.Partitions, err))
+			return 0, backupfile.Conflict(fmt.Sprintf("partition %d of %d cannot be restored, because %v", partition, ring.Partitions, err))
 		case answer != nil:
 			return merge.Overlap(answer[0]), nil
 		case time.Now().After(deadline):

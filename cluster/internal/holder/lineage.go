@@ -11,29 +11,29 @@ import (
 // their copies.
 const foldAfter = 30 * time.Second
 
-// fork begins a new history, because this node becomes the holder without a grant.
+// fork begins a new lineage, because this node becomes the holder without a grant.
 func (p *Partition) fork() {
 	p.discardPartialCounts()
 	at := p.clock()
-	p.history.Fork(p.newHistoryID(at), p.table, p.peers.Roster(p.now), at)
+	p.lineage.Fork(p.newLineageID(at), p.table, p.peers.Roster(p.now), at)
 	since, broken := p.brokenSince(at)
 	if broken && !p.hasCopy() {
-		p.history.Loss = merge.Loss{At: at, Since: since, Until: p.countsEnd(at)}
+		p.lineage.Loss = merge.Loss{At: at, Since: since, Until: p.countsEnd(at)}
 	}
 	if broken || p.hasCopy() || p.peers.missesMembers() {
 		p.openJournal()
-		p.history.Journal.Since = at
+		p.lineage.Journal.Since = at
 	}
 	p.unsaved.replaces = p.unsaved.replaces || !p.hasCopy()
 	p.revised()
 }
 
-func (p *Partition) newHistoryID(at int64) uint64 {
-	p.histories++
-	return merge.NewID(at, hash(p.peers.self, p.id, p.histories, at))
+func (p *Partition) newLineageID(at int64) uint64 {
+	p.lineages++
+	return merge.NewID(at, hash(p.peers.self, p.id, p.lineages, at))
 }
 
-// revised has the copies and the disk get the history after a change.
+// revised has the copies and the disk get the lineage after a change.
 func (p *Partition) revised() {
 	p.lease.replica.revise()
 	p.lease.next.revise()
@@ -55,8 +55,8 @@ func (p *Partition) countsEnd(at int64) int64 {
 // inheritLoss makes a new holder go on marking the answers of a partition that lacks counts.
 func (p *Partition) inheritLoss() {
 	p.lostAt = 0
-	if p.history.Lost() {
-		p.lostAt = p.history.Loss.At
+	if p.lineage.Lost() {
+		p.lostAt = p.lineage.Loss.At
 	}
 	p.reviewLost()
 }
@@ -66,7 +66,7 @@ func (p *Partition) reviewLost() {
 	if p.lostAt == 0 || p.peers.Placement().anyFailed() {
 		return
 	}
-	if !p.history.Lost() || !p.peers.AwaitsMembers(p.now) && !p.peers.awaitsCopies(p.now) && len(p.lease.arrivals) == 0 {
+	if !p.lineage.Lost() || !p.peers.AwaitsMembers(p.now) && !p.peers.awaitsCopies(p.now) && len(p.lease.arrivals) == 0 {
 		p.lostAt = 0
 	}
 }
@@ -83,34 +83,34 @@ func (p *Partition) Lost(check *leaky.Check, at int64) bool {
 
 // Dismiss forgets that the partition lacks counts, and reports whether this node holds it and it did.
 func (p *Partition) Dismiss(now int64) bool {
-	if p.role != roleHolder || !p.history.Lost() {
+	if p.role != roleHolder || !p.lineage.Lost() {
 		return false
 	}
 	p.now, p.lostAt = now, 0
-	p.history.Dismiss()
+	p.lineage.Dismiss()
 	p.revised()
 	return true
 }
 
-// Tidy frees what the history no longer needs. Call it every few seconds. It reports whether the
+// Tidy frees what the lineage no longer needs. Call it every few seconds. It reports whether the
 // partition needs a tick.
 func (p *Partition) Tidy(now int64) bool {
 	p.now = now
 	at := p.clock()
-	p.history.Prune(p.table, at)
+	p.lineage.Prune(p.table, at)
 	p.unsaved.bound(p.table)
 	p.reviewNewcomers(at)
 	if p.role != roleHolder {
 		return false
 	}
-	if p.reviewLost(); at >= p.history.Loss.Until {
+	if p.reviewLost(); at >= p.lineage.Loss.Until {
 		p.Dismiss(now)
 	}
-	if p.history.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) { // the partition was a new one
+	if p.lineage.Lost() && len(p.lease.arrivals) == 0 && p.peers.intact(now) { // the partition was a new one
 		p.Dismiss(now)
 	}
 	calm := now-p.calmSince >= int64(foldAfter) && len(p.lease.arrivals) == 0 && p.situation == p.peers.situationWithoutPauses()
-	if calm && p.history.Fold(p.peers.reachesAll) {
+	if calm && p.lineage.Fold(p.peers.reachesAll) {
 		p.revised()
 	}
 	p.tidyJournal(calm, at)

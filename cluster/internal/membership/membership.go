@@ -1,6 +1,6 @@
-// Package mesh is what the disk, the records and the backups may know of the cluster: its other members, and the
+// Package membership is what the disk, the records and the backups may know of the cluster: its other members, and the
 // clocks and blocks of this node.
-package mesh
+package membership
 
 import (
 	"context"

@@ -19,9 +19,9 @@ const (
 	hour  = int64(time.Hour)
 )
 
-// tableCopy is a table with its history.
+// tableCopy is a table with its lineage.
 type tableCopy struct {
-	History
+	Lineage
 	table *shard.Table
 	now   *int64 // shared
 }
@@ -31,7 +31,7 @@ func open(now *int64) *tableCopy {
 	return r.fork()
 }
 
-// fork begins a history a minute after the last one.
+// fork begins a lineage a minute after the last one.
 func (r *tableCopy) fork() *tableCopy {
 	*r.now += int64(time.Minute)
 	r.Fork(NewID(*r.now, 1), r.table, nil, *r.now)
@@ -116,7 +116,7 @@ func TestMergeKeepsTheExpiryOfAProlongedCount(t *testing.T) {
 func TestCountsWithoutHistoryNeverCountTwice(t *testing.T) {
 	a := open(new(t0)).add(600)
 	viaOlderRelease := a.clone()
-	viaOlderRelease.History = History{}
+	viaOlderRelease.Lineage = Lineage{}
 	viaOlderRelease.fork().add(50)
 	same(t, "the snapshot from before", viaOlderRelease.clone().merge(a).count(), 650)
 	same(t, "the other way round", a.merge(viaOlderRelease).count(), 650)
@@ -193,7 +193,7 @@ func TestAnyOrderOfForksAndMergesGivesTheSum(t *testing.T) {
 
 func sample(shift int64) Record {
 	words := []Word{{1, signed(5, month+shift)}, {2, signed(-5, month+shift)}, {3, leaky.Word(t0 + shift + 7)}}
-	return Record{Partition: 1020, Replaces: true, Revises: true, Words: append(words, Word{4, 0}), History: History{
+	return Record{Partition: 1020, Replaces: true, Revises: true, Words: append(words, Word{4, 0}), Lineage: Lineage{
 		Head: Version{math.MaxUint64, 9}, Revised: 8, Begun: t0 + shift,
 		Journal: Journal{t0 + shift, month + shift, []uint32{4}, map[uint64]*account{1: {
 			counter{1, manyCells}, []entry{{Version{2, 3}, t0 + shift, 499, -100, 998, refunded}}, []cell{{998, 7}}, t0 + shift, month + shift,
@@ -206,7 +206,7 @@ func sample(shift int64) Record {
 }
 
 func TestRecordsMoveToAnotherClock(t *testing.T) {
-	first, second := sample(0), Record{Partition: 7, History: History{Head: Version{Number: 3}}}
+	first, second := sample(0), Record{Partition: 7, Lineage: Lineage{Head: Version{Number: 3}}}
 	encoded := first.Append(nil)
 	got, err := DecodeRecords(second.Append(encoded), -hour)
 	if want := []Record{sample(-hour), second}; err != nil || !reflect.DeepEqual(got, want) {
@@ -229,8 +229,8 @@ func FuzzDecodeRecords(f *testing.F) {
 			if err != nil || !reflect.DeepEqual(again, []Record{r}) {
 				t.Fatalf("%+v becomes %+v, %v", r, again, err)
 			}
-			if a := open(new(t0)).add(1); len(r.History.Parts) > 0 {
-				a.Merge(a.table, &r.History, *a.now, func(uint64) {})
+			if a := open(new(t0)).add(1); len(r.Lineage.Parts) > 0 {
+				a.Merge(a.table, &r.Lineage, *a.now, func(uint64) {})
 			}
 		}
 	})

@@ -1,30 +1,30 @@
-// Package archive writes a backup of the whole cluster (write.go), and restores one (restore.go).
+// Package backup writes a backup of the whole cluster (write.go), and restores one (restore.go).
 //
 // The node that does so asks the holder of each partition in turn (partitions.go). So only one partition at a time is
 // locked or in memory. A restore ends when every member has saved it (save.go).
-package archive
+package backup
 
 import (
 	"context"
 	"sync/atomic"
 
+	"weir/cluster/internal/membership"
 	"weir/cluster/internal/merge"
-	"weir/cluster/internal/mesh"
 	"weir/cluster/internal/pieces"
 	"weir/cluster/internal/recordsync"
 	"weir/internal/records"
 	"weir/internal/records/blocks"
-	"weir/internal/storage/backup"
+	"weir/internal/storage/backupfile"
 )
 
 // Node has the counts and blocks of this member.
 type Node interface {
 	Owner(partition uint32) string // its name, or ""
 	Holds(partition uint32) bool
-	// Archive returns the counts of a partition that this node holds, or with orReplica of one whose replica it has.
-	Archive(partition uint32, orReplica bool) (merge.History, bool)
-	// Unarchive compares or merges a partition. It returns 0 unless this node holds that.
-	Unarchive(ctx context.Context, r *merge.Record, apply bool) merge.Overlap
+	// Backup returns the counts of a partition that this node holds, or with orReplica of one whose replica it has.
+	Backup(partition uint32, orReplica bool) (merge.Lineage, bool)
+	// RestoreBackup compares or merges a partition. It returns 0 unless this node holds that.
+	RestoreBackup(ctx context.Context, r *merge.Record, apply bool) merge.Overlap
 	// SpreadBlocks exchanges blocks with all members, beginning with the changes.
 	SpreadBlocks(ctx context.Context, changes ...blocks.Entry)
 	// GatherBlocks fetches the blocks of all living members, and returns those that have not sent them.
@@ -58,10 +58,10 @@ func (noLimiter) JoinCounters(context.Context, string) (int, []string, error) { 
 // subjectMergeNote is the query for [Limiter.MergeNote].
 const subjectMergeNote = "restore.merge-note"
 
-// Archive is one node's part in backups. It is safe for concurrent use: only restoring changes once the cluster is open.
-type Archive struct {
-	local   mesh.Local
-	members mesh.Members
+// Service is one node's part in backups. It is safe for concurrent use: only restoring changes once the cluster is open.
+type Service struct {
+	local   membership.Local
+	members membership.Members
 	node    Node
 	records *recordsync.Store
 	limiter Limiter // never nil
@@ -70,11 +70,11 @@ type Archive struct {
 	restoring atomic.Bool // this node runs a restore, or asks the others whether it may
 }
 
-// New returns an archive that answers the queries of other members.
-func New(local mesh.Local, members mesh.Members, node Node, records *recordsync.Store) *Archive {
-	a := &Archive{local: local, members: members, node: node, records: records, limiter: noLimiter{}}
+// New returns a service that answers the queries of other members.
+func New(local membership.Local, members membership.Members, node Node, records *recordsync.Store) *Service {
+	a := &Service{local: local, members: members, node: node, records: records, limiter: noLimiter{}}
 	a.saver = &saver{save: a.saveRestored}
-	partitions := &pieces.Server{Handle: a.answerPartition, MaxText: queryHead + backup.MaxFrame}
+	partitions := &pieces.Server{Handle: a.answerPartition, MaxText: queryHead + backupfile.MaxFrame}
 	members.Handle(subjectPartition, partitions.Answer)
 	members.Handle(subjectRestoring, a.answerRestoring)
 	members.Handle(subjectSave, a.saver.answer)
@@ -83,10 +83,10 @@ func New(local mesh.Local, members mesh.Members, node Node, records *recordsync.
 }
 
 // SetLimiter must be called before the cluster opens.
-func (a *Archive) SetLimiter(l Limiter) { a.limiter = l }
+func (a *Service) SetLimiter(l Limiter) { a.limiter = l }
 
 // blocked returns the number of blocked callers.
-func (a *Archive) blocked() (n int) {
+func (a *Service) blocked() (n int) {
 	at := a.local.Clock()
 	for _, e := range a.local.Blocks.Entries() {
 		if e.Until > at {

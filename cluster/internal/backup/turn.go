@@ -1,12 +1,12 @@
-package archive
+package backup
 
 import (
 	"context"
 	"fmt"
 	"time"
 
-	"weir/cluster/internal/mesh"
-	"weir/internal/storage/backup"
+	"weir/cluster/internal/membership"
+	"weir/internal/storage/backupfile"
 )
 
 // One restore runs at a time, because two could both move a count: see [Limiter.JoinCounters]. A node first notes its
@@ -20,9 +20,9 @@ const (
 )
 
 // Restoring reports whether this node runs a restore.
-func (a *Archive) Restoring() bool { return a.restoring.Load() }
+func (a *Service) Restoring() bool { return a.restoring.Load() }
 
-func (a *Archive) answerRestoring(context.Context, string) (string, error) {
+func (a *Service) answerRestoring(context.Context, string) (string, error) {
 	if a.restoring.Load() {
 		return isRestoring, nil
 	}
@@ -30,11 +30,11 @@ func (a *Archive) answerRestoring(context.Context, string) (string, error) {
 }
 
 // takeTurn returns an error if another restore runs. Otherwise the caller must call endTurn.
-func (a *Archive) takeTurn(ctx context.Context) error {
+func (a *Service) takeTurn(ctx context.Context) error {
 	if a.restoring.Swap(true) {
 		return anotherRestore(a.local.Self.Name)
 	}
-	for _, p := range mesh.Living(a.members) {
+	for _, p := range membership.Living(a.members) {
 		if !p.Greeted() {
 			continue
 		}
@@ -46,14 +46,14 @@ func (a *Archive) takeTurn(ctx context.Context) error {
 	return nil
 }
 
-func (a *Archive) endTurn() { a.restoring.Store(false) }
+func (a *Service) endTurn() { a.restoring.Store(false) }
 
 // checkIdle returns an error if the peer runs a restore. Of two nodes that begin together, the first by name goes on.
-func (a *Archive) checkIdle(ctx context.Context, p mesh.Peer) error {
+func (a *Service) checkIdle(ctx context.Context, p membership.Peer) error {
 	name := p.Node().Name
 	deadline := time.Now().Add(yieldPatience)
 	for {
-		answer, err := mesh.QueryPatiently(ctx, p, subjectRestoring, "")
+		answer, err := membership.QueryPatiently(ctx, p, subjectRestoring, "")
 		switch {
 		case err != nil && p.Silent(): // a restore works without a dead node
 			return nil
@@ -71,5 +71,5 @@ func (a *Archive) checkIdle(ctx context.Context, p mesh.Peer) error {
 }
 
 func anotherRestore(member string) error {
-	return backup.Conflict(fmt.Sprintf("node %q is running another restore; wait until that has ended", member))
+	return backupfile.Conflict(fmt.Sprintf("node %q is running another restore; wait until that has ended", member))
 }

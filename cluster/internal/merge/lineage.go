@@ -9,7 +9,7 @@ import (
 	"weir/shard"
 )
 
-// Bounds on the memory of a history. Beyond them a merge may keep the higher count instead of the sum.
+// Bounds on the memory of a lineage. Beyond them a merge may keep the higher count instead of the sum.
 const (
 	maxVersions = 128 // of a part
 	maxParts    = 32
@@ -17,14 +17,14 @@ const (
 	spareWords  = 1024 // in addition
 )
 
-// Version is a point in a history. Numbers go on rising across forks and merges, so a change has a higher
+// Version is a point in a lineage. Numbers go on rising across forks and merges, so a change has a higher
 // number than all that it builds on.
 type Version struct {
 	ID     uint64 // see NewID
 	Number uint64
 }
 
-// NewID returns the ID of a history that begins now: the Unix time in seconds, then 32 random bits.
+// NewID returns the ID of a lineage that begins now: the Unix time in seconds, then 32 random bits.
 func NewID(now int64, random uint32) uint64 { return uint64(seconds(now))<<32 | uint64(max(random, 1)) }
 
 func seconds(instant int64) uint32 { return uint32(max(instant, 0) / int64(time.Second)) }
@@ -38,65 +38,65 @@ type Word struct {
 // Origin says which changes a share consists of.
 type Origin struct {
 	Versions []Version
-	Horizon  uint32   // Unix time; it may also include unlisted histories that had begun by then
+	Horizon  uint32   // Unix time; it may also include unlisted lineages that had begun by then
 	Members  []uint32 // sorted hashes of the names of the nodes that may have later versions
 }
 
-// Part is the frozen share of one or more histories.
+// Part is the frozen share of one or more lineages.
 type Part struct {
 	Origin
-	// Words has what these histories have added to each count, see signed. For other kinds it has
+	// Words has what these lineages have added to each count, see signed. For other kinds it has
 	// the word that they have left.
 	Words []Word
 }
 
-// History describes the table of a partition. The zero History stands for an unknown one. Only its journal
-// is changed in place, so the result of [History.Clone] stays valid.
-type History struct {
+// Lineage describes the table of a partition. The zero Lineage stands for an unknown one. Only its journal
+// is changed in place, so the result of [Lineage.Clone] stays valid.
+type Lineage struct {
 	Head    Version // the writer raises its number with each change of the table
 	Revised uint64  // number of the last change of any field below
 	Folded  Origin  // of the shares that count as the head's
 	Parts   []Part  // the oldest first
 	Loss    Loss
 	Journal Journal
-	Begun   int64 // when the oldest of its histories began; 0 for decisions that a node made alone
+	Begun   int64 // when the oldest of its lineages began; 0 for decisions that a node made alone
 	Saved   int64 // when this copy was last current; 0 unless it comes from a disk
 
 	erasures map[uint64]erasure // resets that are in no journal, see migrate.go
 }
 
 // Clone returns a copy that later changes do not affect.
-func (h *History) Clone() History {
+func (h *Lineage) Clone() Lineage {
 	c := *h
 	c.Journal = h.Journal.clone()
 	return c
 }
 
-// Known reports whether h is not the zero History.
-func (h *History) Known() bool { return h.Head.ID != 0 }
+// Known reports whether h is not the zero Lineage.
+func (h *Lineage) Known() bool { return h.Head.ID != 0 }
 
 // Covers reports whether the table has all changes up to that version.
-func (h *History) Covers(v Version) bool {
+func (h *Lineage) Covers(v Version) bool {
 	reaches := func(own Version) bool { return own.ID == v.ID && own.Number >= v.Number }
 	return reaches(h.Head) || slices.ContainsFunc(h.Folded.Versions, reaches) ||
 		slices.ContainsFunc(h.Parts, func(p Part) bool { return slices.ContainsFunc(p.Versions, reaches) })
 }
 
-// Revise counts a change of the history itself.
-func (h *History) Revise() {
+// Revise counts a change of the lineage itself.
+func (h *Lineage) Revise() {
 	h.Head.Number++
 	h.Revised = h.Head.Number
 }
 
-// Fork begins a new history of the table. members are the nodes of the cluster, see [Origin].
-func (h *History) Fork(id uint64, t *shard.Table, members []uint32, now int64) {
+// Fork begins a new lineage of the table. members are the nodes of the cluster, see [Origin].
+func (h *Lineage) Fork(id uint64, t *shard.Table, members []uint32, now int64) {
 	if h.Known() {
 		*h = h.Seal(t, members, now)
 		h.limitParts(t)
 		for _, a := range h.Journal.accounts {
 			a.at = max(a.at, now)
 		}
-	} else if *h = (History{Begun: now}); HasCounts(t, now) {
+	} else if *h = (Lineage{Begun: now}); HasCounts(t, now) {
 		h.Adopt(now)
 	}
 	h.Head.ID = id
@@ -107,8 +107,8 @@ func (h *History) Fork(id uint64, t *shard.Table, members []uint32, now int64) {
 // clockError is how far ahead the clock of another node may be.
 const clockError = 5 * time.Second
 
-// Adopt notes that the table has got counts without a history.
-func (h *History) Adopt(now int64) {
+// Adopt notes that the table has got counts without a lineage.
+func (h *Lineage) Adopt(now int64) {
 	h.Folded.Horizon = max(h.Folded.Horizon, seconds(now+int64(clockError)))
 }
 
@@ -121,13 +121,13 @@ func HasCounts(t *shard.Table, now int64) (found bool) {
 	return found
 }
 
-// Seal returns a history that needs no table, because the head's share is its last part.
-func (h *History) Seal(t *shard.Table, members []uint32, now int64) History {
+// Seal returns a lineage that needs no table, because the head's share is its last part.
+func (h *Lineage) Seal(t *shard.Table, members []uint32, now int64) Lineage {
 	return h.sealWithin(nil, t, members, now)
 }
 
 // sealWithin is Seal for the words of a scope.
-func (h *History) sealWithin(s scope, t *shard.Table, members []uint32, now int64) History {
+func (h *Lineage) sealWithin(s scope, t *shard.Table, members []uint32, now int64) Lineage {
 	h = s.narrow(h)
 	own := Part{Origin: h.headOrigin(members)}
 	inherited := sum(h.Parts)
@@ -163,25 +163,25 @@ func (h *History) sealWithin(s scope, t *shard.Table, members []uint32, now int6
 }
 
 // headOrigin returns the origin of the head's share.
-func (h *History) headOrigin(members []uint32) Origin {
+func (h *Lineage) headOrigin(members []uint32) Origin {
 	return h.Folded.join(Origin{Versions: []Version{h.Head}, Members: members})
 }
 
-// outline returns the parts of the sealed history, but without the words of the head's share.
-func (h *History) outline() []Part {
+// outline returns the parts of the sealed lineage, but without the words of the head's share.
+func (h *Lineage) outline() []Part {
 	return append(slices.Clip(h.Parts), Part{Origin: h.headOrigin(nil)})
 }
 
-// Alone returns the sealed history of a table in which a node has decided alone. head has its version and its journal,
+// Alone returns the sealed lineage of a table in which a node has decided alone. head has its version and its journal,
 // and base the words that the table has taken over from a copy of the partition.
 //
 // The holder may have got the same reset. So lowered words are left out, unless the journal can tell.
-func Alone(head *History, t *shard.Table, base map[uint64]leaky.Word, members []uint32, now int64) History {
+func Alone(head *Lineage, t *shard.Table, base map[uint64]leaky.Word, members []uint32, now int64) Lineage {
 	var inherited Part
 	for fingerprint, w := range base {
 		inherited.Words = append(inherited.Words, Word{fingerprint, w})
 	}
-	h := (&History{Head: head.Head, Parts: []Part{inherited}}).Seal(t, members, now)
+	h := (&Lineage{Head: head.Head, Parts: []Part{inherited}}).Seal(t, members, now)
 	h.Parts = h.Parts[1:]
 	own := &h.Parts[0]
 	h.Journal = head.Journal.clone()
@@ -204,7 +204,7 @@ func Alone(head *History, t *shard.Table, base map[uint64]leaky.Word, members []
 
 // Fold drops the parts of which no later version can turn up, and reports whether there were any. heard
 // reports whether all these members have had their copies merged.
-func (h *History) Fold(heard func(members []uint32) bool) (folded bool) {
+func (h *Lineage) Fold(heard func(members []uint32) bool) (folded bool) {
 	var kept []Part
 	for _, p := range h.Parts {
 		if !heard(p.Members) {
@@ -223,7 +223,7 @@ func (h *History) Fold(heard func(members []uint32) bool) (folded bool) {
 }
 
 // Prune frees the memory of expired words in parts, and of expired accounts. It changes no result.
-func (h *History) Prune(t *shard.Table, now int64) {
+func (h *Lineage) Prune(t *shard.Table, now int64) {
 	h.Journal.drop(func(a *account) bool { return a.until <= now })
 	expired := func(w Word) bool {
 		if !isCount(w.Word) {
@@ -240,7 +240,7 @@ func (h *History) Prune(t *shard.Table, now int64) {
 }
 
 // Words returns the number of words in parts.
-func (h *History) Words() (n int) {
+func (h *Lineage) Words() (n int) {
 	for _, p := range h.Parts {
 		n += len(p.Words)
 	}
@@ -248,7 +248,7 @@ func (h *History) Words() (n int) {
 }
 
 // limitParts joins the oldest parts until the rest is within the bounds.
-func (h *History) limitParts(t *shard.Table) {
+func (h *Lineage) limitParts(t *shard.Table) {
 	tooLarge := func() bool { return len(h.Parts) > 1 && h.Words() > partWords*t.Len()+spareWords }
 	for len(h.Parts) > maxParts || tooLarge() {
 		both := Part{h.Parts[0].join(h.Parts[1].Origin), sum(h.Parts[:2]).words()}
