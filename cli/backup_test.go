@@ -65,7 +65,7 @@ func TestBackupRestoresEverythingIntoACountingCluster(t *testing.T) {
 	old.Decide(everyBucket("idle", 400))
 	clock.Advance(time.Second)
 	old.Nodes[0].Limiter().SetPolicy(nodetest.ParsePolicy(t, edited))
-	words := fmt.Sprint(old.Nodes[0].Cluster().LiveBuckets())
+	words := fmt.Sprint(old.Nodes[0].Cluster().LiveCounts())
 	out := old.run("backup", file)
 	same(t, "progress", phases(out), "Writing")
 	same(t, "backup", varying.ReplaceAllString(out, ""), "0 Wrote "+file+"\nblocks: 4, overrides: 2, names: 8, history: 10, buckets: "+words+"\n")

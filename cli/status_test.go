@@ -38,7 +38,7 @@ func TestStatusShowsMembersAndTheirProblems(t *testing.T) {
 	row := func(name, state, version, policy, rest string, node *node.Node) string {
 		view, live := one.Cluster().View(), "-"
 		if node != nil {
-			live = fmt.Sprint(node.Cluster().LiveBuckets())
+			live = fmt.Sprint(node.Cluster().LiveCounts())
 		}
 		return strings.TrimRight(fmt.Sprintf("%-6s  %-6s  %5d  %8d  %6s  %-18s  %s%s",
 			name, state, view.Owned(name), view.ReplicasAt(name), live, version, policy[:8], rest), " ") + "\n"

@@ -96,7 +96,7 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-// BenchmarkHotKey takes from one bucket of this node on all threads, so that calls overtake each other.
+// BenchmarkHotKey takes from one count of this node on all threads, so that calls overtake each other.
 func BenchmarkHotKey(b *testing.B) {
 	c, ctx := benchNodes(b)[0], b.Context()
 	r, err := leaky.NewRule(leaky.Bucket, leaky.MaxLimit, time.Hour)
@@ -120,7 +120,7 @@ func BenchmarkHotKey(b *testing.B) {
 	})
 }
 
-// BenchmarkKinds compares a take from a bucket, one from a period, and the take and release of a slot.
+// BenchmarkKinds compares a take from a count, one from a period, and the take and release of a slot.
 // 64 callers use a thousand keys on two nodes.
 func BenchmarkKinds(b *testing.B) {
 	for _, kind := range []leaky.Kind{leaky.Bucket, leaky.Period, leaky.Slots} {
@@ -154,7 +154,7 @@ func BenchmarkKinds(b *testing.B) {
 				})
 			}
 			all.Wait()
-			b.ReportMetric(float64(nodes[0].LiveBuckets()+nodes[1].LiveBuckets())/1000, "words/key")
+			b.ReportMetric(float64(nodes[0].LiveCounts()+nodes[1].LiveCounts())/1000, "words/key")
 		})
 	}
 }

@@ -16,7 +16,7 @@ func runSmallFleet(t *testing.T, name, zones string, test func(*testing.T, *smal
 	t.Run(name, func(t *testing.T) { withSmallFleet(t, zones, 1, test) })
 }
 
-func (f *smallFleet) percent(buckets int64) int64 { return 100 * buckets / smallCapacity }
+func (f *smallFleet) percent(counts int64) int64 { return 100 * counts / smallCapacity }
 
 func (f *smallFleet) accounts(n int) []leaky.Check {
 	checks := f.monthly(n)

@@ -27,13 +27,13 @@ func (c *churn) audit(kind string) {
 	total.rounds++
 	var calls []churnTake
 	var singles [][]leaky.Check
-	for bucket, takes := range c.takes {
-		c.auditCount(bucket, takes, &total)
-		if bucket.Fingerprint == c.round {
-			c.earlier[bucket] = c.counted(bucket)
+	for count, takes := range c.takes {
+		c.auditCount(count, takes, &total)
+		if count.Fingerprint == c.round {
+			c.earlier[count] = c.counted(count)
 			calls = append(calls, takes...)
 		} else {
-			singles = append(singles, []leaky.Check{bucket})
+			singles = append(singles, []leaky.Check{count})
 		}
 	}
 	c.auditAnswers(calls, &total)
@@ -42,30 +42,30 @@ func (c *churn) audit(kind string) {
 }
 
 // counted returns the units in the holder's table.
-func (c *churn) counted(bucket leaky.Check) int {
+func (c *churn) counted(count leaky.Check) int {
 	for _, n := range c.nodes {
-		if p := &n.partitions[bucket.Partition]; p.status(n.now()).Holds {
-			return int(churnLimit - c.rule.Peek(p.Table().Get(bucket.Fingerprint), n.clock(), 0).Remaining)
+		if p := &n.partitions[count.Partition]; p.status(n.now()).Holds {
+			return int(churnLimit - c.rule.Peek(p.Table().Get(count.Fingerprint), n.clock(), 0).Remaining)
 		}
 	}
-	c.t.Fatalf("partition %d has no holder", bucket.Partition)
+	c.t.Fatalf("partition %d has no holder", count.Partition)
 	return 0
 }
 
 // auditEarlier checks that the change has not touched the counts of the three rounds before it.
 func (c *churn) auditEarlier() {
-	for bucket, want := range c.earlier {
-		if got := c.counted(bucket); got != want {
-			c.t.Errorf("an earlier count of partition %d has changed from %d to %d", bucket.Partition, want, got)
+	for count, want := range c.earlier {
+		if got := c.counted(count); got != want {
+			c.t.Errorf("an earlier count of partition %d has changed from %d to %d", count.Partition, want, got)
 		}
-		if bucket.Fingerprint+3 <= c.round {
-			delete(c.earlier, bucket)
+		if count.Fingerprint+3 <= c.round {
+			delete(c.earlier, count)
 		}
 	}
 }
 
-// auditCount checks the count of one bucket. No count exceeds the limit, so units beyond it are missing, too.
-func (c *churn) auditCount(bucket leaky.Check, takes []churnTake, total *churnTotal) {
+// auditCount checks the units of one count. No count exceeds the limit, so units beyond it are missing, too.
+func (c *churn) auditCount(count leaky.Check, takes []churnTake, total *churnTotal) {
 	var allowed, lost, apart, most int
 	for _, t := range takes {
 		most += t.mostUnits()
@@ -82,7 +82,7 @@ func (c *churn) auditCount(bucket leaky.Check, takes []churnTake, total *churnTo
 	}
 	excused := lost + min(apart, allowed/2) // the higher of two counts has at least half of the units
 	least := allowed - excused
-	counted := c.counted(bucket)
+	counted := c.counted(count)
 	if counted < least || counted > most {
 		c.t.Errorf("%d units were allowed and %d count; want %d to %d. The first take: %s", allowed, counted, least, most, takes[0])
 	}

@@ -37,7 +37,7 @@ type churn struct {
 	healed   time.Time             // the end of this round's split, if it has one
 	differed time.Time             // last instant at which views differed
 	slowest  time.Duration         // greatest time until the views agreed after a cut
-	earlier  map[leaky.Check]int   // counts of the shared buckets of the last rounds
+	earlier  map[leaky.Check]int   // units of the shared counts of the last rounds
 	totals   map[string]churnTotal // by kind of change
 
 	mu    sync.Mutex
@@ -154,7 +154,7 @@ func (c *churn) play(kind churnKind) {
 	c.audit(kind.name)
 }
 
-// callers starts callers that take from this round's buckets.
+// callers starts callers that take from this round's counts.
 func (c *churn) callers() (stop func()) {
 	done := make(chan struct{})
 	var running sync.WaitGroup
@@ -177,7 +177,7 @@ func (c *churn) callers() (stop func()) {
 	}
 }
 
-// call takes from two buckets. All calls of the round share the first, which may reach its limit. The second gets no other
+// call takes from two counts. All calls of the round share the first, which may reach its limit. The second gets no other
 // take, so it shows what has become of this very unit.
 func (c *churn) call(random *rand.Rand) {
 	c.mu.Lock()
@@ -190,8 +190,8 @@ func (c *churn) call(random *rand.Rand) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i, out := range results {
-		bucket := groups[i][0]
-		c.takes[bucket] = append(c.takes[bucket], churnTake{
+		count := groups[i][0]
+		c.takes[count] = append(c.takes[count], churnTake{
 			node: n.self.Name, partition: partition, span: span{began, time.Now()},
 			allowed:   len(out.Results) == 1 && out.Results[0].Allowed,
 			degraded:  out.Degraded,

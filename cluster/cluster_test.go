@@ -22,7 +22,7 @@ func TestMembersChangeWithoutLoss(t *testing.T) {
 		n3 := w.start("n3", 1, "n1")
 		w.awaitAll(3, n1, n2, n3)
 
-		// One bucket in each partition, taken from through another node each time.
+		// One count in each partition, taken from through another node each time.
 		nodes := []*gossipNode{n1, n2, n3}
 		r := rule(t, 2, time.Hour)
 		all := func(round int) [][]leaky.Check {
@@ -43,11 +43,11 @@ func TestMembersChangeWithoutLoss(t *testing.T) {
 		for i, want := range []string{"+1", "+0", "-0"} {
 			expect("three nodes", want, nodes[i].Decide(t.Context(), all(1), take))
 		}
-		held := n1.LiveBuckets() + n2.LiveBuckets() + n3.LiveBuckets()
+		held := n1.LiveCounts() + n2.LiveCounts() + n3.LiveCounts()
 		same(t, "buckets of all nodes", held, ring.Partitions)
 		for _, n := range nodes {
 			name := n.config.RPC.Self.Name
-			same(t, "buckets of "+name, n.LiveBuckets(), n.View().Owned(name))
+			same(t, "buckets of "+name, n.LiveCounts(), n.View().Owned(name))
 			same(t, "degraded at "+name, degraded(n.Cluster), "")
 		}
 
@@ -120,9 +120,9 @@ func TestSweepRemovesExpiredBuckets(t *testing.T) {
 		for p := range uint32(ring.Partitions) {
 			a.Decide(t.Context(), one(check(p, 1, brief), check(p, 2, long)), take)
 		}
-		same(t, "buckets", a.LiveBuckets(), 2*ring.Partitions)
+		same(t, "buckets", a.LiveCounts(), 2*ring.Partitions)
 		time.Sleep(time.Second + sweepEvery*sweepParts)
-		same(t, "buckets after a sweep", a.LiveBuckets(), ring.Partitions)
+		same(t, "buckets after a sweep", a.LiveCounts(), ring.Partitions)
 	})
 }
 
@@ -147,8 +147,8 @@ func TestStatusOfAllMembersThatAnswer(t *testing.T) {
 		}
 		none := []faults.Fault{}
 		want := map[string]MemberStatus{
-			"n1": {LiveBuckets: 1, Faults: none},
-			"n2": {LiveBuckets: 3, Faults: []faults.Fault{{Kind: faults.Policy, Text: "refused its policy", Since: began}}},
+			"n1": {LiveCounts: 1, Faults: none},
+			"n2": {LiveCounts: 3, Faults: []faults.Fault{{Kind: faults.Policy, Text: "refused its policy", Since: began}}},
 			"n5": {Faults: none},
 		}
 		if !reflect.DeepEqual(got, want) {

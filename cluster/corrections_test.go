@@ -8,7 +8,7 @@ import (
 	"weir/leaky"
 )
 
-// counters returns 100 buckets of each kind that counts.
+// counters returns 100 counts of each kind that keeps a number.
 func (f *fleet) counters() (checks []leaky.Check) {
 	for i, kind := range []leaky.Kind{leaky.Period, leaky.Fixed, leaky.Rolling} {
 		checks = append(checks, f.orgs(kind, 10_000)[100*i:][:100]...)

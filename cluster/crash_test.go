@@ -139,6 +139,6 @@ func TestNothingIsLoadedIfTheChangeLogCannotBeRead(t *testing.T) {
 		same(t, "blocking it", os.Mkdir(log, 0o700), nil)
 		c := New(f.config("n1", n.ring))
 		_, err := c.Restore(f.path("n1"))
-		same(t, "fails, and buckets", fmt.Sprint(err != nil, c.LiveBuckets()), "true 0")
+		same(t, "fails, and buckets", fmt.Sprint(err != nil, c.LiveCounts()), "true 0")
 	})
 }

@@ -46,8 +46,8 @@ func TestOwnerDecides(t *testing.T) {
 		same(t, "sent on by n1", a.Stats().Forwarded.Load(), 4)
 		same(t, "calls answered to n1", a.RPC().Answered.Load()-calls, 4)
 		same(t, "degraded at n1", degraded(a), "")
-		same(t, "held by n1", a.LiveBuckets(), 1)
-		same(t, "held by n2, without its copy", b.LiveBuckets(), 1)
+		same(t, "held by n1", a.LiveCounts(), 1)
+		same(t, "held by n2, without its copy", b.LiveCounts(), 1)
 	})
 }
 
@@ -216,6 +216,6 @@ func TestRefusesInvalidPartition(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "partition 1021 of 1021") {
 			t.Errorf("%v", err)
 		}
-		same(t, "nothing was taken", a.LiveBuckets(), 0)
+		same(t, "nothing was taken", a.LiveCounts(), 0)
 	})
 }

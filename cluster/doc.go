@@ -26,7 +26,7 @@
 // # Order
 //
 // The groups of a call go to their nodes at the same time. Each node decides its groups in the
-// order of the call, at one reading of the clock. So groups about the same bucket get the same
+// order of the call, at one reading of the clock. So groups about the same count get the same
 // results as if they came one after another.
 //
 // # Other parts

@@ -39,7 +39,7 @@ func classOf(m *rpc.Message) class {
 
 // emit counts and sends the output, in one batch for each peer and class.
 func (c *Cluster) emit(out *output) {
-	c.stats.BucketsCopied.Add(int64(out.Copied))
+	c.stats.CountsCopied.Add(int64(out.Copied))
 	c.stats.TakenOver.Add(int64(len(out.TakenFrom)))
 	c.stats.Opened.Add(int64(out.Opened))
 	c.stats.HandedOver.Add(int64(out.HandedOver))

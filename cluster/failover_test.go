@@ -126,7 +126,7 @@ func TestNodeDecidesThoughDeclaredDead(t *testing.T) {
 }
 
 // The owner is cut off. The first call waits for it, later ones skip it. When the cut heals, one of
-// the two holders gives way, and each bucket is as full as the fuller one.
+// the two holders gives way, and each count is as full as the fuller one.
 func TestTwoHoldersMergeAfterCut(t *testing.T) {
 	for _, c := range []struct {
 		name  string
@@ -225,8 +225,8 @@ func TestOptionsApplyWithoutOwnerAndBackup(t *testing.T) {
 				same(t, "time of it", time.Since(began), c.took)
 				same(t, "decided here", show(a.Decide(t.Context(), groups, takeAlone)), "+0; +2 degraded; -0")
 				same(t, "why", degraded(a), c.degraded)
-				// Buckets that were decided alone are not held.
-				same(t, "held", a.LiveBuckets(), 1)
+				// Counts that were decided alone are not held.
+				same(t, "held", a.LiveCounts(), 1)
 			})
 		})
 	}
@@ -277,7 +277,7 @@ func TestDecidedAloneCountsAtOnce(t *testing.T) {
 	})
 }
 
-// A node with real gossip crashes. All its buckets keep their units, and one result per partition is
+// A node with real gossip crashes. All its counts keep their units, and one result per partition is
 // degraded.
 func TestCrashKeepsWords(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {

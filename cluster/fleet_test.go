@@ -109,7 +109,7 @@ func (f *fleet) kill(names ...string) {
 	}
 }
 
-// orgs returns a bucket of each of 300 organisations, spread over the partitions.
+// orgs returns a count of each of 300 organisations, spread over the partitions.
 func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	for org := range uint64(300) {
 		checks = append(checks, leaky.Check{
@@ -120,7 +120,7 @@ func (f *fleet) orgs(kind leaky.Kind, limit int64) (checks []leaky.Check) {
 	return checks
 }
 
-// ask has a node apply an action to each bucket, and says how many buckets have how many units afterwards.
+// ask has a node apply an action to each count, and says how many counts have how many units afterwards.
 func (f *fleet) ask(name string, action leaky.Action, checks []leaky.Check, cost int64) string {
 	var groups [][]leaky.Check
 	for _, c := range checks {
@@ -136,7 +136,7 @@ func (f *fleet) ask(name string, action leaky.Action, checks []leaky.Check, cost
 	return fmt.Sprint(used)
 }
 
-// expect checks through every node that each bucket has that many units.
+// expect checks through every node that each count has that many units.
 func (f *fleet) expect(what string, checks []leaky.Check, used int64) {
 	f.t.Helper()
 	for _, name := range f.names() {

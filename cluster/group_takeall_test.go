@@ -18,7 +18,7 @@ func kindRule(t *testing.T, kind leaky.Kind, limit int64, window time.Duration) 
 	return r
 }
 
-// If one check of a group refuses, no bucket is charged. A check with PeekOnly can refuse, but is never
+// If one check of a group refuses, no count is charged. A check with PeekOnly can refuse, but is never
 // charged.
 func TestGroupTakesAllOrNothing(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {

@@ -16,7 +16,7 @@ import (
 
 var growthNodes = flag.Int("growth.nodes", 6, "nodes in TestGrowth, 4 to 200")
 
-// growthKeys is the number of buckets in each partition.
+// growthKeys is the number of counts in each partition.
 const growthKeys = 40
 
 // growth is a cluster that counts the messages of its nodes.
@@ -25,10 +25,10 @@ type growth struct {
 	nodes []*gossipNode // alive
 	gone  []*gossipNode
 	sent  struct{ pieces, bytes atomic.Int64 }
-	units int // admitted by each bucket
+	units int // admitted by each count
 }
 
-// A node joins, leaves and crashes in a cluster of any size. No bucket may lose a unit. The test
+// A node joins, leaves and crashes in a cluster of any size. No count may lose a unit. The test
 // logs how long it takes until all nodes agree and all partitions are in place, and how much the
 // nodes send. Virtual time does not include the time for calculations.
 func TestGrowth(t *testing.T) {
@@ -78,7 +78,7 @@ func TestGrowth(t *testing.T) {
 	})
 }
 
-// take takes a unit from every bucket, through different nodes.
+// take takes a unit from every count, through different nodes.
 func (g *growth) take() {
 	g.t.Helper()
 	r := rule(g.t, 100, 24*time.Hour)
@@ -136,14 +136,14 @@ func (g *growth) event(what string, active int, happen func()) {
 		float64(pieces)/took.Seconds()/float64(active), float64(bytes)/1e3/took.Seconds()/float64(active), float64(bytes)/1e6)
 }
 
-// moved returns the number of buckets that were copied to other nodes.
-func (g *growth) moved() (buckets int64) {
+// moved returns the number of counts that were copied to other nodes.
+func (g *growth) moved() (counts int64) {
 	for _, n := range slices.Concat(g.nodes, g.gone) {
 		if n != nil {
-			buckets += n.Stats().BucketsCopied.Load()
+			counts += n.Stats().CountsCopied.Load()
 		}
 	}
-	return buckets
+	return counts
 }
 
 // handedOver returns the number of partitions that were given to their owners.

@@ -118,7 +118,7 @@ func TestCallThatWorkOnTheTableOvertakesDecidesLikeALaterOne(t *testing.T) {
 	})
 }
 
-// compare applies an action to two buckets with one unit each. An hour passes and f runs: during the first call, and
+// compare applies an action to two counts with one unit each. An hour passes and f runs: during the first call, and
 // before the second.
 func (n *stallingNode) compare(what string, action leaky.Action, c leaky.Check, f func(leaky.Check)) {
 	later := func() {

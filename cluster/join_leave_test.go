@@ -38,7 +38,7 @@ func TestTwoNodesRestartAtOnce(t *testing.T) {
 }
 
 // A node joins three others, and another one leaves, while callers take units all the time. Ten
-// thousand half used buckets must keep their units exactly, and no result may be degraded.
+// thousand half used counts must keep their units exactly, and no result may be degraded.
 func TestWordsSurviveJoinAndLeave(t *testing.T) {
 	long(t, func(t *testing.T, w *world) {
 		n1, n2, n3 := w.start("n1", 1), w.start("n2", 1, "n1"), w.start("n3", 1, "n1")
@@ -47,7 +47,7 @@ func TestWordsSurviveJoinAndLeave(t *testing.T) {
 		all := halfUsed(t, 10_000)
 		all.are(t, "taken", n1.Decide(t.Context(), all, take))
 
-		// There is a caller at every node, with its own buckets in all partitions.
+		// There is a caller at every node, with its own counts in all partitions.
 		const limit = 100_000
 		r := rule(t, limit, 8000*time.Hour)
 		peeks := all.peeks()
@@ -95,7 +95,7 @@ func TestWordsSurviveJoinAndLeave(t *testing.T) {
 			t.Error(err)
 		}
 		within(t, "leaving", time.Since(began), 0, 5*time.Second)
-		same(t, "buckets of the leaving node", n3.LiveBuckets(), 0)
+		same(t, "buckets of the leaving node", n3.LiveCounts(), 0)
 		for p := range n3.partitions {
 			same(t, "words of the leaving node", n3.partitions[p].Table().Len(), 0)
 		}
@@ -125,11 +125,11 @@ func TestWordsSurviveJoinAndLeave(t *testing.T) {
 	})
 }
 
-// buckets are half used. Bucket i has a limit of 2(i%50+1).
-type buckets [][]leaky.Check
+// counts are half used. Count i has a limit of 2(i%50+1).
+type counts [][]leaky.Check
 
-func halfUsed(t *testing.T, n int) buckets {
-	all := make(buckets, n)
+func halfUsed(t *testing.T, n int) counts {
+	all := make(counts, n)
 	for i := range all {
 		half := int64(i%50 + 1)
 		c := check(uint32(i*7%ring.Partitions), uint64(i+1), rule(t, 2*half, 3000*time.Hour))
@@ -139,8 +139,8 @@ func halfUsed(t *testing.T, n int) buckets {
 	return all
 }
 
-// are checks that half of each bucket remains.
-func (b buckets) are(t *testing.T, what string, results []GroupResult) {
+// are checks that half of each count remains.
+func (b counts) are(t *testing.T, what string, results []GroupResult) {
 	t.Helper()
 	wrong := 0
 	for i, out := range results {
@@ -157,7 +157,7 @@ func (b buckets) are(t *testing.T, what string, results []GroupResult) {
 }
 
 // peeks returns the same checks without a cost.
-func (b buckets) peeks() [][]leaky.Check {
+func (b counts) peeks() [][]leaky.Check {
 	all := make([][]leaky.Check, len(b))
 	for i := range b {
 		all[i] = []leaky.Check{b[i][0]}

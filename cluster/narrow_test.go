@@ -97,19 +97,19 @@ func (f *slowFleet) narrow(rate int) {
 	}
 }
 
-// charge has a node take units from many buckets.
+// charge has a node take units from many counts.
 func (f *slowFleet) charge(n *process, checks []leaky.Check, units int64) {
 	for part := range slices.Chunk(checks, 2000) {
 		f.apply(n, Options{Action: leaky.Take}, part, units)
 	}
 }
 
-// usedOfMany is used for more buckets than fit a call.
+// usedOfMany is used for more counts than fit a call.
 func (f *slowFleet) usedOfMany(checks []leaky.Check) map[int64]int {
 	all := map[int64]int{}
 	for part := range slices.Chunk(checks, 2000) {
-		for units, buckets := range f.used(part) {
-			all[units] += buckets
+		for units, counts := range f.used(part) {
+			all[units] += counts
 		}
 	}
 	return all
@@ -163,8 +163,8 @@ func (c narrowCell) run(t *testing.T) (spent cost) {
 		same(t, "old counts", fmt.Sprint(f.usedOfMany(old)), fmt.Sprint(map[int64]int{7: len(old)}))
 		same(t, "counts of both sides", fmt.Sprint(f.usedOfMany(apart)), fmt.Sprint(map[int64]int{5: len(apart)}))
 		counted := 0
-		for units, buckets := range f.used(visitors) {
-			counted += int(units) * buckets
+		for units, counts := range f.used(visitors) {
+			counted += int(units) * counts
 		}
 		if counted < exact || counted > exact+2*degraded {
 			t.Errorf("%d visits are counted, of %d exact and %d degraded ones", counted, exact, degraded)
@@ -198,8 +198,8 @@ func (c narrowCell) happen(f *slowFleet) {
 	f.finishSlowly()
 }
 
-// visit takes a unit from the next bucket every 10 ms, at the active nodes in turn, until it is stopped.
-func (f *slowFleet) visit(buckets []leaky.Check) (stop func() (exact, degraded int)) {
+// visit takes a unit from the next count every 10 ms, at the active nodes in turn, until it is stopped.
+func (f *slowFleet) visit(counts []leaky.Check) (stop func() (exact, degraded int)) {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	var asking sync.WaitGroup
 	var exact, degraded atomic.Int64
@@ -208,8 +208,8 @@ func (f *slowFleet) visit(buckets []leaky.Check) (stop func() (exact, degraded i
 			time.Sleep(10 * time.Millisecond)
 			active := slices.DeleteFunc(f.running(), func(n *process) bool { return n.ring.Self().State != ring.Active })
 			asking.Go(func() {
-				bucket := []leaky.Check{buckets[turn*37%len(buckets)]}
-				if f.apply(active[turn%len(active)], Options{Action: leaky.Take}, bucket, 1)[0].Degraded {
+				count := []leaky.Check{counts[turn*37%len(counts)]}
+				if f.apply(active[turn%len(active)], Options{Action: leaky.Take}, count, 1)[0].Degraded {
 					degraded.Add(1)
 				} else {
 					exact.Add(1)

@@ -9,7 +9,7 @@ import (
 
 // These tests check bounds of docs/consistency.md that no other test covers.
 
-// Holder and replica crash. No node decides until gossip has noticed both. Then the bucket begins empty,
+// Holder and replica crash. No node decides until gossip has noticed both. Then the count begins empty,
 // and admits its limit once more. If the replica crashed earlier, there is a new one, and nothing is lost.
 func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 	const limit = 9
@@ -28,9 +28,9 @@ func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 				w.awaitAll(4, nodes...)
 				w.settle(nodes[0].Cluster, nodes[1].Cluster, nodes[2].Cluster, nodes[3].Cluster)
 				p := owned(t, three+" n4:active", "n4 n3")
-				bucket := one(check(p, 1, rule(t, limit, leaky.MaxWindow)))
+				count := one(check(p, 1, rule(t, limit, leaky.MaxWindow)))
 				for range limit {
-					nodes[0].Decide(t.Context(), bucket, take)
+					nodes[0].Decide(t.Context(), count, take)
 				}
 				time.Sleep(100 * time.Millisecond) // the replica gets the words
 				w.crash(nodes[2])
@@ -38,16 +38,16 @@ func TestBucketRestartsEmptyWithoutHolderAndBackup(t *testing.T) {
 				w.crash(nodes[3])
 
 				died := time.Now()
-				out := nodes[0].Decide(t.Context(), bucket, peek)[0]
+				out := nodes[0].Decide(t.Context(), count, peek)[0]
 				for len(out.Results) == 0 && time.Since(died) < 10*time.Second {
 					same(t, "degraded without result", out.Degraded, true)
 					time.Sleep(10 * time.Millisecond)
-					out = nodes[0].Decide(t.Context(), bucket, peek)[0]
+					out = nodes[0].Decide(t.Context(), count, peek)[0]
 				}
 				within(t, "until a node decides", time.Since(died), c.least, c.most)
 				admitted := int64(0)
 				for i := range 3 * limit {
-					if nodes[i%2].Decide(t.Context(), bucket, take)[0].Results[0].Allowed {
+					if nodes[i%2].Decide(t.Context(), count, take)[0].Results[0].Allowed {
 						admitted++
 					}
 				}
@@ -64,19 +64,19 @@ func TestWithoutReplicasCrashLosesWords(t *testing.T) {
 		a, seenByA := w.node("n1", both, alone)
 		b, seenByB := w.node("n2", both, alone)
 		w.settle(a, b)
-		bucket := one(check(owned(t, both, "n2", three, "n3"), 1, rule(t, 9, leaky.MaxWindow)))
-		same(t, "before", show(a.Decide(t.Context(), bucket, take)), "+8")
+		count := one(check(owned(t, both, "n2", three, "n3"), 1, rule(t, 9, leaky.MaxWindow)))
+		same(t, "before", show(a.Decide(t.Context(), count, take)), "+8")
 		c, _ := w.node("n3", three, alone)
 		seenByA.set(view(three))
 		seenByB.set(view(three))
 		w.settle(a, b, c)
-		same(t, "moved", show(a.Decide(t.Context(), bucket, take)), "+7")
+		same(t, "moved", show(a.Decide(t.Context(), count, take)), "+7")
 		w.net.Crash(hostOf("n3"))
 		time.Sleep(time.Second)
 		const without = "n1:active n2:active n3:failed"
 		seenByA.set(view(without))
 		seenByB.set(view(without))
 		w.settle(a, b)
-		same(t, "after the crash of the holder", show(a.Decide(t.Context(), bucket, take)), "+8 degraded")
+		same(t, "after the crash of the holder", show(a.Decide(t.Context(), count, take)), "+8 degraded")
 	})
 }

@@ -53,7 +53,7 @@ func TestFollowsOneRedirect(t *testing.T) {
 				same(t, "result", outcome{got, degraded(a)}, c.want)
 				same(t, "answered calls", calls, c.calls)
 				same(t, "time of it", time.Since(began), c.took)
-				same(t, "decided by the holder", nodes[c.holder].LiveBuckets(), 1)
+				same(t, "decided by the holder", nodes[c.holder].LiveCounts(), 1)
 			})
 		})
 	}
@@ -84,7 +84,7 @@ func TestEndsCircleOfRedirects(t *testing.T) {
 				if took := time.Since(began); took > 150*time.Millisecond {
 					t.Errorf("took %s, more than a forward timeout and half another", took)
 				}
-				same(t, "held by n1", a.LiveBuckets(), 0)
+				same(t, "held by n1", a.LiveCounts(), 0)
 			})
 		})
 	}
@@ -142,9 +142,9 @@ func TestRedirectsOnlyMovedGroups(t *testing.T) {
 		seenByA.set(view(four))
 		synctest.Wait()
 		same(t, "once it knows n4", show(a.Decide(t.Context(), groups, take)), "+2; +3; +1; +3")
-		same(t, "held by n2", b.LiveBuckets(), 1)
-		same(t, "held by n3", c.LiveBuckets(), 0)
-		same(t, "held by n4", e.LiveBuckets(), 2)
+		same(t, "held by n2", b.LiveCounts(), 1)
+		same(t, "held by n3", c.LiveCounts(), 0)
+		same(t, "held by n4", e.LiveCounts(), 2)
 		w.settle(a, b, c, e)
 	})
 }

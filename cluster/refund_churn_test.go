@@ -10,7 +10,7 @@ import (
 )
 
 // Callers take and refund units while partitions move. Together they must never have more units of
-// a bucket than its limit. In the end exactly their units are spent.
+// a count than its limit. In the end exactly their units are spent.
 func TestRefundsWhilePartitionsMove(t *testing.T) {
 	const (
 		limit   = 20
@@ -22,14 +22,14 @@ func TestRefundsWhilePartitionsMove(t *testing.T) {
 		nodes, views := w.nodes(before, "n1", "n2", "n3")
 		w.settle(nodes...)
 		once := rule(t, limit, 300*time.Hour)
-		buckets := []leaky.Check{
+		counts := []leaky.Check{
 			check(owned(t, before, "n2", joined, "n4"), 1, once),
 			check(owned(t, before, "n1", joined, "n4"), 2, once),
 			check(owned(t, joined, "n2 n4"), 3, once),
 			check(owned(t, before, "n2", joined, "n2 n3"), 4, once),
 		}
 		var mu sync.Mutex
-		held := make([]int64, len(buckets))
+		held := make([]int64, len(counts))
 		until := time.Now().Add(3 * time.Second)
 		var callers sync.WaitGroup
 		for i := range 8 {
@@ -37,8 +37,8 @@ func TestRefundsWhilePartitionsMove(t *testing.T) {
 				random := rand.New(rand.NewPCG(1, uint64(i)))
 				for time.Now().Before(until) {
 					time.Sleep(time.Duration(random.IntN(5000)) * time.Microsecond)
-					at := random.IntN(len(buckets))
-					c := buckets[at]
+					at := random.IntN(len(counts))
+					c := counts[at]
 					c.Cost = 1 + random.Int64N(limit)
 					out := nodes[random.IntN(2)*2].Decide(t.Context(), one(c), take)[0]
 					if out.Degraded {
@@ -73,7 +73,7 @@ func TestRefundsWhilePartitionsMove(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		callers.Wait()
-		for i, c := range buckets {
+		for i, c := range counts {
 			c.Cost = 0
 			same(t, "left", nodes[0].Decide(t.Context(), one(c), peek)[0].Results[0].Remaining, limit-held[i])
 		}

@@ -50,7 +50,7 @@ func TestRefundSurvivesCrash(t *testing.T) {
 	}
 }
 
-// A refund does not end at a check that a take would refuse. It never makes a bucket more than empty.
+// A refund does not end at a check that a take would refuse. It never makes a count more than empty.
 func TestRefundsAllChecks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a := w.together(both, "n1", "n2")[0]
@@ -100,7 +100,7 @@ func TestAwaitPrefersDecisionToEndOfContext(t *testing.T) {
 	})
 }
 
-// A call waits only once for the replicas of all its buckets, and leaves nothing behind.
+// A call waits only once for the replicas of all its counts, and leaves nothing behind.
 func TestManyRefundsWaitForSilentBackupOnce(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		a := w.together(both, "n1", "n2")[0]
@@ -267,7 +267,7 @@ func TestRefundIsNotRepeatedWhenPassedOn(t *testing.T) {
 	})
 }
 
-// Callers change the bucket all the time, so its replica is never up to date. A refund must wait only
+// Callers change the count all the time, so its replica is never up to date. A refund must wait only
 // for the next batch.
 func TestRefundOfBusyBucketIsQuick(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {

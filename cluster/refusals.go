@@ -8,7 +8,7 @@ import (
 	"weir/leaky"
 )
 
-// refusals caches refusals of other nodes. If a caller hammers at an exhausted bucket, this node
+// refusals caches refusals of other nodes. If a caller hammers at an exhausted count, this node
 // refuses it without further calls. A refusal spends nothing, and stays valid until its RetryAfter
 // has passed, except after a refund or the events listed at [Cluster.ForgetRefusals]. If another node causes
 // such an event, this cache may refuse a caller that the holder would admit, for at most cacheFor.
@@ -19,7 +19,7 @@ type refusals struct {
 }
 
 const (
-	// refusalSlots limits the number of cached buckets. Few buckets are hammered at the same
+	// refusalSlots limits the number of cached counts. Few counts are hammered at the same
 	// time.
 	refusalSlots = 1024
 	// cacheFor limits the age of a cached refusal, because another node may make it invalid.
@@ -28,8 +28,8 @@ const (
 
 // refusalSlot has the latest refusal of all fingerprints that share the slot.
 type refusalSlot struct {
-	// seen is the fingerprint of the last refusal. A bucket is cached only if the last two refusals
-	// in this slot are its own, because most buckets refuse once.
+	// seen is the fingerprint of the last refusal. A count is cached only if the last two refusals
+	// in this slot are its own, because most counts refuse once.
 	seen atomic.Uint64
 	last atomic.Pointer[refusal]
 
@@ -64,7 +64,7 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 	passed := time.Duration(now - last.answered)
 	res := last.result
 	res.RetryAfter -= passed
-	res.ResetAfter = max(res.ResetAfter-passed, 0) // a blocked bucket may be empty
+	res.ResetAfter = max(res.ResetAfter-passed, 0) // a blocked count may be empty
 	return res, true
 }
 
@@ -87,8 +87,8 @@ func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, se
 	slot.last.Store(&refusal{version, check.Fingerprint, check.Rule, check.Cost, res, answered, until})
 }
 
-// forget invalidates the refusals of refunded buckets, also those that are still on their way here. Strangers can cause
-// any number of refunds, so the other buckets keep theirs.
+// forget invalidates the refusals of refunded counts, also those that are still on their way here. Strangers can cause
+// any number of refunds, so the other counts keep theirs.
 func (r *refusals) forget(groups [][]leaky.Check) {
 	for _, checks := range groups {
 		for i := range checks {
@@ -114,7 +114,7 @@ func (r *refusals) invalidate(oldest *atomic.Uint64) {
 	}
 }
 
-// ForgetRefusals empties this node's cache of refusals. Call it when buckets may admit again
+// ForgetRefusals empties this node's cache of refusals. Call it when counts may admit again
 // earlier than they have announced: after a reset or a new policy. Other nodes may
 // continue to refuse for a tenth of a second.
 func (c *Cluster) ForgetRefusals() { c.refusals.invalidate(&c.refusals.oldest) }

@@ -76,7 +76,7 @@ func TestWaitOfCachedRefusalIsLongEnough(t *testing.T) {
 	})
 }
 
-// The cache must not refuse after events that let a bucket admit early: a refund, another rule, or
+// The cache must not refuse after events that let a count admit early: a refund, another rule, or
 // ForgetRefusals.
 func TestCacheForgetsRefusals(t *testing.T) {
 	withCaller(t, func(t *testing.T, a caller) {

@@ -94,6 +94,6 @@ func TestReplicationWithoutReplicas(t *testing.T) {
 		w.settle(a, b)
 		a.Decide(t.Context(), one(check(owned(t, both, "n1"), 1, rule(t, 3, time.Hour))), take)
 		same(t, "at n1", a.Replication(), Replication{Admitted: 1, Unreplicated: view(both).Owned("n1"), Held: view(both).Owned("n1")})
-		same(t, "words copied", a.Stats().BucketsCopied.Load(), 0)
+		same(t, "words copied", a.Stats().CountsCopied.Load(), 0)
 	})
 }

@@ -39,7 +39,7 @@ func stayAwake(t *testing.T, n *Cluster) {
 	})
 }
 
-// keepAsking has a node peek at one of its own buckets with every beat, which needs no message.
+// keepAsking has a node peek at one of its own counts with every beat, which needs no message.
 func keepAsking(t *testing.T, n *Cluster, beats int) {
 	own := check(owned(t, three, n.Self()), 1, rule(t, 9, time.Hour))
 	own.PeekOnly = true

@@ -14,7 +14,7 @@ func (c *Cluster) Decide(ctx context.Context, groups [][]leaky.Check, opts Optio
 }
 
 // TakeAll takes the checks of all groups, or none of them, and reports whether it has taken
-// them. If not, the results are those of a peek, so they show every bucket.
+// them. If not, the results are those of a peek, so they show every count.
 func (c *Cluster) TakeAll(ctx context.Context, memory *Memory, groups [][]leaky.Check, opts Options) (results []GroupResult, taken bool) {
 	t := txn.Txn{Action: leaky.TakeAll, Checks: slices.Concat(groups...)}
 	txn.NewExecutor(&txnStore{cluster: c, memory: memory}).Run(ctx, []*txn.Txn{&t}, txn.Options{

@@ -290,7 +290,7 @@ func (f *slowFleet) quotas(series uint64, n int, limit int64) (checks []leaky.Ch
 	return checks
 }
 
-// apply has a node apply an action to each bucket.
+// apply has a node apply an action to each count.
 func (f *slowFleet) apply(n *process, opts Options, checks []leaky.Check, cost int64) []GroupResult {
 	var groups [][]leaky.Check
 	for _, c := range checks {
@@ -300,7 +300,7 @@ func (f *slowFleet) apply(n *process, opts Options, checks []leaky.Check, cost i
 	return n.Decide(f.t.Context(), groups, opts)
 }
 
-// used says how many buckets have how many units. Those without an answer have -1.
+// used says how many counts have how many units. Those without an answer have -1.
 func (f *slowFleet) used(checks []leaky.Check) map[int64]int {
 	used := map[int64]int{}
 	for i, out := range f.apply(f.running()[0], Options{Action: leaky.Peek}, checks, 0) {

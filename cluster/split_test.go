@@ -92,7 +92,7 @@ func TestSplitAdmitsTheLimitOnceMore(t *testing.T) {
 	})
 }
 
-// The clocks of the nodes differ by minutes. The wait of a bucket must stay the same when its partition
+// The clocks of the nodes differ by minutes. The wait of a count must stay the same when its partition
 // moves, and when its replica takes over.
 func TestWaitSurvivesMoveBetweenClocks(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
@@ -105,9 +105,9 @@ func TestWaitSurvivesMoveBetweenClocks(t *testing.T) {
 		// Ten an hour: one drains in six minutes, less than the clocks differ by.
 		r := rule(t, 10, time.Hour)
 		p := owned(t, both, "n1 n2", three, "n3")
-		bucket := one(check(p, 1, r))
+		count := one(check(p, 1, r))
 		for range 10 {
-			a.Decide(t.Context(), bucket, take)
+			a.Decide(t.Context(), count, take)
 		}
 		time.Sleep(100 * time.Millisecond)
 		c, _ := w.node("n3", three, ahead(-11*time.Minute))
@@ -117,7 +117,7 @@ func TestWaitSurvivesMoveBetweenClocks(t *testing.T) {
 		w.awaitHolder(c, p)
 		refused := func(what string, n *Cluster) {
 			t.Helper()
-			res := n.Decide(t.Context(), bucket, take)[0].Results[0]
+			res := n.Decide(t.Context(), count, take)[0].Results[0]
 			// At most 2 s have passed. Each move may add a round trip of 2 ms.
 			if within := res.RetryAfter > 6*time.Minute-2*time.Second && res.RetryAfter < 6*time.Minute+10*time.Millisecond; res.Allowed || !within {
 				t.Errorf("%s: allowed %v, retry after %s", what, res.Allowed, res.RetryAfter)

@@ -7,18 +7,18 @@ import (
 
 // Stats counts events since the start of a Cluster.
 type Stats struct {
-	Local         atomic.Int64 // groups of this node's callers that it tried to decide itself first
-	Forwarded     atomic.Int64 // groups of this node's callers that it sent to another node first
-	Replica       atomic.Int64 // local and forwarded groups that another node than the owner decided after a failure
-	Cached        atomic.Int64 // groups refused because of a recent refusal, without a call
-	Undone        atomic.Int64 // checks taken and refunded, because another check of their call was refused
-	Degraded      [reasons]atomic.Int64
-	BucketsCopied atomic.Int64 // buckets sent to build copies, before partitions are handed over or replicated
-	HandedOver    atomic.Int64 // partitions handed over to their owner
-	TakenOver     atomic.Int64 // partitions taken from a holder that failed
-	Opened        atomic.Int64 // partitions opened because no node held them, as at the first start
-	Dropped       atomic.Int64 // counters of periods dropped because a node was crowded
-	Purged        atomic.Int64 // counters of periods dropped by [Cluster.Purge]
+	Local        atomic.Int64 // groups of this node's callers that it tried to decide itself first
+	Forwarded    atomic.Int64 // groups of this node's callers that it sent to another node first
+	Replica      atomic.Int64 // local and forwarded groups that another node than the owner decided after a failure
+	Cached       atomic.Int64 // groups refused because of a recent refusal, without a call
+	Undone       atomic.Int64 // checks taken and refunded, because another check of their call was refused
+	Degraded     [reasons]atomic.Int64
+	CountsCopied atomic.Int64 // counts sent to build copies, before partitions are handed over or replicated
+	HandedOver   atomic.Int64 // partitions handed over to their owner
+	TakenOver    atomic.Int64 // partitions taken from a holder that failed
+	Opened       atomic.Int64 // partitions opened because no node held them, as at the first start
+	Dropped      atomic.Int64 // counters of periods dropped because a node was crowded
+	Purged       atomic.Int64 // counters of periods dropped by [Cluster.Purge]
 }
 
 // Stats returns the counters of the cluster.
@@ -48,9 +48,9 @@ func (r Reason) String() string {
 	return [reasons]string{"unavailable", "timeout", "overloaded", "not_owner", "failover", "alone"}[r]
 }
 
-// LiveBuckets returns the number of buckets in the partitions that this node holds. It includes
-// expired buckets that have not been swept yet.
-func (c *Cluster) LiveBuckets() int {
+// LiveCounts returns the number of counts in the partitions that this node holds. It includes
+// expired counts that have not been swept yet.
+func (c *Cluster) LiveCounts() int {
 	n, now := 0, c.now()
 	for i := range c.partitions {
 		if p := &c.partitions[i]; p.status(now).Holds {

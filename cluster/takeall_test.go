@@ -9,8 +9,8 @@ import (
 	"weir/leaky"
 )
 
-// Half of the callers need two buckets of different owners, the others only one of them. Who
-// gets only a part gives it back, so both buckets have counted the admitted calls and no more.
+// Half of the callers need two counts of different owners, the others only one of them. Who
+// gets only a part gives it back, so both counts have the admitted calls and no more.
 func TestTakeAllRefundsWhatItCannotComplete(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		nodes := w.together(three, "n1", "n2", "n3")
@@ -43,7 +43,7 @@ func TestTakeAllRefundsWhatItCannotComplete(t *testing.T) {
 	})
 }
 
-// The callers begin while both buckets have plenty, and each reaches the nearer one first.
+// The callers begin while both counts have plenty, and each reaches the nearer one first.
 func TestRaceForTwoLargeBucketsAdmitsTheLimit(t *testing.T) {
 	for _, count := range []int{100, 130, 400} {
 		virtually(t, func(t *testing.T, w *world) {

@@ -8,7 +8,7 @@ import (
 	"weir/leaky"
 )
 
-// A bucket keeps its spent share when the window changes. The former bucket is emptied, so that it does
+// A count keeps its spent share when the window changes. The former count is emptied, so that it does
 // not fill this one again later. The replica has both words.
 func TestChangedWindow(t *testing.T) {
 	for _, c := range []struct {

@@ -161,7 +161,7 @@ func TestShowsHandover(t *testing.T) {
 		owned := n2.cluster.View().Owned("n2")
 		same(t, "given", n1.moves(), fmt.Sprintf("calls_total{path=\"local\"} 40\nhandoff_keys_total 40\nhandoff_partitions{state=\"given\"} %d", owned))
 		same(t, "who was given", n2.moves(), "")
-		there := n2.cluster.LiveBuckets()
+		there := n2.cluster.LiveCounts()
 		if there == 0 || there == 40 {
 			t.Fatalf("n2 holds %d buckets of 40", there)
 		}

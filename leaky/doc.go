@@ -33,7 +33,7 @@
 // the word, and the instant in whole microseconds. Both round the clock and the
 // window up to whole microseconds, so a window can end less than a microsecond early.
 //
-// A [Period] has one word for each period: a count with a coarse expiry, see tally.go.
+// A [Period] has one word for each period: its units with a coarse expiry, see tally.go.
 // [Slots] take several words, so package shard implements them.
 //
 // # Debts

@@ -34,7 +34,7 @@ func (r Rule) EndingIn(left time.Duration) Rule {
 
 // peekPeriod ignores the word's expiry: each period has its own word, so its count is never stale.
 func (r Rule) peekPeriod(w Word, cost int64) Result {
-	res := Result{Remaining: r.limit - TallyCount(w), ResetAfter: r.Interval()}
+	res := Result{Remaining: r.limit - TallyUnits(w), ResetAfter: r.Interval()}
 	switch {
 	case r.Bans():
 		res.RetryAfter = res.ResetAfter
@@ -58,13 +58,13 @@ func (r Rule) takePeriod(w Word, now, cost int64) (Word, Result) {
 }
 
 func (r Rule) chargePeriod(w Word, now, units int64) Word {
-	used := TallyCount(w)
-	return Word(NewTally(used+min(units, MaxTallyCount-used), max(TallyExpiry(w), now+r.interval+periodGrace)))
+	used := TallyUnits(w)
+	return Word(NewTally(used+min(units, MaxTallyUnits-used), max(TallyExpiry(w), now+r.interval+periodGrace)))
 }
 
 func refundPeriod(w Word, units int64) Word {
-	if units >= TallyCount(w) {
+	if units >= TallyUnits(w) {
 		return 0
 	}
-	return Word(NewTally(TallyCount(w)-units, TallyExpiry(w)))
+	return Word(NewTally(TallyUnits(w)-units, TallyExpiry(w)))
 }

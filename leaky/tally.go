@@ -5,10 +5,10 @@ import "time"
 // This file implements the words that hold a number rather than an instant.
 //
 //	bit 62      1; no instant before the year 2116 has it
-//	bits 61-26  the count
+//	bits 61-26  the units
 //	bits 25-0   the expiry, in minutes since the Unix epoch (until 2097)
 //
-// The count is above the expiry, so the greater of two copies has the higher count, whatever clocks
+// The units are above the expiry, so the greater of two copies has more units, whatever clocks
 // wrote them. The expiry only says when a table may drop the word.
 
 const (
@@ -17,8 +17,8 @@ const (
 	lastMinute = 1<<expiryBits - 1
 	minute     = int64(time.Minute)
 
-	// MaxTallyCount is the highest count.
-	MaxTallyCount = 1<<36 - 1
+	// MaxTallyUnits is the most units that a tally holds.
+	MaxTallyUnits = 1<<36 - 1
 	// MaxUntagged is the highest word that is no tally.
 	MaxUntagged = tallyTag - 1
 )
@@ -26,21 +26,21 @@ const (
 // IsTally reports whether the word is a tally.
 func IsTally[W ~int64](w W) bool { return w >= tallyTag }
 
-// NewTally returns a tally of 0 to MaxTallyCount that lives at least until an instant in Unix nanoseconds.
-func NewTally(count, until int64) int64 {
-	return tallyTag | count<<expiryBits | min(max(until+minute-1, 0)/minute, lastMinute)
+// NewTally returns a tally of 0 to MaxTallyUnits that lives at least until an instant in Unix nanoseconds.
+func NewTally(units, until int64) int64 {
+	return tallyTag | units<<expiryBits | min(max(until+minute-1, 0)/minute, lastMinute)
 }
 
-// TallyCount returns the count of a tally, or 0 for the zero word.
-func TallyCount[W ~int64](w W) int64 { return int64(w) >> expiryBits & MaxTallyCount }
+// TallyUnits returns the units of a tally, or 0 for the zero word.
+func TallyUnits[W ~int64](w W) int64 { return int64(w) >> expiryBits & MaxTallyUnits }
 
 // TallyExpiry returns the instant at which a tally expires, or 0 for the zero word.
 func TallyExpiry[W ~int64](w W) int64 { return int64(w) & lastMinute * minute }
 
-// ShiftTally converts a tally to a clock that is ahead by some nanoseconds. Its count stays, and it
+// ShiftTally converts a tally to a clock that is ahead by some nanoseconds. Its units stay, and it
 // expires no sooner.
 func ShiftTally[W ~int64](w W, by int64) W {
-	return W(NewTally(TallyCount(w), TallyExpiry(w)+min(by, tallyTag)))
+	return W(NewTally(TallyUnits(w), TallyExpiry(w)+min(by, tallyTag)))
 }
 
 // Derive returns the fingerprint of the nth word that belongs to a bucket. It keeps the lowest bit,

@@ -7,7 +7,7 @@ import (
 )
 
 // Word is the whole state of one bucket: the instant, in Unix nanoseconds, at
-// which it is empty. The zero Word is an empty bucket. The word of a [Period] is a count instead.
+// which it is empty. The zero Word is an empty bucket. The word of a [Period] is a tally instead.
 type Word int64
 
 // Merge returns the newer of two copies of a word.

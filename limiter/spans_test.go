@@ -153,7 +153,7 @@ func TestBriefPeriodKeepsThreeCounters(t *testing.T) {
 		time.Sleep(11 * time.Second) // tables are swept
 		live := 0
 		for _, c := range s.Clusters {
-			live += c.LiveBuckets()
+			live += c.LiveCounts()
 		}
 		same(t, "counters", live, 3)
 	})

@@ -1,10 +1,10 @@
 package node
 
-// bytesPerBucket is the most memory that a bucket takes while its table grows.
-const bytesPerBucket = 75
+// bytesPerCount is the most memory that a count takes while its table grows.
+const bytesPerCount = 75
 
-// bucketsOf returns how many buckets fit into half of the memory. The other half is for
+// countsOf returns how many counts fit into half of the memory. The other half is for
 // everything else.
-func bucketsOf(memory int64) int64 {
-	return memory / 2 / bytesPerBucket
+func countsOf(memory int64) int64 {
+	return memory / 2 / bytesPerCount
 }

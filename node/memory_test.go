@@ -4,7 +4,7 @@ import "testing"
 
 func TestBucketsFillHalfOfTheMemory(t *testing.T) {
 	for memory, want := range map[int64]int64{0: 0, 150: 1, 16 << 30: 114532461} {
-		if got := bucketsOf(memory); got != want {
+		if got := countsOf(memory); got != want {
 			t.Errorf("%d bytes: %d buckets, want %d", memory, got, want)
 		}
 	}

@@ -13,8 +13,8 @@ func TestBlockOfACheckArrivesWithItsBucket(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for bucket, array := range map[uint64]byte{8: 0x96, 0: 0x95} { // the first byte, in MessagePack
-		sent := &leaky.Penalty{Fingerprint: 7, For: []time.Duration{time.Hour}, Bucket: bucket}
+	for count, array := range map[uint64]byte{8: 0x96, 0: 0x95} { // the first byte, in MessagePack
+		sent := &leaky.Penalty{Fingerprint: 7, For: []time.Duration{time.Hour}, Bucket: count}
 		data := frame(func(e *encoder) { e.blocking(&leaky.Check{Fingerprint: 6, Rule: rule, Block: sent}) })
 		d := newDecoder()
 		d.reset(data)

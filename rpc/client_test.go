@@ -19,14 +19,14 @@ func TestDecideSendsRequestAndReply(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := fabric.New()
 		lockout := mustRule(t, leaky.Lockout, 5, time.Hour)
-		bucket := mustRule(t, leaky.Bucket, 60, 10*time.Second)
+		count := mustRule(t, leaky.Bucket, 60, 10*time.Second)
 		MustServe(t, n.Listen("b"), rpc.Config{}, handlerFunc(func(_ context.Context, peer rpc.Node, req *rpc.DecideRequest, reply *rpc.DecideReply) error {
 			if peer != nodeA {
 				t.Errorf("peer is %+v", peer)
 			}
 			want := fmt.Sprint(rpc.DecideRequest{Hop: 2, Action: leaky.Refund, Failed: rpc.Node{Name: "c", Boot: 33}, Groups: [][]leaky.Check{
-				{{Partition: 3, Fingerprint: 4, Rule: bucket, Cost: 5}, {Partition: 6, Fingerprint: 7, Rule: lockout}},
-				{{Partition: 8, Fingerprint: 9, Rule: bucket, Cost: 1}},
+				{{Partition: 3, Fingerprint: 4, Rule: count, Cost: 5}, {Partition: 6, Fingerprint: 7, Rule: lockout}},
+				{{Partition: 8, Fingerprint: 9, Rule: count, Cost: 1}},
 			}})
 			if got := fmt.Sprint(*req); got != want {
 				t.Errorf("got  %s\nwant %s", got, want)
@@ -40,8 +40,8 @@ func TestDecideSendsRequestAndReply(t *testing.T) {
 		}))
 		client := NewClient(t, n, rpc.Config{})
 		reply, err := client.Decide(after(t, time.Second), &rpc.DecideRequest{Hop: 2, Action: leaky.Refund, Failed: rpc.Node{Name: "c", Boot: 33}, Groups: [][]leaky.Check{
-			{{Partition: 3, Fingerprint: 4, Rule: bucket, Cost: 5}, {Partition: 6, Fingerprint: 7, Rule: lockout}},
-			{{Partition: 8, Fingerprint: 9, Rule: bucket, Cost: 1}},
+			{{Partition: 3, Fingerprint: 4, Rule: count, Cost: 5}, {Partition: 6, Fingerprint: 7, Rule: lockout}},
+			{{Partition: 8, Fingerprint: 9, Rule: count, Cost: 1}},
 		}})
 		if err != nil {
 			t.Fatal(err)

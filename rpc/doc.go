@@ -20,7 +20,7 @@
 //	check           [partition, fingerprint, kind, limit, window, cost, 1 peek only + 2 shadow]
 //	                or with [..., former fingerprint, former window]
 //	                or with [..., time left of a period, or ticket of a slot]
-//	                or with [..., time left of a period in a zone, fingerprint of its bucket, end]
+//	                or with [..., time left of a period in a zone, fingerprint of its count, end]
 //	group           [1 not holder + 2 degraded, holder, [result, ...]]
 //	result          [1 allowed + 2 never + 4 no room + 8 shadow + 16 negative, remaining, retry after, reset after]
 //	message         [kind, flags, partition, epoch, number, name, boot, [fingerprint, word, ...]]
@@ -53,7 +53,7 @@
 // Every reply carries the server's clock. The exchange with the shortest round trip gives the
 // offset of the two clocks. The words in messages are instants, so the client
 // converts them to the server's clock. If the clocks may agree, words stay the same. Else
-// they become as late as the exchanges allow: a bucket may be fuller afterwards, but never
+// they become as late as the exchanges allow: a count may be fuller afterwards, but never
 // emptier.
 //
 // When a virtual machine is paused, its clock stands still, and the next exchange

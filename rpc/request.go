@@ -122,7 +122,7 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 		e.array(len(group))
 		for i := range group {
 			if c := &group[i]; c.Block == nil {
-				e.bucket(c)
+				e.plainCheck(c)
 			} else {
 				e.blocking(c)
 			}

@@ -21,7 +21,7 @@ var rewrite = flag.Bool("rewrite", false, "write testdata/kinds.txt anew; review
 
 var transcriptStart = time.Date(2026, time.January, 1, 2, 0, 0, 0, time.UTC)
 
-// transcriptSteps meet each bucket empty, partly used, exhausted, in debt and drained.
+// transcriptSteps meet each count empty, partly used, exhausted, in debt and drained.
 var transcriptSteps = []struct {
 	at     time.Duration
 	name   string

@@ -13,7 +13,7 @@ import (
 	"weir/shard"
 )
 
-// ledger is a model of one bucket. It knows no instants, only the time in which its content drains.
+// ledger is a model of one count. It knows no instants, only the time in which its content drains.
 // It multiplies in unbounded integers.
 type ledger struct {
 	window, maxDebt int64
@@ -24,7 +24,7 @@ type ledger struct {
 func (l *ledger) unit() int64 { return l.window / l.limit }
 func (l *ledger) full() int64 { return l.unit() * l.limit }
 
-// counted returns what counts of the content. A bucket that cannot owe is at most full.
+// counted returns the part of the content that matters. A count that cannot owe is at most full.
 func (l *ledger) counted() int64 {
 	if l.maxDebt == 0 {
 		return min(l.used, l.full())
@@ -108,7 +108,7 @@ func TestActionsAgreeWithModelWhileLimitsChange(t *testing.T) {
 }
 
 func TestConcurrentChargesAddUpWhileTableGrows(t *testing.T) {
-	const now, buckets = 1, 2000
+	const now, counts = 1, 2000
 	rule, err := leaky.NewRule(leaky.Meter, 10, 10*time.Second)
 	if err != nil {
 		t.Fatal(err)
@@ -118,13 +118,13 @@ func TestConcurrentChargesAddUpWhileTableGrows(t *testing.T) {
 	var callers sync.WaitGroup
 	for range 8 {
 		callers.Go(func() {
-			for i := range uint64(buckets) {
+			for i := range uint64(counts) {
 				table.Charge(&leaky.Check{Fingerprint: fingerprint(i), Rule: rule, Cost: 3}, now)
 			}
 		})
 	}
 	callers.Wait()
-	for i := range uint64(buckets) {
+	for i := range uint64(counts) {
 		if got := time.Duration(table.Get(fingerprint(i)) - now); got != 24*time.Second {
 			t.Fatalf("bucket %d drains in %s, want 24s", i, got)
 		}

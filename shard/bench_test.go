@@ -44,7 +44,7 @@ func scattered(n uint64) uint64 {
 	return n ^ n>>33
 }
 
-// BenchmarkTake takes from random existing buckets.
+// BenchmarkTake takes from random existing counts.
 func BenchmarkTake(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		for _, keys := range []uint64{10_000, 1_000_000} {
@@ -69,7 +69,7 @@ func BenchmarkTake(b *testing.B) {
 	}
 }
 
-// BenchmarkRefuse takes from one exhausted bucket.
+// BenchmarkRefuse takes from one exhausted count.
 func BenchmarkRefuse(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		b.Run(name, func(b *testing.B) {
@@ -87,7 +87,7 @@ func BenchmarkRefuse(b *testing.B) {
 	}
 }
 
-// BenchmarkInsert takes from a new bucket each time, so the tables grow all the time.
+// BenchmarkInsert takes from a new count each time, so the tables grow all the time.
 func BenchmarkInsert(b *testing.B) {
 	for name, build := range map[string]func() []taker{"table": tables, "twin": twins} {
 		b.Run(name, func(b *testing.B) {

@@ -5,18 +5,18 @@ import (
 	"weir/leaky"
 )
 
-// A bucket of [leaky.Fixed] or [leaky.Rolling] keeps its units in tallies, the cells, so that copies merge like those
+// A count of [leaky.Fixed] or [leaky.Rolling] keeps its units in tallies, the cells, so that copies merge like those
 // of periods. A tally knows its end only to the minute, so further words have the exact instants. Those shift with a
-// node's clock, so a hand-over neither shortens nor lengthens a span. Their fingerprints derive from the bucket's:
+// node's clock, so a hand-over neither shortens nor lengthens a span. Their fingerprints derive from the count's:
 //
 //	Fixed     its own      the only cell
 //	          0            the head: the end
 //	Rolling   0            the head: a span after the end of the latest cell. Its last three digits number that cell
 //	          1 + n        cell n: the units of a twentieth of the span
-//	          1000 + n     its mark: a span and two cells after its last take. Its last three digits check the count
+//	          1000 + n     its mark: a span and two cells after its last take. Its last three digits check the units
 //
 // The units of a cell return a span after its last take. The mark is optional, and a merge
-// adds counts but not marks. So a mark applies only if its digits fit the count. Without it the units return a span
+// adds units but not marks. So a mark applies only if its digits fit the units. Without it the units return a span
 // after the end of the cell, which is never too early. A mark outlives that instant, or returned units would count again.
 //
 // A span reads the clock in whole ticks, as its words have them. Otherwise a wait could exceed the span by a
@@ -27,7 +27,7 @@ const (
 	markDigits  = tick - 1 // not a round number, as costs often are
 )
 
-// span is such a bucket at one instant.
+// span is such a count at one instant.
 type span struct {
 	table *Table
 	check *leaky.Check
@@ -91,7 +91,7 @@ func (s *span) number(age int64) int64 {
 // latest returns when the units of a cell return if it has no mark.
 func (s *span) latest(age int64) int64 { return s.head + (s.behind-age)*s.step }
 
-// returns returns when the units of a cell with that count return.
+// returns returns when the units of a cell return, given their number.
 func (s *span) returns(age, count int64) int64 {
 	latest := s.latest(age)
 	if !s.rolls() {
@@ -117,14 +117,14 @@ func (s *span) count(age int64) int64 {
 	if age < s.behind || left <= 0 {
 		return 0
 	}
-	n := leaky.TallyCount(s.table.Get(s.cell(age)))
+	n := leaky.TallyUnits(s.table.Get(s.cell(age)))
 	if mayHaveReturned := n > 0 && left <= s.step; mayHaveReturned && s.returns(age, n) <= s.now {
 		return 0
 	}
 	return n
 }
 
-// setCell stores the count of a cell, and when its units return.
+// setCell stores the units of a cell, and when they return.
 func (s *span) setCell(age, count, returns int64, changed report) {
 	if count == 0 {
 		s.set(s.cell(age), 0, changed)

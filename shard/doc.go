@@ -1,5 +1,5 @@
 // Package shard implements the state of one partition: a table that maps the
-// fingerprint of a bucket's key to the bucket's word.
+// fingerprint of a count's key to the count's word.
 //
 // The table is lock-free: a take changes its word with a compare-and-swap. Its mutex is for
 // rebuilds, scans and operations that lower a word. A whole decision is not lock-free: the
@@ -58,7 +58,7 @@
 //     that slot again. No slot before it ever becomes empty.
 //   - Every write to a word is a compare-and-swap from the word that the decision has read.
 //     It fails if the slot has moved. Then the decision is made again from the word in the
-//     next generation. A word is the whole state of a bucket, so if it changes and changes
+//     next generation. A word is the whole state of a count, so if it changes and changes
 //     back, it is the same state.
 //   - The home moves to the next generation when a slot becomes moved or frozen. When it
 //     becomes moved, the next generation already has at least the same word. It has exactly

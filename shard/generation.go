@@ -22,7 +22,7 @@ const (
 	spread = 0x9E3779B97F4A7C15
 )
 
-// slot holds one bucket.
+// slot holds one count.
 type slot struct {
 	fingerprint atomic.Uint64
 	state       atomic.Int64

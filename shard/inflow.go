@@ -54,14 +54,14 @@ func (g *Inflow) Expect() {
 
 // Move keeps that many copies out of the growth. Call it after they have arrived, or with a negative number before they
 // leave. In that order, concurrent calls cannot turn them into lasting growth.
-func (g *Inflow) Move(buckets int64) {
+func (g *Inflow) Move(counts int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.inherited.Add(buckets)
-	g.ceiling.Add(buckets)
+	g.inherited.Add(counts)
+	g.ceiling.Add(counts)
 }
 
-// Review notes that buckets have expired, and renews the allowance. own is the number of buckets in the partitions and
+// Review notes that counts have expired, and renews the allowance. own is the number of counts in the partitions and
 // replicas that the membership assigns to this node. The allowance lets their invented keys reach the shares of short
 // windows, and no more.
 func (g *Inflow) Review(own int64) {
@@ -82,7 +82,7 @@ func (g *Inflow) Review(own int64) {
 	}
 }
 
-// Allows reports whether an invented key may exceed its share, given the number of buckets with it.
+// Allows reports whether an invented key may exceed its share, given the number of counts with it.
 func (g *Inflow) Allows(held int64) bool {
 	return held <= g.ceiling.Load() && held-g.inherited.Load() <= g.capacity/8
 }

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// counters is a room for 1,600 buckets that holds only invented counters.
+// counters is a room for 1,600 counts that holds only invented counters.
 type counters struct{ held, refused int64 }
 
 func (*counters) Capacity() int64              { return 1600 }

@@ -6,7 +6,7 @@ package shard
 // instant, which also lies between its start and its end.
 
 // Advance returns the instant for a call that has read now from the clock: the latest that any call has brought. If the
-// clock itself has gone back, the table follows it, so that buckets keep draining.
+// clock itself has gone back, the table follows it, so that counts keep draining.
 //
 // Concurrent callers that share a clock pass only its results to the other methods. They call it after taking any lock
 // that keeps them apart. A table on which it was never called decides at exactly the instants that it gets.

@@ -27,8 +27,8 @@ type operation struct {
 	from, to int64      // the clock before and after the call
 }
 
-// bucket is the state of the model.
-type bucket struct {
+// count is the state of the model.
+type count struct {
 	word    leaky.Word
 	written int64 // the instant of its last change, or 0 if it is empty
 }
@@ -50,12 +50,12 @@ func (op operation) at(word leaky.Word, now int64) (leaky.Word, leaky.Result) {
 	return op.word, leaky.Result{}
 }
 
-// model is the sequential behaviour of one bucket. A call may choose any instant between its start and its end, but a
+// model is the sequential behaviour of one count. A call may choose any instant between its start and its end, but a
 // decision none before the last change of the word.
 var model = porcupine.NondeterministicModel{
-	Init: func() []any { return []any{bucket{}} },
+	Init: func() []any { return []any{count{}} },
 	Step: func(state, input, output any) (possible []any) {
-		b, op := state.(bucket), input.(operation)
+		b, op := state.(count), input.(operation)
 		from := op.from
 		if op.name != "merge" && op.name != "set" {
 			from = max(from, b.written)
@@ -66,9 +66,9 @@ var model = porcupine.NondeterministicModel{
 			case word == b.word:
 				possible = append(possible, b)
 			case word == 0:
-				possible = append(possible, bucket{})
+				possible = append(possible, count{})
 			default:
-				possible = append(possible, bucket{word, now})
+				possible = append(possible, count{word, now})
 			}
 		}
 		return possible
@@ -76,7 +76,7 @@ var model = porcupine.NondeterministicModel{
 	DescribeOperation: func(input, output any) string { return fmt.Sprintf("%+v: %+v", input, output) },
 }
 
-// Goroutines use one bucket while the clock moves, and another one makes the table grow and rebuild. The
+// Goroutines use one count while the clock moves, and another one makes the table grow and rebuild. The
 // results must be those of some sequential order.
 func TestHistoriesAreLinearizable(t *testing.T) {
 	const callers, calls, histories = 4, 25, 60

@@ -111,7 +111,7 @@ func TestExpiredWordsTakeLittleOfASmallRoom(t *testing.T) {
 }
 
 // A table is half to three quarters full, depending on when it last grew. 9,794 words are the share
-// of a partition in the ten million buckets whose memory bench/data/results.md states.
+// of a partition in the ten million counts whose memory bench/data/results.md states.
 func TestSizeOfGrownTable(t *testing.T) {
 	r := rule(t, 1, time.Hour)
 	for _, capacity := range []int64{10_000, 1 << 30, 0} {

@@ -14,7 +14,7 @@ import (
 const (
 	second   = int64(time.Second)
 	limit    = int64(3)
-	interval = int64(333_333_333) // ns in which a unit of the bucket drains
+	interval = int64(333_333_333) // ns in which a unit of the count drains
 	burst    = int64(999_999_999)
 	tick     = int64(time.Microsecond) // quotas and lockouts are exact at whole ticks
 )
@@ -34,7 +34,7 @@ func kindOf(key uint64) leaky.Kind {
 	return []leaky.Kind{leaky.Bucket, leaky.Quota, leaky.Lockout}[key%3]
 }
 
-// state returns the spent nanoseconds of a bucket, or the spent units of another kind, and
+// state returns the spent nanoseconds of a count, or the spent units of another kind, and
 // the time until the reset.
 func (o oracle) state(key uint64, now int64) (spent, left int64) {
 	e := o[key]
@@ -166,7 +166,7 @@ func TestTableEqualsMapThatKeepsAllWords(t *testing.T) {
 				table.Refund(&c, now)
 				model.refund(key, now, cost)
 			case "merge":
-				// Up to two seconds ahead, though no bucket may refuse for longer than one.
+				// Up to two seconds ahead, though no count may refuse for longer than one.
 				e := entry{end: now + tick*rapid.Int64Range(-second/tick, 2*second/tick).Draw(rt, "end")}
 				if kind != leaky.Bucket {
 					e.count = rapid.Int64Range(1, limit).Draw(rt, "count")

@@ -28,7 +28,7 @@ func race(f func(worker int)) {
 	wg.Wait()
 }
 
-// long returns a rule whose buckets do not drain during a test.
+// long returns a rule whose counts do not drain during a test.
 func long(t testing.TB, limit int64) leaky.Rule { return rule(t, limit, 24*time.Hour) }
 
 // All workers insert the same keys in the same order, so they compete for each slot.
@@ -139,7 +139,7 @@ func TestRaceOfRefundsWithRebuild(t *testing.T) {
 					balance.Add(1)
 				}
 			case 4:
-				// Refund no more than was taken, so that the bucket is never clamped.
+				// Refund no more than was taken, so that the count is never clamped.
 				if n := balance.Load(); n > 0 && balance.CompareAndSwap(n, n-1) {
 					table.Refund(&c, t0)
 				}

@@ -36,7 +36,7 @@ func (t *Table) Compact(now int64) {
 	t.recountLasting(now)
 }
 
-// Clear removes every bucket. Concurrent decisions may add buckets again.
+// Clear removes every count. Concurrent decisions may add counts again.
 func (t *Table) Clear() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

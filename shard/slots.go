@@ -6,8 +6,8 @@ import (
 	"weir/leaky"
 )
 
-// A bucket of [leaky.Slots] is a row of seats, so named to tell them from the slots of a generation.
-// Its words have fingerprints that derive from the bucket's:
+// A count of [leaky.Slots] is a row of seats, so named to tell them from the slots of a generation.
+// Its words have fingerprints that derive from the count's:
 //
 //	0             a tally: the length of the row
 //	4i+1 … 4i+4   seat i: the instant at which it is free again, each with one digit of the ticket
@@ -27,7 +27,7 @@ const (
 	seatWait = time.Second
 )
 
-// row is a bucket of [leaky.Slots] at one instant.
+// row is a count of [leaky.Slots] at one instant.
 type row struct {
 	table *Table
 	check *leaky.Check
@@ -41,7 +41,7 @@ type occupancy struct {
 	first, last  int64 // when occupied seats expire
 }
 
-// applyToRow applies an action to a bucket of [leaky.Slots].
+// applyToRow applies an action to a count of [leaky.Slots].
 func (t *Table) applyToRow(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	r := row{t, c, now}
 	o := r.survey()
@@ -98,7 +98,7 @@ func (r *row) result(o occupancy) leaky.Result {
 // free seat, because a copy of the length may lag behind those of the seats.
 func (r *row) survey() occupancy {
 	o := occupancy{free: -1, own: -1}
-	for seat, length := int64(0), leaky.TallyCount(r.get(0)); ; seat++ {
+	for seat, length := int64(0), leaky.TallyUnits(r.get(0)); ; seat++ {
 		w := r.get(firstWord(seat))
 		expiry := w - w%tick
 		if expiry <= r.now || w%tick == vacated {

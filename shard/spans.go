@@ -10,7 +10,7 @@ import (
 // maxLive is how many cells of a span can count at once.
 const maxLive = 23
 
-// applyToSpan applies an action to a bucket of [leaky.Fixed] or [leaky.Rolling].
+// applyToSpan applies an action to a count of [leaky.Fixed] or [leaky.Rolling].
 func (t *Table) applyToSpan(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	s := span{table: t, check: c, now: ceilTick(now)}
 	s.locate()
@@ -92,7 +92,7 @@ func (s *span) wait(age int, count int64) time.Duration {
 	return time.Duration(s.returns(int64(age), count) - s.now)
 }
 
-// lacksRoom reports whether the check needs a new cell, and gets none. A bucket with units gets further cells beyond its
+// lacksRoom reports whether the check needs a new cell, and gets none. A count with units gets further cells beyond its
 // share, but not beyond the capacity if callers can invent its key.
 func (s *span) lacksRoom(counts []int64) bool {
 	c, room := s.check, s.table.room
@@ -116,12 +116,12 @@ func (s *span) spend(counts []int64, changed report) {
 	case counts[0] == 0:
 		s.head = s.now + s.length()
 	}
-	counts[0] = min(counts[0]+min(c.Cost, leaky.MaxTallyCount), leaky.MaxTallyCount)
+	counts[0] = min(counts[0]+min(c.Cost, leaky.MaxTallyUnits), leaky.MaxTallyUnits)
 	s.set(s.headFingerprint(), s.latest(0)+s.number(0), changed)
 	s.setCell(0, counts[0], s.now+s.length(), changed)
 }
 
-// refund takes units from the latest cells. An empty bucket of [leaky.Fixed] begins with its next request.
+// refund takes units from the latest cells. An empty count of [leaky.Fixed] begins with its next request.
 func (s *span) refund(counts []int64, units int64, changed report) {
 	for age, n := range counts {
 		back := min(n, units)

@@ -21,7 +21,7 @@ func rule(t testing.TB, limit int64, window time.Duration) leaky.Rule {
 	return r
 }
 
-// Many goroutines take from three buckets, one of each kind. They also insert keys that
+// Many goroutines take from three counts, one of each kind. They also insert keys that
 // expire after a millisecond, so that rebuilds drop nearly the whole table again and again.
 func TestContendedKeysAdmitExactlyTheLimitAcrossRebuilds(t *testing.T) {
 	const workers, rounds = 64, 300
@@ -36,7 +36,7 @@ func TestContendedKeysAdmitExactlyTheLimitAcrossRebuilds(t *testing.T) {
 		contended[i] = leaky.Check{Fingerprint: uint64(i + 1), Rule: r, Cost: 1}
 	}
 	brief := rule(t, 1, time.Millisecond)
-	// The test spans 20 ms of this clock, in which no unit of the three buckets drains.
+	// The test spans 20 ms of this clock, in which no unit of the three counts drains.
 	var clock atomic.Int64
 	var fresh atomic.Uint64
 	var wg sync.WaitGroup

@@ -12,7 +12,7 @@ import (
 	"weir/leaky"
 )
 
-// A loaded bucket never admits more than if it was never saved, and never refuses for
+// A loaded count never admits more than if it was never saved, and never refuses for
 // more than a microsecond longer. This holds for any clocks.
 func TestLoadIsNeverMorePermissive(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "words")

@@ -58,8 +58,8 @@ func (g *group) keepParts(action leaky.Action) {
 // refusal. Then takeAll takes the groups with few units left one by one, the scarcest first, and all others at once.
 // If one refuses now, because other callers were quicker, it refunds the rest and begins again.
 //
-// The order matters when many callers race for the same buckets. Whoever gets the scarcest one finds
-// enough in the others. If each began with another bucket, all could end up with a part and refund it.
+// The order matters when many callers race for the same counts. Whoever gets the scarcest one finds
+// enough in the others. If each began with another count, all could end up with a part and refund it.
 // The scarcest may be a caller's own, and the race may be for the second. If its losers took the third at the same
 // time, they could exhaust that for a moment.
 //

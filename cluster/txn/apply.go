@@ -9,14 +9,14 @@ import (
 	"weir/shard"
 )
 
-// Buckets are the buckets of one partition.
-type Buckets interface {
+// Counts applies actions to the counts of one partition.
+type Counts interface {
 	Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result
 }
 
 // Apply decides a group, and appends the results of its checks. It is what every store does in the end.
-// If [Exclusive] says so, the caller must keep other groups away from the buckets.
-func Apply(action leaky.Action, in Buckets, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
+// If [Exclusive] says so, the caller must keep other groups away from the counts.
+func Apply(action leaky.Action, in Counts, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
 	if action == leaky.TakeAll {
 		return takeGroup(in, checks, results, at)
 	}
@@ -42,7 +42,7 @@ func Exclusive(action leaky.Action, checks []leaky.Check) bool {
 	return action == leaky.TakeAll
 }
 
-func applyOne(action leaky.Action, in Buckets, check *leaky.Check, at int64) leaky.Result {
+func applyOne(action leaky.Action, in Counts, check *leaky.Check, at int64) leaky.Result {
 	if action == leaky.Take && check.PeekOnly {
 		action = leaky.Peek
 	}
@@ -50,7 +50,7 @@ func applyOne(action leaky.Action, in Buckets, check *leaky.Check, at int64) lea
 }
 
 // takeGroup takes all checks, or none if one is refused. In that case the results are those of a peek.
-func takeGroup(in Buckets, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
+func takeGroup(in Counts, checks []leaky.Check, results []leaky.Result, at int64) []leaky.Result {
 	first, allowed := len(results), true
 	for i := range checks {
 		res := applyOne(leaky.Peek, in, &checks[i], at)
@@ -66,7 +66,7 @@ func takeGroup(in Buckets, checks []leaky.Check, results []leaky.Result, at int6
 		if taken[i] = applyOne(leaky.Take, in, &checks[i], at); taken[i].Allowed {
 			continue
 		}
-		// Earlier checks have filled the same bucket, or the last room of the node.
+		// Earlier checks have filled the same count, or the last room of the node.
 		for j := range checks[:i] {
 			if checks[j].Refundable(taken[j]) {
 				applyOne(leaky.Refund, in, &checks[j], at)
@@ -122,7 +122,7 @@ func Lacks(table *shard.Table, fingerprints []uint64) bool {
 	return !slices.ContainsFunc(fingerprints, func(fingerprint uint64) bool { return table.Get(fingerprint) != 0 })
 }
 
-// Apply implements [Buckets].
+// Apply implements [Counts].
 func (s *TableStore) Apply(action leaky.Action, check *leaky.Check, at int64) leaky.Result {
 	return s.Table.Apply(action, check, at, func(uint64) {})
 }

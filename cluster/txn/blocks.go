@@ -6,9 +6,9 @@ import (
 	"weir/leaky"
 )
 
-// withheld is the difference between a blocked bucket as callers see it, and as it counts.
+// withheld is the difference between a blocked count as callers see it, and as it is stored.
 type withheld struct {
-	units int64         // that remain in the bucket
+	units int64         // that remain in the count
 	time  time.Duration // from when it is empty to the end of the block
 }
 
@@ -22,7 +22,7 @@ func (o *Outcome) withhold(action leaky.Action) {
 	o.ResetAfter += o.withheld.time
 }
 
-// Counted returns Remaining and ResetAfter as the bucket has them, whatever its block says.
+// Counted returns Remaining and ResetAfter as the count has them, whatever its block says.
 func (o *Outcome) Counted() (remaining int64, resetAfter time.Duration) {
 	return o.Remaining + o.withheld.units, o.ResetAfter - o.withheld.time
 }

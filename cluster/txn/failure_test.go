@@ -11,7 +11,7 @@ import (
 	"weir/leaky"
 )
 
-// withSlots adds a bucket of one slot in its own partition, at that index.
+// withSlots adds a count of one slot in its own partition, at that index.
 func withSlots(t *Txn, at int) *Txn {
 	rule, _ := leaky.NewRule(leaky.Slots, 1, time.Minute)
 	t.Checks = slices.Insert(t.Checks, at, leaky.Check{Partition: 50, Fingerprint: 100, Rule: rule, Cost: 1, Ticket: leaky.NewTicket()})
@@ -24,7 +24,7 @@ func (s *testStore) freeSlots() int64 {
 
 func TestRefusedTakeKeepsNoSlot(t *testing.T) {
 	for _, action := range []leaky.Action{leaky.Take, leaky.TakeAll} {
-		for _, partition := range []uint32{50, 1} { // apart from the bucket, or in its group
+		for _, partition := range []uint32{50, 1} { // apart from the count, or in its group
 			s, first, second := newStore(), over(action, 2, 2), withSlots(over(action, 1, 2), 0)
 			second.Checks[0].Partition = partition
 			NewExecutor(s).Run(t.Context(), []*Txn{first, second}, Options{})
@@ -61,11 +61,11 @@ func TestLostGroup(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		action leaky.Action
-		lost   uint64       // the bucket whose calls fail
+		lost   uint64       // the count whose calls fail
 		in     leaky.Action // with this action
 		how    fault
 		closed bool
-		spent  leaky.Word // of bucket 8
+		spent  leaky.Word // of count 8
 		want   string     // refused, taken, causes, words
 	}{
 		{"fails open", leaky.Take, 2, leaky.Take, requestLost, false, 0, "false false [1 4] map[8:1000000000]"},

@@ -11,13 +11,13 @@ import (
 	"weir/leaky"
 )
 
-// claim is what the earlier transactions of a round may still take from one bucket. Both fields are weights.
+// claim is what the earlier transactions of a round may still take from one count. Both fields are weights.
 type claim struct {
 	taken int64
 	room  int64 // the least that any of them has found left. They can have different limits
 }
 
-// weight returns how much of a bucket so many units take. In a bucket that drains, that depends on the check's limit.
+// weight returns how much of a count so many units take. In a count that drains, that depends on the check's limit.
 func weight(c *leaky.Check, units int64) int64 {
 	if !kinds.Of(c.Rule.Kind()).Drains {
 		return units
@@ -43,7 +43,7 @@ type blockUse struct {
 	starts bool // one may start its block, so no later one must get past
 }
 
-// reserve keeps later transactions from taking these checks' buckets in this round.
+// reserve keeps later transactions from taking these checks' counts in this round.
 func (e *Executor) reserve(checks []leaky.Check) {
 	for i := range checks {
 		c := &checks[i]
@@ -62,7 +62,7 @@ func (e *Executor) isReserved(c leaky.Check) bool {
 	return reserved
 }
 
-// mayPass reports whether the transaction may still get past the bucket at that index, as far as peeks have shown.
+// mayPass reports whether the transaction may still get past the count at that index, as far as peeks have shown.
 func (t *Txn) mayPass(i int) bool { return !t.refused && !t.Outcomes[i].ShadowRefused }
 
 // allowAttempts lets the next peeks start blocks, except those that an earlier transaction may still get past.
@@ -102,7 +102,7 @@ func (e *Executor) choose() {
 	}
 }
 
-// claimWith returns the claim on a bucket after a peeked check. It reports false if the check will spend nothing.
+// claimWith returns the claim on a count after a peeked check. It reports false if the check will spend nothing.
 func (e *Executor) claimWith(t *Txn, i int) (_ claim, spends bool) {
 	c, o := &t.Checks[i], &t.Outcomes[i]
 	if c.Cost == 0 || o.ShadowRefused || t.parts[i].taken || !o.Computed() {
@@ -112,7 +112,7 @@ func (e *Executor) claimWith(t *Txn, i int) (_ claim, spends bool) {
 	return e.claims[c.Fingerprint].with(c, remaining), true
 }
 
-// fits reports whether the order of takes cannot matter, because each bucket has enough for the transaction and for all
+// fits reports whether the order of takes cannot matter, because each count has enough for the transaction and for all
 // earlier ones.
 func (e *Executor) fits(t *Txn) bool {
 	var sharesLine, isDelayed bool

@@ -11,7 +11,7 @@ import (
 	"weir/leaky"
 )
 
-// vary makes bucket 5 a shadow, and gives the buckets 6 to 8 a block, of which 7 is a shadow, too. A larger limit makes
+// vary makes count 5 a shadow, and gives the counts 6 to 8 a block, of which 7 is a shadow, too. A larger limit makes
 // each unit half a second.
 func vary(t *Txn, larger bool) *Txn {
 	for i := range t.Checks {
@@ -33,11 +33,11 @@ func TestBatchStartsTheBlocksOfSingleCalls(t *testing.T) {
 		action := rapid.SampledFrom([]leaky.Action{leaky.Take, leaky.TakeAll, leaky.TakeAll}).Draw(t, "action")
 		var batch, singles []*Txn
 		for range rapid.IntRange(1, 20).Draw(t, "count") {
-			buckets := rapid.SliceOfNDistinct(rapid.IntRange(3, 9), 1, 4, rapid.ID).Draw(t, "buckets")
+			counts := rapid.SliceOfNDistinct(rapid.IntRange(3, 9), 1, 4, rapid.ID).Draw(t, "buckets")
 			cost := rapid.Int64Range(0, 5).Draw(t, "cost")
 			larger := rapid.Bool().Draw(t, "larger")
-			batch = append(batch, vary(over(action, cost, buckets...), larger))
-			singles = append(singles, vary(over(action, cost, buckets...), larger))
+			batch = append(batch, vary(over(action, cost, counts...), larger))
+			singles = append(singles, vary(over(action, cost, counts...), larger))
 		}
 		NewExecutor(together).Run(t.Context(), batch, Options{})
 		for i, want := range singles {
@@ -56,7 +56,7 @@ func TestBatchStartsTheBlocksOfSingleCalls(t *testing.T) {
 func TestCallerInALoopAddsFewRounds(t *testing.T) {
 	for _, c := range []struct {
 		name            string
-		bucket          int
+		count           int
 		allowed, rounds int
 	}{
 		{"a block", 6, 6, 5},
@@ -65,7 +65,7 @@ func TestCallerInALoopAddsFewRounds(t *testing.T) {
 	} {
 		var batch []*Txn
 		for range 100 {
-			batch = append(batch, vary(over(leaky.TakeAll, 1, c.bucket, 200), false))
+			batch = append(batch, vary(over(leaky.TakeAll, 1, c.count, 200), false))
 		}
 		s := newStore()
 		NewExecutor(s).Run(t.Context(), batch, Options{})

@@ -23,7 +23,7 @@ type Cause uint8
 const (
 	NotReached   Cause = iota // an earlier check refused, so there is no result
 	Unreachable               // no node decided; the result follows from the options
-	Full                      // the node has no room for the bucket
+	Full                      // the node has no room for the count
 	DecidedAlone              // no holder answered, so this node decided
 	Decided                   // the holder decided
 )
@@ -111,7 +111,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 }
 
 // unreachable returns the outcome of a check that no node has decided: a refusal if the options fail
-// closed, or else the result of an empty bucket. Bans and costs above the limit refuse anyway.
+// closed, or else the result of an empty count. Bans and costs above the limit refuse anyway.
 func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	var r leaky.Result
 	switch {

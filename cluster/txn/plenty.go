@@ -9,7 +9,7 @@ import (
 	"weir/leaky"
 )
 
-// Callers race only for the last units of a bucket. So while buckets are less than half full, takeAll
+// Callers race only for the last units of a count. So while counts are less than half full, takeAll
 // takes them in its first round. The holder makes sure of that: each check comes with a guard, a peek
 // for half the limit, and a group with a refused guard is only peeked at.
 //
@@ -17,11 +17,11 @@ import (
 // without it got the same calls at the same time on a busy machine, where equal builds differed by 1 to 6 %.
 
 const (
-	minPlenty  = 100 // requests that an empty bucket admits; a burst could fill a smaller one within a round trip
+	minPlenty  = 100 // requests that an empty count admits; a burst could fill a smaller one within a round trip
 	maxGuarded = 16  // checks of a transaction
 )
 
-// Scarce remembers buckets that were lately more than half full, so that callers near their limit do not
+// Scarce remembers counts that were lately more than half full, so that callers near their limit do not
 // cause a refund with each request. It may forget any. It is safe for concurrent use.
 type Scarce [1 << 14]atomic.Uint64
 
@@ -41,7 +41,7 @@ func (s *Scarce) note(t *Txn) {
 	}
 }
 
-// guardable reports whether the bucket is large, and a refund undoes the check.
+// guardable reports whether the count is large, and a refund undoes the check.
 func guardable(c *leaky.Check) bool {
 	if kind := kinds.Of(c.Rule.Kind()); !kind.Drains && !kind.Counts {
 		return false
@@ -57,7 +57,7 @@ func guard(c leaky.Check) leaky.Check {
 	return c
 }
 
-// expectsPlenty reports whether the open transactions may take in their first round. Half of each bucket must
+// expectsPlenty reports whether the open transactions may take in their first round. Half of each count must
 // suffice for all of them, so that none loses a unit to a later one.
 func (e *Executor) expectsPlenty() bool {
 	clear(e.claims)
@@ -102,7 +102,7 @@ func (e *Executor) sendGuarded(ctx context.Context, round Round) {
 		taken := len(guards) > 0 && !slices.ContainsFunc(reply.Results, func(r leaky.Result) bool { return !r.Allowed })
 		reply.Results = reply.Results[len(guards):]
 		if round.Action = leaky.Peek; taken {
-			g.keep(&Reply{Results: guards, Unreached: reply.Unreached}, &round) // they show the buckets before the take
+			g.keep(&Reply{Results: guards, Unreached: reply.Unreached}, &round) // they show the counts before the take
 			round.Action = leaky.TakeAll
 		}
 		g.keep(&reply, &round)

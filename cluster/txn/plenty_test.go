@@ -13,7 +13,7 @@ import (
 func TestRoundsOfTakeAllFollowWhatIsLeft(t *testing.T) {
 	s := newStore()
 	for i, step := range []struct {
-		used leaky.Word // of bucket 100
+		used leaky.Word // of count 100
 		want string
 	}{
 		{0, "1 rounds, taken true, left 99 199"},
@@ -44,8 +44,8 @@ func TestLargeBucketsAdmitInOrderAndRefusalsSpendNothing(t *testing.T) {
 		want := maps.Clone(s.words())
 		var batch []*Txn
 		for range rapid.IntRange(1, 120).Draw(t, "count") {
-			buckets := rapid.SliceOfNDistinct(rapid.IntRange(200, 205), 1, 3, rapid.ID).Draw(t, "buckets")
-			batch = append(batch, over(leaky.TakeAll, rapid.Int64Range(1, 2).Draw(t, "cost"), buckets...))
+			counts := rapid.SliceOfNDistinct(rapid.IntRange(200, 205), 1, 3, rapid.ID).Draw(t, "buckets")
+			batch = append(batch, over(leaky.TakeAll, rapid.Int64Range(1, 2).Draw(t, "cost"), counts...))
 		}
 		NewExecutor(s).Run(t.Context(), batch, Options{})
 		for i, x := range batch {

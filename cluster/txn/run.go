@@ -60,7 +60,7 @@ func (e *Executor) Run(ctx context.Context, txns []*Txn, opts Options) {
 }
 
 // takeInOrder takes one group of each transaction in each round. A group waits while an earlier
-// transaction has yet to take one of its buckets.
+// transaction has yet to take one of its counts.
 func (e *Executor) takeInOrder(ctx context.Context, txns []*Txn, opts Options) {
 	for more := true; more; {
 		more = false

@@ -53,18 +53,18 @@ func (s *testStore) Decide(_ context.Context, groups [][]leaky.Check, round Roun
 	return replies
 }
 
-// words returns the buckets that are not empty.
+// words returns the counts that are not empty.
 func (s *testStore) words() map[uint64]leaky.Word {
 	words := make(map[uint64]leaky.Word)
 	s.Range(0, func(fingerprint uint64, w leaky.Word) bool { words[fingerprint] = w; return true })
 	return words
 }
 
-// over returns a transaction over buckets. Bucket n has the limit n, and lies in partition n/2. A unit adds
+// over returns a transaction over counts. Count n has the limit n, and lies in partition n/2. A unit adds
 // one second to its word.
-func over(action leaky.Action, cost int64, buckets ...int) *Txn {
+func over(action leaky.Action, cost int64, counts ...int) *Txn {
 	t := &Txn{Action: action}
-	for _, n := range buckets {
+	for _, n := range counts {
 		rule, _ := leaky.NewRule(leaky.Bucket, int64(n), time.Duration(n)*time.Second)
 		t.Checks = append(t.Checks, leaky.Check{Partition: uint32(n / 2), Fingerprint: uint64(n), Rule: rule, Cost: cost})
 	}
@@ -78,9 +78,9 @@ func TestBatchAdmitsWhatSingleCallsAdmit(t *testing.T) {
 		for range 3 {
 			action := rapid.SampledFrom([]leaky.Action{leaky.Take, leaky.TakeAll, leaky.Refund}).Draw(t, "action")
 			for range rapid.IntRange(0, 15).Draw(t, "count") {
-				buckets := rapid.SliceOfNDistinct(rapid.IntRange(1, 9), 0, 4, rapid.ID).Draw(t, "buckets")
+				counts := rapid.SliceOfNDistinct(rapid.IntRange(1, 9), 0, 4, rapid.ID).Draw(t, "buckets")
 				cost := rapid.Int64Range(1, 3).Draw(t, "cost")
-				batch, singles = append(batch, over(action, cost, buckets...)), append(singles, over(action, cost, buckets...))
+				batch, singles = append(batch, over(action, cost, counts...)), append(singles, over(action, cost, counts...))
 			}
 		}
 		NewExecutor(together).Run(t.Context(), batch, Options{})
@@ -109,7 +109,7 @@ func TestBatchNeedsTheRoundsOfOneTransaction(t *testing.T) {
 	}
 }
 
-// A rival fills bucket 8 between the peek and the take, and may refund it.
+// A rival fills count 8 between the peek and the take, and may refund it.
 func TestLoserOfRaceRefundsAndTriesAgain(t *testing.T) {
 	for refunds, want := range map[bool]string{false: "true map[8:8000000000]", true: "false map[2:1000000000 8:1000000000]"} {
 		s, loser := newStore(), over(leaky.TakeAll, 1, 2, 8)
@@ -127,7 +127,7 @@ func TestLoserOfRaceRefundsAndTriesAgain(t *testing.T) {
 	}
 }
 
-// A rival fills one bucket after the peek. A unit in a larger one, even for a moment, could refuse another caller.
+// A rival fills one count after the peek. A unit in a larger one, even for a moment, could refuse another caller.
 func TestLoserOfRaceTouchesNoLargerBucket(t *testing.T) {
 	for _, lost := range []uint64{2, 4, 6} {
 		s, loser := newStore(), over(leaky.TakeAll, 1, 8, 2, 6, 4)
@@ -135,9 +135,9 @@ func TestLoserOfRaceTouchesNoLargerBucket(t *testing.T) {
 			if round == 2 {
 				s.Set(lost, leaky.Word(lost*1e9), 0)
 			}
-			for bucket := range s.words() {
-				if bucket > lost {
-					t.Errorf("round %d: the loser of bucket %d has a unit of bucket %d", round, lost, bucket)
+			for count := range s.words() {
+				if count > lost {
+					t.Errorf("round %d: the loser of bucket %d has a unit of bucket %d", round, lost, count)
 				}
 			}
 		}

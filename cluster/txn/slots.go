@@ -10,7 +10,7 @@ import (
 func isSlots(c *leaky.Check) bool { return kinds.Of(c.Rule.Kind()).Tickets }
 
 // releaseSlots frees the slots that the checks of a group have taken before another one refused.
-func releaseSlots(in Buckets, checks []leaky.Check, results []leaky.Result, at int64) {
+func releaseSlots(in Counts, checks []leaky.Check, results []leaky.Result, at int64) {
 	for i := range checks {
 		if check := &checks[i]; isSlots(check) && check.Refundable(results[i]) {
 			results[i] = in.Apply(leaky.Release, check, at)

@@ -42,7 +42,7 @@ type Store interface {
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
 	Scarce() *Scarce // shared by the executors of a node
 
-	// Lacks reports whether the store can tell at once that the partition has none of these buckets. That is
+	// Lacks reports whether the store can tell at once that the partition has none of these counts. That is
 	// far cheaper than peeks. It is safe for concurrent use.
 	Lacks(partition uint32, fingerprints []uint64) bool
 }
@@ -62,11 +62,11 @@ type Reply struct {
 	Unreached bool // no holder answered; any results are those of [Options].DecideAlone
 }
 
-// Options say how to run transactions. By default a bucket that no holder decides fails open.
+// Options say how to run transactions. By default a count that no holder decides fails open.
 type Options struct {
-	DecideAlone   bool // this node decides such a bucket by its own table
-	FailClosed    bool // such a bucket refuses
-	RefuseFull    bool // a bucket refuses if its node has no room for it
+	DecideAlone   bool // this node decides such a count by its own table
+	FailClosed    bool // such a count refuses
+	RefuseFull    bool // a count refuses if its node has no room for it
 	ChargesRefuse bool // the caller refuses by the outcomes of charges, so they follow these options, too
 	MoreFollows   bool // leave a part of the context's deadline to a further call
 }

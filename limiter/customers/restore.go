@@ -55,7 +55,7 @@ func (sv restorer) CheckNote(ctx context.Context, note string) (warnings []strin
 func (sv *Service) hasBuckets(ctx context.Context) bool {
 	all := sv.engine.Cluster.StatusOfAll(ctx)
 	for _, status := range all {
-		if status.LiveBuckets > 0 {
+		if status.LiveCounts > 0 {
 			return true
 		}
 	}

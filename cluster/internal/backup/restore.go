@@ -103,7 +103,7 @@ func refuseHashKey(mark uint64) error {
 }
 
 func (r *restoreRun) restoreFrames(ctx context.Context, progress backupfile.Progress) error {
-	r.report.Of(contentBuckets)
+	r.report.Of(contentCounts)
 	r.report.Of(contentBlocks)
 	for _, t := range records.Tables() {
 		r.report.Of(t.String())
@@ -273,8 +273,8 @@ func (r *restoreRun) restorePartition(ctx context.Context, frame []byte) error {
 	if err != nil {
 		return err
 	}
-	live, expired := record.Lineage.Buckets(now.Deciding)
-	outcome := r.report.Of(contentBuckets)
+	live, expired := record.Lineage.CountWords(now.Deciding)
+	outcome := r.report.Of(contentCounts)
 	outcome.Expired += expired
 	switch overlap {
 	case merge.Adds:

@@ -121,7 +121,7 @@ func isClosed(c <-chan struct{}) bool {
 	}
 }
 
-// saveRestored writes buckets, blocks, calendars and records to this node's disk, if it has one.
+// saveRestored writes counts, blocks, calendars and records to this node's disk, if it has one.
 func (a *Service) saveRestored(note string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), savePatience)
 	defer cancel()

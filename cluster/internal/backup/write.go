@@ -18,14 +18,14 @@ import (
 
 // The kinds of content, beside the tables of records.
 const (
-	contentBuckets = "buckets"
-	contentBlocks  = "blocks"
+	contentCounts = "buckets"
+	contentBlocks = "blocks"
 )
 
 // backupChunk is the size of a frame of records. A restore locks the set for one at a time.
 const backupChunk = 32 << 10
 
-// Write writes the buckets, blocks and records of the whole cluster as a stream. The backup has every
+// Write writes the counts, blocks and records of the whole cluster as a stream. The backup has every
 // change from before the call, unless the result says that it is incomplete. After an error it has no end.
 func (a *Service) Write(ctx context.Context, to io.Writer, source backupfile.Source) (backupfile.End, error) {
 	origin := a.local.Origin
@@ -136,7 +136,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 		missing[i] = uint32(i)
 	}
 	b.members.AwaitGreetings(ctx)
-	buckets := 0
+	counts := 0
 	unreadable := make(map[string]int) // the number of partitions for each reason
 	var deadline time.Time
 	for op := byte(opRead); ; {
@@ -159,7 +159,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 				continue
 			}
 			b.pacer.Rest()
-			buckets += live
+			counts += live
 			if err := b.file.Write(backupfile.PartitionFrame, frame); err != nil {
 				return err
 			}
@@ -175,7 +175,7 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 			return err
 		}
 	}
-	b.has(contentBuckets, buckets)
+	b.has(contentCounts, counts)
 	for _, reason := range slices.Sorted(maps.Keys(unreadable)) {
 		b.lacks(fmt.Sprintf("%d of %d partitions could not be read, because %s", unreadable[reason], ring.Partitions, reason))
 	}
@@ -185,9 +185,9 @@ func (b *backupRun) writePartitions(ctx context.Context, progress backupfile.Pro
 	return nil
 }
 
-// readPartition returns the frame of a partition and its number of buckets, or nil if no holder answers. If the holder
+// readPartition returns the frame of a partition and its number of counts, or nil if no holder answers. If the holder
 // rejects the query, it is content with the replica. After an error, asking again would not help.
-func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32) (frame []byte, buckets int, err error) {
+func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32) (frame []byte, counts int, err error) {
 	frame, err = b.askHolder(ctx, op, partition, nil)
 	if err != nil {
 		frame, _ = b.askHolder(ctx, opReadReplica, partition, nil)
@@ -199,8 +199,8 @@ func (b *backupRun) readPartition(ctx context.Context, op byte, partition uint32
 	if err != nil {
 		return nil, 0, fmt.Errorf("the holder's answer cannot be decoded: %w", err)
 	}
-	buckets, _ = r.Lineage.Buckets(b.local.Clock())
-	return frame, buckets, nil
+	counts, _ = r.Lineage.CountWords(b.local.Clock())
+	return frame, counts, nil
 }
 
 // warnOfAbsent names the members that may count without the others.

@@ -280,7 +280,7 @@ func (w *world) lose(n *node) {
 // window is so long that nothing drains in a run.
 const window = 300 * time.Hour
 
-// spent returns how many units of a bucket are used.
+// spent returns how many units of a count are used.
 func (w *world) spent(k key, word leaky.Word) int64 {
 	interval := int64(window) / w.limits[k]
 	return (max(0, int64(word)-w.now) + interval - 1) / interval

@@ -10,18 +10,18 @@ import (
 // keptChanges is the number of fingerprints whose memory a stream keeps for its next batch.
 const keptChanges = 64
 
-// changes is the set of buckets that a receiver lacks, by fingerprint. It is a list that may repeat
+// changes is the set of counts that a receiver lacks, by fingerprint. It is a list that may repeat
 // them, because every decision adds to it, and a map would cost several cache misses each time.
 //
-// Buckets leave in rounds, so that each gets its turn. A round has all that had changed when it began. It is sorted,
+// Counts leave in rounds, so that each gets its turn. A round has all that had changed when it began. It is sorted,
 // which also scatters it over the receiver's table, see [shard.Table.Reserve].
 type changes struct {
 	list  []uint64
 	round int // list[:round] is what is left of the round, without repetitions
 	to    int // list[:to] is the batch in flight
-	least int // the list has at least this many different buckets
+	least int // the list has at least this many different counts
 
-	passed int  // acknowledged buckets that the array still has before the list
+	passed int  // acknowledged counts that the array still has before the list
 	isSeen bool // unseen has returned the round
 }
 
@@ -33,7 +33,7 @@ func (c *changes) add(fingerprint uint64) {
 	c.list = append(c.list, fingerprint)
 }
 
-// addAll adds every live bucket of a table.
+// addAll adds every live count of a table.
 func (c *changes) addAll(t *shard.Table, at int64) {
 	c.list = slices.Grow(c.list, t.Len()) // else each growth would sort it
 	t.Range(at, func(fingerprint uint64, _ leaky.Word) bool {
@@ -49,7 +49,7 @@ func (c *changes) has(fingerprint uint64) bool {
 	return isInRound || slices.Contains(c.list[c.round:], fingerprint)
 }
 
-// unseen returns the buckets, but those of a round only once. A long round would otherwise go to the disk again and again.
+// unseen returns the counts, but those of a round only once. A long round would otherwise go to the disk again and again.
 func (c *changes) unseen() []uint64 {
 	if c.isSeen {
 		return c.list[c.round:]
@@ -58,7 +58,7 @@ func (c *changes) unseen() []uint64 {
 	return c.list
 }
 
-// count removes repetitions and returns the number of buckets. One that has changed since its round began may count twice.
+// count removes repetitions and returns the size of the set. A word that has changed since its round began may be in it twice.
 func (c *changes) count() int {
 	rest := c.list[c.round:]
 	slices.Sort(rest)
@@ -78,7 +78,7 @@ func (c *changes) countUpTo(limit int) int {
 
 func (c *changes) exceeds(n int) bool { return c.countUpTo(n+1) > n }
 
-// batch returns up to most buckets, and reports whether they begin a round. They replace the batch in flight.
+// batch returns up to most counts, and reports whether they begin a round. They replace the batch in flight.
 func (c *changes) batch(most int) (fingerprints []uint64, begins bool) {
 	if c.round == 0 || !c.exceeds(most) {
 		c.round = 0
@@ -93,7 +93,7 @@ func (c *changes) batch(most int) (fingerprints []uint64, begins bool) {
 // sent returns the size of the batch in flight.
 func (c *changes) sent() int { return c.to }
 
-// acknowledge removes the batch in flight. Buckets that have changed since their round began stay.
+// acknowledge removes the batch in flight. Counts that have changed since their round began stay.
 func (c *changes) acknowledge() {
 	if len(c.list) > 2*c.to { // moving a long list after each batch would take quadratic time
 		c.list = c.list[c.to:]

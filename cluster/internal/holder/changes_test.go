@@ -93,9 +93,9 @@ func TestLongListIsNotSortedAgainForCounting(t *testing.T) {
 }
 
 func TestLongRoundTakesLinearWork(t *testing.T) {
-	const buckets, batch = 100_000, 100
+	const counts, batch = 100_000, 100
 	var c changes
-	for fingerprint := range uint64(buckets) {
+	for fingerprint := range uint64(counts) {
 		c.add(fingerprint + 1)
 	}
 	moved, saved := 0, 0
@@ -107,7 +107,7 @@ func TestLongRoundTakesLinearWork(t *testing.T) {
 		}
 	}
 	expect(t, "buckets moved in memory", moved, 36_400) // whenever the array shrinks
-	expect(t, "buckets marked for the disk", saved, buckets)
+	expect(t, "buckets marked for the disk", saved, counts)
 	c.acknowledge()
 	expect(t, "capacity afterwards", cap(c.list), 0)
 }

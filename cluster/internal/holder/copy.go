@@ -18,7 +18,7 @@ type copyState struct {
 	replicaBy uint64 // number of the update that made it the replica
 	checkedAt int64  // when it was last written, or the holder was asked about it
 	merging   offer  // to the holder, which may lack changes
-	restored  bool   // it has buckets of a snapshot that the holder must get
+	restored  bool   // it has counts of a snapshot that the holder must get
 
 	mergedInto uint64     // the lineage of the last holder that has merged it
 	partial    bool       // it is new, and lacks words and its lineage

@@ -42,7 +42,7 @@ func (p *Partition) Locate(checks []leaky.Check, at int64) []leaky.Check {
 // may run at the same time.
 func (p *Partition) KeepZoned(check *leaky.Check, at int64) {
 	if w := p.table.Get(check.Fingerprint); leaky.IsTally(w) && p.NeedsZone(check, at) {
-		p.table.Set(check.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyCount(w), zonedExpiry(check, at)+zonedSlack)), at)
+		p.table.Set(check.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyUnits(w), zonedExpiry(check, at)+zonedSlack)), at)
 		p.change(check.Fingerprint, 0, true)
 	}
 }
@@ -53,7 +53,7 @@ func (p *Partition) Prolong(first, until, at int64) {
 		for _, w := range words(table, min(at, first), func(_ uint64, w leaky.Word) bool {
 			return leaky.IsTally(w) && first <= leaky.TallyExpiry(w) && leaky.TallyExpiry(w) < until
 		}) {
-			table.Set(w.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyCount(w.Word), until)), at)
+			table.Set(w.Fingerprint, leaky.Word(leaky.NewTally(leaky.TallyUnits(w.Word), until)), at)
 			if p.role == roleHolder {
 				p.change(w.Fingerprint, 0, true)
 			} else if p.logged {

@@ -99,7 +99,7 @@
 //     (TestResumedHolderStepsDownBeforeItDecides).
 //  5. A handover loses no unit (TestGrantIncludesUpdatesInFlight). A takeover loses none that the replica has
 //     acknowledged (TestNoCallFailsIfOneNodeFails).
-//  6. A bucket exceeds its limit, or lacks admitted units, only by what the next section explains
+//  6. A count exceeds its limit, or lacks admitted units, only by what the next section explains
 //     (TestCountsEqualTheLedger).
 //  7. Once failures end and views agree, the owner is the only holder, the replica is where the view wants it and has
 //     the same words, and no other node has a copy (TestLeaseFollowsTheOwner, TestTwoHoldersMergeAfterASplit).
@@ -111,8 +111,8 @@
 // # What cannot be guaranteed
 //
 // If the holder fails, the replica does not know what the holder admitted since the last update
-// ([Status].Admitted), so buckets may admit that much again. During a network split, each side
-// may admit the whole limit. If the holder and the replica are lost together, buckets start empty
+// ([Status].Admitted), so counts may admit that much again. During a network split, each side
+// may admit the whole limit. If the holder and the replica are lost together, counts start empty
 // until one of them returns with its disk.
 //
 // # Reading the code

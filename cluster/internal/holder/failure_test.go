@@ -35,7 +35,7 @@ func TestUnansweredSurveyOpensNothing(t *testing.T) {
 	expect(t, "call at J", h.call("J", Call{}), Route{Action: Forward, To: id("A")})
 }
 
-// Each side of a network split has a holder. Afterwards one of them goes on, with the buckets of
+// Each side of a network split has a holder. Afterwards one of them goes on, with the counts of
 // both.
 func TestTwoHoldersMergeAfterASplit(t *testing.T) {
 	h := newCluster(t, "B", "C")

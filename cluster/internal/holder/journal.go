@@ -9,7 +9,7 @@ import (
 	"weir/leaky"
 )
 
-// Another node may count the same buckets while a member is missing, and copies may turn up after a fork. So the holder
+// Another node may add to the same counts while a member is missing, and copies may turn up after a fork. So the holder
 // keeps the [merge.Journal] open then. It goes to the replica and the disk with the whole lineage: at once after a
 // correction that found too few units, and otherwise at a bounded rate.
 
@@ -96,7 +96,7 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 	return res
 }
 
-// noteLostReset notes a reset of a bucket whose units may be lost, unless its window is short.
+// noteLostReset notes a reset of a count whose units may be lost, unless its window is short.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 	if b := check.Block; b != nil { // it may be long whatever the window is
 		ended := p.lineage.ResetLost(b.End(), false)

@@ -34,7 +34,7 @@ func (p *Partition) noteNewcomer(check *leaky.Check, at int64) {
 func (p *Partition) reviewNewcomers(at int64) {
 	maps.DeleteFunc(p.newcomers, func(fingerprint uint64, n newcomer) bool {
 		w := p.table.Get(fingerprint)
-		return leaky.Expired(w, at) || leaky.TallyCount(w) > n.cost
+		return leaky.Expired(w, at) || leaky.TallyUnits(w) > n.cost
 	})
 	if len(p.newcomers) == 0 {
 		p.newcomers = nil
@@ -58,9 +58,9 @@ func (p *Partition) Junk(upTo, at int64) (junk []Suspect, counters int) {
 			return true
 		}
 		counters++
-		if n, isNew := p.newcomers[fingerprint]; isNew && leaky.TallyCount(w) <= n.cost {
+		if n, isNew := p.newcomers[fingerprint]; isNew && leaky.TallyUnits(w) <= n.cost {
 			junk = append(junk, Suspect{fingerprint, time.Duration(at - n.at)})
-		} else if leaky.TallyCount(w) <= upTo && leaky.TallyExpiry(w)-at > brief {
+		} else if leaky.TallyUnits(w) <= upTo && leaky.TallyExpiry(w)-at > brief {
 			junk = append(junk, Suspect{fingerprint, math.MaxInt64})
 		}
 		return true
@@ -74,16 +74,16 @@ func (p *Partition) Drop(fingerprint uint64, at int64) {
 	p.empty(fingerprint, at)
 }
 
-// inherit calls store, which adds buckets to the table that are not new to the cluster, and so are no sign of a flood.
+// inherit calls store, which adds counts to the table that are not new to the cluster, and so are no sign of a flood.
 func (p *Partition) inherit(table *shard.Table, store func()) {
 	gauge := p.room.Inflow()
 	gauge.Expect()
 	before := table.Len()
 	store()
-	gauge.Move(int64(max(table.Len()-before, 0))) // the table may also have dropped expired buckets
+	gauge.Move(int64(max(table.Len()-before, 0))) // the table may also have dropped expired counts
 }
 
-// clearTable empties a table whose buckets live on elsewhere.
+// clearTable empties a table whose counts live on elsewhere.
 func (p *Partition) clearTable(table *shard.Table) {
 	p.room.Inflow().Move(-int64(table.Len()))
 	table.Clear()

@@ -106,7 +106,7 @@ func (l *ledger) reliesOnOldCopy(partition uint32) bool {
 	})
 }
 
-// isInUnfinishedCopy reports whether a node beside the holder has units of a bucket, but not the lineage that they are from.
+// isInUnfinishedCopy reports whether a node beside the holder has units of a count, but not the lineage that they are from.
 func (l *ledger) isInUnfinishedCopy(k key, holder *node) bool {
 	return slices.ContainsFunc(l.w.nodes, func(n *node) bool {
 		p := n.parts[k.partition]

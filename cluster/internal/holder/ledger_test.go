@@ -14,16 +14,16 @@ import (
 var ledgers = flag.Int("ledgers", effort.Rounds(25), "random schedules to compare with a ledger")
 
 // Each partition has quotas of every kind that counts, which are used all the time. They begin nearly empty, so a
-// refund often finds fewer units than were reserved. It also has buckets of every kind that are filled at the
+// refund often finds fewer units than were reserved. It also has counts of every kind that are filled at the
 // start, and then reset or refunded once. Those that count get further takes before and after. The last ones are blocked at the
 // start, and half of those are reset.
 const (
 	quotas       = 24
 	correcteds   = 24
 	blockeds     = 6
-	allBuckets   = quotas + correcteds + blockeds
+	allCounts    = quotas + correcteds + blockeds
 	openingUnits = 10  // units of each quota at the start
-	filled       = 100 // units of the other buckets
+	filled       = 100 // units of the other counts
 )
 
 var (
@@ -56,8 +56,8 @@ type entry struct {
 	at       int64
 	resets   bool
 	unaware  bool // its node has been replaced as the holder, but has no sign of that yet
-	unshared bool // it corrects a bucket that drains, which another node has from an unfinished copy
-	degraded bool // it was decided alone, or refunds a lost bucket that drains
+	unshared bool // it corrects a count that drains, which another node has from an unfinished copy
+	degraded bool // it was decided alone, or refunds a lost count that drains
 }
 
 type crash struct {
@@ -116,7 +116,7 @@ func (l *ledger) check(k key, cost int64) *leaky.Check {
 	return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost}
 }
 
-// used returns the units of a bucket at a node. A block counts as a filled bucket.
+// used returns the units of a count at a node. A penalty is like a full count.
 func (l *ledger) used(p *Partition, k key) int64 {
 	c := l.check(k, 0)
 	res := p.Apply(leaky.Peek, c, l.w.now)
@@ -188,11 +188,11 @@ func (l *ledger) call(op operation) {
 	}
 }
 
-// fill spends the first units of all buckets.
+// fill spends the first units of all counts.
 func (l *ledger) fill() {
 	for _, n := range l.w.nodes {
 		for _, p := range n.parts {
-			for fingerprint := uint64(1); fingerprint <= allBuckets && p.Decides(l.w.now); fingerprint++ {
+			for fingerprint := uint64(1); fingerprint <= allCounts && p.Decides(l.w.now); fingerprint++ {
 				k, units := key{p.id, fingerprint}, int64(openingUnits)
 				if fingerprint > quotas {
 					units = filled
@@ -209,7 +209,7 @@ func (l *ledger) fill() {
 	l.w.run(l.w.now + 2*saveEvery)
 }
 
-// clients reserve units at one node, and settle for fewer at any. Operators correct the other buckets within the time span.
+// clients reserve units at one node, and settle for fewer at any. Operators correct the other counts within the time span.
 func (l *ledger) clients(span int64) {
 	w := l.w
 	var next func()
@@ -235,7 +235,7 @@ func (l *ledger) clients(span int64) {
 			}
 		}
 		for i := range uint64(blockeds / 2) {
-			w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Reset, key: key{p, allBuckets - i}, cost: filled}) })
+			w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Reset, key: key{p, allCounts - i}, cost: filled}) })
 		}
 	}
 }
@@ -333,7 +333,7 @@ func (l *ledger) keptAnything(name string) bool {
 	return slices.ContainsFunc(last.parts[:], func(p *Partition) bool { return !p.Status(l.w.now).Empty })
 }
 
-// compare compares each bucket with the ledger. It returns how many it could compare without any tolerance.
+// compare compares each count with the ledger. It returns how many it could compare without any tolerance.
 func (l *ledger) compare() (exact, all int) {
 	least, most := map[key]int64{}, map[key]int64{}
 	for _, e := range l.entries {
@@ -363,7 +363,7 @@ func (l *ledger) compare() (exact, all int) {
 			if l.reliesOnOldCopy(p.id) {
 				continue
 			}
-			for fingerprint := uint64(1); fingerprint <= allBuckets; fingerprint++ {
+			for fingerprint := uint64(1); fingerprint <= allCounts; fingerprint++ {
 				k := key{p.id, fingerprint}
 				if used := l.used(p, k); used < least[k] || used > most[k] {
 					l.w.fault("%s has %d units of %s %d in partition %d; the ledger has %d to %d",

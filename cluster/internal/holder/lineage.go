@@ -71,7 +71,7 @@ func (p *Partition) reviewLost() {
 	}
 }
 
-// Lost reports whether the check's bucket may lack units that only other members have. Either the last holder is slow,
+// Lost reports whether the check's count may lack units that only other members have. Either the last holder is slow,
 // and has yet to offer its counts. Or the partition was opened less than a window ago, and the missing members are
 // neither back nor forgotten.
 func (p *Partition) Lost(check *leaky.Check, at int64) bool {

@@ -7,8 +7,8 @@ import (
 	"weir/shard"
 )
 
-// LocalTable returns a table in which this node decides a bucket while it can reach no holder.
-// The table starts with this node's copy of the bucket, if there is one. Later the holder merges
+// LocalTable returns a table in which this node decides a count while it can reach no holder.
+// The table starts with this node's copy of the count, if there is one. Later the holder merges
 // the changes, as a lineage of their own.
 func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	if p.local == nil {
@@ -26,7 +26,7 @@ func (p *Partition) LocalTable(fingerprint uint64, at int64) *shard.Table {
 	case copied == base:
 	case leaky.IsTally(copied) || leaky.IsTally(base): // the copy has changed, and the local changes come on top
 		own := p.local.Get(fingerprint)
-		count := min(max(leaky.TallyCount(own)+leaky.TallyCount(copied)-leaky.TallyCount(base), 0), leaky.MaxTallyCount)
+		count := min(max(leaky.TallyUnits(own)+leaky.TallyUnits(copied)-leaky.TallyUnits(base), 0), leaky.MaxTallyUnits)
 		p.inherit(p.local, func() {
 			p.local.Set(fingerprint, leaky.Word(leaky.NewTally(count, max(leaky.TallyExpiry(own), leaky.TallyExpiry(copied)))), at)
 		})
@@ -54,7 +54,7 @@ func (p *Partition) ApplyAlone(action leaky.Action, check *leaky.Check, at int64
 }
 
 // DelayLocal keeps the local table from the holder until that has read all calls sent so far. Call it
-// for a take that is decided locally while it may still wait at the holder. In a bucket that drains, a
+// for a take that is decided locally while it may still wait at the holder. In a count that drains, a
 // merge after the take counts it once, but a merge before it twice.
 func (p *Partition) DelayLocal(now int64) { p.localAfter = now }
 

@@ -22,18 +22,18 @@ func TestLocalDecisionsReachTheHolder(t *testing.T) {
 	h.takeLocally("C", 1, 3)
 	h.takeLocally("C", 2, 1)
 	h.run(time.Second) // A is silent, so C sends nothing
-	expect(t, "messages to merge", h.sent[mergeBuckets], 0)
+	expect(t, "messages to merge", h.sent[mergeCounts], 0)
 	lost := 0
 	h.lose = func(m packet) bool {
-		if m.Kind == mergeBuckets {
+		if m.Kind == mergeCounts {
 			lost++
 		}
-		return m.Kind == mergeBuckets && lost <= 2 || m.Kind == mergeReceived && lost == 3
+		return m.Kind == mergeCounts && lost <= 2 || m.Kind == mergeReceived && lost == 3
 	}
 	h.waitFor("the merge is sent", func() bool { return lost == 1 })
 	h.takeLocally("C", 1, 2)
 	h.waitFor("the merge is complete", func() bool { return h.nodes["C"].p.local == nil })
-	expect(t, "messages to merge", h.sent[mergeBuckets], 5) // two of them and an answer were lost, and one has the later take
+	expect(t, "messages to merge", h.sent[mergeCounts], 5) // two of them and an answer were lost, and one has the later take
 	h.run(200 * time.Millisecond)
 	h.expectRoles("unchanged", "A", 1, "B")
 	for _, name := range []string{"A", "B"} {

@@ -3,7 +3,7 @@ package holder
 import "slices"
 
 // marks is a list of fingerprints that may repeat them. Unlike [changes] it collects for half a
-// second, in which most buckets change several times, so it avoids sorting while it is short.
+// second, in which most counts change several times, so it avoids sorting while it is short.
 type marks struct{ list []uint64 }
 
 const (

@@ -25,7 +25,7 @@ type offer struct {
 
 // next returns the next message of the offer, with at most that many bytes. seal returns the copy in the table.
 func (o *offer) next(from *shard.Table, seal func() merge.Lineage, number uint64, bytes int, now, at int64) rpc.Message {
-	m := rpc.Message{Kind: mergeBuckets, Number: number}
+	m := rpc.Message{Kind: mergeCounts, Number: number}
 	if o.head.ID == 0 {
 		m.Words = o.collect(from, number, now, min(bytes/wordBytes, rpc.MaxWords))
 		return m
@@ -129,7 +129,7 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 	}
 	p.copy.checkedAt = p.now
 	if o.answered(m) {
-		// The buckets stay until the holder drops this copy: the holder may fail before it
+		// The counts stay until the holder drops this copy: the holder may fail before it
 		// has a replica.
 		p.copy.merging, p.copy.restored, p.copy.mergedInto = offer{}, false, m.Stamp.Lineage
 		return
@@ -137,7 +137,7 @@ func (p *Partition) onMergeReceived(from rpc.Node, m *rpc.Message) {
 	p.sendMerge()
 }
 
-// markAll marks every bucket of the table for sending.
+// markAll marks every count of the table for sending.
 func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
 
 // arrival is an offer as the holder sees it.
@@ -153,7 +153,7 @@ type arrival struct {
 // arrivalTimeout is how long a holder keeps the chunks of a node that has fallen silent.
 const arrivalTimeout = 2*longestWait + time.Second
 
-func (p *Partition) onMergeBuckets(from rpc.Node, m *rpc.Message) {
+func (p *Partition) onMergeCounts(from rpc.Node, m *rpc.Message) {
 	switch {
 	case p.role == roleGranting, p.role == roleHolder && len(p.waiting) > 0: // the words may include the waiting calls
 		return // the sender repeats it

@@ -10,7 +10,7 @@ const (
 	pong                            // Number: copied from the ping; Epoch: the answering node's clock, which package cluster sets
 
 	// From the holder to a copy.
-	update         // store these buckets; Number, Words; Stamp: see update.go
+	update         // store these counts; Number, Words; Stamp: see update.go
 	revokeReplica  // you must not take over any more; Number
 	dropCopy       // your copy is not needed any more; Number; Stamp: the holder's lineage
 	offerLease     // do you want the partition?
@@ -32,13 +32,13 @@ const (
 	currentHolder // names the holder to any other node; Epoch, Node
 
 	// From a node that was the holder or has a copy, to the holder.
-	mergeBuckets  // merge this copy; Number; Stamp: its version and a chunk of it, or else Words
-	mergeReceived // the answer; Number: of the mergeBuckets; Stamp: the offset of the next chunk
+	mergeCounts   // merge this copy; Number; Stamp: its version and a chunk of it, or else Words
+	mergeReceived // the answer; Number: of the mergeCounts; Stamp: the offset of the next chunk
 
 	// To find the holder when no node is known to be it.
 	askStatus       // which role do you have, and which node is the holder?; Number: of the survey
 	statusReply     // Number: of the survey; Flags: the role; Epoch, Node: the holder; Stamp: see onAskStatus
-	askBuckets      // I recover the partition: send me what you have; Epoch: the new one
+	askCounts       // I recover the partition: send me what you have; Epoch: the new one
 	suggestTakeover // your holder, Node, seems to have failed
 
 	lastKind
@@ -51,8 +51,8 @@ const (
 	flagMayOpen    = 1  // askStatus: the sender opens the partition if no node has it
 	flagReplica    = 2  // update, currentHolder: the receiver is the replica
 	flagWantsLease = 4  // updateReceived: the sender's view makes it the owner
-	flagLast       = 8  // mergeBuckets: there are no more words; mergeReceived: the holder has the copy
-	flagCopy       = 64 // mergeBuckets: the stamp is that of a copy, not of a local table
+	flagLast       = 8  // mergeCounts: there are no more words; mergeReceived: the holder has the copy
+	flagCopy       = 64 // mergeCounts: the stamp is that of a copy, not of a local table
 	flagHolderGone = 32 // notHolder, currentHolder: the sender believes that the holder it names is gone
 	flagReplaced   = 32 // statusReply: the holder it names has started again since
 )
@@ -83,7 +83,7 @@ type Outgoing struct {
 type Out struct {
 	Messages   []Outgoing
 	Ready      []Ready
-	Copied     int        // buckets that were copied to build a new copy
+	Copied     int        // counts that were copied to build a new copy
 	TakenFrom  []rpc.Node // the failed holder of each partition that was taken over
 	HandedOver int        // partitions handed over to another node
 	Opened     int        // partitions opened because no node held them, as at the first start

@@ -243,15 +243,15 @@ func TestMergeIsRepeatedSoonAfterAViewChange(t *testing.T) {
 	h.take("A", 1, 5)
 	h.run(100 * time.Millisecond)
 	h.take("A", 2, 3)
-	h.lose = func(m packet) bool { return m.Kind == mergeBuckets }
+	h.lose = func(m packet) bool { return m.Kind == mergeCounts }
 	h.nodes["B"].peers.MarkDisconnected(h.now, id("A"))
 	expect(t, "call at B", h.call("B", Call{Hop: 1, Failed: id("A")}).Action, Decide)
 	for range 300 {
-		if h.sent[mergeBuckets] < 5 { // the next one would be sent 800 ms later
+		if h.sent[mergeCounts] < 5 { // the next one would be sent 800 ms later
 			h.run(10 * time.Millisecond)
 		}
 	}
-	expect(t, "lost merges", h.sent[mergeBuckets], 5)
+	expect(t, "lost merges", h.sent[mergeCounts], 5)
 	expect(t, "units of key 2 at B", h.units("B", 2), 0)
 	h.lose = nil
 	h.views("A", "B", "C")

@@ -36,7 +36,7 @@ func (a claim) beats(b claim) bool {
 // read lock. [Partition.Apply] names the actions and checks that need more. No method waits for I/O or a peer.
 //
 // There are two clocks. now is a reading of a steady clock, for timeouts. at is a reading of the
-// clock that buckets are decided by.
+// clock that counts are decided by.
 type Partition struct {
 	// Every decision reads these, so they are close together.
 	role             role
@@ -46,7 +46,7 @@ type Partition struct {
 	logged           bool       // see KeepChangeLog
 	changing         sync.Mutex // held by concurrent decisions that call change
 	confirmedAtPause uint64     // CountPauses when the role was last known to be in force, or 0
-	lostAt           int64      // when this node opened the partition without its buckets, see Lost; 0 if it has them
+	lostAt           int64      // when this node opened the partition without its counts, see Lost; 0 if it has them
 	peers            *Peers
 	table            *shard.Table
 	lineage          merge.Lineage // of the table
@@ -111,7 +111,7 @@ type takeover struct {
 // holdOff is how long a failed node must wait for its partitions.
 const holdOff = 500 * time.Millisecond
 
-// New returns a partition of which this node knows nothing yet. Its buckets follow the clock and
+// New returns a partition of which this node knows nothing yet. Its counts follow the clock and
 // share the room with those of other partitions.
 func New(id uint32, peers *Peers, clock func() int64, room *shard.Room) *Partition {
 	return &Partition{id: id, peers: peers, clock: clock, room: room, table: shard.NewTable(room)}
@@ -140,7 +140,7 @@ func (p *Partition) isPeer(n rpc.Node) bool {
 // claim returns the claim of the known holder.
 func (p *Partition) claim() claim { return claim{p.epoch, p.holder} }
 
-// setHolder notes who the holder is. A copy of another holder's buckets must not take over.
+// setHolder notes who the holder is. A copy of another holder's counts must not take over.
 func (p *Partition) setHolder(c claim) {
 	if c.node != p.holder {
 		p.received = 0
@@ -160,7 +160,7 @@ func (p *Partition) learnHolder(c claim) {
 	p.setHolder(c)
 }
 
-// open makes this node the holder of the buckets that it has, if any.
+// open makes this node the holder of the counts that it has, if any.
 func (p *Partition) open(epoch uint64) {
 	if p.role != roleRecovering {
 		p.fork()
@@ -189,7 +189,7 @@ func (p *Partition) takeOver() bool {
 }
 
 // reviewContest stops marking decisions as degraded if the former holder's counts are not likely to arrive. A slow
-// holder decides until it learns of the takeover, and then offers its counts, see onMergeBuckets.
+// holder decides until it learns of the takeover, and then offers its counts, see onMergeCounts.
 func (p *Partition) reviewContest() {
 	if !p.contested {
 		return

@@ -115,7 +115,7 @@ func TestResumedSingleNodeGoesOnAtOnce(t *testing.T) {
 	expect(t, "call at A", h.call("A", Call{}), Route{Action: Decide})
 }
 
-// B took over while A was paused, and has failed since. Its replica C has newer buckets than A.
+// B took over while A was paused, and has failed since. Its replica C has newer counts than A.
 func TestResumedHolderStepsDownForANewerBackup(t *testing.T) {
 	h := newCluster(t, "B", "C")
 	h.take("A", 1, 3)

@@ -28,12 +28,12 @@ func (p *Partition) recoverFrom(found map[rpc.Node]finding, epoch uint64) {
 			p.recovery.awaited[n] = true
 		}
 	}
-	p.askForBuckets()
+	p.askForCounts()
 }
 
-func (p *Partition) askForBuckets() {
+func (p *Partition) askForCounts() {
 	for _, n := range inOrder(p.recovery.awaited) {
-		p.send(n, askBuckets, 0)
+		p.send(n, askCounts, 0)
 	}
 }
 
@@ -49,11 +49,11 @@ func (p *Partition) maintainRecovery() {
 	case len(r.awaited) == 0 || p.now-r.startedAt >= int64(recoveryTimeout):
 		p.open(p.epoch)
 	case r.asking.try(p.now):
-		p.askForBuckets()
+		p.askForCounts()
 	}
 }
 
-func (p *Partition) onAskBuckets(from rpc.Node, m *rpc.Message) {
+func (p *Partition) onAskCounts(from rpc.Node, m *rpc.Message) {
 	switch {
 	case p.hasLease() || p.role == roleReplica && !p.gone(p.holder):
 	case m.Epoch < p.epoch && p.holder != from && !p.gone(p.holder):
@@ -62,6 +62,6 @@ func (p *Partition) onAskBuckets(from rpc.Node, m *rpc.Message) {
 	case p.role != roleNone:
 		p.mergeInto(claim{m.Epoch, from})
 	default:
-		p.sendMessage(from, rpc.Message{Kind: mergeBuckets, Epoch: m.Epoch, Number: p.nextNumber(), Flags: flagLast})
+		p.sendMessage(from, rpc.Message{Kind: mergeCounts, Epoch: m.Epoch, Number: p.nextNumber(), Flags: flagLast})
 	}
 }

@@ -75,7 +75,7 @@ func (p *Partition) reviewUnheld() {
 	}
 }
 
-// ReplicaHas reports whether the replica has the present state of the bucket. It is also true if
+// ReplicaHas reports whether the replica has the present state of the count. It is also true if
 // there is no replica.
 func (p *Partition) ReplicaHas(fingerprint uint64) bool {
 	return !p.lease.replica.stale && !p.lease.replica.dirty.has(fingerprint)
@@ -86,7 +86,7 @@ func (p *Partition) BatchNumber() uint64 { return p.number }
 
 // Replicated reports whether the replica has every change made before BatchNumber returned that
 // number. It is also true if there is no replica. Unlike ReplicaHas, it becomes true even if the
-// bucket changes all the time.
+// count changes all the time.
 func (p *Partition) Replicated(number uint64) bool {
 	b := &p.lease.replica
 	return !b.exists() || b.acknowledged > number || !b.lags()

@@ -44,11 +44,11 @@ var handlers = [lastKind]func(p *Partition, from rpc.Node, m *rpc.Message){
 	askCopyNeeded:   (*Partition).onAskCopyNeeded,
 	notHolder:       (*Partition).onNotHolder,
 	currentHolder:   (*Partition).onCurrentHolder,
-	mergeBuckets:    (*Partition).onMergeBuckets,
+	mergeCounts:     (*Partition).onMergeCounts,
 	mergeReceived:   (*Partition).onMergeReceived,
 	askStatus:       (*Partition).onAskStatus,
 	statusReply:     (*Partition).onStatusReply,
-	askBuckets:      (*Partition).onAskBuckets,
+	askCounts:       (*Partition).onAskCounts,
 	suggestTakeover: (*Partition).onSuggestTakeover,
 }
 

@@ -18,7 +18,7 @@ const (
 )
 
 // stream sends the changes of a table to another node, in numbered batches, one at a time. A
-// batch has the present state of every bucket that changed since it was last acknowledged. So
+// batch has the present state of every count that changed since it was last acknowledged. So
 // lost, late and duplicate batches do no harm: the receiver ignores numbers that do not
 // increase.
 type stream struct {
@@ -44,7 +44,7 @@ type stream struct {
 	admitted     int64  // units admitted in unacknowledged changes
 	carried      int64  // how many of them the present round has, see changes
 	roundAt      int64  // when that round began
-	carriesAll   bool   // the batch in flight has every dirty bucket
+	carriesAll   bool   // the batch in flight has every dirty count
 	acknowledged uint64 // number of the last such batch that was acknowledged
 
 	timed   uint64        // a batch whose answer shows how long the receiver takes
@@ -74,7 +74,7 @@ func (s *stream) lags() bool { return s.stale || !s.dirty.empty() }
 
 func (s *stream) exists() bool { return !s.to.IsZero() }
 
-// change notes that a bucket has changed.
+// change notes that a count has changed.
 func (s *stream) change(fingerprint uint64, units, now int64) {
 	if s.exists() {
 		s.dirty.add(fingerprint)

@@ -76,13 +76,13 @@ func TestStreamRepeatsSoonAfterAnOutage(t *testing.T) {
 	expect(t, "repeated after six seconds", s.overdue(after+int64(6*time.Second)), true)
 }
 
-// A new copy begins with every bucket as dirty, and its stream lives as long as the copy.
+// A new copy begins with every count as dirty, and its stream lives as long as the copy.
 func TestStreamFreesItsMemory(t *testing.T) {
-	const streams, buckets = 100, 1000 // a partition has so many in a table of a million
+	const streams, counts = 100, 1000 // a partition has so many in a table of a million
 	all := make([]stream, streams)
 	for i := range all {
 		all[i] = newStream(id("B"))
-		for fingerprint := range uint64(buckets) {
+		for fingerprint := range uint64(counts) {
 			all[i].dirty.add(fingerprint + 1)
 		}
 	}
@@ -95,8 +95,8 @@ func TestStreamFreesItsMemory(t *testing.T) {
 			s.acknowledge(number, firstTime)
 		}
 	}
-	if freed := before - heapInUse(); freed < 8*streams*buckets { // a fingerprint for each bucket
-		t.Errorf("%d bytes were freed, want at least 8 for each of %d buckets", freed, streams*buckets)
+	if freed := before - heapInUse(); freed < 8*streams*counts { // a fingerprint for each count
+		t.Errorf("%d bytes were freed, want at least 8 for each of %d buckets", freed, streams*counts)
 	}
 	runtime.KeepAlive(all)
 }

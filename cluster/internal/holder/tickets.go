@@ -14,13 +14,13 @@ import (
 // maxUncopied bounds the tickets that a partition remembers. The releases of further ones wait.
 const maxUncopied = 64
 
-type ticket struct{ bucket, number uint64 }
+type ticket struct{ fingerprint, number uint64 }
 
 // uncopied has tickets whose slots were taken since words last went to a copy or the disk.
 type uncopied []ticket
 
 // note notes an action that has changed words, if it was the take of a slot. A repeated take changes none, unless its
-// bucket can block.
+// count can block.
 func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
 	if !action.Takes() || check.Block != nil || !kinds.Of(check.Rule.Kind()).Tickets {
 		return

@@ -15,7 +15,7 @@ import (
 // or they would not fit their version, and every lowered word, or an older one would return.
 //
 // While there is a replica, takes and charges mark nothing here, which would cost each of them a cache miss. Their
-// buckets are marked when they leave the replica's stream.
+// counts are marked when they leave the replica's stream.
 type unsaved struct {
 	marks
 	revised   bool  // the lineage
@@ -32,7 +32,7 @@ func lasts(w leaky.Word, at int64) bool {
 	return leaky.IsTally(w) || int64(w)-at >= int64(merge.Lasting)
 }
 
-// mustSave reports whether an action that has changed a word of the check's bucket must mark it for the disk.
+// mustSave reports whether an action that has changed a word of the check's count must mark it for the disk.
 func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
 	switch kind := kinds.Of(check.Rule.Kind()); {
 	case check.Block != nil && check.Block.Has(fingerprint):
@@ -62,7 +62,7 @@ func (p *Partition) markLasting(words []rpc.Word) {
 	}
 }
 
-// markUnsent is markLasting for the buckets that wait in the replica's stream.
+// markUnsent is markLasting for the counts that wait in the replica's stream.
 func (p *Partition) markUnsent() {
 	if !p.logged || p.lease.replica.dirty.empty() {
 		return
@@ -161,7 +161,7 @@ func words(t *shard.Table, at int64, wanted func(fingerprint uint64, w leaky.Wor
 	return found
 }
 
-// Restore stores a bucket of a snapshot. Call it before this node knows anything else of the
+// Restore stores a count of a snapshot. Call it before this node knows anything else of the
 // partition.
 func (p *Partition) Restore(fingerprint uint64, word leaky.Word, at int64) {
 	p.table.Merge(fingerprint, word, at)

@@ -137,7 +137,7 @@ func (p *Partition) storeBatch(words []rpc.Word, merged bool) {
 	p.inherit(p.table, func() { p.storeWords(words) })
 }
 
-// storeWords replaces buckets.
+// storeWords replaces counts.
 func (p *Partition) storeWords(words []rpc.Word) {
 	for _, w := range words {
 		p.table.Prefetch(w.Fingerprint)

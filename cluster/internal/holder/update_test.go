@@ -18,7 +18,7 @@ func TestBackupKeepsItsOldStateUntilAMergeIsComplete(t *testing.T) {
 	}
 	units := func(at string) (sum int64) {
 		h.nodes[at].p.table.Range(h.now, func(_ uint64, w leaky.Word) bool {
-			sum += leaky.TallyCount(w)
+			sum += leaky.TallyUnits(w)
 			return true
 		})
 		return sum

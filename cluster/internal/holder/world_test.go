@@ -283,7 +283,7 @@ func (w *world) allowLoss(n *node, p *Partition, lost bool) {
 			continue
 		}
 		most := int64(0)
-		if lost && w.now > firstTime+100*ms { // the bucket starts empty
+		if lost && w.now > firstTime+100*ms { // the count starts empty
 			w.allowance[k] += w.limits[k]
 		}
 		mine := w.spent(k, p.table.Get(k.fingerprint))

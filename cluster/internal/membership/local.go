@@ -20,7 +20,7 @@ type Local struct {
 	Closed <-chan struct{} // closed with the cluster
 }
 
-// SavingClock reads the deciding clock first, so that time between the readings makes buckets fuller, not emptier.
+// SavingClock reads the deciding clock first, so that time between the readings makes counts fuller, not emptier.
 func (l Local) SavingClock() snapshot.Clock {
 	at := l.Clock()
 	return snapshot.Clock{Deciding: at, Wall: l.Wall().UnixNano()}

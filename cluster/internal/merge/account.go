@@ -43,7 +43,7 @@ const (
 )
 
 // maxUnits keeps sums from overflowing.
-const maxUnits = leaky.MaxTallyCount
+const maxUnits = leaky.MaxTallyUnits
 
 // maxEntries bounds an account to which many lineages have written.
 const maxEntries = 256

@@ -70,7 +70,7 @@ func (h *Lineage) reviveTable(t *shard.Table, other *Lineage, by, now int64, cha
 	before := sum(aged)
 	for fingerprint, c := range sum(parts) {
 		if w := t.Get(fingerprint); c != before[fingerprint] {
-			units := leaky.TallyCount(live(w, now)) + c.units - before[fingerprint].units
+			units := leaky.TallyUnits(live(w, now)) + c.units - before[fingerprint].units
 			m.set(fingerprint, signed(max(units, 0), max(c.expiry, leaky.TallyExpiry(w))))
 		}
 	}

@@ -38,7 +38,7 @@ func TestYoungerCopyRevivesOnlyWhatAgeingHasCost(t *testing.T) {
 	aged := young.clone().add(-400).set(5, t0+4*day).load(2 * day)
 	show := func(r *tableCopy) string {
 		days := func(fingerprint uint64) int64 { return (int64(r.table.Get(fingerprint)) - t0) / day }
-		return fmt.Sprint("counts ", r.count(), leaky.TallyCount(r.table.Get(2)), ", days ", days(3), days(4), days(5))
+		return fmt.Sprint("counts ", r.count(), leaky.TallyUnits(r.table.Get(2)), ", days ", days(3), days(4), days(5))
 	}
 	const want = "counts 0 7, days 1 9 2"
 	first := aged.clone().fork()

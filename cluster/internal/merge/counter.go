@@ -8,7 +8,7 @@ import (
 	"weir/shard"
 )
 
-// counter names the words of a bucket that counts. Package shard describes them.
+// counter names the words of a count that keeps a number of units. Package shard describes them.
 type counter struct {
 	fingerprint uint64
 	layout      layout
@@ -111,5 +111,5 @@ func (c counter) count(t *shard.Table, cell int, now int64) int64 {
 	if c.hasEnded(t, now) {
 		return 0
 	}
-	return leaky.TallyCount(live(t.Get(c.word(cell)), now))
+	return leaky.TallyUnits(live(t.Get(c.word(cell)), now))
 }

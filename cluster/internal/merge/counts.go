@@ -15,13 +15,13 @@ func signed(units, expiry int64) leaky.Word {
 	case units < 0:
 		return -signed(-units, expiry)
 	}
-	return leaky.Word(leaky.NewTally(min(units, leaky.MaxTallyCount), expiry))
+	return leaky.Word(leaky.NewTally(min(units, leaky.MaxTallyUnits), expiry))
 }
 
 // shareOf returns the word of what a tally has beyond its inherited count. If that is only a later expiry, the share is
 // a tally of 0. Otherwise a merge would drop a prolonged count at its former end.
 func shareOf(w leaky.Word, inherited count) leaky.Word {
-	own := count{leaky.TallyCount(w) - inherited.units, leaky.TallyExpiry(w)}
+	own := count{leaky.TallyUnits(w) - inherited.units, leaky.TallyExpiry(w)}
 	if prolonged := inherited.units > 0 && own.expiry > inherited.expiry; prolonged && own.units == 0 {
 		return leaky.Word(leaky.NewTally(0, own.expiry))
 	}
@@ -32,9 +32,9 @@ func isCount(w leaky.Word) bool { return w < 0 || leaky.IsTally(w) }
 
 func countOf(w leaky.Word) count {
 	if w < 0 {
-		return count{-leaky.TallyCount(-w), leaky.TallyExpiry(-w)}
+		return count{-leaky.TallyUnits(-w), leaky.TallyExpiry(-w)}
 	}
-	return count{leaky.TallyCount(w), leaky.TallyExpiry(w)}
+	return count{leaky.TallyUnits(w), leaky.TallyExpiry(w)}
 }
 
 // counts has shares by fingerprint.

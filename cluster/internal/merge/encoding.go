@@ -196,7 +196,7 @@ func byFingerprint[V any](d *decoder, value func() V) (m map[uint64]V) {
 	return m
 }
 
-func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyCount)) }
+func (d *decoder) units() int64 { return int64(min(d.number(), leaky.MaxTallyUnits)) }
 
 func (d *decoder) lineage() (h Lineage) {
 	d.number() // the clock

@@ -33,7 +33,7 @@ type Journal struct {
 	Until   int64    // when it closes at the latest; 0 if it is closed
 	Members []uint32 // it stays open until these are back, see [Origin]
 
-	accounts map[uint64]*account // by the fingerprint of the bucket
+	accounts map[uint64]*account // by the fingerprint of the count
 }
 
 // Bounds on the accounts of a journal. What matters less leaves room for what matters more.

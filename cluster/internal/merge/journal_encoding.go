@@ -11,7 +11,7 @@ import (
 //	journal   since, until, [member], [account]
 //	account   fingerprint, layout, at, until, [cell, units], [version, at, kind, cell, units, applied]
 //
-// In a lineage, these bytes lie in erasures with the fingerprint 0, which no bucket has: 16 bytes in each version, and
+// In a lineage, these bytes lie in erasures with the fingerprint 0, which no count has: 16 bytes in each version, and
 // then one erasure with their number.
 
 const pieceSize = 16

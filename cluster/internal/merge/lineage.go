@@ -29,7 +29,7 @@ func NewID(now int64, random uint32) uint64 { return uint64(seconds(now))<<32 | 
 
 func seconds(instant int64) uint32 { return uint32(max(instant, 0) / int64(time.Second)) }
 
-// Word is the word of a bucket.
+// Word is the word of a count.
 type Word struct {
 	Fingerprint uint64
 	Word        leaky.Word

@@ -54,7 +54,7 @@ func (r *tableCopy) set(fingerprint uint64, w int64) *tableCopy {
 	return r
 }
 
-func (r *tableCopy) count() int64 { return leaky.TallyCount(r.table.Get(1)) }
+func (r *tableCopy) count() int64 { return leaky.TallyUnits(r.table.Get(1)) }
 
 func (r *tableCopy) add(units int64) *tableCopy {
 	return r.set(1, leaky.NewTally(r.count()+units, month))

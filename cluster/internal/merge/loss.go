@@ -11,7 +11,7 @@ type Loss struct {
 	Since int64 // when the nodes with the counts went missing
 	Until int64 // when the last of these counts will have expired; no later than At if the loss is dismissed
 
-	// Resets has the version of each reset since. Buckets that drain need it, because the journal has only counts.
+	// Resets has the version of each reset since. Counts that drain need it, because the journal has only counters.
 	Resets map[uint64]Version
 }
 
@@ -26,7 +26,7 @@ const (
 // Lost reports whether the partition lacks counts, and no operator has dismissed that.
 func (h *Lineage) Lost() bool { return h.Loss.Until > h.Loss.At }
 
-// ResetLost notes the reset of a bucket whose units may be lost, and reports whether it did. Other kinds leave most of
+// ResetLost notes the reset of a count whose units may be lost, and reports whether it did. Other kinds leave most of
 // the room to those that count.
 func (h *Lineage) ResetLost(fingerprint uint64, counts bool) bool {
 	room := maxResets / 8

@@ -22,7 +22,7 @@ type side struct {
 	counts    counts                // of its table
 	sinceFork counts                // the share of the head, if all of it is later than Journal.Since
 	instants  map[uint64]leaky.Word // its other words
-	resets    map[uint64]Version    // that apply to the buckets of the other side
+	resets    map[uint64]Version    // that apply to the counts of the other side
 }
 
 // sideOf returns the side of a sealed lineage in a merge with another.

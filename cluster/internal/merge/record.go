@@ -7,7 +7,7 @@ type Record struct {
 	Revises   bool    // Lineage is complete; otherwise it has only the number of its head
 	Alone     bool    // Lineage is the result of [Alone], and the record is not about the table
 	Lineage   Lineage // may be unknown
-	Words     []Word  // 0 for an empty bucket
+	Words     []Word  // 0 for an empty count
 }
 
 // A record is encoded like a lineage:

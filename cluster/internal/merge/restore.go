@@ -51,8 +51,8 @@ func (h *Lineage) Overlap(t *shard.Table, other *Lineage, now int64) Overlap {
 	return overlap
 }
 
-// Buckets returns how many words the table of a sealed lineage had, by whether they have expired since.
-func (h *Lineage) Buckets(now int64) (live, expired int) {
+// CountWords returns how many words the table of a sealed lineage had, by whether they have expired since.
+func (h *Lineage) CountWords(now int64) (live, expired int) {
 	add := func(w leaky.Word) {
 		if leaky.Expired(w, now) {
 			expired++

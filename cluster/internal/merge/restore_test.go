@@ -56,7 +56,7 @@ func TestBucketsOfABackupExpire(t *testing.T) {
 	now := t0
 	r := open(&now).add(4).set(2, t0+hour).fork().add(1).set(3, t0+3*hour)
 	for at, want := range map[int64][2]int{now: {3, 0}, t0 + 2*hour: {2, 1}, month + hour: {0, 3}} {
-		live, expired := r.backup().Buckets(at)
+		live, expired := r.backup().CountWords(at)
 		same(t, "live and expired", [2]int{live, expired}, want)
 	}
 }

@@ -19,7 +19,7 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 		Name: a.Self().Name, Label: a.Label, Epoch: fmt.Sprintf("%016x", view.Digest()), Lag: now.Lag.Seconds(),
 		Transfers: overview.Transfers{
 			Moving: now.Moving, Given: stats.HandedOver.Load(),
-			Taken: stats.TakenOver.Load(), Keys: stats.BucketsCopied.Load(),
+			Taken: stats.TakenOver.Load(), Keys: stats.CountsCopied.Load(),
 		},
 		Faults:  a.faults(status),
 		Members: []overview.Member{},
@@ -36,7 +36,7 @@ func (a *Admin) describeCluster(r *server.Request) server.Answer {
 			member.Circuit = "open"
 		}
 		if s, ok := status[m.Name]; ok {
-			member.LiveBuckets = &s.LiveBuckets
+			member.LiveBuckets = &s.LiveCounts
 		}
 		info.Members = append(info.Members, member)
 	}

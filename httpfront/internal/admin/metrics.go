@@ -203,7 +203,7 @@ func (c collector) collectCluster(m metrics) {
 
 	room := c.Cluster.Room()
 	m.gauge("weir_live_buckets",
-		"Counts for which this node is the holder, including expired ones not yet removed.")(float64(c.Cluster.LiveBuckets()))
+		"Counts for which this node is the holder, including expired ones not yet removed.")(float64(c.Cluster.LiveCounts()))
 	m.gauge("weir_bucket_capacity", "Number of counts that fit into this node, including replicas; 0: no limit.")(float64(room.Capacity()))
 	m.gauge("weir_buckets_held", "Counts in this node's memory, including replicas and expired ones not yet removed.")(float64(room.Held()))
 	m.gauge("weir_anonymous_buckets_held",
@@ -247,7 +247,7 @@ func (c collector) collectReplication(m metrics) {
 	handoff(float64(now.Moving), "moving")
 	handoff(float64(stats.HandedOver.Load()), "given")
 	handoff(float64(stats.TakenOver.Load()), "taken")
-	m.counter("weir_handoff_keys_total", "Counts copied from this node to new replicas.")(float64(stats.BucketsCopied.Load()))
+	m.counter("weir_handoff_keys_total", "Counts copied from this node to new replicas.")(float64(stats.CountsCopied.Load()))
 	sent := m.counter("weir_replication_messages_total", "Messages between nodes other than calls: sent, received, or dropped and sent again. "+
 		"One drop a second for each dead node is normal.", "outcome")
 	sent(float64(messages.MessagesSent.Load()), "sent")

@@ -8,7 +8,7 @@ import (
 	"weir/shard"
 )
 
-// Apply applies an action to a bucket, and marks what changes for the replica, the disk and the lineage. Route must
+// Apply applies an action to a count, and marks what changes for the replica, the disk and the lineage. Route must
 // have returned [Decide] for the check, or Decides true.
 //
 // Calls may run at the same time as far as [shard.Table.Apply] allows, unless the action gives units back. The caller
@@ -77,7 +77,7 @@ func begins(check *leaky.Check, res leaky.Result) bool {
 	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
 }
 
-// full reports whether a bucket with this result holds at least its whole limit.
+// full reports whether a count with this result holds at least its whole limit.
 func full(check *leaky.Check, res leaky.Result) bool {
 	return res.Remaining == 0 && int64(res.ResetAfter) >= check.Rule.Limit()*int64(check.Rule.Interval())
 }
@@ -101,7 +101,7 @@ func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leak
 	return res
 }
 
-// empty removes a bucket, if there is one.
+// empty removes a count, if there is one.
 func (p *Partition) empty(fingerprint uint64, at int64) {
 	if p.table.Get(fingerprint) != 0 {
 		p.table.Set(fingerprint, 0, at)
@@ -109,15 +109,15 @@ func (p *Partition) empty(fingerprint uint64, at int64) {
 	}
 }
 
-// NeedsFormer reports whether the check's bucket is empty, and the bucket under its former
+// NeedsFormer reports whether the check's count is empty, and the count under its former
 // window is not.
 func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
 	return check.Former.Window != 0 && kinds.Of(check.Rule.Kind()).Carries &&
 		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
 }
 
-// MoveFormer moves the used share of the former bucket to the check's bucket, if NeedsFormer. A
-// mere copy would return each time the new bucket has drained.
+// MoveFormer moves the used share of the former count to the check's count, if NeedsFormer. A
+// mere copy would return each time the new count has drained.
 func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	if !p.NeedsFormer(check, at) {
 		return
@@ -128,7 +128,7 @@ func (p *Partition) MoveFormer(check *leaky.Check, at int64) {
 	p.empty(former.Fingerprint, at)
 }
 
-// change marks a changed bucket for sending to the replica, and if save is set also to the disk.
+// change marks a changed count for sending to the replica, and if save is set also to the disk.
 func (p *Partition) change(fingerprint uint64, units int64, save bool) {
 	p.lineage.Head.Number++
 	if save && p.logged {
@@ -141,11 +141,11 @@ func (p *Partition) change(fingerprint uint64, units int64, save bool) {
 	}
 }
 
-// Table returns the buckets that this node has, for reading.
+// Table returns the counts that this node has, for reading.
 func (p *Partition) Table() *shard.Table { return p.table }
 
 // Tables returns Table and, if there is one, the local table. The caller may read them, and may
-// free the memory of drained buckets while others decide.
+// free the memory of drained counts while others decide.
 func (p *Partition) Tables() []*shard.Table {
 	if p.local == nil {
 		return []*shard.Table{p.table}
