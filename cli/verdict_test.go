@@ -182,9 +182,9 @@ func TestBlocksThatBucketsStartAreCounted(t *testing.T) {
 	c.DecideMany(2, wrongPassword)
 	var byBucket, others uint64
 	for _, n := range c.Nodes {
-		started := n.Cluster().Room().BlocksStarted("bad_logins")
+		started := n.Cluster().Room().PenaltiesStarted("bad_logins")
 		byBucket += started
-		others += n.Cluster().Room().BlocksStarted("")
+		others += n.Cluster().Room().PenaltiesStarted("")
 		line := fmt.Sprintf("weir_blocks_started_total{bucket=\"bad_logins\"} %d\n", started)
 		_, metrics := nodetest.Get(t, "http://"+n.Self().Admin+"/metrics")
 		same(t, "the metric", find(`weir_blocks_started_total{bucket="b.*\n`, metrics), line)

@@ -61,7 +61,7 @@ func checksOfEveryKind(t *testing.T) map[string]leaky.Check {
 	waits, blocks, changed := checks["bucket"], checks["bucket"], checks["bucket"]
 	changed.Former = leaky.Former{Fingerprint: 6, Window: 4 * time.Hour}
 	waits.Wait = time.Second
-	blocks.Block = &leaky.Penalty{Fingerprint: 4, For: []time.Duration{time.Hour}}
+	blocks.Penalty = &leaky.Penalty{Fingerprint: 4, For: []time.Duration{time.Hour}}
 	checks["wait"], checks["block_for"], checks["changed window"] = waits, blocks, changed
 	return checks
 }

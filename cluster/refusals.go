@@ -64,7 +64,7 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 	passed := time.Duration(now - last.answered)
 	res := last.result
 	res.RetryAfter -= passed
-	res.ResetAfter = max(res.ResetAfter-passed, 0) // a blocked count may be empty
+	res.ResetAfter = max(res.ResetAfter-passed, 0) // a penalized count may be empty
 	return res, true
 }
 

@@ -129,7 +129,7 @@ func TestResetDoesNotEndABlockThatBeganOnTheOtherSide(t *testing.T) {
 	withFleet(t, 3, func(t *testing.T, f *fleet) {
 		checks := f.orgs(leaky.Meter, 1)
 		for i := range checks {
-			checks[i].Block = &leaky.Penalty{Fingerprint: checks[i].Fingerprint + 2, For: []time.Duration{time.Hour}}
+			checks[i].Penalty = &leaky.Penalty{Fingerprint: checks[i].Fingerprint + 2, For: []time.Duration{time.Hour}}
 		}
 		blocked := func() (n int) {
 			for _, c := range checks {

@@ -18,7 +18,7 @@ type Check struct {
 	// Shadow is for a limit that is being tried out. The bucket counts but never
 	// refuses: the result is allowed, and its ShadowRefused says that it would be refused.
 	Shadow bool
-	// Attempt says that a peek is part of a take of several checks, so that its refusal starts the Block.
+	// Attempt says that a peek is part of a take of several checks, so that its refusal starts the Penalty.
 	Attempt bool
 	// Former names the same bucket under its previous window. If this
 	// bucket is empty, the holder moves the former one's share here, see [Rule.Carry].
@@ -36,8 +36,8 @@ type Check struct {
 	// Until makes a charge set the end of a [Fixed] bucket so far ahead, or pause one that drains for so long. In a
 	// take that waits, it is the shortest delay.
 	Until time.Duration
-	// Block is set by policies, for a bucket with block_for.
-	Block *Penalty
+	// Penalty is set by policies, for a bucket with block_for.
+	Penalty *Penalty
 }
 
 // Anonymous reports whether callers without account can create the bucket. Policies set

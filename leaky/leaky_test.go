@@ -223,7 +223,7 @@ func TestLockout(t *testing.T) {
 	if res := rule.Peek(w, t0+4*minute, 1); res.Allowed || res.RetryAfter != 15*time.Minute {
 		t.Fatalf("five failures: %+v", res)
 	}
-	// A sixth failure, while blocked, extends the block.
+	// A sixth failure, while penalized, extends the penalty.
 	if res := fail(10 * minute); res.Allowed || res.RetryAfter != 15*time.Minute {
 		t.Fatalf("sixth failure: %+v", res)
 	}

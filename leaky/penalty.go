@@ -6,15 +6,15 @@ import (
 	"time"
 )
 
-// This file describes the blocks of block_for, by which a bucket shuts a key out after it has exceeded the limit.
+// This file describes the penalties of block_for, by which a bucket shuts a key out after it has exceeded the limit.
 //
-// A block has two words beside those of its bucket, in the same partition. Both are instants that only a reset lowers,
+// A penalty has two words beside those of its bucket, in the same partition. Both are instants that only a reset lowers,
 // so they are copied, saved and merged like the word of any bucket that drains:
 //
-//	end       when the block ends
-//	repeats   when earlier blocks are forgotten. Its last three digits count them. Only a list of durations has it
+//	end       when the penalty ends
+//	repeats   when earlier penalties are forgotten. Its last three digits count them. Only a list of durations has it
 //
-// Package shard applies blocks, for every kind of bucket alike. Those of operators are in package internal/records/blocks.
+// Package shard applies penalties, for every kind of bucket alike.
 
 // MaxPenalties is how long the list of a block_for may be.
 const MaxPenalties = 8
@@ -23,12 +23,12 @@ const MaxPenalties = 8
 type Penalty struct {
 	// Fingerprint stands for the key in that bucket, in every period and under every window.
 	Fingerprint uint64
-	// For has the durations of the first block, the second and so on. The last one repeats. It is empty only in a reset.
+	// For has the durations of the first penalty, the second and so on. The last one repeats. It is empty only in a reset.
 	For []time.Duration
 	// PeriodLeft bounds the bucket's own waits, unless it is 0. The rule of a reported period has a later end than the
-	// period, and once a wait includes the block, the asking node can no longer correct it.
+	// period, and once a wait includes the penalty, the asking node can no longer correct it.
 	PeriodLeft time.Duration
-	// Bucket is the [BucketHash] under which the holder counts the blocks that it starts, or 0 if there is no bucket.
+	// Bucket is the [BucketHash] under which the holder counts the penalties that it starts, or 0 if there is no bucket.
 	Bucket uint64
 }
 
@@ -45,13 +45,13 @@ const (
 	repeatsWord = endWord + 1
 )
 
-// End returns the fingerprint of the word with the end of the block.
+// End returns the fingerprint of the word with the end of the penalty.
 func (b *Penalty) End() uint64 { return Derive(b.Fingerprint, endWord) }
 
-// Repeats returns the fingerprint of the word that counts the blocks.
+// Repeats returns the fingerprint of the word that counts the penalties.
 func (b *Penalty) Repeats() uint64 { return Derive(b.Fingerprint, repeatsWord) }
 
-// Has reports whether a word belongs to the block.
+// Has reports whether a word belongs to the penalty.
 func (b *Penalty) Has(fingerprint uint64) bool {
 	return fingerprint == b.End() || fingerprint == b.Repeats()
 }

@@ -520,7 +520,7 @@ routes: {GET /: [first, trial, second]}`)
 	})
 }
 
-// Snapshots hold both blocks under one fingerprint.
+// Snapshots hold both penalties under one fingerprint.
 func TestBlockOutlastsAnEditBetweenPeriodAndRollingOfOneLength(t *testing.T) {
 	for span, want := range map[string]bool{"rolling: 1h": false, "rolling: 2h": true, "fixed: 1h": true, "window: 1h": true} {
 		limitertest.WithPlans(t, 0, func(t *testing.T, s *limitertest.Nodes) {

@@ -55,7 +55,7 @@ type watch struct {
 
 // markOf returns the fingerprint of a mark. The limit is 0 for a mark that all limits share.
 func markOf(count uint64, percent int, limit int64) uint64 {
-	const firstWord = 1 << 61 // neither slots, cells, blocks nor the ends of periods derive from it. Snapshots hold the result
+	const firstWord = 1 << 61 // neither slots, cells, penalties nor the ends of periods derive from it. Snapshots hold the result
 	return leaky.Derive(leaky.Derive(count, firstWord+uint64(percent)), uint64(limit))
 }
 

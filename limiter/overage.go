@@ -34,8 +34,8 @@ func withLimit(rule leaky.Rule, limit int64) leaky.Rule {
 	return with.EndingIn(rule.Interval())
 }
 
-// liftLimits gives the highest limit to the checks that count overage. A check with a block keeps its limit, because the
-// holder must know when a block would start.
+// liftLimits gives the highest limit to the checks that count overage. A check with a penalty keeps its limit, because the
+// holder must know when a penalty would start.
 func (i *Item) liftLimits() {
 	i.overages = i.overages[:0]
 	for n := range i.plan.Periods {
@@ -45,14 +45,14 @@ func (i *Item) liftLimits() {
 		}
 		c := &i.plan.Checks[at]
 		i.overages = append(i.overages, overage{at, c.Rule})
-		if c.Block == nil {
+		if c.Penalty == nil {
 			c.Rule = withLimit(c.Rule, kinds.MaxTally)
 		}
 	}
 }
 
 // settleOverage gives the checks their true limits and outcomes again. It then corrects the counts that a take has
-// got wrong: by overage of a request that another bucket has refused, or by lack of it under a block.
+// got wrong: by overage of a request that another bucket has refused, or by lack of it under a penalty.
 func (l *Limiter) settleOverage(ctx context.Context, p *engine.InForce, items []*Item) {
 	var due corrections
 	for _, item := range items {
@@ -84,7 +84,7 @@ func (due *corrections) add(c leaky.Check, units int64) {
 		*due = make(corrections)
 	}
 	c.Rule = withLimit(c.Rule, kinds.MaxTally)
-	c.Block = nil
+	c.Penalty = nil
 	c.Cost = min((*due)[c.Fingerprint].Cost+units, leaky.MaxCost)
 	(*due)[c.Fingerprint] = c
 }
@@ -103,7 +103,7 @@ func (i *Item) restoreLimit(over overage, due *corrections) {
 		o.Remaining = max(o.Remaining-(lifted.Limit()-c.Rule.Limit()), 0)
 		return
 	}
-	if c.Block != nil {
+	if c.Penalty != nil {
 		due.add(*c, i.uncounted(c, o, (*due)[c.Fingerprint].Cost))
 		o.Recount((*due)[c.Fingerprint].Cost)
 		return

@@ -85,7 +85,7 @@ func (c *Checks) guardRefund(keys policy.Keys, i int) *guardedRefund {
 	r := &guardedRefund{call: c, window: c.at[i], gate: len(c.checks)}
 	window := c.checks[r.window]
 	window.Cost = 0
-	window.Block = nil
+	window.Penalty = nil
 	gate := gateOf(keys, &c.Limits[i])
 	r.before = txn.Txn{Action: leaky.Peek, Checks: []leaky.Check{gate, window}}
 	c.checks = append(c.checks, gate)

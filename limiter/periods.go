@@ -111,7 +111,7 @@ func (i *Item) endPeriods() {
 		}
 		left := i.plan.Conclude(s)
 		o := &i.txn.Outcomes[s.At]
-		if i.plan.Checks[s.At].Block != nil && o.Computed() { // its block may last longer, so the holder has seen to that
+		if i.plan.Checks[s.At].Penalty != nil && o.Computed() { // its penalty may last longer, so the holder has seen to that
 			continue
 		}
 		o.ResetAfter = min(o.ResetAfter, left)

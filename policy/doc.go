@@ -26,7 +26,7 @@
 //
 // Features of buckets:
 //
-//	block.go, wait.go, slots.go  penalties, queues, and limits on concurrent requests
+//	penalty.go, wait.go, slots.go  penalties, queues, and limits on concurrent requests
 //	receipt.go, refund.go        what a take has spent, and how it is given back
 //	periods.go, calendars.go     the running period of a quota, and the calendars that define it
 //

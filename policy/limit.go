@@ -77,7 +77,7 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	if check.Wait, check.Until, err = l.delays(); err != nil {
 		return leaky.Check{}, err
 	}
-	if check.Block, err = l.block(check.Fingerprint); err != nil {
+	if check.Penalty, err = l.penalty(check.Fingerprint); err != nil {
 		return leaky.Check{}, err
 	}
 	if l.Period != "" {

@@ -121,10 +121,10 @@ func (e *encoder) request(id uint64, req *DecideRequest) {
 	for _, group := range req.Groups {
 		e.array(len(group))
 		for i := range group {
-			if c := &group[i]; c.Block == nil {
+			if c := &group[i]; c.Penalty == nil {
 				e.plainCheck(c)
 			} else {
-				e.blocking(c)
+				e.penaltyCheck(c)
 			}
 		}
 	}

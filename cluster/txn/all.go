@@ -103,7 +103,7 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 func (e *Executor) peek(ctx context.Context, opts Options, first bool) {
 	e.allowAttempts()
 	for _, t := range e.open {
-		t.refused = false // it may have waited to start a block
+		t.refused = false // it may have waited to start a penalty
 		for from := 0; from < len(t.Checks); from = t.groupEnd(from) {
 			if !t.parts[from].taken {
 				e.add(t, from, t.groupEnd(from))

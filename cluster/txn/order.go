@@ -1,6 +1,6 @@
 package txn
 
-// The executor works on all transactions of a batch at once, but must admit the same ones, and start the same blocks, as
+// The executor works on all transactions of a batch at once, but must admit the same ones, and start the same penalties, as
 // if they had come one after another. So in each round it goes through them in order, and notes what each may still do.
 // A transaction waits for the next round if it could get in the way of an earlier one.
 
@@ -37,10 +37,10 @@ func (earlier claim) with(c *leaky.Check, remaining int64) claim {
 
 func (c claim) fits() bool { return c.taken <= c.room }
 
-// blockUse is what the earlier transactions of a round may still do with a key that has block_for.
-type blockUse struct {
-	passes bool // one may get past its block, so the block must not start yet
-	starts bool // one may start its block, so no later one must get past
+// penaltyUse is what the earlier transactions of a round may still do with a key that has block_for.
+type penaltyUse struct {
+	passes bool // one may get past its penalty, so the penalty must not start yet
+	starts bool // one may start its penalty, so no later one must get past
 }
 
 // reserve keeps later transactions from taking these checks' counts in this round.
@@ -48,16 +48,16 @@ func (e *Executor) reserve(checks []leaky.Check) {
 	for i := range checks {
 		c := &checks[i]
 		e.claims[c.Fingerprint] = claim{}
-		if c.Block != nil { // the counts of several billing days have one block
-			e.claims[c.Block.Fingerprint] = claim{}
+		if c.Penalty != nil { // the counts of several billing days have one penalty
+			e.claims[c.Penalty.Fingerprint] = claim{}
 		}
 	}
 }
 
 func (e *Executor) isReserved(c leaky.Check) bool {
 	_, reserved := e.claims[c.Fingerprint]
-	if !reserved && c.Block != nil {
-		_, reserved = e.claims[c.Block.Fingerprint]
+	if !reserved && c.Penalty != nil {
+		_, reserved = e.claims[c.Penalty.Fingerprint]
 	}
 	return reserved
 }
@@ -65,18 +65,18 @@ func (e *Executor) isReserved(c leaky.Check) bool {
 // mayPass reports whether the transaction may still get past the count at that index, as far as peeks have shown.
 func (t *Txn) mayPass(i int) bool { return !t.refused && !t.Outcomes[i].ShadowRefused }
 
-// allowAttempts lets the next peeks start blocks, except those that an earlier transaction may still get past.
+// allowAttempts lets the next peeks start penalties, except those that an earlier transaction may still get past.
 func (e *Executor) allowAttempts() {
-	clear(e.blocks)
+	clear(e.penalties)
 	for _, t := range e.open {
 		for i := range t.Checks {
-			if c := &t.Checks[i]; c.Block != nil {
-				c.Attempt = !e.blocks[c.Block.Fingerprint].passes
+			if c := &t.Checks[i]; c.Penalty != nil {
+				c.Attempt = !e.penalties[c.Penalty.Fingerprint].passes
 			}
 		}
 		for i := range t.Checks {
-			if c := &t.Checks[i]; c.Block != nil && t.mayPass(i) {
-				e.blocks[c.Block.Fingerprint] = blockUse{passes: true}
+			if c := &t.Checks[i]; c.Penalty != nil && t.mayPass(i) {
+				e.penalties[c.Penalty.Fingerprint] = penaltyUse{passes: true}
 			}
 		}
 	}
@@ -86,10 +86,10 @@ func (e *Executor) allowAttempts() {
 // if all earlier ones are taken. The others wait for the next round. The first one never waits, so takeAll ends.
 func (e *Executor) choose() {
 	clear(e.claims)
-	clear(e.blocks)
+	clear(e.penalties)
 	for _, t := range e.open {
-		waits := e.waitsForBlocks(t)
-		e.noteBlocks(t)
+		waits := e.waitsForPenalties(t)
+		e.notePenalties(t)
 		if t.refused && !waits {
 			t.state = undoing
 			continue
@@ -154,41 +154,41 @@ func (e *Executor) claimUnits(t *Txn) {
 	}
 }
 
-// waitsForBlocks reports whether a peeked transaction must wait, so that a block starts between the right ones.
-func (e *Executor) waitsForBlocks(t *Txn) bool {
+// waitsForPenalties reports whether a peeked transaction must wait, so that a penalty starts between the right ones.
+func (e *Executor) waitsForPenalties(t *Txn) bool {
 	for i := range t.Checks {
 		c := &t.Checks[i]
-		if c.Block == nil {
+		if c.Penalty == nil {
 			continue
 		}
-		earlier := e.blocks[c.Block.Fingerprint]
+		earlier := e.penalties[c.Penalty.Fingerprint]
 		switch {
 		case earlier.starts && t.mayPass(i):
 			return true
-		case !e.mayStartBlock(t, i):
+		case !e.mayStartPenalty(t, i):
 		case earlier.passes:
 			return true
-		case t.refused: // it takes nothing, so only another peek can start the block
+		case t.refused: // it takes nothing, so only another peek can start the penalty
 			return true
 		}
 	}
 	return false
 }
 
-// noteBlocks notes what a peeked transaction may still do with blocks.
-func (e *Executor) noteBlocks(t *Txn) {
+// notePenalties notes what a peeked transaction may still do with penalties.
+func (e *Executor) notePenalties(t *Txn) {
 	for i := range t.Checks {
-		if b := t.Checks[i].Block; b != nil {
-			use := e.blocks[b.Fingerprint]
-			use.starts = use.starts || e.mayStartBlock(t, i)
+		if b := t.Checks[i].Penalty; b != nil {
+			use := e.penalties[b.Fingerprint]
+			use.starts = use.starts || e.mayStartPenalty(t, i)
 			use.passes = use.passes || t.mayPass(i)
-			e.blocks[b.Fingerprint] = use
+			e.penalties[b.Fingerprint] = use
 		}
 	}
 }
 
-// mayStartBlock reports whether a check whose peek could start no block may find too few units after the earlier transactions.
-func (e *Executor) mayStartBlock(t *Txn, i int) bool {
+// mayStartPenalty reports whether a check whose peek could start no penalty may find too few units after the earlier transactions.
+func (e *Executor) mayStartPenalty(t *Txn, i int) bool {
 	c, o := &t.Checks[i], &t.Outcomes[i]
 	canRunOut := 0 < c.Cost && c.Cost <= c.Rule.Limit()
 	if c.Attempt || !canRunOut || !o.Computed() {

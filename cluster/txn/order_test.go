@@ -11,14 +11,14 @@ import (
 	"weir/leaky"
 )
 
-// vary makes count 5 a shadow, and gives the counts 6 to 8 a block, of which 7 is a shadow, too. A larger limit makes
+// vary makes count 5 a shadow, and gives the counts 6 to 8 a penalty, of which 7 is a shadow, too. A larger limit makes
 // each unit half a second.
 func vary(t *Txn, larger bool) *Txn {
 	for i := range t.Checks {
 		c := &t.Checks[i]
 		c.Shadow = c.Fingerprint == 5 || c.Fingerprint == 7
 		if 6 <= c.Fingerprint && c.Fingerprint <= 8 {
-			c.Block = &leaky.Penalty{Fingerprint: 100 * c.Fingerprint, For: []time.Duration{time.Hour}}
+			c.Penalty = &leaky.Penalty{Fingerprint: 100 * c.Fingerprint, For: []time.Duration{time.Hour}}
 		}
 		if larger {
 			c.Rule, _ = leaky.NewRule(leaky.Bucket, 2*c.Rule.Limit(), c.Rule.Window())

@@ -89,7 +89,7 @@ func (g *group) keep(reply *Reply, round *Round) {
 		case i < len(reply.Results):
 			*o = Outcome{Result: reply.Results[i], Cause: Decided}
 			o.setRemaining(o.Remaining)
-			if t.Checks[g.from+i].Block != nil {
+			if t.Checks[g.from+i].Penalty != nil {
 				o.withhold(round.Action)
 			}
 			if o.NoRoom {
@@ -123,7 +123,7 @@ func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	case c.Impossible():
 		return Outcome{Result: c.Rule.Peek(0, 0, c.Cost), Cause: DecidedAlone}
 	case o.FailClosed && c.Cost > 0:
-	case o.FailClosed && c.Block != nil: // it could refuse a cost of 0
+	case o.FailClosed && c.Penalty != nil: // it could refuse a cost of 0
 	case action == leaky.Take:
 		_, r = c.Rule.Take(0, 0, c.Cost)
 	default:

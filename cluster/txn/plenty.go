@@ -46,7 +46,7 @@ func guardable(c *leaky.Check) bool {
 	if kind := kinds.Of(c.Rule.Kind()); !kind.Drains && !kind.Counts {
 		return false
 	}
-	if c.Block != nil { // a refused guard would start it
+	if c.Penalty != nil { // a refused guard would start it
 		return false
 	}
 	return !c.PeekOnly && !c.Shadow && c.Wait == 0 && max(c.Cost, 1) <= c.Rule.Limit()/minPlenty

@@ -14,8 +14,8 @@ type Executor struct {
 	checks [][]leaky.Check // of these groups
 
 	// What the earlier transactions of a round may still do, by fingerprint. See order.go.
-	claims map[uint64]claim
-	blocks map[uint64]blockUse
+	claims    map[uint64]claim
+	penalties map[uint64]penaltyUse
 
 	open    []*Txn        // that takeAll has not finished
 	guarded []leaky.Check // see sendGuarded
@@ -29,7 +29,7 @@ type group struct {
 
 // NewExecutor returns an executor for the store.
 func NewExecutor(store Store) *Executor {
-	return &Executor{store: store, claims: make(map[uint64]claim), blocks: make(map[uint64]blockUse)}
+	return &Executor{store: store, claims: make(map[uint64]claim), penalties: make(map[uint64]penaltyUse)}
 }
 
 // Run gives each check of the transactions its outcome. It admits the same transactions as if they had

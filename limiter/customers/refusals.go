@@ -23,7 +23,7 @@ type Refusal struct {
 	Last        time.Time     `json:"last"`
 	RetryAfter  float64       `json:"retry_after"` // seconds for which such a request would be refused now
 
-	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
+	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
 	// Oversized is the cost of the latest request, if that would be refused now although one unit would pass.

@@ -102,7 +102,7 @@ func (sv *Service) presentCheck(p *engine.InForce, r *record, overridden map[uin
 
 // endsWithPeriod reports whether the check refuses nothing once its period has ended.
 func endsWithPeriod(check *leaky.Check) bool {
-	return kinds.Of(check.Rule.Kind()).Calendar && check.Block == nil
+	return kinds.Of(check.Rule.Kind()).Calendar && check.Penalty == nil
 }
 
 // periodEnd returns the end of the period in which a request was refused. An edit may have moved it since.
@@ -178,7 +178,7 @@ func (sv *Service) bucketCheck(p *engine.InForce, r *record, overridden map[uint
 	}
 	check.Shadow = b.Shadow
 	if b.BlockFor == nil {
-		check.Block = nil
+		check.Penalty = nil
 	}
 	return check, !limit.Unlimited
 }

@@ -18,7 +18,7 @@ type Standing struct {
 	Enforced   bool    `json:"enforced"`    // false in shadow mode, and while the policy turns its limits off
 	Source     Source  `json:"source"`
 
-	// BlockedUntil is the end of the block that the bucket's block_for has started, if one lasts.
+	// BlockedUntil is the end of the penalty that the bucket's block_for has started, if one lasts.
 	BlockedUntil time.Time `json:"blocked_until,omitzero"`
 
 	// Assumed means that requests may bring flags or limits along, which weir remembers only in reported buckets.

@@ -21,7 +21,7 @@ type LimitSource struct {
 // ShortenWait corrects a refusal if the check would pass earlier, because an override ends. The holder knows only the
 // present limit.
 func (e *Engine) ShortenWait(from LimitSource, c *leaky.Check, o *txn.Outcome, now time.Time) {
-	if c.Block != nil { // the outcome does not say how much of its wait is a penalty
+	if c.Penalty != nil { // the outcome does not say how much of its wait is a penalty
 		return
 	}
 	ends := make([]int64, 0, 8)

@@ -8,8 +8,7 @@ import (
 	"weir/leaky"
 )
 
-// PenaltyEnds returns when the penalty of each check's key ends, or the zero time if none lasts. A penalty is the block
-// that a bucket's block_for starts, as opposed to that of an operator.
+// PenaltyEnds returns when the penalty of each check's key ends, or the zero time if none lasts.
 func (e *Engine) PenaltyEnds(ctx context.Context, p *InForce, checks []leaky.Check) []time.Time {
 	ends := make([]time.Time, len(checks))
 	e.readPenalties(ctx, p, checks, func(i int, end time.Time) { ends[i] = end })
@@ -29,7 +28,7 @@ func (e *Engine) peekAtCostZero(ctx context.Context, p *InForce, checks []leaky.
 	t := txn.Txn{Action: leaky.Peek}
 	var at []int
 	for i, check := range checks {
-		if check.Block != nil && !check.Rule.Bans() {
+		if check.Penalty != nil && !check.Rule.Bans() {
 			check.Cost = 0
 			check.PeekOnly = !needsRoom
 			t.Checks = append(t.Checks, check)

@@ -191,13 +191,13 @@ func (r *Reader) peek(t *txn.Txn, counts []*Count) {
 	}
 	for i, c := range counts {
 		if !c.Check.Shadow { // an unlimited plan ignores a penalty
-			t.Checks[i].Block = c.Block()
+			t.Checks[i].Penalty = c.Penalty()
 		}
 	}
 	r.engine.readPenalties(r.ctx, r.Policy, t.Checks, func(i int, end time.Time) { counts[i].PenaltyEnd = end })
 	for i, c := range counts {
 		if !c.Outcome.Exhausted() || !c.PenaltyEnd.IsZero() {
-			t.Checks[i].Block = nil
+			t.Checks[i].Penalty = nil
 		}
 	}
 	const needsRoom = true

@@ -60,8 +60,8 @@ func (r *reader) bucket(v *value) *policy.Bucket {
 	r.usage(b, v, f)
 	r.exempt(b, f["exempt"])
 	r.refundOn(b, f["refund_on"])
-	r.warnOfIdleBlock(b, f["block_for"])
-	r.warnOfSharedBlock(b, f["block_for"])
+	r.warnOfIdlePenalty(b, f["block_for"])
+	r.warnOfSharedPenalty(b, f["block_for"])
 	if f["refusal"] != nil {
 		r.refusals = append(r.refusals, ownRefusal{b, f["refusal"]})
 	}

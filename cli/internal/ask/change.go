@@ -17,8 +17,8 @@ func (b *bucket) used() int64 {
 	return b.Limit - b.Remaining + b.Debt
 }
 
-// isBlockedWhileEmpty reports whether only a block of block_for can be why the bucket refuses.
-func isBlockedWhileEmpty(b bucket) bool {
+// isPenalizedWhileEmpty reports whether only a penalty can be why the bucket refuses.
+func isPenalizedWhileEmpty(b bucket) bool {
 	hasRoom := b.Limit > 0 && b.used() == 0
 	return hasRoom && !b.Allowed && !b.Never
 }

@@ -172,7 +172,7 @@ func (d *Decide) describe(found *decision, before []bucket) (text string, good b
 		assumed := describeAssumed(found.Buckets)
 		switch erased, known := describeErased(before, found.Buckets); {
 		case !good || !known:
-		case erased == "" && d.Action == "reset" && slices.ContainsFunc(before, isBlockedWhileEmpty):
+		case erased == "" && d.Action == "reset" && slices.ContainsFunc(before, isPenalizedWhileEmpty):
 			text = d.caller() + ": reset done, which ended a block"
 		case erased == "": // the count may be under another billing day
 			text, good = "nothing changed: "+d.caller()+" has no count in these buckets", assumed == ""

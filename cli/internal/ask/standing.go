@@ -28,8 +28,8 @@ func (s *standing) name(given map[string]string) string {
 	return printable(s.Bucket) + " (" + describeParams(rest) + ")"
 }
 
-// describeBlockFor follows the name of a bucket whose block lasts.
-const describeBlockFor = ", which blocks it for exceeding the limit"
+// describePenalty follows the name of a bucket whose penalty lasts.
+const describePenalty = ", which blocks it for exceeding the limit"
 
 // describeRefusal returns the end of a sentence that begins with "refused".
 func (s *standing) describeRefusal(given map[string]string) string {
@@ -73,7 +73,7 @@ func (s *standing) describeCause(by string) string {
 	case s.Limit == 0:
 		return by + ", whose limit is 0"
 	case !s.BlockedUntil.IsZero():
-		return by + describeBlockFor + ", free again in " + wait(s.RetryAfter)
+		return by + describePenalty + ", free again in " + wait(s.RetryAfter)
 	case kinds.Labelled(s.Kind).Tickets:
 		return by + ", with too many requests in progress"
 	case kinds.Labelled(s.Kind).Calendar:

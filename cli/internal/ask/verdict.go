@@ -80,7 +80,7 @@ func causesIn(refusals []limiter.Refusal) (causes []string) {
 		by := cause(r.Reason, bucketOf(&r))
 		isBlocked := !r.BlockedUntil.IsZero()
 		if isBlocked {
-			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describeBlockFor
+			by = cause(limiter.ReasonBucket, bucketOf(&r)) + describePenalty
 		}
 		if r.Oversized > 0 {
 			by += ", at a cost of " + english.Number(r.Oversized)
@@ -118,7 +118,7 @@ func (r *reasons) describeOutOfReach() string {
 	return strings.Join(lines[:min(len(lines), most)], "")
 }
 
-// describePenalties returns a line for each running block of a bucket's block_for, with the command that ends it.
+// describePenalties returns a line for each running penalty of a bucket's block_for, with the command that ends it.
 func (r *reasons) describePenalties() string {
 	const most = 8
 	var lines []string

@@ -158,7 +158,7 @@ func (p *prober) hasOwnCount(o outcome) bool {
 func (p *prober) judgeCredential(ctx context.Context, d disguise) (Level, error) {
 	succeeds := p.first.status < 300
 	most := p.Max  // keys often have a higher limit
-	if !succeeds { // the credential may be rejected, and many failures can start a block
+	if !succeeds { // the credential may be rejected, and many failures can start a penalty
 		most = 2*max(p.report.Served, p.Expect) + 10
 	}
 	spent := fixed(d.name, d.apply(p.serial))

@@ -91,7 +91,7 @@ func (p *Partition) withExcess(action leaky.Action, check *leaky.Check, res leak
 	if excess == 0 || res.RetryAfter == 0 {
 		return res
 	}
-	own := check.Rule.Peek(word, now, check.Cost) // the result's wait may be that of a block
+	own := check.Rule.Peek(word, now, check.Cost) // the result's wait may be that of a penalty
 	if action.Adjusts() {
 		own = check.Rule.Balance(word, now)
 	}

@@ -98,7 +98,7 @@ func (p *Partition) applyAndNote(action leaky.Action, check *leaky.Check, at int
 
 // noteLostReset notes a reset of a count whose units may be lost, unless its window is short.
 func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
-	if b := check.Block; b != nil { // it may be long whatever the window is
+	if b := check.Penalty; b != nil { // it may be long whatever the window is
 		ended := p.lineage.ResetLost(b.End(), false)
 		forgotten := p.lineage.ResetLost(b.Repeats(), false)
 		if ended || forgotten {

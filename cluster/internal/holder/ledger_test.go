@@ -15,13 +15,13 @@ var ledgers = flag.Int("ledgers", effort.Rounds(25), "random schedules to compar
 
 // Each partition has quotas of every kind that counts, which are used all the time. They begin nearly empty, so a
 // refund often finds fewer units than were reserved. It also has counts of every kind that are filled at the
-// start, and then reset or refunded once. Those that count get further takes before and after. The last ones are blocked at the
+// start, and then reset or refunded once. Those that count get further takes before and after. The last ones are penalized at the
 // start, and half of those are reset.
 const (
 	quotas       = 24
 	correcteds   = 24
-	blockeds     = 6
-	allCounts    = quotas + correcteds + blockeds
+	penalized    = 6
+	allCounts    = quotas + correcteds + penalized
 	openingUnits = 10  // units of each quota at the start
 	filled       = 100 // units of the other counts
 )
@@ -97,13 +97,13 @@ func kindOf(k key) leaky.Kind {
 	return countingKinds[int(k.fingerprint)%len(countingKinds)]
 }
 
-func isBlocked(k key) bool { return k.fingerprint > quotas+correcteds }
+func isPenalized(k key) bool { return k.fingerprint > quotas+correcteds }
 
 func (l *ledger) check(k key, cost int64) *leaky.Check {
-	if isBlocked(k) {
+	if isPenalized(k) {
 		rule, _ := leaky.NewRule([]leaky.Kind{leaky.Bucket, leaky.Fixed, leaky.Rolling}[k.fingerprint%3], 1, time.Second)
-		block := &leaky.Penalty{Fingerprint: k.fingerprint + 1000, For: []time.Duration{window, window}}
-		return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost, Block: block}
+		penalty := &leaky.Penalty{Fingerprint: k.fingerprint + 1000, For: []time.Duration{window, window}}
+		return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost, Penalty: penalty}
 	}
 	kind, limit := kindOf(k), int64(filled)
 	if kinds.Of(kind).Counts {
@@ -121,7 +121,7 @@ func (l *ledger) used(p *Partition, k key) int64 {
 	c := l.check(k, 0)
 	res := p.Apply(leaky.Peek, c, l.w.now)
 	switch {
-	case !isBlocked(k):
+	case !isPenalized(k):
 		return c.Rule.Used(res)
 	case res.Allowed:
 		return 0
@@ -142,7 +142,7 @@ func (l *ledger) decide(v *visit) {
 		return n != v.n && n.up && n.parts[op.key.partition].role == roleHolder
 	})
 	v.p.Apply(op.action, c, at)
-	drains := !kinds.Of(c.Rule.Kind()).Counts || isBlocked(op.key)
+	drains := !kinds.Of(c.Rule.Kind()).Counts || isPenalized(op.key)
 	switch op.action {
 	case leaky.Take:
 		e.units = op.cost
@@ -198,7 +198,7 @@ func (l *ledger) fill() {
 					units = filled
 				}
 				action := leaky.Take
-				if isBlocked(k) {
+				if isPenalized(k) {
 					action = leaky.Charge
 				}
 				p.Apply(action, l.check(k, units), l.w.now)
@@ -234,7 +234,7 @@ func (l *ledger) clients(span int64) {
 				w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Take, key: op.key, cost: 1 << n}) })
 			}
 		}
-		for i := range uint64(blockeds / 2) {
+		for i := range uint64(penalized / 2) {
 			w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Reset, key: key{p, allCounts - i}, cost: filled}) })
 		}
 	}

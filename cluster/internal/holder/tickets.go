@@ -22,7 +22,7 @@ type uncopied []ticket
 // note notes an action that has changed words, if it was the take of a slot. A repeated take changes none, unless its
 // count can block.
 func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
-	if !action.Takes() || check.Block != nil || !kinds.Of(check.Rule.Kind()).Tickets {
+	if !action.Takes() || check.Penalty != nil || !kinds.Of(check.Rule.Kind()).Tickets {
 		return
 	}
 	if len(*u) < maxUncopied {

@@ -127,10 +127,10 @@ func (c collector) collectDecisions(m metrics) {
 	checks(float64(c.Limiter.CheckOutcomes().Refused.Load()), "refused")
 	m.counter("weir_blocked_total", "Requests refused because the caller is blocked.")(float64(c.Limiter.Blocked()))
 	started := m.counter("weir_blocks_started_total", "Penalties of block_for that this node has started, also in shadow mode. The bucket is empty for /v1/check.", "bucket")
-	started(float64(c.Cluster.Room().BlocksStarted("")), "")
+	started(float64(c.Cluster.Room().PenaltiesStarted("")), "")
 	for _, b := range c.Limiter.Policy().Buckets {
 		if b.BlockFor != nil {
-			started(float64(c.Cluster.Room().BlocksStarted(b.Name)), b.Name)
+			started(float64(c.Cluster.Room().PenaltiesStarted(b.Name)), b.Name)
 		}
 	}
 

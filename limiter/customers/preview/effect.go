@@ -52,7 +52,7 @@ type Change struct {
 	Before  State             `json:"before"`
 	After   State             `json:"after"`
 
-	BlockedUntil time.Time `json:"blocked_until,omitzero"` // if a block of block_for refuses after the change
+	BlockedUntil time.Time `json:"blocked_until,omitzero"` // if a penalty refuses after the change
 	Calendar     *Calendar `json:"calendar,omitzero"`      // if the billing day or the zone changes
 }
 

@@ -48,8 +48,8 @@ type Source struct {
 	Find func(context.Context, []names.Name)
 	// Peek returns the outcome of a peek at each check.
 	Peek func(context.Context, []leaky.Check) []txn.Outcome
-	// BlockEnds is [engine.Engine.PenaltyEnds].
-	BlockEnds func(context.Context, []leaky.Check) []time.Time
+	// PenaltyEnds is [engine.Engine.PenaltyEnds].
+	PenaltyEnds func(context.Context, []leaky.Check) []time.Time
 }
 
 // New returns the previewer of an engine. For misfits, see [Source].
@@ -73,7 +73,7 @@ func New(e *engine.Engine, misfits func(*policy.Policy) func(*override.Override)
 		e.Run(ctx, e.InForce(), txn.Options{}, &t)
 		return t.Outcomes
 	}
-	v.BlockEnds = func(ctx context.Context, checks []leaky.Check) []time.Time {
+	v.PenaltyEnds = func(ctx context.Context, checks []leaky.Check) []time.Time {
 		return e.PenaltyEnds(ctx, e.InForce(), checks)
 	}
 	e.Cluster.Records().Watch(records.Overrides, v.Notice)

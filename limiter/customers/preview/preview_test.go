@@ -422,8 +422,8 @@ func TestReleasedFunctionsOfTheSourceReadCounts(t *testing.T) {
 		same(t, "end", time.Unix(c.Name.Ends(), 0).UTC().Day(), 20)
 		checks := []leaky.Check{v.Policy().Peek(&c, v.Overrides, v.Now(), nil)}
 		same(t, "remaining", v.Peek(t.Context(), checks)[0].Remaining, 0)
-		checks[0].Block = c.Block()
-		same(t, "the block", v.BlockEnds(t.Context(), checks)[0].Sub(v.Now()), time.Hour)
+		checks[0].Penalty = c.Penalty()
+		same(t, "the block", v.PenaltyEnds(t.Context(), checks)[0].Sub(v.Now()), time.Hour)
 	})
 }
 

@@ -83,7 +83,7 @@ func (r *reader) hasOtherWindows(c *counter) bool {
 func (c *counter) uncover() {
 	check := &c.Check
 	check.Shadow = false
-	check.Block = nil // it would hide the count
+	check.Penalty = nil // it would hide the count
 	hasOwnRule := !check.Rule.Bans() && !c.before.Unlimited
 	switch {
 	case hasOwnRule:

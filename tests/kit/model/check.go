@@ -118,7 +118,7 @@ func (c *check) state() Result {
 	return r
 }
 
-// answer returns what the bucket would say to a take of so many units, if it had no block.
+// answer returns what the bucket would say to a take of so many units, if it had no penalty.
 func (c *check) answer(units int64) Result {
 	r := c.state()
 	switch {
@@ -146,12 +146,12 @@ func (c *check) isExhaustedFor(units int64) bool {
 	return c.counter.used()+units > c.limit.units
 }
 
-func (c *check) peek() Result { return c.underBlock(c.underLaterLimits(c.answer(c.cost))) }
+func (c *check) peek() Result { return c.underPenalty(c.underLaterLimits(c.answer(c.cost))) }
 
-// attempt is a peek on behalf of a take, so it can start a block.
+// attempt is a peek on behalf of a take, so it can start a penalty.
 func (c *check) attempt() Result {
 	if c.ranOut = c.isExhaustedFor(c.cost); c.ranOut {
-		c.startBlock()
+		c.startPenalty()
 	}
 	return c.peek()
 }
@@ -185,13 +185,13 @@ func (c *check) correct(action Action) Result {
 	switch {
 	case action == Reset:
 		c.counter.reset()
-		c.liftBlock()
+		c.liftPenalty()
 	case c.bans() && !c.countsAllServed():
 	case action == Refund:
 		c.counter.refund(c.cost)
 	default:
 		if beyondLimit := !c.answer(c.cost).Allowed; beyondLimit && !c.bans() {
-			c.startBlock()
+			c.startPenalty()
 		}
 		c.counter.charge(c.cost)
 	}
@@ -199,7 +199,7 @@ func (c *check) correct(action Action) Result {
 	if c.hasLine() || c.Kind == Hold {
 		r = c.state()
 	}
-	r = c.underBlock(r)
+	r = c.underPenalty(r)
 	r.Allowed = true
 	return r
 }

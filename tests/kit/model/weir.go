@@ -14,7 +14,7 @@ type Weir struct {
 	calendars map[string]Calendar // the latest of each bucket and length of a period
 	overrides []Override          // the latest last
 	counts    []*count            // it never drops one
-	blocks    map[blockKey]*block
+	penalties map[penaltyKey]*penalty
 	barred    map[key]time.Time   // until when an operator has blocked each caller and network
 	holds     map[string][]*count // in which each hold has a slot
 	receipts  map[string]*check   // of the take that has answered each
@@ -25,7 +25,7 @@ type Weir struct {
 
 // New returns a model without counts. The policy must pass [Policy.Check].
 func New(p Policy, now time.Time) *Weir {
-	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), blocks: make(map[blockKey]*block)}
+	w := &Weir{now: now, calendars: make(map[string]Calendar), holds: make(map[string][]*count), penalties: make(map[penaltyKey]*penalty)}
 	w.receipts = make(map[string]*check)
 	w.hadPlans = make(map[string]bool)
 	w.barred = make(map[key]time.Time)
@@ -77,7 +77,7 @@ type count struct {
 	level   level     // of a window
 	ledger  ledger    // of fixed, rolling and hold
 	periods []*period // of a quota, in the order of their first use
-	block   *block
+	penalty *penalty
 	unsure  bool // see [Weir.Unsure]
 }
 
@@ -103,7 +103,7 @@ func (w *Weir) countOf(b *Bucket, k key) *count {
 			return c
 		}
 	}
-	c := &count{bucket: b.Name, identity: identity(b), period: b.Period, key: k, block: w.blockOf(b, k)}
+	c := &count{bucket: b.Name, identity: identity(b), period: b.Period, key: k, penalty: w.penaltyOf(b, k)}
 	w.counts = append(w.counts, c)
 	return c
 }

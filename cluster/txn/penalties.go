@@ -6,13 +6,13 @@ import (
 	"weir/leaky"
 )
 
-// withheld is the difference between a blocked count as callers see it, and as it is stored.
+// withheld is the difference between a penalized count as callers see it, and as it is stored.
 type withheld struct {
 	units int64         // that remain in the count
-	time  time.Duration // from when it is empty to the end of the block
+	time  time.Duration // from when it is empty to the end of the penalty
 }
 
-// withhold makes the outcome of a check with a block say that nothing remains until the caller may come back.
+// withhold makes the outcome of a check with a penalty say that nothing remains until the caller may come back.
 func (o *Outcome) withhold(action leaky.Action) {
 	if waitsForTurn := o.Allowed && !o.ShadowRefused && !action.Adjusts(); waitsForTurn || o.RetryAfter == 0 {
 		return
@@ -22,12 +22,12 @@ func (o *Outcome) withhold(action leaky.Action) {
 	o.ResetAfter += o.withheld.time
 }
 
-// Counted returns Remaining and ResetAfter as the count has them, whatever its block says.
+// Counted returns Remaining and ResetAfter as the count has them, whatever its penalty says.
 func (o *Outcome) Counted() (remaining int64, resetAfter time.Duration) {
 	return o.Remaining + o.withheld.units, o.ResetAfter - o.withheld.time
 }
 
-// Recount adds units to the count that the outcome of a period with a block shows. They may be negative.
+// Recount adds units to the count that the outcome of a period with a penalty shows. They may be negative.
 func (o *Outcome) Recount(units int64) {
 	o.setRemaining(o.Remaining + o.withheld.units - o.Excess - units)
 	if o.RetryAfter > 0 {
@@ -39,6 +39,6 @@ func (o *Outcome) Recount(units int64) {
 // setAttempt says whether the peeks at the transaction's checks stand for their takes.
 func (t *Txn) setAttempt(attempt bool) {
 	for i := range t.Checks {
-		t.Checks[i].Attempt = attempt && t.Checks[i].Block != nil
+		t.Checks[i].Attempt = attempt && t.Checks[i].Penalty != nil
 	}
 }

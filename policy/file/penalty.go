@@ -38,18 +38,18 @@ func (r *reader) exempt(b *policy.Bucket, v *value) {
 	}
 }
 
-// warnOfIdleBlock warns of a block in a bucket whose limits are all 0 or unlimited. Neither starts one.
-func (r *reader) warnOfIdleBlock(b *policy.Bucket, v *value) {
-	canBlock := func(f policy.FlagLimit) bool { return !f.Unlimited && f.Rule.Limit() > 0 }
-	if v == nil || b.Limit() > 0 || slices.ContainsFunc(b.Flags, canBlock) {
+// warnOfIdlePenalty warns of a penalty in a bucket whose limits are all 0 or unlimited. Neither starts one.
+func (r *reader) warnOfIdlePenalty(b *policy.Bucket, v *value) {
+	canPenalize := func(f policy.FlagLimit) bool { return !f.Unlimited && f.Rule.Limit() > 0 }
+	if v == nil || b.Limit() > 0 || slices.ContainsFunc(b.Flags, canPenalize) {
 		return
 	}
 	r.warn(v.line, "%s blocks nobody, because a limit of 0 refuses without starting a block; "+
 		"write a limit of at least 1, unless overrides or requests bring one", v.name)
 }
 
-// warnOfSharedBlock warns of a block that one caller can start for others, unless the bucket says that it is shared.
-func (r *reader) warnOfSharedBlock(b *policy.Bucket, v *value) {
+// warnOfSharedPenalty warns of a penalty that one caller can start for others, unless the bucket says that it is shared.
+func (r *reader) warnOfSharedPenalty(b *policy.Bucket, v *value) {
 	isOwn := slices.Contains(b.Parts(), policy.KeyCaller) || slices.Contains(b.Parts(), policy.KeyAccount)
 	if v == nil || isOwn || b.Scope == policy.ScopeShared {
 		return

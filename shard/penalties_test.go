@@ -9,24 +9,24 @@ import (
 	"weir/leaky"
 )
 
-// blockingChecks returns a check of 2 units a minute for each kind that a policy can choose.
-func blockingChecks(lengths ...time.Duration) (checks []leaky.Check) {
+// checksWithPenalty returns a check of 2 units a minute for each kind that a policy can choose.
+func checksWithPenalty(lengths ...time.Duration) (checks []leaky.Check) {
 	for _, kind := range kinds.All() {
 		if kind.Field == 0 {
 			continue
 		}
 		c := spanCheck(leaky.Kind(kind.Number), 2, time.Minute)
 		c.Rule = c.Rule.EndingIn(time.Minute)
-		c.Block = &leaky.Penalty{Fingerprint: 4, For: lengths}
+		c.Penalty = &leaky.Penalty{Fingerprint: 4, For: lengths}
 		checks = append(checks, c)
 	}
 	return checks
 }
 
-// exceed takes from an emptied count until it refuses, and returns the wait. It leaves the block alone.
+// exceed takes from an emptied count until it refuses, and returns the wait. It leaves the penalty alone.
 func exceed(table *Table, c leaky.Check, now int64) time.Duration {
 	plain := c
-	plain.Block = nil
+	plain.Penalty = nil
 	table.Apply(leaky.Reset, &plain, now, ignoreChange)
 	for {
 		c.Ticket = leaky.NewTicket()
@@ -38,15 +38,15 @@ func exceed(table *Table, c leaky.Check, now int64) time.Duration {
 
 func TestBlocksOfEveryKindEscalateAndAreForgotten(t *testing.T) {
 	const m = time.Minute
-	for _, c := range blockingChecks(2*m, 60*m, 10*m) {
+	for _, c := range checksWithPenalty(2*m, 60*m, 10*m) {
 		table, now := NewTable(NewRoom(0)), spanStart
 		for i, step := range []struct{ pause, want time.Duration }{
 			{0, 2 * m},
-			{m, m}, // a take does not lengthen the block
+			{m, m}, // a take does not lengthen the penalty
 			{m, 60 * m},
 			{60 * m, 10 * m},
 			{10*m + 59*m, 10 * m}, // the last duration repeats
-			{10*m + 60*m, 2 * m},  // the longest has passed without a block
+			{10*m + 60*m, 2 * m},  // the longest has passed without a penalty
 		} {
 			now += int64(step.pause)
 			table = handOver(table, now, 0)
@@ -56,7 +56,7 @@ func TestBlocksOfEveryKindEscalateAndAreForgotten(t *testing.T) {
 		}
 		table.Apply(leaky.Reset, &c, now, ignoreChange)
 		table.Range(now, func(fingerprint uint64, _ leaky.Word) bool {
-			if c.Block.Has(fingerprint) {
+			if c.Penalty.Has(fingerprint) {
 				t.Errorf("%s: a reset has left a word of the block", c.Rule.Kind())
 			}
 			return true
@@ -65,19 +65,19 @@ func TestBlocksOfEveryKindEscalateAndAreForgotten(t *testing.T) {
 }
 
 func TestOnlyExceedingTheLimitStartsABlock(t *testing.T) {
-	for _, c := range blockingChecks(time.Hour) {
+	for _, c := range checksWithPenalty(time.Hour) {
 		if kinds.Of(c.Rule.Kind()).Tickets { // slots have no costs
 			continue
 		}
 		ban := c
 		ban.Rule, _ = leaky.NewRule(c.Rule.Kind(), 0, time.Minute)
 		for _, last := range []struct {
-			name    string
-			action  leaky.Action
-			check   leaky.Check
-			cost    int64
-			attempt bool
-			blocks  bool
+			name      string
+			action    leaky.Action
+			check     leaky.Check
+			cost      int64
+			attempt   bool
+			penalties bool
 		}{
 			{"the last unit", leaky.Take, c, 1, false, false},
 			{"a take of too much", leaky.Take, c, 2, false, true},
@@ -98,7 +98,7 @@ func TestOnlyExceedingTheLimitStartsABlock(t *testing.T) {
 			free.Cost = 0
 			got := table.Apply(leaky.Take, &free, spanStart+int64(time.Second), ignoreChange)
 			want := "true 0s"
-			if last.blocks {
+			if last.penalties {
 				want = "false 59m59s"
 			}
 			if fmt.Sprint(got.Allowed, got.RetryAfter) != want {
@@ -110,7 +110,7 @@ func TestOnlyExceedingTheLimitStartsABlock(t *testing.T) {
 
 func TestBlocksLeaveRoomLikeLongLivedBuckets(t *testing.T) {
 	room := NewRoom(160)
-	table, c := NewTable(room), blockingChecks(time.Minute)[0]
+	table, c := NewTable(room), checksWithPenalty(time.Minute)[0]
 	for i := range uint64(139) {
 		table.Set(100+2*i, leaky.Word(spanStart+int64(48*time.Hour)), spanStart)
 	}
@@ -123,7 +123,7 @@ func TestBlocksLeaveRoomLikeLongLivedBuckets(t *testing.T) {
 }
 
 func TestApplyAllocatesNothing(t *testing.T) {
-	for _, c := range blockingChecks(time.Minute) {
+	for _, c := range checksWithPenalty(time.Minute) {
 		table := NewTable(NewRoom(0))
 		table.Apply(leaky.Take, &c, spanStart, ignoreChange)
 		allocations := testing.AllocsPerRun(10, func() {

@@ -21,28 +21,28 @@ import (
 //     is an edit between period and rolling of the same length, such as period: hour and rolling: 1h. An unlimited plan
 //     ignores a penalty. If you edit block_for, running penalties keep their end; if you remove it, they end.
 
-// anyWindow stands for the window in the key of a block. No bucket's key has it, see kinds.Traits.KeyWindow.
+// anyWindow stands for the window in the key of a penalty. No bucket's key has it, see kinds.Traits.KeyWindow.
 const anyWindow = 2
 
-// block returns the block of a check that has no period yet. It lasts as long as the count does, so it must not depend
+// penalty returns the penalty of a check that has no period yet. It lasts as long as the count does, so it must not depend
 // on a window whose share can move. The key is invalid afterwards.
-func (k Keys) block(b *Bucket, check *leaky.Check, key []byte) *leaky.Penalty {
+func (k Keys) penalty(b *Bucket, check *leaky.Check, key []byte) *leaky.Penalty {
 	if !b.kind().Carries {
-		return b.block(check.Fingerprint)
+		return b.penalty(check.Fingerprint)
 	}
-	return b.block(k.former(key, leaky.Anonymous(check.Fingerprint), anyWindow).Fingerprint)
+	return b.penalty(k.former(key, leaky.Anonymous(check.Fingerprint), anyWindow).Fingerprint)
 }
 
-// block returns the block with that fingerprint, or nil if the bucket has no block_for.
-func (b *Bucket) block(fingerprint uint64) *leaky.Penalty {
+// penalty returns the penalty with that fingerprint, or nil if the bucket has no block_for.
+func (b *Bucket) penalty(fingerprint uint64) *leaky.Penalty {
 	if b.BlockFor == nil {
 		return nil
 	}
 	return &leaky.Penalty{Fingerprint: fingerprint, For: b.BlockFor, Bucket: b.nameHash}
 }
 
-// block returns the block of the limit's check that has no period yet, or nil if the limit has no block_for.
-func (l *Limit) block(fingerprint uint64) (*leaky.Penalty, error) {
+// penalty returns the penalty of the limit's check that has no period yet, or nil if the limit has no block_for.
+func (l *Limit) penalty(fingerprint uint64) (*leaky.Penalty, error) {
 	if l.BlockFor == "" {
 		return nil, nil
 	}
@@ -60,10 +60,10 @@ func (l *Limit) block(fingerprint uint64) (*leaky.Penalty, error) {
 	return &leaky.Penalty{Fingerprint: fingerprint, For: lengths}, nil
 }
 
-// Block returns the block of the counter's key, or nil if its bucket has no block_for.
-func (c *Counter) Block() *leaky.Penalty {
+// Penalty returns the penalty of the counter's key, or nil if its bucket has no block_for.
+func (c *Counter) Penalty() *leaky.Penalty {
 	if c.Name == "" {
-		return c.check.Block
+		return c.check.Penalty
 	}
-	return c.Bucket.block(c.Name.Fields().Fingerprint)
+	return c.Bucket.penalty(c.Name.Fields().Fingerprint)
 }

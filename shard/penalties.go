@@ -7,28 +7,28 @@ import (
 	"weir/leaky"
 )
 
-// blockRoom is the rule by which blocks need room: that of long-lived counts, however soon one ends.
-var blockRoom, _ = leaky.NewRule(leaky.Bucket, 1, long)
+// penaltyRoom is the rule by which penalties need room: that of long-lived counts, however soon one ends.
+var penaltyRoom, _ = leaky.NewRule(leaky.Bucket, 1, long)
 
-// applyWithBlock applies an action to a bucket with block_for, see [leaky.Penalty].
-func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
+// applyWithPenalty applies an action to a bucket with block_for, see [leaky.Penalty].
+func (t *Table) applyWithPenalty(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	if action == leaky.Reset {
-		t.put(c.Block.End(), 0, now, changed)
-		t.put(c.Block.Repeats(), 0, now, changed)
+		t.put(c.Penalty.End(), 0, now, changed)
+		t.put(c.Penalty.Repeats(), 0, now, changed)
 	}
-	rest := time.Duration(max(int64(t.Get(c.Block.End()))-now, 0))
+	rest := time.Duration(max(int64(t.Get(c.Penalty.End()))-now, 0))
 	switch {
 	case action == leaky.Release || action == leaky.Renew:
 		return t.ownResult(action, c, now, changed)
 	case action.Adjusts():
 		if action == leaky.Charge && rest == 0 && t.overcharges(c, now) {
-			rest = t.startBlock(c, now, changed)
+			rest = t.startPenalty(c, now, changed)
 		}
 		res := t.ownResult(action, c, now, changed)
 		res.RetryAfter = max(res.RetryAfter, rest)
 		return res
 	case rest > 0:
-		return blocked(t.ownResult(leaky.Peek, c, now, changed), rest)
+		return penalized(t.ownResult(leaky.Peek, c, now, changed), rest)
 	case c.Cost == 0 && !c.PeekOnly:
 		if res, lacks := t.lacksRoomForCharge(action, c, now); lacks {
 			return res
@@ -36,23 +36,23 @@ func (t *Table) applyWithBlock(action leaky.Action, c *leaky.Check, now int64, c
 	}
 	res := t.room.notePeek(action, t.ownResult(action, c, now, changed))
 	if attempted := action.Takes() || c.Attempt; attempted && exhausted(c, res) {
-		return blocked(res, t.startBlock(c, now, changed))
+		return penalized(res, t.startPenalty(c, now, changed))
 	}
 	return res
 }
 
-// ownResult applies an action as if the count had no block.
+// ownResult applies an action as if the count had no penalty.
 func (t *Table) ownResult(action leaky.Action, c *leaky.Check, now int64, changed report) leaky.Result {
 	res := t.applyToCount(action, c, now, changed)
-	if left := c.Block.PeriodLeft; left > 0 {
+	if left := c.Penalty.PeriodLeft; left > 0 {
 		res.RetryAfter = min(res.RetryAfter, left)
 		res.ResetAfter = min(res.ResetAfter, left)
 	}
 	return res
 }
 
-// blocked returns the refusal by a block that lasts so long, given the count's own result.
-func blocked(res leaky.Result, rest time.Duration) leaky.Result {
+// penalized returns the refusal by a penalty that lasts so long, given the count's own result.
+func penalized(res leaky.Result, rest time.Duration) leaky.Result {
 	if res.Never {
 		return res
 	}
@@ -75,33 +75,33 @@ func (t *Table) overcharges(c *leaky.Check, now int64) bool {
 	return exhausted(c, res) || res.Never && c.Cost > 0
 }
 
-// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or the block that
-// this charge would start. Only a block refuses a cost of 0, so the key would otherwise have no limit.
+// lacksRoomForCharge decides a check of cost 0 if the node could not store the charge that may follow, or the penalty that
+// this charge would start. Only a penalty refuses a cost of 0, so the key would otherwise have no limit.
 func (t *Table) lacksRoomForCharge(action leaky.Action, c *leaky.Check, now int64) (_ leaky.Result, lacks bool) {
 	unit := *c
 	unit.Cost = 1
 	res := t.ownResult(leaky.Peek, &unit, now, ignoreChange)
-	if exhausted(c, res) && t.lacksRoomForBlock(c.Block) {
+	if exhausted(c, res) && t.lacksRoomForPenalty(c.Penalty) {
 		if action.Takes() || c.Attempt { // an operator's look must not make the node seem full
 			t.room.countEarlyRefusal()
 		}
-		res.RetryAfter = min(res.RetryAfter, c.Block.For[0]) // room may return long before a period ends
+		res.RetryAfter = min(res.RetryAfter, c.Penalty.For[0]) // room may return long before a period ends
 		return res, true
 	}
 	return t.room.notePeek(leaky.Peek, res), res.NoRoom
 }
 
-func (t *Table) lacksRoomForBlock(b *leaky.Penalty) bool {
-	return len(b.For) > 0 && t.Get(b.End()) == 0 && t.room.lacks(b.End(), &blockRoom)
+func (t *Table) lacksRoomForPenalty(b *leaky.Penalty) bool {
+	return len(b.For) > 0 && t.Get(b.End()) == 0 && t.room.lacks(b.End(), &penaltyRoom)
 }
 
-// startBlock starts the next block, and returns its duration. That is 0 if the node has no room for it.
-func (t *Table) startBlock(c *leaky.Check, now int64, changed report) time.Duration {
-	b := c.Block
+// startPenalty starts the next penalty, and returns its duration. That is 0 if the node has no room for it.
+func (t *Table) startPenalty(c *leaky.Check, now int64, changed report) time.Duration {
+	b := c.Penalty
 	if len(b.For) == 0 {
 		return 0
 	}
-	if t.lacksRoomForBlock(b) {
+	if t.lacksRoomForPenalty(b) {
 		t.room.countRefusal()
 		return 0
 	}
@@ -115,24 +115,24 @@ func (t *Table) startBlock(c *leaky.Check, now int64, changed report) time.Durat
 	if len(b.For) > 1 {
 		t.put(b.Repeats(), leaky.Word(ceilTick(end+int64(b.Longest()))+earlier+1), now, changed)
 	}
-	t.room.blocks().add(b.Bucket)
+	t.room.penalties().add(b.Bucket)
 	return length
 }
 
-// blockCounts counts the blocks that the tables of a node have started.
-type blockCounts struct {
+// penaltyCounts counts the penalties that the tables of a node have started.
+type penaltyCounts struct {
 	mu       sync.Mutex
 	byBucket map[uint64]uint64 // see leaky.Penalty.Bucket
 }
 
-func (r *Room) blocks() *blockCounts {
+func (r *Room) penalties() *penaltyCounts {
 	if r.started.Load() == nil {
-		r.started.CompareAndSwap(nil, &blockCounts{byBucket: make(map[uint64]uint64)})
+		r.started.CompareAndSwap(nil, &penaltyCounts{byBucket: make(map[uint64]uint64)})
 	}
 	return r.started.Load()
 }
 
-func (c *blockCounts) add(bucket uint64) {
+func (c *penaltyCounts) add(bucket uint64) {
 	const maxBuckets = 10_000 // other nodes choose the numbers
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,14 +141,14 @@ func (c *blockCounts) add(bucket uint64) {
 	}
 }
 
-// BlocksStarted returns how many blocks of a bucket's block_for the tables have started. The name "" stands for blocks
+// PenaltiesStarted returns how many penalties of a bucket's block_for the tables have started. The name "" stands for penalties
 // without a bucket.
-func (r *Room) BlocksStarted(bucket string) uint64 {
+func (r *Room) PenaltiesStarted(bucket string) uint64 {
 	var hash uint64
 	if bucket != "" {
 		hash = leaky.BucketHash(bucket)
 	}
-	c := r.blocks()
+	c := r.penalties()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.byBucket[hash]
