@@ -103,7 +103,7 @@ func costOfPlan(plan *policy.Plan) (cost routeCost) {
 		*last = append(*last, b)
 		latest[partition] = b
 	}
-	for _, c := range plan.Carriers {
+	for _, c := range plan.PeeksAtOtherPlans {
 		cost.carries = cost.carries || c.Partition != plan.Checks[0].Partition
 	}
 	return cost

@@ -21,7 +21,7 @@ func (f *smallFleet) percent(counts int64) int64 { return 100 * counts / smallCa
 func (f *smallFleet) accounts(n int) []leaky.Check {
 	checks := f.monthly(n)
 	for i := range checks {
-		checks[i].Fingerprint &^= 1 // see leaky.Anonymous
+		checks[i].Fingerprint &^= 1 // see leaky.Invented
 	}
 	return checks
 }
@@ -80,7 +80,7 @@ func (f *smallFleet) compact() {
 	}
 }
 
-// floodBriefly sends junk, and waits until it has expired. So no lot decides which counters remain.
+// floodBriefly sends invented keys, and waits until they have expired. So no lot decides which counters remain.
 func (f *smallFleet) floodBriefly(keys int) {
 	f.spend(f.newKeys(keys, ruleOf(f.t, leaky.Period, 9, time.Hour).EndingIn(time.Second)), 1)
 	time.Sleep(3 * time.Minute)

@@ -227,7 +227,7 @@ func TestRestartsGiveAFloodNoFurtherRoom(t *testing.T) {
 	}
 }
 
-// Each restart forgets the newcomers, until the node has no room for another.
+// Each restart forgets which counters were used once, until the node has no room for another.
 func TestJunkFromBeforeRestartsIsDropped(t *testing.T) {
 	withSmallFleet(t, "-", 1, func(_ *testing.T, f *smallFleet) {
 		customers := f.spend(f.monthly(1000), 2)
@@ -250,7 +250,7 @@ func TestAccountsKeepAnEighthBesideCopiesOfInventedKeys(t *testing.T) {
 		f.down("n2")
 		accounts := f.monthly(smallCapacity/8 + 100)
 		for i := range accounts {
-			accounts[i].Fingerprint &^= 1 // see leaky.Anonymous
+			accounts[i].Fingerprint &^= 1 // see leaky.Invented
 		}
 		f.spend(accounts, 1)
 		f.expectKept("accounts", accounts[:smallCapacity/8], 1)

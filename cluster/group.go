@@ -103,7 +103,7 @@ func nextBatch(groups []*group) (batch, rest []*group) {
 var errNoMember = errors.New("no such member")
 
 // call sends groups to another node, and stores its answer in them.
-func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeout time.Duration, memory *parcel) error {
+func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeout time.Duration, memory *delivery) error {
 	p := c.members.Load().peer(to.node)
 	if p == nil {
 		return &rpc.Error{Code: rpc.CodeUnavailable, Peer: to.node.Name, Err: errNoMember}
@@ -119,8 +119,8 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 	return err
 }
 
-// newRequest returns the request for groups, in the parcel's memory.
-func (p *parcel) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
+// newRequest returns the request for groups, in the delivery's memory.
+func (p *delivery) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
 	p.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].options.Action, Groups: p.request.Groups[:0]}
 	for _, g := range groups {
 		p.request.Groups = append(p.request.Groups, g.checks)

@@ -137,7 +137,7 @@ func (w *world) newCluster(config Config) *Cluster {
 		w.configure(&config)
 	}
 	c := New(config)
-	stateStance(c, w.primary)
+	wantPrimary(c, w.primary)
 	if w.beforeOpen != nil {
 		w.beforeOpen(c)
 	}

@@ -102,7 +102,7 @@ func TestCallThatWorkOnTheTableOvertakesDecidesLikeALaterOne(t *testing.T) {
 		n := newStallingNode(w)
 		for name, f := range map[string]func(leaky.Check){
 			"a purge":           func(leaky.Check) { n.Purge(t.Context(), 1, false) },
-			"a search for junk": func(leaky.Check) { n.chooseJunk() },
+			"a search for junk": func(leaky.Check) { n.chooseDisposable() },
 			"a later end":       func(leaky.Check) { n.Prolong(time.Now(), time.Now()) },
 			"a snapshot": func(leaky.Check) {
 				_, err := n.Save(file)

@@ -46,7 +46,7 @@ type refusal struct {
 	until       int64
 }
 
-// slot returns the slot of a fingerprint. It ignores the lowest bit, see [leaky.Anonymous].
+// slot returns the slot of a fingerprint. It ignores the lowest bit, see [leaky.Invented].
 func (r *refusals) slot(fingerprint uint64) *refusalSlot {
 	return &r.slots[fingerprint>>1%refusalSlots]
 }

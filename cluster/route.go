@@ -73,7 +73,7 @@ func (c *Cluster) passOn(ctx context.Context, to receiver, groups []*group) {
 		batch, groups = nextBatch(groups)
 		sent := c.now()
 		pauses := c.peers.CountPauses(sent)
-		err := c.call(ctx, to, batch, c.peers.RelayTimeout(), new(parcel))
+		err := c.call(ctx, to, batch, c.peers.RelayTimeout(), new(delivery))
 		paused := c.peers.CountPauses(c.now()) != pauses
 		code := rpc.CodeOf(err)
 		tooMany := code == rpc.CodeTimeout && len(batch) > maxQuick

@@ -11,8 +11,8 @@ import (
 	"weir/rpc"
 )
 
-// parcel is the groups for one receiver, with the memory of their calls.
-type parcel struct {
+// delivery is the groups for one receiver, with the memory of their calls.
+type delivery struct {
 	to      receiver
 	groups  []*group
 	request rpc.DecideRequest
@@ -20,38 +20,38 @@ type parcel struct {
 }
 
 // pack sorts groups by their next receivers.
-func (m *Memory) pack(groups []*group) []parcel {
-	parcels := m.parcels[:0]
+func (m *Memory) pack(groups []*group) []delivery {
+	deliveries := m.deliveries[:0]
 	for _, g := range groups {
 		to, i := g.next(), 0
-		for i < len(parcels) && parcels[i].to != to {
+		for i < len(deliveries) && deliveries[i].to != to {
 			i++
 		}
-		if i == len(parcels) {
-			parcels = slices.Grow(parcels, 1)[:i+1]
-			parcels[i].to, parcels[i].groups = to, parcels[i].groups[:0]
+		if i == len(deliveries) {
+			deliveries = slices.Grow(deliveries, 1)[:i+1]
+			deliveries[i].to, deliveries[i].groups = to, deliveries[i].groups[:0]
 		}
-		parcels[i].groups = append(parcels[i].groups, g)
+		deliveries[i].groups = append(deliveries[i].groups, g)
 	}
-	m.parcels = parcels
-	return parcels
+	m.deliveries = deliveries
+	return deliveries
 }
 
 // send sends groups to their next receivers, to all at the same time.
 func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
-	parcels := memory.pack(groups)
-	if i := slices.IndexFunc(parcels, c.isOwn); i >= 0 && len(parcels) > 1 {
+	deliveries := memory.pack(groups)
+	if i := slices.IndexFunc(deliveries, c.isOwn); i >= 0 && len(deliveries) > 1 {
 		// This node seldom has to wait for its own groups, so they usually need no goroutine.
-		parcels[0], parcels[i] = parcels[i], parcels[0]
-		if own := &parcels[0]; !c.routeOwn(own) {
+		deliveries[0], deliveries[i] = deliveries[i], deliveries[0]
+		if own := &deliveries[0]; !c.routeOwn(own) {
 			var waiting sync.WaitGroup
 			defer waiting.Wait()
 			waiting.Go(func() { c.complete(ctx, own.groups) })
 		}
-		parcels = parcels[1:]
+		deliveries = deliveries[1:]
 	}
-	if others := parcels[1:]; len(others) > 0 {
-		if c.sendTogether(ctx, parcels, memory) {
+	if others := deliveries[1:]; len(others) > 0 {
+		if c.sendTogether(ctx, deliveries, memory) {
 			return
 		}
 		var calls sync.WaitGroup
@@ -60,21 +60,21 @@ func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
 			calls.Go(func() { c.sendTo(ctx, &others[i]) })
 		}
 	}
-	c.sendTo(ctx, &parcels[0])
+	c.sendTo(ctx, &deliveries[0])
 }
 
-func (c *Cluster) isOwn(p parcel) bool { return p.to.node == c.self }
+func (c *Cluster) isOwn(p delivery) bool { return p.to.node == c.self }
 
-// sendTogether sends the parcels without further goroutines, if each is one call on an open connection. It
+// sendTogether sends the deliveries without further goroutines, if each is one call on an open connection. It
 // reports whether it did. It does not send traced calls, because each span must end with its own reply.
-func (c *Cluster) sendTogether(ctx context.Context, parcels []parcel, memory *Memory) bool {
+func (c *Cluster) sendTogether(ctx context.Context, deliveries []delivery, memory *Memory) bool {
 	if traces.Traced(ctx) {
 		return false
 	}
 	members := c.members.Load()
 	memory.calls = memory.calls[:0]
-	for i := range parcels {
-		p := &parcels[i]
+	for i := range deliveries {
+		p := &deliveries[i]
 		peer := members.peer(p.to.node)
 		if _, rest := nextBatch(p.groups); len(rest) > 0 || peer == nil || !peer.calls.Connected() {
 			return false
@@ -84,7 +84,7 @@ func (c *Cluster) sendTogether(ctx context.Context, parcels []parcel, memory *Me
 	version, sent := c.refusals.version.Load(), c.now()
 	rpc.DecideAll(ctx, c.peers.Timeout(c.config.ForwardTimeout), memory.calls)
 	for i, call := range memory.calls {
-		p := &parcels[i]
+		p := &deliveries[i]
 		c.noteAnswer(members.peer(p.to.node), p.groups, call.Reply, call.Err)
 		c.noteForward(p.groups, call.Err, version, sent)
 	}
@@ -92,7 +92,7 @@ func (c *Cluster) sendTogether(ctx context.Context, parcels []parcel, memory *Me
 }
 
 // sendTo sends groups to one node, which may be this one.
-func (c *Cluster) sendTo(ctx context.Context, p *parcel) {
+func (c *Cluster) sendTo(ctx context.Context, p *delivery) {
 	if p.to.node != c.self {
 		c.forward(ctx, p.to, p.groups, p)
 	} else if !c.routeOwn(p) {
@@ -100,8 +100,8 @@ func (c *Cluster) sendTo(ctx context.Context, p *parcel) {
 	}
 }
 
-// routeOwn is [Cluster.route] for a parcel to this node.
-func (c *Cluster) routeOwn(p *parcel) (done bool) {
+// routeOwn is [Cluster.route] for a delivery to this node.
+func (c *Cluster) routeOwn(p *delivery) (done bool) {
 	for _, g := range p.groups {
 		g.call = holder.Call{Hop: p.to.hop, Failed: p.to.failed}
 		g.noteReason(ReasonNoHolder, nil)
@@ -111,7 +111,7 @@ func (c *Cluster) routeOwn(p *parcel) (done bool) {
 
 // forward sends groups to another node, with as few calls as possible. The calls follow one
 // another, so that the node decides the groups in order.
-func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, memory *parcel) {
+func (c *Cluster) forward(ctx context.Context, to receiver, groups []*group, memory *delivery) {
 	for len(groups) > 0 {
 		batch, rest := nextBatch(groups)
 		version, sent := c.refusals.version.Load(), c.now()

@@ -23,7 +23,7 @@ type txnStore struct {
 // NewStore returns a store for one of the limiter's executors.
 func (c *Cluster) NewStore() txn.Store { return &txnStore{cluster: c, memory: new(Memory)} }
 
-func (s *txnStore) Scarce() *txn.Scarce { return &s.cluster.scarce }
+func (s *txnStore) NearLimit() *txn.NearLimit { return &s.cluster.nearLimit }
 
 func (s *txnStore) Lacks(partition uint32, fingerprints []uint64) bool {
 	if partition >= ring.Partitions {

@@ -8,7 +8,7 @@ import (
 // key itself.
 type Check struct {
 	Partition   uint32 // chosen by the placement part of the key
-	Fingerprint uint64 // hash of the whole key, never 0; see [Anonymous]
+	Fingerprint uint64 // hash of the whole key, never 0; see [Invented]
 	Rule        Rule
 	Cost        int64 // units, 0 or more
 
@@ -40,9 +40,9 @@ type Check struct {
 	Penalty *Penalty
 }
 
-// Anonymous reports whether callers without account can create the bucket. Policies set
+// Invented reports whether callers without account can create the bucket. Policies set
 // the lowest bit of such a fingerprint, so every table that holds the bucket knows.
-func Anonymous(fingerprint uint64) bool { return fingerprint&1 != 0 }
+func Invented(fingerprint uint64) bool { return fingerprint&1 != 0 }
 
 // Action says what to do with a group of checks.
 type Action uint8

@@ -44,7 +44,7 @@ func ShiftTally[W ~int64](w W, by int64) W {
 }
 
 // Derive returns the fingerprint of the nth word that belongs to a bucket. It keeps the lowest bit,
-// which marks anonymous callers. Snapshots hold these fingerprints, so the function must not change.
+// which marks invented keys. Snapshots hold these fingerprints, so the function must not change.
 func Derive(fingerprint, n uint64) uint64 {
 	const odd = 0x9E3779B97F4A7C15
 	x := (fingerprint ^ (n+1)*odd) * odd

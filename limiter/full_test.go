@@ -89,7 +89,7 @@ func (n *floodedNodes) operate(operation, action string) limiter.Decision {
 // flood invents keys until they hold that share of each node. They get no more than 50 %, but their copies do.
 func (n *floodedNodes) flood(percent int64) {
 	for _, c := range n.Clusters {
-		for c.Room().Anonymous() < fullCapacity*percent/100 {
+		for c.Room().Invented() < fullCapacity*percent/100 {
 			for range 10 {
 				n.floodedKeys++
 				n.decide(fmt.Sprintf(`"buckets":["flood"],"params":{"id":"%d"}`, n.floodedKeys))

@@ -35,7 +35,7 @@ type Config struct {
 
 	// Changed is called after a new policy, and after an edit of a calendar by any node. The notices
 	// say what that does to counts. It may be nil, and must not change the policy.
-	Changed func([]Notice)
+	Changed func([]PolicyEdit)
 
 	Log *slog.Logger // of changes to overrides, notices, and warnings about requests; default: none
 

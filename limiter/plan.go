@@ -36,7 +36,7 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 		}
 		return err
 	}
-	if item.Target != "" && plan.Extended {
+	if item.Target != "" && plan.PeriodsOrSlots {
 		if err := plan.FreeSlots(); err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 		plan.Checks = plan.Checks[:0]
 		plan.Buckets = plan.Buckets[:0]
 		plan.Periods = plan.Periods[:0]
-		plan.Carriers = plan.Carriers[:0]
+		plan.PeeksAtOtherPlans = plan.PeeksAtOtherPlans[:0]
 	}
 	return nil
 }
@@ -72,8 +72,8 @@ func (l *Limiter) blockedFor(plan *policy.Plan, from *policy.Caller) time.Durati
 func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, items []*Item) {
 	b.txns = b.txns[:0]
 	b.watched = b.watched[:0]
-	b.carriers.Action = leaky.Peek
-	b.carriers.Checks = b.carriers.Checks[:0]
+	b.peeksAtOtherPlans.Action = leaky.Peek
+	b.peeksAtOtherPlans.Checks = b.peeksAtOtherPlans.Checks[:0]
 	for _, item := range items {
 		item.txn.Action = item.plan.Action
 		item.txn.Checks = item.plan.Checks
@@ -84,10 +84,10 @@ func (l *Limiter) runPlans(ctx context.Context, p *engine.InForce, b *Batch, ite
 			b.watched = append(b.watched, item)
 		}
 		b.txns = append(b.txns, &item.txn)
-		b.carriers.Checks = append(b.carriers.Checks, item.plan.Carriers...)
+		b.peeksAtOtherPlans.Checks = append(b.peeksAtOtherPlans.Checks, item.plan.PeeksAtOtherPlans...)
 	}
-	if len(b.carriers.Checks) > 0 {
-		l.engine.Run(ctx, p, txn.Options{MoreFollows: true}, &b.carriers)
+	if len(b.peeksAtOtherPlans.Checks) > 0 {
+		l.engine.Run(ctx, p, txn.Options{MoreFollows: true}, &b.peeksAtOtherPlans)
 	}
 	l.engine.Run(ctx, p, txn.Options{}, b.txns...)
 	if len(b.watched) > 0 {

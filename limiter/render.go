@@ -31,7 +31,7 @@ func (l *Limiter) render(p *policy.Policy, f *formatter, item *Item, refusal int
 	if d.Degraded = item.txn.Degraded; d.Degraded {
 		d.Taken = item.txn.Taken()
 	}
-	if plan.Extended && item.Takes() {
+	if plan.PeriodsOrSlots && item.Takes() {
 		d.Receipt = l.receipt(&item.txn, plan.Now)
 	}
 	if item.Takes() && !item.txn.Refused() {

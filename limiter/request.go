@@ -14,15 +14,15 @@ import (
 // Batch is a list of requests that are decided together, in their order. Its memory serves
 // one list after another.
 type Batch struct {
-	items     []Item
-	planned   []*Item // the valid items
-	watched   []*Item // those of a stage with thresholds or overage
-	windows   windowsInUse
-	txns      []*txn.Txn
-	carriers  txn.Txn // see policy.Plan
-	refused   customers.Refused
-	formatter formatter
-	shape     []byte
+	items             []Item
+	planned           []*Item // the valid items
+	watched           []*Item // those of a stage with thresholds or overage
+	windows           windowsInUse
+	txns              []*txn.Txn
+	peeksAtOtherPlans txn.Txn // see policy.Plan
+	refused           customers.Refused
+	formatter         formatter
+	shape             []byte
 }
 
 // Item is one request of a [Batch].

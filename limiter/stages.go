@@ -46,7 +46,7 @@ func (w windowsInUse) changedBy(item *Item) bool {
 	if len(w) == 0 {
 		return false
 	}
-	for _, checks := range [...][]leaky.Check{item.plan.Checks, item.plan.Carriers} {
+	for _, checks := range [...][]leaky.Check{item.plan.Checks, item.plan.PeeksAtOtherPlans} {
 		for i := range checks {
 			if w.differsFrom(&checks[i]) {
 				return true

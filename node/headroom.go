@@ -100,5 +100,5 @@ func nearsBound(room *shard.Room, growth float64) bool {
 	if nears(room.Counters(), 2) && nears(room.Held(), 13) {
 		return true
 	}
-	return nears(room.Held(), 14) || nears(room.Counters(), 8) || nears(room.Anonymous()-room.Counters(), 7)
+	return nears(room.Held(), 14) || nears(room.Counters(), 8) || nears(room.Invented()-room.Counters(), 7)
 }

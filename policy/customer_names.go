@@ -58,8 +58,8 @@ func (p *Policy) NameChecker(keys Keys) func(Counter) bool {
 		if len(b.Placeholders) > 0 { // the readable key does not say which of them the request has filled
 			return uint32(keys.hashSubject(key[:first])%keys.partitions) == n.Fields().Partition
 		}
-		isAnonymous := n.Fingerprint()&1 == 1
-		return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isAnonymous) == n.Fingerprint()
+		isInvented := n.Fingerprint()&1 == 1
+		return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isInvented) == n.Fingerprint()
 	}
 }
 
@@ -71,6 +71,6 @@ func (c *Counter) IsShared(keys Keys) bool {
 		return false
 	}
 	key, _, _ := new(planner).appendKey(nil, b, nil)
-	isAnonymous := c.Name.Fingerprint()&1 == 1
-	return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isAnonymous) == c.Name.Fingerprint()
+	isInvented := c.Name.Fingerprint()&1 == 1
+	return keys.fingerprint(appendBucket(key, b, b.ordinary.keyWindow, nil, nil), isInvented) == c.Name.Fingerprint()
 }

@@ -55,25 +55,25 @@ func (k Keys) Values(values ...Entry) (hash uint64) {
 // check returns a check of cost 1 for the bucket with a key. The key ends with the window,
 // and subject is the hash of its first parts. If the policy had another window before, the
 // check also names the former bucket. The key is invalid afterwards.
-func (k Keys) check(subject uint64, key []byte, anonymous bool, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
-	check := leaky.Check{Partition: uint32(subject % k.partitions), Fingerprint: k.fingerprint(key, anonymous), Rule: rule, Cost: 1}
+func (k Keys) check(subject uint64, key []byte, invented bool, rule leaky.Rule, formerWindow time.Duration) leaky.Check {
+	check := leaky.Check{Partition: uint32(subject % k.partitions), Fingerprint: k.fingerprint(key, invented), Rule: rule, Cost: 1}
 	if formerWindow != 0 {
-		check.Former = k.former(key, anonymous, formerWindow)
+		check.Former = k.former(key, invented, formerWindow)
 	}
 	return check
 }
 
 // former returns the bucket whose key ends with another window. It changes the key.
-func (k Keys) former(key []byte, anonymous bool, window time.Duration) leaky.Former {
+func (k Keys) former(key []byte, invented bool, window time.Duration) leaky.Former {
 	binary.BigEndian.PutUint64(key[len(key)-8:], uint64(window))
-	return leaky.Former{Fingerprint: k.fingerprint(key, anonymous), Window: window}
+	return leaky.Former{Fingerprint: k.fingerprint(key, invented), Window: window}
 }
 
 // fingerprint returns the hash of a whole key. It is never 0, which means no bucket. The
-// lowest bit is set if callers can make such keys without an account, see [leaky.Anonymous].
-func (k Keys) fingerprint(key []byte, anonymous bool) uint64 {
+// lowest bit is set if callers can make such keys without an account, see [leaky.Invented].
+func (k Keys) fingerprint(key []byte, invented bool) uint64 {
 	lo, _ := siphash.Hash128(k.k0, k.k1, key)
-	if anonymous {
+	if invented {
 		return lo | 1
 	}
 	return max(lo&^1, 2)

@@ -27,7 +27,7 @@ func TestLimitHasAStableKey(t *testing.T) {
 		if want := uint32(keys.hashSubject([]byte(c.placement)) % keys.partitions); check.Partition != want {
 			t.Errorf("%+v: partition %d, want %d", c.limit, check.Partition, want)
 		}
-		if want := keys.fingerprint([]byte(c.key), true); check.Fingerprint != want || !leaky.Anonymous(check.Fingerprint) {
+		if want := keys.fingerprint([]byte(c.key), true); check.Fingerprint != want || !leaky.Invented(check.Fingerprint) {
 			t.Errorf("%+v: fingerprint %x, want %x", c.limit, check.Fingerprint, want)
 		}
 	}

@@ -232,7 +232,7 @@ func (p *operationPlanner) check(rule *OperationRule) (leaky.Check, error) {
 	if err != nil {
 		return leaky.Check{}, err
 	}
-	check := p.keys.check(p.keys.hashSubject(first), key, p.subject.isAnonymous(rule.Key), rule.Rule, p.policy.formers[rule.Label])
+	check := p.keys.check(p.keys.hashSubject(first), key, p.subject.isInvented(rule.Key), rule.Rule, p.policy.formers[rule.Label])
 	if p.action == Take || p.action == Peek {
 		check.PeekOnly = rule.Kind == LockoutRule || rule.Kind == AfterIssue || rule.Kind == Imposed
 	}

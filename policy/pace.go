@@ -81,30 +81,30 @@ func (b *Bucket) keyWindows() (windows []time.Duration) {
 // other keys. One check names one former bucket, so further ones need a peek beforehand. The key is invalid afterwards.
 //
 // A ban leaves the count where it is, because its rule has no burst to measure a share by. Only a reset must find it.
-func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, anonymous bool, own time.Duration) {
+func (p *planner) carryPlans(check *leaky.Check, b *Bucket, key []byte, invented bool, own time.Duration) {
 	if check.Rule.Bans() && p.plan.Action != leaky.Reset {
 		check.Former = leaky.Former{}
 		return
 	}
 	for _, windows := range [...][]time.Duration{b.windows, p.policy.formerPlans[b.Name]} {
 		for _, window := range windows {
-			former := p.keys.former(key, anonymous, window)
-			switch carrier := *check; {
+			former := p.keys.former(key, invented, window)
+			switch peek := *check; {
 			case window == own:
 			case check.Former.Window == 0:
 				check.Former = former
 			default:
-				carrier.Former, carrier.Cost = former, 0
-				p.plan.Carriers = append(p.plan.Carriers, carrier)
+				peek.Former, peek.Cost = former, 0
+				p.plan.PeeksAtOtherPlans = append(p.plan.PeeksAtOtherPlans, peek)
 			}
 		}
 	}
 }
 
-// formersOf returns checks that peek at the former buckets of carriers, and leave the spent share there.
-func formersOf(b *Bucket, carriers []leaky.Check) *[]leaky.Check {
+// formersOf returns checks that peek at the former buckets of those peeks, and leave the spent share there.
+func formersOf(b *Bucket, peeksAtOtherPlans []leaky.Check) *[]leaky.Check {
 	var formers []leaky.Check
-	for _, c := range carriers {
+	for _, c := range peeksAtOtherPlans {
 		if rule, err := NewBucketRule(b.CountsCost(), c.Rule.Limit(), c.Former.Window); err == nil {
 			formers = append(formers, leaky.Check{Partition: c.Partition, Fingerprint: c.Former.Fingerprint, Rule: rule})
 		}
@@ -129,7 +129,7 @@ func (p *planner) guessesPlan(ts terms) bool {
 
 // listOtherPlans lets a check find the spent share in the bucket's other windows, present and former, and leave it
 // there. The key is invalid afterwards.
-func (p *planner) listOtherPlans(check *leaky.Check, b *Bucket, key []byte, anonymous bool, own time.Duration) {
+func (p *planner) listOtherPlans(check *leaky.Check, b *Bucket, key []byte, invented bool, own time.Duration) {
 	present := b.windows
 	if present == nil {
 		present = []time.Duration{b.ordinary.keyWindow}
@@ -143,7 +143,7 @@ func (p *planner) listOtherPlans(check *leaky.Check, b *Bucket, key []byte, anon
 		if err != nil { // the limit is too high for so short a window
 			continue
 		}
-		fingerprint := p.keys.former(key, anonymous, window).Fingerprint
+		fingerprint := p.keys.former(key, invented, window).Fingerprint
 		others = append(others, leaky.Check{Partition: check.Partition, Fingerprint: fingerprint, Rule: rule})
 	}
 	check.Former = leaky.Former{}

@@ -30,7 +30,7 @@ func (k Keys) penalty(b *Bucket, check *leaky.Check, key []byte) *leaky.Penalty 
 	if !b.kind().Carries {
 		return b.penalty(check.Fingerprint)
 	}
-	return b.penalty(k.former(key, leaky.Anonymous(check.Fingerprint), anyWindow).Fingerprint)
+	return b.penalty(k.former(key, leaky.Invented(check.Fingerprint), anyWindow).Fingerprint)
 }
 
 // penalty returns the penalty with that fingerprint, or nil if the bucket has no block_for.

@@ -43,11 +43,11 @@ func TestInventableKeysLeaveRoomForAccounts(t *testing.T) {
 		"": false, "caller": false, "account, application": false, "caller, route": false,
 		"account, params.org": true, "ip": true, "ip64": true, "subnet": true, "email": true,
 	} {
-		if got := leaky.Anonymous(checkWith(t, "key: ["+key+"]", "GET /listed").Fingerprint); got != want {
+		if got := leaky.Invented(checkWith(t, "key: ["+key+"]", "GET /listed").Fingerprint); got != want {
 			t.Errorf("[%s]: anonymous is %t", key, got)
 		}
 	}
-	if !leaky.Anonymous(checkWith(t, "key: [caller, route]", "GET /unlisted").Fingerprint) {
+	if !leaky.Invented(checkWith(t, "key: [caller, route]", "GET /unlisted").Fingerprint) {
 		t.Error("an unlisted route uses the room of accounts")
 	}
 }

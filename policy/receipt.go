@@ -32,12 +32,12 @@ type share struct {
 
 // countID returns a hash that stays as long as a count does: through a new window if the count moves there, but not
 // through a new kind or key. The key ends with its window, which is invalid afterwards.
-func (k Keys) countID(b *Bucket, key []byte, anonymous bool, keyWindow time.Duration) uint64 {
+func (k Keys) countID(b *Bucket, key []byte, invented bool, keyWindow time.Duration) uint64 {
 	if b.kind().Carries {
 		keyWindow = 0
 	}
 	binary.BigEndian.PutUint64(key[len(key)-8:], uint64(keyWindow))
-	return k.fingerprint(append(key, b.kind().Field.String()...), anonymous)
+	return k.fingerprint(append(key, b.kind().Field.String()...), invented)
 }
 
 // shareIn returns the plan's share in a count, or nil.

@@ -143,8 +143,8 @@ func (s *Subject) appendKey(key []byte, part KeyPart) ([]byte, error) {
 	return appendPart(key, value), nil
 }
 
-// isAnonymous reports whether callers can make such a key without an account.
-func (s *Subject) isAnonymous(key []KeyPart) bool {
+// isInvented reports whether callers can make such a key without an account.
+func (s *Subject) isInvented(key []KeyPart) bool {
 	return slices.Contains(key, KeyParam) || !slices.ContainsFunc(key, func(part KeyPart) bool {
 		switch part {
 		case KeyAccount, KeyChannel, KeyGuild, KeyMessage:

@@ -10,7 +10,7 @@ import (
 // A hand-over, a merge or a snapshot can fill a node as a flood of invented keys does, but only a flood goes on. So both
 // defences against floods go by the growth beyond what the node has inherited:
 //
-//   - It drops junk only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
+//   - It drops disposable counters only after new keys have asked for 1/16 of the capacity, see [Inflow.Overrun].
 //   - Invented keys may exceed their shares by an allowance of up to 2/16, see [Inflow.Allows].
 //
 // Neither a hand-over nor a restart renews the allowance, or each would give a flood more memory. A node earns it only
@@ -20,7 +20,7 @@ import (
 type measured interface {
 	Capacity() int64
 	Held() int64
-	Anonymous() int64
+	Invented() int64
 	Counters() int64
 	Crowded() bool
 	TurnedAway() (admitted, refused int64)
@@ -72,7 +72,7 @@ func (g *Inflow) Review(own int64) {
 
 	scale := float64(own) / float64(max(held, 1))
 	counters := int64(scale * float64(g.room.Counters()))
-	others := int64(scale*float64(g.room.Anonymous())) - counters
+	others := int64(scale*float64(g.room.Invented())) - counters
 	free := min(c/2+c/8-counters, c/2-others)
 	unspent := min(g.ceiling.Load()-held, c/8)
 	g.ceiling.Store(held + max(unspent, free))

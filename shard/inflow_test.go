@@ -10,7 +10,7 @@ type counters struct{ held, refused int64 }
 
 func (*counters) Capacity() int64              { return 1600 }
 func (r *counters) Held() int64                { return r.held }
-func (r *counters) Anonymous() int64           { return r.held }
+func (r *counters) Invented() int64            { return r.held }
 func (r *counters) Counters() int64            { return r.held }
 func (r *counters) Crowded() bool              { return r.held >= 800 }
 func (r *counters) TurnedAway() (int64, int64) { return 0, r.refused }

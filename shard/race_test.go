@@ -244,25 +244,25 @@ func TestRaceForRoom(t *testing.T) {
 	room.SetRefuse(true)
 	tables := []*shard.Table{shard.NewTable(room), shard.NewTable(room), shard.NewTable(room)}
 	r := rule(t, 1, time.Hour)
-	var named, anonymous atomic.Int64
+	var named, invented atomic.Int64
 	race(func(worker int) {
 		for i := range uint64(1000) {
 			// Odd fingerprints belong to callers without account.
 			key := 2*i + uint64(worker%2)
 			if tables[i%3].Take(&leaky.Check{Fingerprint: key + 2, Rule: r, Cost: 1}, t0).Allowed {
 				if worker%2 == 1 {
-					anonymous.Add(1)
+					invented.Add(1)
 				} else {
 					named.Add(1)
 				}
 			}
 		}
 	})
-	if held := room.Held(); held > 1000 || held != named.Load()+anonymous.Load() {
-		t.Errorf("%d held, %d and %d admitted, want 1000 at most", held, named.Load(), anonymous.Load())
+	if held := room.Held(); held > 1000 || held != named.Load()+invented.Load() {
+		t.Errorf("%d held, %d and %d admitted, want 1000 at most", held, named.Load(), invented.Load())
 	}
-	if anonymous.Load() > 500 {
-		t.Errorf("%d without account, want 500 at most", anonymous.Load())
+	if invented.Load() > 500 {
+		t.Errorf("%d without account, want 500 at most", invented.Load())
 	}
 	// A worker that loses a race holds room for an instant, so a few takes may have been
 	// turned away too early. Fill that room now.

@@ -11,9 +11,9 @@ import (
 
 func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
 	type kind struct {
-		kind      leaky.Kind
-		window    time.Duration
-		anonymous uint64
+		kind     leaky.Kind
+		window   time.Duration
+		invented uint64
 	}
 	const day = 24 * time.Hour
 	var (
@@ -33,7 +33,7 @@ func TestFloodsLeaveRoomForOtherKinds(t *testing.T) {
 		for i, k := range floods {
 			r, _ := leaky.NewRule(k.kind, 1, k.window)
 			for key := range uint64(2000) {
-				c := &leaky.Check{Fingerprint: uint64(i+1)<<32 | key<<1 | k.anonymous, Rule: r, Cost: 1}
+				c := &leaky.Check{Fingerprint: uint64(i+1)<<32 | key<<1 | k.invented, Rule: r, Cost: 1}
 				peeked, taken := table.Peek(c, t0).Allowed, table.Take(c, t0).Allowed
 				if peeked != taken {
 					t.Fatalf("%s: a peek says %t, a take %t", want, peeked, taken)

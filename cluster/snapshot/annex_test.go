@@ -19,8 +19,8 @@ func TestAnnexComesBackAndIsNoWord(t *testing.T) {
 	if _, err := snapshot.Save(path, origin, saved, "", words{{1, 1}: leaky.Word(t0 + hour)}.all(), slices.Values(chunks)); err != nil {
 		t.Fatal(err)
 	}
-	info, annex, err := snapshot.LoadWithAnnex(path, origin, saved, func(snapshot.Entry) {})
-	if err != nil || info.Words != 1 || annex.Saved != saved || !bytes.Equal(annex.Data, slices.Concat(chunks...)) {
-		t.Errorf("%d words, %+v, %v", info.Words, annex, err)
+	info, trailer, err := snapshot.LoadWithTrailer(path, origin, saved, func(snapshot.Entry) {})
+	if err != nil || info.Words != 1 || trailer.Saved != saved || !bytes.Equal(trailer.Data, slices.Concat(chunks...)) {
+		t.Errorf("%d words, %+v, %v", info.Words, trailer, err)
 	}
 }

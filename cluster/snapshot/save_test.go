@@ -103,7 +103,7 @@ func TestLoadReportsMissingFile(t *testing.T) {
 	}
 }
 
-// saveWords saves a snapshot without an annex.
+// saveWords saves a snapshot without a trailer.
 func saveWords(path string, origin snapshot.Origin, at snapshot.Clock, text string, entries iter.Seq[snapshot.Entry]) (int, error) {
 	return snapshot.Save(path, origin, at, text, entries, func(func([]byte) bool) {})
 }

@@ -89,7 +89,7 @@ func (e *Executor) takeAll(ctx context.Context, txns []*Txn, opts Options) {
 	for _, t := range txns {
 		t.setAttempt(false)
 		if len(t.parts) > 0 {
-			e.store.Scarce().note(t)
+			e.store.NearLimit().note(t)
 		}
 		for i := 0; t.Degraded && !t.refused && i < len(t.Checks); i++ {
 			if t.Outcomes[i].Cause == Unreachable {
@@ -146,8 +146,8 @@ func (e *Executor) take(ctx context.Context, round Round) {
 func (e *Executor) addDue(t *Txn, rounds int) {
 	at, fewest := t.scarcest()
 	isFirst := rounds == 0 && fewest < math.MaxInt64
-	isScarce := rounds < maxSingly && fewest < minPlenty
-	if isFirst || isScarce {
+	isNearLimit := rounds < maxSingly && fewest < minPlenty
+	if isFirst || isNearLimit {
 		e.add(t, at, t.groupEnd(at))
 		return
 	}

@@ -103,13 +103,13 @@ type TableStore struct {
 	*shard.Table
 	Now int64 // the instant of its decisions
 
-	scarce  Scarce
-	results []leaky.Result
-	replies []Reply
+	nearLimit NearLimit
+	results   []leaky.Result
+	replies   []Reply
 }
 
-// Scarce implements [Store].
-func (s *TableStore) Scarce() *Scarce { return &s.scarce }
+// NearLimit implements [Store].
+func (s *TableStore) NearLimit() *NearLimit { return &s.nearLimit }
 
 // Lacks implements [Store].
 func (s *TableStore) Lacks(_ uint32, fingerprints []uint64) bool { return Lacks(s.Table, fingerprints) }

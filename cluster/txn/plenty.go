@@ -21,15 +21,15 @@ const (
 	maxGuarded = 16  // checks of a transaction
 )
 
-// Scarce remembers counts that were lately more than half full, so that callers near their limit do not
+// NearLimit remembers counts that were lately more than half full, so that callers near their limit do not
 // cause a refund with each request. It may forget any. It is safe for concurrent use.
-type Scarce [1 << 14]atomic.Uint64
+type NearLimit [1 << 14]atomic.Uint64
 
-func (s *Scarce) slot(c *leaky.Check) *atomic.Uint64 { return &s[c.Fingerprint>>1%uint64(len(s))] }
+func (s *NearLimit) slot(c *leaky.Check) *atomic.Uint64 { return &s[c.Fingerprint>>1%uint64(len(s))] }
 
-func (s *Scarce) has(c *leaky.Check) bool { return s.slot(c).Load() == c.Fingerprint }
+func (s *NearLimit) has(c *leaky.Check) bool { return s.slot(c).Load() == c.Fingerprint }
 
-func (s *Scarce) note(t *Txn) {
+func (s *NearLimit) note(t *Txn) {
 	for i := range t.Checks {
 		switch c, o := &t.Checks[i], &t.Outcomes[i]; {
 		case !guardable(c):
@@ -61,7 +61,7 @@ func guard(c leaky.Check) leaky.Check {
 // suffice for all of them, so that none loses a unit to a later one.
 func (e *Executor) expectsPlenty() bool {
 	clear(e.claims)
-	scarce := e.store.Scarce()
+	nearLimit := e.store.NearLimit()
 	for _, t := range e.open {
 		if len(t.Checks) > maxGuarded {
 			return false
@@ -71,7 +71,7 @@ func (e *Executor) expectsPlenty() bool {
 			if c.PeekOnly && c.Shadow { // it neither takes nor refuses
 				continue
 			}
-			if !guardable(c) || scarce.has(c) {
+			if !guardable(c) || nearLimit.has(c) {
 				return false
 			}
 			all := e.claims[c.Fingerprint].with(c, c.Rule.Limit()/2)

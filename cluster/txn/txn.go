@@ -40,7 +40,7 @@ type Txn struct {
 // Store decides groups of checks. The replies are valid until its next call.
 type Store interface {
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
-	Scarce() *Scarce // shared by the executors of a node
+	NearLimit() *NearLimit // shared by the executors of a node
 
 	// Lacks reports whether the store can tell at once that the partition has none of these counts. That is
 	// far cheaper than peeks. It is safe for concurrent use.

@@ -35,7 +35,7 @@ type Service struct {
 func New(e *engine.Engine) *Service {
 	sv := &Service{engine: e, refusals: newRefusalLog(), shadows: newRefusalLog()}
 	sv.History = history.New(e.Cluster.Records(), e.Now, sv.writeHistory)
-	sv.Previewer = preview.New(e, Misfits)
+	sv.Previewer = preview.New(e, InertParts)
 	e.Cluster.Records().Watch(records.Overrides, sv.noteParamBlocks)
 	return sv
 }

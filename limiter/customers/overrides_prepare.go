@@ -15,11 +15,11 @@ import (
 // prepareOverrides checks a list, and returns its records.
 func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]records.Record, OverridesSet, error) {
 	p := preparation{
-		index:    &sv.engine.Overrides,
-		now:      sv.engine.Now(),
-		misfits:  Misfits(sv.engine.Policy()),
-		subjects: make(map[Subject]subjectState, len(list)),
-		keys:     make(map[string]bool, len(list)),
+		index:      &sv.engine.Overrides,
+		now:        sv.engine.Now(),
+		inertParts: InertParts(sv.engine.Policy()),
+		subjects:   make(map[Subject]subjectState, len(list)),
+		keys:       make(map[string]bool, len(list)),
 	}
 	p.set.Capacity = max(0, records.MaxRecords-sv.engine.Cluster.Records().Size(records.Overrides).Records)
 	batch := make([]records.Record, 0, len(list))
@@ -40,9 +40,9 @@ func (sv *Service) prepareOverrides(author history.Origin, list []Override) ([]r
 
 // preparation turns the overrides of one list into records.
 type preparation struct {
-	index   *override.Index
-	now     time.Time
-	misfits func(*Override) []*policy.FieldError
+	index      *override.Index
+	now        time.Time
+	inertParts func(*Override) []*policy.FieldError
 
 	rest []Override // of the list, after the one that is being added
 
@@ -144,8 +144,8 @@ func (p *preparation) add(o Override) (r records.Record, _ *policy.FieldError) {
 		o.At = stored[at].At // overrides are ordered by it
 		p.set.Changed++
 	default:
-		if misfits := p.misfits(&o); len(misfits) > 0 {
-			return r, misfits[0]
+		if inertParts := p.inertParts(&o); len(inertParts) > 0 {
+			return r, inertParts[0]
 		}
 		o.At = state.next(p.now)
 		if at >= 0 {

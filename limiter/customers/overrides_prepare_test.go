@@ -11,7 +11,7 @@ import (
 // Package records tests what Urgent does to a full table.
 func TestOnlyBlocksMayExceedTheBoundOfOverrides(t *testing.T) {
 	p := preparation{
-		index: new(override.Index), now: noon, misfits: func(*Override) []*policy.FieldError { return nil },
+		index: new(override.Index), now: noon, inertParts: func(*Override) []*policy.FieldError { return nil },
 		subjects: map[Subject]subjectState{}, keys: map[string]bool{},
 	}
 	acme := Subject{Param: "org", Value: "acme"}

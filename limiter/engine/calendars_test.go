@@ -46,7 +46,7 @@ func expect(e *limitertest.Nodes, r policy.Request, want ...string) {
 
 func notices(l *limiter.Limiter) string {
 	var texts []string
-	for _, n := range l.Notices() {
+	for _, n := range l.PolicyEdits() {
 		texts = append(texts, n.Bucket+" "+n.Text)
 	}
 	return strings.Join(texts, "\n")

@@ -71,7 +71,7 @@ func (d *Disk) unusedFor(path string) time.Duration {
 // loadFiles reads the files twice, to check them and then to load them. So it need not hold their words in memory.
 func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	s := stored{now: d.local.LoadingClock(), id: d.noSnapshot()}
-	annex, missing := s.checkSnapshot(path, d.local.Origin)
+	trailer, missing := s.checkSnapshot(path, d.local.Origin)
 	if missing != nil && !errors.Is(missing, fs.ErrNotExist) {
 		return snapshot.Info{}, fmt.Errorf("cluster: %w", missing)
 	}
@@ -101,7 +101,7 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	}
 	l := loader{Disk: d, stored: s, passed: passed}
 	if missing == nil {
-		err = l.loadSnapshot(path, annex)
+		err = l.loadSnapshot(path, trailer)
 	}
 	if err == nil {
 		err = l.loadChanges(path)
@@ -122,24 +122,24 @@ func (d *Disk) loadFiles(path string) (snapshot.Info, error) {
 	return info, nil
 }
 
-// checkSnapshot counts the words of a snapshot, reads all else, and returns the records of its annex.
+// checkSnapshot counts the words of a snapshot, reads all else, and returns the records of its trailer.
 func (s *stored) checkSnapshot(path string, origin snapshot.Origin) (records []merge.Record, err error) {
 	s.words = make([]int, ring.Partitions)
-	info, annex, err := snapshot.LoadWithAnnex(path, origin, s.now, func(e snapshot.Entry) { s.words[e.Partition%ring.Partitions]++ })
+	info, trailer, err := snapshot.LoadWithTrailer(path, origin, s.now, func(e snapshot.Entry) { s.words[e.Partition%ring.Partitions]++ })
 	if err != nil {
 		return nil, err
 	}
 	s.text = info.Text
-	s.textAt = annex.Saved
-	s.saved = annex.Saved
-	s.begun = annex.Saved
-	if len(annex.Data) < 8 {
-		s.id = idWithoutAnnex(s.saved)
+	s.textAt = trailer.Saved
+	s.saved = trailer.Saved
+	s.begun = trailer.Saved
+	if len(trailer.Data) < 8 {
+		s.id = idWithoutTrailer(s.saved)
 		return nil, nil
 	}
-	s.id = binary.BigEndian.Uint64(annex.Data)
+	s.id = binary.BigEndian.Uint64(trailer.Data)
 	s.visit = func(r *merge.Record) { records = append(records, *r) }
-	if err := s.add(recordsFrame, annex.Saved, annex.Data[8:]); err != nil {
+	if err := s.add(recordsFrame, trailer.Saved, trailer.Data[8:]); err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", path, snapshot.ErrDamaged, err)
 	}
 	return records, nil
@@ -201,7 +201,7 @@ type loader struct {
 	replayed bool          // the files have a record
 }
 
-func (l *loader) loadSnapshot(path string, annex []merge.Record) error {
+func (l *loader) loadSnapshot(path string, trailer []merge.Record) error {
 	for partition, n := range l.stored.words {
 		l.node.With(uint32(partition), func(p *holder.Partition) { p.Table().Reserve(n, l.stored.now.Deciding) })
 	}
@@ -214,8 +214,8 @@ func (l *loader) loadSnapshot(path string, annex []merge.Record) error {
 	if err != nil {
 		return err
 	}
-	for i := range annex {
-		l.replay(&annex[i])
+	for i := range trailer {
+		l.replay(&trailer[i])
 	}
 	return nil
 }

@@ -2,10 +2,10 @@ package disk
 
 import "weir/cluster/snapshot"
 
-// The snapshots of releases up to 0.3 have only words: no annex, and so no ID, roster or lineages.
+// The snapshots of releases up to 0.3 have only words: no trailer, and so no ID, roster or lineages.
 
-// idWithoutAnnex returns the ID by which a change log continues such a snapshot.
-func idWithoutAnnex(saved snapshot.Clock) uint64 {
+// idWithoutTrailer returns the ID by which a change log continues such a snapshot.
+func idWithoutTrailer(saved snapshot.Clock) uint64 {
 	return uint64(saved.Deciding)<<32 ^ uint64(saved.Wall)
 }
 

@@ -16,7 +16,7 @@ import (
 	"weir/ring"
 )
 
-// The annex of a snapshot has its ID in 8 bytes, the roster, and records with the lineage of each partition and
+// The trailer of a snapshot has its ID in 8 bytes, the roster, and records with the lineage of each partition and
 // with its local decisions.
 
 // Save writes a snapshot with a note, which [Disk.Load] returns. It returns the number of words.
@@ -35,8 +35,8 @@ func (d *Disk) save(path, note string, finishing func()) (int, error) {
 
 func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	clock, run := d.local.SavingClock(), d.beginSnapshot(path, note)
-	var records annexRecords
-	annex := func(yield func([]byte) bool) {
+	var records trailerRecords
+	trailer := func(yield func([]byte) bool) {
 		finishing()
 		d.completeChangeLog(run)
 		more := yield(merge.AppendMembers(binary.BigEndian.AppendUint64(nil, run.id), d.node.Roster()))
@@ -44,7 +44,7 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 			more = more && yield(encoded)
 		}
 	}
-	n, err := snapshot.Save(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), annex)
+	n, err := snapshot.Save(path, d.local.Origin, clock, d.local.Text(note, clock), d.entries(clock.Deciding, &records), trailer)
 	if err == nil {
 		d.noteSaved(clock)
 		err = d.endSnapshot(run)
@@ -55,14 +55,14 @@ func (d *Disk) writeSnapshot(path, note string, finishing func()) (int, error) {
 	return n + records.aloneWords, nil
 }
 
-// annexRecords has the records of an annex until the words are written. It keeps them encoded: while a node is missing,
+// trailerRecords has the records of a trailer until the words are written. It keeps them encoded: while a node is missing,
 // the copies of all journals would take over 50 MB.
-type annexRecords struct {
+type trailerRecords struct {
 	encoded    [][]byte
 	aloneWords int // in the records of local decisions
 }
 
-func (a *annexRecords) add(r merge.Record) {
+func (a *trailerRecords) add(r merge.Record) {
 	a.encoded = append(a.encoded, bytes.Clone(r.Append(nil))) // without spare capacity
 	if r.Alone {
 		a.aloneWords += r.Lineage.Words()
@@ -70,9 +70,9 @@ func (a *annexRecords) add(r merge.Record) {
 }
 
 // entries returns the words of all partitions, and collects the records that go with them.
-func (d *Disk) entries(at int64, records *annexRecords) iter.Seq[snapshot.Entry] {
+func (d *Disk) entries(at int64, records *trailerRecords) iter.Seq[snapshot.Entry] {
 	return func(yield func(snapshot.Entry) bool) {
-		*records = annexRecords{}
+		*records = trailerRecords{}
 		var pacer fair.Pacer
 		asked := d.node.Requests()
 		for i := range uint32(ring.Partitions) {

@@ -22,7 +22,7 @@ type copyState struct {
 
 	mergedInto uint64     // the lineage of the last holder that has merged it
 	partial    bool       // it is new, and lacks words and its lineage
-	annex      assembly   // of a revised lineage
+	chunks     assembly   // of a revised lineage
 	staged     []rpc.Word // the words that go with that
 }
 

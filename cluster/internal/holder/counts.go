@@ -43,7 +43,7 @@ func (p *Partition) apply(action leaky.Action, check *leaky.Check, at int64, not
 	}
 	if changed && begins(check, res) {
 		p.changing.Lock()
-		p.noteNewcomer(check, at)
+		p.noteUsedOnce(check, at)
 		p.dropEarlier(check, at)
 		p.changing.Unlock()
 	}

@@ -116,7 +116,7 @@ func (d *Detector) setMembers(now int64, members []Member) {
 	defer d.mu.Unlock()
 	d.absence.compare(now, d.members, members)
 	d.members = members
-	d.rest.stirred = true
+	d.rest.active = true
 	for _, c := range d.contacts {
 		c.alive = false
 	}
@@ -167,7 +167,7 @@ func (d *Detector) tick(now int64, mayRest bool, out *Out) (rests bool) {
 	d.excuseStall(now)
 	d.lastTick.Store(now)
 	d.excuseResting(now)
-	d.rest.stirred = d.rest.stirred || !mayRest
+	d.rest.active = d.rest.active || !mayRest
 	rests = d.rest.skips(now, d.nextActivity(now))
 	d.reviewPauseLimit()
 	if rests {

@@ -131,7 +131,7 @@ func (p *Partition) shareJournal() {
 }
 
 func (p *Partition) sendsLongLineage() bool {
-	return p.lease.replica.annex.split || p.lease.next.annex.split
+	return p.lease.replica.chunks.split || p.lease.next.chunks.split
 }
 
 // replicaIsCrowded reports whether a lineage would have to wait for the link, and all later changes with it.

@@ -99,7 +99,7 @@ func (d *Detector) noteTrip(now int64, c *contact, trip int64) {
 		l.noteQuick(now, together, d.busy.Slow)
 		return
 	}
-	d.rest.stirred = true
+	d.rest.active = true
 	l.noteLate(now, trip, together)
 	if l.showsDelay(now, limits.Slow) {
 		l.lateUntil = now + int64(evidenceFor)

@@ -49,7 +49,7 @@ func (p *Partition) brokenSince(at int64) (since int64, ok bool) {
 
 // countsEnd returns when the last count that the cluster may have now will have expired.
 func (p *Partition) countsEnd(at int64) int64 {
-	return max(at+int64(p.peers.countsLast(p.now)), p.room.ExtendedUntil())
+	return max(at+int64(p.peers.countsLast(p.now)), p.room.PeriodsOrSlotsUntil())
 }
 
 // inheritLoss makes a new holder go on marking the answers of a partition that lacks counts.
@@ -99,7 +99,7 @@ func (p *Partition) Tidy(now int64) bool {
 	at := p.clock()
 	p.lineage.Prune(p.table, at)
 	p.unsaved.bound(p.table)
-	p.reviewNewcomers(at)
+	p.reviewUsedOnce(at)
 	if p.role != roleHolder {
 		return false
 	}

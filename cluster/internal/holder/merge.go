@@ -31,12 +31,12 @@ func (o *offer) next(from *shard.Table, seal func() merge.Lineage, number uint64
 		return m
 	}
 	o.send(number, now)
-	if o.accepted && o.annex.data == nil && bytes > 0 {
+	if o.accepted && o.chunks.data == nil && bytes > 0 {
 		sealed := seal()
-		o.head, o.annex = sealed.Head, newAnnex(&sealed, at)
+		o.head, o.chunks = sealed.Head, newLineageChunks(&sealed, at)
 	}
-	if o.annex.data != nil {
-		o.annex.attach(&m.Stamp, bytes)
+	if o.chunks.data != nil {
+		o.chunks.attach(&m.Stamp, bytes)
 	}
 	m.Stamp.Lineage, m.Stamp.Number = o.head.ID, o.head.Number
 	return m
@@ -47,7 +47,7 @@ func (o *offer) answered(m *rpc.Message) (done bool) {
 	if o.head.ID == 0 {
 		return o.carriesAll
 	}
-	o.accepted, o.annex.offset = true, min(int(m.Stamp.Offset), len(o.annex.data))
+	o.accepted, o.chunks.offset = true, min(int(m.Stamp.Offset), len(o.chunks.data))
 	return m.Flags&flagLast != 0
 }
 
@@ -90,11 +90,11 @@ func (p *Partition) admitOffer(o *offer) (bytes int, ok bool) {
 		return 0, false
 	}
 	// The holder answers the last chunk only when its replica has the result, so a missing answer seldom means a loss.
-	isInDoubt := o.inFlight != 0 && len(o.annex.data) > minWindow/4
+	isInDoubt := o.inFlight != 0 && len(o.chunks.data) > minWindow/4
 	if isNew := o.head.ID != 0 && !o.accepted; isNew || isInDoubt {
 		return 0, true
 	}
-	bytes = p.admit(&o.stream, bulk, o.annex.offset > 0)
+	bytes = p.admit(&o.stream, bulk, o.chunks.offset > 0)
 	return bytes, bytes > 0 || p.now-o.sentAt >= int64(remindAfter)
 }
 
@@ -144,7 +144,7 @@ func (p *Partition) markAll(s *stream) { s.dirty.addAll(p.table, p.clock()) }
 type arrival struct {
 	from    rpc.Node
 	lineage uint64
-	annex   assembly
+	chunks  assembly
 	number  uint64 // of the latest message
 	heardAt int64
 	merged  bool // but the sender does not know yet
@@ -206,11 +206,11 @@ func (p *Partition) receiveOffer(from rpc.Node, m *rpc.Message) bool {
 	}
 	a.number, a.heardAt = m.Number, p.now
 	if a.merged = !p.needs(&m.Stamp); !a.merged {
-		if !a.annex.add(&m.Stamp) {
-			a.annex = nil
-		} else if len(a.annex) == int(m.Stamp.Size) {
-			sealed, err := a.annex.decode(&m.Stamp)
-			if a.annex, a.merged = nil, err == nil && len(sealed.Parts) > 0; a.merged {
+		if !a.chunks.add(&m.Stamp) {
+			a.chunks = nil
+		} else if len(a.chunks) == int(m.Stamp.Size) {
+			sealed, err := a.chunks.decode(&m.Stamp)
+			if a.chunks, a.merged = nil, err == nil && len(sealed.Parts) > 0; a.merged {
 				p.mergeOffered(&sealed)
 			}
 		}
@@ -240,7 +240,7 @@ func (l *lease) isOfferedBy(n rpc.Node) bool {
 
 func (p *Partition) answer(a *arrival) {
 	m := rpc.Message{Kind: mergeReceived, Epoch: p.epoch, Number: a.number, Stamp: p.stamp()}
-	if m.Stamp.Offset = uint32(len(a.annex)); a.merged {
+	if m.Stamp.Offset = uint32(len(a.chunks)); a.merged {
 		m.Flags = flagLast
 	}
 	p.sendMessage(a.from, m)

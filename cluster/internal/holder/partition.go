@@ -79,7 +79,7 @@ type Partition struct {
 	doubting    backOff
 	unheldSince int64 // see reviewUnheld
 
-	newcomers map[uint64]newcomer // see Junk
+	usedOnce map[uint64]usedOnce // see Disposable
 
 	unsaved    unsaved
 	noting     sync.Mutex // held by a decision that the journal may need, before changing

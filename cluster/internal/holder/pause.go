@@ -33,7 +33,7 @@ func (d *Detector) CountPauses(now int64) uint64 {
 	}
 	d.resumed.Store(&pause{from: d.lastTick.Load(), to: now})
 	d.doubtMembers(now)
-	d.rest.stirred = true
+	d.rest.active = true
 	pauses := d.pauses.Add(1)
 	d.lastTick.Store(now) // last: a goroutine that sees it must see the new number
 	return pauses

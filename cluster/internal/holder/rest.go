@@ -26,8 +26,8 @@ const (
 
 // rest is the detector's state of rest. Detector.mu protects it.
 type rest struct {
-	stirredAt int64    // when this node last had a reason not to rest
-	stirred   bool     // it has had one since the last beat
+	activeAt  int64    // when this node last had a reason not to rest
+	active    bool     // it has had one since the last beat
 	said      activity // in its last heartbeats
 	saidAt    int64
 	saidSince int64 // when it first said so
@@ -57,22 +57,22 @@ func (d *Detector) answers(now int64, c *contact) bool {
 func (d *Detector) nextActivity(now int64) activity {
 	r, next := &d.rest, resting
 	if d.overloaded.Load() {
-		r.stirred = true
+		r.active = true
 		return overloaded
 	}
 	for _, m := range d.members {
 		c := d.contact(m.Node, now)
 		if m.State != Active || !d.answers(now, c) {
-			r.stirred = true
+			r.active = true
 		}
 		if c.activity == working || c.activity == overloaded {
 			next = idle
 		}
 	}
-	if r.stirred {
-		r.stirredAt, r.stirred = now, false
+	if r.active {
+		r.activeAt, r.active = now, false
 	}
-	if now-r.stirredAt < int64(restAfter) {
+	if now-r.activeAt < int64(restAfter) {
 		return working
 	}
 	return next

@@ -51,8 +51,8 @@ type stream struct {
 	timedAt int64         // when it was sent
 	trip    time.Duration // what the last answer has shown
 
-	stale bool  // the receiver is a copy that lacks the present lineage
-	annex annex // of the lineage
+	stale  bool          // the receiver is a copy that lacks the present lineage
+	chunks lineageChunks // of the lineage
 }
 
 func newStream(to rpc.Node) stream {
@@ -67,7 +67,7 @@ func newCopy(to rpc.Node) stream {
 }
 
 // revise notes that the lineage has changed.
-func (s *stream) revise() { s.stale, s.annex = s.exists(), annex{} }
+func (s *stream) revise() { s.stale, s.chunks = s.exists(), lineageChunks{} }
 
 // lags reports whether the receiver lacks anything.
 func (s *stream) lags() bool { return s.stale || !s.dirty.empty() }
@@ -161,10 +161,10 @@ func (s *stream) acknowledge(number uint64, now int64) bool {
 	if s.carriesAll {
 		s.acknowledged = number
 	}
-	if s.stale && s.annex.data != nil {
-		s.annex.offset = s.annex.end
+	if s.stale && s.chunks.data != nil {
+		s.chunks.offset = s.chunks.end
 		if s.carriesAll {
-			s.stale, s.annex = false, annex{}
+			s.stale, s.chunks = false, lineageChunks{}
 		}
 	}
 	s.learnTimeout(minTimeout, now-s.sentAt)

@@ -21,10 +21,10 @@ func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.M
 	m := rpc.Message{Kind: kind, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
 	hasLineage := true
 	if s.stale {
-		if s.annex.data == nil {
-			s.annex = newAnnex(&p.lineage, p.clock())
+		if s.chunks.data == nil {
+			s.chunks = newLineageChunks(&p.lineage, p.clock())
 		}
-		hasLineage = s.annex.attach(&m.Stamp, bytes)
+		hasLineage = s.chunks.attach(&m.Stamp, bytes)
 	}
 	m.Words = s.collect(p.table, m.Number, p.now, min((bytes-len(m.Stamp.Chunk))/wordBytes, rpc.MaxWords))
 	p.lease.uncopied.copied()
@@ -33,7 +33,7 @@ func (p *Partition) nextUpdate(s *stream, kind rpc.MessageKind, bytes int) rpc.M
 	}
 	s.carriesAll = s.carriesAll && hasLineage
 	if s.stale && !s.carriesAll {
-		s.annex.split = true
+		s.chunks.split = true
 	}
 	s.becomeDue(p.now)
 	s.due = !s.carriesAll
@@ -54,7 +54,7 @@ func (p *Partition) firstUpdate(s *stream) rpc.Message {
 	}
 	m := rpc.Message{Kind: update, Epoch: p.epoch, Number: p.nextNumber(), Stamp: p.stamp()}
 	m.Stamp.Size = 1 // a lineage follows; only the size in its last batch matters
-	s.annex = annex{}
+	s.chunks = lineageChunks{}
 	s.send(m.Number, p.now)
 	return m
 }
@@ -97,7 +97,7 @@ func (p *Partition) store(m *rpc.Message) bool {
 // stage stores a batch that comes with a revised lineage.
 func (p *Partition) stage(m *rpc.Message) bool {
 	c := &p.copy
-	if !c.annex.add(&m.Stamp) {
+	if !c.chunks.add(&m.Stamp) {
 		return false
 	}
 	if c.partial { // there is no lineage to fit yet
@@ -108,14 +108,14 @@ func (p *Partition) stage(m *rpc.Message) bool {
 	if m.Stamp.Number == 0 {
 		return true
 	}
-	h, err := c.annex.decode(&m.Stamp)
+	h, err := c.chunks.decode(&m.Stamp)
 	if err != nil {
 		return false
 	}
 	p.storeBatch(c.staged, p.lacksMerge(&h))
 	h.Head.Number = m.Stamp.Number
 	p.lineage, p.unsaved.revised = h, true
-	c.annex, c.staged, c.partial = nil, nil, false
+	c.chunks, c.staged, c.partial = nil, nil, false
 	return true
 }
 

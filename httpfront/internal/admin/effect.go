@@ -95,7 +95,7 @@ func queryBool(r *server.Request, name string) (bool, *server.Problem) {
 // describer describes overrides for the answer to one request.
 type describer struct {
 	limiter    *limiter.Limiter
-	misfits    func(*limiter.Override) []*policy.FieldError
+	inertParts func(*limiter.Override) []*policy.FieldError
 	precedence *preview.Precedence
 }
 
@@ -109,7 +109,7 @@ func (d describer) describe(list []limiter.Override) []override.JSON {
 	for i, o := range list {
 		j := o.JSON()
 		j.Hash = hashText(d.limiter.SubjectHash(o.Subject))
-		for _, part := range d.misfits(&o) {
+		for _, part := range d.inertParts(&o) {
 			j.Inert = append(j.Inert, part.Error())
 		}
 		j.Overruled = d.precedence.Overruled(&o)

@@ -207,7 +207,7 @@ func (c collector) collectCluster(m metrics) {
 	m.gauge("weir_bucket_capacity", "Number of counts that fit into this node, including replicas; 0: no limit.")(float64(room.Capacity()))
 	m.gauge("weir_buckets_held", "Counts in this node's memory, including replicas and expired ones not yet removed.")(float64(room.Held()))
 	m.gauge("weir_anonymous_buckets_held",
-		"Counts in memory whose keys a visitor can invent, such as IP addresses.")(float64(room.Anonymous()))
+		"Counts in memory whose keys a visitor can invent, such as IP addresses.")(float64(room.Invented()))
 	full := m.counter("weir_full_total", "New counts that did not fit into this node, by the policy's on_full: admit or refuse. "+
 		"refuse includes peeks, and penalties that could not start.", "policy")
 	admitted, refused := room.TurnedAway()

@@ -16,17 +16,17 @@ import (
 // findInert counts the overrides with a part that a policy cannot apply. Unless the earlier policy is nil, it
 // ignores parts that were inert under that one, too.
 func (v *Previewer) findInert(now time.Time, p, earlier *policy.Policy) (found Finding) {
-	misfits := v.Misfits(p)
+	inertParts := v.InertParts(p)
 	known := func(*override.Override) []*policy.FieldError { return nil }
 	if earlier != nil {
-		known = v.Misfits(earlier)
+		known = v.InertParts(earlier)
 	}
 	subjects := 0
 	for s, terms := range v.Overrides.All(now.UnixNano()) {
 		subjects++
 		fair.Yield(subjects)
 		for _, o := range terms.Overrides() {
-			for _, part := range misfits(&o) {
+			for _, part := range inertParts(&o) {
 				if !slices.ContainsFunc(known(&o), func(old *policy.FieldError) bool { return isSamePart(old, part) }) {
 					found.Add(1, Flaw{Describe(s, o.Name), part.Error()})
 					break
@@ -37,7 +37,7 @@ func (v *Previewer) findInert(now time.Time, p, earlier *policy.Policy) (found F
 	return found
 }
 
-// isSamePart compares two misfits without their suggestions, which depend on the policy.
+// isSamePart compares two inert parts without their suggestions, which depend on the policy.
 func isSamePart(a, b *policy.FieldError) bool {
 	first, _, _ := strings.Cut(a.Detail, ";")
 	second, _, _ := strings.Cut(b.Detail, ";")
@@ -61,12 +61,12 @@ func (v *Previewer) Notice(batch []records.Record) {
 	if !v.inert.allFit.Load() {
 		return
 	}
-	misfits := v.Misfits(v.Policy())
+	inertParts := v.InertParts(v.Policy())
 	for _, r := range batch {
 		if r.Removed {
 			continue
 		}
-		if o, err := override.Decode(r.Key, r.Value); err == nil && len(misfits(&o)) > 0 {
+		if o, err := override.Decode(r.Key, r.Value); err == nil && len(inertParts(&o)) > 0 {
 			v.inert.allFit.Store(false)
 			return
 		}

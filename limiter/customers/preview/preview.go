@@ -37,8 +37,8 @@ type Source struct {
 	Overrides *override.Index
 	Names     *names.Index
 
-	// Misfits returns a function that lists the parts of an override which a policy cannot apply.
-	Misfits func(*policy.Policy) func(*override.Override) []*policy.FieldError
+	// InertParts returns a function that lists the parts of an override which a policy cannot apply.
+	InertParts func(*policy.Policy) func(*override.Override) []*policy.FieldError
 
 	// weir itself does not use the other fields. It reads with [engine.Read].
 
@@ -52,10 +52,10 @@ type Source struct {
 	PenaltyEnds func(context.Context, []leaky.Check) []time.Time
 }
 
-// New returns the previewer of an engine. For misfits, see [Source].
-func New(e *engine.Engine, misfits func(*policy.Policy) func(*override.Override) []*policy.FieldError) *Previewer {
+// New returns the previewer of an engine. For inertParts, see [Source].
+func New(e *engine.Engine, inertParts func(*policy.Policy) func(*override.Override) []*policy.FieldError) *Previewer {
 	v := &Previewer{engine: e, Source: Source{
-		Policy: e.Policy, Now: e.Now, Keys: e.Keys, Overrides: &e.Overrides, Names: &e.Names, Misfits: misfits,
+		Policy: e.Policy, Now: e.Now, Keys: e.Keys, Overrides: &e.Overrides, Names: &e.Names, InertParts: inertParts,
 	}}
 	v.Flush = func(ctx context.Context) { e.Cluster.FlushNotes(ctx) }
 	v.Find = func(ctx context.Context, proposed []names.Name) {

@@ -168,7 +168,7 @@ func (w *Weir) lineUp(checks []*check) bool {
 			c.patience = slices.Min(waits)
 		}
 	}
-	return misfitInLine(spending) == nil
+	return conflictInLine(spending) == nil
 }
 
 // asCaller returns the bucket with caller in place of a first part anonymous. In a request that both apply to, they

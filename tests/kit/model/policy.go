@@ -108,7 +108,7 @@ func (p *Policy) Check() error {
 		if !p.ModeAll && refusesAfterRefundable(p.bucketsOf(route.Buckets)) {
 			return fmt.Errorf("%s: a refused request would stay counted in spite of refund_on", route.Name)
 		}
-		if b := misfitInLine(p.bucketsOf(route.Buckets)); b != nil {
+		if b := conflictInLine(p.bucketsOf(route.Buckets)); b != nil {
 			return fmt.Errorf("%s: a request could exceed %s after its wait", route.Name, b.Name)
 		}
 	}
@@ -150,8 +150,8 @@ func (b *Bucket) exempts(address string) bool {
 // hasLine reports whether requests can line up in the bucket. Shadow mode delays nobody.
 func (b *Bucket) hasLine() bool { return b.Wait > 0 && !b.Shadow }
 
-// misfitInLine returns a bucket that cannot be combined with one that has a line, or nil.
-func misfitInLine(buckets []*Bucket) *Bucket {
+// conflictInLine returns a bucket that cannot be combined with one that has a line, or nil.
+func conflictInLine(buckets []*Bucket) *Bucket {
 	first := slices.IndexFunc(buckets, (*Bucket).hasLine)
 	if first < 0 {
 		return nil

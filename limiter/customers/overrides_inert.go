@@ -15,12 +15,12 @@ import (
 
 // OverrideChecker returns a function that checks an override without a node, and accepts an end in the past.
 func OverrideChecker(p *policy.Policy) func(*Override) (inert []*policy.FieldError, _ error) {
-	misfits := Misfits(p)
+	inertParts := InertParts(p)
 	return func(o *Override) ([]*policy.FieldError, error) {
 		if err := checkOverride(o, time.Unix(0, 0)); err != nil {
 			return nil, err
 		}
-		return misfits(o), nil
+		return inertParts(o), nil
 	}
 }
 
@@ -36,8 +36,8 @@ type scopes struct {
 	byParam map[string]*scope // "" for accounts
 }
 
-// Misfits returns a function that says which parts of an override have no effect under a policy, and why.
-func Misfits(p *policy.Policy) func(*Override) []*policy.FieldError {
+// InertParts returns a function that says which parts of an override have no effect under a policy, and why.
+func InertParts(p *policy.Policy) func(*Override) []*policy.FieldError {
 	all := scopes{p, make(map[string]*scope)}
 	for _, b := range preview.BucketsOf(p) {
 		for _, param := range b.Subjects() {
@@ -53,11 +53,11 @@ func Misfits(p *policy.Policy) func(*Override) []*policy.FieldError {
 			s.hasZone = s.hasZone || b.Period.HasZone()
 		}
 	}
-	return all.misfits
+	return all.inertParts
 }
 
-// misfits returns an error for each part of the override that the policy cannot apply.
-func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
+// inertParts returns an error for each part of the override that the policy cannot apply.
+func (all scopes) inertParts(o *Override) (errs []*policy.FieldError) {
 	part, s := subjectField(o.Subject), all.byParam[o.Subject.Param]
 	if s == nil {
 		var known []string
@@ -78,7 +78,7 @@ func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
 	checkAmounts := func(field string, amounts map[string]int64) {
 		first := len(errs)
 		for name, amount := range amounts {
-			if detail := all.amountMisfit(s, part, name, amount); detail != "" {
+			if detail := all.whyAmountIsInert(s, part, name, amount); detail != "" {
 				errs = append(errs, &policy.FieldError{Field: fmt.Sprintf("%s.%.256s", field, name), Detail: detail})
 			}
 		}
@@ -95,8 +95,8 @@ func (all scopes) misfits(o *Override) (errs []*policy.FieldError) {
 	return errs
 }
 
-// amountMisfit says why a bucket cannot have a limit or an extra for the key part, or returns "".
-func (all scopes) amountMisfit(s *scope, part, bucket string, amount int64) string {
+// whyAmountIsInert says why a bucket cannot have a limit or an extra for the key part, or returns "".
+func (all scopes) whyAmountIsInert(s *scope, part, bucket string, amount int64) string {
 	b, ok := all.policy.BucketOrGlobal(bucket)
 	if !ok {
 		return fmt.Sprintf("unknown bucket %.120q%s", bucket, suggest(bucket, s.buckets))

@@ -6,8 +6,8 @@ import (
 	"weir/rpc"
 )
 
-// annex is an encoded lineage on its way to another node. Each batch of a stream carries one chunk.
-type annex struct {
+// lineageChunks is an encoded lineage on its way to another node. Each batch of a stream carries one chunk.
+type lineageChunks struct {
 	data   []byte // nil until the first chunk leaves
 	at     int64  // when it was encoded
 	offset int    // of the first byte that the receiver lacks
@@ -15,17 +15,19 @@ type annex struct {
 	split  bool   // it takes several batches, with the words that go with it
 }
 
-func newAnnex(h *merge.Lineage, at int64) annex { return annex{data: h.Append(nil, at), at: at} }
+func newLineageChunks(h *merge.Lineage, at int64) lineageChunks {
+	return lineageChunks{data: h.Append(nil, at), at: at}
+}
 
 // attach puts the next chunk of at most so many bytes into the stamp, and reports whether no other follows. The chunk is
 // empty once the receiver has all.
-func (a *annex) attach(s *rpc.Stamp, most int) (last bool) {
+func (a *lineageChunks) attach(s *rpc.Stamp, most int) (last bool) {
 	a.end = min(a.offset+min(most, rpc.MaxChunk), len(a.data))
 	s.Clock, s.Size, s.Offset, s.Chunk = leaky.Word(a.at), uint32(len(a.data)), uint32(a.offset), a.data[a.offset:a.end]
 	return a.end == len(a.data)
 }
 
-// assembly is the chunks of an annex that have arrived.
+// assembly is the chunks of a lineage that have arrived.
 type assembly []byte
 
 // add stores a chunk in place of all from its offset on. It returns false if there would be a gap.

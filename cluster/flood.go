@@ -17,30 +17,31 @@ import (
 )
 
 // A counter stays until its period ends, so a flood of invented keys would leave no room for new customers until
-// then. Nodes know only hashes, and counts of different buckets do not compare. But junk arrives late, and is
-// rarely used twice. So when a node is crowded, the cluster drops its oldest newcomers, see [holder.Partition.Junk].
+// then. Nodes know only hashes, and counts of different buckets do not compare. But the keys of a flood arrive late, and are
+// rarely used twice. So when a node is crowded, the cluster drops the oldest counters that were used once,
+// see [holder.Partition.Disposable].
 //
 // When invented keys with a period fill a quarter of the capacity, or all counts three quarters, a node marks each new
-// one as a newcomer, see [shard.Room.Watches]. The mark ends with the key's second request. When they fill half of the
-// capacity, the cluster drops the oldest newcomers. Copies alone do not cause that, see [shard.Inflow].
+// one as used once, see [shard.Room.Watches]. The mark ends with the key's second request. When they fill half of the
+// capacity, the cluster drops the oldest marked ones. Copies alone do not cause that, see [shard.Inflow].
 //
 // Invented keys with a period may fill about half of the capacity, and so may other invented keys. Together they may
 // fill seven eighths, which leaves capacity for accounts. All limits of a day or more may also fill seven eighths,
 // which leaves capacity for slots and shorter limits. A node always stores the copies that others send it. If those
 // fill it, slots and windows of up to an hour may exceed the capacity by a sixteenth.
 
-const subjectJunk = "junk"
+const subjectDrop = "junk"
 
-// drop asks all holders to drop junk.
+// drop asks all holders to drop disposable counters.
 type drop struct {
-	UpTo   int64  `json:"up_to"` // see holder.Partition.Junk
+	UpTo   int64  `json:"up_to"` // see holder.Partition.Disposable
 	Last   rank   `json:"last"`  // the last one to drop
 	Salt   uint64 `json:"salt"`  // for the lots
 	Purge  bool   `json:"purge"` // an operator has asked
 	DryRun bool   `json:"dry_run"`
 }
 
-// rank orders junk: the oldest first, so that a real customer has the most time for a second request, then by lot.
+// rank orders disposable counters: the oldest first, so that a real customer has the most time for a second request, then by lot.
 type rank struct {
 	Age int64  `json:"age"` // nanoseconds
 	Lot uint64 `json:"lot"`
@@ -55,12 +56,12 @@ func (d *drop) rank(s holder.Suspect) rank {
 }
 
 const (
-	dropShare  = 8    // one counter in this many is dropped at a time, but at most half of the junk
-	leastJunk  = 32   // less junk than the capacity divided by this is no flood, and stays
-	sampleSize = 8192 // counters that are enough to estimate it
+	dropShare       = 8    // one counter in this many is dropped at a time, but at most half of the disposable ones
+	leastDisposable = 32   // fewer disposable counters than the capacity divided by this are no flood, and stay
+	sampleSize      = 8192 // counters that are enough to estimate it
 )
 
-// makeRoom has the cluster drop junk whenever new counters crowd this node.
+// makeRoom has the cluster drop disposable counters whenever new ones crowd this node.
 func (c *Cluster) makeRoom() {
 	for room := c.config.Room; ; {
 		select {
@@ -71,7 +72,7 @@ func (c *Cluster) makeRoom() {
 		for again := true; again; {
 			began := time.Now()
 			rest := shortBeat // the copies of dropped counters go meanwhile
-			if again = c.dropJunk(); !again {
+			if again = c.dropDisposable(); !again {
 				rest = max(rest, 4*time.Since(began)) // so that a node that is simply too small does not sweep all the time
 			}
 			select {
@@ -111,15 +112,15 @@ func (c *Cluster) mustDrop() bool {
 	return c.gauge().Overrun() || c.Flooded()
 }
 
-// dropJunk drops some junk if sweeping is not enough, and reports whether it did.
-func (c *Cluster) dropJunk() bool {
+// dropDisposable drops some disposable counters if sweeping is not enough, and reports whether it did.
+func (c *Cluster) dropDisposable() bool {
 	for i := range c.partitions {
 		if !c.mustDrop() {
 			return false
 		}
 		c.sweepPartition(i)
 	}
-	d, found := c.chooseJunk()
+	d, found := c.chooseDisposable()
 	if !found || !c.mustDrop() {
 		return false
 	}
@@ -128,10 +129,10 @@ func (c *Cluster) dropJunk() bool {
 	return dropped > 0
 }
 
-// chooseJunk chooses what to drop, by a sample of the partitions that this node holds. A holder forgets its
-// newcomers when it stops. So if the node has been crowded since its start, counters with a single unit are junk
-// as well: if dropping newcomers was not enough, or if they are the majority, which may leave no room for a newcomer.
-func (c *Cluster) chooseJunk() (_ drop, found bool) {
+// chooseDisposable chooses what to drop, by a sample of the partitions that this node holds. A holder forgets its
+// marks when it stops. So if the node has been crowded since its start, counters with a single unit are disposable
+// as well: if dropping marked ones was not enough, or if they are the majority, which may leave no room for a new one.
+func (c *Cluster) chooseDisposable() (_ drop, found bool) {
 	room, at := c.config.Room, c.clock()
 	for upTo := range int64(2) {
 		d, counters := drop{UpTo: upTo, Salt: rand.Uint64()}, 0
@@ -139,9 +140,9 @@ func (c *Cluster) chooseJunk() (_ drop, found bool) {
 		for i := 0; i < len(c.partitions) && counters < sampleSize; i++ {
 			p := &c.partitions[i]
 			p.mu.Lock()
-			junk, of := p.Junk(upTo, at)
+			disposable, of := p.Disposable(upTo, at)
 			p.unlock()
-			for _, s := range junk {
+			for _, s := range disposable {
 				ranks = append(ranks, d.rank(s))
 			}
 			counters += of
@@ -150,7 +151,7 @@ func (c *Cluster) chooseJunk() (_ drop, found bool) {
 		if upTo > 0 && !looksFlooded {
 			break
 		}
-		if len(ranks) > 0 && int64(len(ranks))*room.Counters()/int64(counters) >= room.Capacity()/leastJunk {
+		if len(ranks) > 0 && int64(len(ranks))*room.Counters()/int64(counters) >= room.Capacity()/leastDisposable {
 			slices.SortFunc(ranks, rank.compare)
 			d.Last = ranks[min(len(ranks)/2, counters/dropShare)]
 			return d, true
@@ -162,10 +163,10 @@ func (c *Cluster) chooseJunk() (_ drop, found bool) {
 	return drop{}, false
 }
 
-// Flooded reports whether junk was dropped while this node was crowded, and the node has neither been purged nor become
+// Flooded reports whether counters were dropped while this node was crowded, and the node has neither been purged nor become
 // emptier since. A drop alone does not end that, because it takes only an eighth of the counters.
 //
-// A node that only drops junk for a fuller one is not flooded: each drop could take it across the level of the end.
+// A node that only drops counters for a fuller one is not flooded: each drop could take it across the level of the end.
 func (c *Cluster) Flooded() bool {
 	room := c.config.Room
 	capacity := room.Capacity()
@@ -175,13 +176,13 @@ func (c *Cluster) Flooded() bool {
 	return c.flooded.Load()
 }
 
-// Purge drops all junk on all nodes, see [holder.Partition.Junk]. With dryRun it only counts it. unreached is the
+// Purge drops all disposable counters on all nodes, see [holder.Partition.Disposable]. With dryRun it only counts them. unreached is the
 // number of living members that did not answer.
 func (c *Cluster) Purge(ctx context.Context, upTo int64, dryRun bool) (counters, unreached int) {
 	return c.dropEverywhere(ctx, drop{UpTo: upTo, Last: rank{math.MinInt64, math.MaxUint64}, Purge: true, DryRun: dryRun})
 }
 
-// WatchDrops makes the node call watcher with the fingerprint of each count above 0, just before it drops that as junk.
+// WatchDrops makes the node call watcher with the fingerprint of each count above 0, just before it drops that as disposable.
 // The watcher must not wait.
 func (c *Cluster) WatchDrops(watcher func(fingerprint uint64)) { c.onDrop.Store(&watcher) }
 
@@ -193,10 +194,10 @@ func (c *Cluster) reportDrop(p *holder.Partition, fingerprint uint64) {
 
 func (c *Cluster) dropEverywhere(ctx context.Context, d drop) (counters, unreached int) {
 	text, _ := json.Marshal(d) // it has only numbers and booleans
-	return c.sumOfAll(ctx, subjectJunk, string(text))
+	return c.sumOfAll(ctx, subjectDrop, string(text))
 }
 
-func (c *Cluster) answerJunk(_ context.Context, text string) (string, error) {
+func (c *Cluster) answerDrop(_ context.Context, text string) (string, error) {
 	var d drop
 	if err := json.Unmarshal([]byte(text), &d); err != nil {
 		return "", err
@@ -206,8 +207,8 @@ func (c *Cluster) answerJunk(_ context.Context, text string) (string, error) {
 	for i := range c.partitions {
 		before := total
 		c.step(uint32(i), &out.Out, func(p *holder.Partition) {
-			junk, _ := p.Junk(d.UpTo, at)
-			for _, s := range junk {
+			disposable, _ := p.Disposable(d.UpTo, at)
+			for _, s := range disposable {
 				if d.rank(s).compare(d.Last) > 0 {
 					continue
 				}

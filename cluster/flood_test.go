@@ -15,13 +15,13 @@ func TestJunkFromBeforeARestartMakesRoom(t *testing.T) {
 		const capacity = 16_000
 		f.configure = func(c *Config) { c.Room = shard.NewRoom(capacity) }
 		f.up("n1")
-		known, junk := f.orgs(leaky.Period, 1000), uint64(0)
+		known, disposable := f.orgs(leaky.Period, 1000), uint64(0)
 		flood := func(counters int) {
 			for range counters / 100 {
 				batch := f.orgs(leaky.Period, 1000)[:100]
 				for i := range batch {
-					junk++
-					batch[i].Partition, batch[i].Fingerprint = uint32(junk%ring.Partitions), leaky.Derive(1, junk)
+					disposable++
+					batch[i].Partition, batch[i].Fingerprint = uint32(disposable%ring.Partitions), leaky.Derive(1, disposable)
 				}
 				f.ask("n1", leaky.Take, batch, 1)
 				time.Sleep(2 * shortBeat)

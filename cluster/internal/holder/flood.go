@@ -1,0 +1,90 @@
+package holder
+
+import (
+	"maps"
+	"math"
+	"time"
+
+	"weir/leaky"
+	"weir/shard"
+)
+
+// usedOnce is a counter that has begun while the node was filling up, and has counted only one request.
+type usedOnce struct{ cost, at int64 }
+
+// Suspect is a counter that may be disposable.
+type Suspect struct {
+	Fingerprint uint64
+	Age         time.Duration // the longest possible unless it was used once
+}
+
+// noteUsedOnce notes a counter that a decision has just begun, if the node is filling up. The caller must hold
+// changing.
+func (p *Partition) noteUsedOnce(check *leaky.Check, at int64) {
+	if !p.room.Watches(check) {
+		return
+	}
+	if p.usedOnce == nil {
+		p.usedOnce = make(map[uint64]usedOnce)
+	}
+	p.usedOnce[check.Fingerprint] = usedOnce{check.Cost, at}
+}
+
+// reviewUsedOnce forgets those that have counted more than their first request, or are gone.
+func (p *Partition) reviewUsedOnce(at int64) {
+	maps.DeleteFunc(p.usedOnce, func(fingerprint uint64, n usedOnce) bool {
+		w := p.table.Get(fingerprint)
+		return leaky.Expired(w, at) || leaky.TallyUnits(w) > n.cost
+	})
+	if len(p.usedOnce) == 0 {
+		p.usedOnce = nil
+	}
+}
+
+// brief is the longest life of the counters of minutes and of the usual slots, which are never disposable by their count.
+const brief = int64(3 * time.Minute)
+
+// Disposable returns the counters that a flood has probably left, among all whose keys callers can invent, and the number
+// of those. It returns none unless this node holds the partition.
+//
+// Disposable are the counters that were used once: they have begun here while the node was filling up, and have counted no more
+// than their first request. Any counter with a count of at most upTo is disposable as well.
+func (p *Partition) Disposable(upTo, at int64) (disposable []Suspect, counters int) {
+	if p.role != roleHolder {
+		return nil, 0
+	}
+	p.table.Range(at, func(fingerprint uint64, w leaky.Word) bool {
+		if !leaky.IsTally(w) || !leaky.Invented(fingerprint) {
+			return true
+		}
+		counters++
+		if n, isNew := p.usedOnce[fingerprint]; isNew && leaky.TallyUnits(w) <= n.cost {
+			disposable = append(disposable, Suspect{fingerprint, time.Duration(at - n.at)})
+		} else if leaky.TallyUnits(w) <= upTo && leaky.TallyExpiry(w)-at > brief {
+			disposable = append(disposable, Suspect{fingerprint, math.MaxInt64})
+		}
+		return true
+	})
+	return disposable, counters
+}
+
+// Drop empties a counter that Disposable has returned.
+func (p *Partition) Drop(fingerprint uint64, at int64) {
+	delete(p.usedOnce, fingerprint)
+	p.empty(fingerprint, at)
+}
+
+// inherit calls store, which adds counts to the table that are not new to the cluster, and so are no sign of a flood.
+func (p *Partition) inherit(table *shard.Table, store func()) {
+	gauge := p.room.Inflow()
+	gauge.Expect()
+	before := table.Len()
+	store()
+	gauge.Move(int64(max(table.Len()-before, 0))) // the table may also have dropped expired counts
+}
+
+// clearTable empties a table whose counts live on elsewhere.
+func (p *Partition) clearTable(table *shard.Table) {
+	p.room.Inflow().Move(-int64(table.Len()))
+	table.Clear()
+}

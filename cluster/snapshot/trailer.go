@@ -1,0 +1,50 @@
+package snapshot
+
+import (
+	"io"
+	"iter"
+)
+
+// Trailer is the data after the words of a snapshot, whose meaning is up to the caller.
+type Trailer struct {
+	Data  []byte // empty if there is none
+	Saved Clock
+}
+
+// An entry with a negative word has a piece of the trailer instead. The first byte of the word is 128 plus
+// the size of the piece, and all other bytes are the piece.
+const (
+	markAt      = 12
+	trailerMark = 0x80
+	maxPiece    = entrySize - 1
+)
+
+// writeTrailer writes the chunks as entries.
+func writeTrailer(w io.Writer, chunks iter.Seq[[]byte]) error {
+	var entry [entrySize]byte
+	for chunk := range chunks {
+		for len(chunk) > 0 {
+			clear(entry[:])
+			n := copy(entry[:markAt], chunk)
+			n += copy(entry[markAt+1:], chunk[n:])
+			entry[markAt], chunk = trailerMark|byte(n), chunk[n:]
+			if _, err := w.Write(entry[:]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// add adds the piece of an entry, and reports whether it has one. A nil trailer drops the piece.
+func (a *Trailer) add(entry []byte) bool {
+	if entry[markAt]&trailerMark == 0 {
+		return false
+	}
+	if a == nil {
+		return true
+	}
+	size := len(a.Data) + min(int(entry[markAt]&^trailerMark), maxPiece)
+	a.Data = append(append(a.Data, entry[:markAt]...), entry[markAt+1:]...)[:size]
+	return true
+}
