@@ -5,7 +5,6 @@ import (
 	"io"
 	"slices"
 
-	"weir/internal/kinds"
 	"weir/limiter/customers/preview"
 	"weir/policy"
 )
@@ -48,7 +47,7 @@ func spendingBuckets(route *policy.Route) (buckets []*policy.Bucket) {
 // isUsedUpBy reports whether a caller who keeps hitting the shorter limit of second would exhaust first. With block_for, that is
 // the purpose of first. Slots return at a refusal.
 func isUsedUpBy(first, second *policy.Bucket) bool {
-	if first.BlockFor != nil || kinds.Of(first.Rule.Kind()).Tickets || !hasSameKey(first, second) {
+	if first.BlockFor != nil || first.Rule.Traits().Tickets || !hasSameKey(first, second) {
 		return false
 	}
 	hasSameUnit := first.Metered == second.Metered && first.Cost == second.Cost

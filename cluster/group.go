@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
-	"weir/internal/kinds"
 	"weir/internal/traces"
 	"weir/leaky"
 	"weir/rpc"
@@ -85,7 +84,7 @@ func (g *group) mustNotRetry(err error) bool {
 // counts once, however often it arrives.
 func (g *group) mayCount(err error) bool {
 	failure, ok := errors.AsType[*rpc.Error](err)
-	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && !kinds.Of(c.Rule.Kind()).Tickets })
+	return ok && failure.Sent && slices.ContainsFunc(g.checks, func(c leaky.Check) bool { return c.Cost > 0 && !c.Rule.Traits().Tickets })
 }
 
 // nextBatch returns as many groups as one request can carry, and the rest.

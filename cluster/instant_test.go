@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -51,8 +50,8 @@ func (n *stallingNode) do(action leaky.Action, c leaky.Check) leaky.Result {
 // checksOfEveryKind returns checks for two units a minute, or for one if the kind allows no more.
 func checksOfEveryKind(t *testing.T) map[string]leaky.Check {
 	checks := make(map[string]leaky.Check)
-	for _, kind := range kinds.All() {
-		r, err := leaky.NewRule(leaky.Kind(kind.Number), min(2, kind.MaxLimit), time.Minute)
+	for _, kind := range leaky.AllKinds() {
+		r, err := leaky.NewRule(kind.Kind, min(2, kind.MaxLimit), time.Minute)
 		if err != nil {
 			t.Fatal(err)
 		}

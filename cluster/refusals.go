@@ -4,7 +4,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -73,7 +72,7 @@ func (r *refusals) find(check *leaky.Check, now int64) (leaky.Result, bool) {
 func (r *refusals) note(check *leaky.Check, res leaky.Result, version uint64, sent, answered int64) {
 	// Four refusals are not cached. A lockout must count every failure. A full node may have room again
 	// at any time. Meters, periods and slots often get units back. A ban always reports the same wait.
-	if res.Allowed || res.NoRoom || !kinds.Of(check.Rule.Kind()).CachesRefusals || check.Rule.Bans() {
+	if res.Allowed || res.NoRoom || !check.Rule.Traits().CachesRefusals || check.Rule.Bans() {
 		return
 	}
 	slot := r.slot(check.Fingerprint)
@@ -93,7 +92,7 @@ func (r *refusals) forget(groups [][]leaky.Check) {
 	for _, checks := range groups {
 		for i := range checks {
 			c := &checks[i]
-			if !kinds.Of(c.Rule.Kind()).CachesRefusals {
+			if !c.Rule.Traits().CachesRefusals {
 				continue
 			}
 			r.invalidate(&r.slot(c.Fingerprint).oldest)

@@ -3,7 +3,6 @@ package envoyfront
 import (
 	"time"
 
-	"weir/internal/kinds"
 	"weir/internal/labels"
 	"weir/leaky"
 	"weir/limiter"
@@ -36,7 +35,7 @@ func (f *Front) logStarved(domain string, descriptors []policy.Descriptor, resul
 // deepensDebt reports whether a refused charge has found its bucket in debt. Hits above the limit never fit anyway.
 func deepensDebt(r *limiter.DescriptorResult) bool {
 	rule, hits := r.Check.Rule, r.Check.Cost
-	if !r.Over() || !kinds.Of(rule.Kind()).Drains || hits > rule.Limit() {
+	if !r.Over() || !rule.Traits().Drains || hits > rule.Limit() {
 		return false
 	}
 	before := r.Result

@@ -98,7 +98,7 @@ func (c *Check) Enforced(r Result) Result {
 // Impossible reports whether even an empty bucket refuses the check. A node knows that without
 // asking the holder.
 func (c *Check) Impossible() bool {
-	return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit && !c.Rule.traits().Tickets)
+	return !c.Shadow && (c.Rule.Bans() || c.Cost > c.Rule.limit && !c.Rule.Traits().Tickets)
 }
 
 // Refundable reports whether a take with this result has spent units that can be refunded. A
@@ -106,7 +106,7 @@ func (c *Check) Impossible() bool {
 func (c *Check) Refundable(r Result) bool {
 	taken := r.Allowed && !r.NoRoom && !r.ShadowRefused
 	spends := !c.PeekOnly && c.Cost > 0
-	return taken && spends && c.Wait == 0 && !c.Rule.traits().NoRefund
+	return taken && spends && c.Wait == 0 && !c.Rule.Traits().NoRefund
 }
 
 // MoreAfter returns how long it takes until a [Bucket] with this result admits one unit
@@ -116,9 +116,9 @@ func (r Rule) MoreAfter(res Result) time.Duration {
 	switch {
 	case used <= 0:
 		return 0
-	case r.traits().Counts: // units of Rolling may return earlier
+	case r.Traits().Counts: // units of Rolling may return earlier
 		return res.ResetAfter
-	case r.traits().Tickets:
+	case r.Traits().Tickets:
 		return res.RetryAfter
 	}
 	return max(0, res.ResetAfter-time.Duration((used-1)*r.interval))
@@ -126,7 +126,7 @@ func (r Rule) MoreAfter(res Result) time.Duration {
 
 // Owes reports whether a bucket with this result holds more than its limit. A ban always does.
 func (r Rule) Owes(res Result) bool {
-	if r.traits().Absolute() {
+	if r.Traits().Absolute() {
 		return res.Remaining < 0 || r.Bans()
 	}
 	return int64(res.ResetAfter) > r.burst()

@@ -2,8 +2,6 @@ package leaky
 
 import (
 	"time"
-
-	"weir/internal/kinds"
 )
 
 // Word is the whole state of one bucket: the instant, in Unix nanoseconds, at
@@ -70,7 +68,7 @@ func (r Rule) Charge(w Word, now, units int64) Word {
 		return w
 	case r.kind == Period:
 		return r.chargePeriod(w, now, units)
-	case !r.traits().Drains:
+	case !r.Traits().Drains:
 		return w
 	}
 	ceiling := now + r.burst() + r.kind.maxDebt(r.window)
@@ -82,7 +80,7 @@ func (r Rule) Charge(w Word, now, units int64) Word {
 func (r Rule) Refund(w Word, now, units int64) Word {
 	units = max(units, 0)
 	switch {
-	case r.Bans() || r.traits().Exclusive():
+	case r.Bans() || r.Traits().Exclusive():
 		return w
 	case r.kind == Period:
 		return refundPeriod(w, units)
@@ -103,7 +101,7 @@ func (r Rule) Balance(w Word, now int64) Result {
 // Excess returns how long a word stays fuller than the rule can make it, as the debt of a [Meter]
 // does that has become a [Bucket]. The delays of a result do not include that time.
 func (r Rule) Excess(w Word, now int64) time.Duration {
-	if !r.traits().Drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
+	if !r.Traits().Drains || r.Bans() || int64(w)-now <= r.window { // another limit rounds the burst differently
 		return 0
 	}
 	return time.Duration(max(int64(w)-now-r.depth(), 0))
@@ -114,7 +112,7 @@ func (r Rule) burst() int64 { return r.limit * r.interval }
 
 // maxDebt returns the time in which the greatest debt of a bucket with that window drains.
 func (k Kind) maxDebt(window int64) int64 {
-	traits := kinds.Of(k)
+	traits := k.Traits()
 	return max(traits.DebtWindows*window, int64(traits.MinDebt))
 }
 

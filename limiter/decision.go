@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/limiter/engine"
 	"weir/policy"
@@ -98,7 +97,7 @@ func (r *Result) describe(rule *leaky.Rule, o *txn.Outcome) {
 	if r.Limit = rule.Limit(); o.Remaining == 0 {
 		r.Debt = engine.Debt(rule, o)
 	}
-	if r.hasUsed = kinds.Of(rule.Kind()).Absolute(); r.hasUsed && o.Answered() {
+	if r.hasUsed = rule.Traits().Absolute(); r.hasUsed && o.Answered() {
 		r.Used = engine.Used(rule, o)
 	}
 }

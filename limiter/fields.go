@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/limiter/engine"
 	"weir/policy"
@@ -37,7 +36,7 @@ func (d *Decision) appendFields(form policy.RateLimitFields, plan *policy.Plan, 
 		rule, name := plan.Checks[i].Rule, plan.Buckets[i].Quoted
 		policies = append(fastjson.AppendComma(policies, n), name...)
 		policies = strconv.AppendInt(append(policies, ";q="...), rule.Limit(), 10)
-		slots := kinds.Of(rule.Kind()).Tickets // nobody knows when the next one will be free
+		slots := rule.Traits().Tickets // nobody knows when the next one will be free
 		if slots {
 			policies = append(policies, `;qu="concurrent-requests"`...)
 		} else if rule.Window()%time.Second == 0 { // the draft has no shorter windows
@@ -89,7 +88,7 @@ func moreAfter(rule leaky.Rule, res leaky.Result) string {
 // their quotient is at most its rate, as all the drafts ask.
 func effectiveWindow(rule leaky.Rule, res leaky.Result) string {
 	hasUnits := res.Allowed && res.Remaining > 0
-	if !hasUnits || !kinds.Of(rule.Kind()).Drains {
+	if !hasUnits || !rule.Traits().Drains {
 		return moreAfter(rule, res)
 	}
 	return ceilMillis(min(time.Duration(res.Remaining)*rule.Interval(), rule.Window())).wholeSeconds()

@@ -8,7 +8,6 @@ import (
 	"context"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/limiter/engine"
 	"weir/policy"
@@ -46,7 +45,7 @@ func (i *Item) liftLimits() {
 		c := &i.plan.Checks[at]
 		i.overages = append(i.overages, overage{at, c.Rule})
 		if c.Penalty == nil {
-			c.Rule = withLimit(c.Rule, kinds.MaxTally)
+			c.Rule = withLimit(c.Rule, leaky.MaxPeriodLimit)
 		}
 	}
 }
@@ -83,7 +82,7 @@ func (due *corrections) add(c leaky.Check, units int64) {
 	if *due == nil {
 		*due = make(corrections)
 	}
-	c.Rule = withLimit(c.Rule, kinds.MaxTally)
+	c.Rule = withLimit(c.Rule, leaky.MaxPeriodLimit)
 	c.Penalty = nil
 	c.Cost = min((*due)[c.Fingerprint].Cost+units, leaky.MaxCost)
 	(*due)[c.Fingerprint] = c

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/policy/fastjson"
 )
 
@@ -42,7 +41,7 @@ func (l *Limiter) receipt(t *txn.Txn, now time.Time) (r Receipt) {
 		r.Hold, r.HoldFor = l.engine.Keys.Holds().Hold(t.Checks)
 	}
 	for i := 0; i < len(t.Checks) && (t.Each || !t.Refused()); i++ {
-		if t.Outcomes[i].Allowed && kinds.Of(t.Checks[i].Rule.Kind()).Calendar {
+		if t.Outcomes[i].Allowed && t.Checks[i].Rule.Traits().Calendar {
 			r.ReservedAt = formatInstant(now)
 		}
 	}

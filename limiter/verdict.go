@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/limiter/engine"
 )
 
@@ -49,7 +48,7 @@ func reasonOf(t *txn.Txn, at int) Reason {
 		return ReasonFull
 	case t.Outcomes[at].Cause == txn.Unreachable:
 		return ReasonUnreachable
-	case kinds.Of(t.Checks[at].Rule.Kind()).Tickets && !t.Checks[at].Rule.Bans():
+	case t.Checks[at].Rule.Traits().Tickets && !t.Checks[at].Rule.Bans():
 		return ReasonConcurrency
 	}
 	return ReasonBucket

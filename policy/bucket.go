@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/internal/calendar"
-	"weir/internal/kinds"
 	"weir/internal/response"
 	"weir/leaky"
 )
@@ -77,7 +76,7 @@ func (b *Bucket) Window() time.Duration { return b.Rule.Window() }
 // CountsCost reports whether the bucket counts the cost of each request, instead of requests.
 func (b *Bucket) CountsCost() bool { return b.Metered || b.kind().Metered }
 
-func (b *Bucket) kind() *kinds.Traits { return kinds.Of(b.Rule.Kind()) }
+func (b *Bucket) kind() *leaky.Traits { return b.Rule.Traits() }
 
 // FlagLimit is a bucket's limit for accounts with a flag. The window is the same, unless it has a Pace.
 type FlagLimit struct {

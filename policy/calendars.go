@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"weir/internal/calendar"
-	"weir/internal/kinds"
+	"weir/leaky"
 )
 
 // After an edit of a calendar, all nodes count by the new one, even those that still have the old file, and snapshots
@@ -79,7 +79,7 @@ type savedPeriods struct {
 
 // encodePeriods returns JSON, or nothing if there are no periods.
 func (p *Policy) encodePeriods() []byte {
-	counters := slices.DeleteFunc(p.bucketCounters(), func(c counter) bool { return !kinds.Labelled(c.Kind).Calendar })
+	counters := slices.DeleteFunc(p.bucketCounters(), func(c counter) bool { return !leaky.KindLabelled(c.Kind).Calendar })
 	if len(counters) == 0 && len(p.calendars) == 0 {
 		return nil
 	}

@@ -3,7 +3,6 @@ package policy
 import (
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -12,8 +11,8 @@ import (
 
 // FixedWindowRule returns the rule of a period with the limit and the unit of a descriptor's rule.
 func FixedWindowRule(r leaky.Rule) leaky.Rule {
-	kind, _ := kinds.Choose(kinds.Period)
-	rule, _ := leaky.NewRule(leaky.Kind(kind.Number), r.Limit(), r.Window()) // the kind accepts all units and limits
+	kind, _ := leaky.ChooseKind(leaky.FieldPeriod)
+	rule, _ := leaky.NewRule(kind.Kind, r.Limit(), r.Window()) // the kind accepts all units and limits
 	return rule
 }
 

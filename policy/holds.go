@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -22,7 +21,7 @@ const (
 )
 
 // isSlots reports whether the rule is that of slots.
-func isSlots(rule leaky.Rule) bool { return kinds.Of(rule.Kind()).Tickets }
+func isSlots(rule leaky.Rule) bool { return rule.Traits().Tickets }
 
 // Holds makes and reads holds. It is a keyed hash that all nodes share.
 type Holds func(text string) uint64

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"weir/internal/calendar"
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -71,7 +70,7 @@ func (k Keys) CheckAt(l *Limit, at, now time.Time) (leaky.Check, error) {
 	if l.Group == "" {
 		subject = len(key)
 	}
-	key = binary.BigEndian.AppendUint64(key, uint64(kinds.Of(rule.Kind()).KeyWindow(rule.Window())))
+	key = binary.BigEndian.AppendUint64(key, uint64(rule.Traits().KeyWindow(rule.Window())))
 	check := k.check(k.hashSubject(key[:subject]), key, true, rule, 0)
 	check.Cost = min(l.Cost, leaky.MaxCost)
 	if check.Wait, check.Until, err = l.delays(); err != nil {
@@ -109,7 +108,7 @@ func (l *Limit) rule(period *calendar.Period) (leaky.Rule, error) {
 	if err != nil {
 		return leaky.Rule{}, err
 	}
-	number := leaky.Kind(kind.Number)
+	number := kind.Kind
 	if kind.Drains {
 		number = leaky.Meter // a check counts its cost
 	}
@@ -130,42 +129,42 @@ func (l *Limit) rule(period *calendar.Period) (leaky.Rule, error) {
 }
 
 // HasSpan reports whether the limit has a window, a period, a hold, or a fixed or rolling span.
-func (l *Limit) HasSpan() bool { return l.given()&kinds.Choosing != 0 }
+func (l *Limit) HasSpan() bool { return l.given()&leaky.ChoosingFields != 0 }
 
 // given returns the limit's fields among those that depend on its kind.
-func (l *Limit) given() kinds.Fields {
-	return kinds.Window.If(l.Window != "") |
-		kinds.Period.If(l.Period != "") |
-		kinds.Hold.If(l.Hold != "") |
-		kinds.Fixed.If(l.Fixed != "") |
-		kinds.Rolling.If(l.Rolling != "") |
-		kinds.Zone.If(l.Zone != "") |
-		kinds.Starts.If(l.Starts != "") |
-		kinds.Burst.If(l.Burst != 0) |
-		kinds.Wait.If(l.Wait != "") |
-		kinds.Pause.If(l.Pause != "") |
-		kinds.EndsIn.If(l.EndsIn != "")
+func (l *Limit) given() leaky.Fields {
+	return leaky.FieldWindow.If(l.Window != "") |
+		leaky.FieldPeriod.If(l.Period != "") |
+		leaky.FieldHold.If(l.Hold != "") |
+		leaky.FieldFixed.If(l.Fixed != "") |
+		leaky.FieldRolling.If(l.Rolling != "") |
+		leaky.FieldZone.If(l.Zone != "") |
+		leaky.FieldStarts.If(l.Starts != "") |
+		leaky.FieldBurst.If(l.Burst != 0) |
+		leaky.FieldWait.If(l.Wait != "") |
+		leaky.FieldPause.If(l.Pause != "") |
+		leaky.FieldEndsIn.If(l.EndsIn != "")
 }
 
 // kind returns the kind that the limit's fields choose.
-func (l *Limit) kind() (*kinds.Traits, error) {
+func (l *Limit) kind() (*leaky.Traits, error) {
 	given := l.given()
-	kind, stray := kinds.Choose(given)
+	kind, stray := leaky.ChooseKind(given)
 	switch {
 	case stray == 0 && kind.Tickets && l.Cost > 1:
 		return nil, fieldErrorf("cost", "a request holds one slot, not %d", l.Cost)
 	case stray == 0:
 		return kind, nil
-	case stray&kinds.Choosing != 0:
-		return nil, fieldErrorf((given & kinds.Choosing).Last().String(), "give only one of window, period, hold, fixed and rolling")
-	case stray&(kinds.Zone|kinds.Starts) != 0:
+	case stray&leaky.ChoosingFields != 0:
+		return nil, fieldErrorf((given & leaky.ChoosingFields).Last().String(), "give only one of window, period, hold, fixed and rolling")
+	case stray&(leaky.FieldZone|leaky.FieldStarts) != 0:
 		return nil, fieldErrorf("period", "missing; zone and starts belong to a period")
 	}
-	return nil, fieldErrorf(stray.String(), "only a limit with %s has it", kinds.Owner(stray.First()).Noun())
+	return nil, fieldErrorf(stray.String(), "only a limit with %s has it", leaky.OwnerOfOption(stray.First()).Noun())
 }
 
 // window reads the field that has chosen the kind, and sets the period if it is one.
-func (l *Limit) window(kind *kinds.Traits, period *calendar.Period) (_ time.Duration, err error) {
+func (l *Limit) window(kind *leaky.Traits, period *calendar.Period) (_ time.Duration, err error) {
 	if !kind.Calendar {
 		return parseSpan(kind.Field.String(), cmp.Or(l.Window, l.Hold, l.Fixed, l.Rolling))
 	}

@@ -21,7 +21,7 @@ import (
 //     is an edit between period and rolling of the same length, such as period: hour and rolling: 1h. An unlimited plan
 //     ignores a penalty. If you edit block_for, running penalties keep their end; if you remove it, they end.
 
-// anyWindow stands for the window in the key of a penalty. No bucket's key has it, see kinds.Traits.KeyWindow.
+// anyWindow stands for the window in the key of a penalty. No bucket's key has it, see [leaky.Traits.KeyWindow].
 const anyWindow = 2
 
 // penalty returns the penalty of a check that has no period yet. It lasts as long as the count does, so it must not depend

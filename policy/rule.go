@@ -6,7 +6,6 @@ import (
 	"math"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -97,5 +96,5 @@ func newRule(kind leaky.Kind, limit int64, window time.Duration) (leaky.Rule, er
 	case errors.Is(err, leaky.ErrInterval):
 		return rule, fmt.Errorf("%d in %s is more than one each microsecond", limit, window)
 	}
-	return rule, fmt.Errorf("%d is not between 0 and %d", limit, kinds.Of(kind).MaxLimit)
+	return rule, fmt.Errorf("%d is not between 0 and %d", limit, kind.Traits().MaxLimit)
 }

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -48,7 +47,7 @@ func (s *span) locate() {
 	s.head = w - w%tick
 	s.stored = w % tick % cellNumbers
 	s.live = 1
-	cells := int64(kinds.Of(s.check.Rule.Kind()).Cells)
+	cells := int64(s.check.Rule.Traits().Cells)
 	if cells == 1 {
 		return
 	}

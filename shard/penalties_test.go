@@ -5,17 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
 // checksWithPenalty returns a check of 2 units a minute for each kind that a policy can choose.
 func checksWithPenalty(lengths ...time.Duration) (checks []leaky.Check) {
-	for _, kind := range kinds.All() {
+	for _, kind := range leaky.AllKinds() {
 		if kind.Field == 0 {
 			continue
 		}
-		c := spanCheck(leaky.Kind(kind.Number), 2, time.Minute)
+		c := spanCheck(kind.Kind, 2, time.Minute)
 		c.Rule = c.Rule.EndingIn(time.Minute)
 		c.Penalty = &leaky.Penalty{Fingerprint: 4, For: lengths}
 		checks = append(checks, c)
@@ -66,7 +65,7 @@ func TestBlocksOfEveryKindEscalateAndAreForgotten(t *testing.T) {
 
 func TestOnlyExceedingTheLimitStartsABlock(t *testing.T) {
 	for _, c := range checksWithPenalty(time.Hour) {
-		if kinds.Of(c.Rule.Kind()).Tickets { // slots have no costs
+		if c.Rule.Traits().Tickets { // slots have no costs
 			continue
 		}
 		ban := c

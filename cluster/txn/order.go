@@ -7,7 +7,6 @@ package txn
 import (
 	"math"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -19,7 +18,7 @@ type claim struct {
 
 // weight returns how much of a count so many units take. In a count that drains, that depends on the check's limit.
 func weight(c *leaky.Check, units int64) int64 {
-	if !kinds.Of(c.Rule.Kind()).Drains {
+	if !c.Rule.Traits().Drains {
 		return units
 	}
 	return min(units, c.Rule.Limit()+1) * int64(c.Rule.Interval())

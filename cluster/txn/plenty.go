@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -43,7 +42,7 @@ func (s *NearLimit) note(t *Txn) {
 
 // guardable reports whether the count is large, and a refund undoes the check.
 func guardable(c *leaky.Check) bool {
-	if kind := kinds.Of(c.Rule.Kind()); !kind.Drains && !kind.Counts {
+	if kind := c.Rule.Traits(); !kind.Drains && !kind.Counts {
 		return false
 	}
 	if c.Penalty != nil { // a refused guard would start it

@@ -3,11 +3,10 @@ package txn
 import (
 	"context"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
-func isSlots(c *leaky.Check) bool { return kinds.Of(c.Rule.Kind()).Tickets }
+func isSlots(c *leaky.Check) bool { return c.Rule.Traits().Tickets }
 
 // releaseSlots frees the slots that the checks of a group have taken before another one refused.
 func releaseSlots(in Counts, checks []leaky.Check, results []leaky.Result, at int64) {

@@ -6,7 +6,6 @@ import (
 	"iter"
 	"slices"
 
-	"weir/internal/kinds"
 	"weir/internal/records/names"
 	"weir/limiter/customers/preview"
 	"weir/limiter/engine"
@@ -212,7 +211,7 @@ func (r *examiner) isNotable(c *engine.Count) bool {
 		return true
 	case c.Key == "": // it is no customer's
 		return false
-	case len(r.Policy.Buckets) <= fewBuckets, kinds.Of(c.Check.Rule.Kind()).Calendar:
+	case len(r.Policy.Buckets) <= fewBuckets, c.Check.Rule.Traits().Calendar:
 		return true
 	}
 	source := r.sourceOf(c)

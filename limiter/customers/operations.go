@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/internal/records/names"
 	"weir/leaky"
 	"weir/policy"
@@ -55,7 +54,7 @@ func (q *Question) operationRequest() *policy.OperationRequest {
 func (r *examiner) standingIn(rule *policy.OperationRule, req *policy.OperationRequest, o *txn.Outcome) Standing {
 	s := Standing{
 		Usage:    Usage{Bucket: rule.Label, Key: make(map[string]string), Limit: rule.Limit()},
-		Kind:     kinds.Of(rule.Kind.Leaky()).Label(),
+		Kind:     rule.Kind.Leaky().Traits().Label(),
 		Rule:     rule.Kind.String(),
 		Enforced: true,
 		Source:   Source{From: "policy", Base: rule.Limit()},

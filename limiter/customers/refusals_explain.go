@@ -7,7 +7,6 @@ import (
 
 	"weir/cluster/txn"
 	"weir/internal/fair"
-	"weir/internal/kinds"
 	"weir/internal/records/override"
 	"weir/leaky"
 	"weir/limiter/engine"
@@ -102,7 +101,7 @@ func (sv *Service) presentCheck(p *engine.InForce, r *record, overridden map[uin
 
 // endsWithPeriod reports whether the check refuses nothing once its period has ended.
 func endsWithPeriod(check *leaky.Check) bool {
-	return kinds.Of(check.Rule.Kind()).Calendar && check.Penalty == nil
+	return check.Rule.Traits().Calendar && check.Penalty == nil
 }
 
 // periodEnd returns the end of the period in which a request was refused. An edit may have moved it since.
@@ -187,7 +186,7 @@ func (sv *Service) bucketCheck(p *engine.InForce, r *record, overridden map[uint
 // until the next request, and would look larger or smaller in today's. A ban does not say which window that is, so its
 // refusal ends with it.
 func inWindowOf(earlier, today leaky.Rule, b *policy.Bucket) (_ leaky.Rule, ok bool) {
-	if !kinds.Of(today.Kind()).Drains || today.Bans() {
+	if !today.Traits().Drains || today.Bans() {
 		return today, true
 	}
 	if earlier.Bans() {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/limiter/engine"
 	"weir/policy"
 )
@@ -94,7 +93,7 @@ func (r *examiner) refuses(c *engine.Count) bool {
 }
 
 func (r *examiner) standing(c *engine.Count) Standing {
-	b, kind := c.Bucket, kinds.Of(c.Check.Rule.Kind())
+	b, kind := c.Bucket, c.Check.Rule.Traits()
 	s := Standing{
 		Usage:        Usage{Bucket: b.Name, Key: maps.Collect(c.Key.All()), Used: c.Used(), Limit: c.Check.Rule.Limit(), Unlimited: c.Check.Shadow},
 		Kind:         kind.Label(),

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -23,7 +22,7 @@ func Used(rule *leaky.Rule, o *txn.Outcome) int64 {
 // Debt returns the units that a bucket holds beyond its limit, rounded up.
 func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 	remaining, resetAfter := o.Counted()
-	if remaining > 0 || resetAfter <= rule.Window() || !kinds.Of(rule.Kind()).Owes() {
+	if remaining > 0 || resetAfter <= rule.Window() || !rule.Traits().Owes() {
 		return o.Excess
 	}
 	return max(0, int64((resetAfter-1)/rule.Interval())+1-rule.Limit())
@@ -32,7 +31,7 @@ func Debt(rule *leaky.Rule, o *txn.Outcome) int64 {
 // RetryAfter returns the wait that a refused client is asked for. No wait helps a cost above the limit.
 // Such a client gets one window, like a banned one, so that it does not retry in a loop.
 func RetryAfter(rule leaky.Rule, r leaky.Result) time.Duration {
-	if r.Never && kinds.Of(rule.Kind()).Calendar {
+	if r.Never && rule.Traits().Calendar {
 		return r.ResetAfter
 	}
 	if r.Never {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cluster/txn"
-	"weir/internal/kinds"
 	"weir/internal/records/override"
 	"weir/leaky"
 	"weir/policy"
@@ -59,7 +58,7 @@ func waitUnder(later policy.CustomerLimit, c *leaky.Check, o *txn.Outcome) (wait
 		return 0, true
 	case later.Rule.Bans(), c.Cost > later.Rule.Limit():
 		return 0, false
-	case !kinds.Of(c.Rule.Kind()).Drains:
+	case !c.Rule.Traits().Drains:
 		return 0, c.Cost == 0 || Used(&c.Rule, o)+c.Cost <= later.Rule.Limit()
 	case c.Rule.Bans(): // it hides the spent share, so the next request must find out
 		return 0, true

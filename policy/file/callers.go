@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -107,7 +106,7 @@ func (r *reader) forwardAuthLacks(route *policy.Route, b *policy.Bucket, conditi
 	switch {
 	case condition != "":
 		return "knows no conditions" + decide + ", or remove ?" + condition
-	case kinds.Of(b.Rule.Kind()).Tickets:
+	case b.Rule.Traits().Tickets:
 		return "cannot release slots" + decide + ", or use weir proxy"
 	case b.CountsCost() && !hasCost:
 		return "knows no costs" + decide + ", or give it a cost such as {" + b.Name + ": 5}"

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"weir/internal/calendar"
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -31,7 +30,7 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 	} else {
 		window = r.window(r.required(v, f, kind.Field.String(), "10s"))
 	}
-	if kind.Accepts(kinds.Wait) {
+	if kind.Accepts(leaky.FieldWait) {
 		b.Wait = r.window(f["wait"])
 	}
 	rule := func(of *value) leaky.Rule {
@@ -40,7 +39,7 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 		}
 		n := r.integer(of, 0, most)
 		if !kind.Drains || n == noNumber || window == 0 {
-			return r.newRule(of, leaky.Kind(kind.Number), n, window)
+			return r.newRule(of, kind.Kind, n, window)
 		}
 		rule, _ := policy.NewBucketRule(b.Metered, n, window) // both are within bounds
 		if sustained, less := sustains(rule); less {
@@ -78,14 +77,14 @@ func (r *reader) limits(b *policy.Bucket, v *value, f fields) {
 }
 
 // kind returns the kind that a bucket's fields choose, and adds an error for each field of another kind.
-func (r *reader) kind(f fields) *kinds.Traits {
-	var given kinds.Fields
-	for field := range kinds.Every.Each() {
+func (r *reader) kind(f fields) *leaky.Traits {
+	var given leaky.Fields
+	for field := range leaky.AllFields.Each() {
 		given |= field.If(f[field.String()] != nil)
 	}
-	kind, stray := kinds.Choose(given)
+	kind, stray := leaky.ChooseKind(given)
 	for field := range stray.Each() {
-		only, v := kinds.Owner(field), f[field.String()]
+		only, v := leaky.OwnerOfOption(field), f[field.String()]
 		if only == 0 || only == field {
 			r.forbid(f, "buckets without "+kind.Field.Noun(), field.String())
 			continue

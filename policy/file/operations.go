@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -131,7 +130,7 @@ func (r *reader) ruleKind(rule *policy.OperationRule, v *value) bool {
 // ruleWindow reads the limit and the window.
 func (r *reader) ruleWindow(rule *policy.OperationRule, v *value, f fields) {
 	kind, limit, window := rule.Kind.Leaky(), int64(1), leaky.MaxWindow // no imposed delay is longer
-	if traits := kinds.Of(kind); traits.MaxLimit > 1 {
+	if traits := kind.Traits(); traits.MaxLimit > 1 {
 		limit = r.integer(r.required(v, f, "limit", "5"), traits.MinLimit, traits.MaxLimit)
 	} else {
 		r.integer(f["limit"], 1, 1)

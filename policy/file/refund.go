@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -28,7 +27,7 @@ func (r *reader) refundOn(b *policy.Bucket, v *value) {
 	b.RefundOn = slices.Compact(b.RefundOn)
 	switch {
 	case b.RefundOn == nil:
-	case kinds.Of(b.Rule.Kind()).Tickets:
+	case b.Rule.Traits().Tickets:
 		r.add(v.line, "%s does not work with hold, whose slots return after every request; remove refund_on", v.name)
 	case b.Wait > 0:
 		r.add(v.line, "%s does not work with wait, because two requests could get the same turn; remove one of them", v.name)

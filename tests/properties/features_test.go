@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/internal/kinds"
+	"weir/leaky"
 	"weir/policy/file"
 	"weir/tests/kit/model"
 )
@@ -23,7 +23,7 @@ type trial struct {
 	override *model.Override
 }
 
-func newTrial(kind *kinds.Traits) *trial {
+func newTrial(kind *leaky.Traits) *trial {
 	tr := &trial{
 		bucket:  model.Bucket{Name: "a", Kind: model.Kind(kind.Field.String()), Limit: 2, Span: time.Hour, Key: []string{"params.org"}},
 		request: model.Request{Action: model.Take, Route: "GET /", Caller: model.Caller{IP: "192.0.2.1", Flags: []string{"PRO"}}, CanWait: true},
@@ -149,7 +149,7 @@ func TestEachKindHasTheFeaturesOfTheManual(t *testing.T) {
 }
 
 // tryFeature returns "yes" if the feature has its effect, and "no" if loading refuses it and names a remedy.
-func tryFeature(t *testing.T, p *product, kind *kinds.Traits, name string) string {
+func tryFeature(t *testing.T, p *product, kind *leaky.Traits, name string) string {
 	feature, ok := features[name]
 	if !ok {
 		t.Fatalf("the table has the unknown feature %q", name)

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -23,7 +22,7 @@ type count struct {
 	wasAsked bool     // in a step that was compared
 }
 
-func (c *count) kind() *kinds.Traits { return kinds.Of(c.rule.Kind()) }
+func (c *count) kind() *leaky.Traits { return c.rule.Traits() }
 
 // tally counts the answers to a request during one step.
 type tally struct{ allowed, refused atomic.Int64 }

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	weir "weir/clients/go"
-	"weir/internal/kinds"
+	"weir/leaky"
 	"weir/policy"
 	"weir/policy/fastjson"
 )
@@ -142,11 +142,11 @@ func (t *traffic) addRoute(c *Config, route *policy.Route) error {
 
 // highLimit returns a limit that the test should not reach.
 func highLimit(b *policy.Bucket) int64 {
-	if !kinds.Of(b.Rule.Kind()).Drains {
+	if !b.Rule.Traits().Drains {
 		return b.MaxLimit()
 	}
 	window := cmp.Or(b.Pace.Window, b.Window())
-	return max(b.Limit(), min(int64(window/time.Microsecond), kinds.MaxRate))
+	return max(b.Limit(), min(int64(window/time.Microsecond), leaky.MaxLimit))
 }
 
 // take returns a request with all that the route's buckets need. All its params are those of the organisation.

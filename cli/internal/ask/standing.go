@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/internal/english"
-	"weir/internal/kinds"
 	"weir/internal/records/override"
+	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
 )
@@ -74,9 +74,9 @@ func (s *standing) describeCause(by string) string {
 		return by + ", whose limit is 0"
 	case !s.BlockedUntil.IsZero():
 		return by + describePenalty + ", free again in " + wait(s.RetryAfter)
-	case kinds.Labelled(s.Kind).Tickets:
+	case leaky.KindLabelled(s.Kind).Tickets:
 		return by + ", with too many requests in progress"
-	case kinds.Labelled(s.Kind).Calendar:
+	case leaky.KindLabelled(s.Kind).Calendar:
 		return fmt.Sprintf("%s, with %s of %s used, until %s", by, english.Number(s.Used), english.Number(s.Limit), minute(s.Ends))
 	}
 	return by + ", free again in " + wait(s.RetryAfter)
@@ -140,7 +140,7 @@ func (s *standing) used() string {
 	switch {
 	case s.Unread:
 		return "?"
-	case !kinds.Labelled(s.Kind).Drains:
+	case !leaky.KindLabelled(s.Kind).Drains:
 		return english.Number(s.Used)
 	case s.Limit == 0:
 		return "-"
@@ -153,7 +153,7 @@ func (s *standing) used() string {
 // keepsShare reports whether an override has changed the limit of a window that is in use.
 func keepsShare(s limiter.Standing) bool {
 	overridden := s.Source.Override != nil || len(s.Source.Extras) > 0
-	return overridden && s.Used > 0 && kinds.Labelled(s.Kind).Drains
+	return overridden && s.Used > 0 && leaky.KindLabelled(s.Kind).Drains
 }
 
 func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
@@ -162,7 +162,7 @@ func tableOfLimits(limits []limiter.Standing, given map[string]string) *table {
 	for i := range limits {
 		s := (*standing)(&limits[i])
 		back := "-"
-		if kinds.Labelled(s.Kind).Calendar {
+		if leaky.KindLabelled(s.Kind).Calendar {
 			back = minute(s.Ends)
 		} else if !s.Ends.IsZero() && !s.Unread {
 			back = s.Ends.Local().Format(withSeconds)
@@ -185,7 +185,7 @@ func isAssumed(s limiter.Standing) bool { return s.Assumed }
 
 // lacksReport reports whether an assumed limit is a period with a readable key. That of an address is empty, and has no report.
 func lacksReport(s limiter.Standing) bool {
-	return s.Assumed && kinds.Labelled(s.Kind).Calendar && len(s.Key) > 0
+	return s.Assumed && leaky.KindLabelled(s.Kind).Calendar && len(s.Key) > 0
 }
 
 // describeLimits returns the table of limits, and a line for each reason why it may be incomplete or wrong.

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/policy"
 	"weir/shard"
@@ -42,7 +41,7 @@ type demand struct {
 
 func newLadder(b *policy.Bucket) *ladder {
 	l := &ladder{bucket: b, words: make(map[uint64][]leaky.Word)}
-	kind := kinds.Of(b.Rule.Kind())
+	kind := b.Rule.Traits()
 	if kind.Tickets {
 		return l
 	}

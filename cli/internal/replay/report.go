@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/internal/english"
-	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -122,7 +121,7 @@ func perOf(b *policy.Bucket) string {
 	switch {
 	case !b.Period.IsZero():
 		return b.Period.String()
-	case kinds.Of(b.Rule.Kind()).Tickets:
+	case b.Rule.Traits().Tickets:
 		return ""
 	}
 	return english.Duration(b.Window())
@@ -178,7 +177,7 @@ func (r *run) warnOfInput() {
 // warnOfBucket names what the log cannot tell about a bucket.
 func (r *run) warnOfBucket(c *bucketCounts, resolution time.Duration) {
 	b, name, span := c.bucket, printable(c.bucket.Name), r.report.To.Sub(r.report.From)
-	if kinds.Of(b.Rule.Kind()).Tickets {
+	if b.Rule.Traits().Tickets {
 		r.warn("%s: the log does not show concurrent requests, so its slots are always free", name)
 		return
 	}

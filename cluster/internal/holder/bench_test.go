@@ -4,18 +4,17 @@ import (
 	"testing"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/shard"
 )
 
 // BenchmarkCounters measures a holder whose cluster is undisturbed.
 func BenchmarkCounters(b *testing.B) {
-	for _, kind := range kinds.All() {
+	for _, kind := range leaky.AllKinds() {
 		if !kind.Counts {
 			continue
 		}
-		rule, err := leaky.NewRule(leaky.Kind(kind.Number), leaky.MaxPeriodLimit, 24*time.Hour)
+		rule, err := leaky.NewRule(kind.Kind, leaky.MaxPeriodLimit, 24*time.Hour)
 		if err != nil {
 			b.Fatal(err)
 		}

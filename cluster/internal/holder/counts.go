@@ -3,7 +3,6 @@ package holder
 import (
 	"math"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -74,7 +73,7 @@ func (p *Partition) giveBack(action leaky.Action, check *leaky.Check, at int64) 
 
 // begins reports whether a take or a charge with this result is the first of a count.
 func begins(check *leaky.Check, res leaky.Result) bool {
-	return check.Rule.Used(res) == check.Cost && kinds.Of(check.Rule.Kind()).OneTally()
+	return check.Rule.Used(res) == check.Cost && check.Rule.Traits().OneTally()
 }
 
 // full reports whether a count with this result holds at least its whole limit.
@@ -112,7 +111,7 @@ func (p *Partition) empty(fingerprint uint64, at int64) {
 // NeedsFormer reports whether the check's count is empty, and the count under its former
 // window is not.
 func (p *Partition) NeedsFormer(check *leaky.Check, at int64) bool {
-	return check.Former.Window != 0 && kinds.Of(check.Rule.Kind()).Carries &&
+	return check.Former.Window != 0 && check.Rule.Traits().Carries &&
 		!leaky.Expired(p.table.Get(check.Former.Fingerprint), at) && leaky.Expired(p.table.Get(check.Fingerprint), at)
 }
 

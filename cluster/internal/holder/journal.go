@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cluster/internal/merge"
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -59,7 +58,7 @@ func (p *Partition) journals(action leaky.Action, check *leaky.Check, at int64) 
 }
 
 func changesCount(action leaky.Action, check *leaky.Check) bool {
-	if action == leaky.Peek || !kinds.Of(check.Rule.Kind()).Counts {
+	if action == leaky.Peek || !check.Rule.Traits().Counts {
 		return false
 	}
 	return action == leaky.Reset || !check.Rule.Bans()
@@ -109,7 +108,7 @@ func (p *Partition) noteLostReset(check *leaky.Check, at int64) {
 	if window < time.Hour || at-p.lineage.Loss.At >= int64(window) {
 		return
 	}
-	if p.lineage.ResetLost(check.Fingerprint, kinds.Of(check.Rule.Kind()).Counts) {
+	if p.lineage.ResetLost(check.Fingerprint, check.Rule.Traits().Counts) {
 		p.shareJournal()
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/internal/storage/roster"
 	"weir/leaky"
 	"weir/tests/kit/effort"
@@ -32,9 +31,9 @@ var (
 )
 
 func kindsThatCount() (found []leaky.Kind) {
-	for _, kind := range kinds.All() {
+	for _, kind := range leaky.AllKinds() {
 		if kind.Counts {
-			found = append(found, leaky.Kind(kind.Number))
+			found = append(found, kind.Kind)
 		}
 	}
 	return found
@@ -106,7 +105,7 @@ func (l *ledger) check(k key, cost int64) *leaky.Check {
 		return &leaky.Check{Partition: k.partition, Fingerprint: k.fingerprint, Rule: rule, Cost: cost, Penalty: penalty}
 	}
 	kind, limit := kindOf(k), int64(filled)
-	if kinds.Of(kind).Counts {
+	if kind.Traits().Counts {
 		limit = leaky.MaxPeriodLimit
 	}
 	rule, err := leaky.NewRule(kind, limit, window)
@@ -142,7 +141,7 @@ func (l *ledger) decide(v *visit) {
 		return n != v.n && n.up && n.parts[op.key.partition].role == roleHolder
 	})
 	v.p.Apply(op.action, c, at)
-	drains := !kinds.Of(c.Rule.Kind()).Counts || isPenalized(op.key)
+	drains := !c.Rule.Traits().Counts || isPenalized(op.key)
 	switch op.action {
 	case leaky.Take:
 		e.units = op.cost
@@ -230,7 +229,7 @@ func (l *ledger) clients(span int64) {
 				op.action, op.cost = leaky.Refund, 40
 			}
 			w.after(w.rand.Int64N(span), func() { l.call(op) })
-			for n := 0; n < 3 && kinds.Of(kindOf(op.key)).Counts; n++ {
+			for n := 0; n < 3 && kindOf(op.key).Traits().Counts; n++ {
 				w.after(w.rand.Int64N(span), func() { l.call(operation{action: leaky.Take, key: op.key, cost: 1 << n}) })
 			}
 		}

@@ -3,7 +3,6 @@ package holder
 import (
 	"slices"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 )
 
@@ -22,7 +21,7 @@ type uncopied []ticket
 // note notes an action that has changed words, if it was the take of a slot. A repeated take changes none, unless its
 // count can block.
 func (u *uncopied) note(action leaky.Action, check *leaky.Check) {
-	if !action.Takes() || check.Penalty != nil || !kinds.Of(check.Rule.Kind()).Tickets {
+	if !action.Takes() || check.Penalty != nil || !check.Rule.Traits().Tickets {
 		return
 	}
 	if len(*u) < maxUncopied {

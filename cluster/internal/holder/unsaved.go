@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"weir/cluster/internal/merge"
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/rpc"
 	"weir/shard"
@@ -34,7 +33,7 @@ func lasts(w leaky.Word, at int64) bool {
 
 // mustSave reports whether an action that has changed a word of the check's count must mark it for the disk.
 func (p *Partition) mustSave(action leaky.Action, check *leaky.Check, fingerprint uint64, at int64) bool {
-	switch kind := kinds.Of(check.Rule.Kind()); {
+	switch kind := check.Rule.Traits(); {
 	case check.Penalty != nil && check.Penalty.Has(fingerprint):
 		return true
 	case kind.Tickets: // even a release raises the words of a seat

@@ -3,7 +3,6 @@ package merge
 import (
 	"time"
 
-	"weir/internal/kinds"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -28,7 +27,7 @@ const (
 )
 
 func counterOf(check *leaky.Check) counter {
-	return counter{check.Fingerprint, layout(min(kinds.Of(check.Rule.Kind()).Cells, int(manyCells)))}
+	return counter{check.Fingerprint, layout(min(check.Rule.Traits().Cells, int(manyCells)))}
 }
 
 func headOf(fingerprint uint64) uint64 { return leaky.Derive(fingerprint, 0) }

@@ -11,7 +11,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/internal/server"
-	"weir/internal/kinds"
 	"weir/policy"
 )
 
@@ -71,7 +70,7 @@ func traitsOf(b *policy.Bucket) traits {
 			t.Key[i], params = "params."+params[0], params[1:]
 		}
 	}
-	switch kind := kinds.Of(b.Rule.Kind()); {
+	switch kind := b.Rule.Traits(); {
 	case kind.Calendar:
 		t.Period, t.Zone, t.Starts = b.Period.String(), b.Period.Zone(), b.Period.Starts()
 	case kind.Tickets:

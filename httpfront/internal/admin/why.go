@@ -15,8 +15,8 @@ import (
 	"weir/httpfront/internal/server"
 	"weir/internal/clientip"
 	"weir/internal/english"
-	"weir/internal/kinds"
 	"weir/internal/records/override"
+	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
 	"weir/policy"
@@ -129,7 +129,7 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	if e.Limits == nil && q.Bucket != "" {
 		e.Limits = []standing{}
 	}
-	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return kinds.Labelled(s.Kind).Calendar }) {
+	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return leaky.KindLabelled(s.Kind).Calendar }) {
 		e.Incomplete = a.addLosses(ctx, nil, 0)
 	}
 }

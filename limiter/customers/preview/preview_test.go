@@ -15,7 +15,6 @@ import (
 	"weir/tests/kit/effort"
 	"weir/tests/kit/limitertest"
 
-	"weir/internal/kinds"
 	"weir/internal/overview"
 	"weir/limiter/customers/preview"
 	"weir/policy"
@@ -49,16 +48,16 @@ func changesOf(e *preview.Effect) string {
 }
 
 // spanOf has a field of a policy for each way to choose a kind.
-var spanOf = map[kinds.Fields][]string{
-	kinds.Window:  {"window: 1h", "window: 1h, counts: cost", "window: 1h, burst: 3"},
-	kinds.Period:  {"period: month", "period: month, report: true"},
-	kinds.Hold:    {"hold: 1h"},
-	kinds.Fixed:   {"fixed: 1h"},
-	kinds.Rolling: {"rolling: 1h"},
+var spanOf = map[leaky.Fields][]string{
+	leaky.FieldWindow:  {"window: 1h", "window: 1h, counts: cost", "window: 1h, burst: 3"},
+	leaky.FieldPeriod:  {"period: month", "period: month, report: true"},
+	leaky.FieldHold:    {"hold: 1h"},
+	leaky.FieldFixed:   {"fixed: 1h"},
+	leaky.FieldRolling: {"rolling: 1h"},
 }
 
 func eachSpan(t *testing.T, f func(t *testing.T, span string)) {
-	for field := range kinds.Choosing.Each() {
+	for field := range leaky.ChoosingFields.Each() {
 		if len(spanOf[field]) == 0 {
 			t.Errorf("spanOf lacks %s", field)
 		}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"weir/internal/kinds"
 	"weir/internal/records/override"
 	"weir/leaky"
 	"weir/limiter/engine"
@@ -79,7 +78,7 @@ func (l *limit) canRefuse() bool { return l.enforced && !l.Unlimited }
 
 func (l *limit) bans() bool { return l.canRefuse() && l.Rule.Bans() }
 
-func (l *limit) kind() *kinds.Traits { return kinds.Of(l.Rule.Kind()) }
+func (l *limit) kind() *leaky.Traits { return l.Rule.Traits() }
 
 func (l *limit) drains() bool { return l.kind().Drains }
 

@@ -1,4 +1,4 @@
-package kinds
+package leaky
 
 import (
 	"iter"
@@ -10,26 +10,26 @@ type Fields uint16
 
 // The fields that choose a kind, and then the options of kinds.
 const (
-	Window Fields = 1 << iota
-	Period
-	Hold
-	Fixed
-	Rolling
+	FieldWindow Fields = 1 << iota
+	FieldPeriod
+	FieldHold
+	FieldFixed
+	FieldRolling
 
-	Counts
-	Zone
-	Starts
-	Report
-	Notify
-	Burst
-	Wait
-	Pause
-	EndsIn
+	FieldCounts
+	FieldZone
+	FieldStarts
+	FieldReport
+	FieldNotify
+	FieldBurst
+	FieldWait
+	FieldPause
+	FieldEndsIn
 
-	// Choosing has the fields that choose a kind.
-	Choosing = Counts - 1
-	// Every has all fields.
-	Every = EndsIn<<1 - 1
+	// ChoosingFields has the fields that choose a kind.
+	ChoosingFields = FieldCounts - 1
+	// AllFields has all fields.
+	AllFields = FieldEndsIn<<1 - 1
 )
 
 var fieldNames = [...]string{
@@ -47,7 +47,7 @@ func (f Fields) String() string {
 
 // Noun returns the name of a choosing field as it stands in "a bucket with a window".
 func (f Fields) Noun() string {
-	if f == Window || f == Period {
+	if f == FieldWindow || f == FieldPeriod {
 		return "a " + f.String()
 	}
 	return f.String()
@@ -78,21 +78,21 @@ func (f Fields) Each() iter.Seq[Fields] {
 	}
 }
 
-// Choose returns the kind of a limit with the given fields, and those of them that do not belong to it. If no field
+// ChooseKind returns the kind of a limit with the given fields, and those of them that do not belong to it. If no field
 // chooses a kind, it is the first with a window. If several do, a window yields, and then the first wins.
-func Choose(given Fields) (kind *Traits, stray Fields) {
-	kind = &table[0]
-	if others := given & Choosing &^ Window; others != 0 {
+func ChooseKind(given Fields) (kind *Traits, stray Fields) {
+	kind = &kinds[0]
+	if others := given & ChoosingFields &^ FieldWindow; others != 0 {
 		kind = accepting(others.First())
 	}
 	return kind, given &^ (kind.Field | kind.Options)
 }
 
-// Owner returns the choosing field of the only kinds that accept an option, or none if several fields do.
-func Owner(option Fields) Fields {
+// OwnerOfOption returns the choosing field of the only kinds that accept an option, or none if several fields do.
+func OwnerOfOption(option Fields) Fields {
 	var owners Fields
-	for i := range table {
-		owners |= table[i].Field.If(table[i].Accepts(option))
+	for i := range kinds {
+		owners |= kinds[i].Field.If(kinds[i].Accepts(option))
 	}
 	return owners.If(bits.OnesCount16(uint16(owners)) == 1)
 }
@@ -101,10 +101,10 @@ func Owner(option Fields) Fields {
 func (t *Traits) Accepts(field Fields) bool { return (t.Field|t.Options)&field != 0 }
 
 func accepting(field Fields) *Traits {
-	for i := range table {
-		if table[i].Accepts(field) {
-			return &table[i]
+	for i := range kinds {
+		if kinds[i].Accepts(field) {
+			return &kinds[i]
 		}
 	}
-	return &unknown
+	return &unknownKind
 }

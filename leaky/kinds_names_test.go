@@ -1,4 +1,4 @@
-package kinds_test
+package leaky_test
 
 import (
 	"go/ast"
@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"weir/internal/kinds"
+	"weir/leaky"
 )
 
 // mayName has the files outside leaky and shard that may name a kind, with the reason.
@@ -29,8 +29,8 @@ var mayName = map[string]string{
 var ruleKinds = []string{"BucketRule", "CooldownRule", "CooldownStart", "AfterIssue", "QuotaRule", "LockoutRule", "Imposed"}
 
 func TestPackagesAskTheTraitNotTheKind(t *testing.T) {
-	const root = "../../"
-	skipped := []string{"leaky", "shard", "bench", "clients", "tests", "examples", "docs", "tests/kit", ".git"}
+	const root = "../"
+	skipped := []string{"leaky", "shard", "bench", "clients", "tests", "examples", "docs", ".git"}
 	naming := map[string]bool{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		name := strings.TrimPrefix(filepath.ToSlash(path), root)
@@ -49,7 +49,7 @@ func TestPackagesAskTheTraitNotTheKind(t *testing.T) {
 		for _, kind := range namedKinds(file) {
 			naming[name] = true
 			if mayName[name] == "" {
-				t.Errorf("%s names %s; ask kinds.Of for a trait, or add one", name, kind)
+				t.Errorf("%s names %s; ask for a trait, or add one", name, kind)
 			}
 		}
 		return nil
@@ -86,7 +86,7 @@ func isKind(pkg, name string) bool {
 	if pkg == "policy" {
 		return slices.Contains(ruleKinds, name)
 	}
-	return pkg == "leaky" && slices.ContainsFunc(kinds.All(), func(k *kinds.Traits) bool {
+	return pkg == "leaky" && slices.ContainsFunc(leaky.AllKinds(), func(k *leaky.Traits) bool {
 		return strings.EqualFold(name, strings.ReplaceAll(k.Name, "_", ""))
 	})
 }

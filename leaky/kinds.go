@@ -1,0 +1,194 @@
+package leaky
+
+import (
+	"fmt"
+	"math"
+	"time"
+)
+
+// Kind says how a bucket counts. Frames and keys hold its number.
+//
+// Other packages ask a kind's [Traits], and never name a kind, so a new one works with every feature whose trait it has. It needs:
+//
+//  1. a constant at the end of this enumeration, and a row at the end of the table below;
+//  2. its arithmetic, in this package if one word holds its state, or else in package shard;
+//  3. a field in fields.go and in policy.Limit, if policies can choose it;
+//  4. a step in docs/releases.md, because the latest release cannot decide it;
+//  5. its rules in the model, and its column in the table of docs/concepts.md. Their tests fail until then.
+type Kind uint8
+
+const (
+	// Bucket drains continuously: limit units per window.
+	Bucket Kind = iota
+	// Quota admits limit units in all. The window begins with the first unit, and
+	// nothing is refilled before it ends.
+	Quota
+	// Lockout counts failures. After limit failures it refuses until the window has
+	// passed since the latest one. Then it forgets them all.
+	Lockout
+	// Cooldown admits one unit per window: a Bucket whose limit is 1.
+	Cooldown
+	// CooldownStart starts or extends a Cooldown that has the same key. It admits every
+	// unit, and the wait then ends no earlier than a window from now. Its limit is 1.
+	CooldownStart
+	// Meter is a Bucket that can owe: [Rule.Charge] fills it beyond its limit, by up to ten
+	// windows or one hour, whichever is longer.
+	Meter
+	// ShortMeter is a Meter that owes at most one window, for callers whose refused requests are
+	// charged, too. It accepts every limit of 32 bits. If that makes the interval shorter than
+	// MinInterval, the interval is rounded up, so the bucket drains too slowly rather than too fast.
+	ShortMeter
+	// Period counts units until an instant of the calendar, see [Check.InPeriod]. Nothing drains, and
+	// the count does not depend on the limit. Its window is the nominal length of a period.
+	Period
+	// Slots admits limit requests at a time. Each occupies a slot under its [Check].Ticket, until a
+	// [Release] or for one window.
+	Slots
+	// Fixed admits limit units from its first request on, and all of them return a window later. Package shard has
+	// its words.
+	Fixed
+	// Rolling admits at most limit units in any span of a window. Those of a twentieth of it return together, a
+	// window after the last of them was spent.
+	Rolling
+)
+
+// String returns the kind's name as policies spell it.
+func (k Kind) String() string {
+	if name := k.Traits().Name; name != "" {
+		return name
+	}
+	return fmt.Sprintf("Kind(%d)", uint8(k))
+}
+
+// Traits describe a kind. The zero value is that of an unknown kind.
+type Traits struct {
+	Kind Kind
+	Name string // in messages and admin answers
+
+	Field    Fields // that chooses it in a policy or a check; none if only the rules of operations have the kind
+	Options  Fields // that it accepts beside that one
+	MinLimit int64
+	MaxLimit int64
+
+	// How it counts. At most one of the first three holds.
+
+	Drains   bool // units return one by one, at an even pace. Only such a bucket can have a burst, or line requests up
+	Counts   bool // it keeps a number of units that does not depend on the limit, and copies add up
+	Tickets  bool // a request occupies one slot under its ticket, until it releases it
+	Calendar bool // it Counts until an instant of the calendar, with a fingerprint for each period
+	Cells    int  // it Counts from its requests on, in so many shares of its window; 0 if it does not
+
+	// What actions do.
+
+	DebtWindows    int64         // it Drains, and a charge can fill it beyond its limit by so many windows,
+	MinDebt        time.Duration // or by this long if that is more
+	Metered        bool          // a bucket of this kind counts the cost of requests, even if its policy does not say so
+	NoRefund       bool          // a refund cannot undo a take
+	CountsLater    bool          // a take only peeks, but needs room for the count that a further call stores
+	CachesRefusals bool          // units seldom return early, so other nodes may repeat a refusal for a moment
+
+	// What becomes of the units if the window changes. Without either trait the bucket begins anew.
+
+	Carries bool          // the spent share moves to the bucket with the new window
+	RunsOn  bool          // they stay, because the key has no window
+	KeyMark time.Duration // stands in its place, and keeps the kinds that RunsOn apart
+}
+
+const (
+	rateOptions   = FieldCounts | FieldBurst | FieldWait | FieldPause
+	periodOptions = FieldCounts | FieldZone | FieldStarts | FieldReport | FieldNotify
+)
+
+// kinds is in the order of the enumeration.
+var kinds = [...]Traits{
+	{
+		Kind: Bucket, Name: "bucket", Field: FieldWindow, Options: rateOptions, MaxLimit: MaxLimit,
+		Drains: true, CachesRefusals: true, Carries: true,
+	},
+	{Kind: Quota, Name: "quota", MaxLimit: MaxCount, Carries: true},
+	{Kind: Lockout, Name: "lockout", MinLimit: 1, MaxLimit: MaxCount, NoRefund: true, CountsLater: true, Carries: true},
+	{Kind: Cooldown, Name: "cooldown", MinLimit: 1, MaxLimit: 1, Carries: true},
+	{Kind: CooldownStart, Name: "cooldown_start", MinLimit: 1, MaxLimit: 1, NoRefund: true, CountsLater: true, Carries: true},
+	{
+		Kind: Meter, Name: "meter", Field: FieldWindow, Options: rateOptions, MaxLimit: MaxLimit,
+		Drains: true, DebtWindows: 10, MinDebt: time.Hour, Metered: true, Carries: true,
+	},
+	{
+		Kind: ShortMeter, Name: "short_meter", Field: FieldWindow, Options: rateOptions, MaxLimit: math.MaxUint32,
+		Drains: true, DebtWindows: 1, Carries: true,
+	},
+	{
+		Kind: Period, Name: "period", Field: FieldPeriod, Options: periodOptions, MaxLimit: MaxPeriodLimit,
+		Counts: true, Calendar: true,
+	},
+	{
+		Kind: Slots, Name: "slots", Field: FieldHold, MaxLimit: MaxSlots,
+		Tickets: true, RunsOn: true,
+	},
+	{
+		Kind: Fixed, Name: "fixed", Field: FieldFixed, Options: FieldCounts | FieldEndsIn, MaxLimit: MaxPeriodLimit,
+		Counts: true, Cells: 1, RunsOn: true, KeyMark: 1,
+	},
+	{
+		Kind: Rolling, Name: "rolling", Field: FieldRolling, Options: FieldCounts, MaxLimit: MaxPeriodLimit,
+		Counts: true, Cells: 20,
+	},
+}
+
+var unknownKind Traits
+
+// Traits returns what other packages may ask about the kind. The caller must not change them.
+func (k Kind) Traits() *Traits {
+	if int(k) >= len(kinds) {
+		return &unknownKind
+	}
+	return &kinds[k]
+}
+
+// AllKinds returns the traits of all kinds.
+func AllKinds() []*Traits {
+	all := make([]*Traits, len(kinds))
+	for i := range kinds {
+		all[i] = &kinds[i]
+	}
+	return all
+}
+
+// Label returns the kind's name for operators, to whom all kinds that drain are a window.
+func (t *Traits) Label() string {
+	if t.Drains {
+		return t.Field.String()
+	}
+	return t.Name
+}
+
+// KindLabelled returns the traits of the first kind with that label.
+func KindLabelled(label string) *Traits {
+	for i := range kinds {
+		if kinds[i].Label() == label {
+			return &kinds[i]
+		}
+	}
+	return &unknownKind
+}
+
+// Owes reports whether the kind drains, and can hold more than its limit.
+func (t *Traits) Owes() bool { return t.DebtWindows > 0 }
+
+// Absolute reports whether a bucket knows its used units whatever its limit is. Remaining units are then negative
+// beyond the limit. The other kinds keep a share of the limit.
+func (t *Traits) Absolute() bool { return t.Counts || t.Tickets }
+
+// Exclusive reports whether a bucket takes several words, so that a decision needs the partition to itself.
+func (t *Traits) Exclusive() bool { return t.Tickets || t.Cells > 0 }
+
+// OneTally reports whether the word at the check's fingerprint has the whole count.
+func (t *Traits) OneTally() bool { return t.Counts && t.Cells <= 1 }
+
+// KeyWindow returns what a bucket's key has for its window.
+func (t *Traits) KeyWindow(window time.Duration) time.Duration {
+	if t.RunsOn {
+		return t.KeyMark
+	}
+	return window
+}
