@@ -52,7 +52,7 @@ func fill(c *cluster.Cluster, keys uint64, rule leaky.Rule) error {
 	if rule.Kind() >= leaky.Fixed {
 		words *= 2 // a head and a count
 	}
-	if live := uint64(c.LiveBuckets()); failed == nil && live != words {
+	if live := uint64(c.LiveCounts()); failed == nil && live != words {
 		return fmt.Errorf("%d words live, not %d", live, words)
 	}
 	return failed
