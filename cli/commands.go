@@ -11,6 +11,10 @@ import (
 	"github.com/alecthomas/kong"
 
 	"weir/cli/internal/ask"
+	"weir/cli/internal/console"
+	"weir/cli/internal/openapi"
+	"weir/cli/internal/probe"
+	"weir/cli/internal/replay"
 	"weir/node"
 )
 
@@ -38,13 +42,13 @@ type commandLine struct {
 	Backup  ask.Backup  `cmd:"" help:"Write the counts and records of a cluster to a file." group:"Backups:"`
 	Restore ask.Restore `cmd:"" help:"Merge a backup into a cluster." group:"Backups:"`
 
-	Ready   ask.Ready    `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
-	Policy  policyCmd    `cmd:"" help:"Work with policy files." group:"Other commands:"`
-	Replay  replayFlags  `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
-	Probe   probeFlags   `cmd:"" help:"Try from outside whether a limit holds." group:"Other commands:"`
-	Secret  secretCmd    `cmd:"" help:"Work with secret files." group:"Other commands:"`
-	Explain explainArgs  `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
-	Version versionFlags `cmd:"" help:"Print the version." group:"Other commands:"`
+	Ready   ask.Ready      `cmd:"" help:"Check whether a node is ready for traffic." group:"Other commands:"`
+	Policy  policyCmd      `cmd:"" help:"Work with policy files." group:"Other commands:"`
+	Replay  replay.Command `cmd:"" help:"Try a policy on access logs." group:"Other commands:"`
+	Probe   probe.Command  `cmd:"" help:"Try from outside whether a limit holds." group:"Other commands:"`
+	Secret  secretCmd      `cmd:"" help:"Work with secret files." group:"Other commands:"`
+	Explain explainArgs    `cmd:"" name:"help" help:"Explain a command." group:"Other commands:"`
+	Version versionFlags   `cmd:"" help:"Print the version." group:"Other commands:"`
 
 	PrintVersion kong.VersionFlag `name:"version" help:"Print the version." env:"-"`
 
@@ -104,11 +108,9 @@ type initFlags struct{}
 type checkFlags struct {
 	File string `arg:"" help:"Policy file, or a file or directory for --envoy-config."`
 
-	RoundTrips bool   `help:"Also list the round trips that each route waits for, and how to save one."`
-	OpenAPI    string `name:"openapi" help:"Also list the routes that match no operation of this API, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB." placeholder:"FILE"`
+	RoundTrips bool `help:"Also list the round trips that each route waits for, and how to save one."`
 
-	BasePath []string `help:"With --openapi: the prefix of the operations' paths in the requests that nodes see, or / for none. It replaces those of the document's servers. Repeatable." placeholder:"PATH" sep:"none"`
-	Ignore   []string `help:"With --openapi: a route that needs no operation, such as 'OPTIONS /*' or a WebSocket's. Repeatable." placeholder:"ROUTE" sep:"none"`
+	openapi.Flags
 }
 
 type showFlags struct {
@@ -134,7 +136,7 @@ type action func(stdout, stderr io.Writer) (status int, err error)
 func runCommand(command any, stdout, stderr io.Writer) (status int, err error) {
 	run := actionOf(command)
 	if run == nil {
-		return exitUsage, fmt.Errorf("the command %T is not implemented", command)
+		return console.ExitUsage, fmt.Errorf("the command %T is not implemented", command)
 	}
 	if asks, ok := command.(interface{ WarnTo(io.Writer) }); ok {
 		asks.WarnTo(stderr)
@@ -142,38 +144,24 @@ func runCommand(command any, stdout, stderr io.Writer) (status int, err error) {
 	return run(stdout, stderr)
 }
 
-// actionOf returns the action of a row of [commandLine], or nil if it has none. A method run chooses
-// its own exit status. A method Run leaves that to [exitStatus].
+// actionOf returns the action of a row of [commandLine], or nil if it has none. A method Execute chooses
+// its own exit status. A method Run leaves that to [console.ExitStatus].
 func actionOf(command any) action {
 	switch c := command.(type) {
 	case interface {
-		run(stdout, stderr io.Writer) (int, error)
+		Execute(stdout, stderr io.Writer) (int, error)
 	}:
-		return c.run
+		return c.Execute
 	case interface {
 		Run(stdout, stderr io.Writer) (bool, error)
 	}:
-		return func(stdout, stderr io.Writer) (int, error) { return exitStatus(c.Run(stdout, stderr)) }
+		return func(stdout, stderr io.Writer) (int, error) { return console.ExitStatus(c.Run(stdout, stderr)) }
 	case interface{ Run(io.Writer) (bool, error) }:
-		return func(stdout, _ io.Writer) (int, error) { return exitStatus(c.Run(stdout)) }
+		return func(stdout, _ io.Writer) (int, error) { return console.ExitStatus(c.Run(stdout)) }
 	case interface{ Run(io.Writer) error }:
-		return func(stdout, _ io.Writer) (int, error) { return exitStatus(true, c.Run(stdout)) }
+		return func(stdout, _ io.Writer) (int, error) { return console.ExitStatus(true, c.Run(stdout)) }
 	case interface{ Run() error }:
-		return func(_, _ io.Writer) (int, error) { return exitStatus(true, c.Run()) }
+		return func(_, _ io.Writer) (int, error) { return console.ExitStatus(true, c.Run()) }
 	}
 	return nil
-}
-
-// exitStatus converts the result of a method Run.
-func exitStatus(good bool, err error) (int, error) {
-	_, isBadResult := err.(interface{ IsPrinted() })
-	switch {
-	case isBadResult:
-		return exitFailed, nil
-	case err != nil:
-		return exitUsage, err
-	case !good:
-		return exitFailed, nil
-	}
-	return exitOK, nil
 }

@@ -7,13 +7,8 @@ import (
 	"os"
 	"runtime/debug"
 	"strings"
-)
 
-// Exit statuses.
-const (
-	exitOK     = 0
-	exitFailed = 1 // the node did not stop cleanly, the cluster is unwell, or the request or caller is refused
-	exitUsage  = 2 // a flag or file is invalid, the node cannot start, or no node answers
+	"weir/cli/internal/console"
 )
 
 // version is that of the release, or empty.
@@ -46,10 +41,10 @@ func printError(stderr io.Writer, err error) {
 func execute(args []string, stdout, stderr io.Writer) (status int, err error) {
 	command, line, err := parseFlags(args, stdout)
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	if command == nil { // parseFlags has printed the help
-		return exitOK, nil
+		return console.ExitOK, nil
 	}
 	switch command.(type) {
 	case *serveFlags: // warns through its queue

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/cli/internal/console"
 	"weir/internal/english"
 	"weir/limiter/customers/preview"
 	"weir/limiter/engine"
@@ -26,16 +27,16 @@ func (*initFlags) Run(stdout io.Writer) error {
 	return err
 }
 
-// run prints whether a policy file or the files of domains are valid, and each mistake
+// Execute prints whether a policy file or the files of domains are valid, and each mistake
 // with its line.
-func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
+func (f *checkFlags) Execute(stdout, stderr io.Writer) (status int, err error) {
 	p, summary, warnings, err := summarize(f.File)
 	for _, w := range warnings {
 		fmt.Fprintf(stderr, "%s:%d: warning: %s\n", w.File, w.Line, w.Text)
 	}
 	if err != nil {
 		fmt.Fprintln(stderr, err)
-		return exitUsage, nil
+		return console.ExitUsage, nil
 	}
 	if p != nil {
 		warnOfSentParams(stderr, f.File, p)
@@ -48,16 +49,16 @@ func (f *checkFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	fmt.Fprintf(stdout, "%s: good: %s\n", f.File, summary)
 	if f.RoundTrips && p != nil {
 		if err := writeRoundTrips(stdout, p); err != nil {
-			return exitOK, err
+			return console.ExitOK, err
 		}
 	}
 	if f.OpenAPI != "" {
-		return exitStatus(f.compareWithAPI(stdout, p))
+		return console.ExitStatus(f.Flags.Check(stdout, p))
 	}
 	if len(f.BasePath) > 0 || len(f.Ignore) > 0 {
-		return exitStatus(false, errors.New("--base-path and --ignore need --openapi"))
+		return console.ExitStatus(false, errors.New("--base-path and --ignore need --openapi"))
 	}
-	return exitOK, nil
+	return console.ExitOK, nil
 }
 
 // warnOfSentParams prints a line for each param that a key needs and a route's path lacks. Many correct policies
@@ -246,7 +247,7 @@ func summarizeDomains(files map[string][]byte) (string, []file.Problem, error) {
 
 // loadLimits returns the policy of --policy with the domains of --envoy-config.
 func (f *serveFlags) loadLimits() (*policy.Policy, []file.Problem, error) {
-	p, warnings, err := loadPolicy(f.Policy)
+	p, warnings, err := file.Load(f.Policy)
 	if err != nil {
 		return nil, nil, fmt.Errorf("--policy: %w", err)
 	}
@@ -266,23 +267,10 @@ func (f *serveFlags) loadLimits() (*policy.Policy, []file.Problem, error) {
 
 // Run prints the policy that a node with the same --policy loads.
 func (f *showFlags) Run(stdout io.Writer) error {
-	p, _, err := loadPolicy(f.Policy)
+	p, _, err := file.Load(f.Policy)
 	if err != nil {
 		return err
 	}
 	_, err = stdout.Write(p.Source())
 	return err
-}
-
-// loadPolicy reads a policy file, or returns the embedded policy if path is empty.
-func loadPolicy(path string) (*policy.Policy, []file.Problem, error) {
-	if path == "" {
-		p, err := file.Default()
-		return p, nil, err
-	}
-	data, err := file.Read(path)
-	if err != nil {
-		return nil, nil, err
-	}
-	return file.Parse(path, data)
 }

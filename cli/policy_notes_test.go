@@ -58,7 +58,7 @@ func TestCheckSaysWhenLongPeriodsBegin(t *testing.T) {
 				t.Fatal(err)
 			}
 			var stdout, stderr strings.Builder
-			status, _ := (&checkFlags{File: path}).run(&stdout, &stderr)
+			status, _ := (&checkFlags{File: path}).Execute(&stdout, &stderr)
 			got := stderr.String()
 			if status != c.status || !strings.Contains(got, c.says) || (got == "") != (c.says == "") {
 				t.Errorf("%s: got %d %q, want %d %q", c.period, status, got, c.status, c.says)

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/cli/internal/console"
 	weir "weir/clients/go"
 	"weir/internal/memory"
 	"weir/internal/socket"
@@ -31,8 +32,8 @@ type backend struct {
 	close  func(context.Context) error
 }
 
-// run serves until a signal stops it. As a node does, it prints its error after the lines that are still queued.
-func (f *proxyFlags) run(stdout, stderr io.Writer) (int, error) {
+// Execute serves until a signal stops it. As a node does, it prints its error after the lines that are still queued.
+func (f *proxyFlags) Execute(stdout, stderr io.Writer) (int, error) {
 	defer runtime.KeepAlive(newBallast(memory.Limit()))
 	ignored := make(chan os.Signal, 1) // neither a closed terminal nor a closed log ends the site
 	signal.Notify(ignored, syscall.SIGHUP, syscall.SIGPIPE)
@@ -43,7 +44,7 @@ func (f *proxyFlags) run(stdout, stderr io.Writer) (int, error) {
 	defer release()
 	status, err := f.serve(running, out)
 	if errors.Is(err, context.Canceled) {
-		return exitOK, nil // stopped while it started
+		return console.ExitOK, nil // stopped while it started
 	}
 	printError(flagNamer{out.stderr}, err)
 	return status, nil
@@ -52,11 +53,11 @@ func (f *proxyFlags) run(stdout, stderr io.Writer) (int, error) {
 // serve starts the backend, and serves visitors until the context ends.
 func (f *proxyFlags) serve(running context.Context, out output) (status int, err error) {
 	if f.socket, err = socketOfSystemd(); err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	config, err := f.config()
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	config.Log = newLogger(flagNamer{out.stderr}, f.LogFormat, f.LogLevel)
 	config.Metrics = proxy.NewMetrics()
@@ -71,13 +72,13 @@ func (f *proxyFlags) serve(running context.Context, out output) (status int, err
 	}
 	b, err := open(running, config, out)
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	status, err = f.serveVisitors(running, config, b, out)
 	closing, cancel := context.WithTimeout(context.Background(), f.closeTime())
 	defer cancel()
 	if failure := b.close(closing); failure != nil {
-		return max(status, exitFailed), errors.Join(err, failure)
+		return max(status, console.ExitFailed), errors.Join(err, failure)
 	}
 	return status, err
 }
@@ -98,19 +99,19 @@ func (f *proxyFlags) serveVisitors(running context.Context, config proxy.Config,
 	b.client.Timeout = max(b.client.Timeout, decisionTimeout)
 	b.client.OnAway = config.Metrics.CountUnanswered
 	if config.Limits, err = weir.New(b.client); err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	defer config.Limits.Close()
 	if err := verifySetup(running, config.Limits, log); err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	if config.Away, err = proxy.NewAwayClient(b.client); err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	defer config.Away.Close()
 	listener, err := f.listen()
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	if config.TrustedHops > 0 && f.isReachable() {
 		log.Warn("every machine that reaches --listen may name any visitor; let only your proxies reach it", "address", f.address())
@@ -129,14 +130,14 @@ func (f *proxyFlags) serveVisitors(running context.Context, config proxy.Config,
 	select {
 	case <-running.Done():
 	case <-failed: // visitors would wait for ever at systemd's socket
-		status = exitFailed
+		status = console.ExitFailed
 	}
 	log.Info("stopping")
 	notifySystemd(log, "STOPPING=1")
 	draining, cancel := context.WithTimeout(context.Background(), f.DrainTimeout)
 	defer cancel()
 	if err := p.Close(draining); err != nil {
-		return exitFailed, err
+		return console.ExitFailed, err
 	}
 	return status, nil
 }

@@ -24,6 +24,7 @@ import (
 	"weir/node"
 	"weir/node/daemon"
 	"weir/policy"
+	"weir/policy/file"
 	"weir/proxy"
 )
 
@@ -33,7 +34,7 @@ const ownNodeTimeout = 30 * time.Second
 
 // openNode starts a lone node, whose other ports the system chooses on loopback.
 func (f *proxyFlags) openNode(running context.Context, c proxy.Config, out output) (backend, error) {
-	rules, warnings, err := loadPolicy(f.Policy)
+	rules, warnings, err := file.Load(f.Policy)
 	if err != nil {
 		return backend{}, fmt.Errorf("--policy: %w", err)
 	}

@@ -15,14 +15,15 @@ import (
 
 	"go.opentelemetry.io/otel"
 
+	"weir/cli/internal/console"
 	"weir/internal/memory"
 	"weir/node"
 	"weir/node/daemon"
 	"weir/ring"
 )
 
-// run runs a node. It prints the node's error itself, after the lines that are still queued.
-func (f *serveFlags) run(stdout, stderr io.Writer) (int, error) {
+// Execute runs a node. It prints the node's error itself, after the lines that are still queued.
+func (f *serveFlags) Execute(stdout, stderr io.Writer) (int, error) {
 	brokenPipes := make(chan os.Signal, 1) // from now on, the process outlives the reader of its output
 	signal.Notify(brokenPipes, syscall.SIGPIPE)
 	defer signal.Stop(brokenPipes)
@@ -40,7 +41,7 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	defer runtime.KeepAlive(newBallast(memory.Limit()))
 	config, err := f.config(out.stderr)
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
 	config.DroppedLogLines = out.stderr.Dropped
 	log := config.Log
@@ -59,11 +60,11 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	stopAdjusting()
 	switch {
 	case errors.Is(err, context.Canceled):
-		return exitOK, nil // stopped while it started
+		return console.ExitOK, nil // stopped while it started
 	case errors.Is(err, errStartHangs):
-		return exitFailed, err
+		return console.ExitFailed, err
 	case err != nil:
-		return exitUsage, f.explain(err)
+		return console.ExitUsage, f.explain(err)
 	}
 	if running.Err() == nil {
 		f.logAdvice(log)
@@ -80,9 +81,9 @@ func (f *serveFlags) serve(out output) (status int, err error) {
 	closing, cancel := context.WithTimeout(context.Background(), f.DrainTimeout)
 	defer cancel()
 	if err := n.Close(closing); err != nil {
-		return exitFailed, err
+		return console.ExitFailed, err
 	}
-	return exitOK, nil
+	return console.ExitOK, nil
 }
 
 // printReady prints that the node is ready for traffic, and its addresses.

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"weir/cli/internal/console"
 	"weir/node"
 )
 
@@ -21,7 +22,7 @@ func untilSignal(out output, message string) (running context.Context, release f
 	go obey(signals, stop, func() {
 		fmt.Fprintln(out.stderr, "weir:", message)
 		out.flush(context.Background())
-		os.Exit(exitFailed)
+		os.Exit(console.ExitFailed)
 	})
 	return running, func() {
 		signal.Stop(signals) // nothing is sent after that

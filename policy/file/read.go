@@ -5,11 +5,26 @@ import (
 	"io"
 	"os"
 	"runtime"
+
+	"weir/policy"
 )
 
 // Bounds that few policies meet: a path has at most 64 segments, and all parameters together 256 different suffixes.
 // Templates have at most 32 headers of 512 bytes, and a body of 8 KiB. The file has at most 524,288 list items, a
 // million values after expanding aliases, and 256 levels.
+
+// Load reads and parses a policy file. For the empty path it returns the built-in policy.
+func Load(path string) (*policy.Policy, []Problem, error) {
+	if path == "" {
+		p, err := Default()
+		return p, nil, err
+	}
+	source, err := Read(path)
+	if err != nil {
+		return nil, nil, err
+	}
+	return Parse(path, source)
+}
 
 // Read returns the source for [Parse]. It refuses a file of more than [MaxSource] bytes without
 // reading the rest.

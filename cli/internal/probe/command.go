@@ -1,4 +1,4 @@
-package cli
+package probe
 
 import (
 	"cmp"
@@ -15,11 +15,12 @@ import (
 	"github.com/alecthomas/kong"
 	"github.com/go-json-experiment/json"
 
-	"weir/cli/internal/probe"
+	"weir/cli/internal/console"
 	"weir/policy"
 )
 
-type probeFlags struct {
+// Command is weir probe.
+type Command struct {
 	URL string `arg:"" optional:"" help:"URL of a limited route, as visitors reach it."`
 
 	Expect int      `help:"The intended limit, or its burst if that is larger. It is a fault if more than twice as many requests are served within its window, or twice as many and no fixed window can have ended." placeholder:"N" env:"-"`
@@ -58,7 +59,7 @@ func (b *bodyParts) Decode(ctx *kong.DecodeContext) error {
 }
 
 // Help implements kong.HelpProvider.
-func (*probeFlags) Help() string {
+func (*Command) Help() string {
 	return `It repeats one request until that is refused, and then sends it in disguises: with forged headers, other spellings of the path, and
 other methods. The requests are real: they spend the limit, and can start a block. So use staging and a test account.
 
@@ -85,56 +86,56 @@ The disguises take about 100 further requests, and up to four times --max more i
 To try method overrides, it also sends a POST as GET, and a PUT, PATCH or DELETE as POST.`
 }
 
-// run prints the report, and returns the exit status.
-func (f *probeFlags) run(stdout, stderr io.Writer) (status int, err error) {
-	report, err := f.probe(stderr)
+// Execute prints the report, and returns the exit status.
+func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
+	report, err := c.probe(stderr)
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
-	if f.JSON {
+	if c.JSON {
 		err = json.MarshalWrite(stdout, report)
 		fmt.Fprintln(stdout)
 	} else {
 		_, err = fmt.Fprint(stdout, report)
 	}
-	if report.Verdict == probe.Unsure {
-		return exitUsage, err
+	if report.Verdict == Unsure {
+		return console.ExitUsage, err
 	}
-	return exitStatus(report.Verdict == probe.OK, err)
+	return console.ExitStatus(report.Verdict == OK, err)
 }
 
-func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
-	if (f.URL == "") == (f.CurlURL == "") {
+func (c *Command) probe(stderr io.Writer) (*Report, error) {
+	if (c.URL == "") == (c.CurlURL == "") {
 		return nil, errors.New("give one URL; see weir help probe")
 	}
-	roots, err := f.readRoots()
+	roots, err := c.readRoots()
 	if err != nil {
 		return nil, fmt.Errorf("--cacert: %w", err)
 	}
-	data, err := f.readData()
+	data, err := c.readData()
 	if err != nil {
 		return nil, err
 	}
-	headers, err := f.headers()
+	headers, err := c.headers()
 	if err != nil {
 		return nil, err
 	}
 	var window time.Duration
-	if f.Window != "" {
-		if window, err = policy.ParseWindow(f.Window); err != nil {
+	if c.Window != "" {
+		if window, err = policy.ParseWindow(c.Window); err != nil {
 			return nil, fmt.Errorf("--window: %w", err)
 		}
 	}
 	progress := io.Discard
-	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
+	if console.IsTerminal(stderr) {
 		progress = stderr
 	}
 	defer fmt.Fprintf(progress, "\r%60s\r", "")
-	return probe.Run(context.Background(), probe.Options{
-		URL: cmp.Or(f.URL, f.CurlURL), Method: f.Request, Headers: headers, Data: data, Other: f.Other, Yes: f.Yes,
-		Expect: f.Expect, Window: window, Max: f.Max, Refused: f.Status, Served: f.Served,
-		Timeout:   time.Duration(f.MaxTime * float64(time.Second)),
-		Transport: probe.NewTransport(roots),
+	return Run(context.Background(), Options{
+		URL: cmp.Or(c.URL, c.CurlURL), Method: c.Request, Headers: headers, Data: data, Other: c.Other, Yes: c.Yes,
+		Expect: c.Expect, Window: window, Max: c.Max, Refused: c.Status, Served: c.Served,
+		Timeout:   time.Duration(c.MaxTime * float64(time.Second)),
+		Transport: NewTransport(roots),
 		Now:       time.Now,
 		Sleep:     time.Sleep,
 		Progress:  func(requests int, step string) { fmt.Fprintf(progress, "\rrequest %d: %-40s", requests, step) },
@@ -142,49 +143,49 @@ func (f *probeFlags) probe(stderr io.Writer) (*probe.Report, error) {
 }
 
 // readRoots returns nil for the CAs of this machine.
-func (f *probeFlags) readRoots() (*x509.CertPool, error) {
-	if f.CACert == "" {
+func (c *Command) readRoots() (*x509.CertPool, error) {
+	if c.CACert == "" {
 		return nil, nil
 	}
-	pem, err := os.ReadFile(f.CACert)
+	pem, err := os.ReadFile(c.CACert)
 	if err != nil {
 		return nil, err
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s has no certificate in PEM", f.CACert)
+		return nil, fmt.Errorf("%s has no certificate in PEM", c.CACert)
 	}
 	return roots, nil
 }
 
 // headers returns those of -H, as -b and --compressed change them.
-func (f *probeFlags) headers() ([]string, error) {
-	headers := slices.Clone(f.Header)
-	if f.Compressed {
+func (c *Command) headers() ([]string, error) {
+	headers := slices.Clone(c.Header)
+	if c.Compressed {
 		headers = slices.DeleteFunc(headers, func(line string) bool { return strings.HasPrefix(strings.ToLower(line), "accept-encoding:") })
 	}
-	for _, cookies := range f.Cookie {
+	for _, cookies := range c.Cookie {
 		if !strings.Contains(cookies, "=") {
 			return nil, errors.New("-b needs cookies, such as 'session=ann'; a file of cookies is not supported")
 		}
 	}
-	if len(f.Cookie) > 0 {
-		headers = append(headers, "Cookie: "+strings.Join(f.Cookie, "; "))
+	if len(c.Cookie) > 0 {
+		headers = append(headers, "Cookie: "+strings.Join(c.Cookie, "; "))
 	}
 	return headers, nil
 }
 
 // readData returns the parts of the body. Like curl, it drops the line breaks of a file only for -d.
-func (f *probeFlags) readData() ([]string, error) {
-	text, err := f.Data.read(strings.NewReplacer("\r", "", "\n", ""))
+func (c *Command) readData() ([]string, error) {
+	text, err := c.Data.read(strings.NewReplacer("\r", "", "\n", ""))
 	if err != nil {
 		return nil, fmt.Errorf("-d: %w", err)
 	}
-	binary, err := f.DataBinary.read(strings.NewReplacer())
+	binary, err := c.DataBinary.read(strings.NewReplacer())
 	if err != nil {
 		return nil, fmt.Errorf("--data-binary: %w", err)
 	}
-	return slices.Concat(text, f.DataRaw, binary), nil
+	return slices.Concat(text, c.DataRaw, binary), nil
 }
 
 // read replaces each @FILE with its filtered content.

@@ -1,4 +1,4 @@
-package cli
+package openapi
 
 import (
 	"errors"
@@ -7,25 +7,32 @@ import (
 	"slices"
 	"strings"
 
-	"weir/cli/internal/openapi"
 	"weir/policy"
 	"weir/policy/file"
 )
 
-// compareWithAPI prints how the policy fits the OpenAPI document in a file, and reports whether each route matches an
+// Flags are those of weir policy check that compare the policy with an API.
+type Flags struct {
+	OpenAPI string `name:"openapi" help:"Also list the routes that match no operation of this API, and exit with 1 if there are any. OpenAPI 3 or Swagger 2, in JSON or YAML, up to 32 MiB." placeholder:"FILE"`
+
+	BasePath []string `help:"With --openapi: the prefix of the operations' paths in the requests that nodes see, or / for none. It replaces those of the document's servers. Repeatable." placeholder:"PATH" sep:"none"`
+	Ignore   []string `help:"With --openapi: a route that needs no operation, such as 'OPTIONS /*' or a WebSocket's. Repeatable." placeholder:"ROUTE" sep:"none"`
+}
+
+// Check prints how the policy fits the OpenAPI document in a file, and reports whether each route matches an
 // operation. The policy is nil for files of domains.
-func (f *checkFlags) compareWithAPI(stdout io.Writer, p *policy.Policy) (fits bool, err error) {
+func (f *Flags) Check(stdout io.Writer, p *policy.Policy) (fits bool, err error) {
 	if p == nil {
 		return false, errors.New("--openapi: files for Envoy have no routes; name a policy file")
 	}
 	if strings.Contains(f.OpenAPI, "://") {
 		return false, errors.New("--openapi: weir fetches no URL; save the document to a file")
 	}
-	options, err := f.apiOptions(p)
+	options, err := f.options(p)
 	if err != nil {
 		return false, err
 	}
-	document, err := openapi.Read(f.OpenAPI)
+	document, err := Read(f.OpenAPI)
 	if err != nil {
 		return false, fmt.Errorf("--openapi: %w", err)
 	}
@@ -34,9 +41,9 @@ func (f *checkFlags) compareWithAPI(stdout io.Writer, p *policy.Policy) (fits bo
 	return report.Fits(), err
 }
 
-// apiOptions checks --base-path and --ignore.
-func (f *checkFlags) apiOptions(p *policy.Policy) (openapi.Options, error) {
-	options := openapi.Options{BasePaths: f.BasePath}
+// options checks --base-path and --ignore.
+func (f *Flags) options(p *policy.Policy) (Options, error) {
+	options := Options{BasePaths: f.BasePath}
 	for _, path := range f.BasePath {
 		if !strings.HasPrefix(path, "/") || strings.ContainsAny(path, "?#") {
 			return options, fmt.Errorf("--base-path: %q is no path; write one such as /shop, or / for none", path)

@@ -1,4 +1,4 @@
-package cli
+package replay
 
 import (
 	"errors"
@@ -14,11 +14,13 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/cli/internal/ask"
-	"weir/cli/internal/replay"
+	"weir/cli/internal/console"
 	"weir/policy"
+	"weir/policy/file"
 )
 
-type replayFlags struct {
+// Command is weir replay.
+type Command struct {
 	Log []string `arg:"" optional:"" help:"Access logs, plain or gzip. Standard input for - or none."`
 
 	Policy     string  `help:"Policy file to try; required." placeholder:"FILE"`
@@ -50,7 +52,7 @@ type replayFlags struct {
 }
 
 // Help implements kong.HelpProvider.
-func (*replayFlags) Help() string {
+func (*Command) Help() string {
 	return `It shows whom the policy would have refused, and needs no node. It detects the logs of nginx, Apache, Caddy, Traefik, HAProxy,
 Envoy, Istio, AWS load balancers, CloudFront, IIS, Cloudflare and Google Cloud, also as Docker, kubectl and syslog print them.
 
@@ -94,17 +96,17 @@ Times are RFC 3339, common log format, or Unix seconds to nanoseconds. Without a
 An override applies from the start of the log to its end, also with the policy of --compare. --overrides reads its file as an import does, except that an end may be in the past, and the column for is refused. A part that does not fit the policy causes a warning. With plans, each key takes twice the memory. Suggested limits ignore the other fields of overrides.`
 }
 
-// run prints the report, and returns the exit status.
-func (f *replayFlags) run(stdout, stderr io.Writer) (status int, err error) {
-	tolerated, err := f.tolerated()
+// Execute prints the report, and returns the exit status.
+func (c *Command) Execute(stdout, stderr io.Writer) (status int, err error) {
+	tolerated, err := c.tolerated()
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
-	report, err := f.replay(stderr)
+	report, err := c.replay(stderr)
 	if err != nil {
-		return exitUsage, err
+		return console.ExitUsage, err
 	}
-	if f.JSON {
+	if c.JSON {
 		err = json.MarshalWrite(stdout, report)
 		fmt.Fprintln(stdout)
 	} else {
@@ -113,47 +115,47 @@ func (f *replayFlags) run(stdout, stderr io.Writer) (status int, err error) {
 	lines, untested := report.Skipped+report.Late+report.Requests, report.Skipped+report.Late+report.Undecided
 	switch {
 	case err != nil:
-		return exitUsage, err
+		return console.ExitUsage, err
 	case tolerated == nil:
 	case report.Counted == 0:
-		return exitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
+		return console.ExitUsage, errors.New("--max-refused: no request counted in a bucket; see the warnings")
 	case big.NewRat(100*report.Refused, report.Decided()).Cmp(tolerated) > 0:
-		return exitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *f.MaxRefused)
+		return console.ExitFailed, fmt.Errorf("%d of %d requests are refused, more than --max-refused %s", report.Refused, report.Decided(), *c.MaxRefused)
 	case 2*untested > lines:
-		return exitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
+		return console.ExitUsage, fmt.Errorf("--max-refused: %d of %d lines were skipped, late or undecided; see the warnings", untested, lines)
 	}
-	return exitOK, nil
+	return console.ExitOK, nil
 }
 
 var percentage = regexp.MustCompile(`^(0|\d*\.?\d+ ?%)$`)
 
 // tolerated returns the percentage of --max-refused, or nil. A bare 1 could be one request, 1% or all.
-func (f *replayFlags) tolerated() (*big.Rat, error) {
-	if f.MaxRefused == nil {
+func (c *Command) tolerated() (*big.Rat, error) {
+	if c.MaxRefused == nil {
 		return nil, nil
 	}
-	if text := strings.TrimSpace(*f.MaxRefused); percentage.MatchString(text) {
+	if text := strings.TrimSpace(*c.MaxRefused); percentage.MatchString(text) {
 		if p, ok := new(big.Rat).SetString(strings.TrimRight(text, " %")); ok && p.Cmp(big.NewRat(100, 1)) <= 0 {
 			return p, nil
 		}
 	}
-	return nil, fmt.Errorf("--max-refused: %q is not between 0%% and 100%%; write for example 0.1%%", *f.MaxRefused)
+	return nil, fmt.Errorf("--max-refused: %q is not between 0%% and 100%%; write for example 0.1%%", *c.MaxRefused)
 }
 
-func (f *replayFlags) replay(stderr io.Writer) (*replay.Report, error) {
-	opts, err := f.options(stderr)
+func (c *Command) replay(stderr io.Writer) (*Report, error) {
+	opts, err := c.options(stderr)
 	if err != nil {
 		return nil, err
 	}
-	if len(f.Log) == 0 {
-		if isTerminal(os.Stdin) {
+	if len(c.Log) == 0 {
+		if console.IsTerminal(os.Stdin) {
 			return nil, errors.New("name an access log, or pipe one in; see weir help replay")
 		}
-		f.Log = []string{"-"}
+		c.Log = []string{"-"}
 	}
-	var logs []replay.Log
+	var logs []Log
 	var opened []os.FileInfo
-	for _, name := range f.Log {
+	for _, name := range c.Log {
 		file := os.Stdin
 		if name == "-" {
 			name = "standard input"
@@ -170,29 +172,24 @@ func (f *replayFlags) replay(stderr io.Writer) (*replay.Report, error) {
 		if slices.ContainsFunc(opened, func(other os.FileInfo) bool { return os.SameFile(info, other) }) {
 			return nil, fmt.Errorf("%s is given twice, which would double its requests", name)
 		}
-		logs, opened = append(logs, replay.Log{Name: name, Reader: file}), append(opened, info)
+		logs, opened = append(logs, Log{Name: name, Reader: file}), append(opened, info)
 	}
-	if file, ok := stderr.(*os.File); ok && isTerminal(file) {
+	if console.IsTerminal(stderr) {
 		opts.Progress = func(requests int64, at time.Time) {
 			fmt.Fprintf(stderr, "\r%.2f million requests, at %s UTC", float64(requests)/1e6, at.Format(time.DateTime))
 		}
 		defer fmt.Fprintf(stderr, "\r%60s\r", "")
 	}
-	return replay.Run(logs, opts)
+	return Run(logs, opts)
 }
 
-func isTerminal(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
-
-func (f *replayFlags) options(stderr io.Writer) (replay.Options, error) {
+func (c *Command) options(stderr io.Writer) (Options, error) {
 	var errs []error
 	load := func(flag, path string) *policy.Policy {
 		if path == "" {
 			return nil
 		}
-		p, warnings, err := loadPolicy(path)
+		p, warnings, err := file.Load(path)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", flag, err))
 		}
@@ -201,31 +198,31 @@ func (f *replayFlags) options(stderr io.Writer) (replay.Options, error) {
 		}
 		return p
 	}
-	if f.Policy == "" {
+	if c.Policy == "" {
 		errs = append(errs, errors.New("--policy is missing; weir policy init prints one to start from"))
 	}
-	if f.Reorder < 0 {
-		errs = append(errs, fmt.Errorf("--reorder: %s is negative", f.Reorder))
+	if c.Reorder < 0 {
+		errs = append(errs, fmt.Errorf("--reorder: %s is negative", c.Reorder))
 	}
-	if f.MaxKeys < 1 {
-		errs = append(errs, fmt.Errorf("--max-keys: %d is less than 1", f.MaxKeys))
+	if c.MaxKeys < 1 {
+		errs = append(errs, fmt.Errorf("--max-keys: %d is less than 1", c.MaxKeys))
 	}
-	params, paramsErr := fieldsByName("param", f.ParamField)
-	costs, costsErr := fieldsByName("cost", f.CostField)
-	duration, unit, durationErr := durationField(f.DurationField)
-	opts := replay.Options{
-		Policy: load("--policy", f.Policy), Compare: load("--compare", f.Compare), Reorder: f.Reorder, MaxKeys: f.MaxKeys,
-		Format: replay.Format{
-			Time: f.TimeField, Method: f.MethodField, Path: f.PathField, Address: f.AddressField, Account: f.AccountField,
-			Host: f.HostField, Duration: duration, DurationUnit: unit,
-			Params: params, Costs: costs, ForwardedFor: f.ForwardedFor, IgnoreAccounts: f.IgnoreAccounts,
+	params, paramsErr := fieldsByName("param", c.ParamField)
+	costs, costsErr := fieldsByName("cost", c.CostField)
+	duration, unit, durationErr := durationField(c.DurationField)
+	opts := Options{
+		Policy: load("--policy", c.Policy), Compare: load("--compare", c.Compare), Reorder: c.Reorder, MaxKeys: c.MaxKeys,
+		Format: Format{
+			Time: c.TimeField, Method: c.MethodField, Path: c.PathField, Address: c.AddressField, Account: c.AccountField,
+			Host: c.HostField, Duration: duration, DurationUnit: unit,
+			Params: params, Costs: costs, ForwardedFor: c.ForwardedFor, IgnoreAccounts: c.IgnoreAccounts,
 		},
-		Filter: replay.Filter{Paths: f.Path, ExcludePaths: f.ExcludePath, Hosts: f.Host, ExcludeHosts: f.ExcludeHost},
+		Filter: Filter{Paths: c.Path, ExcludePaths: c.ExcludePath, Hosts: c.Host, ExcludeHosts: c.ExcludeHost},
 	}
-	if f.Overrides == "-" && (len(f.Log) == 0 || slices.Contains(f.Log, "-")) {
+	if c.Overrides == "-" && (len(c.Log) == 0 || slices.Contains(c.Log, "-")) {
 		errs = append(errs, errors.New("--overrides and the log cannot both be standard input"))
-	} else if f.Overrides != "" && opts.Policy != nil {
-		overrides, warnings, err := ask.ReadOverrides(f.Overrides, opts.Policy)
+	} else if c.Overrides != "" && opts.Policy != nil {
+		overrides, warnings, err := ask.ReadOverrides(c.Overrides, opts.Policy)
 		if opts.Overrides = overrides; err != nil {
 			errs = append(errs, fmt.Errorf("--overrides: %w", err))
 		}
