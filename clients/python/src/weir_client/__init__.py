@@ -5,11 +5,11 @@ The modules asgi, wsgi and django have middleware, and limits has a storage for 
 
 from ._async_client import AsyncClient, AsyncReservation
 from ._client import Client, Reservation
-from ._errors import AwayError, RefusedError, RequestError, SetupError, WeirError
+from ._errors import AwayError, RequestError, SetupError, WeirError
 from ._fallback import Fallback
 from ._middleware._handlers import permit_of
 from ._permit import AsyncPermit, Permit
-from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Refundable, Request, Result
+from ._types import Action, AllowanceRequest, Caller, Check, Decision, Details, Refundable, RefusedError, Request, Result
 
 __all__ = [
     "Action",

@@ -1,22 +1,5 @@
 """The errors of the clients."""
 
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from ._types import Decision
-
-
-class RefusedError(Exception):
-    """acquire was refused. It is no WeirError, so that code which goes ahead after an outage does not catch it."""
-
-    def __init__(self, decision: "Decision") -> None:
-        super().__init__(decision)
-        self.decision = decision
-
-    def __str__(self) -> str:
-        wait = self.decision.retry_after
-        return f"the request was refused; try again in {wait} seconds" if wait else "the request was refused"
-
 
 class WeirError(Exception):
     """Weir gave no decision. A refusal is a decision, so it is not among these errors."""

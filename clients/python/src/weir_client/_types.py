@@ -156,3 +156,15 @@ class Decision:
 
     def __bool__(self) -> bool:
         return self.allowed
+
+
+class RefusedError(Exception):
+    """acquire was refused. It is no WeirError, so that code which goes ahead after an outage does not catch it."""
+
+    def __init__(self, decision: Decision) -> None:
+        super().__init__(decision)
+        self.decision = decision
+
+    def __str__(self) -> str:
+        wait = self.decision.retry_after
+        return f"the request was refused; try again in {wait} seconds" if wait else "the request was refused"
