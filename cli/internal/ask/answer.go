@@ -17,7 +17,7 @@ type AdminPort struct {
 
 // answer is what an endpoint answers.
 type answer interface {
-	isComplete() bool // false if another program has answered
+	IsComplete() bool // false if another program has answered
 }
 
 // ask sends a request to the admin port, with GET if it is nil, and decodes the answer. It also
@@ -63,7 +63,7 @@ func (a *Access) ask(at listener, path string, request any, found answer) (line 
 		return "", err
 	}
 	compact := jsontext.Value(raw)
-	if compact.Compact() != nil || json.Unmarshal(compact, found) != nil || !found.isComplete() {
+	if compact.Compact() != nil || json.Unmarshal(compact, found) != nil || !found.IsComplete() {
 		return "", fmt.Errorf("%s: this is not the %s listener of a node", cmp.Or(a.chosen, at.address), at.name)
 	}
 	return printable(string(compact)) + "\n", nil

@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/user"
 	"slices"
+
+	"weir/httpfront/adminapi"
 )
 
 // Block makes all nodes refuse a caller for some time.
@@ -52,16 +54,16 @@ func (b *Block) Run(stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var found blocked
+	var found adminapi.Blocked
 	var lines string
 	for done, caller := range callers {
-		line, err := b.ask("/v1/block", blockRequest{caller, b.For, b.Reason, cmp.Or(b.By, loginName())}, &found)
+		line, err := b.ask("/v1/block", b.request(caller), &found)
 		if err != nil {
 			return b.withCheck(withProgress(err, done, len(callers)), whyCommand(&b.Caller, b.Param))
 		}
 		lines += line
 	}
-	text := fmt.Sprintf("%s is blocked until %s\n", b.subject(&b.Caller), found.end())
+	text := fmt.Sprintf("%s is blocked until %s\n", b.subject(&b.Caller), endOf(found.Block))
 	return b.print(stdout, text+b.exception(&b.Caller)+describeUnreached(found.Unreached), lines)
 }
 
@@ -70,14 +72,18 @@ func (b *Block) blockParam(stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var found blocked
-	line, err := b.ask("/v1/block", blockRequest{ref, b.For, b.Reason, cmp.Or(b.By, loginName())}, &found)
+	var found adminapi.Blocked
+	line, err := b.ask("/v1/block", b.request(ref), &found)
 	if err != nil {
 		return b.withCheck(err, whyCommand(&b.Caller, b.Param))
 	}
 	text := fmt.Sprintf("%s is blocked until %s\nThis covers only requests that count in a bucket with params.%s in its key\n",
-		printable(b.Param.subject().String()), found.end(), printable(b.Param.name))
-	return b.print(stdout, text+found.warnings(), line)
+		printable(b.Param.subject().String()), endOf(found.Block), printable(b.Param.name))
+	return b.print(stdout, text+warningsOf(found.Written), line)
+}
+
+func (b *Block) request(caller adminapi.CallerRef) adminapi.BlockRequest {
+	return adminapi.BlockRequest{CallerRef: caller, For: b.For, Reason: b.Reason, By: cmp.Or(b.By, loginName())}
 }
 
 // withProgress adds to an error how many credentials of an account the command has changed before it.
@@ -92,22 +98,6 @@ func withProgress(err error, done, all int) error {
 func whyCommand(c *Caller, param Param) commandText {
 	return commandText("weir why").with("account", c.Account).with("ip", c.IP).with("caller", c.Hash).with("param", param.text())
 }
-
-type blockRequest struct {
-	callerRef
-	For    string `json:"for"`
-	Reason string `json:"reason"`
-	By     string `json:"by"`
-}
-
-// blocked is the answer of POST /v1/block.
-type blocked struct {
-	block
-	Hash string `json:"caller_hash"`
-	written
-}
-
-func (b *blocked) isComplete() bool { return b.Hash != "" && !b.EndsAt.IsZero() }
 
 // Unblock lifts the block of a caller.
 type Unblock struct {
@@ -138,7 +128,7 @@ func (u *Unblock) Run(stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var found unblocked
+	var found adminapi.Unblocked
 	var lines string
 	was := false
 	for done, caller := range callers {
@@ -149,7 +139,7 @@ func (u *Unblock) Run(stdout io.Writer) error {
 		lines += line
 		was = was || found.Was
 	}
-	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception(&u.Caller)+found.warnings(), lines)
+	return u.print(stdout, u.subject(&u.Caller)+u.describe(was, new(search))+u.exception(&u.Caller)+warningsOf(found.Written), lines)
 }
 
 // describe continues the name of the caller. It also names the blocks of block_for, which only a reset lifts.
@@ -162,7 +152,7 @@ func (u *Unblock) describe(wasBlocked bool, s *search) string {
 		text = " is no longer blocked"
 	}
 	found, _, err := u.why(&u.Caller, s)
-	if i := slices.IndexFunc(found.Blocks, func(b block) bool { return b.Network != "" }); i >= 0 {
+	if i := slices.IndexFunc(found.Blocks, func(b adminapi.CallerBlock) bool { return b.Network != "" }); i >= 0 {
 		lift := u.withFlags(commandText("weir unblock").with("ip", found.Blocks[i].Network))
 		return text + " itself, but its network is; to lift that: " + printable(string(lift)) + "\n" + found.describePenalties()
 	}
@@ -180,26 +170,17 @@ func (u *Unblock) unblockParam(stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	var found unblocked
+	var found adminapi.Unblocked
 	line, err := u.ask(u.sign("/v1/unblock", withReason(nil, u.Reason)), ref, &found)
 	if err != nil {
 		return u.withCheck(err, whyCommand(&u.Caller, u.Param))
 	}
 	text := u.describe(found.Was, &search{Param: ref.Params})
 	if found.Was {
-		text += found.warnings()
+		text += warningsOf(found.Written)
 	}
 	return u.print(stdout, printable(u.Param.subject().String())+text, line)
 }
-
-// unblocked is the answer of POST /v1/unblock.
-type unblocked struct {
-	Hash string `json:"caller_hash"`
-	Was  bool   `json:"was_blocked"`
-	written
-}
-
-func (u *unblocked) isComplete() bool { return u.Hash != "" }
 
 func describeUnreached(members int) string {
 	if members == 0 {

@@ -3,6 +3,7 @@ package ask
 import (
 	"errors"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/clientip"
 	"weir/policy"
 )
@@ -92,49 +93,35 @@ func (c *Credential) exception(caller *Caller) string {
 	return ""
 }
 
-// callerRef names a caller in requests to the admin port.
-type callerRef struct {
-	Caller *policy.Caller `json:"caller"`
-	Hash   string         `json:"caller_hash"`
-	Params policy.Params  `json:"params"`
-}
-
-// declared is the part of GET /v1/routes with the credentials that the policy adds.
-type declared struct {
-	Credentials []string `json:"credentials"`
-}
-
-func (*declared) isComplete() bool { return true }
-
 // paramRef returns the target of a block with --param.
-func paramRef(param Param, caller *Caller, credential *Credential) (callerRef, error) {
+func paramRef(param Param, caller *Caller, credential *Credential) (adminapi.CallerRef, error) {
 	if *caller != (Caller{}) || *credential != (Credential{}) {
-		return callerRef{}, errors.New("give either --param or a caller")
+		return adminapi.CallerRef{}, errors.New("give either --param or a caller")
 	}
-	return callerRef{Params: policy.Params{param.name: param.value}}, nil
+	return adminapi.CallerRef{Params: policy.Params{param.name: param.value}}, nil
 }
 
 // refs returns the callers that the flags stand for: each credential of an account is a caller of
 // its own.
-func (p *AdminPort) refs(caller *Caller, credential *Credential) ([]callerRef, error) {
+func (p *AdminPort) refs(caller *Caller, credential *Credential) ([]adminapi.CallerRef, error) {
 	if err := errors.Join(caller.check(), credential.check(caller)); err != nil {
 		return nil, err
 	}
 	switch {
 	case caller.Hash != "":
-		return []callerRef{{Hash: caller.Hash}}, nil
+		return []adminapi.CallerRef{{Hash: caller.Hash}}, nil
 	case caller.IP != "":
-		return []callerRef{{Caller: &policy.Caller{IP: caller.IP}}}, nil
+		return []adminapi.CallerRef{{Caller: &policy.Caller{IP: caller.IP}}}, nil
 	}
-	var more declared
+	var more adminapi.Routes
 	if len(credential.kinds()) > 1 {
 		if _, err := p.ask("/v1/routes", nil, &more); err != nil {
 			return nil, err
 		}
 	}
-	var all []callerRef
+	var all []adminapi.CallerRef
 	for _, kind := range append(credential.kinds(), more.Credentials...) {
-		all = append(all, callerRef{Caller: &policy.Caller{Account: caller.Account, Credential: &kind, Application: credential.Application}})
+		all = append(all, adminapi.CallerRef{Caller: &policy.Caller{Account: caller.Account, Credential: &kind, Application: credential.Application}})
 	}
 	return all, nil
 }

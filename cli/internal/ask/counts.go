@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+
+	"weir/httpfront/adminapi"
 )
 
 // Purge drops the counters that a flood of invented keys has left.
@@ -37,10 +39,7 @@ It drops the counts of periods that began while a node was filling up, and have 
 func (p *Purge) Run(stdout io.Writer) error {
 	p.Timeout = max(p.Timeout, usageTimeout)
 	var found purged
-	line, err := p.ask(p.sign("/v1/purge", nil), struct {
-		UpTo   int64 `json:"up_to"`
-		DryRun bool  `json:"dry_run"`
-	}{p.UpTo, p.DryRun}, &found)
+	line, err := p.ask(p.sign("/v1/purge", nil), adminapi.PurgeRequest{UpTo: p.UpTo, DryRun: p.DryRun}, &found)
 	if !p.DryRun {
 		err = p.withCheck(err, commandText("weir purge --dry-run").with("up-to", fmt.Sprint(p.UpTo)))
 	}
@@ -50,17 +49,7 @@ func (p *Purge) Run(stdout io.Writer) error {
 	return cmp.Or(p.print(stdout, found.describe(), line), checkReached(found.Unreached))
 }
 
-// purged is the answer of POST /v1/purge.
-type purged struct {
-	Counters  *int `json:"counters"`
-	Names     int  `json:"names"`
-	DryRun    bool `json:"dry_run"`
-	Unreached int  `json:"unreached"`
-
-	NamesKept string `json:"names_kept"`
-}
-
-func (p *purged) isComplete() bool { return p.Counters != nil }
+type purged struct{ adminapi.Purged }
 
 func (p *purged) describe() string {
 	text := fmt.Sprintf("Counts dropped: %d\n", *p.Counters) + lineIfAny("Unused names removed", p.Names)
@@ -100,14 +89,7 @@ func (d *Dismiss) Run(stdout io.Writer) error {
 	return cmp.Or(err, checkReached(found.Unreached))
 }
 
-// dismissed is the answer of POST /v1/dismiss.
-type dismissed struct {
-	Partitions *int `json:"partitions"`
-	Gaps       int  `json:"gaps"`
-	Unreached  int  `json:"unreached"`
-}
-
-func (d *dismissed) isComplete() bool { return d.Partitions != nil }
+type dismissed struct{ adminapi.Dismissed }
 
 func (d *dismissed) describe() string {
 	return fmt.Sprintf("Partitions whose loss is dismissed: %d\n", *d.Partitions) + lineIfAny("Incomplete lists of usage dismissed", d.Gaps) + repeatFor(d.Unreached)

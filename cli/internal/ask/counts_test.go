@@ -1,9 +1,13 @@
 package ask
 
-import "testing"
+import (
+	"testing"
+
+	"weir/httpfront/adminapi"
+)
 
 func TestPurgeSaysWhyAllNamesStay(t *testing.T) {
-	answer := purged{Counters: new(3), NamesKept: "a restore is running"}
+	answer := purged{adminapi.Purged{Counters: new(3), NamesKept: "a restore is running"}}
 	if got, want := answer.describe(), "Counts dropped: 3\nAll names stay: a restore is running\n"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/records/override"
 )
 
@@ -82,18 +83,12 @@ func queryOf(s override.Subject) url.Values {
 	return url.Values{}
 }
 
-// written is the part of an answer that says how safe the change of an override is.
-type written struct {
-	Storage   string `json:"storage"`
-	Unreached int    `json:"unreached"`
-}
-
-// warnings is empty if the change is on two disks, and all members know it.
-func (w written) warnings() string {
+// warningsOf is empty if the change is on two disks, and all members know it.
+func warningsOf(w adminapi.Written) string {
 	text := map[string]string{
 		"memory":   "This change is in memory only, and is lost when all nodes stop. Run nodes with --snapshot on a working disk\n",
 		"one_disk": "This change is on one disk only, because no second one could be reached\n",
-	}[w.Storage]
+	}[string(w.Storage)]
 	return text + describeUnreached(w.Unreached)
 }
 

@@ -32,7 +32,7 @@ type decision struct {
 	Delay      float64 `json:"delay"`
 }
 
-func (d *decision) isComplete() bool { return d.Allowed != nil }
+func (d *decision) IsComplete() bool { return d.Allowed != nil }
 
 // describe returns the decision as text: the answer that the API server would send, or the
 // headers that it would add to its own.

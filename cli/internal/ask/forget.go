@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+
+	"weir/httpfront/adminapi"
 )
 
 // Forget removes a failed member that never returns.
@@ -30,19 +32,11 @@ Exit status: 0, or 1 if a living member did not answer, or 2 after an error.`
 // Run removes the member on all nodes. It returns an error unless all have answered.
 func (f *Forget) Run(stdout io.Writer) error {
 	var found forgotten
-	err := f.show(stdout, f.sign("/v1/forget", nil), struct {
-		Member string `json:"member"`
-	}{f.Member}, &found)
+	err := f.show(stdout, f.sign("/v1/forget", nil), adminapi.ForgetRequest{Member: f.Member}, &found)
 	return cmp.Or(err, checkReached(found.Unreached))
 }
 
-// forgotten is the answer of POST /v1/forget.
-type forgotten struct {
-	Member    string `json:"member"`
-	Unreached int    `json:"unreached"`
-}
-
-func (f *forgotten) isComplete() bool { return f.Member != "" }
+type forgotten struct{ adminapi.Forgotten }
 
 func (f *forgotten) describe() string {
 	text := printable(f.Member) + " is forgotten\n"

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strings"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/english"
 	"weir/internal/records/history"
 )
@@ -27,20 +28,13 @@ Example:
 	weir history --param org=acme`
 }
 
-// historyList is the answer of GET /v1/history.
-type historyList struct {
-	Changes []history.Change `json:"changes"`
-}
-
-func (h *historyList) isComplete() bool { return h.Changes != nil }
-
 // Run prints the changes.
 func (h *History) Run(stdout io.Writer) error {
 	subject, err := h.subject(false)
 	if err != nil {
 		return err
 	}
-	var found historyList
+	var found adminapi.History
 	line, err := h.askOverrides("/v1/history?"+queryOf(subject).Encode(), nil, &found)
 	switch {
 	case err != nil:

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/english"
 	"weir/internal/records/history"
 	"weir/internal/records/override"
@@ -86,7 +87,7 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	if _, err := o.askOverrides(overridesPath+"?"+queryOf(subject).Encode(), nil, &before); err != nil {
 		return err
 	}
-	var found overridesSet
+	var found adminapi.OverridesSet
 	line, err := o.changeOverrides(o.sign(overridesPath, nil), request, &found)
 	if err != nil {
 		return o.withCheck(err, o.listCommand())
@@ -103,7 +104,7 @@ func (o *OverrideSet) Run(stdout io.Writer) error {
 	if request.UntilPeriodEnd {
 		effect += warnOfUnseenEnds(found.Effect)
 	}
-	text := fmt.Sprintf("The %s %s\n%s%s\n%s", describeOverride(subject, o.Name), outcome, found.warnings(),
+	text := fmt.Sprintf("The %s %s\n%s%s\n%s", describeOverride(subject, o.Name), outcome, warningsOf(found.Written),
 		effect, describeOverrides(found.Overrides))
 	return o.print(stdout, text, line)
 }
@@ -200,24 +201,6 @@ func nextDay(word string, now time.Time) (start time.Time, ok bool) {
 	return time.Time{}, false
 }
 
-// overridesSet is the answer of POST /v1/overrides.
-type overridesSet struct {
-	Added     int  `json:"added"`
-	Changed   int  `json:"changed"`
-	Unchanged int  `json:"unchanged"`
-	Capacity  *int `json:"capacity"`
-	DryRun    bool `json:"dry_run"`
-	written
-	Overrides []override.JSON `json:"overrides,omitzero"`
-	Effect    *preview.Effect `json:"effect,omitzero"`
-
-	// Of an import.
-	Ended    int      `json:"ended,omitzero"`
-	Warnings []string `json:"warnings,omitzero"`
-}
-
-func (s *overridesSet) isComplete() bool { return s.Capacity != nil }
-
 // OverrideList lists overrides.
 type OverrideList struct {
 	Customer
@@ -303,14 +286,7 @@ func (o *OverrideList) eachPage(subject override.Subject, use func(page *overrid
 	}
 }
 
-// overridePage is the answer of GET /v1/overrides.
-type overridePage struct {
-	Overrides []override.JSON `json:"overrides"`
-	Next      string          `json:"next"`
-	Warnings  []string        `json:"warnings"`
-}
-
-func (p *overridePage) isComplete() bool { return p.Overrides != nil }
+type overridePage = adminapi.OverridePage[override.JSON]
 
 // describeOverrides returns a table, and below it a line for each part that has no effect.
 func describeOverrides(list []override.JSON) string {
@@ -388,12 +364,12 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	}
 	query := withReason(queryOf(subject), o.Reason)
 	query.Set("name", o.Name)
-	var found overrideRemoved
+	var found adminapi.OverrideRemoved
 	line, err := o.changeOverrides("DELETE "+o.sign(overridesPath, query), nil, &found)
 	if err != nil {
 		return false, o.withCheck(err, o.listCommand())
 	}
-	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + found.warnings() + describeCustomerEffect(found.Effect, subject, found.Overrides) + describeLockout(found.Effect)
+	text := "The " + describeOverride(subject, o.Name) + " is removed\n" + warningsOf(found.Written) + describeCustomerEffect(found.Effect, subject, found.Overrides) + describeLockout(found.Effect)
 	if !found.Was {
 		text = "There was no " + describeOverride(subject, o.Name) + "\n"
 		if o.Name == "" && len(found.Overrides) > 0 {
@@ -405,13 +381,3 @@ func (o *OverrideRemove) Run(stdout io.Writer) (wasSet bool, err error) {
 	}
 	return found.Was, o.print(stdout, text, line)
 }
-
-// overrideRemoved is the answer of DELETE /v1/overrides.
-type overrideRemoved struct {
-	Was bool `json:"was_set"`
-	written
-	Overrides []override.JSON `json:"overrides"`
-	Effect    *preview.Effect `json:"effect"`
-}
-
-func (r *overrideRemoved) isComplete() bool { return r.Storage != "" }

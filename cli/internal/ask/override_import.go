@@ -14,6 +14,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/records/override"
 	"weir/limiter/customers/preview"
 )
@@ -88,14 +89,20 @@ func (o *OverrideImport) Run(stdout io.Writer) error {
 		}
 	}
 	o.warnOfUnended(file)
-	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, sum.warnings()) + file.notes()
+	text := fmt.Sprintf("%s: %d, changed: %d, unchanged: %d\n%s", verb, sum.Added, sum.Changed, sum.Unchanged, warningsOf(sum.Written)) + file.notes()
 	if differing := sum.Added + sum.Changed; sum.Effect != nil && differing > 0 {
 		text += describeEffect(sum.Effect) + describeRows(sum.Effect.Rows, differing)
 	}
-	sum.Ended = len(file.ended)
-	sum.Warnings = file.warnings
-	line, _ := json.Marshal(&sum) // it cannot fail
+	line, _ := json.Marshal(importSummary{sum, string(sum.Storage), len(file.ended), file.warnings}) // it cannot fail
 	return o.print(stdout, text, printable(string(line))+"\n")
+}
+
+// importSummary is what an import prints as JSON.
+type importSummary struct {
+	adminapi.OverridesSet
+	Storage  string   `json:"storage"` // also after a dry run
+	Ended    int      `json:"ended,omitzero"`
+	Warnings []string `json:"warnings,omitzero"`
 }
 
 // warnOfUnended names the stored overrides that go on, although the file says that they have ended.
@@ -189,7 +196,7 @@ func sizeOf(rows []importRow) (size int) {
 }
 
 // sendList sends a list until the node accepts it, and returns the rows that are left. The file notes the others.
-func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.Values) (_ []importRow, found overridesSet, _ error) {
+func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.Values) (_ []importRow, found adminapi.OverridesSet, _ error) {
 	send := o.askOverrides
 	if o.DryRun && len(file.bad) == 0 {
 		send = o.changeOverrides
@@ -214,7 +221,7 @@ func (o *OverrideImport) sendList(file *importFile, list []importRow, query url.
 }
 
 // sendLists sends the lists until one fails, and returns the sum of the answers. It removes the rows that the node refuses.
-func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query url.Values) (sum overridesSet, _ error) {
+func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query url.Values) (sum adminapi.OverridesSet, _ error) {
 	for i := range lists {
 		list, found, err := o.sendList(file, lists[i], query)
 		if err != nil {
@@ -227,14 +234,14 @@ func (o *OverrideImport) sendLists(file *importFile, lists [][]importRow, query 
 			sum.Storage = found.Storage
 		}
 		if found.Effect != nil {
-			sum.addEffect(found.Effect, list)
+			addEffect(&sum, found.Effect, list)
 		}
 	}
 	return sum, nil
 }
 
 // addEffect adds the effect of one list, whose rows it gives their lines.
-func (s *overridesSet) addEffect(e *preview.Effect, list []importRow) {
+func addEffect(s *adminapi.OverridesSet, e *preview.Effect, list []importRow) {
 	for i := range e.Rows {
 		if row := &e.Rows[i]; row.Index >= 0 && row.Index < len(list) {
 			row.Line = list[row.Index].line

@@ -3,7 +3,7 @@ package ask
 import (
 	"io"
 
-	"weir/limiter/customers/preview"
+	"weir/httpfront/adminapi"
 	"weir/policy/file"
 )
 
@@ -35,25 +35,15 @@ A lower limit for a window keeps the percentage used, so it seldom locks anybody
 It sees the penalties of block_for. In a bucket with a burst, a higher limit can still refuse a request that brings a limit of its own or several plans, because its burst may fall.`
 }
 
-// previewed is the answer of POST /v1/policy/preview.
-type previewed struct {
-	Effect *preview.Effect `json:"effect"`
-}
-
-func (p *previewed) isComplete() bool { return p.Effect != nil }
-
 // Run prints the effect, and reports whether it is harmless.
 func (p *Preview) Run(stdout io.Writer) (harmless bool, err error) {
 	text, err := file.Read(p.File)
 	if err != nil {
 		return false, err
 	}
-	request := struct {
-		Policy string `json:"policy"`
-		File   string `json:"file"`
-	}{string(text), p.File}
+	request := adminapi.PreviewRequest{Policy: string(text), File: p.File}
 	p.Timeout = max(p.Timeout, previewTimeout)
-	var found previewed
+	var found adminapi.Previewed
 	line, err := p.ask("/v1/policy/preview", request, &found)
 	if err != nil {
 		return false, err

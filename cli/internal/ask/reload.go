@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"weir/httpfront/adminapi"
 )
 
 // Reload makes a node read its policy file again.
@@ -31,13 +33,7 @@ func (r *Reload) Run(stdout io.Writer) error {
 	return r.show(stdout, r.sign("/v1/policy/reload", nil), struct{}{}, new(reloaded))
 }
 
-// reloaded is the answer of POST /v1/policy/reload.
-type reloaded struct {
-	Policy   string   `json:"policy"`
-	Warnings []string `json:"warnings"`
-}
-
-func (r *reloaded) isComplete() bool { return r.Policy != "" }
+type reloaded struct{ adminapi.Reloaded }
 
 func (r *reloaded) describe() string {
 	var b strings.Builder

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/english"
 	"weir/internal/records/override"
 	"weir/leaky"
@@ -190,7 +191,7 @@ func lacksReport(s limiter.Standing) bool {
 
 // describeLimits returns the table of limits, and a line for each reason why it may be incomplete or wrong.
 func (r *reasons) describeLimits() string {
-	limits := slices.Clone(r.Limits)
+	limits := r.standings()
 	if r.Verdict.State == customers.NotLimited {
 		for i := range limits {
 			limits[i].Assumed = false // describeUnexamined says it once
@@ -199,12 +200,12 @@ func (r *reasons) describeLimits() string {
 	var b strings.Builder
 	tableOfLimits(limits, r.given).write(&b)
 	if r.Omitted > 0 {
-		b.WriteString("Left out: " + english.Plural(r.Omitted, "more limit") + "; weir usage lists all that are reported\n")
+		b.WriteString("Left out: " + english.Plural(int64(r.Omitted), "more limit") + "; weir usage lists all that are reported\n")
 	}
-	if slices.ContainsFunc(r.Limits, func(s limiter.Standing) bool { return s.Unread }) {
+	if slices.ContainsFunc(limits, func(s limiter.Standing) bool { return s.Unread }) {
 		b.WriteString("?: the node with this count did not answer, or is full; see weir status\n")
 	}
-	if slices.ContainsFunc(r.Limits, keepsShare) {
+	if slices.ContainsFunc(limits, keepsShare) {
 		b.WriteString("%: a window keeps its used share when its limit changes, so further units come at the new pace, not at once\n")
 	}
 	if slices.ContainsFunc(limits, isAssumed) {
@@ -218,7 +219,8 @@ func describeParamBlocks(overrides []override.JSON) (text string) {
 	for _, j := range overrides {
 		if subject, _ := j.Subject(); customers.BlocksParam(j) {
 			until, _ := time.Parse(time.RFC3339, j.Until) // a block always has an end
-			text += describeBlocks(printable(subject.String()), []block{{By: j.By, Verified: j.Verified, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}})
+			block := adminapi.Block{By: j.By, Verified: j.Verified, Reason: j.Reason, EndsAt: until, RetryAfter: time.Until(until).Seconds()}
+			text += describeBlocks(printable(subject.String()), []adminapi.CallerBlock{{Block: block}})
 		}
 	}
 	return text

@@ -59,7 +59,7 @@ func (s *Status) Run(stdout io.Writer) (well bool, err error) {
 	return len(found.Faults) == 0, s.print(stdout, found.describe(), line)
 }
 
-func (c *cluster) isComplete() bool { return len(c.Members) > 0 }
+func (c *cluster) IsComplete() bool { return len(c.Members) > 0 }
 
 func (c *cluster) describe() string {
 	var b strings.Builder

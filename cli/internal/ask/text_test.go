@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/httpfront/activity"
+	"weir/httpfront/adminapi"
 	"weir/internal/faults"
 	"weir/internal/overview"
 	"weir/limiter"
@@ -52,19 +53,20 @@ func TestAnswersAreEscaped(t *testing.T) {
 		Buckets: []bucket{{Bucket: evil}},
 	}
 	c.Faults = []overview.Fault{{Member: evil, Fault: faults.Fault{Text: evil, Since: time.Now()}}}
-	r := reasons{
-		Blocks: []block{{Credential: evil, Reason: evil, By: evil}}, Missing: []string{evil},
+	r := reasons{Explanation: adminapi.Explanation{
+		Blocks: []adminapi.CallerBlock{{Credential: evil, Block: adminapi.Block{Reason: evil, By: evil}}}, Missing: []string{evil},
 		Refusals: []limiter.Refusal{{Reason: evil, RetryAfter: 1}, {Bucket: evil, Credential: evil, Application: evil, Route: evil, IP: evil}},
-	}
-	limited := reasons{Refusals: r.Refusals}
-	last := reasons{Refusals: r.Refusals[1:], NotExamined: []string{evil}}
-	penalized := reasons{port: &AdminPort{Admin: evil}, Refusals: []limiter.Refusal{
-		{Reason: "bucket", Bucket: evil, IP: evil, Params: "org=" + url.QueryEscape(evil), RetryAfter: 1, BlockedUntil: time.Now()},
 	}}
+	limited := reasons{Explanation: adminapi.Explanation{Refusals: r.Refusals}}
+	last := reasons{Explanation: adminapi.Explanation{Refusals: r.Refusals[1:], NotExamined: []string{evil}}}
+	penalized := reasons{port: &AdminPort{Admin: evil}, Explanation: adminapi.Explanation{Refusals: []limiter.Refusal{
+		{Reason: "bucket", Bucket: evil, IP: evil, Params: "org=" + url.QueryEscape(evil), RetryAfter: 1, BlockedUntil: time.Now()},
+	}}}
 	for _, found := range []*reasons{&r, &limited, &last, &penalized} {
 		found.judge()
 	}
-	top := top{Top: activity.Top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}}
+	var top top
+	top.Top.Top = activity.Top{Seconds: 1, Callers: make([]activity.Caller, 1), Buckets: []activity.Bucket{{Name: evil}}}
 	top.Callers[0].Hash = evil
 	top.addresses = map[string]string{evil: describeOrigin([]limiter.Refusal{{IP: evil}})}
 	caller := (&Caller{Account: evil}).name()
@@ -74,8 +76,8 @@ func TestAnswersAreEscaped(t *testing.T) {
 	}{
 		{10, c.describe()}, {6, d.describe()}, {10, r.describe(caller)}, {5, limited.describe(caller)}, {5, last.describe(caller)},
 		{5, penalized.describe(caller)},
-		{9, top.describe()}, {2, (&reloaded{Policy: evil, Warnings: []string{evil}}).describe()},
-		{2, (&forgotten{evil, 1}).describe()}, {5, describeBuckets(d.Buckets, false)},
+		{9, top.describe()}, {2, (&reloaded{adminapi.Reloaded{Policy: evil, Warnings: []string{evil}}}).describe()},
+		{2, (&forgotten{adminapi.Forgotten{Member: evil, Unreached: 1}}).describe()}, {5, describeBuckets(d.Buckets, false)},
 	} {
 		if strings.ContainsFunc(strings.ReplaceAll(tt.text, "\n", ""), isCommand) || !strings.Contains(tt.text, `\u001b]0;x\u0007\u000a`) {
 			t.Errorf("prints %q", tt.text)

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/httpfront/activity"
+	"weir/httpfront/adminapi"
 )
 
 // Top shows which callers and buckets have the most refusals, or who makes the most requests.
@@ -48,15 +48,12 @@ func (t *Top) Run(stdout io.Writer) error {
 	return t.print(stdout, found.describe(), line)
 }
 
-// top is the answer of GET /v1/top.
+// top is the answer of GET /v1/top, with what the command adds.
 type top struct {
-	activity.Top
-	Missing []string `json:"missing"`
+	adminapi.Top
 
 	addresses map[string]string // the text that follows each caller's name, by hash
 }
-
-func (t *top) isComplete() bool { return t.Seconds > 0 }
 
 func (t *top) describe() string {
 	var b strings.Builder

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"weir/limiter"
+	"weir/httpfront/adminapi"
 )
 
 const (
@@ -54,17 +54,12 @@ Tables show times in this machine's zone, and CSV in UTC. Read the columns of CS
 With --json, each page of the answer is one line. The command waits a minute by default. A shorter --timeout applies only to the list of one customer.`
 }
 
-// usagePage is the answer of GET /v1/usage.
+// usagePage is the answer of GET /v1/usage, also as text.
 type usagePage struct {
-	Usage      []limiter.Usage `json:"usage"`
-	Next       string          `json:"next"`
-	Parts      []string        `json:"parts"`
-	Incomplete []string        `json:"incomplete"`
+	adminapi.UsagePage
 
 	line string // the whole answer
 }
-
-func (p *usagePage) isComplete() bool { return p.Usage != nil }
 
 // Run prints the list, and reports whether it is complete. If it is not, stderr gets the causes.
 func (u *Usage) Run(stdout, stderr io.Writer) (complete bool, err error) {

@@ -102,7 +102,7 @@ func causesIn(refusals []limiter.Refusal) (causes []string) {
 // describeOutOfReach returns a line for each bucket that would refuse some requests even if it were unused.
 func (r *reasons) describeOutOfReach() string {
 	var lines []string
-	for _, s := range r.Limits {
+	for _, s := range r.standings() {
 		isCause := slices.ContainsFunc(r.Verdict.Limits, func(cause limiter.Standing) bool { return cause.Bucket == s.Bucket })
 		switch {
 		case isCause, !s.Enforced:
@@ -188,7 +188,7 @@ func (r *reasons) describeUnexamined() string {
 	}
 	text := ""
 	mayRefuse := func(s limiter.Standing) bool { return s.Assumed && s.Enforced }
-	if r.Verdict.State == customers.NotLimited && slices.ContainsFunc(r.Limits, mayRefuse) {
+	if r.Verdict.State == customers.NotLimited && slices.ContainsFunc(r.standings(), mayRefuse) {
 		text = "This holds unless your API sends a plan or a limit with the request\n"
 	}
 	switch {

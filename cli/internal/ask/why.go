@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/records/history"
-	"weir/internal/records/override"
 	"weir/limiter"
 	"weir/limiter/customers"
 	"weir/policy"
@@ -86,15 +86,11 @@ func (w *Why) accepts(s *search) bool {
 
 // why asks the node about a caller, a search, or both.
 func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err error) {
-	request := struct {
-		Account string            `json:"account"`
-		IP      string            `json:"ip"`
-		Hash    string            `json:"caller_hash"`
-		Bucket  string            `json:"bucket"`
-		Key     string            `json:"key"`
-		Params  map[string]string `json:"params,omitempty"`
-		Limits  bool              `json:"limits"`
-	}{c.Account, c.IP, c.Hash, s.Bucket, s.Key, s.params(), c.Account != "" || c.IP != "" || len(s.Param) > 0}
+	wantsLimits := c.Account != "" || c.IP != "" || len(s.Param) > 0
+	request := adminapi.WhyRequest{
+		Person:   adminapi.Person{Account: c.Account, IP: c.IP, Hash: c.Hash},
+		Selector: adminapi.Selector{Bucket: s.Bucket, Key: s.Key, Params: s.params(), Limits: wantsLimits},
+	}
 	found = &reasons{given: make(map[string]string), ip: c.IP, isSearch: s.name() != "", port: p}
 	found.hasOnlyParams = *c == Caller{} && len(s.Param) > 0
 	found.bucket = s.Bucket
@@ -108,23 +104,9 @@ func (p *AdminPort) why(c *Caller, s *search) (found *reasons, line string, err 
 	return found, line, err
 }
 
-// reasons is the answer of POST /v1/why.
+// reasons is the answer of POST /v1/why, with the question.
 type reasons struct {
-	Verdict     customers.Verdict `json:"verdict"`
-	NotExamined []string          `json:"not_examined"`
-	NeedAccount []string          `json:"need_account"`
-	Support     bool              `json:"support"` // the token may not reset
-	Account     string            `json:"account"` // behind a hash
-
-	Blocks   []block           `json:"blocks"`
-	Refusals []limiter.Refusal `json:"refusals"` // the latest first
-	Shadow   []limiter.Refusal `json:"shadow"`   // that shadow mode has left out
-	Missing  []string          `json:"missing"`  // members that did not answer
-
-	Limits     []limiter.Standing `json:"limits"`  // the fullest first
-	Omitted    int64              `json:"omitted"` // limits that follow those
-	Overrides  []override.JSON    `json:"overrides"`
-	Incomplete []string           `json:"incomplete"` // why counts may be too low
+	adminapi.Explanation
 
 	given    map[string]string // the parts of keys that the operator has named
 	ip       string            // the same
@@ -135,19 +117,16 @@ type reasons struct {
 	bucket        string // the only one that the operator has asked about, if any
 }
 
-func (r *reasons) hasBlock() bool {
-	return len(r.Blocks) > 0 || slices.ContainsFunc(r.Overrides, customers.BlocksParam)
+// standings returns the limits in a new slice.
+func (r *reasons) standings() (list []customers.Standing) {
+	for _, s := range r.Limits {
+		list = append(list, s.Standing)
+	}
+	return list
 }
 
-type block struct {
-	Credential  string    `json:"credential"`
-	Application string    `json:"application"`
-	Network     string    `json:"network"`
-	Reason      string    `json:"reason"`
-	By          string    `json:"by"`
-	Verified    bool      `json:"verified"`
-	RetryAfter  float64   `json:"retry_after"`
-	EndsAt      time.Time `json:"ends_at"`
+func (r *reasons) hasBlock() bool {
+	return len(r.Blocks) > 0 || slices.ContainsFunc(r.Overrides, customers.BlocksParam)
 }
 
 // bucketOf returns the bucket of a refusal, with the params that select it.
@@ -156,10 +135,6 @@ func bucketOf(r *limiter.Refusal) string {
 		return r.Bucket
 	}
 	return r.Bucket + " (" + describeQuery(r.Params) + ")"
-}
-
-func (r *reasons) isComplete() bool {
-	return r.Blocks != nil && r.Refusals != nil && r.Verdict.State != ""
 }
 
 // describe begins with sentences that can be read to the customer.
@@ -196,8 +171,8 @@ func (r *reasons) describe(caller string) string {
 }
 
 // describeBlocks describes the block that ends last.
-func describeBlocks(caller string, blocks []block) string {
-	last := slices.MaxFunc(blocks, func(a, b block) int { return a.EndsAt.Compare(b.EndsAt) })
+func describeBlocks(caller string, blocks []adminapi.CallerBlock) string {
+	last := slices.MaxFunc(blocks, func(a, b adminapi.CallerBlock) int { return a.EndsAt.Compare(b.EndsAt) })
 	var kinds []string
 	for _, b := range blocks {
 		if b.Credential != "" {
@@ -214,15 +189,15 @@ func describeBlocks(caller string, blocks []block) string {
 	if last.By != "" {
 		text += " by " + printable(history.Author(last.By, last.Verified))
 	}
-	text += " until " + last.end()
+	text += " until " + endOf(last.Block)
 	if last.Reason != "" {
 		text += `, reason "` + printable(last.Reason) + `"`
 	}
 	return text + "\n"
 }
 
-// end returns the instant at which the block ends, in relation to the clock of the node.
-func (b *block) end() string {
+// endOf returns the instant at which the block ends, in relation to the clock of the node.
+func endOf(b adminapi.Block) string {
 	return instant(b.EndsAt, b.EndsAt.Add(-time.Duration(b.RetryAfter*float64(time.Second))))
 }
 
@@ -259,12 +234,12 @@ func cause(reason limiter.Reason, bucket string) string {
 	return "for the reason " + printable(string(reason)) // of a later version
 }
 
-func tableOfBlocks(blocks []block) *table {
+func tableOfBlocks(blocks []adminapi.CallerBlock) *table {
 	t := &table{numbers: make([]bool, 4)}
 	t.add("BLOCKED", "UNTIL", "BY", "REASON")
 	for _, b := range blocks {
 		blocked := cmp.Or(printable(b.Network), describeCredential(b.Credential, b.Application))
-		t.add(blocked, b.end(), orDash(history.Author(b.By, b.Verified)), orDash(b.Reason))
+		t.add(blocked, endOf(b.Block), orDash(history.Author(b.By, b.Verified)), orDash(b.Reason))
 	}
 	return t
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/httpfront/activity"
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/limiter"
 	"weir/ring"
@@ -112,8 +113,5 @@ func (a *Admin) showTop(r *server.Request) server.Answer {
 		hash, _ := parseHash(c.Hash) // the recorder has written it
 		top.Callers[i].Account = a.Limiter.History().Blocked(hash).Account
 	}
-	return answer(struct {
-		*activity.Top
-		Missing []string `json:"missing,omitempty"` // living members that did not answer
-	}{top, missing})
+	return answer(adminapi.Top{Top: *top, Missing: missing})
 }

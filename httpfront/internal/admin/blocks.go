@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/records/blocks"
 	"weir/internal/records/history"
@@ -17,51 +18,28 @@ import (
 	"weir/policy/fastjson"
 )
 
-// callerRef names a caller: as in a request for a decision, or by its hash.
-type callerRef struct {
-	Caller *policy.Caller `json:"caller"`
-	Hash   string         `json:"caller_hash"`
-	Params policy.Params  `json:"params"` // instead of a caller
-}
-
-// blockInfo describes a block.
-type blockInfo struct {
-	Caller     string  `json:"caller_hash"`
-	RetryAfter float64 `json:"retry_after"` // seconds
-	EndsAt     string  `json:"ends_at"`
-	Reason     string  `json:"reason"`
-	By         string  `json:"by"`                // the operator; empty if that is not recorded
-	Verified   bool    `json:"verified,omitzero"` // By is the name of a token
-
-	Params policy.Params `json:"params,omitzero"` // if the block is about a param's value
-}
-
 // namedBlock describes a block, with the account of its caller if weir knows that.
 type namedBlock struct {
-	blockInfo
+	adminapi.Block
 	history.Blocked
 }
 
-func (a *Admin) describeBlock(b cluster.Block) blockInfo {
+func (a *Admin) describeBlock(b cluster.Block) adminapi.Block {
 	rest := (b.Rest + time.Millisecond - 1).Truncate(time.Millisecond)
 	verified := b.By != "" && b.By == a.Limiter.History().Blocked(b.Caller).VerifiedBy
-	return blockInfo{hashText(b.Caller), rest.Seconds(), a.Limiter.Instant(rest), b.Reason, b.By, verified, nil}
+	end := a.Now().Add(rest).Truncate(time.Millisecond).UTC()
+	return adminapi.Block{Caller: hashText(b.Caller), RetryAfter: rest.Seconds(), EndsAt: end, Reason: b.Reason, By: b.By, Verified: verified}
 }
 
 const maxBy = 64 // bytes of an operator's name
 
 // block serves POST /v1/block.
 func (a *Admin) block(r *server.Request) server.Answer {
-	var req struct {
-		callerRef
-		For    string `json:"for"`
-		Reason string `json:"reason"`
-		By     string `json:"by"`
-	}
+	var req adminapi.BlockRequest
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	caller, subject, err := a.target(&req.callerRef)
+	caller, subject, err := a.target(&req.CallerRef)
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -86,7 +64,7 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	if subject.Param != "" {
 		return a.blockParam(r, origin, subject, duration)
 	}
-	name := a.nameOf(&req.callerRef, caller)
+	name := a.nameOf(&req.CallerRef, caller)
 	if origin.Support && name.Account == "" {
 		return notForSupport("name an account or a param").Answer()
 	}
@@ -104,15 +82,12 @@ func (a *Admin) block(r *server.Request) server.Answer {
 	}
 	a.recordBlock(r.Context, origin, name, caller, before, duration)
 	a.Log.Info("a caller is blocked", "caller_hash", hashText(caller), "for", duration.String(), "reason", req.Reason, origin.Attr(), "unreached", unreached)
-	return answer(struct {
-		blockInfo
-		Unreached int `json:"unreached"` // nodes that do not know of it yet
-	}{a.describeBlock(block), unreached})
+	return answer(adminapi.Blocked{Block: a.describeBlock(block), Written: adminapi.Written{Unreached: unreached}})
 }
 
 // unblock serves POST /v1/unblock. It also succeeds if the caller was not blocked.
 func (a *Admin) unblock(r *server.Request) server.Answer {
-	var req callerRef
+	var req adminapi.CallerRef
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -135,11 +110,7 @@ func (a *Admin) unblock(r *server.Request) server.Answer {
 	was, unreached := a.Cluster.Unblock(r.Context, caller)
 	a.recordBlock(r.Context, origin, name, caller, before, 0)
 	a.Log.Info("a caller is no longer blocked", "caller_hash", hashText(caller), "was_blocked", was, origin.Attr(), "unreached", unreached)
-	return answer(struct {
-		Caller    string `json:"caller_hash"`
-		Was       bool   `json:"was_blocked"`
-		Unreached int    `json:"unreached"`
-	}{hashText(caller), was, unreached})
+	return answer(adminapi.Unblocked{Caller: hashText(caller), Was: was, Written: adminapi.Written{Unreached: unreached}})
 }
 
 // listBlocks serves GET /v1/blocks.
@@ -153,13 +124,13 @@ func (a *Admin) listBlocks(*server.Request) server.Answer {
 		list.Blocks = append(list.Blocks, namedBlock{a.describeBlock(b), name})
 	}
 	for _, o := range a.Limiter.BlockedParams() {
-		list.Blocks = append(list.Blocks, namedBlock{blockInfo: a.describeParamBlock(&o)})
+		list.Blocks = append(list.Blocks, namedBlock{Block: a.describeParamBlock(&o)})
 	}
 	return answer(list)
 }
 
 // target returns the hash of the caller that a request names, or else a param's value.
-func (a *Admin) target(ref *callerRef) (caller uint64, subject limiter.Subject, err error) {
+func (a *Admin) target(ref *adminapi.CallerRef) (caller uint64, subject limiter.Subject, err error) {
 	if subject, err = a.blockedSubject(ref); err == nil && subject.Param == "" {
 		caller, err = a.caller(ref)
 	}
@@ -167,11 +138,11 @@ func (a *Admin) target(ref *callerRef) (caller uint64, subject limiter.Subject, 
 }
 
 // caller returns the hash of a caller or a network.
-func (a *Admin) caller(ref *callerRef) (uint64, error) {
+func (a *Admin) caller(ref *adminapi.CallerRef) (uint64, error) {
 	switch {
 	case ref.Caller != nil && ref.Hash != "":
 		return 0, badRequest("caller_hash", "give caller or caller_hash, not both")
-	case ref.namesNetwork():
+	case namesNetwork(ref):
 		return a.networkHash("caller", ref.Caller.IP)
 	case ref.Caller != nil:
 		return a.Limiter.Caller(ref.Caller)

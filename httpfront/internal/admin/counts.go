@@ -3,16 +3,14 @@ package admin
 import (
 	"net/http"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/policy/fastjson"
 )
 
 // purge serves POST /v1/purge: all nodes drop the counters that a flood of invented keys has left.
 func (a *Admin) purge(r *server.Request) server.Answer {
-	var req struct {
-		UpTo   int64 `json:"up_to"`
-		DryRun bool  `json:"dry_run"`
-	}
+	var req adminapi.PurgeRequest
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -24,14 +22,7 @@ func (a *Admin) purge(r *server.Request) server.Answer {
 	if !req.DryRun {
 		a.Log.Info("junk counts are dropped, as an operator asked", "up_to", req.UpTo, "counters", counters, "names", names, logAuthor(r), "unreached", unreached)
 	}
-	return answer(struct {
-		Counters  int  `json:"counters"`
-		DryRun    bool `json:"dry_run"`
-		Unreached int  `json:"unreached"` // living members that may still have some
-		Names     int  `json:"names,omitzero"`
-
-		NamesKept string `json:"names_kept,omitzero"` // why it removes no names
-	}{counters, req.DryRun, unreached, names, whyNone})
+	return answer(adminapi.Purged{Counters: &counters, DryRun: req.DryRun, Unreached: unreached, Names: names, NamesKept: whyNone})
 }
 
 // dismiss serves POST /v1/dismiss: all nodes stop reporting lost counts, and customers that lists lack.
@@ -45,9 +36,5 @@ func (a *Admin) dismiss(r *server.Request) server.Answer {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: err.Error()}).Answer()
 	}
 	a.Log.Info("lost counts are dismissed, as an operator asked", "partitions", partitions, logAuthor(r), "unreached", unreached)
-	return answer(struct {
-		Partitions int `json:"partitions"`
-		Unreached  int `json:"unreached"` // living members that may still report some
-		Gaps       int `json:"gaps,omitzero"`
-	}{partitions, unreached, gaps})
+	return answer(adminapi.Dismissed{Partitions: &partitions, Unreached: unreached, Gaps: gaps})
 }

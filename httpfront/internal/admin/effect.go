@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"weir/httpfront/activity"
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/overview"
 	"weir/internal/records/override"
@@ -21,10 +22,7 @@ import (
 
 // previewPolicy serves POST /v1/policy/preview.
 func (a *Admin) previewPolicy(r *server.Request) server.Answer {
-	var req struct {
-		Policy string `json:"policy"`
-		File   string `json:"file"` // in messages
-	}
+	var req adminapi.PreviewRequest
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -50,11 +48,7 @@ func (a *Admin) previewPolicy(r *server.Request) server.Answer {
 	if len(e.Buckets) > 0 {
 		e.Incomplete = append(e.Incomplete, a.missingNames(limiter.UsageQuery{}, 0)...)
 	}
-	return answer(struct {
-		InForce string          `json:"in_force"` // the hash of the policy that it is compared with
-		Effect  *preview.Effect `json:"effect"`
-		Whole   bool            `json:"whole"` // always true: all of the difference was examined or listed
-	}{a.Limiter.Policy().Hash(), a.withLosses(ctx, e), true}, json.Deterministic(true))
+	return answer(adminapi.Previewed{InForce: a.Limiter.Policy().Hash(), Effect: a.withLosses(ctx, e), Whole: true}, json.Deterministic(true))
 }
 
 // withLosses adds to an effect why its counts may be too low.

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/policy/fastjson"
 	"weir/ring"
@@ -10,9 +11,7 @@ import (
 
 // forget serves POST /v1/forget: all nodes remove a failed member that is gone for good.
 func (a *Admin) forget(r *server.Request) server.Answer {
-	var req struct {
-		Member string `json:"member"`
-	}
+	var req adminapi.ForgetRequest
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
@@ -27,8 +26,5 @@ func (a *Admin) forget(r *server.Request) server.Answer {
 		return badRequest("member", fmt.Sprintf("there is no failed member %q", req.Member)).Answer()
 	}
 	a.Log.Info("a failed node is forgotten", "node", req.Member, logAuthor(r), "unreached", unreached)
-	return answer(struct {
-		Member    string `json:"member"`
-		Unreached int    `json:"unreached"` // living members that may still list it
-	}{req.Member, unreached})
+	return answer(adminapi.Forgotten{Member: req.Member, Unreached: unreached})
 }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/records/history"
 	"weir/limiter"
@@ -24,9 +25,7 @@ func (a *Admin) listHistory(r *server.Request) server.Answer {
 	case subject.Value == "":
 		return badRequest("", "name the customer in the query, as in ?param=org=acme or ?account=1001").Answer()
 	}
-	return answer(struct {
-		Changes []history.Change `json:"changes"`
-	}{a.Limiter.History().Of(a.Limiter.SubjectHash(subject))})
+	return answer(adminapi.History{Changes: a.Limiter.History().Of(a.Limiter.SubjectHash(subject))})
 }
 
 // describeSession serves GET /v1/session. It has what the page needs before it knows which parts the token may see.
@@ -57,8 +56,8 @@ func notForSupport(instead string) *server.Problem {
 }
 
 // nameOf returns the account or the network behind a block. It is zero for an address, and for an unknown hash.
-func (a *Admin) nameOf(ref *callerRef, hash uint64) history.Blocked {
-	if ref.namesNetwork() {
+func (a *Admin) nameOf(ref *adminapi.CallerRef, hash uint64) history.Blocked {
+	if namesNetwork(ref) {
 		return history.Blocked{Network: subnetOf(ref.Caller.IP).String()}
 	}
 	c := ref.Caller

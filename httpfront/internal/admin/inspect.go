@@ -4,6 +4,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/leaky"
 	"weir/limiter"
@@ -24,7 +25,7 @@ type place struct {
 	Partition uint32 `json:"partition"`
 	Owner     string `json:"owner"`  // in this node's view; another node may hold the partition while it moves
 	Replica   string `json:"backup"` // empty if there is none
-	traits
+	adminapi.Traits
 }
 
 // inspect serves POST /v1/inspect. It returns what weir would answer now to a request, to an
@@ -39,7 +40,7 @@ func (a *Admin) inspect(r *server.Request) server.Answer {
 	add := func(bucket string, check *leaky.Check) {
 		p := place{Bucket: bucket, Partition: check.Partition}
 		if b, ok := a.Limiter.Policy().Bucket(bucket); ok && members["checks"] == nil && members["operation"] == nil {
-			p.traits = traitsOf(b)
+			p.Traits = traitsOf(b)
 		}
 		if at, ok := view.Owner(check.Partition); ok {
 			p.Owner = view.Members()[at].Name

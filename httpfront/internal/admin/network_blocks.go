@@ -3,13 +3,14 @@ package admin
 import (
 	"net/netip"
 
+	"weir/httpfront/adminapi"
 	"weir/internal/clientip"
 )
 
 // The block of a network is that of a caller with the hash [limiter.Limiter.Subnet]. The history has its name.
 
 // namesNetwork reports whether the request has a network in place of a caller's address.
-func (ref *callerRef) namesNetwork() bool {
+func namesNetwork(ref *adminapi.CallerRef) bool {
 	return ref.Caller != nil && ref.Caller.Account == "" && clientip.IsNetwork(ref.Caller.IP)
 }
 

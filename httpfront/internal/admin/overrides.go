@@ -12,7 +12,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"weir/cluster"
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/fair"
 	"weir/internal/records"
@@ -28,12 +28,6 @@ const (
 	defaultPage  = 1000    // overrides
 	maxPageBytes = 2 << 20 // after which a page ends early
 )
-
-// written says how safe a write is.
-type written struct {
-	Storage   cluster.Storage `json:"storage,omitzero"` // absent after a dry run
-	Unreached int             `json:"unreached"`
-}
 
 // setOverrides serves POST /v1/overrides.
 func (a *Admin) setOverrides(r *server.Request) server.Answer {
@@ -76,16 +70,10 @@ func (a *Admin) setOverrides(r *server.Request) server.Answer {
 		}
 		return p.Answer()
 	}
-	result := struct {
-		Added     int  `json:"added"`
-		Changed   int  `json:"changed"`
-		Unchanged int  `json:"unchanged"`
-		Capacity  int  `json:"capacity"`
-		DryRun    bool `json:"dry_run"`
-		written
-		Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
-		Effect    *preview.Effect `json:"effect,omitzero"`
-	}{set.Added, set.Changed, set.Unchanged, set.Capacity, dryRun, written(set.Written), nil, foreseen}
+	result := adminapi.OverridesSet{
+		Added: set.Added, Changed: set.Changed, Unchanged: set.Unchanged, Capacity: &set.Capacity,
+		DryRun: dryRun, Written: adminapi.Written(set.Written), Effect: foreseen,
+	}
 	if !isList {
 		result.Overrides = a.newDescriber(showsEffect).describe(a.Limiter.Overrides(list[0].Subject))
 	}
@@ -179,11 +167,7 @@ func (a *Admin) listOverrides(r *server.Request) server.Answer {
 	if p != nil {
 		return p.Answer()
 	}
-	var page struct {
-		Overrides []jsontext.Value `json:"overrides"`
-		Next      string           `json:"next,omitzero"`
-		Warnings  []string         `json:"warnings,omitzero"`
-	}
+	var page adminapi.OverridePage[jsontext.Value]
 	if subject.Value == "" && r.Query("after") == "" {
 		page.Warnings = a.gatherOverrides(r.Context)
 	}
@@ -263,10 +247,6 @@ func (a *Admin) removeOverride(r *server.Request) server.Answer {
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	return answer(struct {
-		Was bool `json:"was_set"`
-		written
-		Overrides []override.JSON `json:"overrides"` // that the subject still has
-		Effect    *preview.Effect `json:"effect,omitzero"`
-	}{was, written(w), a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject)), foreseen}, json.Deterministic(true))
+	left := a.newDescriber(showsEffect).describe(a.Limiter.Overrides(subject))
+	return answer(adminapi.OverrideRemoved{Was: was, Written: adminapi.Written(w), Overrides: left, Effect: foreseen}, json.Deterministic(true))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/records/history"
 	"weir/internal/records/override"
@@ -15,7 +16,7 @@ import (
 // The block of a param's value is an override, because only the planner knows the params of a request.
 
 // describeParamBlock describes an override that blocks.
-func (a *Admin) describeParamBlock(o *limiter.Override) blockInfo {
+func (a *Admin) describeParamBlock(o *limiter.Override) adminapi.Block {
 	info := a.describeBlock(cluster.Block{Caller: a.Limiter.SubjectHash(o.Subject), Rest: max(0, o.Until.Sub(a.Now())), Reason: o.Reason, By: o.By})
 	info.Verified = o.Verified
 	info.Params = o.JSON().Params
@@ -24,7 +25,7 @@ func (a *Admin) describeParamBlock(o *limiter.Override) blockInfo {
 
 // blockedSubject returns the subject that a request to block or unblock names by params, or by the hash of
 // a blocked one. It is zero if the request names a caller.
-func (a *Admin) blockedSubject(ref *callerRef) (limiter.Subject, error) {
+func (a *Admin) blockedSubject(ref *adminapi.CallerRef) (limiter.Subject, error) {
 	if ref.Params == nil {
 		if ref.Hash == "" || ref.Caller != nil {
 			return limiter.Subject{}, nil
@@ -51,10 +52,7 @@ func (a *Admin) blockParam(r *server.Request, origin history.Origin, s limiter.S
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	return answer(struct {
-		blockInfo
-		written
-	}{a.describeParamBlock(&o), written(set.Written)})
+	return answer(adminapi.Blocked{Block: a.describeParamBlock(&o), Written: adminapi.Written(set.Written)})
 }
 
 func (a *Admin) unblockParam(r *server.Request, origin history.Origin, s limiter.Subject) server.Answer {
@@ -62,9 +60,5 @@ func (a *Admin) unblockParam(r *server.Request, origin history.Origin, s limiter
 	if err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	return answer(struct {
-		Caller string `json:"caller_hash"`
-		Was    bool   `json:"was_blocked"`
-		written
-	}{hashText(a.Limiter.SubjectHash(s)), was, written(w)})
+	return answer(adminapi.Unblocked{Caller: hashText(a.Limiter.SubjectHash(s)), Was: was, Written: adminapi.Written(w)})
 }

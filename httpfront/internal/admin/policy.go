@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/policy"
 )
@@ -22,46 +23,8 @@ func (a *Admin) showPolicy(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(p.Source()))
 }
 
-// route describes a route of the policy, so that a person can fill in a request for it.
-type route struct {
-	Name    string   `json:"route"`
-	Params  []string `json:"params"`  // of the path
-	Buckets []string `json:"buckets"` // that requests can count in
-	When    []string `json:"when"`    // conditions of the buckets
-
-	Costs map[string]int64 `json:"costs,omitzero"` // by bucket
-}
-
-// bucket describes a bucket of the policy.
-type bucket struct {
-	Name   string   `json:"bucket"`
-	Params []string `json:"params"` // placeholders of the name
-	Window float64  `json:"window"` // in seconds
-	Counts string   `json:"counts"`
-
-	// Limit applies unless a plan, an override or the request brings another one.
-	Limit int64   `json:"limit"`
-	Burst int64   `json:"burst,omitzero"` // only if it differs from Limit
-	Per   float64 `json:"per,omitzero"`   // seconds in which Limit returns; only with Burst, which drains in Window
-	traits
-}
-
-// traits are the settings in which a bucket differs from a leaky one for each caller.
-type traits struct {
-	Key      []string `json:"key,omitzero"` // empty: one bucket for everybody
-	Optional bool     `json:"optional,omitzero"`
-	Period   string   `json:"period,omitzero"`
-	Zone     string   `json:"zone,omitzero"`
-	Starts   string   `json:"starts,omitzero"`
-	Hold     float64  `json:"hold,omitzero"` // in seconds
-	Report   bool     `json:"report,omitzero"`
-	Notify   []int    `json:"notify,omitzero"` // percent
-	Kind     string   `json:"kind,omitzero"`   // fixed or rolling
-	Wait     float64  `json:"wait,omitzero"`   // in seconds
-}
-
-func traitsOf(b *policy.Bucket) traits {
-	t, params := traits{Optional: b.Optional, Report: b.Report, Notify: b.Notify, Wait: b.Wait.Seconds()}, b.KeyParams
+func traitsOf(b *policy.Bucket) adminapi.Traits {
+	t, params := adminapi.Traits{Optional: b.Optional, Report: b.Report, Notify: b.Notify, Wait: b.Wait.Seconds()}, b.KeyParams
 	if b.Key != nil {
 		t.Key = make([]string, len(b.Key))
 	}
@@ -81,8 +44,8 @@ func traitsOf(b *policy.Bucket) traits {
 	return t
 }
 
-func describeBucket(b *policy.Bucket) bucket {
-	described := bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", traits: traitsOf(b)}
+func describeBucket(b *policy.Bucket) adminapi.Bucket {
+	described := adminapi.Bucket{Name: b.Name, Params: b.Placeholders, Window: b.Window().Seconds(), Counts: "requests", Traits: traitsOf(b)}
 	described.Limit = b.Limit()
 	if pace := b.Pace; pace.Burst != pace.Limit {
 		described.Limit, described.Burst, described.Per = pace.Limit, pace.Burst, pace.Window.Seconds()
@@ -97,11 +60,7 @@ func describeBucket(b *policy.Bucket) bucket {
 
 // listRoutes serves GET /v1/routes: the routes and buckets of the policy in force.
 func (a *Admin) listRoutes(*server.Request) server.Answer {
-	var list struct {
-		Routes      []route  `json:"routes"`
-		Buckets     []bucket `json:"buckets"`
-		Credentials []string `json:"credentials,omitempty"` // besides the built-in ones
-	}
+	var list adminapi.Routes
 	p := a.Limiter.Policy()
 	list.Credentials = p.Credentials
 	routes := p.Routes
@@ -109,7 +68,7 @@ func (a *Admin) listRoutes(*server.Request) server.Answer {
 		routes = append(slices.Clip(routes), p.Fallback)
 	}
 	for _, r := range routes {
-		described := route{Name: r.Name, Params: r.Params, Costs: r.Costs}
+		described := adminapi.Route{Name: r.Name, Params: r.Params, Costs: r.Costs}
 		if r.Rest != "" {
 			described.Params = append(slices.Clip(r.Params), r.Rest)
 		}
@@ -159,10 +118,7 @@ func (a *Admin) reloadPolicy(r *server.Request) server.Answer {
 		return badRequest("", err.Error()).Answer()
 	}
 	a.Log.Info("the policy file is in force, as an operator asked", "policy", a.Limiter.Policy().Hash(), logAuthor(r))
-	reloaded := struct {
-		Policy   string   `json:"policy"` // hash of the policy in force
-		Warnings []string `json:"warnings"`
-	}{a.Limiter.Policy().Hash(), []string{}}
+	reloaded := adminapi.Reloaded{Policy: a.Limiter.Policy().Hash()}
 	for _, w := range warnings {
 		reloaded.Warnings = append(reloaded.Warnings, w.String())
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/english"
 	"weir/internal/fair"
@@ -50,13 +51,7 @@ func (a *Admin) listUsage(r *server.Request) server.Answer {
 	if err != nil {
 		return refuseUsage(err)
 	}
-	page := struct {
-		Usage      []limiter.Usage `json:"usage"`
-		Next       string          `json:"next,omitzero"`
-		Total      int             `json:"total"`
-		Parts      []string        `json:"parts,omitzero"`
-		Incomplete []string        `json:"incomplete"`
-	}{Total: list.total, Incomplete: list.incomplete}
+	page := adminapi.UsagePage{Total: list.total, Incomplete: list.incomplete}
 	next := usageCursor{list: list.id}
 	page.Usage = make([]limiter.Usage, min(limit, list.Len()-i))
 	var pacer fair.Pacer

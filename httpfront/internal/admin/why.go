@@ -12,10 +12,10 @@ import (
 
 	"github.com/go-json-experiment/json"
 
+	"weir/httpfront/adminapi"
 	"weir/httpfront/internal/server"
 	"weir/internal/clientip"
 	"weir/internal/english"
-	"weir/internal/records/override"
 	"weir/leaky"
 	"weir/limiter"
 	"weir/limiter/customers"
@@ -51,64 +51,34 @@ func (a *Admin) answerSearch(ctx context.Context, text string) (string, error) {
 	return string(refusals), err
 }
 
-// explanation is the answer of POST /v1/why.
-type explanation struct {
-	Verdict     customers.Verdict `json:"verdict"`
-	NotExamined []string          `json:"not_examined"` // buckets and rules, of which the verdict knows only recent refusals
-
-	NeedAccount []string `json:"need_account,omitempty"` // those of NotExamined that count each account, if only params are given
-
-	Blocks   []callerBlock     `json:"blocks"`
-	Refusals []limiter.Refusal `json:"refusals"`
-	Missing  []string          `json:"missing"` // members that did not answer
-
-	Shadow []limiter.Refusal `json:"shadow,omitempty"` // what limits in shadow mode would have refused
-
-	Account string `json:"account,omitzero"` // behind a hash, if a node shows accounts
-
-	Support bool `json:"support,omitzero"` // the question came with a token that may not reset
-
-	// Of an account, an address or params.
-	Limits     []standing      `json:"limits,omitzero"`
-	Omitted    int             `json:"omitted,omitzero"` // limits that follow those in the list
-	Overrides  []override.JSON `json:"overrides,omitzero"`
-	Incomplete []string        `json:"incomplete,omitzero"` // why counts may be too low
-}
-
-// answer returns the explanation, unless the end of the request may have cut it short.
-func (e *explanation) answer(ctx context.Context) server.Answer {
+// explain returns the explanation, unless the end of the request may have cut it short.
+func explain(ctx context.Context, e *adminapi.Explanation) server.Answer {
 	if ctx.Err() != nil {
 		return (&server.Problem{Status: http.StatusServiceUnavailable, Detail: "the request ended before the node had read all counts"}).Answer()
 	}
 	return answer(e, json.Deterministic(true))
 }
 
-// standing is a limit of a customer, with the unit of its rate.
-type standing struct {
-	limiter.Standing
-	Window float64 `json:"window,omitzero"` // seconds
-}
-
 // withWindows keeps a nil list nil, so that the answer leaves it out.
-func withWindows(limits []limiter.Standing) []standing {
+func withWindows(limits []limiter.Standing) []adminapi.Standing {
 	if limits == nil {
 		return nil
 	}
-	list := make([]standing, len(limits))
+	list := make([]adminapi.Standing, len(limits))
 	for i := range limits {
-		list[i] = standing{limits[i], customers.WindowOf(&limits[i]).Seconds()}
+		list[i] = adminapi.Standing{Standing: limits[i], Window: customers.WindowOf(&limits[i]).Seconds()}
 	}
 	return list
 }
 
 // examine adds the overrides and the limits of a customer to its blocks and refusals, and then the verdict.
-func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question, wantsLimits bool) {
+func (a *Admin) examine(ctx context.Context, e *adminapi.Explanation, q limiter.Question, wantsLimits bool) {
 	p := a.Limiter.Policy()
 	describer := a.newDescriber(true)
 	for _, s := range q.Subjects {
 		e.Overrides = append(e.Overrides, describer.describe(a.Limiter.Overrides(s))...)
 	}
-	found, _ := a.Limiter.Examine(ctx, q) // [explanation.answer] reports an ended context
+	found, _ := a.Limiter.Examine(ctx, q) // [explain] reports an ended context
 	e.Refusals = slices.DeleteFunc(e.Refusals, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
 	e.Shadow = slices.DeleteFunc(e.Shadow, func(r limiter.Refusal) bool { return isOfNeighbour(p, &r, q.IP) })
 	isBlocked := len(e.Blocks) > 0 || slices.ContainsFunc(e.Overrides, customers.BlocksParam)
@@ -127,7 +97,7 @@ func (a *Admin) examine(ctx context.Context, e *explanation, q limiter.Question,
 	e.Limits = withWindows(found.Limits)
 	e.Omitted = found.Omitted
 	if e.Limits == nil && q.Bucket != "" {
-		e.Limits = []standing{}
+		e.Limits = []adminapi.Standing{}
 	}
 	if slices.ContainsFunc(found.Limits, func(s limiter.Standing) bool { return leaky.KindLabelled(s.Kind).Calendar }) {
 		e.Incomplete = a.addLosses(ctx, nil, 0)
@@ -146,32 +116,21 @@ func isOfNeighbour(p *policy.Policy, r *limiter.Refusal, ip string) bool {
 	return asked.IsValid() && asked.Unmap() != refused.Unmap()
 }
 
-// callerBlock is the block of one credential, or of a network.
-type callerBlock struct {
-	blockInfo
-	Credential  string `json:"credential"`
-	Application string `json:"application"`
-	Network     string `json:"network,omitzero"`
-}
-
 // why serves POST /v1/why. It returns what refuses a caller now, and what has refused it in the last ten
 // minutes, whichever credential and node it used.
 func (a *Admin) why(r *server.Request) server.Answer {
-	var req struct {
-		person
-		selector
-	}
+	var req adminapi.WhyRequest
 	if err := fastjson.Decode(r.Body, &req); err != nil {
 		return server.BadRequest(err).Answer()
 	}
-	who := req.person
-	e := &explanation{Support: r.IsFromSupport()}
+	who := req.Person
+	e := &adminapi.Explanation{Support: r.IsFromSupport()}
 	namesLimit := req.Bucket != "" || req.Key != ""
-	switch hasCaller := who != (person{}); {
+	switch hasCaller := who != (adminapi.Person{}); {
 	case hasCaller && namesLimit:
 		return badRequest("", "give either a caller, or a key or bucket").Answer()
 	case namesLimit, !hasCaller && len(req.Params) > 0:
-		return a.search(r.Context, e, &req.selector)
+		return a.search(r.Context, e, &req.Selector)
 	}
 	subjects, err := a.subjectsIn(req.Params)
 	if err != nil {
@@ -188,7 +147,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 	}
 	e.Refusals, e.Missing = a.collectRefusals(r.Context, refusalsSubject, hashText(hash), a.Limiter.Refusals(r.Context, hash))
 	shadows.Wait()
-	e.Blocks = a.blocksOf(who.callers(e.Refusals, a.Limiter.Policy().Credentials), hash, who.subnet(e.Refusals))
+	e.Blocks = a.blocksOf(callersOf(&who, e.Refusals, a.Limiter.Policy().Credentials), hash, networkOf(&who, e.Refusals))
 	if who.Hash != "" {
 		e.Account = a.accountOf(hash, e)
 	}
@@ -203,7 +162,7 @@ func (a *Admin) why(r *server.Request) server.Answer {
 		q.Subjects = append(q.Subjects, limiter.Subject{Value: who.Account})
 	}
 	a.examine(r.Context, e, q, req.Limits)
-	return e.answer(r.Context)
+	return explain(r.Context, e)
 }
 
 // subjectsIn returns the params of a question. A limit must count by each.
@@ -231,15 +190,7 @@ func hasOtherParams(r *limiter.Refusal, params map[string]string) bool {
 	return false
 }
 
-// selector selects refusals by their bucket, whoever the caller is.
-type selector struct {
-	Bucket string            `json:"bucket"`
-	Key    string            `json:"key"`    // of a check
-	Params map[string]string `json:"params"` // or entries of a descriptor
-	Limits bool              `json:"limits"` // list them, even if the customer has neither overrides nor reported buckets
-}
-
-func (a *Admin) search(ctx context.Context, e *explanation, s *selector) server.Answer {
+func (a *Admin) search(ctx context.Context, e *adminapi.Explanation, s *adminapi.Selector) server.Answer {
 	var known []string
 	a.Limiter.EachOutcome(func(name string, _ bool, _ *limiter.Outcomes) { known = append(known, name) })
 	switch {
@@ -272,7 +223,7 @@ func (a *Admin) search(ctx context.Context, e *explanation, s *selector) server.
 	if len(subjects) > 0 {
 		e.NeedAccount = countingAccounts(a.Limiter.Policy(), e.NotExamined)
 	}
-	return e.answer(ctx)
+	return explain(ctx, e)
 }
 
 // countingAccounts returns those of the named buckets whose key has the account.
@@ -286,15 +237,8 @@ func countingAccounts(p *policy.Policy, names []string) (found []string) {
 	return found
 }
 
-// person names an account with all its credentials, an address, a network, or one caller by its hash.
-type person struct {
-	Account string `json:"account"`
-	IP      string `json:"ip"`
-	Hash    string `json:"caller_hash"`
-}
-
 // hashOf returns the hash by which nodes find the refusals of a person.
-func (a *Admin) hashOf(who *person) (uint64, error) {
+func (a *Admin) hashOf(who *adminapi.Person) (uint64, error) {
 	const onlyOne = "give only one of account, ip and caller_hash"
 	switch {
 	case who.Hash != "" && (who.Account != "" || who.IP != ""):
@@ -317,8 +261,8 @@ func (a *Admin) hashOf(who *person) (uint64, error) {
 	return hash, nil
 }
 
-// callers returns the person with each credential. Refusals show the applications of its bearer tokens.
-func (p *person) callers(refusals []limiter.Refusal, declared []string) []policy.Caller {
+// callersOf returns the person with each credential. Refusals show the applications of its bearer tokens.
+func callersOf(p *adminapi.Person, refusals []limiter.Refusal, declared []string) []policy.Caller {
 	if p.Account == "" {
 		return []policy.Caller{{IP: p.IP}}
 	}
@@ -335,8 +279,8 @@ func (p *person) callers(refusals []limiter.Refusal, declared []string) []policy
 	return all
 }
 
-// subnet returns the network whose block would cover the person. For a hash, only its refusals can tell.
-func (p *person) subnet(refusals []limiter.Refusal) netip.Prefix {
+// networkOf returns the network whose block would cover the person. For a hash, only its refusals can tell.
+func networkOf(p *adminapi.Person, refusals []limiter.Refusal) netip.Prefix {
 	i := slices.IndexFunc(refusals, func(r limiter.Refusal) bool { return r.Reason == limiter.ReasonBlocked && r.Credential == "" })
 	if p.Hash != "" && i >= 0 {
 		return subnetOf(refusals[i].IP)
@@ -345,7 +289,7 @@ func (p *person) subnet(refusals []limiter.Refusal) netip.Prefix {
 }
 
 // accountOf returns the account of a caller, if its refusals or the lists of /v1/top have it.
-func (a *Admin) accountOf(hash uint64, e *explanation) string {
+func (a *Admin) accountOf(hash uint64, e *adminapi.Explanation) string {
 	for _, r := range slices.Concat(e.Refusals, e.Shadow) {
 		// The refusals of an address include those of accounts that come from there.
 		caller, _ := a.Limiter.Caller(&policy.Caller{Account: r.Account, Credential: &r.Credential, Application: r.Application})
@@ -357,8 +301,8 @@ func (a *Admin) accountOf(hash uint64, e *explanation) string {
 }
 
 // blocksOf returns the blocks of callers, of a hash, and of a network, which may be invalid.
-func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Prefix) []callerBlock {
-	found := []callerBlock{}
+func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Prefix) []adminapi.CallerBlock {
+	found := []adminapi.CallerBlock{}
 	for _, b := range a.Cluster.Blocks() {
 		i := slices.IndexFunc(callers, func(c policy.Caller) bool {
 			caller, err := a.Limiter.Caller(&c)
@@ -366,11 +310,11 @@ func (a *Admin) blocksOf(callers []policy.Caller, hash uint64, network netip.Pre
 		})
 		switch {
 		case i >= 0:
-			found = append(found, callerBlock{a.describeBlock(b), callers[i].Kind(), callers[i].Application, ""})
+			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Credential: callers[i].Kind(), Application: callers[i].Application})
 		case network.IsValid() && b.Caller == a.Limiter.Subnet(network.Addr()):
-			found = append(found, callerBlock{blockInfo: a.describeBlock(b), Network: network.String()})
+			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: network.String()})
 		case b.Caller == hash:
-			found = append(found, callerBlock{blockInfo: a.describeBlock(b), Network: a.Limiter.History().Blocked(hash).Network})
+			found = append(found, adminapi.CallerBlock{Block: a.describeBlock(b), Network: a.Limiter.History().Blocked(hash).Network})
 		}
 	}
 	return found

@@ -1,0 +1,50 @@
+package adminapi
+
+import "weir/httpfront/activity"
+
+// PurgeRequest is the request of POST /v1/purge.
+type PurgeRequest struct {
+	UpTo   int64 `json:"up_to"`
+	DryRun bool  `json:"dry_run"`
+}
+
+// Purged is the answer of POST /v1/purge.
+type Purged struct {
+	Counters  *int   `json:"counters"`
+	DryRun    bool   `json:"dry_run"`
+	Unreached int    `json:"unreached"` // living members that may still have some
+	Names     int    `json:"names,omitzero"`
+	NamesKept string `json:"names_kept,omitzero"` // why it removes no names
+}
+
+func (p *Purged) IsComplete() bool { return p.Counters != nil }
+
+// Dismissed is the answer of POST /v1/dismiss.
+type Dismissed struct {
+	Partitions *int `json:"partitions"`
+	Unreached  int  `json:"unreached"` // living members that may still report some
+	Gaps       int  `json:"gaps,omitzero"`
+}
+
+func (d *Dismissed) IsComplete() bool { return d.Partitions != nil }
+
+// ForgetRequest is the request of POST /v1/forget.
+type ForgetRequest struct {
+	Member string `json:"member"`
+}
+
+// Forgotten is the answer of POST /v1/forget.
+type Forgotten struct {
+	Member    string `json:"member"`
+	Unreached int    `json:"unreached"` // living members that may still list it
+}
+
+func (f *Forgotten) IsComplete() bool { return f.Member != "" }
+
+// Top is the answer of GET /v1/top.
+type Top struct {
+	activity.Top
+	Missing []string `json:"missing,omitempty"` // living members that did not answer
+}
+
+func (t *Top) IsComplete() bool { return t.Seconds > 0 }

@@ -1,0 +1,66 @@
+package adminapi
+
+import (
+	"weir/cluster"
+	"weir/internal/records/history"
+	"weir/internal/records/override"
+	"weir/limiter/customers"
+	"weir/limiter/customers/preview"
+)
+
+// Written is the part of an answer that says how safe a change is.
+type Written struct {
+	Storage   cluster.Storage `json:"storage,omitzero"` // absent after a dry run, and for the block of a caller
+	Unreached int             `json:"unreached"`        // members that do not know of it yet
+}
+
+// OverridesSet is the answer of POST /v1/overrides.
+type OverridesSet struct {
+	Added     int  `json:"added"`
+	Changed   int  `json:"changed"`
+	Unchanged int  `json:"unchanged"`
+	Capacity  *int `json:"capacity"`
+	DryRun    bool `json:"dry_run"`
+	Written
+	Overrides []override.JSON `json:"overrides,omitzero"` // all of the subject, unless the request is a list
+	Effect    *preview.Effect `json:"effect,omitzero"`
+}
+
+func (s *OverridesSet) IsComplete() bool { return s.Capacity != nil }
+
+// OverridePage is the answer of GET /v1/overrides. T is [override.JSON], or its text: a node ends a page by its size.
+type OverridePage[T any] struct {
+	Overrides []T      `json:"overrides"`
+	Next      string   `json:"next,omitzero"`
+	Warnings  []string `json:"warnings,omitzero"`
+}
+
+func (p *OverridePage[T]) IsComplete() bool { return p.Overrides != nil }
+
+// OverrideRemoved is the answer of DELETE /v1/overrides.
+type OverrideRemoved struct {
+	Was bool `json:"was_set"`
+	Written
+	Overrides []override.JSON `json:"overrides"` // that the subject still has
+	Effect    *preview.Effect `json:"effect,omitzero"`
+}
+
+func (r *OverrideRemoved) IsComplete() bool { return r.Storage != "" }
+
+// UsagePage is the answer of GET /v1/usage.
+type UsagePage struct {
+	Usage      []customers.Usage `json:"usage"`
+	Next       string            `json:"next,omitzero"`
+	Total      int               `json:"total"`
+	Parts      []string          `json:"parts,omitzero"`
+	Incomplete []string          `json:"incomplete"`
+}
+
+func (p *UsagePage) IsComplete() bool { return p.Usage != nil }
+
+// History is the answer of GET /v1/history.
+type History struct {
+	Changes []history.Change `json:"changes"`
+}
+
+func (h *History) IsComplete() bool { return h.Changes != nil }
