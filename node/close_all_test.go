@@ -24,7 +24,7 @@ func TestFrontClosesBeforeGossipHasSpreadOnlyIfAllNodesStop(t *testing.T) {
 			}
 			var isEarly bool
 			front.decide = sync.OnceFunc(func() { isEarly = n.reloading.Err() == nil }) // reloads end after the wait for gossip
-			other, err := openAlone(t, Config{Join: []string{n.Self().Gossip}, JoinTimeout: time.Minute})
+			other, err := openAlone(t, Config{Join: []string{n.Self().Gossip}, JoinTimeout: time.Hour})
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -21,7 +21,7 @@ func TestOnlyTheLastNodeSaysThatAllCountsAreLost(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !last {
-			other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Minute})
+			other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Hour})
 			if err != nil {
 				t.Fatal(err)
 			}

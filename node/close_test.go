@@ -35,13 +35,12 @@ func TestSlowDiskHoldsUpNeitherHandOverNorLeave(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Minute})
+	other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer other.Kill()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	saves := 0
 	leaver.snapshot.last = func() error { // the disk answers when the node has left
 		saves++

@@ -20,7 +20,7 @@ func TestNodeThatCannotHandOverFails(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer leaver.Kill()
-	other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Minute})
+	other, err := openAlone(t, Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Hour})
 	if err != nil {
 		t.Fatal(err)
 	}

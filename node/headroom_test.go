@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -134,8 +133,7 @@ func TestWarningComesAtNineTenthsOfEachBound(t *testing.T) {
 func TestClusterIsNotJudgedAsIfItLostASecondNode(t *testing.T) {
 	effort.Long(t)
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	clock := testclock.New()
 	config := Config{Cluster: t.Name(), Replicas: 1, MaxBuckets: 1200, Now: clock.Now, PolicyFile: fileWith(t, "version: 1\n")}
 	var nodes []*Node

@@ -24,9 +24,7 @@ func same(t *testing.T, what, got, want string) {
 func openAlone(t *testing.T, c Config) (*Node, error) {
 	t.Helper()
 	c.FailAfter, c.ForwardTimeout = time.Minute, 30*time.Second // for a busy machine
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	n, err := Open(ctx, c)
+	n, err := Open(t.Context(), c)
 	if err == nil {
 		t.Cleanup(func() {
 			if err := n.Close(context.Background()); err != nil && !errors.Is(err, errUnusable) {

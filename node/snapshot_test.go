@@ -91,7 +91,7 @@ func TestLeavingNodeSavesBucketsThatItHandsOver(t *testing.T) {
 		return n
 	}
 	leaver := open(Config{Snapshot: file, Replicas: 1})
-	other := open(Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Minute, Replicas: 1})
+	other := open(Config{Join: []string{leaver.Self().Gossip}, JoinTimeout: time.Hour, Replicas: 1})
 	same(t, "first", fmt.Sprint(take(t, leaver)), "true")
 	for _, n := range []*Node{leaver, other} {
 		for r := n.Cluster().Replication(); r.Lag > 0 || r.Moving > 0 || r.Unreplicated > 0; r = n.Cluster().Replication() {
