@@ -35,9 +35,9 @@ type Config struct {
 	Cluster        string        // the Label of [ring.Config]; nodes with different ones never form one cluster; default: weir
 	ForwardTimeout time.Duration // for a call to another node; default: 100 ms
 	FailAfter      time.Duration // how long a member may be silent before it counts as failed; default: 1 s
-	Replicas       int           // backups of each partition, 0 or 1
+	Replicas       int           // replicas of each partition, 0 or 1
 
-	// AvailabilityZone names the nodes that may fail together with this one. The backups of its partitions
+	// AvailabilityZone names the nodes that may fail together with this one. The replicas of its partitions
 	// are outside it, if possible. See [ring.CheckZone] for valid names; default: no zone.
 	AvailabilityZone string
 
@@ -70,7 +70,7 @@ type Config struct {
 // Collector describes the OTLP collector that receives a node's traces.
 type Collector = traces.Collector
 
-// DefaultConfig returns the configuration to start with. Unlike the zero Config, it keeps a backup of
+// DefaultConfig returns the configuration to start with. Unlike the zero Config, it keeps a replica of
 // each partition, so that a crash does not refill the node's buckets.
 func DefaultConfig() Config { return Config{Replicas: 1} }
 

@@ -87,7 +87,7 @@ func (p programs) node(i int, name string, at process.Addresses, args ...string)
 // nodeName stands for the name of each node in the arguments of startWeir.
 const nodeName = "{node}"
 
-// startWeir starts a cluster and waits until all partitions have their backups.
+// startWeir starts a cluster and waits until all partitions have their replicas.
 func (p programs) startWeir(ctx context.Context, nodes int, policy string, args ...string) (*target, error) {
 	t := &target{name: fmt.Sprintf("weir, %d nodes", nodes), kind: "weir", access: p.access}
 	if nodes == 1 {

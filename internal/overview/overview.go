@@ -11,7 +11,7 @@ type Cluster struct {
 	Name      string    `json:"name"`            // of this node
 	Label     string    `json:"label"`           // of the cluster
 	Epoch     string    `json:"epoch"`           // digest of the view, in hex; equal on nodes that agree
-	Lag       float64   `json:"replication_lag"` // seconds: age of the oldest change that a backup does not have
+	Lag       float64   `json:"replication_lag"` // seconds: age of the oldest change that a replica does not have
 	Transfers Transfers `json:"transfers"`
 	Faults    []Fault   `json:"faults"`          // what an operator should mend
 	Notes     []Note    `json:"notes,omitempty"` // what an operator should know
@@ -41,7 +41,7 @@ type Member struct {
 	Version     string `json:"version"`
 	Owned       int    `json:"owned"`
 	Backed      int    `json:"backed"`
-	Circuit     string `json:"circuit"`      // "open" while calls go to the backups, because the member is silent or slow
+	Circuit     string `json:"circuit"`      // "open" while calls go to the replicas, because the member is silent or slow
 	LiveBuckets *int64 `json:"live_buckets"` // null if the member did not answer
 	Policy      string `json:"policy"`
 }

@@ -93,7 +93,7 @@ func (s *setup) startEnvoy(timeout time.Duration, keys ...string) error {
 	if err != nil {
 		return err
 	}
-	defer time.Sleep(time.Second) // for Envoy's listener and weir's backups
+	defer time.Sleep(time.Second) // for Envoy's listener and weir's replicas
 	return s.envoy.AwaitReady(startTimeout)
 }
 

@@ -49,7 +49,7 @@ func Parse(t *testing.T, rules string) *policy.Policy {
 	return p
 }
 
-// Start starts nodes without backups, and returns the limiter of the first. It is always [Noon] for them.
+// Start starts nodes without replicas, and returns the limiter of the first. It is always [Noon] for them.
 func Start(t *testing.T, rules string, names ...string) (*limiter.Limiter, *cluster.Cluster, *fabric.Network) {
 	t.Helper()
 	return StartWith(t, limiter.Config{Now: func() time.Time { return Noon }}, rules, names...)

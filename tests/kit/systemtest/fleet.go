@@ -226,7 +226,7 @@ func (f *Fleet) Each(from, to int, peek bool, see func(item int, a nodetest.Deci
 	}
 }
 
-// AwaitCopies waits until the backups have all changes.
+// AwaitCopies waits until the replicas have all changes.
 func (f *Fleet) AwaitCopies() {
 	f.T.Helper()
 	Eventually(f.T, "the backups know everything", func() bool {
@@ -239,7 +239,7 @@ func (f *Fleet) AwaitCopies() {
 	})
 }
 
-// Spend takes units of every item in [from, to), and waits until the backups have them.
+// Spend takes units of every item in [from, to), and waits until the replicas have them.
 func (f *Fleet) Spend(from, to, units int) {
 	f.T.Helper()
 	for range units {
