@@ -80,9 +80,9 @@ func BenchmarkDecide(b *testing.B) {
 				var all sync.WaitGroup
 				for range callers {
 					all.Go(func() {
-						var memory Memory
+						store := clusters[0].NewStore()
 						for n := left.Add(-1); n >= 0; n = left.Add(-1) {
-							out := clusters[0].DecideInto(ctx, &memory, groups[int(n)%len(groups)], Options{Action: leaky.Take})[0]
+							out := store.Decide(ctx, groups[int(n)%len(groups)], atHolder(leaky.Take))[0]
 							if len(out.Results) != 2 || out.Degraded {
 								b.Errorf("%+v", out)
 								return
@@ -109,10 +109,10 @@ func BenchmarkHotKey(b *testing.B) {
 	}
 	b.ResetTimer()
 	b.RunParallel(func(pb *testing.PB) {
-		var memory Memory
+		store := c.NewStore()
 		groups := [][]leaky.Check{{{Partition: own, Fingerprint: 2, Rule: r, Cost: 1}}}
 		for pb.Next() {
-			if out := c.DecideInto(ctx, &memory, groups, Options{Action: leaky.Take})[0]; !out.Results[0].Allowed {
+			if out := store.Decide(ctx, groups, atHolder(leaky.Take))[0]; !out.Results[0].Allowed {
 				b.Errorf("%+v", out)
 				return
 			}
@@ -137,7 +137,7 @@ func BenchmarkKinds(b *testing.B) {
 			b.ResetTimer()
 			for range 64 {
 				all.Go(func() {
-					var memory Memory
+					store := nodes[0].NewStore()
 					group := one(leaky.Check{})
 					for n := next.Add(1); n <= int64(b.N); n = next.Add(1) {
 						group[0][0] = leaky.Check{Partition: uint32(n % 1000), Fingerprint: 2, Rule: r, Cost: 1, Ticket: uint64(n)}
@@ -145,7 +145,7 @@ func BenchmarkKinds(b *testing.B) {
 							group[0][0].InPeriod(now.Add(time.Hour), now)
 						}
 						for _, action := range actions {
-							if out := nodes[0].DecideInto(b.Context(), &memory, group, Options{Action: action})[0]; out.Unreached || !out.Results[0].Allowed {
+							if out := store.Decide(b.Context(), group, atHolder(action))[0]; out.Unreached || !out.Results[0].Allowed {
 								b.Errorf("%+v", out)
 								return
 							}

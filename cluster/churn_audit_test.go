@@ -38,7 +38,7 @@ func (c *churn) audit(kind string) {
 	}
 	c.auditAnswers(calls, &total)
 	c.totals[kind] = total
-	c.nodes[0].Decide(c.t.Context(), singles, Options{Action: leaky.Reset}) // frees their memory
+	c.nodes[0].Decide(c.t.Context(), singles, atHolder(leaky.Reset)) // frees their memory
 }
 
 // counted returns the units in the holder's table.

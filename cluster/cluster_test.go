@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/internal/faults"
 	"weir/leaky"
 	"weir/ring"
@@ -32,10 +33,10 @@ func TestMembersChangeWithoutLoss(t *testing.T) {
 			}
 			return groups
 		}
-		expect := func(what string, want string, results []GroupResult) {
+		expect := func(what string, want string, results []txn.Reply) {
 			t.Helper()
 			for p, out := range results {
-				if got := show([]GroupResult{out}); got != want {
+				if got := show([]txn.Reply{out}); got != want {
 					t.Fatalf("%s: partition %d: got %q, want %q", what, p, got, want)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 	"weir/rpc"
@@ -20,9 +21,9 @@ const (
 )
 
 var (
-	take      = Options{}
-	peek      = Options{Action: leaky.Peek}
-	takeAlone = Options{Unreachable: DecideAlone}
+	take      = atHolder(leaky.Take)
+	peek      = atHolder(leaky.Peek)
+	takeAlone = orAlone(leaky.Take)
 )
 
 func TestOwnerDecides(t *testing.T) {
@@ -166,12 +167,12 @@ func TestDecideEndsWithContext(t *testing.T) {
 		time.Sleep(70 * time.Millisecond)
 		w.net.Cut(hostOf("n1"), hostOf("n2"))
 		for _, c := range []struct {
-			opts Options
-			want string
+			round txn.Round
+			want  string
 		}{{take, "degraded"}, {takeAlone, "+7 degraded"}, {takeAlone, "+6 degraded"}} {
 			ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 			began := time.Now()
-			same(t, "given up", show(a.Decide(ctx, far, c.opts)), c.want)
+			same(t, "given up", show(a.Decide(ctx, far, c.round)), c.want)
 			same(t, "time of it", time.Since(began), 10*time.Millisecond)
 			cancel()
 		}

@@ -5,8 +5,8 @@
 // The checks of a group share a partition, and its holder decides them together. Read decide.go
 // and send.go along with these steps:
 //
-//  1. [Cluster.DecideInto] decides the groups whose partitions this node owns and holds. It
-//     returns if there are no others.
+//  1. The store of [Cluster.NewStore] decides the groups whose partitions this node owns and holds.
+//     It returns if there are no others.
 //  2. It sends all other groups to the owners of their partitions, with one call to each node.
 //  3. The owner is nearly always the holder, and decides. Otherwise it returns the name of the
 //     holder, and this node calls that one.
@@ -15,7 +15,7 @@
 //     the replica, and the replica agrees, the replica takes over.
 //  5. If owner and replica answer, but do not know the holder, this node asks all others for it. That
 //     happens when both have just joined.
-//  6. If no node decides the group, its result says so, and the [Options] determine what happens.
+//  6. If no node decides the group, its reply says so, and [txn.OnUnreachable] determines what happens.
 //
 // There are no other retries and no sleeps, so the time of a call is bounded. holder.Path chooses
 // the nodes. It skips an owner that is silent or slow, which heartbeats have shown before.

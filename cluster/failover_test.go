@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -291,7 +292,7 @@ func TestCrashKeepsWords(t *testing.T) {
 		}
 		ask := func(n *gossipNode, want, orDegraded string) (degraded int) {
 			for p, out := range n.Decide(t.Context(), all, take) {
-				switch got := show([]GroupResult{out}); {
+				switch got := show([]txn.Reply{out}); {
 				case got == orDegraded:
 					degraded++
 				case got != want:

@@ -128,7 +128,7 @@ func (f *fleet) ask(name string, action leaky.Action, checks []leaky.Check, cost
 		groups = append(groups, []leaky.Check{c})
 	}
 	used := map[int64]int{}
-	for i, out := range f.nodes[name].Decide(f.t.Context(), groups, Options{Action: action}) {
+	for i, out := range f.nodes[name].Decide(f.t.Context(), groups, atHolder(action)) {
 		if len(out.Results) == 1 {
 			used[checks[i].Rule.Used(out.Results[0])]++
 		}

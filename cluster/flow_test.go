@@ -33,7 +33,7 @@ func (o *tenant) grow(perSecond int, d time.Duration) {
 		for i := first; i < first+perSecond/100; i++ {
 			o.users = append(o.users, []leaky.Check{check(o.partitions[i%len(o.partitions)], leaky.Derive(uint64(i), 1), o.rule)})
 		}
-		o.holder.Decide(o.t.Context(), o.users[first:], Options{Action: leaky.Take})
+		o.holder.Decide(o.t.Context(), o.users[first:], atHolder(leaky.Take))
 		time.Sleep(10 * time.Millisecond)
 		for _, p := range o.partitions {
 			o.worstLag = max(o.worstLag, o.holder.partitions[p].status(o.holder.now()).Lag)
@@ -43,7 +43,7 @@ func (o *tenant) grow(perSecond int, d time.Duration) {
 
 // forgotten returns the number of users whose unit a node does not find.
 func (o *tenant) forgotten(asked *Cluster) (users int) {
-	for _, out := range asked.Decide(o.t.Context(), o.users, Options{Action: leaky.Peek}) {
+	for _, out := range asked.Decide(o.t.Context(), o.users, atHolder(leaky.Peek)) {
 		if out.Results[0].Remaining == o.rule.Limit() {
 			users++
 		}
@@ -199,7 +199,7 @@ func TestLongMergeAfterATakeoverIsAFault(t *testing.T) {
 		o.grow(400_000, 200*time.Millisecond)
 		w.net.Isolate(hostOf("n1"))
 		time.Sleep(400 * time.Millisecond)
-		nodes[1].Decide(t.Context(), o.users[:1], Options{Action: leaky.Peek})
+		nodes[1].Decide(t.Context(), o.users[:1], atHolder(leaky.Peek))
 		w.net.Reconnect(hostOf("n1"))
 		time.Sleep(8 * time.Second)
 		status := nodes[0].Status()

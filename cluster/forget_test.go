@@ -10,7 +10,7 @@ import (
 // degradedAnswers returns how many of a node's answers about 300 quotas are degraded.
 func (f *fleet) degradedAnswers(name string) (n int) {
 	for _, check := range f.orgs(leaky.Period, 1000) {
-		if f.nodes[name].Decide(f.t.Context(), one(check), Options{Action: leaky.Peek})[0].Degraded {
+		if f.nodes[name].Decide(f.t.Context(), one(check), atHolder(leaky.Peek))[0].Degraded {
 			n++
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/internal/traces"
 	"weir/leaky"
 	"weir/rpc"
@@ -16,7 +17,7 @@ import (
 // and so has every node that cannot decide a forwarded group at once.
 type group struct {
 	checks  []leaky.Check
-	options Options
+	round   txn.Round
 	results []leaky.Result // as the deciding node returned them; empty until then
 	route   holder.Route   // what the last node has done with the group, or says to do next
 
@@ -32,7 +33,7 @@ type group struct {
 	maybeTaken bool
 
 	// On the first node.
-	output *GroupResult // for the caller of Decide
+	reply  *txn.Reply // for the caller of Decide
 	path   holder.Path
 	latest Reason // why the last node has not decided the group
 	reason Reason // the first reason other than ReasonNoHolder
@@ -76,7 +77,7 @@ func (g *group) culprit() string {
 // units of other callers, and a second charge could lock the caller out for hours. A second take
 // admits nothing extra, and the other actions are idempotent.
 func (g *group) mustNotRetry(err error) bool {
-	action := g.options.Action
+	action := g.round.Action
 	return (action == leaky.Charge || action == leaky.Refund) && g.mayCount(err)
 }
 
@@ -120,7 +121,7 @@ func (c *Cluster) call(ctx context.Context, to receiver, groups []*group, timeou
 
 // newRequest returns the request for groups, in the delivery's memory.
 func (p *delivery) newRequest(to receiver, groups []*group) *rpc.DecideRequest {
-	p.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].options.Action, Groups: p.request.Groups[:0]}
+	p.request = rpc.DecideRequest{Hop: to.hop, Failed: to.failed, Action: groups[0].round.Action, Groups: p.request.Groups[:0]}
 	for _, g := range groups {
 		p.request.Groups = append(p.request.Groups, g.checks)
 	}
@@ -134,7 +135,7 @@ func (c *Cluster) noteAnswer(p *peer, groups []*group, reply *rpc.DecideReply, e
 		c.config.Log.Debug("a call to another node failed", "node", p.node.Name, "error", err)
 		for _, g := range groups {
 			g.maybeApplied = g.mustNotRetry(err)
-			g.maybeTaken = g.maybeTaken || g.options.Action.Takes() && g.mayCount(err)
+			g.maybeTaken = g.maybeTaken || g.round.Action.Takes() && g.mayCount(err)
 		}
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/shard"
 )
@@ -22,7 +23,7 @@ func kindRule(t *testing.T, kind leaky.Kind, limit int64, window time.Duration) 
 // charged.
 func TestGroupTakesAllOrNothing(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
-		whole := Options{Action: leaky.TakeAll}
+		whole := atHolder(leaky.TakeAll)
 		for i, n := range w.together(three, "n1", "n2", "n3") {
 			p := owned(t, three, "n2 n3")
 			of := func(key uint64, kind leaky.Kind, limit int64) leaky.Check {
@@ -32,8 +33,8 @@ func TestGroupTakesAllOrNothing(t *testing.T) {
 			lockout := of(3, leaky.Lockout, 2)
 			peeked := lockout
 			peeked.PeekOnly = true
-			decide := func(opts Options, checks ...leaky.Check) string {
-				return show(n.Decide(t.Context(), one(checks...), opts))
+			decide := func(round txn.Round, checks ...leaky.Check) string {
+				return show(n.Decide(t.Context(), one(checks...), round))
 			}
 			same(t, "all", decide(whole, wide, peeked, narrow), "+8 +2 +0")
 			same(t, "the last refuses", decide(whole, wide, peeked, narrow), "+8 +2 -0")
@@ -60,7 +61,8 @@ func TestGroupIsRefundedWithoutRoom(t *testing.T) {
 		tried := check(1, 2, once)
 		same(t, "used up", show(n.Decide(t.Context(), one(tried), take)), "+0")
 		tried.Shadow = true
-		same(t, "room for one more", show(n.Decide(t.Context(), one(tried, check(1, 4, once), check(1, 6, once)), Options{Action: leaky.TakeAll})), "+0 +1 -1")
+		group := one(tried, check(1, 4, once), check(1, 6, once))
+		same(t, "room for one more", show(n.Decide(t.Context(), group, atHolder(leaky.TakeAll))), "+0 +1 -1")
 		tried.Shadow = false
 		same(t, "still used up", show(n.Decide(t.Context(), one(tried), take)), "-0")
 	})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/leaky"
 	"weir/ring"
 )
 
@@ -73,7 +74,7 @@ func TestAwaitEmptyEndsWithContext(t *testing.T) {
 			t.Errorf("%v", err)
 		}
 		near := one(check(owned(t, both, "n1"), 1, rule(t, 2, time.Hour)))
-		out := a.Decide(t.Context(), near, Options{Unreachable: DecideAlone})
+		out := a.Decide(t.Context(), near, orAlone(leaky.Take))
 		same(t, "what remains", out[0].Results[0].Remaining, 1)
 	})
 }

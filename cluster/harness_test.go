@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 	"weir/rpc"
@@ -310,7 +311,7 @@ func one(checks ...leaky.Check) [][]leaky.Check { return [][]leaky.Check{checks}
 
 // show formats results as in "+9 +4 -0; degraded". The sign shows whether the check is allowed, the
 // number how many units remain.
-func show(results []GroupResult) string {
+func show(results []txn.Reply) string {
 	var all []string
 	for _, out := range results {
 		var b strings.Builder

@@ -44,7 +44,7 @@ func (n *stallingNode) read() int64 {
 }
 
 func (n *stallingNode) do(action leaky.Action, c leaky.Check) leaky.Result {
-	return n.Decide(n.t.Context(), one(c), Options{Action: action})[0].Results[0]
+	return n.Decide(n.t.Context(), one(c), atHolder(action))[0].Results[0]
 }
 
 // checksOfEveryKind returns checks for two units a minute, or for one if the kind allows no more.
@@ -177,7 +177,7 @@ func TestNodeThatDecidesAloneAdmitsBothOfTwoRacingTakes(t *testing.T) {
 			n, c := startStallingNode(w, name, sees), check(7, 2, rule(t, 2, time.Hour))
 			var allowed []bool
 			decide := func() {
-				g := &group{checks: []leaky.Check{c}, options: take}
+				g := &group{checks: []leaky.Check{c}, round: take}
 				n.decideAlone(g)
 				allowed = append(allowed, g.results[0].Allowed)
 			}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -140,7 +141,7 @@ func halfUsed(t *testing.T, n int) counts {
 }
 
 // are checks that half of each count remains.
-func (b counts) are(t *testing.T, what string, results []GroupResult) {
+func (b counts) are(t *testing.T, what string, results []txn.Reply) {
 	t.Helper()
 	wrong := 0
 	for i, out := range results {

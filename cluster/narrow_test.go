@@ -100,7 +100,7 @@ func (f *slowFleet) narrow(rate int) {
 // charge has a node take units from many counts.
 func (f *slowFleet) charge(n *process, checks []leaky.Check, units int64) {
 	for part := range slices.Chunk(checks, 2000) {
-		f.apply(n, Options{Action: leaky.Take}, part, units)
+		f.apply(n, atHolder(leaky.Take), part, units)
 	}
 }
 
@@ -209,7 +209,7 @@ func (f *slowFleet) visit(counts []leaky.Check) (stop func() (exact, degraded in
 			active := slices.DeleteFunc(f.running(), func(n *process) bool { return n.ring.Self().State != ring.Active })
 			asking.Go(func() {
 				count := []leaky.Check{counts[turn*37%len(counts)]}
-				if f.apply(active[turn%len(active)], Options{Action: leaky.Take}, count, 1)[0].Degraded {
+				if f.apply(active[turn%len(active)], atHolder(leaky.Take), count, 1)[0].Degraded {
 					degraded.Add(1)
 				} else {
 					exact.Add(1)

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 )
 
@@ -56,17 +57,17 @@ func TestPausedAskerTakesOnce(t *testing.T) {
 				time.AfterFunc(length, leave)
 
 				var calls sync.WaitGroup
-				ask := func(ctx context.Context, what string, c leaky.Check, opts Options, want string) {
-					calls.Go(func() { same(t, what, show(nodes[0].Decide(ctx, one(c), opts)), want) })
+				ask := func(ctx context.Context, what string, c leaky.Check, round txn.Round, want string) {
+					calls.Go(func() { same(t, what, show(nodes[0].Decide(ctx, one(c), round)), want) })
 				}
 				ask(t.Context(), "first request", check(p, 1, daily), take, "+0")
-				ask(t.Context(), "reservation", reserve, Options{Action: leaky.TakeAll}, "+400")
+				ask(t.Context(), "reservation", reserve, atHolder(leaky.TakeAll), "+400")
 				ask(short, "with a deadline", check(p, 3, daily), take, "+0")
 				ask(impatient, "a caller that leaves", check(p, 4, daily), take, "degraded")
 				time.Sleep(hop + hop/2) // the replies are on their way
 				pause(length)
 				calls.Wait()
-				same(t, "afterwards", show(nodes[1].Decide(t.Context(), one(reserve), Options{Action: leaky.Peek})), "-400")
+				same(t, "afterwards", show(nodes[1].Decide(t.Context(), one(reserve), atHolder(leaky.Peek))), "-400")
 			})
 		})
 	}
@@ -109,11 +110,11 @@ func TestRetryAfterIncludesDebtOfFormerMeter(t *testing.T) {
 	virtually(t, func(t *testing.T, w *world) {
 		n := w.together("n1:active", "n1")[0]
 		debt := leaky.Check{Fingerprint: 1, Rule: ruleOf(t, leaky.Meter, 10, time.Second), Cost: 30}
-		n.Decide(t.Context(), one(debt), Options{Action: leaky.Charge})
+		n.Decide(t.Context(), one(debt), atHolder(leaky.Charge))
 		request := one(check(0, 1, rule(t, 10, time.Second)))
 		want := leaky.Result{RetryAfter: 2100 * time.Millisecond, ResetAfter: 3 * time.Second}
 		for _, action := range []leaky.Action{leaky.Take, leaky.TakeAll, leaky.Peek} {
-			same(t, fmt.Sprint("action ", action), n.Decide(t.Context(), request, Options{Action: action})[0].Results[0], want)
+			same(t, fmt.Sprint("action ", action), n.Decide(t.Context(), request, atHolder(action))[0].Results[0], want)
 		}
 		time.Sleep(want.RetryAfter)
 		same(t, "after the wait", show(n.Decide(t.Context(), request, take)), "+0")

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/rpc"
 )
@@ -63,9 +64,9 @@ func TestFollowsOneRedirect(t *testing.T) {
 func TestEndsCircleOfRedirects(t *testing.T) {
 	const second = "n1:active n2:leaving n3:active"
 	for _, c := range []struct {
-		name string
-		opts Options
-		want string
+		name  string
+		round txn.Round
+		want  string
 	}{
 		{"not decided", take, "degraded"},
 		{"decided here", takeAlone, "+4 degraded"},
@@ -78,7 +79,7 @@ func TestEndsCircleOfRedirects(t *testing.T) {
 				time.Sleep(time.Second)
 				p := owned(t, three, "n2", second, "n3")
 				began := time.Now()
-				got := a.Decide(t.Context(), one(check(p, 1, rule(t, 5, time.Hour))), c.opts)
+				got := a.Decide(t.Context(), one(check(p, 1, rule(t, 5, time.Hour))), c.round)
 				same(t, "result", show(got), c.want)
 				same(t, "why", degraded(a), "not_owner=1")
 				if took := time.Since(began); took > 150*time.Millisecond {

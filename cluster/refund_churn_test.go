@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 )
 
@@ -42,7 +43,7 @@ func TestRefundsWhilePartitionsMove(t *testing.T) {
 					c.Cost = 1 + random.Int64N(limit)
 					out := nodes[random.IntN(2)*2].Decide(t.Context(), one(c), take)[0]
 					if out.Degraded {
-						t.Errorf("a take is degraded: %s", show([]GroupResult{out}))
+						t.Errorf("a take is degraded: %s", show([]txn.Reply{out}))
 					}
 					if len(out.Results) == 0 || !out.Results[0].Allowed {
 						continue
@@ -57,7 +58,7 @@ func TestRefundsWhilePartitionsMove(t *testing.T) {
 					held[at] -= c.Cost
 					mu.Unlock()
 					if out := nodes[random.IntN(2)*2].Decide(t.Context(), one(c), refund)[0]; out.Degraded {
-						t.Logf("%s: a refund of %d is degraded: %s", time.Until(until), c.Cost, show([]GroupResult{out}))
+						t.Logf("%s: a refund of %d is degraded: %s", time.Until(until), c.Cost, show([]txn.Reply{out}))
 					}
 				}
 			})

@@ -9,11 +9,12 @@ import (
 	"time"
 
 	"weir/cluster/internal/holder"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 )
 
-var refund = Options{Action: leaky.Refund}
+var refund = atHolder(leaky.Refund)
 
 // The holder answers a refund only when its replica has it. So a crash right after the answer does not
 // undo the refund.
@@ -172,7 +173,7 @@ func TestRefundIsNotRepeatedAfterCrash(t *testing.T) {
 				same(t, "taken", show(a.Decide(t.Context(), one(taken), take)), "+4")
 				time.Sleep(70 * time.Millisecond)
 				time.AfterFunc(c.crashes, func() { w.net.Crash(hostOf("n2")) })
-				same(t, "refunded", show(a.Decide(t.Context(), one(given), Options{Action: c.action})), c.answer)
+				same(t, "refunded", show(a.Decide(t.Context(), one(given), atHolder(c.action))), c.answer)
 				same(t, "afterwards", show(a.Decide(t.Context(), one(check(p, 1, rule(t, 9, 300*time.Hour))), take)), c.then)
 			})
 		})
@@ -213,7 +214,7 @@ func TestRefundIsNotRepeatedByBackup(t *testing.T) {
 			views[2].set(view("n1:active n2:failed n3:active")) // makes the replica take over
 		})
 		defer w.net.Heal(hostOf("n3"), hostOf("n2"))
-		same(t, "refunded", show(nodes[2].Decide(t.Context(), one(given), Options{Action: leaky.Refund, Unreachable: DecideAlone})), "degraded")
+		same(t, "refunded", show(nodes[2].Decide(t.Context(), one(given), orAlone(leaky.Refund))), "degraded")
 		same(t, "taken over", nodes[2].partitions[taken.Partition].status(nodes[2].now()).Holds, true)
 		same(t, "left", show(nodes[2].Decide(t.Context(), one(taken), peek)), "+7")
 	})
@@ -275,14 +276,14 @@ func TestRefundOfBusyBucketIsQuick(t *testing.T) {
 		c := check(owned(t, three, "n2 n3"), 1, rule(t, 1_000_000, 300*time.Hour))
 		ended := make(chan struct{})
 		var busy sync.WaitGroup
-		for _, opts := range []Options{take, take, refund} {
+		for _, round := range []txn.Round{take, take, refund} {
 			busy.Go(func() {
 				for {
 					select {
 					case <-ended:
 						return
 					case <-time.After(hop / 5):
-						nodes[1].Decide(t.Context(), one(c), opts)
+						nodes[1].Decide(t.Context(), one(c), round)
 					}
 				}
 			})

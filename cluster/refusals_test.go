@@ -4,10 +4,11 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 )
 
-var takeCached = Options{Action: leaky.Take, CachedRefusals: true}
+var takeCached = withCache(atHolder(leaky.Take))
 
 // caller is a node, with a partition that another node holds.
 type caller struct {
@@ -26,11 +27,11 @@ func withCaller(t *testing.T, test func(*testing.T, caller)) {
 }
 
 // expect decides the checks, and compares the results and the number of calls to the owner.
-func (a caller) expect(what, want string, calls uint64, opts Options, checks ...leaky.Check) leaky.Result {
+func (a caller) expect(what, want string, calls uint64, round txn.Round, checks ...leaky.Check) leaky.Result {
 	a.t.Helper()
-	var out GroupResult
-	got := answered(a.Cluster, func() { out = a.Decide(a.t.Context(), one(checks...), opts)[0] })
-	same(a.t, what, show([]GroupResult{out}), want)
+	var out txn.Reply
+	got := answered(a.Cluster, func() { out = a.Decide(a.t.Context(), one(checks...), round)[0] })
+	same(a.t, what, show([]txn.Reply{out}), want)
 	same(a.t, what+": calls", got, calls)
 	if len(out.Results) == 0 {
 		return leaky.Result{}
@@ -52,7 +53,7 @@ func TestSecondRefusalIsCached(t *testing.T) {
 		same(t, "its rest", cached.ResetAfter, second.ResetAfter-50*time.Millisecond)
 		same(t, "counted", a.Stats().Cached.Load(), 1)
 		a.expect("without the option", "-0", 1, take, c)
-		a.expect("peeked", "-0", 1, Options{Action: leaky.Peek, CachedRefusals: true}, c)
+		a.expect("peeked", "-0", 1, withCache(atHolder(leaky.Peek)), c)
 		a.expect("after a check that is charged", "+8 -0", 1, takeCached, check(a.partition, 10, rule(t, 9, time.Minute)), c)
 		two := c
 		two.Cost = 2
@@ -85,7 +86,7 @@ func TestCacheForgetsRefusals(t *testing.T) {
 		a.expect("the first refusal", "-0", 1, takeCached, c)
 		a.expect("the second", "-0", 1, takeCached, c)
 		a.expect("cached", "-0", 0, takeCached, c)
-		a.expect("refunded", "+1", 1, Options{Action: leaky.Refund}, c)
+		a.expect("refunded", "+1", 1, atHolder(leaky.Refund), c)
 		a.expect("the only unit", "+0", 1, takeCached, c)
 		a.expect("refused again", "-0", 1, takeCached, c)
 		a.expect("cached", "-0", 0, takeCached, c)
@@ -108,7 +109,7 @@ func TestRefundLeavesTheCachedRefusalsOfOthers(t *testing.T) {
 		a.expect("the only unit", "+0", 1, takeCached, abuser)
 		a.expect("the first refusal", "-0", 1, takeCached, abuser)
 		a.expect("the second", "-0", 1, takeCached, abuser)
-		a.expect("another's refund", "+1", 1, Options{Action: leaky.Refund}, check(a.partition, 10, rule(t, 1, time.Minute)))
+		a.expect("another's refund", "+1", 1, atHolder(leaky.Refund), check(a.partition, 10, rule(t, 1, time.Minute)))
 		a.expect("still cached", "-0", 0, takeCached, abuser)
 	})
 }

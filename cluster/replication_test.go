@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/ring"
 )
 
@@ -17,7 +18,7 @@ func TestReplicationReportsLag(t *testing.T) {
 		owns := func(n *Cluster) int { return view(both).Owned(n.self.Name) }
 		r := rule(t, 3, 300*time.Hour)
 		same(t, "at rest", a.Replication(), Replication{Held: owns(a)})
-		ask := func(partition uint32, opts Options) { a.Decide(t.Context(), one(check(partition, 1, r)), opts) }
+		ask := func(partition uint32, round txn.Round) { a.Decide(t.Context(), one(check(partition, 1, r)), round) }
 
 		// settle returns 15 ms after a beat. The lag counts from the last beat.
 		ask(p, take)

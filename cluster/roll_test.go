@@ -92,7 +92,7 @@ func TestNodeWhoseSeedsLeadOnlyToItselfIsAloneIfItAwaitsMembers(t *testing.T) {
 		f.up("n1")
 		n1 := f.nodes["n1"]
 		degraded := func() bool {
-			return n1.Decide(t.Context(), one(f.counters()[0]), Options{Action: leaky.Peek})[0].Degraded
+			return n1.Decide(t.Context(), one(f.counters()[0]), atHolder(leaky.Peek))[0].Degraded
 		}
 		same(t, "alone, and degraded", fmt.Sprint(n1.Alone(), degraded()), "true true")
 		found, _ := n1.Forget(t.Context(), "n2")
@@ -133,7 +133,7 @@ func TestResetDoesNotEndABlockThatBeganOnTheOtherSide(t *testing.T) {
 		}
 		blocked := func() (n int) {
 			for _, c := range checks {
-				if !f.nodes["n1"].Decide(t.Context(), one(c), Options{Action: leaky.Peek})[0].Results[0].Allowed {
+				if !f.nodes["n1"].Decide(t.Context(), one(c), atHolder(leaky.Peek))[0].Results[0].Allowed {
 					n++
 				}
 			}

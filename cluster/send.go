@@ -20,8 +20,8 @@ type delivery struct {
 }
 
 // pack sorts groups by their next receivers.
-func (m *Memory) pack(groups []*group) []delivery {
-	deliveries := m.deliveries[:0]
+func (s *store) pack(groups []*group) []delivery {
+	deliveries := s.deliveries[:0]
 	for _, g := range groups {
 		to, i := g.next(), 0
 		for i < len(deliveries) && deliveries[i].to != to {
@@ -33,13 +33,14 @@ func (m *Memory) pack(groups []*group) []delivery {
 		}
 		deliveries[i].groups = append(deliveries[i].groups, g)
 	}
-	m.deliveries = deliveries
+	s.deliveries = deliveries
 	return deliveries
 }
 
 // send sends groups to their next receivers, to all at the same time.
-func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
-	deliveries := memory.pack(groups)
+func (s *store) send(ctx context.Context, groups []*group) {
+	c := s.cluster
+	deliveries := s.pack(groups)
 	if i := slices.IndexFunc(deliveries, c.isOwn); i >= 0 && len(deliveries) > 1 {
 		// This node seldom has to wait for its own groups, so they usually need no goroutine.
 		deliveries[0], deliveries[i] = deliveries[i], deliveries[0]
@@ -51,7 +52,7 @@ func (c *Cluster) send(ctx context.Context, groups []*group, memory *Memory) {
 		deliveries = deliveries[1:]
 	}
 	if others := deliveries[1:]; len(others) > 0 {
-		if c.sendTogether(ctx, deliveries, memory) {
+		if s.sendTogether(ctx, deliveries) {
 			return
 		}
 		var calls sync.WaitGroup
@@ -67,23 +68,24 @@ func (c *Cluster) isOwn(p delivery) bool { return p.to.node == c.self }
 
 // sendTogether sends the deliveries without further goroutines, if each is one call on an open connection. It
 // reports whether it did. It does not send traced calls, because each span must end with its own reply.
-func (c *Cluster) sendTogether(ctx context.Context, deliveries []delivery, memory *Memory) bool {
+func (s *store) sendTogether(ctx context.Context, deliveries []delivery) bool {
 	if traces.Traced(ctx) {
 		return false
 	}
+	c := s.cluster
 	members := c.members.Load()
-	memory.calls = memory.calls[:0]
+	s.calls = s.calls[:0]
 	for i := range deliveries {
 		p := &deliveries[i]
 		peer := members.peer(p.to.node)
 		if _, rest := nextBatch(p.groups); len(rest) > 0 || peer == nil || !peer.calls.Connected() {
 			return false
 		}
-		memory.calls = append(memory.calls, rpc.Call{Client: peer.calls.Client, Request: p.newRequest(p.to, p.groups), Reply: &p.reply})
+		s.calls = append(s.calls, rpc.Call{Client: peer.calls.Client, Request: p.newRequest(p.to, p.groups), Reply: &p.reply})
 	}
 	version, sent := c.refusals.version.Load(), c.now()
-	rpc.DecideAll(ctx, c.peers.Timeout(c.config.ForwardTimeout), memory.calls)
-	for i, call := range memory.calls {
+	rpc.DecideAll(ctx, c.peers.Timeout(c.config.ForwardTimeout), s.calls)
+	for i, call := range s.calls {
 		p := &deliveries[i]
 		c.noteAnswer(members.peer(p.to.node), p.groups, call.Reply, call.Err)
 		c.noteForward(p.groups, call.Err, version, sent)
@@ -135,7 +137,7 @@ func (c *Cluster) noteForward(groups []*group, err error, version uint64, sent i
 			continue
 		}
 		g.noteReason(ReasonNoHolder, nil)
-		if g.options.CachedRefusals && g.options.Action == leaky.Take && g.route.Action == holder.Decide && !g.route.Degraded {
+		if g.round.Cached && g.round.Action == leaky.Take && g.route.Action == holder.Decide && !g.route.Degraded {
 			c.refusals.note(&g.checks[0], g.results[0], version, sent, answered)
 		}
 	}

@@ -21,7 +21,7 @@ func slot(t *testing.T, partition uint32, limit int64, ticket uint64) leaky.Chec
 }
 
 func act(t *testing.T, n *Cluster, action leaky.Action, checks ...leaky.Check) string {
-	return show(n.Decide(t.Context(), one(checks...), Options{Action: action, Unreachable: DecideAlone, CachedRefusals: true}))
+	return show(n.Decide(t.Context(), one(checks...), withCache(orAlone(action))))
 }
 
 func TestSlotBelongsToItsTicket(t *testing.T) {
@@ -113,7 +113,7 @@ func TestRefusedRequestKeepsNoSlot(t *testing.T) {
 			for _, other := range []uint32{p, p + 1} {
 				twice := check(other, rand.Uint64(), rule(t, 1, time.Hour)) // passes a peek
 				request.Checks = []leaky.Check{slot(t, p, 1, 7), twice, twice}
-				txn.NewExecutor(n.NewStore()).Run(t.Context(), []*txn.Txn{&request}, txn.Options{})
+				txn.NewExecutor(n.NewStore()).Run(t.Context(), []*txn.Txn{&request}, txn.Options{OnUnreachable: txn.Allow})
 				same(t, mode+": refusal", request.Outcomes[2].Exhausted(), true)
 				same(t, mode+": shown as free", request.Outcomes[0].Remaining, 1)
 				same(t, mode+": free", act(t, n, leaky.Peek, slot(t, p, 1, 8)), "+1")
@@ -147,7 +147,7 @@ func TestCallersNeverExceedSlotsInRollingRestart(t *testing.T) {
 			c.mu.Lock()
 			n := c.nodes[random.IntN(len(c.nodes))]
 			c.mu.Unlock()
-			out := n.Decide(t.Context(), one(slot(t, 7, limit, ticket)), Options{Action: action})[0]
+			out := n.Decide(t.Context(), one(slot(t, 7, limit, ticket)), atHolder(action))[0]
 			same(t, "unreached", out.Unreached, false)
 			return !out.Unreached && out.Results[0].Allowed
 		}

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
 )
@@ -291,19 +292,19 @@ func (f *slowFleet) quotas(series uint64, n int, limit int64) (checks []leaky.Ch
 }
 
 // apply has a node apply an action to each count.
-func (f *slowFleet) apply(n *process, opts Options, checks []leaky.Check, cost int64) []GroupResult {
+func (f *slowFleet) apply(n *process, round txn.Round, checks []leaky.Check, cost int64) []txn.Reply {
 	var groups [][]leaky.Check
 	for _, c := range checks {
 		c.Cost = cost
 		groups = append(groups, []leaky.Check{c})
 	}
-	return n.Decide(f.t.Context(), groups, opts)
+	return n.Decide(f.t.Context(), groups, round)
 }
 
 // used says how many counts have how many units. Those without an answer have -1.
 func (f *slowFleet) used(checks []leaky.Check) map[int64]int {
 	used := map[int64]int{}
-	for i, out := range f.apply(f.running()[0], Options{Action: leaky.Peek}, checks, 0) {
+	for i, out := range f.apply(f.running()[0], atHolder(leaky.Peek), checks, 0) {
 		if len(out.Results) == 1 {
 			used[checks[i].Rule.Used(out.Results[0])]++
 		} else {
@@ -329,7 +330,7 @@ func (f *slowFleet) startRegular() *regular {
 		asking.Wait()
 	}
 	ask := func(n *process) {
-		if f.apply(n, Options{Action: leaky.Take}, r.quota, 1)[0].Degraded {
+		if f.apply(n, atHolder(leaky.Take), r.quota, 1)[0].Degraded {
 			r.degraded.Add(1)
 		} else {
 			r.exact.Add(1)

@@ -55,7 +55,7 @@ func (w firewall) run(t *testing.T, f *slowFleet) {
 	f.finish("the start")
 	subject := f.running()[w.size-1]
 	quotas := f.quotas(1, 300, 1000)
-	f.apply(subject, Options{Action: leaky.Take}, quotas, 7)
+	f.apply(subject, atHolder(leaky.Take), quotas, 7)
 	f.lag.Store(&lag{trip: w.trip})
 	time.Sleep(3 * time.Second)
 	stop := func() {}
@@ -76,7 +76,7 @@ func (w firewall) run(t *testing.T, f *slowFleet) {
 		time.Sleep(time.Second)
 	}
 	for _, n := range f.running() {
-		f.apply(n, Options{Action: leaky.Take, Unreachable: DecideAlone}, quotas, 1)
+		f.apply(n, orAlone(leaky.Take), quotas, 1)
 	}
 
 	time.Sleep(5 * time.Second) // the connections with unanswered calls end

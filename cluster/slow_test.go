@@ -137,7 +137,7 @@ func (c cell) prepare(f *slowFleet, old []leaky.Check) (file []byte) {
 		f.launch(names...)
 	}
 	f.finish("the preparation")
-	f.apply(f.running()[0], Options{Action: leaky.Take}, old, 7)
+	f.apply(f.running()[0], atHolder(leaky.Take), old, 7)
 	time.Sleep(200 * time.Millisecond)
 	switch c.event {
 	case restart:
@@ -251,7 +251,7 @@ func (f *slowFleet) askSixTimes(series uint64) (allowed, overdrawn int) {
 	quotas, nodes := f.quotas(series, 100, 2), f.running()
 	exact, degraded := make([]int, len(quotas)), 0
 	for turn := range 6 {
-		for i, out := range f.apply(nodes[turn%len(nodes)], Options{Action: leaky.Take}, quotas, 1) {
+		for i, out := range f.apply(nodes[turn%len(nodes)], atHolder(leaky.Take), quotas, 1) {
 			isAllowed := len(out.Results) == 0 || out.Results[0].Allowed
 			if isAllowed {
 				allowed++

@@ -1,31 +1,31 @@
 package cluster
 
 import (
-	"context"
+	"slices"
 
 	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/ring"
+	"weir/rpc"
 )
 
-// A node asks at most three others for one decision: the node that should hold the partition, the holder which that one
-// names, and the replica if one of them does not answer. If none of them knows the holder, for example when two nodes
-// have just joined, the node searches for it. Pauses of the asking node do not count towards its timeout, so they cause
-// no retry.
-
-// txnStore is the cluster as the store of one executor.
-type txnStore struct {
-	cluster *Cluster
-	memory  *Memory
-	replies []txn.Reply
+// store is the cluster as the [txn.Store] of one executor. Its memory serves one round after another, see decide.go.
+type store struct {
+	cluster    *Cluster
+	replies    []txn.Reply
+	results    []leaky.Result // behind the replies
+	groups     []group
+	undecided  []*group
+	deliveries []delivery
+	calls      []rpc.Call
 }
 
-// NewStore returns a store for one of the limiter's executors.
-func (c *Cluster) NewStore() txn.Store { return &txnStore{cluster: c, memory: new(Memory)} }
+// NewStore returns a store that decides at the holders of the partitions. Reusing it saves allocations.
+func (c *Cluster) NewStore() txn.Store { return &store{cluster: c} }
 
-func (s *txnStore) NearLimit() *txn.NearLimit { return &s.cluster.nearLimit }
+func (s *store) NearLimit() *txn.NearLimit { return &s.cluster.nearLimit }
 
-func (s *txnStore) Lacks(partition uint32, fingerprints []uint64) bool {
+func (s *store) Lacks(partition uint32, fingerprints []uint64) bool {
 	if partition >= ring.Partitions {
 		return false
 	}
@@ -35,20 +35,18 @@ func (s *txnStore) Lacks(partition uint32, fingerprints []uint64) bool {
 	return p.Decides(s.cluster.now()) && txn.Lacks(p.Table(), fingerprints)
 }
 
-func (s *txnStore) Decide(ctx context.Context, groups [][]leaky.Check, round txn.Round) []txn.Reply {
-	opts := Options{
-		Action: round.Action, CachedRefusals: round.Cached, MoreFollows: round.MoreFollows,
-		ChargeAside: round.ChargesRefuse && round.Action == leaky.Charge,
+// reset prepares an empty reply for each group, with room for the results of its checks.
+func (s *store) reset(groups [][]leaky.Check) {
+	checks := 0
+	for _, g := range groups {
+		checks += len(g)
 	}
-	if round.DecideAlone && round.Action != leaky.Refund { // the units are at the holder
-		opts.Unreachable = DecideAlone
+	s.results = slices.Grow(s.results[:0], checks)
+	s.replies, s.groups, s.undecided = s.replies[:0], s.groups[:0], s.undecided[:0]
+	room := s.results
+	for _, g := range groups {
+		n := len(g)
+		s.replies = append(s.replies, txn.Reply{Results: room[:0:n]})
+		room = room[n:n]
 	}
-	if round.Undoes {
-		s.cluster.stats.Undone.Add(int64(len(groups)))
-	}
-	s.replies = s.replies[:0]
-	for _, r := range s.cluster.DecideInto(ctx, s.memory, groups, opts) {
-		s.replies = append(s.replies, txn.Reply{Results: r.Results, Degraded: r.Degraded, Unreached: r.Unreached})
-	}
-	return s.replies
 }

@@ -24,7 +24,7 @@ func TestTakeAllRefundsWhatItCannotComplete(t *testing.T) {
 					time.Sleep(time.Duration(i) * hop / 5)
 					groups, admitted = groups[:1], &singles
 				}
-				if _, taken := nodes[i%3].TakeAll(t.Context(), new(Memory), groups, Options{}); taken {
+				if _, taken := nodes[i%3].TakeAll(t.Context(), groups); taken {
 					admitted.Add(1)
 				}
 			})
@@ -53,7 +53,7 @@ func TestRaceForTwoLargeBucketsAdmitsTheLimit(t *testing.T) {
 			var callers sync.WaitGroup
 			for i := range count {
 				callers.Go(func() {
-					if _, taken := nodes[i%3].TakeAll(t.Context(), new(Memory), groups, Options{}); taken {
+					if _, taken := nodes[i%3].TakeAll(t.Context(), groups); taken {
 						admitted.Add(1)
 					}
 				})

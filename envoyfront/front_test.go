@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"weir/cluster/txn"
 	"weir/policy"
 )
 
@@ -47,10 +48,10 @@ func (w *world) burst(descriptors string, timeout time.Duration) string {
 const envoyTimeout = 20 * time.Millisecond
 
 func TestSilentOwnerCostsLessThanTheDeadline(t *testing.T) {
-	for onUnreachable, want := range map[policy.OnUnreachable][3]string{ // n2 owns 11 of the buckets of b
-		policy.UnreachableDecideAlone: {"30 allowed in 15ms", "0 allowed in 15ms", "30 allowed in 15ms"},
-		policy.UnreachableAdmit:       {"30 allowed in 10ms", "11 allowed in 15ms", "30 allowed in 15ms"},
-		policy.UnreachableRefuse:      {"13 allowed in 10ms", "6 allowed in 15ms", "19 allowed in 15ms"},
+	for onUnreachable, want := range map[txn.OnUnreachable][3]string{ // n2 owns 11 of the buckets of b
+		txn.Local: {"30 allowed in 15ms", "0 allowed in 15ms", "30 allowed in 15ms"},
+		txn.Allow: {"30 allowed in 10ms", "11 allowed in 15ms", "30 allowed in 15ms"},
+		txn.Deny:  {"13 allowed in 10ms", "6 allowed in 15ms", "19 allowed in 15ms"},
 	} {
 		virtually(t, twoRules, func(w *world) {
 			w.limiter.SetPolicy(w.parse(policy.Policy{OnUnreachable: onUnreachable}, twoRules))

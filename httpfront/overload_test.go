@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/cluster/txn"
 	"weir/internal/admission"
 	"weir/internal/socket"
 	"weir/internal/timing"
@@ -143,7 +144,8 @@ func TestHeartbeatsOfANodeWithAQueueDoubleThePatienceOfItsPeer(t *testing.T) {
 				checks = append(checks, []leaky.Check{{Partition: partition, Fingerprint: 7, Rule: rule, Cost: 1}})
 			}
 			began := time.Now()
-			peer.cluster.DecideInto(t.Context(), new(cluster.Memory), checks, cluster.Options{Action: leaky.Take})
+			take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+			peer.cluster.NewStore().Decide(t.Context(), checks, take)
 			same(t, "the peer's wait, in whole beats", time.Since(began).Round(timing.Beat), want)
 		})
 	}

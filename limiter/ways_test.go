@@ -10,10 +10,10 @@ import (
 	"testing/synctest"
 	"text/tabwriter"
 
+	"weir/cluster/txn"
 	"weir/limiter"
 	"weir/tests/kit/limitertest"
 
-	"weir/cluster"
 	"weir/leaky"
 	"weir/policy"
 )
@@ -116,7 +116,7 @@ func askAllWays(t *testing.T, rules string) (rows []string) {
 	l, c, network := limitertest.Start(t, rules, "n1", "n2")
 	network.Crash("n2")
 	apply := func(action leaky.Action, check leaky.Check) leaky.Result {
-		return c.DecideInto(t.Context(), new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: action, Unreachable: cluster.DecideAlone})[0].Results[0]
+		return c.NewStore().Decide(t.Context(), [][]leaky.Check{{check}}, txn.Round{Action: action})[0].Results[0]
 	}
 	placed := func(check leaky.Check, state string) bool {
 		owner, _ := c.View().Owner(check.Partition)

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/cluster"
+	"weir/cluster/txn"
 	"weir/internal/faults"
 	"weir/leaky"
 	"weir/ring"
@@ -168,7 +168,8 @@ func TestClusterIsNotJudgedAsIfItLostASecondNode(t *testing.T) {
 	}
 	for p := range uint32(ring.Partitions) {
 		check := leaky.Check{Partition: p, Fingerprint: 2, Rule: dailyRule(t, leaky.Bucket), Cost: 1}
-		a.cluster.DecideInto(ctx, new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
+		take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+		a.cluster.NewStore().Decide(ctx, [][]leaky.Check{{check}}, take)
 	}
 	expect("a single node", 1, false)
 	same(t, "settled by a view with more members", fmt.Sprint(a.cluster.Settled(viewOf("a b c"))), "false")

@@ -17,7 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/cluster"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/tests/kit/effort"
 )
@@ -30,7 +30,8 @@ func take(t *testing.T, n *Node) (allowed bool) {
 		t.Fatal(err)
 	}
 	check := leaky.Check{Partition: 7, Fingerprint: 7, Rule: rule, Cost: 1}
-	out := n.Cluster().DecideInto(t.Context(), new(cluster.Memory), [][]leaky.Check{{check}}, cluster.Options{Action: leaky.Take})
+	take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+	out := n.Cluster().NewStore().Decide(t.Context(), [][]leaky.Check{{check}}, take)
 	return out[0].Results[0].Allowed
 }
 

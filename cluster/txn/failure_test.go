@@ -47,7 +47,8 @@ func TestRefusedTakeKeepsNoSlotWhateverFails(t *testing.T) {
 			}
 			return fault(rapid.IntRange(0, 2).Draw(t, "fault"))
 		}
-		NewExecutor(s).Run(t.Context(), []*Txn{take}, Options{FailClosed: rapid.Bool().Draw(t, "fail closed")})
+		onUnreachable := rapid.SampledFrom([]OnUnreachable{Allow, Deny}).Draw(t, "on_unreachable")
+		NewExecutor(s).Run(t.Context(), []*Txn{take}, Options{OnUnreachable: onUnreachable})
 		if take.Refused() && s.freeSlots() != 1 || take.Taken() && s.freeSlots() != 0 {
 			t.Fatalf("refused: %t, with %d free slots", take.Refused(), s.freeSlots())
 		}
@@ -64,15 +65,15 @@ func TestLostGroup(t *testing.T) {
 		lost   uint64       // the count whose calls fail
 		in     leaky.Action // with this action
 		how    fault
-		closed bool
+		then   OnUnreachable
 		spent  leaky.Word // of count 8
 		want   string     // refused, taken, causes, words
 	}{
-		{"fails open", leaky.Take, 2, leaky.Take, requestLost, false, 0, "false false [1 4] map[8:1000000000]"},
-		{"fails closed", leaky.Take, 2, leaky.Take, requestLost, true, 0, "true false [1 4] map[]"},
-		{"finds the exhausted bucket behind it", leaky.Take, 2, leaky.Take, requestLost, true, 8e9, "true false [1 4] map[8:8000000000]"},
-		{"in the peek takes nothing", leaky.TakeAll, 8, leaky.Peek, requestLost, true, 0, "true false [4 1] map[]"},
-		{"is not refunded, and the rest is", leaky.TakeAll, 8, leaky.Take, answerLost, true, 0, "true false [4 1] map[8:1000000000]"},
+		{"fails open", leaky.Take, 2, leaky.Take, requestLost, Allow, 0, "false false [1 4] map[8:1000000000]"},
+		{"fails closed", leaky.Take, 2, leaky.Take, requestLost, Deny, 0, "true false [1 4] map[]"},
+		{"finds the exhausted bucket behind it", leaky.Take, 2, leaky.Take, requestLost, Deny, 8e9, "true false [1 4] map[8:8000000000]"},
+		{"in the peek takes nothing", leaky.TakeAll, 8, leaky.Peek, requestLost, Deny, 0, "true false [4 1] map[]"},
+		{"is not refunded, and the rest is", leaky.TakeAll, 8, leaky.Take, answerLost, Deny, 0, "true false [4 1] map[8:1000000000]"},
 	} {
 		s, take := newStore(), over(c.action, 1, 2, 8)
 		s.Set(8, c.spent, 0)
@@ -84,7 +85,7 @@ func TestLostGroup(t *testing.T) {
 			failures++
 			return c.how
 		}
-		NewExecutor(s).Run(t.Context(), []*Txn{take}, Options{FailClosed: c.closed})
+		NewExecutor(s).Run(t.Context(), []*Txn{take}, Options{OnUnreachable: c.then})
 		got := fmt.Sprint(take.Refused(), take.Taken(), []Cause{take.Outcomes[0].Cause, take.Outcomes[1].Cause}, s.words())
 		if got != c.want || !take.Degraded || failures != 1 {
 			t.Errorf("a lost group %s: got %s after %d failures, want %s", c.name, got, failures, c.want)

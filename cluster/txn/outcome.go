@@ -110,20 +110,20 @@ func (g *group) keep(reply *Reply, round *Round) {
 	}
 }
 
-// unreachable returns the outcome of a check that no node has decided: a refusal if the options fail
-// closed, or else the result of an empty count. Bans and costs above the limit refuse anyway.
+// unreachable returns the outcome of a check that no node has decided: a refusal with [Deny],
+// or else the result of an empty count. Bans and costs above the limit refuse anyway.
 func (o *Options) unreachable(c *leaky.Check, action leaky.Action) Outcome {
 	var r leaky.Result
 	switch {
 	case action == leaky.Charge && o.ChargesRefuse:
 		r = c.Rule.Balance(c.Rule.Charge(0, 0, c.Cost), 0)
-		r.Allowed = !o.FailClosed
+		r.Allowed = o.OnUnreachable != Deny
 	case action.Adjusts():
 		r.Allowed = true
 	case c.Impossible():
 		return Outcome{Result: c.Rule.Peek(0, 0, c.Cost), Cause: DecidedAlone}
-	case o.FailClosed && c.Cost > 0:
-	case o.FailClosed && c.Penalty != nil: // it could refuse a cost of 0
+	case o.OnUnreachable == Deny && c.Cost > 0:
+	case o.OnUnreachable == Deny && c.Penalty != nil: // it could refuse a cost of 0
 	case action == leaky.Take:
 		_, r = c.Rule.Take(0, 0, c.Cost)
 	default:

@@ -37,8 +37,9 @@ type Txn struct {
 	next    int    // first check of the next group to take
 }
 
-// Store decides groups of checks. The replies are valid until its next call.
+// Store decides groups of checks. It serves one call of Decide after another.
 type Store interface {
+	// Decide returns a reply for each group, valid until the next call. The checks of a group share a partition.
 	Decide(ctx context.Context, groups [][]leaky.Check, round Round) []Reply
 	NearLimit() *NearLimit // shared by the executors of a node
 
@@ -50,26 +51,46 @@ type Store interface {
 // Round says how a store decides groups.
 type Round struct {
 	Options
-	Action leaky.Action
-	Cached bool // the store may repeat a recent refusal
-	Undoes bool // the round refunds parts of refused transactions
+	Action leaky.Action // for every group; [leaky.TakeAll] takes a group as a whole or not at all
+	Cached bool         // the store may repeat the holder's recent refusal of a group's first check, in a Take only
+	Undoes bool         // the round refunds parts of refused transactions
 }
 
 // Reply is the answer of a store about one group.
 type Reply struct {
-	Results   []leaky.Result // up to the first refusal of a Take; empty if no node has decided
-	Degraded  bool
-	Unreached bool // no holder answered; any results are those of [Options].DecideAlone
+	// Results has the results of the checks in order. It ends with the first refusal of a Take, and is empty if no
+	// node has decided.
+	Results []leaky.Result
+	// Degraded says that a failure may affect the results: a replica has just taken over, a take
+	// may count twice, the count was lost, this node sees no other member, or Unreached is true.
+	Degraded bool
+	// Unreached says that neither the holder nor its replica answered. Any results are those of [Local].
+	Unreached bool
 }
 
-// Options say how to run transactions. By default a count that no holder decides fails open.
+// Options say how to run transactions.
 type Options struct {
-	DecideAlone   bool // this node decides such a count by its own table
-	FailClosed    bool // such a count refuses
+	OnUnreachable OnUnreachable
 	RefuseFull    bool // a count refuses if its node has no room for it
-	ChargesRefuse bool // the caller refuses by the outcomes of charges, so they follow these options, too
-	MoreFollows   bool // leave a part of the context's deadline to a further call
+	// ChargesRefuse says that the caller refuses by the outcomes of charges, so they follow these options, too. If a silent
+	// node may have applied a charge, [Local] adds it to a separate count, so that the real one never gets it twice.
+	ChargesRefuse bool
+	// MoreFollows leaves a third of the time until the context's deadline to further calls. Else a silent
+	// node would use up all of it, and those calls would not even reach healthy nodes.
+	MoreFollows bool
 }
+
+// OnUnreachable says what happens to a check if neither the holder of its count nor the replica answers.
+type OnUnreachable uint8
+
+const (
+	Local OnUnreachable = iota // this node decides with its own table; it makes no refund, because the units are at the holder
+	Allow                      // no node decides, and the check is allowed
+	Deny                       // no node decides, and the check is refused
+)
+
+// String returns the word in the policy file.
+func (u OnUnreachable) String() string { return []string{"local", "allow", "deny"}[u] }
 
 // maxGroup keeps a group within one call between nodes. No request has so many checks, but a transaction that serves a
 // whole list of requests may.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/policy"
 	"weir/policy/file"
 )
@@ -112,7 +113,7 @@ func TestDefaultSettings(t *testing.T) {
 	p := mustDefault(t)
 	if p.TestMode || p.Switches != (policy.Switches{}) ||
 		p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != policy.UnreachableDecideAlone || p.OnFull != policy.FullAdmit {
+		p.BypassFlag != "RATE_LIMIT_BYPASS" || p.OnUnreachable != txn.Local || p.OnFull != policy.FullAdmit {
 		t.Errorf("got %+v", p)
 	}
 	g := p.Global

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/policy"
 	"weir/policy/file"
@@ -88,7 +89,7 @@ func TestParseCompilesEveryField(t *testing.T) {
 	equal("switches", p.Switches, policy.Switches{DisableRateLimits: true, RelaxRegistrationRateLimits: true})
 	equal("client_ip", p.ClientIP, policy.ClientIP{Required: true, Header: "cf-connecting-ip", TrustedHops: 2})
 	equal("bypass_flag", p.BypassFlag, "STAFF")
-	equal("on_unreachable", p.OnUnreachable, policy.UnreachableRefuse)
+	equal("on_unreachable", p.OnUnreachable, txn.Deny)
 	equal("on_full", p.OnFull, policy.FullRefuse)
 
 	year := 366 * 24 * time.Hour
@@ -170,7 +171,7 @@ func TestParseDefaults(t *testing.T) {
 			}
 			if p.TestMode || p.Switches != (policy.Switches{}) || p.Global != nil || p.BypassFlag != "" ||
 				p.ClientIP != (policy.ClientIP{Required: false, Header: "x-forwarded-for", TrustedHops: 1}) ||
-				p.OnUnreachable != policy.UnreachableDecideAlone || p.OnFull != policy.FullAdmit ||
+				p.OnUnreachable != txn.Local || p.OnFull != policy.FullAdmit ||
 				len(p.Buckets) != 0 || len(p.Routes) != 0 {
 				t.Errorf("got %+v", p)
 			}

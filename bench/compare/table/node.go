@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/cluster"
+	"weir/cluster/txn"
 	"weir/leaky"
 	"weir/node"
 	"weir/node/daemon"
@@ -38,7 +39,8 @@ func fill(c *cluster.Cluster, keys uint64, rule leaky.Rule) error {
 				checks[i] = leaky.Check{Partition: uint32(key % partitions), Fingerprint: key, Rule: rule, Cost: 1}
 				groups[i] = checks[i : i+1]
 			}
-			for _, out := range c.DecideInto(context.Background(), new(cluster.Memory), groups, cluster.Options{Action: leaky.Take}) {
+			take := txn.Round{Action: leaky.Take, Options: txn.Options{OnUnreachable: txn.Allow}}
+			for _, out := range c.NewStore().Decide(context.Background(), groups, take) {
 				if out.Degraded || len(out.Results) != 1 || !out.Results[0].Allowed {
 					mu.Lock()
 					failed = fmt.Errorf("the answer to a fresh key is %+v", out)
