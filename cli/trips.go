@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"weir/cluster/txn"
 	"weir/policy"
@@ -58,7 +59,7 @@ func costOf(p *policy.Policy, route *policy.Route) (slowest routeCost) {
 		req := fullRequest(p, route)
 		req.Caller.Account = account
 		var plan policy.Plan
-		if p.Plan(&plan, keys, req) != nil { // the route needs an account
+		if p.Plan(&plan, keys, req, policy.Arrival{Now: time.Now}) != nil { // the route needs an account
 			continue
 		}
 		if cost := costOfPlan(&plan); len(cost.groups) > len(slowest.groups) {

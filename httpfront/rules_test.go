@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 	"weir/policy/file"
@@ -181,7 +182,8 @@ allowances:
 		return number
 	}
 	var plan policy.Plan
-	err := n.limiter.Policy().Plan(&plan, n.keys, &policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "1"}})
+	req := policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "1"}}
+	err := n.limiter.Policy().Plan(&plan, n.keys, &req, policy.Arrival{Now: time.Now})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 )
@@ -42,7 +43,7 @@ func (n *node) email(owner string) string {
 func (n *node) owner(req policy.Request) string {
 	n.t.Helper()
 	var plan policy.Plan
-	err := n.limiter.Policy().Plan(&plan, n.keys, &req)
+	err := n.limiter.Policy().Plan(&plan, n.keys, &req, policy.Arrival{Now: time.Now})
 	if err != nil {
 		n.t.Fatal(err)
 	}

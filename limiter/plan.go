@@ -30,7 +30,7 @@ func (l *Limiter) plan(p *engine.InForce, planned []*Item, items []Item) []*Item
 
 func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 	plan := &item.plan
-	if err := p.BeginSteps(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
+	if err := p.Plan(plan, l.engine.Keys, item.Request, l.engine.Arrival(item.Method, item.Target)); err != nil {
 		if !item.isPreflight() && !isUnlistedMount(p.Policy, item.Request.Route) {
 			l.rejections.add(plan.Lack, item.Request.Action)
 		}
@@ -42,11 +42,8 @@ func (l *Limiter) planItem(p *engine.InForce, item *Item) error {
 		}
 	}
 	item.blocked = l.blockedFor(plan, &item.Request.Caller)
-	if item.blocked > 0 && item.Takes() { // a blocked caller spends nothing
-		plan.Checks = plan.Checks[:0]
-		plan.Buckets = plan.Buckets[:0]
-		plan.Periods = plan.Periods[:0]
-		plan.PeeksAtOtherPlans = plan.PeeksAtOtherPlans[:0]
+	if item.blocked > 0 && item.Takes() {
+		plan.DropChecks()
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"text/tabwriter"
+	"time"
 
 	"weir/cluster/txn"
 	"weir/limiter"
@@ -40,7 +41,7 @@ func byRoute(mode string) way {
 	return func(t *testing.T, l *limiter.Limiter, ip, email string) ([]leaky.Check, func() (limiter.Reason, bool)) {
 		request := &policy.Request{Route: "GET /", Mode: mode, Caller: policy.Caller{IP: ip}, Email: email}
 		var plan policy.Plan
-		same(t, "error", l.Policy().Plan(&plan, limitertest.Keys, request), nil)
+		same(t, "error", l.Policy().Plan(&plan, limitertest.Keys, request, policy.Arrival{Now: time.Now}), nil)
 		return plan.Checks, func() (limiter.Reason, bool) {
 			d, _ := l.Decide(t.Context(), request)
 			return d.Reason, d.Degraded

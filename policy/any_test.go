@@ -26,7 +26,7 @@ func routeFor(t *testing.T, source string, request policy.Request) string {
 		t.Fatal(err)
 	}
 	var plan policy.Plan
-	if err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), &request); err != nil {
+	if err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), &request, direct); err != nil {
 		return "error"
 	}
 	return plan.Route

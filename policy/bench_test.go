@@ -33,7 +33,7 @@ func BenchmarkPlan(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				plan.Reset()
-				if err := p.Plan(&plan, testKeys, &c.request); err != nil || len(plan.Checks) != c.checks {
+				if err := p.Plan(&plan, testKeys, &c.request, direct); err != nil || len(plan.Checks) != c.checks {
 					b.Fatalf("%d checks, %v", len(plan.Checks), err)
 				}
 			}
@@ -58,7 +58,7 @@ func BenchmarkPlanPath(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
 				plan.Reset()
-				if err := p.PlanPath(&plan, testKeys, &request, "GET", c.target); err != nil {
+				if err := p.Plan(&plan, testKeys, &request, proxied(c.target)); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -78,7 +78,7 @@ func BenchmarkPlanPathBesideScripts(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		plan.Reset()
-		if err := p.PlanPath(&plan, testKeys, &request, "GET", "/api/v1/guilds/42/emojis?limit=5"); err != nil {
+		if err := p.Plan(&plan, testKeys, &request, proxied("/api/v1/guilds/42/emojis?limit=5")); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -5,7 +5,7 @@
 //
 // # Reading the code
 //
-// Begin with plan.go, which turns a [Request] into a [Plan], and with steps.go, which makes its checks ready to run.
+// Begin with plan.go, which turns a [Request] into a [Plan].
 //
 // What a policy says:
 //

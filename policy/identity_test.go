@@ -161,7 +161,7 @@ func TestOneGlobalBucketPerCaller(t *testing.T) {
 			req.Caller = caller
 			req.Caller.Flags = flags
 			var got policy.Plan
-			err := p.Plan(&got, keys, &req)
+			err := p.Plan(&got, keys, &req, direct)
 			if err != nil || got.Buckets[0].Name != "global" {
 				t.Fatalf("%+v: %s, %v", req, names(got), err)
 			}
@@ -223,7 +223,7 @@ func TestSecretAndWindowChangeTheKey(t *testing.T) {
 		key := func(keys policy.Keys, bucket string) uint64 {
 			p := mustParse(t, strings.Replace(planPolicy, c.bucket, bucket, 1))
 			var got policy.Plan
-			err := p.Plan(&got, keys, &c.req)
+			err := p.Plan(&got, keys, &c.req, direct)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -66,7 +66,7 @@ func TestDifferentLimitsShareNoBucket(t *testing.T) {
 	}, nil)
 	for _, caller := range []Caller{{Account: "a"}, {Account: "limit"}, {IP: "192.0.2.1"}} {
 		var plan Plan
-		err := p.Plan(&plan, keys, &Request{Buckets: []string{"a", "limit"}, Caller: caller})
+		err := p.Plan(&plan, keys, &Request{Buckets: []string{"a", "limit"}, Caller: caller}, Arrival{Now: time.Now})
 		if err != nil {
 			t.Fatal(err)
 		}

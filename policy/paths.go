@@ -67,7 +67,7 @@ var (
 	errAmbiguous = errors.New("servers read the path in too many ways; send it without encoded slashes, semicolons and dots")
 )
 
-// IsPathError reports whether [Policy.PlanPath] has failed because the path is malformed or ambiguous.
+// IsPathError reports whether [Policy.Plan] has failed because the target is malformed or ambiguous.
 func IsPathError(err error) bool { return err == errPath || err == errAmbiguous }
 
 // appendMatches appends the routes that servers can find for a request.

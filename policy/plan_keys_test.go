@@ -70,7 +70,7 @@ allowances: {op: {r: {kind: bucket, key: ip, limit: 1, window: 1s}}}`)
 func TestUnknownRouteNamesTheBuiltInPolicy(t *testing.T) {
 	p, err := file.Default()
 	if err == nil {
-		err = p.Plan(new(policy.Plan), testKeys, &policy.Request{Route: "GET /mine"})
+		err = p.Plan(new(policy.Plan), testKeys, &policy.Request{Route: "GET /mine"}, direct)
 	}
 	if !strings.Contains(fmt.Sprint(err), "the built-in policy is in force: write your own with `weir policy init`") {
 		t.Errorf("got %v", err)

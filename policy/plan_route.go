@@ -9,6 +9,62 @@ import (
 	"weir/leaky"
 )
 
+// planRequest adds the checks of a request that names a route, a path or buckets.
+func (p *Policy) planRequest(plan *Plan, keys Keys, req *Request) error {
+	if err := req.check(p.Credentials); err != nil {
+		return err
+	}
+	action, err := req.action()
+	if err != nil {
+		return err
+	}
+	if err := p.readUndo(plan, req, action); err != nil {
+		return err
+	}
+	plan.Action = action
+	if req.Path != "" {
+		return p.planRequestPath(plan, keys, req)
+	}
+	plan.Route, plan.Params = req.Route, req.Params
+	name := req.Route
+	if path, isConnect := strings.CutPrefix(name, "CONNECT "); isConnect { // see matcher.find
+		name = "GET " + path
+	}
+	route, ok := p.Route(name)
+	if !ok {
+		route, ok = p.routeOfAnyMethod(name)
+	}
+	if ok {
+		plan.Route = route.Name
+	} else if req.Route != "" {
+		if route, err = p.unlisted(plan, req); err != nil && !req.hasReceipts() {
+			return err
+		}
+	}
+	return p.planRoute(plan, keys, req, route)
+}
+
+// planTarget adds the checks of a request that a proxy has seen, see [Arrival]. It sets the route of the request, and
+// adds the parameters of the path, which replace others of the same name.
+func (p *Policy) planTarget(plan *Plan, keys Keys, req *Request, method, target string) error {
+	var err error
+	if plan.matches, err = p.appendMatches(plan.matches, method, target); err != nil {
+		return err
+	}
+	if err := req.Caller.check(p.Credentials); err != nil {
+		return err
+	}
+	if req.Route != "" { // set by an earlier call, with the parameters of another path
+		req.Params = nil
+	}
+	if err := firstError(req.Params, checkParam); err != nil {
+		return err
+	}
+	err = p.planPath(plan, keys, req)
+	req.Route, req.Params = plan.Route, plan.Params
+	return err
+}
+
 // planPath adds the checks of the routes in plan.matches.
 func (p *Policy) planPath(plan *Plan, keys Keys, req *Request) error {
 	for _, m := range plan.matches {

@@ -23,7 +23,8 @@ routes: {POST /chat: [], GET /export/all: [], "GET /orgs/:org": [], "*": []}`)
 		{"createChat", "1", "*", ""},
 	} {
 		var plan policy.Plan
-		err := p.Plan(&plan, testKeys, &policy.Request{Route: c.name, Params: map[string]string{"x": c.x}, Caller: policy.Caller{Account: "ann"}})
+		req := policy.Request{Route: c.name, Params: map[string]string{"x": c.x}, Caller: policy.Caller{Account: "ann"}}
+		err := p.Plan(&plan, testKeys, &req, direct)
 		got := plan.Route
 		if err != nil {
 			got = fmt.Sprint(err)

@@ -43,7 +43,7 @@ func TestRefusesBadRequests(t *testing.T) {
 		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{Enforce: true, GlobalLimit: of(int64(0))}}, "test.global_limit"},
 		{testing1, policy.Request{Route: "GET /plain", Caller: alice, Test: &policy.Test{GlobalLimit: of(int64(1 << 32))}}, "test.global_limit"},
 	} {
-		err := c.policy.Plan(new(policy.Plan), testKeys, &c.req)
+		err := c.policy.Plan(new(policy.Plan), testKeys, &c.req, direct)
 		var field *policy.FieldError
 		if !errors.As(err, &field) || field.Field != c.field {
 			t.Errorf("%+v: %v, want an error of %s", c.req, err, c.field)
@@ -59,7 +59,8 @@ func TestCredentialsAreNotRepeated(t *testing.T) {
 		"Bot mfa.SeCrEt":   "caller.credential: unknown credential; use session, bot, bearer or admin_api_key",
 		"abcdefghijklmnop": "caller.credential: unknown credential; use session, bot, bearer or admin_api_key",
 	} {
-		err := p.Plan(new(policy.Plan), testKeys, &policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: &given}})
+		req := policy.Request{Route: "GET /plain", Caller: policy.Caller{Account: "a", Credential: &given}}
+		err := p.Plan(new(policy.Plan), testKeys, &req, direct)
 		if err == nil || err.Error() != want {
 			t.Errorf("%q:\n got %v\nwant %s", given, err, want)
 		}
@@ -108,7 +109,7 @@ func TestRequestBounds(t *testing.T) {
 		{"an application of 256 bytes", from(policy.Caller{Account: "a", Application: x(256)}), ""},
 		{"an application of 257 bytes", from(policy.Caller{Account: "a", Application: x(257)}), "caller.application"},
 	} {
-		err := p.Plan(new(policy.Plan), testKeys, &c.req)
+		err := p.Plan(new(policy.Plan), testKeys, &c.req, direct)
 		var field *policy.FieldError
 		if c.field == "" && err != nil || c.field != "" && (!errors.As(err, &field) || field.Field != c.field) {
 			t.Errorf("%s: %v, want an error of %q", c.name, err, c.field)
@@ -129,7 +130,7 @@ func TestFirstBadParameterIsNamed(t *testing.T) {
 		{map[string]string{"a": "fine", long: "v", "y": "", "ya": "", "yb": "", "yc": "", "z": "", "za": long}, "params"},
 	} {
 		for range 20 { // the order of a map is random
-			err := p.Plan(new(policy.Plan), testKeys, &policy.Request{Route: "GET /plain", Caller: session("a"), Params: c.params})
+			err := p.Plan(new(policy.Plan), testKeys, &policy.Request{Route: "GET /plain", Caller: session("a"), Params: c.params}, direct)
 			var field *policy.FieldError
 			if !errors.As(err, &field) || field.Field != c.want {
 				t.Fatalf("%v, want an error of %s", err, c.want)

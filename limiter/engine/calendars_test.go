@@ -159,11 +159,13 @@ func TestPeriodsAllocateNothingAndUneditedOnesKeepTheirFingerprint(t *testing.T)
 	edited = edited.WithCalendars(edited.Calendars().Adopt(p.Periods(), nil, true, limitertest.Noon))
 	b := p.Buckets[0]
 	request := &policy.Request{Buckets: []string{"m"}, Caller: policy.Caller{Account: "1"}}
+	atNoon := policy.Arrival{Now: func() time.Time { return limitertest.Noon }}
 	for p, name := range map[*policy.Policy]time.Time{p: b.Period.End(limitertest.Noon), edited: monthly(t, "").Buckets[0].Period.End(limitertest.Noon)} {
 		var plan policy.Plan
 		same(t, "allocations", testing.AllocsPerRun(10, func() {
 			plan.Reset()
-			same(t, "error", p.PlanSteps(&plan, limitertest.Keys, request, policy.Arrival{Now: func() time.Time { return limitertest.Noon }}), nil)
+			same(t, "error", p.Plan(&plan, limitertest.Keys, request, atNoon), nil)
+			p.BindPeriods(&plan, request)
 		}), 0)
 		got, want := plan.Checks[0], leaky.Check{Fingerprint: plan.Periods[0].Key, Rule: b.Rule}
 		want.InPeriod(name, limitertest.Noon)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 )
@@ -27,7 +28,7 @@ func TestEmptyParamsCountTowardsTheBound(t *testing.T) {
 		for i := range n {
 			req.Params[fmt.Sprint("p", i)] = ""
 		}
-		if err := p.Plan(new(policy.Plan), policy.NewKeys([16]byte{}, 1), &req); fmt.Sprint(err) != want {
+		if err := p.Plan(new(policy.Plan), policy.NewKeys([16]byte{}, 1), &req, policy.Arrival{Now: time.Now}); fmt.Sprint(err) != want {
 			t.Errorf("%d params: got %v, want %s", n, err, want)
 		}
 	}

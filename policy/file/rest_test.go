@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 	"weir/policy/file"
@@ -23,7 +24,8 @@ func parseRoutes(t *testing.T, text string) (*policy.Policy, string) {
 func restOf(t *testing.T, p *policy.Policy, path string) string {
 	t.Helper()
 	var plan policy.Plan
-	if err := p.PlanPath(&plan, policy.NewKeys([16]byte{}, 1), new(policy.Request), "PUT", path); err != nil {
+	in := policy.Arrival{Method: "PUT", Target: path, Now: time.Now}
+	if err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), new(policy.Request), in); err != nil {
 		return err.Error()
 	}
 	return fmt.Sprint(plan.Route, " ", plan.Params)

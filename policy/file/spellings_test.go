@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/policy"
 	"weir/policy/file"
@@ -94,7 +95,8 @@ func TestParametersOfFrameworksMatchPaths(t *testing.T) {
 		for segment := range strings.FieldsSeq(segments) {
 			p, warnings := accepted(t, edited(":id", segment, "?c", ""))
 			var plan policy.Plan
-			err := p.PlanPath(&plan, policy.NewKeys([16]byte{}, 1), &policy.Request{Caller: policy.Caller{Account: "7"}}, "GET", "/a/42")
+			req := policy.Request{Caller: policy.Caller{Account: "7"}}
+			err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), &req, policy.Arrival{Method: "GET", Target: "/a/42", Now: time.Now})
 			route, ok := p.Route("GET /a/" + segment)
 			if err != nil || len(plan.Checks) != 1 || !ok || route.Name != "GET /a/"+want || warnings != "" {
 				t.Errorf("%s: route %v, %d checks, %v %s", segment, route, len(plan.Checks), err, warnings)
@@ -107,7 +109,8 @@ func TestRouteNamedWithBracketsKeepsItsBucket(t *testing.T) {
 	p, _ := accepted(t, edited("/:id", "/<id>", "a:b", "a::id", "?c", "")+"  GET /literal: a::id\n")
 	bucket := func(route string, params map[string]string) uint64 {
 		var plan policy.Plan
-		if err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), &policy.Request{Route: route, Params: params, Caller: policy.Caller{Account: "7"}}); err != nil {
+		req := policy.Request{Route: route, Params: params, Caller: policy.Caller{Account: "7"}}
+		if err := p.Plan(&plan, policy.NewKeys([16]byte{}, 1), &req, policy.Arrival{Now: time.Now}); err != nil {
 			t.Fatal(err)
 		}
 		return plan.Checks[0].Fingerprint

@@ -207,7 +207,7 @@ func prepare(p *policy.Policy, take weir.Request, counts map[uint64]*count) (*re
 		return nil, err
 	}
 	var plan policy.Plan
-	if err := p.Plan(&plan, keys, &decoded); err != nil {
+	if err := p.Plan(&plan, keys, &decoded, policy.Arrival{Now: time.Now}); err != nil {
 		return nil, err
 	}
 	for i, check := range plan.Checks {

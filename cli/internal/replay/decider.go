@@ -65,14 +65,19 @@ func (d *decider) plan(p *planned, e *entry) {
 	r := d.request(e)
 	p.plan.Reset()
 	arrival := policy.Arrival{Method: e.method, Target: e.target, Overrides: d.overrides, Now: func() time.Time { return time.Unix(0, e.at) }}
-	if p.err = d.policy.PlanSteps(&p.plan, keys, &r, arrival); p.err == nil && p.plan.Forbidden {
+	if p.err = d.policy.Plan(&p.plan, keys, &r, arrival); p.err == nil {
+		d.policy.BindPeriods(&p.plan, &r)
+	}
+	if p.err == nil && p.plan.Forbidden {
 		p.err = errNoCaller
 	}
 	_ = p.plan.FreeSlots() // the report warns of them
-	if p.isBlocked() {     // it spends nothing
-		p.plan.Checks, p.plan.Buckets, p.plan.Periods = p.plan.Checks[:0], p.plan.Buckets[:0], p.plan.Periods[:0]
+	if p.isBlocked() {
+		p.plan.DropChecks()
 	}
-	if p.entry, p.ip, p.caller = e, clientip.Canonical(r.Caller.IP), p.plan.Caller; p.caller == 0 {
+	p.entry = e
+	p.ip = clientip.Canonical(r.Caller.IP)
+	if p.caller = p.plan.Caller; p.caller == 0 {
 		p.caller, _ = d.policy.Caller(keys, &r.Caller)
 	}
 }

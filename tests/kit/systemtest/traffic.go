@@ -93,7 +93,7 @@ func (c *Traffic) Call(node, decisions int) {
 		}
 		c.Buckets[a.Buckets[len(a.Buckets)-1].Bucket]++
 		var plan policy.Plan
-		err := c.all.Plan(&plan, c.keys, &requests[i])
+		err := c.all.Plan(&plan, c.keys, &requests[i], policy.Arrival{Now: time.Now})
 		if err != nil {
 			c.f.T.Error(err)
 		}
